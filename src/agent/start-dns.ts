@@ -72,16 +72,17 @@ function readOptions({ config, replica, cluster, hasPermissions }: DnsParts) {
   const allowing = new DnsAccess(() => replica.fsm.acl, true);
   const denying = new DnsAccess(() => replica.fsm.acl, false);
   const current = (): DnsAccess => (access.isAllowedByDefault ? allowing : denying);
+  const isRestricted = (): boolean => access.isEnabled && config.dns.permissions === "anonymous";
   return {
     // Responses are cached until this number changes.
     aclVersion: () => 4 * replica.fsm.acl.version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),
-    mayReadNode: (node: string) => !access.isEnabled || current().mayReadNode(node),
-    mayReadInstance: (service: string, node: string) => !access.isEnabled || current().mayReadInstance(service, node),
-    gate: () => (access.isEnabled ? current().gate : OutputGate.OPEN),
+    mayReadNode: (node: string) => !isRestricted() || current().mayReadNode(node),
+    mayReadInstance: (service: string, node: string) => !isRestricted() || current().mayReadInstance(service, node),
+    gate: () => (isRestricted() ? current().gate : OutputGate.OPEN),
     isReadable: () => {
       // A client may cache NXDOMAIN, so a state that is still being replayed must not give it.
       if (replica.refusal() !== undefined || replica.isCatchingUp()) return false;
-      if (access.isEnabled && hasPermissions?.() === false) return false;
+      if (isRestricted() && hasPermissions?.() === false) return false;
       const { hasLeader, lastContactMs } = replica.freshness();
       return replica.fsm.stateIndex > 0 && (hasLeader || lastContactMs <= config.dns.staleMsMax);
     },

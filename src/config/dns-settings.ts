@@ -1,4 +1,4 @@
-import { duration, durations, flag, integer, list, text, withOrigin } from "./kinds.ts";
+import { choice, duration, durations, flag, integer, list, text, withOrigin } from "./kinds.ts";
 import { ipVersion } from "./network.ts";
 
 const DAY_MS = 86_400_000;
@@ -49,6 +49,12 @@ export const DNS = {
     key: "dns.only_passing",
     default: "false",
     help: "also omit instances with a warning",
+  }),
+  permissions: choice({
+    key: "dns.permissions",
+    default: "anonymous",
+    choices: ["anonymous", "all"],
+    help: "with ACLs, what this agent's DNS resolves: what the anonymous token may read, or all services and nodes",
   }),
   answersPerAddress: integer({
     key: "dns.answers_per_address",

@@ -71,6 +71,7 @@ test.each([
   ["writable_file", { ...MUTUAL, "tls.ca_file": file("open-ca", 0o666) }],
   ["no_audit_log", { "audit.file": join(directory, "none/audit.log") }],
   ["no_audit_log", { "audit.file": directory }],
+  ["no_audit_log", { "audit.max_bytes": "1MiB" }],
 ])("%s: %j", (code, settings) => {
   expect(codes(settings)).toEqual([code]);
 });

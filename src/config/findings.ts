@@ -23,6 +23,11 @@ export function settingFindings(config: Config, isDev: boolean): readonly Findin
     ...(config.raft.isEnabled ? joinTokenFindings(config) : []),
     ...(config.isClient ? clientAclFindings(config) : aclFindings(config, isDev)),
     ...scriptFindings(config),
+    ...withoutEffect(
+      "no_audit_log",
+      { "audit.max_bytes": !config.isAudited && config.writtenKeys.includes("audit.max_bytes") },
+      "without audit.enabled: no audit log is kept",
+    ),
   ];
 }
 

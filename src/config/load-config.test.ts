@@ -55,7 +55,9 @@ const OTHER: Readonly<Record<string, string>> = {
   client: "true",
   "agents.join_tokens": "a",
   "agents.join_token_file": "a",
+  "audit.enabled": "true",
   "audit.file": "a",
+  "audit.max_bytes": "1MiB",
   "agents.ttl": "1m",
   "agents.hold_share": "0.5",
   "agents.hold_time": "1m",
@@ -154,6 +156,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "dns.ttl": "web=5s",
   "dns.answers_per_address": "1",
   "dns.only_passing": "true",
+  "dns.permissions": "all",
   "http.ui": "false",
   "limits.max_watchers_per_address": "1",
 };

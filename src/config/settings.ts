@@ -1,3 +1,4 @@
+import { AUDIT } from "./audit-settings.ts";
 import { AUTOPILOT } from "./autopilot-settings.ts";
 import { AGENTS, IS_CLIENT, MACHINE } from "./client-agent-settings.ts";
 import { DNS } from "./dns-settings.ts";
@@ -252,10 +253,7 @@ export const SETTING_TREE = {
   agents: AGENTS,
   machine: MACHINE,
   limits: LIMITS,
-  auditFile: path({
-    key: "audit.file",
-    help: "audit log, with a JSON line for each write and each denied request",
-  }),
+  ...AUDIT,
   history: {
     keptMs: duration({
       key: "history.keep",

@@ -51,6 +51,7 @@ export function validateConfig(
   checkCertificateTokens(config, report);
   checkApi(config, report);
   checkInitialAcl(config, report);
+  checkAudit(config, report);
   // A file may be validated on a machine that does not have the tokens, or by a user who may not read them.
   checkTokenFiles(config, report, (path) => path !== "" && (!isFileOnly || whyUnreadable(path) === undefined));
   if (config.tracing.isEnabled) checkTracing(config, report);
@@ -147,6 +148,12 @@ function checkInitialAcl({ acl }: Config, report: Report): void {
     const message = `needs the bootstrap token with which they are created: set ${hash}, ${file} or ${secret}`;
     report("acl.initial_policies", message, [secret, file, hash]);
   }
+}
+
+function checkAudit({ isAudited, auditFile, auditBytesMax }: Config, report: Report): void {
+  if (!isAudited && auditFile !== "") report("audit.enabled", "is false, but audit.file is set: remove one of the two");
+  if (auditBytesMax > 0 && /^\/(?:dev\/(?!shm\/)|proc\/)/.test(auditFile))
+    report("audit.max_bytes", `must be 0, because ${auditFile} cannot be rotated`);
 }
 
 function checkTokenFiles(

@@ -1,8 +1,8 @@
-import { readFileSync, renameSync } from "node:fs";
+import { readFileSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
-import { untilLines } from "../until.ts";
-import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
+import { until, untilLines } from "../until.ts";
+import { openAgent, startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterAll(stopAgents);
 
@@ -42,4 +42,29 @@ test("the audit log has what clients of machines change, with the machine's name
   expect((await machine.call("PUT /v1/agent/service/register", { Name: "web" })).status).toBe(200);
   await machine.stop();
   expect(readFileSync(own, "utf8")).toContain('"path":"/v1/agent/service/register","status":200');
+});
+
+test("audit.enabled writes into data directories that did not exist, and goes on after a restart", async () => {
+  const [servers, own] = [join(temporaryFolder(), "new"), join(temporaryFolder(), "new", "client")];
+  const enabled = { "dns.port": 0, "audit.enabled": true };
+  const { leader, peers } = await startCluster({ ...enabled, data_dir: servers }, 1);
+  const machine = await startMachine(peers, { ...enabled, data_dir: own });
+  await machine.call("PUT /kv/a", "1");
+  await machine.stop();
+  await leader.stop();
+  const again = await leader.again();
+  await until("a write succeeds", async () => (await again.call("PUT /kv/b", "1")).status, { equals: 200 });
+  await again.stop();
+  expect(readFileSync(join(own, "audit.log"), "utf8")).toContain("/kv/a");
+  const file = join(servers, "0", "audit.log");
+  expect(readFileSync(file, "utf8")).toMatch(/\/kv\/a.*\/kv\/b/s);
+  expect(statSync(file).mode & 0o777).toBe(0o600);
+});
+
+test.each([
+  [{ "audit.enabled": false, "audit.file": "audit.log" }, "is false, but audit.file is set"],
+  [{ "audit.file": "/dev/stdout", "audit.max_bytes": "1MiB" }, "cannot be rotated"],
+  [{ "audit.enabled": true, "audit.max_bytes": 256 }, "at least 64KiB"],
+])("%j is rejected", async (settings, message) => {
+  expect(await openAgent(settings).catch(String)).toContain(message);
 });

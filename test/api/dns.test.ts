@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "bun:test";
 import { encode } from "dns-packet";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
-import { startAgent, stopAgents, temporaryFolder } from "./agent.ts";
+import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 import { resolverOf } from "../resolver.ts";
 
 afterEach(stopAgents);
@@ -37,4 +37,41 @@ test("clients that leave before their answer comes take no answer from others", 
     hasty.close();
     expect(await resolver.resolve4("web.service.consul")).toEqual(["127.0.0.7"]);
   }
+});
+
+test("with dns.permissions all, a server and a client agent resolve everything, and nothing else opens", async () => {
+  const [atServer, atClient, atOther] = freePorts(3);
+  const all = { "dns.permissions": "all" };
+  const { leader, peers, token } = await startCluster({ "acl.enabled": true, "dns.port": atServer, ...all }, 1);
+  const root = { "x-konsul-token": token };
+  const entry = { Node: "db1", Address: "127.0.0.7", Service: { Service: "db", Port: 5432 } };
+  await leader.call("PUT /v1/catalog/register", entry, root);
+  const client = await startMachine(peers, { "raft.node_name": "open", "dns.port": atClient, ...all });
+  await startMachine(peers, { "raft.node_name": "other", "dns.port": atOther });
+  const outcome = async (port, name) =>
+    resolverOf(`127.0.0.1:${port}`)
+      .resolve4(name)
+      .then(String, ({ code }) => code);
+  const expectResolved = async (port) => {
+    await until("the service resolves", () => outcome(port, "db.service.consul"), { equals: "127.0.0.7" });
+    expect(await outcome(port, "db1.node.consul")).toBe("127.0.0.7");
+    const resolver = resolverOf(`127.0.0.1:${port}`);
+    expect(await resolver.resolve("db.service.consul", "SRV")).toMatchObject([{ port: 5432 }]);
+    expect(await resolver.resolve("7.0.0.127.in-addr.arpa", "PTR")).toEqual([expect.stringContaining("db1.node")]);
+  };
+  for (const port of [atServer, atClient]) await expectResolved(port);
+  await until("the other agent denies", () => outcome(atOther, "db.service.consul"), { equals: "ENOTFOUND" });
+  for (const { call } of [leader, client]) {
+    expect((await call("GET /services/db")).status).toBe(401);
+    expect((await call("GET /v1/catalog/service/db")).body).toEqual([]);
+    expect((await call("GET /v1/catalog/nodes")).body).toEqual([]);
+  }
+
+  const rules = [{ resource: "service", prefix: "", capabilities: ["deny"] }];
+  await leader.call("PUT /acl/policies/none", { rules }, root);
+  expect((await leader.call("PUT /acl/tokens/anonymous", { policies: ["none"] }, root)).status).toBe(200);
+  for (const port of [atServer, atClient]) await expectResolved(port);
+  await leader.call("PUT /v1/catalog/deregister", { Node: "db1" }, root);
+  for (const port of [atServer, atClient])
+    await until("the cached response is gone", () => outcome(port, "db.service.consul"), { equals: "ENOTFOUND" });
 });

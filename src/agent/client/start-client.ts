@@ -9,7 +9,7 @@ import { createKonsulFsm } from "../../fsm/index.ts";
 import { agentNodeFields, Replica } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
 import type { Connections } from "../../transport/index.ts";
-import { AuditFile } from "../audit-file.ts";
+import { auditFileOf, type AuditFile } from "../audit-file.ts";
 import type { CertificateFiles } from "../certificates.ts";
 import { apisOf, forOwnHosts, guardsOf } from "../compose-http.ts";
 import { STREAM_PROTOCOL, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
@@ -114,7 +114,7 @@ class ClientAgent implements Agent {
       clusterVersion: this.#replica.clusterVersion.bind(this.#replica),
     });
     this.#requests = new RequestMetrics(files.metrics);
-    this.#audit = config.auditFile === "" ? undefined : new AuditFile(config.auditFile, logger);
+    this.#audit = auditFileOf(options);
     this.#process = observeProcess(files.metrics, clock, clock.wall() - performance.now());
     this.#observeCache();
     this.#serve();

@@ -19,7 +19,7 @@ import type { Identity, RaftNode } from "../../node/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
 import { collectDiskThreads } from "../../storage/index.ts";
 import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
-import { AuditFile } from "../audit-file.ts";
+import { auditFileOf } from "../audit-file.ts";
 import { certificateEnds } from "../certificates.ts";
 import { startDns } from "../start-dns.ts";
 import type { NodeStart } from "../start-options.ts";
@@ -121,7 +121,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const endInsight = observeInsight(metrics, insight, replica);
   const stopNode = (): void => stopRequest.emit(undefined);
   const lasting = { ...rememberForClients(parts, machines), startedAtMs, insight, stopNode, clocks, fullDisks };
-  const file = config.auditFile === "" ? undefined : new AuditFile(config.auditFile, logger);
+  const file = auditFileOf(options);
   const audit = file?.write.bind(file);
   const serve = (): void =>
     server.serve(composeHttp(serverContext(parts, keepers, lasting), { config, peers, machines, requests, audit }));
