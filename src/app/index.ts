@@ -95,6 +95,7 @@ export {
   checkKnown,
   historyOf,
   indexOf,
+  isCutByFullDisk,
   isoOf,
   knownSince,
   whileKnown,

@@ -1139,6 +1139,8 @@ export interface KeyVersions {
   readonly more: boolean;
   /** False: the key may have had versions that the history does not retain. */
   readonly complete: boolean;
+  /** A full disk is why this server does not know older versions. */
+  readonly lost_to_full_disk?: boolean;
   /** `history.exclude` covers the key, so its past versions count as erased. */
   readonly excluded?: boolean;
 }

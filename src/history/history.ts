@@ -11,7 +11,7 @@ import type { IndexAt } from "./index-at.ts";
 import { Recorder } from "./recorder.ts";
 import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, OldRowsPage, OldRowsQuery } from "./scan.ts";
 import type { IndexTime } from "./times-table.ts";
-import type { Backfill, HistoryLimits, HistoryState } from "./worker-protocol.ts";
+import type { Backfill, HistoryLimits, HistoryState, Skip } from "./worker-protocol.ts";
 
 export interface HistoryOptions extends HistoryLimits {
   readonly path: string;
@@ -20,8 +20,12 @@ export interface HistoryOptions extends HistoryLimits {
   readonly clock: Clock;
   /** The prefixes whose values are not retained. After a change, call `finishErasures`. */
   readonly excluded?: () => readonly string[];
-  /** The disk is nearly full, so recording pauses. */
   readonly isShortOfSpace: () => boolean;
+  /**
+   * How many bytes of changes are still recorded while space is short or the file fails, if need be in memory. Further
+   * ones leave a gap, which hides all that came before it. Default: none.
+   */
+  readonly spareBytes?: number;
   /** Reports a problem with the file. The server works without it. */
   readonly warn: (message: string) => void;
 }
@@ -50,8 +54,12 @@ export class History {
   /** The changes up to this index were passed to the Worker, or dropped. */
   #passedUntil: LogIndex = 0;
   #waitingBytes = 0;
+  /** How much of `spareBytes` is used. */
+  #spentBytes = 0;
+  /** The last write to the file failed. */
+  #isFailing = false;
   /** Changes were dropped, and the gap is not recorded yet. */
-  #hasDropped = false;
+  #unrecorded: { readonly isDiskFull: boolean } | undefined;
   /** The last index whose changes may have been dropped. */
   #droppedUntil: LogIndex = 0;
   /** The file is known to lack the values of the erasures up to this index. */
@@ -83,7 +91,7 @@ export class History {
       onInstalled: (index) => {
         this.#passedUntil = Math.max(this.#passedUntil, index);
         this.#erase().catch((cause: unknown) => this.#fail(cause));
-        void this.#skip(index);
+        void this.#skip({ until: index, isDiskFull: false });
       },
     });
     this.#recorder = recorder;
@@ -120,14 +128,19 @@ export class History {
 
   /** Deletes the older half of the changes, to free space on a full disk. */
   async shrink(): Promise<void> {
-    await this.#thread.call("shrink", undefined).catch(() => undefined);
+    const floor = await this.#thread.call("shrink", undefined).catch(() => undefined);
+    if (floor !== undefined) this.#options.warn(`Deleted the history up to index ${floor}, because the disk is full`);
   }
 
   async state(): Promise<HistoryState> {
     await this.#flushed();
+    // Only a gap that has ended is backfilled, and there may be no further write to end it.
+    this.#resume();
     const state = await this.#thread.call("state", undefined);
     if (this.#droppedUntil <= state.until) return state;
-    return { ...state, gaps: [...state.gaps, { afterIndex: state.until, until: this.#droppedUntil }] };
+    const gaps = [...state.gaps, { afterIndex: state.until, until: this.#droppedUntil }];
+    const open = this.#unrecorded?.isDiskFull === true ? [this.#droppedUntil] : [];
+    return { ...state, gaps, fullDiskLosses: [...state.fullDiskLosses, ...open] };
   }
 
   /** `time`: Unix time in ms. */
@@ -172,7 +185,9 @@ export class History {
     return this.#thread.call("batches", query);
   }
 
+  /** @throws if the changes cannot be stored now */
   async backfill(part: Backfill): Promise<void> {
+    if (this.#options.isShortOfSpace()) throw new Error("The disk is full");
     await this.#thread.call("backfill", { ...part, erasures: this.#fsm?.erasures() ?? [] });
   }
 
@@ -204,29 +219,48 @@ export class History {
   #append(batch: Batch | undefined, until: LogIndex, time: number): void {
     this.#passedUntil = until;
     const size = batch?.bytes.length ?? 0;
-    const isShort = this.#options.isShortOfSpace();
-    if (isShort || this.#hasDropped || this.#waitingBytes + size > WAITING_BYTES_MAX) {
-      this.#hasDropped = true;
-      this.#droppedUntil = until;
-      // The Worker has caught up, so recording resumes.
-      if (this.#waitingBytes === 0 && !isShort) void this.#skip(until);
-      this.#erase().catch(() => undefined);
-      return;
-    }
+    const { isShortOfSpace, spareBytes = 0 } = this.#options;
+    const isShort = isShortOfSpace();
+    this.#spentBytes = isShort || this.#isFailing ? this.#spentBytes + size : 0;
+    const isTooMuch = this.#spentBytes > spareBytes || this.#waitingBytes + size > WAITING_BYTES_MAX;
+    if (isTooMuch || this.#unrecorded !== undefined) return this.#drop(until, isShort);
     this.#waitingBytes += size;
     const buffer = batch?.bytes.buffer;
     const transfer = buffer instanceof ArrayBuffer ? [buffer] : [];
     void this.#thread
       .call("append", batch === undefined ? { until, time } : { batch, until, time }, transfer)
-      .catch((cause: unknown) => this.#fail(cause))
+      .then(
+        () => (this.#isFailing = false),
+        (cause: unknown) => this.#fail(cause),
+      )
       .finally(() => (this.#waitingBytes -= size));
   }
 
-  async #skip(until: LogIndex): Promise<void> {
+  #drop(until: LogIndex, isShort: boolean): void {
+    if (this.#unrecorded === undefined) {
+      const cause = isShort ? "the disk is full" : "its file is failing or too slow";
+      this.#options.warn(
+        `The history has a gap at index ${until}, because ${cause}. Older versions are unknown on this server until it has fetched the missing changes from another one`,
+      );
+    }
+    this.#unrecorded ??= { isDiskFull: isShort };
+    this.#droppedUntil = until;
+    this.#resume();
+    this.#erase().catch(() => undefined);
+  }
+
+  /** Ends an open gap, if there is space and the Worker has caught up. */
+  #resume(): void {
+    if (this.#unrecorded === undefined || this.#waitingBytes > 0 || this.#options.isShortOfSpace()) return;
+    void this.#skip({ until: this.#droppedUntil, ...this.#unrecorded });
+  }
+
+  async #skip(gap: Skip): Promise<void> {
     try {
-      await this.#thread.call("skip", until);
+      await this.#thread.call("skip", gap);
+      this.#isFailing = false;
       // More changes may have been dropped meanwhile.
-      if (this.#droppedUntil <= until) this.#hasDropped = false;
+      if (this.#droppedUntil <= gap.until) this.#unrecorded = undefined;
     } catch (cause) {
       this.#fail(cause);
     }
@@ -250,7 +284,7 @@ export class History {
   }
 
   #fail(cause: unknown): void {
-    if (!this.#hasDropped) this.#options.warn(`Cannot write the history: ${messageOf(cause)}`);
-    this.#hasDropped = true;
+    if (!this.#isFailing) this.#options.warn(`Cannot write the history: ${messageOf(cause)}`);
+    this.#isFailing = true;
   }
 }

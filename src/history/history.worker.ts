@@ -32,7 +32,7 @@ const handlers: Handlers = {
     return { until: segments.until, latestTime: opened.latestTime, note };
   },
   append: (request) => file().append(request),
-  skip: (until) => file().segments.skip(until),
+  skip: ({ until, isDiskFull }) => file().segments.skip(until, isDiskFull),
   backfill: (request) => file().backfill(request),
   erase: ({ erasures, excluded }) => {
     file().exclude(excluded);

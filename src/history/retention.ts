@@ -24,6 +24,8 @@ export class RetainedHistory {
   readonly #erased = new Set<LogIndex>();
   /** The prefixes whose values are not stored. */
   #excluded: readonly string[] = [];
+  /** Clock readings that could not be written yet. */
+  #unnoted: ClockReading[] = [];
   /** The newest expired change, and the cutoff time for which it was found. */
   #expired: (IndexAt & { readonly cutoff: number }) | undefined;
 
@@ -48,10 +50,11 @@ export class RetainedHistory {
   }
 
   get state(): HistoryState {
-    const { until, gaps, file } = this.segments;
+    const { until, fullDiskLosses, file } = this.segments;
     const floor = this.#floor;
     const begun = floor > this.segments.floor ? this.#expired?.time : this.#begun();
-    return { floor, until, gaps: gaps.filter((gap) => gap.until > floor), sizeBytes: file.sizeBytes, begun };
+    const gaps = this.segments.gaps.filter((gap) => gap.until > floor);
+    return { floor, until, gaps, fullDiskLosses, sizeBytes: file.sizeBytes, begun };
   }
 
   /** The time of the newest change, if it is exact and in the last batch; otherwise 0. */
@@ -164,8 +167,10 @@ export class RetainedHistory {
   }
 
   #note(readings: readonly ClockReading[]): void {
-    for (const reading of readings) this.segments.clock.add(reading);
-    if (readings.length > 0) this.#expired = undefined;
+    this.#unnoted.push(...readings);
+    if (this.#unnoted.length > 0) this.#expired = undefined;
+    for (const reading of this.#unnoted) this.segments.clock.add(reading);
+    this.#unnoted = [];
   }
 
   #erase(erasures: readonly Erasure[]): void {

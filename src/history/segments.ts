@@ -26,6 +26,8 @@ export class Segments {
   #buffered: readonly Batch[] = [];
   #bufferedBytes = 0;
   #until: LogIndex;
+  /** The end of a gap that could not be written yet. Nothing is appended before it is. */
+  #skippedUntil: LogIndex = 0;
 
   /** @throws SQLiteError if the file is corrupt, UnsupportedFormat */
   constructor(path: string) {
@@ -58,9 +60,16 @@ export class Segments {
 
   /** The ranges whose changes are missing, oldest first. */
   get gaps(): readonly IndexRange[] {
-    return this.file.database
+    const written = this.file.database
       .query<IndexRange, []>("SELECT behind AS afterIndex, until FROM gaps ORDER BY until")
       .all();
+    const open = { afterIndex: this.#until, until: this.#skippedUntil };
+    return open.until > open.afterIndex ? [...written, open] : written;
+  }
+
+  /** The last floor and the end of the last gap that a full disk has caused. */
+  get fullDiskLosses(): readonly LogIndex[] {
+    return ["full_disk_floor", "full_disk_gap"].map((name) => Number(this.file.fact(name) ?? 0)).filter((at) => at > 0);
   }
 
   get oldest(): BatchBounds | undefined {
@@ -69,6 +78,12 @@ export class Segments {
 
   /** Adds the newest changes. `until`: nothing else changed up to this index. */
   append(batch: Batch | undefined, until: LogIndex, time: number): void {
+    try {
+      this.skip(this.#skippedUntil);
+    } catch (cause) {
+      this.#skippedUntil = Math.max(this.#skippedUntil, until);
+      throw cause;
+    }
     this.times.note(until, time);
     if (batch !== undefined) {
       this.#buffered = [...this.#buffered, batch];
@@ -79,15 +94,17 @@ export class Segments {
   }
 
   /** Records a gap up to this index, such as one that an installed snapshot leaves. */
-  skip(until: LogIndex): void {
-    const afterIndex = this.until;
+  skip(index: LogIndex, isDiskFull = false): void {
+    const [afterIndex, until] = [this.until, Math.max(this.#skippedUntil, index)];
     if (until <= afterIndex) return;
+    this.#skippedUntil = until;
     this.#flush();
-    this.#until = until;
     this.file.transaction(() => {
       this.file.database.run("INSERT OR REPLACE INTO gaps VALUES (?, ?)", [until, afterIndex]);
       this.file.setFact("until", until);
+      if (isDiskFull) this.file.setFact("full_disk_gap", until);
     });
+    this.#until = until;
   }
 
   /** Adds the newest changes of a gap, which then ends at `afterIndex`. */
@@ -143,15 +160,22 @@ export class Segments {
   }
 
   /** Deletes the oldest segments while the file is larger than this. */
-  trim(bytesMax: number): void {
+  trim(bytesMax: number, isDiskFull = false): void {
     for (let found = this.#stored.oldest; found && this.file.sizeBytes > bytesMax; found = this.#stored.oldest)
-      this.#raiseFloor(found.last, found.ended);
+      this.#raiseFloor(found.last, found.ended, isDiskFull);
   }
 
-  /** Deletes the older half, and frees its disk space. */
-  shrink(): void {
-    this.trim(this.file.sizeBytes / 2);
-    this.file.truncateWal();
+  /** Deletes the older half, and frees its disk space. Returns the new floor; undefined: nothing was deleted. */
+  shrink(): LogIndex | undefined {
+    const before = this.floor;
+    try {
+      this.trim(this.file.sizeBytes / 2, true);
+      this.file.truncateWal();
+    } catch (cause) {
+      // Deleting needs space too, so it may fail midway.
+      if (this.floor === before) throw cause;
+    }
+    return this.floor > before ? this.floor : undefined;
   }
 
   /** Deletes the changes up to an index that has this time, and leaves no copy in the file. */
@@ -180,7 +204,7 @@ export class Segments {
     this.file.close();
   }
 
-  #raiseFloor(floor: LogIndex, time: number): void {
+  #raiseFloor(floor: LogIndex, time: number, isDiskFull = false): void {
     const { file } = this;
     file.transaction(() => {
       this.#stored.deleteUntil(floor);
@@ -191,6 +215,7 @@ export class Segments {
       this.clock.deleteUntil(floor);
       file.setFact("floor", floor);
       file.setFact("floor_time", `${floor} ${time}`);
+      if (isDiskFull) file.setFact("full_disk_floor", floor);
     });
     file.vacuum();
   }

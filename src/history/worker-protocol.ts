@@ -20,9 +20,17 @@ export interface HistoryState {
   /** All changes up to this index are recorded, except for the gaps. */
   readonly until: LogIndex;
   readonly gaps: readonly IndexRange[];
+  /** The last floor and the end of the last gap that a full disk has caused. */
+  readonly fullDiskLosses: readonly LogIndex[];
   readonly sizeBytes: number;
   /** The earliest time at which the state is known: Unix time in ms; undefined: there is no change yet. */
   readonly begun: number | undefined;
+}
+
+/** The changes up to `until` that were not appended are missing. */
+export interface Skip {
+  readonly until: LogIndex;
+  readonly isDiskFull: boolean;
 }
 
 /** Changes from another server. They shrink a gap, which then ends at `afterIndex`. */
@@ -43,13 +51,13 @@ export interface WorkerCalls {
     };
     readonly response: { readonly until: LogIndex; readonly latestTime: number; readonly note: string | undefined };
   };
-  /** New changes. Without a batch: nothing else changed up to `until`. */
+  /** New changes. Without a batch: nothing else changed up to `until`. If the call fails, they stay in memory. */
   append: {
     readonly request: { readonly batch?: Batch; readonly until: LogIndex; readonly time: number };
     readonly response: void;
   };
-  /** Records a gap up to this index. */
-  skip: { readonly request: LogIndex; readonly response: void };
+  /** Records a gap. */
+  skip: { readonly request: Skip; readonly response: void };
   backfill: {
     readonly request: Backfill & { readonly erasures: readonly Erasure[] };
     readonly response: void;
@@ -63,8 +71,8 @@ export interface WorkerCalls {
   trim: { readonly request: { readonly isClockSure: boolean }; readonly response: void };
   /** Makes all changes so far durable. */
   sync: { readonly request: undefined; readonly response: void };
-  /** Deletes the older half, to free disk space. */
-  shrink: { readonly request: undefined; readonly response: void };
+  /** Deletes the older half, to free disk space. Returns the new floor; undefined: nothing was deleted. */
+  shrink: { readonly request: undefined; readonly response: LogIndex | undefined };
   state: { readonly request: undefined; readonly response: HistoryState };
   indexAt: { readonly request: number; readonly response: IndexAt };
   changes: { readonly request: ChangeQuery; readonly response: FoundChanges };

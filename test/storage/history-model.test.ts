@@ -122,7 +122,8 @@ class Server {
       lineage: "c",
       clock,
       isShortOfSpace: () => this.isShortOfSpace,
-      warn: (message) => expect.unreachable(message),
+      spareBytes: 10_000,
+      warn: (message) => expect(message).toMatch(/^The history has a gap at index \d+, because the disk is full/),
       ...limits,
     });
     await this.history.open(this.fsm);

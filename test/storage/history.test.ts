@@ -5,7 +5,7 @@ import { Database } from "bun:sqlite";
 import { afterAll, describe, expect, test } from "bun:test";
 import { openHistory } from "../../src/agent/server/open-history.ts";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
-import { keyAt } from "../../src/app/index.ts";
+import { checkKnown, keyAt } from "../../src/app/index.ts";
 import { createPrng, EMPTY_BYTES, fromUtf8, utf8 } from "../../src/base/index.ts";
 import { BackupRows, createKonsulFsm, readKvRow, readState } from "../../src/fsm/index.ts";
 import { applyNext, drain, randomLog, restoreFrom } from "../../src/fsm/testing/log.ts";
@@ -96,6 +96,55 @@ describe("the history", () => {
     const { gaps, until } = await write();
     expect([gaps[0]?.afterIndex, until]).toEqual([before.until, fsm.appliedIndex]);
     await history.close();
+  });
+
+  test("records a few changes on a full disk, and names the disk as the cause of a gap or a deletion", async () => {
+    const fsm = createKonsulFsm();
+    let isShort = false;
+    const { history, warnings } = await follow("spare", fsm, { isShortOfSpace: () => isShort, spareBytes: 100_000 });
+    const read = async () => checkKnown({ replica: { fsm }, history }, 1).catch(({ message }) => message);
+    const write = async (count) => {
+      for (let at = 0; at < count; at += 1) set(fsm, "a", hex(crypto.getRandomValues(new Uint8Array(16_384))));
+      await history.sync();
+    };
+    // Each shortage has the whole allowance.
+    for (const isFull of [false, true, false, true]) {
+      isShort = isFull;
+      await write(2);
+    }
+    expect([await read(), warnings]).toEqual([undefined, []]);
+    await write(2);
+    expect(await read()).toContain("a gap up to index 10, because its disk was full");
+    expect(warnings).toEqual([expect.stringContaining("a gap at index 10, because the disk is full")]);
+    isShort = false;
+    expect(await history.state()).toMatchObject({ until: 10, gaps: [{ afterIndex: 8, until: 10 }] });
+    expect(await read()).toContain("a gap up to index 10, because its disk was full");
+    await write(2);
+    await history.shrink();
+    await history.shrink();
+    expect(await read()).toContain("It deleted older changes, because its disk was full");
+    expect(warnings.at(-1)).toBe("Deleted the history up to index 12, because the disk is full");
+    await history.close();
+  });
+
+  test("keeps what its file does not take, and never forgets a gap that it could not write", () => {
+    const segments = new Segments(":memory:");
+    const append = (index, size) => {
+      const writer = new BatchWriter();
+      writer.entry({ index, time: 0, dating: "exact", by: "" });
+      writer.row(KV, crypto.getRandomValues(new Uint8Array(size)), undefined, undefined);
+      segments.append({ first: index, last: index, begun: 0, ended: 0, bytes: writer.release() }, index, 0);
+    };
+    segments.file.database.run("PRAGMA max_page_count = 1");
+    expect(() => append(1, 600_000)).toThrow("full");
+    expect(() => segments.skip(5)).toThrow("full");
+    expect(() => append(6, 1)).toThrow("full");
+    expect(segments.gaps).toEqual([{ afterIndex: 1, until: 6 }]);
+    segments.file.database.run("PRAGMA max_page_count = 100000");
+    append(7, 1);
+    const kept = [...segments.read({ afterIndex: 0, until: 7 })].flatMap((bytes) => [...readBatch(bytes)]);
+    expect([kept.map(({ index }) => index), segments.gaps]).toEqual([[1, 7], [{ afterIndex: 1, until: 6 }]]);
+    segments.close();
   });
 
   test("rejects a read at an index that expires during the search", async () => {
@@ -381,7 +430,7 @@ describe("the history", () => {
   });
 
   test("stays intact and disabled while another program keeps the file from being opened", async () => {
-    const config = { dataDir: folder, history: { keptMs: 1e9, bytesMax: 1e9 } };
+    const config = { dataDir: folder, history: { keptMs: 1e9, bytesMax: 1e9 }, limits: { diskReserveBytes: 0 } };
     const warnings = [];
     const logger = { warn: (message) => warnings.push(message) };
     const terms = { lineage: "c", isShortOfSpace: () => false };

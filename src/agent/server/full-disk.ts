@@ -1,7 +1,6 @@
 import { EMPTY_BYTES, repeat, type Clock } from "../../base/index.ts";
 import { FullDisks } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
-import type { History } from "../../history/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 import type { Replica, ReplicaOptions } from "../../replica/index.ts";
 import { bytesMissingIn, roomIn, type Room } from "../../storage/index.ts";
@@ -53,10 +52,10 @@ export function diskChecks(
 }
 
 /**
- * While the disk is full, deletes the oldest history and takes snapshots: only then can the log be compacted and free
+ * While the disk is full, takes snapshots: only then can the log be compacted and free
  * the space of deleted data. Returns a function that stops this.
  */
-export function reclaimDiskSpace(clock: Clock, replica: Replica, history: History | undefined): () => void {
+export function reclaimDiskSpace(clock: Clock, replica: Replica): () => void {
   let [pauseMs, done, isTaking] = [PAUSE_MS_MIN, -1, false];
   const take = async (index: number): Promise<void> => {
     const begun = clock.now();
@@ -71,9 +70,7 @@ export function reclaimDiskSpace(clock: Clock, replica: Replica, history: Histor
     () => pauseMs,
     () => {
       const { appliedIndex } = replica.fsm;
-      if (isTaking || !replica.isDiskFull()) return;
-      void history?.shrink();
-      if (appliedIndex === done) return;
+      if (isTaking || !replica.isDiskFull() || appliedIndex === done) return;
       isTaking = true;
       void take(appliedIndex);
     },

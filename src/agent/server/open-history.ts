@@ -6,6 +6,10 @@ import type { KonsulFsm } from "../../fsm/index.ts";
 import type { SnapshotStore } from "../../node/index.ts";
 import type { NodeStart } from "../start-options.ts";
 
+/** The history's share of the disk reserve. The rest is for deletes, and for the snapshot after them. */
+const SPARE_SHARE = 1 / 16;
+const SPARE_BYTES_MIN = 1024 * 1024;
+
 /** Opens `history.db`. Undefined: the history is disabled, or cannot be opened now. */
 export async function openHistory(
   { config, clock, logger, isDev }: NodeStart,
@@ -24,7 +28,8 @@ export async function openHistory(
   }
   const warn = (message: string): void => logger.warn(message);
   const excluded = (): readonly string[] => config.history.exclude;
-  const history = new History({ path, keptMs, bytesMax, excluded, lineage, clock, isShortOfSpace, warn });
+  const spareBytes = Math.max(SPARE_BYTES_MIN, config.limits.diskReserveBytes * SPARE_SHARE);
+  const history = new History({ path, keptMs, bytesMax, excluded, lineage, clock, isShortOfSpace, spareBytes, warn });
   try {
     await history.open(fsm);
     return history;

@@ -49,6 +49,7 @@ import type { Peers } from "./peers.ts";
 import { observeRaft } from "./raft-metrics.ts";
 import { recordRemoval } from "./record-removal.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
+import { shrinkHistoryOnFullDisk } from "./shrink-history.ts";
 import { startHistory } from "./start-history.ts";
 
 /** How long shutdown waits for the trace collector. */
@@ -110,7 +111,8 @@ export function startApplication(given: ApplicationParts): NodeAgent {
     shareHistory(parts),
     detectSplitBrain(parts),
     fullDisks.stop.bind(fullDisks),
-    reclaimDiskSpace(clock, replica, history),
+    reclaimDiskSpace(clock, replica),
+    history && !isDev ? shrinkHistoryOnFullDisk({ clock, config, replica, history }) : undefined,
   ];
   const keepers = startKeepers(options, { node, replica, metrics, fullDisks, clocks });
   const { hasFullDisk } = keepers;

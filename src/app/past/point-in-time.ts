@@ -43,6 +43,11 @@ export function knownSince({ floor, gaps }: HistoryState): LogIndex {
   return Math.max(floor, ...gaps.map(({ until }) => until));
 }
 
+/** Whether a full disk is why the changes up to `knownSince` are unknown. */
+export function isCutByFullDisk(state: HistoryState): boolean {
+  return state.fullDiskLosses.includes(knownSince(state));
+}
+
 /** @throws ApiError if this server has not applied the index yet */
 export function checkReached(context: Context, index: LogIndex): void {
   const now = context.replica.fsm.stateIndex;
@@ -72,10 +77,12 @@ export async function whileKnown<Found>(
 function unknown(what: string, state: HistoryState): ApiError {
   const { begun, floor, gaps } = state;
   const begins = begun === undefined ? "" : ` Its history begins at ${isoOf(begun)}.`;
+  const cause = isCutByFullDisk(state) ? ", because its disk was full" : "";
+  const limit = cause === "" ? " history.keep and history.max_bytes limit it" : ` It deleted older changes${cause}`;
   const why =
     gaps.length > 0
-      ? ` Its history has a gap up to index ${knownSince(state)}; another server may have those changes`
-      : `${begins}${floor > 0 ? " history.keep and history.max_bytes limit it" : ""}`;
+      ? ` Its history has a gap up to index ${knownSince(state)}${cause}; another server may have those changes`
+      : `${begins}${floor > 0 ? limit : ""}`;
   return new ApiError("forgotten", `This server does not know ${what}.${why}`);
 }
 

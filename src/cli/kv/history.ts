@@ -27,13 +27,18 @@ async function versions(args: ParsedArgs, key: string): Promise<number> {
   ]);
   if (rows.length === 0) {
     const hint = key.endsWith("/") ? `.${prefixHint(args, key)}` : "";
-    return printResult(args, body, { note: `No changes of ${printable(key)} are known${hint}` });
+    return printResult(args, body, { note: `No changes of ${printable(key)} are known${lossOf(body)}${hint}` });
   }
-  const unknown = body["complete"] === false ? ["Older versions are not known"] : [];
+  const unknown = body["complete"] === false ? [`Older versions are not known${lossOf(body)}`] : [];
   const excluded =
     body["excluded"] === true ? ["Past values of this key are not retained: history.exclude covers it"] : [];
   const note = [...excluded, ...(body["more"] === true ? ["--limit shows older versions"] : unknown)];
   return printResult(args, body, { text: table(["TIME", "INDEX", "KIND", "BY", "VALUE"], rows), note });
+}
+
+/** Ends a sentence about unknown versions with the cause, unless that is the retention. */
+export function lossOf(body: Fields): string {
+  return body["lost_to_full_disk"] === true ? ", because the server lost history when its disk was full" : "";
 }
 
 /** The newest changes under a prefix. */

@@ -7,7 +7,7 @@ import { plural } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { commandText } from "./command-text.ts";
-import { differencePages, prefixHint } from "./history.ts";
+import { differencePages, lossOf, prefixHint } from "./history.ts";
 import { pathOf, scopeOf } from "./keys.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
 import { timeFlag, type TimeFlag } from "./time-flag.ts";
@@ -82,13 +82,14 @@ async function revertParameters(
   { to, until }: Times,
 ): Promise<Record<string, string> | undefined> {
   if (to !== undefined && until === undefined) return { revert: to.parameter() };
-  const versions = await newestVersions(client, key, to === undefined);
+  const body = await newestVersions(client, key, to === undefined);
+  const versions = listIn(body, "versions");
   const [newest] = versions;
   const previous = versions.findIndex((version) => !isSameVersion(version, newest));
   if (to === undefined && previous === -1) {
     const hint = key.endsWith("/") ? `.${prefixHint(args, key)}` : "";
     const same = versions.length > 1 ? `: its last ${versions.length} versions are identical` : "";
-    throw new CommandFailed(`No earlier version of ${printable(key)} is known${same}${hint}`);
+    throw new CommandFailed(`No earlier version of ${printable(key)} is known${lossOf(body)}${same}${hint}`);
   }
   const index = Number(newest?.["modify_index"]);
   const revertTo = to?.parameter() ?? String(Number(versions[previous - 1]?.["modify_index"]) - 1);
@@ -100,15 +101,15 @@ async function revertParameters(
 }
 
 /** Newest first. `wantsOther`: up to one that differs from the newest, if the API lists that many. */
-async function newestVersions(client: Client, key: string, wantsOther: boolean): Promise<readonly Fields[]> {
-  let versions: readonly Fields[] = [];
+async function newestVersions(client: Client, key: string, wantsOther: boolean): Promise<Fields> {
+  let body: Fields = {};
   for (const limit of VERSION_LIMITS) {
-    const body = await client.json("GET", pathOf(key, { versions: "true", limit, consistent: "true" }));
-    versions = listIn(body, "versions");
+    body = await client.json("GET", pathOf(key, { versions: "true", limit, consistent: "true" }));
+    const versions = listIn(body, "versions");
     const [newest] = versions;
     if (!wantsOther || body["more"] === false || versions.some((version) => !isSameVersion(version, newest))) break;
   }
-  return versions;
+  return body;
 }
 
 /** A deletion has none of these fields. */

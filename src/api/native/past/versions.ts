@@ -2,6 +2,7 @@ import {
   diffValues,
   historyOf,
   isExcluded,
+  isCutByFullDisk,
   knownSince,
   leaseOf,
   rowOf,
@@ -22,6 +23,7 @@ export interface Versions {
   readonly more: boolean;
   /** False: the key may have had older versions, before the history begins or in a gap. */
   readonly complete: boolean;
+  readonly lost_to_full_disk?: true;
   readonly excluded?: true;
 }
 
@@ -72,6 +74,7 @@ export async function versionsOf(
     versions,
     more,
     complete: afterIndex === 0 && (await history.state()).floor === 0,
+    ...(isCutByFullDisk(state) && { lost_to_full_disk: true }),
     ...(isExcluded(context, key) && { excluded: true }),
   };
 }

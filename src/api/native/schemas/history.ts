@@ -55,6 +55,7 @@ const KEY_VERSIONS = model("KeyVersions", "with `versions`: the history of the k
   versions: array(KEY_VERSION, "newest first"),
   more: boolean("`limit` left out older versions"),
   complete: boolean("false: the key may have had versions that the history does not retain"),
+  "lost_to_full_disk?": boolean("a full disk is why this server does not know older versions"),
   "excluded?": boolean("`history.exclude` covers the key, so its past versions count as erased"),
 });
 
