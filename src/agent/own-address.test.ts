@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { applyReload, loadConfig, setOwnAddress } from "../config/index.ts";
 import { parseHostPort } from "../transport/index.ts";
+import { JoinAddresses } from "./join-addresses.ts";
 import { findOwnAddress, untilOwnAddress } from "./own-address.ts";
 
 const NAMES = {
@@ -41,6 +42,12 @@ test.each([
   ["an unresolved name may be its own", "gone b", {}, "not-yet: cannot resolve gone: ENOTFOUND"],
   ["or that of a lost server", "gone b", { isPatient: false }, "10.0.1.10:7000"],
   ["a member starts without DNS", "gone", { isPatient: false, knownPeers: ["10.0.1.11:7000"] }, "10.0.1.10:7000"],
+  [
+    "an unresolved SRV name is no empty list",
+    "",
+    { isPending: true, isPatient: false },
+    "not-yet: the join addresses are not resolved yet",
+  ],
   ["no route", "192.0.2.1", {}, "not-yet: there is no route to 192.0.2.1:7000"],
   ["two listed", "a 172.17.0.1", {}, "ambiguous: the join addresses of this host give a and 172.17.0.1"],
   ["two routes", "b 172.17.0.2", {}, "ambiguous: the routes to the other servers give 10.0.1.10 and 172.17.0.1"],
@@ -68,7 +75,8 @@ test("a server waits for its address, says why once, and does not wait for a los
   const logger = { info: () => undefined, warn: (_, { why }) => warnings.push(why) };
   const resolve = async (name) => (now < 30_000 ? Promise.reject(new Error("no DNS")) : NETWORK.resolve(name));
   const config = load("advertise_addr: auto, join_addresses: ['gone:7000', 'b:7000']").value;
-  const found = await untilOwnAddress({ config, clock, logger }, { ...NETWORK, resolve });
+  const joins = new JoinAddresses({ config, clock, logger });
+  const found = await untilOwnAddress({ config, clock, logger, joins }, { ...NETWORK, resolve });
   expect(found.value).toBe("10.0.1.10:7000");
   expect(warnings).toEqual(["cannot resolve gone: no DNS; cannot resolve b: no DNS", "cannot resolve gone: ENOTFOUND"]);
 });

@@ -24,6 +24,8 @@ export interface HostNetwork {
 export interface AddressSearch {
   readonly bind: HostPort;
   readonly joinAddresses: readonly string[];
+  /** An SRV name or a command has had no result yet. */
+  readonly isPending: boolean;
   /** The other members, if this server has been one. Routes to them count if no join address has one. */
   readonly knownPeers: readonly string[];
   /** Whether to wait for names that do not resolve. */
@@ -43,7 +45,7 @@ interface Resolved extends HostPort {
 
 /** Finds the address for `raft.advertise_addr: auto`, and waits for the network. The error is a sentence for the operator. */
 export async function untilOwnAddress(
-  { config, clock, logger }: Pick<StartOptions, "config" | "clock" | "logger">,
+  { config, clock, logger, joins }: Pick<StartOptions, "config" | "clock" | "logger" | "joins">,
   network: HostNetwork = SYSTEM_NETWORK,
 ): Promise<Result<string, string>> {
   const bind = parseHostPort(config.raft.bindAddress);
@@ -52,7 +54,8 @@ export async function untilOwnAddress(
   let patientUntil = Infinity;
   let logged = { why: "", at: 0 };
   for (; ; await pause(clock, POLL_MS)) {
-    const search = { bind, joinAddresses: config.raft.joinAddresses, knownPeers, isPatient: true };
+    if (isEverywhere(bind)) await joins.refresh();
+    const search = { bind, joinAddresses: joins.current, isPending: !joins.isComplete, knownPeers, isPatient: true };
     let found = await findOwnAddress(search, network);
     if (found.kind === "not-yet" && found.why === logged.why && clock.now() >= patientUntil) {
       const anyway = await findOwnAddress({ ...search, isPatient: false }, network);
@@ -74,12 +77,12 @@ export async function untilOwnAddress(
 /** One attempt: the bind address, else the join address of this host, else the route to the other servers. */
 export async function findOwnAddress(search: AddressSearch, network: HostNetwork): Promise<OwnAddress> {
   const { bind, joinAddresses, knownPeers, isPatient } = search;
-  if (bind.host !== "0.0.0.0" && bind.host !== "::")
-    return { kind: "found", address: withPort(bind.host, bind), source: "raft.bind_addr" };
+  if (!isEverywhere(bind)) return { kind: "found", address: withPort(bind.host, bind), source: "raft.bind_addr" };
   const joins = await resolveAll(joinAddresses, bind, network);
   const listed = listedHosts(joins, bind, network.addresses());
   if (listed.length > 0) return onlyOf(listed, bind, "join addresses of this host");
   const failures = joins.flatMap(({ failure }) => failure ?? []);
+  if (search.isPending) failures.push("the join addresses are not resolved yet");
   if (failures.length > 0 && isPatient) return { kind: "not-yet", why: failures.join("; ") };
   for (const peers of [joins, await resolveAll(knownPeers, bind, network)]) {
     const sources = await sourcesFor(peers, network);
@@ -141,6 +144,10 @@ function onlyOf(hosts: readonly string[], bind: HostPort, source: string): OwnAd
   const [host] = hosts;
   if (host !== undefined && hosts.length === 1) return { kind: "found", address: withPort(host, bind), source };
   return { kind: "ambiguous", why: `the ${source} give ${hosts.join(" and ")}` };
+}
+
+function isEverywhere({ host }: HostPort): boolean {
+  return host === "0.0.0.0" || host === "::";
 }
 
 function canListen(bind: HostPort, ip: string): boolean {

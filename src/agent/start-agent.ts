@@ -7,6 +7,7 @@ import { openTlsFiles, type CertificateFiles } from "./certificates.ts";
 import { startClientAgent } from "./client/start-client.ts";
 import { composeStarting } from "./compose-http.ts";
 import { dataDirectoryProblem } from "./data-directory.ts";
+import { JoinAddresses } from "./join-addresses.ts";
 import { listen } from "./listen.ts";
 import type { Agent } from "./running-agent.ts";
 import { startSecurityReport } from "./security-report.ts";
@@ -27,7 +28,16 @@ const HAND_OVER_MS = 1000;
  * again in the same process, to get its data from the other members. It does not depend on a supervisor for that. The
  * error is a sentence for the operator.
  */
-export async function startAgent(given: Omit<StartOptions, "budget" | "security">): Promise<Result<Agent, string>> {
+export async function startAgent(
+  given: Omit<StartOptions, "budget" | "security" | "joins">,
+): Promise<Result<Agent, string>> {
+  const joins = new JoinAddresses(given);
+  const started = await startParts({ ...given, joins });
+  if (!started.ok) joins.stop();
+  return started;
+}
+
+async function startParts(given: Omit<StartOptions, "budget" | "security">): Promise<Result<Agent, string>> {
   const { dataDir, raft, isClient } = given.config;
   const problem =
     given.isDev || isClient ? undefined : (dataDirectoryProblem(dataDir) ?? dataDirectoryProblem(raft.dataDir));
@@ -107,7 +117,8 @@ class RestartingAgent implements Agent {
   }
 
   async stop(deadline: number): Promise<void> {
-    const { clock } = this.#options;
+    const { clock, joins } = this.#options;
+    joins.stop();
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
     const late = async (): Promise<void> => pause(clock, deadline - clock.now());
     // While the node still works, so that its followers have a leader for the writes that they forward or redirect.
@@ -131,8 +142,8 @@ class RestartingAgent implements Agent {
   }
 
   #onUntrusted(distrust: string): void {
-    const { config, isDev } = this.#options;
-    const hasOthers = config.raft.joinAddresses.length > 0 || readKnownPeers(config.dataDir).length > 0;
+    const { config, isDev, joins } = this.#options;
+    const hasOthers = joins.isConfigured || readKnownPeers(config.dataDir).length > 0;
     if (isDev) return;
     if (config.raft.isEnabled && hasOthers) return void this.#restart({ distrust });
     // Without other members there is no source for the data. But the next process may find the directory intact, since

@@ -6,12 +6,14 @@ import type { Config, Finding } from "../config/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { CertificateFiles } from "./certificates.ts";
 import type { ConsulServices } from "./declared-services.ts";
+import type { JoinAddresses } from "./join-addresses.ts";
 
 export interface StartOptions {
   readonly config: Config;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly budget: Budget;
+  readonly joins: JoinAddresses;
   readonly isDev: boolean;
   /** The last lines of the log. */
   readonly recentLines: () => readonly string[];

@@ -1,5 +1,10 @@
 import { format, pause } from "../base/index.ts";
-import type { BootstrapOptions, BootstrapOutcome } from "./bootstrap-options.ts";
+import {
+  WAITING_FOR_LIST,
+  type BootstrapOptions,
+  type BootstrapOutcome,
+  type ListedServers,
+} from "./bootstrap-options.ts";
 import { discoveredNodesFormat } from "./discovered-nodes.ts";
 import { formationRequestFormat, type Formation } from "./formation.ts";
 import type { JoinState } from "./join-wire.ts";
@@ -14,6 +19,10 @@ interface Pristine {
 }
 
 interface Survey {
+  /** As they were when the survey began. */
+  readonly listed: ListedServers | undefined;
+  /** Unreachable servers that are no longer listed. */
+  readonly vanished: readonly string[];
   readonly pristine: readonly Pristine[];
   readonly silent: readonly string[];
   /** The addresses of nodes that lost the data of a cluster. That cluster may still exist, so none is bootstrapped. */
@@ -32,9 +41,11 @@ interface Survey {
 export async function bootstrapExpected(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
   const { clock, random, formations, note } = options;
   let notedAt = -Infinity;
+  const everListed = new Set<string>();
   for (;;) {
+    if (options.refresh !== undefined) await options.refresh();
     const before = formations.read();
-    const seen = await survey(options);
+    const seen = await survey(options, everListed);
     if (seen.cluster !== undefined) {
       // While this node joins that cluster, it must not help to bootstrap another one.
       const { clusterId, address } = seen.cluster;
@@ -74,6 +85,10 @@ function waitingFor(options: BootstrapOptions, seen: Survey): string {
   if (former.length > 0) {
     return `Waiting: ${former.join(", ")} lost the data of a cluster that may still exist or be recovered, so no new one is bootstrapped`;
   }
+  if (seen.listed?.isPending === true) return WAITING_FOR_LIST;
+  if (seen.vanished.length >= expect) {
+    return `Waiting: ${seen.vanished.join(", ")} were join addresses, are unreachable, and may be a cluster. If they are permanently lost, restart this server`;
+  }
   const replicas = pristine.filter(({ answer }) => answer.isNonVoter).map(({ address }) => address);
   const nonVoters =
     replicas.length === 0
@@ -91,9 +106,10 @@ function waitingFor(options: BootstrapOptions, seen: Survey): string {
 function isForsaken(
   before: Formation | undefined,
   now: Formation | undefined,
-  { pristine, silent, former }: Survey,
+  { pristine, silent, vanished, former }: Survey,
 ): boolean {
-  if (now === undefined || now.isOwn || before?.id !== now.id || silent.length + former.length > 0) return false;
+  if (now === undefined || now.isOwn || before?.id !== now.id || former.length > 0) return false;
+  if (silent.some((address) => address === now.proposer || !vanished.includes(address))) return false;
   return !pristine.some(({ answer }) => answer.isProposer && answer.formation === now.id);
 }
 
@@ -102,6 +118,7 @@ function proposedTo(options: BootstrapOptions, seen: Survey): readonly Pristine[
   const { pristine, silent, former } = seen;
   const { self, expect, formations } = options;
   if (former.length > 0 || awaited(options, seen).length > 0) return undefined;
+  if (seen.listed?.isPending === true || seen.vanished.length >= expect) return undefined;
   const key = `${self.id}~${self.incarnation}`;
   const fitting = pristine.filter(({ answer }) => answer.expect === expect);
   if (fitting.length + 1 < expect) return undefined;
@@ -116,10 +133,11 @@ function proposedTo(options: BootstrapOptions, seen: Survey): readonly Pristine[
 }
 
 /** The listed servers that must still respond. No unlisted server replaces one, since it may be in a cluster. */
-function awaited({ listed, expect }: BootstrapOptions, { silent }: Survey): readonly string[] {
-  const addresses = new Set(listed?.().addresses);
+function awaited({ expect }: BootstrapOptions, { listed, silent }: Survey): readonly string[] {
+  const addresses = new Set(listed?.addresses);
   const missing = silent.filter((address) => addresses.has(address));
-  return missing.length > addresses.size - expect ? missing : [];
+  // The configuration has checked that `expect` is a majority of a fixed list. Nothing limits a changing one.
+  return listed?.isChanging === true || missing.length > addresses.size - expect ? missing : [];
 }
 
 function isAccepted({ outcome }: CallResult): boolean {
@@ -144,11 +162,15 @@ async function propose(options: BootstrapOptions, others: readonly Pristine[]): 
   return false;
 }
 
-async function survey({ calls, self, joinAddresses, found, formations }: BootstrapOptions): Promise<Survey> {
+/** Adds to `everListed`, and asks those too: a list that has shrunk may have dropped the members of a cluster. */
+async function survey(options: BootstrapOptions, everListed: Set<string>): Promise<Survey> {
+  const { calls, self, joinAddresses, found, formations } = options;
+  const listed = options.listed?.();
+  for (const address of listed?.addresses ?? []) everListed.add(address);
   const pristine = new Map<string, Pristine>();
   const [silent, former]: [string[], string[]] = [[], []];
   let cluster: Survey["cluster"];
-  const known = new Set([...joinAddresses(), formations.read()?.proposer ?? self.address]);
+  const known = new Set([...joinAddresses(), ...everListed, formations.read()?.proposer ?? self.address]);
   const addresses = [...known].filter((address) => address !== self.address);
   const asked = addresses.map(async (address) => ({ address, answer: (await askJoinState(calls, address)).standing }));
   for (const { address, answer } of await Promise.all(asked)) {
@@ -158,7 +180,8 @@ async function survey({ calls, self, joinAddresses, found, formations }: Bootstr
     else if (answer.key !== `${self.id}~${self.incarnation}`) pristine.set(answer.key, { address, answer });
   }
   await Promise.all([...pristine.values()].map(async ({ address }) => found.add(await askFound(calls, address))));
-  return { pristine: [...pristine.values()], silent, former, cluster };
+  const vanished = silent.filter((address) => everListed.has(address) && listed?.addresses.includes(address) !== true);
+  return { listed, vanished, pristine: [...pristine.values()], silent, former, cluster };
 }
 
 /** The empty nodes that a peer has discovered. An older release reports none. */

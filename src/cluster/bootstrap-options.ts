@@ -4,6 +4,8 @@ import type { DiscoveredNodes } from "./discovered-nodes.ts";
 import type { FormationStore } from "./formation.ts";
 import type { PeerCalls } from "./peer-calls.ts";
 
+export const WAITING_FOR_LIST = "Waiting for the join addresses to be resolved";
+
 /** How a node without data becomes part of a cluster. */
 export type BootstrapOutcome =
   /** There is no cluster yet: this node creates it. It accepts writes once it has `votersExpected` voters; default 1. */
@@ -14,6 +16,10 @@ export type BootstrapOutcome =
 
 export interface ListedServers {
   readonly addresses: readonly string[];
+  /** They come from DNS or a command: each server may see another part of the list, and a later one. */
+  readonly isChanging?: boolean;
+  /** Some source of addresses has had no result yet. */
+  readonly isPending?: boolean;
 }
 
 export interface BootstrapOptions {
@@ -26,6 +32,8 @@ export interface BootstrapOptions {
   readonly formerCluster: string;
   /** An invitation adds one. */
   readonly joinAddresses: () => readonly string[];
+  /** Updates the join addresses before a round of attempts. */
+  readonly refresh?: (() => Promise<void>) | undefined;
   /** `bootstrap_expect`; 0: off. */
   readonly expect: number;
   /**

@@ -1,6 +1,6 @@
-import { format, pause } from "../base/index.ts";
+import { format, memberKey, pause } from "../base/index.ts";
 import { bootstrapExpected } from "./bootstrap-expect.ts";
-import type { BootstrapOptions, BootstrapOutcome } from "./bootstrap-options.ts";
+import { WAITING_FOR_LIST, type BootstrapOptions, type BootstrapOutcome } from "./bootstrap-options.ts";
 import { joinRequestFormat, joinResponseFormat, WAS_REMOVED, type JoinResponse } from "./join-wire.ts";
 import { ask, askJoinState, tryDecode } from "./peer-calls.ts";
 
@@ -39,29 +39,37 @@ async function start(options: BootstrapOptions): Promise<BootstrapOutcome | unde
  */
 async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
   const { calls, clock, note, self } = options;
-  const silent = new Set(othersOf(options));
-  if (silent.size === 0)
+  const [silent, responded] = [new Set<string>(), new Set<string>()];
+  if (othersOf(options).length === 0 && !isListPending(options))
     note(
       "Starting a new cluster, because raft.bootstrap is set. If this node was a member before, its data is lost: stop it, and start it with raft.join_addresses instead",
     );
   let notedAt = -Infinity;
   for (;;) {
+    if (options.refresh !== undefined) await options.refresh();
+    const isPending = isListPending(options);
+    for (const address of othersOf(options)) if (!responded.has(address)) silent.add(address);
     const asked = [...silent].map(async (address) => ({ address, ...(await askJoinState(calls, address)) }));
     for (const { address, standing } of await Promise.all(asked)) {
       if (standing === undefined) continue;
       if (standing.standing !== "pristine") return undefined;
-      if (standing.isBootstrapping || standing.expect > 0) {
+      // A join address may be another name of this node.
+      const isOther = standing.key !== memberKey(self.id, self.incarnation);
+      if (isOther && (standing.isBootstrapping || standing.expect > 0)) {
         const names = `${self.id} (${self.address}) and ${standing.key} (${address})`;
         const reason = `both ${names} are configured to start a cluster: use bootstrap_expect on all, or bootstrap on one`;
         return { kind: "stop", reason };
       }
       silent.delete(address);
+      responded.add(address);
     }
-    if (silent.size === 0) return { kind: "create" };
+    if (silent.size === 0 && !isPending) return { kind: "create" };
     if (clock.now() - notedAt >= SILENCE_NOTE_EVERY_MS) {
       notedAt = clock.now();
       note(
-        `Waiting to start a cluster: ${[...silent].join(", ")} did not respond yet. If one of them is permanently lost, start this node without join addresses`,
+        isPending
+          ? WAITING_FOR_LIST
+          : `Waiting to start a cluster: ${[...silent].join(", ")} did not respond yet. If one of them is permanently lost, start this node without join addresses`,
       );
     }
     await pause(clock, BACKOFF_MS_MIN);
@@ -73,10 +81,12 @@ async function join(options: BootstrapOptions, attemptsMax: number): Promise<Boo
   const { clock, random, note, self } = options;
   let before = "";
   for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
+    if (options.refresh !== undefined) await options.refresh();
     const addresses = othersOf(options);
     if (addresses.length === 0) {
       if (attempt % NOTE_EVERY === 0) {
-        note(`Waiting for an invitation: on a member, run konsul cluster join --address ${self.address}`);
+        const invitation = `Waiting for an invitation: on a member, run konsul cluster join --address ${self.address}`;
+        note(isListPending(options) ? WAITING_FOR_LIST : invitation);
       }
       await pause(clock, INVITATION_POLL_MS);
       continue;
@@ -124,6 +134,10 @@ async function askForAdmission(options: BootstrapOptions, addresses: readonly st
     if (said?.kind === "ask-leader" && said.address !== "") left.unshift(said.address);
   }
   return { answer, failures };
+}
+
+function isListPending({ listed }: BootstrapOptions): boolean {
+  return listed?.().isPending === true;
 }
 
 function othersOf({ joinAddresses, self }: BootstrapOptions): readonly string[] {

@@ -9,7 +9,8 @@ export interface MovedMembersOptions {
   readonly calls: Pick<PeerCalls, "ask">;
   readonly identity: Identity;
   readonly node: Pick<RaftNode, "status">;
-  readonly joinAddresses: readonly string[];
+  /** Called for each round of the search. */
+  readonly joinAddresses: () => readonly string[];
   /** The member claims this address. It must prove its key when it is dialed. */
   readonly onFound: (member: MemberKey, address: string) => void;
 }
@@ -20,23 +21,24 @@ export interface MovedMembersOptions {
  */
 export function findMovedMembers(options: MovedMembersOptions): () => void {
   const { clock, calls, identity, node, joinAddresses, onFound } = options;
-  const addresses = new Set(joinAddresses);
+  const leaders = new Set<string>();
   const search = { isOver: false };
   const poll = async (address: string): Promise<void> => {
     const { peer, standing } = await askJoinState(calls, address);
     if (search.isOver || peer?.clusterId !== identity.clusterId) return;
     if (node.status().core.unconnected.includes(peer.key)) onFound(peer.key, peer.address);
     // Also ask at the address where the other node sees the leader.
-    if (standing !== undefined && standing.leaderAddress !== "") addresses.add(standing.leaderAddress);
+    if (standing !== undefined && standing.leaderAddress !== "") leaders.add(standing.leaderAddress);
   };
   const pollAgain = async (): Promise<void> => {
     while (!search.isOver) {
       await pause(clock, POLL_MS);
       const { core } = node.status();
-      if (core.leader === undefined && core.unconnected.length > 0) await Promise.all([...addresses].map(poll));
+      if (core.leader !== undefined || core.unconnected.length === 0) continue;
+      await Promise.all([...new Set([...joinAddresses(), ...leaders])].map(poll));
     }
   };
-  if (joinAddresses.length > 0) void pollAgain();
+  void pollAgain();
   return () => {
     search.isOver = true;
   };

@@ -18,7 +18,8 @@ export interface OwnRemovalOptions {
   readonly calls: Pick<PeerCalls, "ask">;
   readonly identity: Identity;
   readonly node: Pick<RaftNode, "status" | "onRemoved">;
-  readonly joinAddresses: readonly string[];
+  /** Called for each round of questions. */
+  readonly joinAddresses: () => readonly string[];
 }
 
 /**
@@ -42,7 +43,7 @@ export function watchOwnRemoval({ clock, calls, identity, node, joinAddresses }:
       const others = [...committedMembership.members].flatMap(([key, { address }]) =>
         key === status.self || address === "" ? [] : address,
       );
-      await Promise.all([...new Set([...others, ...joinAddresses])].map(async (address) => poll(address, status)));
+      await Promise.all([...new Set([...others, ...joinAddresses()])].map(async (address) => poll(address, status)));
     }
   };
   void pollAgain();

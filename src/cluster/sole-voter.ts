@@ -53,7 +53,7 @@ export async function checkSoleVoter(options: SoleVoterOptions): Promise<SoleVot
 
 type Status = SoleVoterOptions["status"];
 
-function isSoleVoter({ core: { role, membership }, self }: Status): boolean {
+export function isSoleVoter({ core: { role, membership }, self }: Status): boolean {
   const voters = [...membership.voters, ...membership.outgoing];
   return role !== "removed" && voters.length > 0 && voters.every((key) => key === self);
 }

@@ -28,7 +28,7 @@ export interface SplitBrainOptions {
   readonly identity: Identity;
   readonly node: RaftNode;
   readonly self: Member;
-  readonly joinAddresses: readonly string[];
+  readonly joinAddresses: () => readonly string[];
   /** Whether this node's cluster has no data. Then it can be abandoned at once. */
   readonly isEmpty: () => boolean;
   /** Called when this node must not continue in its cluster. */
@@ -47,10 +47,8 @@ export interface SplitBrainOptions {
  *   the old epoch may still be a majority and serve old data.
  */
 export function detectSplitBrain(options: SplitBrainOptions): () => void {
-  const watch: Watch = { isOver: false };
-  for (const address of options.joinAddresses) {
-    if (address !== options.self.address) void compare(options, address, watch);
-  }
+  const watch: Watch = { isOver: false, compared: new Set([options.self.address]) };
+  compareNew(options, watch);
   void claimAgain(options, watch);
   return () => {
     watch.isOver = true;
@@ -59,11 +57,22 @@ export function detectSplitBrain(options: SplitBrainOptions): () => void {
 
 interface Watch {
   isOver: boolean;
+  /** The join addresses whose comparison has begun. */
+  readonly compared: Set<string>;
+}
+
+function compareNew(options: SplitBrainOptions, watch: Watch): void {
+  for (const address of options.joinAddresses()) {
+    if (watch.compared.has(address)) continue;
+    watch.compared.add(address);
+    void compare(options, address, watch);
+  }
 }
 
 async function compare(options: SplitBrainOptions, address: string, watch: Watch): Promise<void> {
   const { calls, clock, identity, node, isEmpty, onForeign } = options;
   for (let answers = 0; !watch.isOver; await pause(clock, ASK_AGAIN_MS)) {
+    if (!options.joinAddresses().includes(address)) return void watch.compared.delete(address);
     const { peer, standing } = await askJoinState(calls, address);
     if (watch.isOver) return;
     const leftOut = whyLeftOut(identity, peer);
@@ -82,7 +91,8 @@ async function compare(options: SplitBrainOptions, address: string, watch: Watch
   }
 }
 
-async function claimAgain({ calls, clock, identity, node, onForeign }: SplitBrainOptions, watch: Watch): Promise<void> {
+async function claimAgain(options: SplitBrainOptions, watch: Watch): Promise<void> {
+  const { calls, clock, identity, node, onForeign } = options;
   const claim = async ({ id, address }: Member): Promise<void> => {
     const { peer } = await ask(calls, address, { method: "claim", body: format.encode(claimFormat, id) });
     const leftOut = whyLeftOut(identity, peer);
@@ -91,6 +101,7 @@ async function claimAgain({ calls, clock, identity, node, onForeign }: SplitBrai
   for (;;) {
     await pause(clock, CLAIM_EVERY_MS);
     if (watch.isOver) return;
+    compareNew(options, watch);
     const { core, self } = node.status();
     for (const key of silentMembers(node.status())) {
       const member = core.membership.members.get(key);

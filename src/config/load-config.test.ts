@@ -52,6 +52,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "raft.bootstrap_expect": "3",
   "raft.resync_interval": "1s",
   "raft.join_addresses": "a:1",
+  "raft.join_exec_port": "1",
   client: "true",
   "agents.join_tokens": "a",
   "agents.join_token_file": "a",

@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import { IS_CLIENT } from "./client-agent-settings.ts";
+import { parseJoinSource } from "./join-source.ts";
 import { duration, flag, integer, list, mapped, path, size, text } from "./kinds.ts";
 import { ipVersion } from "./network.ts";
 import { defaultRaftDirectory } from "./raft-directory.ts";
@@ -39,13 +40,15 @@ const JOIN_ADDRESSES = mapped(
   list({
     key: "raft.join_addresses",
     flag: "join",
-    help: "peer addresses (HOST:PORT) of the servers to join, where an IP address or a name with a dot has port 7000 by default; repeatable, or comma-separated",
+    restPrefix: "exec=",
+    help: "the servers to join: peer addresses (HOST:PORT, where an IP address or a name with a dot has port 7000 by default), DNS SRV names, or exec=COMMAND, which prints addresses; repeatable, or comma-separated",
   }),
   (addresses): readonly string[] => addresses.map(withPeerPort),
 );
 
 /** A single word stays an error, as it is more likely a mistake than a host. */
 function withPeerPort(address: string): string {
+  if (parseJoinSource(address) !== undefined) return address;
   if (/^(?:[\w-]+\.[\w.-]+|\[.*\])$/.test(address)) return `${address}:7000`;
   return ipVersion(address) === 6 ? `[${address}]:7000` : address;
 }
@@ -91,6 +94,13 @@ export const RAFT = {
   isBootstrap: IS_BOOTSTRAP,
   bootstrapExpect: BOOTSTRAP_EXPECT,
   joinAddresses: JOIN_ADDRESSES,
+  joinExecPort: integer({
+    key: "raft.join_exec_port",
+    default: "7000",
+    min: 1,
+    max: 65_535,
+    help: "port of an address that an exec= command of raft.join_addresses prints without one",
+  }),
   joinTokens: list({
     key: "raft.join_tokens",
     isReloadable: true,

@@ -14,14 +14,14 @@ export interface RawValue {
  * is an error.
  */
 export function splitValue(
-  { isRepeatable, kind }: Pick<Setting, "isRepeatable" | "kind">,
+  { isRepeatable, kind, restPrefix }: Pick<Setting, "isRepeatable" | "kind" | "restPrefix">,
   text: string,
 ): readonly string[] {
   if (!isRepeatable) return [kind === "path" ? text : text.trim()];
-  return text
-    .split(",")
-    .map((part) => part.trim())
-    .filter((part) => part !== "");
+  const parts = text.split(",");
+  const restAt = restPrefix === undefined ? -1 : parts.findIndex((part) => part.trim().startsWith(restPrefix));
+  if (restAt >= 0) parts.push(parts.splice(restAt).join(","));
+  return parts.map((part) => part.trim()).filter((part) => part !== "");
 }
 
 /**

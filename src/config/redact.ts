@@ -1,4 +1,5 @@
 import type { Config } from "./config.ts";
+import { withoutArguments } from "./join-source.ts";
 
 /** The configuration without secrets, for logs and support bundles. */
 export function redact(config: Config): Config {
@@ -9,7 +10,11 @@ export function redact(config: Config): Config {
     ...config,
     checks: { ...config.checks, commands: hidden(config.checks.commands) },
     acl: { ...config.acl, initialManagementToken, initialManagementTokenHash },
-    raft: { ...config.raft, joinTokens: hidden(config.raft.joinTokens) },
+    raft: {
+      ...config.raft,
+      joinAddresses: config.raft.joinAddresses.map(withoutArguments),
+      joinTokens: hidden(config.raft.joinTokens),
+    },
     agents: { ...config.agents, joinTokens: hidden(config.agents.joinTokens) },
     tracing: { ...config.tracing, endpoint },
   };

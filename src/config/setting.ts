@@ -34,6 +34,8 @@ export interface SettingDefinition<T> {
   readonly max?: number;
   /** A new value takes effect on SIGHUP. Otherwise it needs a restart. */
   readonly isReloadable?: true;
+  /** In a comma-separated list, an item with this prefix takes the rest of the text, with its commas. */
+  readonly restPrefix?: string;
   /** Never printed. */
   readonly isSecret?: boolean;
 }

@@ -36,11 +36,10 @@ export function collectRawValues(sources: Sources): {
   const file = read.ok ? read.value : NO_FILE;
   const values = new Map<string, RawValue>();
   for (const setting of SETTINGS) {
-    const flag = flags.get(flagOf(setting))?.join(",");
+    const flag = flags.get(flagOf(setting))?.flatMap((text) => splitValue(setting, text));
     const variable = readVariable(environment, variableOf(setting));
     const inFile = file.values.get(setting.key);
-    if (flag !== undefined)
-      values.set(setting.key, { texts: splitValue(setting, flag), source: `--${flagOf(setting)}` });
+    if (flag !== undefined) values.set(setting.key, { texts: flag, source: `--${flagOf(setting)}` });
     else if (variable !== undefined)
       values.set(setting.key, { texts: splitValue(setting, variable), source: variableOf(setting) });
     else if (inFile !== undefined) values.set(setting.key, inFile);

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { ok } from "../base/index.ts";
 import type { Config } from "./config.ts";
+import { joinSourceError, parseJoinSource } from "./join-source.ts";
 import { isLoopback, parseNetwork } from "./network.ts";
 import { raftDirectoryError } from "./raft-directory.ts";
 import type { RawValue } from "./raw-value.ts";
@@ -248,7 +249,11 @@ function checkNames(raft: Config["raft"], report: Report): void {
 
 function checkJoinAddresses({ joinAddresses }: Config["raft"], report: Report): void {
   for (const address of joinAddresses) {
-    if (!isHostPort(address)) report("raft.join_addresses", `must be HOST:PORT: current value is "${address}"`);
+    const source = parseJoinSource(address);
+    const problem = source && joinSourceError(source);
+    if (problem !== undefined) report("raft.join_addresses", problem);
+    if (source === undefined && !isHostPort(address))
+      report("raft.join_addresses", `must be HOST:PORT, a DNS SRV name or exec=COMMAND: current value is "${address}"`);
   }
 }
 
@@ -289,6 +294,8 @@ function checkExpected({ raft, isAddressAuto }: Config, report: Report, arePeers
   if (expected > 0 && raft.isBootstrap) {
     report("raft.bootstrap_expect", "conflicts with raft.bootstrap: set only one of them");
   }
+  // The number of servers is known only at run time, where the bootstrap guards against a second cluster.
+  if (joinAddresses.some((entry) => parseJoinSource(entry) !== undefined)) return;
   if (expected > 1 && joinAddresses.length === 0 && !arePeersDiscovered) {
     report("raft.bootstrap_expect", "needs the other servers' addresses: set raft.join_addresses (--join)");
   } else if (expected > 0 && (isTooFew || (expected > serverCount && !arePeersDiscovered))) {

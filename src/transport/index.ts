@@ -6,7 +6,7 @@ export { FRAME_BYTES_MAX, writeFrame } from "./frame.ts";
 export { createNoTransport } from "./no-transport.ts";
 export { machineId, mintPeerKey, peerKeyFrom, peerKeyOf, type PeerKey } from "./peer-key.ts";
 export { parseHostPort, type HostPort } from "./host-port.ts";
-export { resolveName } from "./resolve.ts";
+export { resolveName, resolveService } from "./resolve.ts";
 export { createTcpTransport } from "./tcp-transport.ts";
 export type { SelfIntroduction, TcpTransport, TcpTransportOptions } from "./transport-options.ts";
 export { certificateProblems, type CertificateUse, type TrustEnd } from "./certificate-chain.ts";

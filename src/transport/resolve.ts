@@ -1,6 +1,7 @@
 import { getServers, setServers } from "node:dns";
-import { lookup } from "node:dns/promises";
+import { lookup, resolveSrv } from "node:dns/promises";
 import { existsSync, readFileSync } from "node:fs";
+import type { HostPort } from "./host-port.ts";
 
 const SETTINGS = "/etc/resolv.conf";
 
@@ -10,14 +11,24 @@ const SETTINGS = "/etc/resolv.conf";
  * system is only asked for names that DNS does not know, such as those of mDNS. @throws Error
  */
 export async function resolveName(host: string): Promise<readonly string[]> {
-  // The runtime reads the settings only once.
-  const servers = serversNow();
-  if (servers.length > 0 && servers.join() !== getServers().join()) setServers(servers);
+  followSettings();
   const found = await Bun.dns.lookup(host).catch(async (cause: unknown) => {
     if (isUnknown(cause)) return lookup(host, { all: true });
     throw cause;
   });
   return [...new Set(found.map(({ address }) => address))];
+}
+
+/** The targets of a name's SRV records. @throws Error */
+export async function resolveService(name: string): Promise<readonly HostPort[]> {
+  followSettings();
+  return (await resolveSrv(name)).map(({ name: host, port }) => ({ host, port }));
+}
+
+/** The runtime reads the settings only once. */
+function followSettings(): void {
+  const servers = serversNow();
+  if (servers.length > 0 && servers.join() !== getServers().join()) setServers(servers);
 }
 
 function serversNow(): readonly string[] {

@@ -33,6 +33,9 @@ class World {
   joinsOf = (_address: string): readonly string[] => this.addresses;
   /** Set if any number of servers may share the settings. */
   listedOf: ((address: string) => ReturnType<NonNullable<BootstrapOptions["listed"]>>) | undefined;
+  isBootstrap = false;
+  /** Other names of the addresses. */
+  readonly aliases = new Map<string, string>();
   lossChance: number;
   /** Pairs "from to" whose link is cut. */
   readonly cut = new Set<string>();
@@ -75,7 +78,7 @@ class World {
       random: () => this.#prng.between(0, 1000) / 1000,
       calls: this.#calls(address, life),
       self,
-      isBootstrap: false,
+      isBootstrap: this.isBootstrap,
       joinAddresses: () => [...this.joinsOf(address), ...found.addresses],
       expect: this.#expect,
       listed: this.listedOf && (() => this.listedOf(address)),
@@ -115,7 +118,8 @@ class World {
     const { clock } = this;
     return {
       call: () => undefined,
-      ask: (to, { method, body, timeoutMs }, done) => {
+      ask: (name, { method, body, timeoutMs }, done) => {
+        const to = this.aliases.get(name) ?? name;
         let isOver = false;
         const finish = (outcome: Parameters<typeof done>[0]): void => {
           if (isOver || this.#lives.get(from) !== life) return;
@@ -146,7 +150,7 @@ class World {
       {
         clock: this.clock,
         self,
-        isBootstrap: false,
+        isBootstrap: this.isBootstrap,
         expect: this.#expect,
         formerCluster: "",
         formations: this.#store(address),
@@ -274,3 +278,77 @@ test("extra servers and a listed one that lost its disk make no cluster while th
   world.clock.advance(200_000);
   expect(new Set(world.addresses.map((address) => world.clusterOf(address)))).toEqual(new Set([world.clusterOf(b)]));
 });
+
+/** Each server has its own latest result of a lookup. */
+function withChangingLists(world: World): Map<string, readonly string[]> {
+  const lists = new Map<string, readonly string[]>();
+  world.joinsOf = (address) => lists.get(address) ?? [];
+  world.listedOf = (address) => ({
+    addresses: world.joinsOf(address),
+    isChanging: true,
+    isPending: !lists.has(address),
+  });
+  return lists;
+}
+
+test.each([
+  ["any part of fewer than twice the expected servers", 5, 0],
+  ["a part of many servers that has one in common", 8, 1],
+])("lists that change to %s never make two clusters", (_, size, common) => {
+  for (let seed = 1; seed <= 150; seed += 1) {
+    const prng = createPrng(seed);
+    const world = new World(prng, size, 3, prng.pick([0, 0.1]));
+    const lists = withChangingLists(world);
+    for (let step = 0; step < 60; step += 1) {
+      const address = prng.pick(world.addresses);
+      if (prng.chance(0.5)) world.start(address);
+      lists.set(
+        address,
+        world.addresses.filter((__, at) => at < common || prng.chance(0.3)),
+      );
+      const lost = prng.chance(0.4) ? world.addresses.filter(() => prng.chance(0.6)) : [];
+      for (const to of lost) world.cut.add(`${address} ${to}`);
+      if (prng.chance(0.1)) world.cut.clear();
+      world.clock.advance(prng.between(1, 3000));
+    }
+    world.cut.clear();
+    world.lossChance = 0;
+    for (const address of world.addresses) lists.set(address, world.addresses);
+    for (const address of world.addresses) world.start(address);
+    world.clock.advance(200_000);
+    const clusters = new Set(world.addresses.map((address) => world.clusterOf(address)));
+    expect([seed, world.creators.length, clusters.size, clusters.has(undefined)]).toEqual([seed, 1, 1, false]);
+  }
+});
+
+test.each([
+  [2, "stay listed", 0],
+  [3, "vanish from the list", 0],
+  [2, "vanish from the list", 1],
+])("three new servers, beside %d unreachable ones that %s, make %d clusters", (count, fate, clusters) => {
+  const world = new World(createPrng(1), 3 + count, 3, 0);
+  const lists = withChangingLists(world);
+  const fresh = world.addresses.slice(0, 3);
+  for (const address of fresh) lists.set(address, world.addresses);
+  for (const address of fresh) world.start(address);
+  world.clock.advance(20_000);
+  if (fate !== "stay listed") for (const address of fresh) lists.set(address, fresh);
+  world.clock.advance(200_000);
+  expect(world.creators.length).toBe(clusters);
+});
+
+test.each([false, true])(
+  "a server that may start alone waits for its list, which names it (bootstrap: %p)",
+  (isBootstrap) => {
+    const world = new World(createPrng(1), 1, isBootstrap ? 0 : 1, 0);
+    world.isBootstrap = isBootstrap;
+    const lists = withChangingLists(world);
+    world.start("h0:1");
+    world.clock.advance(60_000);
+    expect(world.creators).toEqual([]);
+    world.aliases.set("name:1", "h0:1");
+    lists.set("h0:1", ["name:1"]);
+    world.clock.advance(60_000);
+    expect([world.creators, world.stops]).toEqual([["h0:1"], []]);
+  },
+);

@@ -338,7 +338,7 @@ export class Process implements Running {
       calls: askMembers(this.#world, this, this.#random.fork()),
       identity,
       node,
-      joinAddresses: [],
+      joinAddresses: () => [],
     });
     const { options, ledger, scheduler } = this.#world;
     this.full = createFullNode(this, {

@@ -152,6 +152,12 @@ export class Link {
     this.#connect();
   }
 
+  /** Begins a new pass over the addresses, without the backoff. */
+  onNewAddresses(): void {
+    this.#untried = [];
+    this.#connect();
+  }
+
   /** Has the server send what the cache lacks. */
   sayHello(): void {
     if (this.#main !== undefined) this.#sendHello(this.#main);

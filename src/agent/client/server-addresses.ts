@@ -13,9 +13,9 @@ export class ServerAddresses {
   readonly #joined = new Set<string>();
   #members: readonly string[] = [];
 
-  constructor({ config, logger, isDev }: Pick<StartOptions, "config" | "logger" | "isDev">) {
-    this.#configured = () => config.raft.joinAddresses;
-    const isStored = !isDev && config.raft.joinAddresses.length === 0;
+  constructor({ config, logger, isDev, joins }: Pick<StartOptions, "config" | "logger" | "isDev" | "joins">) {
+    this.#configured = () => joins.current;
+    const isStored = !isDev && !joins.isConfigured;
     this.#file = new StateFile(isStored ? join(config.dataDir, "servers.json") : undefined, (why) =>
       logger.warn("Cannot persist the addresses of the servers", { why }),
     );

@@ -98,6 +98,7 @@ class ClientAgent implements Agent {
     });
     this.#addresses = new ServerAddresses(options);
     this.#link = this.#createLink(connections);
+    options.joins.onChange(() => this.#link.onNewAddresses());
     this.#services = this.#createServices(self);
     const file = new StateFile(options.isDev ? undefined : join(config.dataDir, "rights.json"), (why) =>
       logger.warn("Cannot persist the cached permissions", { why }),
@@ -121,7 +122,11 @@ class ClientAgent implements Agent {
     this.#stopDns = this.#startDns();
     if (config.raft.nodeId !== "")
       logger.warn("raft.node_id has no effect on a client agent: its ID is derived from its key", { id });
-    if (this.#addresses.all.length === 0) logger.warn("This client agent knows no server, and waits for a join");
+    if (this.#isWaitingForJoin) logger.warn("This client agent knows no server, and waits for a join");
+  }
+
+  get #isWaitingForJoin(): boolean {
+    return !this.#options.joins.isConfigured && this.#addresses.all.length === 0;
   }
 
   get port(): number {
@@ -130,7 +135,7 @@ class ClientAgent implements Agent {
 
   /** An agent that waits for a join has started: the command that joins it may come from a unit that waits for it. */
   notReady(): string | undefined {
-    const isConnecting = this.#link.server === undefined && this.#link.addressCount > 0;
+    const isConnecting = this.#link.server === undefined && !this.#isWaitingForJoin;
     if (isConnecting) return "it is not connected to a server";
     return this.#node.status().core.isForming ? "the cluster is still forming" : undefined;
   }
@@ -166,6 +171,7 @@ class ClientAgent implements Agent {
         logger.warn("No server has confirmed that this agent stops: its node will turn critical after agents.ttl");
     }
     this.#link.stop();
+    this.#options.joins.stop();
     this.#process.stop();
   }
 
@@ -188,7 +194,10 @@ class ClientAgent implements Agent {
         };
       },
       onMessage: (message) => this.#onMessage(message),
-      onAlone: () => this.#node.forgetLeader(),
+      onAlone: () => {
+        this.#node.forgetLeader();
+        void this.#options.joins.refresh();
+      },
       onServerLost: () => this.#files.metrics.increase("konsul_server_changes_total"),
       logger,
     });

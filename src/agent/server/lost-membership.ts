@@ -33,7 +33,7 @@ function foldersOf({ dataDir, raft }: Config): DataFolders {
  * for the operator, who must decide if no other member has the data or their addresses are unknown.
  */
 export function findLostMembership(
-  config: Config,
+  { config, joins }: Pick<StartOptions, "config" | "joins">,
   opened: Result<Stores, StoresFailure>,
 ): Result<LostMembership | undefined, string> {
   const { dataDir, raft } = config;
@@ -47,9 +47,10 @@ export function findLostMembership(
   const message = opened.ok ? logIsGone(config) : opened.error.message;
   const record = readMembershipRecord(storePaths({ dataDir }));
   const addresses = raft.isEnabled
-    ? [...new Set([...raft.joinAddresses, ...readKnownPeers(dataDir)])].filter((one) => one !== raft.advertiseAddress)
+    ? [...new Set([...joins.current, ...readKnownPeers(dataDir)])].filter((one) => one !== raft.advertiseAddress)
     : [];
-  if (record === undefined || record === "damaged" || addresses.length === 0) return err(message);
+  const hasOthers = addresses.length > 0 || (raft.isEnabled && joins.isChanging);
+  if (record === undefined || record === "damaged" || !hasOthers) return err(message);
   const reason = (opened.ok ? undefined : opened.error.distrust) ?? "its log is gone";
   return ok({ clusterId: record.clusterId, nodeId: record.nodeId, reason, hasFolder: !opened.ok, addresses });
 }

@@ -1,4 +1,4 @@
-import { checkSoleVoter, SOLE_VOTER_WAIT_MS } from "../../cluster/index.ts";
+import { checkSoleVoter, isSoleVoter, SOLE_VOTER_WAIT_MS } from "../../cluster/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
 import type { NodeStart } from "../start-options.ts";
 import { markDirectory, ROLLED_BACK } from "./directory-marks.ts";
@@ -17,15 +17,15 @@ export interface UnstartedNode {
 /** Lets a sole voter ask its peers before it leads. If they prove its directory to be an older copy, marks it. */
 export async function isOlderCopy(options: NodeStart, { node, identity, peers }: UnstartedNode): Promise<boolean> {
   if (peers === undefined) return false;
-  const { config, clock, logger, onWaiting } = options;
-  const { joinAddresses, advertiseAddress } = config.raft;
+  const { config, clock, logger, onWaiting, joins } = options;
+  if (isSoleVoter(node.status())) await joins.untilComplete(SOLE_VOTER_WAIT_MS);
   let isLogged = false;
   const found = await checkSoleVoter({
     clock,
     calls: peers.calls(),
     identity,
     status: node.status(),
-    joinAddresses: joinAddresses.filter((address) => address !== advertiseAddress),
+    joinAddresses: joins.current.filter((address) => address !== config.raft.advertiseAddress),
     knownAddresses: readKnownPeers(config.dataDir),
     onSilent: (addresses) => {
       const silent = addresses.join(", ");

@@ -26,6 +26,7 @@ import {
   type ClusterCallOptions,
   type FormationStore,
   type InviteOutcome,
+  type ListedServers,
   type PeerCalls,
   type PeerIdentity,
   type SplitBrainOptions,
@@ -33,6 +34,7 @@ import {
 import type { Identity, LogStore, RaftNode } from "../../node/index.ts";
 import type { TracedEntry } from "../../telemetry/index.ts";
 import type { Introduction, TcpTransport } from "../../transport/index.ts";
+import type { JoinAddresses } from "../join-addresses.ts";
 import { createPeerPort, listenForPeers, type OwnCluster, type PeerPortOptions } from "../peer-port.ts";
 import { Forwarding } from "./forwarding.ts";
 
@@ -54,6 +56,7 @@ export interface PeersOptions extends PeerPortOptions {
   /** The cluster that this node belonged to before its data was lost; empty: none. */
   readonly formerCluster: string;
   readonly formations: FormationStore;
+  readonly joins: JoinAddresses;
 }
 
 /**
@@ -167,22 +170,28 @@ export class Peers implements OwnCluster {
     identity: Identity,
     { onForeign, isEmpty }: Pick<SplitBrainOptions, "onForeign" | "isEmpty">,
   ): () => void {
-    const { clock, config, self, logger } = this.#options;
+    const { clock, joins, self, logger } = this.#options;
     this.#onForeign = onForeign;
-    const { joinAddresses } = config.raft;
+    // Only a server without a leader needs a new list.
+    const joinAddresses = (): readonly string[] => {
+      if (joins.isChanging && node.status().core.leader === undefined) void joins.refresh();
+      return joins.current;
+    };
     const watched = { clock, node, identity, joinAddresses, calls: this.calls() };
     const endWatch = detectSplitBrain({ ...watched, self, onForeign, isEmpty });
-    const endSearch = findMovedMembers({
-      ...watched,
-      onFound: (member, address) => {
-        logger.info("Found a member at a new address", { member: parseMemberKey(member).id, address });
-        this.transport.findAt(member, address);
-      },
-    });
+    const endSearch = !joins.isConfigured
+      ? undefined
+      : findMovedMembers({
+          ...watched,
+          onFound: (member, address) => {
+            logger.info("Found a member at a new address", { member: parseMemberKey(member).id, address });
+            this.transport.findAt(member, address);
+          },
+        });
     const endQuestions = watchOwnRemoval(watched);
     return () => {
       endWatch();
-      endSearch();
+      endSearch?.();
       endQuestions();
     };
   }
@@ -201,8 +210,9 @@ export class Peers implements OwnCluster {
     );
   }
 
-  /** Whether a node at one of these addresses knows a leader. */
-  async knowsLeader(addresses: readonly string[]): Promise<boolean> {
+  /** Whether a node at a join address, or at one of these, knows a leader. */
+  async knowsLeader(known: readonly string[]): Promise<boolean> {
+    const addresses = [...new Set([...known, ...this.#options.joins.current])];
     const asked = await Promise.all(addresses.map(async (address) => askJoinState(this.calls(), address)));
     return asked.some(({ standing }) => standing !== undefined && standing.leaderAddress !== "");
   }
@@ -235,9 +245,13 @@ export class Peers implements OwnCluster {
 
   /** Bootstraps or joins a cluster. `known`: the last known addresses of members. */
   async form(known: readonly string[] = []): Promise<BootstrapOutcome> {
-    const { config, clock, logger, self, formations, formerCluster } = this.#options;
+    const { config, clock, logger, self, formations, formerCluster, joins } = this.#options;
     const { isBootstrap, bootstrapExpect } = config.raft;
-    const joinAddresses = [...new Set([...config.raft.joinAddresses, ...known])];
+    const listed = (): ListedServers => ({
+      addresses: joins.current,
+      isChanging: joins.isChanging,
+      isPending: !joins.isComplete,
+    });
     const note = (message: string): void => logger.info(message);
     return bootstrapOrJoin({
       clock,
@@ -249,11 +263,12 @@ export class Peers implements OwnCluster {
       joinAddresses: () => [
         ...(this.#invitedBy === undefined ? [] : [this.#invitedBy]),
         ...this.#named,
-        ...joinAddresses,
+        ...new Set([...joins.current, ...known]),
         ...(bootstrapExpect > 0 ? this.#found.addresses : []),
       ],
       expect: bootstrapExpect,
-      listed: config.isAddressAuto ? () => ({ addresses: config.raft.joinAddresses }) : undefined,
+      refresh: async () => joins.refresh(),
+      listed: config.isAddressAuto || joins.isChanging ? listed : undefined,
       formations,
       found: this.#found,
       note,

@@ -54,7 +54,7 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
   const open = async (): ReturnType<typeof openStores> => openStores({ config, boot, isDev, onUntrusted, foreign });
   const found =
     options.distrust === undefined ? await open() : err(untrustedDataFailure(config.dataDir, options.distrust));
-  const lost = findLostMembership(config, found);
+  const lost = findLostMembership(options, found);
   if (!lost.ok) return lost;
   const known = found.ok ? found.value.log.initial.identity : undefined;
   const peerKey = peerKeyFor(known);
@@ -66,7 +66,7 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
   const [formations, formerCluster] = [promised.value, lost.value?.clusterId ?? ""];
   const budget = options.budget.ports.peer;
   const peers = config.raft.isEnabled
-    ? Peers.open({ config, clock, logger, metrics, budget, boot, self, peerKey, formerCluster, formations, tls: peer })
+    ? Peers.open({ ...options, metrics, budget, boot, self, peerKey, formerCluster, formations, tls: peer })
     : ok(undefined);
   if (!peers.ok) return peers;
   const returned = lost.value === undefined ? undefined : await rejoin(options, lost.value, peers.value);

@@ -1,5 +1,7 @@
 import { messageOf } from "../../base/index.ts";
 import { isIP } from "node:net";
+import { parseJoinSource } from "../index.ts";
+import { cloudJoinError } from "./cloud-join.ts";
 import { IFF } from "./system-addresses.ts";
 import { SettingsError } from "./settings-error.ts";
 import { expandAddressTemplate } from "./address-template.ts";
@@ -97,7 +99,7 @@ export function clientAddress(settings: Settings, own: readonly InterfaceAddress
   return address === undefined || EVERYWHERE.has(address) ? undefined : address;
 }
 
-function serverPort(settings: Settings): number {
+export function serverPort(settings: Settings): number {
   return settings.number("ports.server") ?? SERVER_PORT;
 }
 
@@ -126,11 +128,8 @@ interface JoinText {
  * to have the same peer port too.
  */
 function joinAddresses(settings: Settings, name: string, { text, own, port, gossip }: JoinText): readonly string[] {
-  if (/(?:^|\s)provider=/.test(text))
-    throw settings.error(
-      name,
-      `uses cloud auto-join ("${text}"), which Konsul does not support: list the servers' addresses`,
-    );
+  if (parseJoinSource(text.trim()) !== undefined) return [text.trim()];
+  if (/(?:^|\s)provider=/.test(text)) throw settings.error(name, cloudJoinError(text));
   return expanded(settings, name, { text, own })
     .split(/\s+/)
     .filter((address) => address !== "")

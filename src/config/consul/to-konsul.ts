@@ -1,4 +1,13 @@
-import { bracketed, clientAddress, hostsIn, joinsIn, peerAddresses, type PeerAddresses } from "./addresses.ts";
+import { parseJoinSource } from "../index.ts";
+import {
+  bracketed,
+  clientAddress,
+  hostsIn,
+  joinsIn,
+  peerAddresses,
+  serverPort,
+  type PeerAddresses,
+} from "./addresses.ts";
 import { scriptsOf } from "./definitions.ts";
 import { MAPPED } from "./mapped.ts";
 import type { InterfaceAddress } from "./interface-addresses.ts";
@@ -172,10 +181,15 @@ function raftOf(settings: Settings, { isDev, isServer, isOpen }: Role, own: read
       "raft.bootstrap": isFirst,
       "raft.bootstrap_expect": isFirst ? undefined : expected,
       "raft.join_addresses": isDev ? undefined : peers.joins,
+      "raft.join_exec_port": execPort(settings, peers.joins),
       "raft.join_tokens": joinTokens(settings),
       "agents.forget_after": settings.text("reconnect_timeout"),
     },
   };
+}
+
+function execPort(settings: Settings, joins: readonly string[]): number | undefined {
+  return joins.some((entry) => parseJoinSource(entry)?.kind === "exec") ? serverPort(settings) : undefined;
 }
 
 /** All agents of one cluster share this key. */
@@ -193,6 +207,7 @@ function clientOf(settings: Settings, own: readonly InterfaceAddress[]): Values 
     ...peerTls(settings),
     client: true,
     "raft.join_addresses": joins,
+    "raft.join_exec_port": execPort(settings, joins),
     "raft.join_tokens": joinTokens(settings),
     http_advertise_addr: address === undefined ? undefined : `${bracketed(address)}:${httpPort(settings)}`,
     "machine.leave": stays || leaves === false ? "no" : leaves === true ? "yes" : undefined,

@@ -269,7 +269,7 @@ export class BootProcess implements Neighbour {
       identity,
       node,
       self: this.self,
-      joinAddresses: this.#host.orders.joinAddresses,
+      joinAddresses: () => this.#host.orders.joinAddresses,
       // The agent gives way only if its log shows the same.
       isEmpty: () => false,
       onForeign: ({ reason }) => this.#host.end(reason, true),

@@ -89,6 +89,12 @@ describe("roles and defaults of Consul", () => {
     expect(() => joins("-retry-join=a:b:c")).toThrow("must hold HOST or HOST:PORT");
   });
 
+  test("retry_join takes SRV names and commands as written, whose addresses have the server port", () => {
+    const entries = ["exec=list --format '{{.ip}},x' provider=a", "_consul._tcp.example.com"];
+    const { joinAddresses, joinExecPort } = raft("", `retry_join = ${JSON.stringify(entries)}`);
+    expect([joinAddresses, joinExecPort]).toEqual([entries, 8300]);
+  });
+
   test("the gossip port is proxied to the peer port, on the address of serf_lan", () => {
     const { gossip } = plan(`${SERVER} -serf-lan-bind=10.0.0.2`).peers;
     expect(gossip).toEqual({ host: "10.0.0.2", port: 8301, to: { host: "10.0.0.1", port: 8300 }, isNamed: false });

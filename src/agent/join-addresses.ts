@@ -1,0 +1,183 @@
+import { err, messageOf, type Clock, type Result, type Timer } from "../base/index.ts";
+import { parseJoinSource, withoutArguments, type Config, type JoinSource } from "../config/index.ts";
+import type { Logger } from "../telemetry/index.ts";
+import type { Lookup } from "./join-lookup.ts";
+
+const LOOKUP_MS_MAX = 30_000;
+/** Between two lookups of a source. It doubles until the result changes, since cloud APIs have rate limits. */
+const BACKOFF_MS = { min: 1_000, max: 30_000 };
+/** A slow source must not hold up the attempts at other addresses. */
+const ROUND_WAIT_MS = 1_000;
+const REPEAT_LOG_MS = 60_000;
+
+type Found = Result<readonly string[], string>;
+
+export interface JoinAddressesOptions {
+  readonly config: { readonly raft: Pick<Config["raft"], "joinAddresses" | "joinExecPort"> };
+  readonly clock: Clock;
+  readonly logger: Pick<Logger, "info" | "warn">;
+  readonly lookUp?: (source: JoinSource, lookup: Lookup) => Promise<Found>;
+}
+
+/**
+ * The only reader of `raft.join_addresses`: its fixed addresses, and the last good result of each SRV name and command.
+ * Those are looked up until they have a result, and later only when somebody is looking for servers.
+ */
+export class JoinAddresses {
+  readonly #clock: Clock;
+  readonly #fixed: readonly string[];
+  readonly #sources: readonly ResolvedSource[];
+  readonly #listeners = new Set<() => void>();
+
+  constructor(options: JoinAddressesOptions) {
+    const entries = options.config.raft.joinAddresses;
+    const onChange = (): void => {
+      for (const listener of this.#listeners) listener();
+    };
+    this.#clock = options.clock;
+    this.#fixed = entries.filter((entry) => parseJoinSource(entry) === undefined);
+    this.#sources = entries.flatMap((entry) => {
+      const source = parseJoinSource(entry);
+      return source === undefined
+        ? []
+        : new ResolvedSource(options, { source, name: withoutArguments(entry), onChange });
+    });
+    void this.refresh();
+  }
+
+  /** HOST:PORT each. */
+  get current(): readonly string[] {
+    return [...new Set([...this.#fixed, ...this.#sources.flatMap(({ addresses }) => addresses)])];
+  }
+
+  get isConfigured(): boolean {
+    return this.#fixed.length > 0 || this.isChanging;
+  }
+
+  get isChanging(): boolean {
+    return this.#sources.length > 0;
+  }
+
+  /** Every source has had a result. */
+  get isComplete(): boolean {
+    return this.#sources.every(({ addresses }) => addresses.length > 0);
+  }
+
+  /** Call this before each round of attempts. Looks up the sources that are due, and waits a moment for them. */
+  async refresh(): Promise<void> {
+    const running = this.#sources.flatMap((source) => source.refresh() ?? []);
+    if (running.length > 0) await within(this.#clock, ROUND_WAIT_MS, Promise.all(running));
+  }
+
+  /** Waits until `isComplete`, but no longer than this. */
+  async untilComplete(waitMs: number): Promise<void> {
+    if (this.isComplete) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const forget = this.onChange(() => (this.isComplete ? resolve() : undefined));
+    await within(this.#clock, waitMs, promise);
+    forget();
+  }
+
+  /** Returns a function that removes the listener. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  stop(): void {
+    for (const source of this.#sources) source.stop();
+  }
+}
+
+interface SourceOptions {
+  readonly source: JoinSource;
+  /** For the log. */
+  readonly name: string;
+  readonly onChange: () => void;
+}
+
+class ResolvedSource {
+  /** The last good result; empty: there was none. */
+  addresses: readonly string[] = [];
+  readonly #options: JoinAddressesOptions & SourceOptions;
+  #running: Promise<void> | undefined;
+  #abort: AbortController | undefined;
+  #retry: Timer | undefined;
+  #backoffMs = BACKOFF_MS.min;
+  #dueAt = -Infinity;
+  #warnedAt = -Infinity;
+  /** A failure was logged, and no success since. */
+  #isReported = false;
+  #isStopped = false;
+
+  constructor(shared: JoinAddressesOptions, own: SourceOptions) {
+    this.#options = { ...shared, ...own };
+  }
+
+  /** Returns the lookup that is running, if any. */
+  refresh(): Promise<void> | undefined {
+    if (this.#options.clock.now() >= this.#dueAt) this.#start();
+    return this.#running;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#retry?.cancel();
+    this.#abort?.abort();
+  }
+
+  #start(): void {
+    if (this.#isStopped) return;
+    this.#retry?.cancel();
+    this.#running ??= this.#lookUp().then((found) => this.#take(found));
+  }
+
+  async #lookUp(): Promise<Found> {
+    const { clock, config, source, lookUp = loadAndLookUp } = this.#options;
+    const abort = new AbortController();
+    this.#abort = abort;
+    const lookup = lookUp(source, { port: config.raft.joinExecPort, signal: abort.signal });
+    const found = await within(clock, LOOKUP_MS_MAX, lookup).catch((cause: unknown) => err(messageOf(cause)));
+    abort.abort();
+    return found ?? err(`it has not finished within ${LOOKUP_MS_MAX / 1000} s`);
+  }
+
+  #take(found: Found): void {
+    const { clock, logger, name, onChange } = this.#options;
+    this.#running = undefined;
+    if (this.#isStopped) return;
+    const isChanged = found.ok && found.value.join() !== this.addresses.join();
+    if (isChanged) this.#backoffMs = BACKOFF_MS.min;
+    // With jitter, as all agents lose their servers at the same moment.
+    this.#dueAt = clock.now() + this.#backoffMs * (0.5 + Math.random() / 2);
+    this.#backoffMs = Math.min(BACKOFF_MS.max, 2 * this.#backoffMs);
+    if (!found.ok) return this.#onFailure(found.error);
+    if (isChanged || this.#isReported)
+      logger.info("Resolved the join addresses", { source: name, addresses: found.value.join(", ") });
+    [this.addresses, this.#isReported] = [found.value, false];
+    if (isChanged) onChange();
+  }
+
+  #onFailure(why: string): void {
+    const { clock, logger, name } = this.#options;
+    if (this.addresses.length === 0) this.#retry = clock.at(this.#dueAt, () => this.#start());
+    if (clock.now() - this.#warnedAt < REPEAT_LOG_MS) return;
+    [this.#warnedAt, this.#isReported] = [clock.now(), true];
+    const kept = this.addresses.length === 0 ? undefined : this.addresses.join(", ");
+    logger.warn("Cannot resolve the join addresses", { source: name, why, still_using: kept });
+  }
+}
+
+/** Most agents have only fixed addresses, and never load this code. */
+async function loadAndLookUp(source: JoinSource, lookup: Lookup): Promise<Found> {
+  const { lookUp } = await import("./join-lookup.ts");
+  lookup.signal.throwIfAborted();
+  return lookUp(source, lookup);
+}
+
+/** Undefined: the work has not ended in time. */
+async function within<T>(clock: Clock, waitMs: number, work: Promise<T>): Promise<T | undefined> {
+  const late = Promise.withResolvers<undefined>();
+  const timer = clock.at(clock.now() + waitMs, () => late.resolve(undefined));
+  return Promise.race([work, late.promise]).finally(() => timer.cancel());
+}
