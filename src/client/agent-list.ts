@@ -1,9 +1,11 @@
+import { hasAgentBody } from "./agent-body.ts";
 import { isOfAgent } from "./agent-response.ts";
 import { ConnectionError, isTlsFailure } from "./connection-error.ts";
 import { Scope, sleep } from "./scope.ts";
 
 /** How long a probe may be pending before the next address is probed as well. */
 const HEAD_START_MS = 250;
+const PROBE = "/health/live";
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
@@ -70,8 +72,9 @@ export class AgentList {
   }
 
   async #probe(address: string, signal: AbortSignal, foreign: string[]): Promise<string> {
-    const response = await this.#fetch(`${address}/health/live`, { signal, redirect: "manual" });
-    if (isOfAgent(response, "/health/live", new Uint8Array(await response.arrayBuffer()))) return address;
+    const response = await this.#fetch(`${address}${PROBE}`, { signal, redirect: "manual" });
+    const body = new Uint8Array(await response.arrayBuffer());
+    if (isOfAgent(response, PROBE, body) || hasAgentBody(response.ok, PROBE, body)) return address;
     foreign.push(address);
     throw new Error(`${address} is not an agent`);
   }

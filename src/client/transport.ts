@@ -1,3 +1,4 @@
+import { hasAgentBody } from "./agent-body.ts";
 import { AgentList, type Fetch } from "./agent-list.ts";
 import { hasAgentHeaders, isJson, isOfAgent } from "./agent-response.ts";
 import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
@@ -54,6 +55,8 @@ interface Prepared extends AgentRequest {
   secret?: string | undefined;
   /** An attempt may have applied the write. Its idempotency key is known only under the same token. */
   isUnknown?: true;
+  /** A 404 ends a watch's key or a lock, so it takes more than its body to believe it. */
+  readonly doubtsNotFound?: true;
 }
 
 /** A failed attempt, with its response if there was one. */
@@ -132,7 +135,7 @@ export class Transport {
 
   /** One attempt, for callers with their own retry loop. After a failure, the next one goes to another agent. */
   async attempt(request: AgentRequest): Promise<Reply> {
-    return this.#attempt(prepare(request));
+    return this.#attempt({ ...prepare(request), doubtsNotFound: true });
   }
 
   /**
@@ -140,7 +143,7 @@ export class Transport {
    * retries until the timeout as long as no part has arrived. @throws KonsulError
    */
   async *stream(given: AgentRequest, silenceMs: number): AsyncGenerator<Uint8Array> {
-    const request = prepare(given);
+    const request: Prepared = { ...prepare(given), doubtsNotFound: true };
     const deadline = performance.now() + (request.timeoutMs ?? this.options.timeoutMs);
     let mayRetry = request.shouldRetry !== undefined;
     for (let attempts = 1; ; attempts += 1) {
@@ -162,8 +165,9 @@ export class Transport {
     const scope = new Scope(request.signal, this.options.signal);
     try {
       const opened = await this.#open(request, scope);
-      const { ok, body } = opened.response;
+      const { ok, status, body } = opened.response;
       if (!ok || body === null) throw errorOf(await this.#read(request, opened, scope));
+      if (!isOfAgent(opened.response, request.path)) throw this.#foreign(opened.address, { url: opened.url, status });
       try {
         for await (const part of body) {
           scope.limit(Infinity);
@@ -231,8 +235,8 @@ export class Transport {
       const { ok, status, headers } = response;
       const target = status === 307 && redirects < REDIRECTS_MAX ? headers.get("location") : null;
       const location = token === undefined || target === null || mayGetToken(target, url, headers) ? target : null;
-      // The page of a proxy has status 200, too. Only the body tells whose an error is.
-      if (location === null && (!ok || isOfAgent(response, request.path))) {
+      // The page of a proxy has status 200, too. Only the body tells whose an error or other JSON is.
+      if (location === null && (!ok || isJson(headers) || hasAgentHeaders(response))) {
         this.#hasReached ||= ok && hasAgentHeaders(response);
         return { address, url, response };
       }
@@ -258,8 +262,12 @@ export class Transport {
     } catch (cause) {
       throw this.#failed(request, { address, url, cause, hasBegun: true }, scope);
     }
-    if (!isOfAgent(response, request.path, bytes))
-      throw this.#foreign(address, { url, status, text: excerptOf(bytes) });
+    if (!isOfAgent(response, request.path, bytes)) {
+      const isDoubted = status === 404 && request.doubtsNotFound === true;
+      if (isDoubted || !hasAgentBody(ok, request.path, bytes))
+        throw this.#foreign(address, { url, status, text: excerptOf(bytes) });
+    }
+    this.#hasReached ||= ok && hasAgentBody(ok, request.path, bytes);
     if (isTransientStatus(status) && status !== 429) this.#agents.skip(address);
     return { url, status, headers, bytes };
   }

@@ -2,6 +2,7 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { Client } from "../../src/cli/agent-api/client.ts";
 import { ParsedArgs } from "../../src/cli/command.ts";
+import { hasAgentBody } from "../../src/client/agent-body.ts";
 import { Konsul } from "../../src/client/package.ts";
 import { startAgent, startCluster, stopAgents } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
@@ -109,6 +110,73 @@ test.each(Object.keys(PAGES))("an address with a proxy's %s is left for an agent
   await konsul.kv.put("k", "1");
   expect(await cliAt(addresses.join(",")).json("GET", "/kv/k")).toMatchObject({ value: "1" });
   expect(await cliAt(addresses[0]).json("GET", "/kv/k").catch(String)).toContain("a Konsul agent");
+});
+
+async function withoutHeaders(response: Response): Promise<Response> {
+  const kept = [...response.headers].filter(([name]) => !name.startsWith("x-konsul-"));
+  return new Response(await response.bytes(), { status: response.status, headers: kept });
+}
+
+test.each(Object.keys(PAGES))(
+  "behind a proxy that removes the agent's headers, its own %s is still told apart",
+  async (name) => {
+    const agent = await startAgent();
+    let pagesLeft = 0;
+    const gateway = async (url: string, init: RequestInit) =>
+      (pagesLeft -= 1) >= 0 ? PAGES[name]() : withoutHeaders(await fetch(url, init));
+    await using konsul = new Konsul({ addresses: [agent.url], timeout: "60s", fetch: gateway, onError: () => {} });
+    const { kv } = konsul;
+    await kv.put("k", "1");
+    const states = kv.watch({ key: "k" });
+    pagesLeft = 2;
+    expect((await states.next()).value?.value).toBe("1");
+    pagesLeft = 2;
+    expect(await Array.fromAsync(kv.keys({ prefix: "" }))).toEqual(["k"]);
+    expect(await konsul.withLock("lock", {}, async () => kv.get("missing"))).toBeUndefined();
+  },
+);
+
+test("the command line works behind a proxy that removes the agent's headers", async () => {
+  const agent = await startAgent();
+  const forward = async (request: Request) =>
+    withoutHeaders(await fetch(request.url.replace(/^http:\/\/[^/]+/, agent.url), request));
+  using proxy = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: forward });
+  const cli = cliAt(proxy.url.origin);
+  await cli.change("PUT", "/kv/k", new Uint8Array([49]));
+  expect(await cli.json("GET", "/kv/k")).toMatchObject({ value: "1" });
+  expect(await cli.json("GET", "/cluster/status")).toMatchObject({ voters: 1 });
+  expect((await cli.request("GET", "/kv/missing")).status).toBe(404);
+});
+
+test("a mock needs only the API's bodies", async () => {
+  const fetch = async (url: string, { method }: RequestInit) => {
+    const { pathname } = new URL(url);
+    if (pathname === "/health/live") return Response.json({ status: "live" });
+    if (pathname === "/kv/") return Response.json({ entries: [{ key: "k", value: "1" }] });
+    const [error, status] = method === "GET" ? ["not_found", 404] : ["cas_conflict", 409];
+    return Response.json({ error, message: "No", key: "k" }, { status });
+  };
+  await using konsul = new Konsul({ addresses: ["a.invalid"], fetch });
+  expect((await konsul.kv.watch({ prefix: "" }).next()).value?.size).toBe(1);
+  expect(await konsul.kv.get("k")).toBeUndefined();
+  expect(await konsul.kv.put("k", "2", { cas: 1 }).catch(({ code }) => code)).toBe("cas_conflict");
+});
+
+test("every successful response of the native API is recognised by its body", async () => {
+  const { paths, components } = (await (await startAgent()).call("GET /swagger/json")).body;
+  const formsOf = (schema: any) =>
+    schema.$ref === undefined
+      ? ((schema.oneOf ?? schema.anyOf)?.flatMap(formsOf) ?? [schema.required ?? []])
+      : formsOf(components.schemas[schema.$ref.split("/").pop()]);
+  const missed = Object.entries<any>(paths).flatMap(([path, operations]) =>
+    Object.values<any>(operations)
+      .flatMap(({ responses }) => responses[200]?.content?.["application/json"]?.schema ?? [])
+      .flatMap(formsOf)
+      .map((fields) => Object.fromEntries(fields.map((field) => [field, path.split("/").pop()])))
+      .flatMap((body) => (hasAgentBody(true, path, Buffer.from(JSON.stringify(body))) ? [] : [path])),
+  );
+  // It has only a message. Its other headers show the agent.
+  expect(missed).toEqual(["/cluster/transfer"]);
 });
 
 test("a write whose response a proxy replaced by a page has an unknown outcome, and one that is too large fails at once", async () => {
