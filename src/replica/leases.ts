@@ -61,6 +61,10 @@ export class Leases<T> {
     if (lease !== undefined) lease.at = Math.max(at, lease.at);
   }
 
+  get(key: string): T | undefined {
+    return this.#leases.get(key)?.of;
+  }
+
   /** The remaining TTL. Undefined: the lease is not known. */
   leftMs(key: string): number | undefined {
     const lease = this.#leases.get(key);

@@ -24,7 +24,7 @@ const OUTPUTS = {
 /**
  * Lets instances of the native API fail with the host of a server. They are on nodes of their own, so its `serfHealth`
  * does not count for them, and they survive the server. So an instance at the address of a lost host is reported
- * critical only if nothing else tells whether it lives, and any heartbeat, report or changed registration ends that.
+ * critical only if nothing else tells whether it lives, and any renewal, report or changed registration ends that.
  */
 export class ServerHosts {
   readonly #fsm: State;
@@ -105,8 +105,10 @@ export class ServerHosts {
     });
   }
 
-  /** A registration keeps the status, even if the instance has moved to another host. */
-  #isRegisteredAgain({ service, instance, modifyIndex }: CheckRow): boolean {
+  /** A registration keeps the status, even if the instance has moved to another host. An unchanged one only renews a TTL. */
+  #isRegisteredAgain(check: CheckRow): boolean {
+    const { service, instance, modifyIndex } = check;
+    if (this.#renewed.has(checkKeyText(check))) return true;
     return (this.#fsm.registry.instance(service, instance)?.instance.modifyIndex ?? 0) >= modifyIndex;
   }
 

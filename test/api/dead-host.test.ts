@@ -68,6 +68,17 @@ test("the instances on a dead leader's host fail in both APIs and DNS, and pass 
   await untilPassing(other, ALL);
 });
 
+test("an instance that renews its TTL only by registering again outlives the server on its host", async () => {
+  const { other } = await startHosts(HOSTS);
+  await untilPassing(other, ["far", "native-far"]);
+  const instance = { name: "app", id: "native-ttl", address: HOSTS[0], port: 80, ttl: "1h" };
+  // A leader that is elected meanwhile has not seen the earlier ones.
+  await until("the instance passes", async () => {
+    await other.call("PUT /register", instance);
+    return (await other.call("GET /services/app?passing")).body.instances?.some(({ id }) => id === instance.id);
+  });
+});
+
 test("force-leave removes what has no sign of life, and the others can still be renewed", async () => {
   const { other } = await startHosts(HOSTS);
   await untilPassing(other, ["far", "native-far"]);
