@@ -173,7 +173,7 @@ test.if(requires(["GNU date and locales", hasLocales])).each((process.env["LOCAL
   },
 );
 
-test("M after now- is minutes, as it was released", () => {
-  for (const text of ["now-2M", "NOW - 2 M", "now-2M ago"])
+test("M after now- or joined to ago is minutes, as it was released", () => {
+  for (const text of ["now-2M", "NOW - 2 M", "now-2M ago", "2Mago"])
     expect(parsePointInTime(text, { now: 1e6, timeZone: "UTC" })).toMatchObject({ value: { agoMs: 120_000 } });
 });
