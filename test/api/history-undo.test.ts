@@ -94,17 +94,27 @@ describe("a revert", () => {
 
   test("of one key leaves a lock or an etcd lease to its holder", async () => {
     const absent = await put("busy", "1");
+    const expiring = await put("busy/job?ttl=1h", "0");
     const plain = Math.max(await put("busy/job", "1"), await put("busy/member", "1"));
     const { id } = (await call("POST /sessions", { ttl: "1h" })).body;
     const held = (await call(`PUT /kv/busy/job?acquire=${id}`, "2")).body.modify_index;
     const lease = (await etcd("lease/grant", { TTL: 3600 })).body.ID;
     await etcd("kv/put", { key: btoa("busy/member"), value: btoa("2"), lease });
-    for (const [key, reason] of Object.entries({ job: "locked", member: "leased" }))
-      for (const query of [absent, plain, held, `${absent}&dry_run`]) {
+    const harmful = { job: ["locked", expiring], member: ["leased", plain, held] };
+    for (const [key, [reason, ...indexes]] of Object.entries(harmful))
+      for (const query of [absent, `${absent}&dry_run`, ...indexes]) {
         const { status, body } = await call(`PUT /kv/busy/${key}?revert=${query}`);
         expect([key, query, status, body.reason]).toEqual([key, query, 409, reason]);
       }
     expect((await call("GET /kv/?prefix=busy/")).body.entries).toMatchObject([{ session: id }, { leased: true }]);
+    // As any write, and as in 0.4.0, it may change the value under a lock.
+    for (const [to, value] of [
+      [plain, "1"],
+      [held, "2"],
+    ]) {
+      await call(`PUT /kv/busy/job?revert=${to}`);
+      expect((await call("GET /kv/busy/job")).body).toMatchObject({ session: id, value });
+    }
   });
 
   test("restores a TTL that alone was changed, which a diff and the versions show", async () => {

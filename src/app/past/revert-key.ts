@@ -4,7 +4,7 @@ import type { ServerContext } from "../context.ts";
 import { idempotencyKeyOf } from "../idempotency.ts";
 import type { WriteCall } from "../write.ts";
 import { keyAt } from "./past-keys.ts";
-import { currentHolder, planRevert, ttlOf, type RevertStep, type SkipReason } from "./revert-plan.ts";
+import { currentHolder, currentLease, planRevert, ttlOf, type RevertStep, type SkipReason } from "./revert-plan.ts";
 
 export interface KeyRevert {
   readonly step: RevertStep | SkipReason;
@@ -29,6 +29,13 @@ export async function planKeyRevert(
   const writtenAt = onceKey === undefined ? undefined : fsm.writeIndexOf(onceKey);
   const replaced = writtenAt === undefined ? fsm.kv.get(key) : await keyAt(context, key, writtenAt - 1);
   const one = { key, old, ttlMs, current: replaced === "erased" ? undefined : replaced };
-  const holder = writtenAt === undefined ? currentHolder(context, one) : undefined;
-  return { step: holder ?? planRevert(context, one), current: one.current };
+  const step = planRevert(context, one);
+  const holder = keepsLock(step, one.current) ? currentLease(context, one) : currentHolder(context, one);
+  return { step: writtenAt === undefined ? (holder ?? step) : step, current: one.current };
+}
+
+/** A write leaves a lock in place, unless it deletes the key or makes it expire. */
+function keepsLock(step: RevertStep | SkipReason, current: KvRow | undefined): boolean {
+  if (typeof step === "string" || step.kind === "delete") return false;
+  return step.kind === "set" || current?.lease !== undefined;
 }

@@ -44,8 +44,12 @@ export function planRevert(context: Context, { key, old, current, ttlMs }: Rever
 }
 
 /** Why a revert must skip this key: it belongs to a client that is still running. */
-export function currentHolder({ replica }: Context, { old, current }: RevertedKey): SkipReason | undefined {
-  if (holderOf(current) !== "") return "locked";
+export function currentHolder(context: Context, one: RevertedKey): SkipReason | undefined {
+  return holderOf(one.current) === "" ? currentLease(context, one) : "locked";
+}
+
+/** Whether the key is on an etcd lease that its old version was not on. */
+export function currentLease({ replica }: Context, { old, current }: RevertedKey): "leased" | undefined {
   const lease = current?.lease;
   if (lease === undefined || (typeof old === "object" && old.lease === lease)) return undefined;
   return replica.fsm.leases.get(lease)?.isOfKey === true ? undefined : "leased";

@@ -30,7 +30,7 @@ import type { Call } from "../route.ts";
 type KeyCall = WriteCall & NamedKey & Pick<Call, "respond">;
 
 const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
-  locked: "a session holds its lock, or that version was a lock that has been released",
+  locked: "that would end the lock that a session holds on it, or that version was a lock that has been released",
   leased:
     "it is attached to an etcd lease that it did not have then, or that version had a lease that has expired. Write the value instead",
   changed: "it was changed concurrently",
