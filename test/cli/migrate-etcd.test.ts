@@ -85,6 +85,28 @@ test("a deletion or a new lease in etcd deletes the copy, unless that was change
 test.if(requires(["etcd", ETCD !== null])).each([
   ["its gateway", []],
   ["gRPC", ["--enable-grpc-gateway=false"]],
+])("each key gets its own value, by %s", async (_, flags) => {
+  const etcd = await startEtcd(...flags);
+  const client = grpcClient(etcd.url, {});
+  try {
+    await client.call("lease/grant", { ID: 9, TTL: 1000 }, undefined);
+    for (const key of ["a", "b", "leased", "z"])
+      await client.call("kv/put", { key: btoa(key), value: btoa(key), lease: key === "leased" ? 9 : 0 }, undefined);
+    const agent = await startAgent();
+    const { out } = await konsul(["migrate", "--from-etcd", etcd.url, "--json"], { url: agent.url });
+    const copies = await Promise.all(
+      ["a", "b", "z"].map(async (key) => (await agent.call(`GET /kv/${key}`)).body.value),
+    );
+    expect([JSON.parse(out).written, copies]).toEqual([3, ["a", "b", "z"]]);
+  } finally {
+    client.close();
+    await etcd.stop();
+  }
+});
+
+test.if(requires(["etcd", ETCD !== null])).each([
+  ["its gateway", []],
+  ["gRPC", ["--enable-grpc-gateway=false"]],
 ])("what stays in etcd is named, by %s", async (_, flags) => {
   const etcd = await startEtcd(...flags);
   const client = grpcClient(etcd.url, {});

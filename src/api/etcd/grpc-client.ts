@@ -1,5 +1,5 @@
 import { connect, type IncomingHttpHeaders, type SecureClientSessionOptions } from "node:http2";
-import { assert } from "../../base/index.ts";
+import { assert, isObject } from "../../base/index.ts";
 import { fromJson, toJson } from "./json.ts";
 import { list, message, text } from "./message.ts";
 import type { Method } from "./method.ts";
@@ -47,7 +47,7 @@ export function grpcClient(url: string, tls: SecureClientSessionOptions): GrpcCl
         stream.on(event, (headers: object) => Object.assign(status, headers));
       const request = Buffer.concat([
         Buffer.alloc(PREFIX_BYTES),
-        encode(method.request, fromJson(method.request, json)),
+        encode(method.request, withoutEmptyBytes(fromJson(method.request, json))),
       ]);
       request.writeUInt32BE(request.length - PREFIX_BYTES, 1);
       stream.end(request);
@@ -58,4 +58,10 @@ export function grpcClient(url: string, tls: SecureClientSessionOptions): GrpcCl
       return { ok: true, body: toJson(type, decode(type, response.subarray(PREFIX_BYTES))) };
     },
   };
+}
+
+/** etcd tells empty bytes from absent ones: an empty `range_end` selects all keys from `key` on. */
+function withoutEmptyBytes(request: unknown): Readonly<Record<string, unknown>> {
+  const fields = Object.entries(isObject(request) ? request : {});
+  return Object.fromEntries(fields.filter(([, value]) => !(value instanceof Uint8Array) || value.length > 0));
 }

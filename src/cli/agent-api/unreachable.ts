@@ -5,6 +5,7 @@ import { Unreachable } from "../errors.ts";
 const REASONS: ReadonlyMap<string, string> = new Map([
   ["ConnectionRefused", "connection refused"],
   ["ECONNREFUSED", "connection refused"],
+  ["ECONNRESET", "the connection was closed"],
   ["ENOTFOUND", "no such host"],
   ["EAI_AGAIN", "temporary failure in name resolution"],
   ["EHOSTUNREACH", "no route to host"],

@@ -38,7 +38,7 @@ function readTransaction({ positionals: [file] }: ParsedArgs): string {
     throw new UsageError("Name a FILE, or pipe the operations to standard input");
   const input = readText(file ?? "-");
   const body = input.trimStart().startsWith("[") ? `{"operations": ${input}}` : input;
-  const name = file === undefined || file === "-" ? "Standard input" : file;
+  const name = file === undefined || file === "-" ? "standard input" : file;
   parseJson(input, name);
   return body;
 }
