@@ -52,6 +52,16 @@ describe("the past of keys", () => {
     expect(await run("revert", "same")).toMatchObject({ code: 1, problems: expect.stringContaining("are identical") });
   });
 
+  test("a plain revert undoes a write that was made under a lock", async () => {
+    await put({ guarded: "100" });
+    const { id } = (await agent.call("POST /sessions", { ttl: "1h" })).body;
+    await put({ [`guarded?acquire=${id}`]: "100" });
+    await put({ guarded: "150" });
+    await put({ [`guarded?release=${id}`]: "150" });
+    expect(await run("revert", "guarded")).toMatchObject({ code: 0 });
+    expect(await under("guarded")).toEqual({ guarded: "100" });
+  });
+
   test("a folder that was deleted, and into which the wrong file was imported, comes back with one command", async () => {
     const entries = Object.fromEntries(Array.from({ length: 120 }, (_, at) => [`app/${at}`, `v${at}`]));
     const before = await put(entries);

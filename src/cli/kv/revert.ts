@@ -85,7 +85,7 @@ async function revertParameters(
   const body = await newestVersions(client, key, to === undefined);
   const versions = listIn(body, "versions");
   const [newest] = versions;
-  const previous = versions.findIndex((version) => !isSameVersion(version, newest));
+  const previous = previousIn(versions);
   if (to === undefined && previous === -1) {
     const hint = key.endsWith("/") ? `.${prefixHint(args, key)}` : "";
     const same = versions.length > 1 ? `: its last ${versions.length} versions are identical` : "";
@@ -100,16 +100,28 @@ async function revertParameters(
   return { revert: revertTo, cas: String(newest["kind"] === "delete" ? 0 : index) };
 }
 
-/** Newest first. `wantsOther`: up to one that differs from the newest, if the API lists that many. */
+/** Newest first. `wantsOther`: up to one that differs from the newest and is not locked, if the API lists that many. */
 async function newestVersions(client: Client, key: string, wantsOther: boolean): Promise<Fields> {
   let body: Fields = {};
   for (const limit of VERSION_LIMITS) {
     body = await client.json("GET", pathOf(key, { versions: "true", limit, consistent: "true" }));
     const versions = listIn(body, "versions");
-    const [newest] = versions;
-    if (!wantsOther || body["more"] === false || versions.some((version) => !isSameVersion(version, newest))) break;
+    const previous = versions[previousIn(versions)];
+    if (!wantsOther || body["more"] === false || (previous !== undefined && !("session" in previous))) break;
   }
   return body;
+}
+
+/**
+ * The position of the last version that differs from the newest; -1: there is none. A version under a lock cannot be
+ * restored after its release, so the same value from before that lock stands in for it.
+ */
+function previousIn(versions: readonly Fields[]): number {
+  const other = versions.findIndex((version) => !isSameVersion(version, versions[0]));
+  const isSame = (version: Fields | undefined): boolean =>
+    version !== undefined && isSameVersion(version, versions[other]);
+  const end = versions.findIndex((version, at) => at >= other && !(isSame(version) && "session" in version));
+  return other !== -1 && isSame(versions[end]) ? end : other;
 }
 
 /** A deletion has none of these fields. */
