@@ -1,24 +1,37 @@
 // The one place that says which module may import which.
 import { dirname, resolve } from "node:path";
 
-const CORE = ["base", "raft", "fsm", "telemetry", "config", "node", "storage", "transport", "replica", "cluster"];
+const CORE = [
+  "base",
+  "pki",
+  "raft",
+  "fsm",
+  "telemetry",
+  "config",
+  "node",
+  "storage",
+  "transport",
+  "replica",
+  "cluster",
+];
 /** What an API builds on. No API imports another. */
 const UNDER_APIS = ["base", "fsm", "history", "replica", "cluster", "telemetry", "acl", "app"];
 const APIS = ["api/http", "api/native", "api/consul", "api/etcd", "api/dns", "ui"];
 const UNDER_AGENT = [...CORE, "check", "history", "acl", "app", "config/consul", ...APIS];
-const UNDER_CLI = ["base", "client", "config", "config/consul", "app", "api/consul", "api/etcd", "agent"];
+const UNDER_CLI = ["base", "pki", "client", "config", "config/consul", "app", "api/consul", "api/etcd", "agent"];
 
 export const MODULES = {
   base: [],
   raft: ["base"],
   fsm: ["base"],
   telemetry: ["base"],
-  config: ["base"],
+  pki: ["base"],
+  config: ["base", "pki"],
   "config/consul": ["base", "config"],
   http2: ["base"],
   node: ["base", "raft", "telemetry"],
   storage: ["base", "raft", "node"],
-  transport: ["base", "raft", "node", "telemetry"],
+  transport: ["base", "pki", "raft", "node", "telemetry"],
   replica: ["base", "fsm", "node", "telemetry"],
   cluster: ["base", "node", "replica", "telemetry"],
   check: ["base", "fsm", "replica", "telemetry", "transport"],

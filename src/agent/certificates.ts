@@ -3,7 +3,8 @@ import type { ServerContext } from "../app/index.ts";
 import { ok, type Clock, type Result } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import { Metrics, type Logger } from "../telemetry/index.ts";
-import { TlsFiles, type TlsFilesOptions } from "./tls-files.ts";
+import { AutoTls } from "./auto-tls.ts";
+import { TlsFiles, type TlsFilesOptions, type TlsMaterial } from "./tls-files.ts";
 import { VERIFY_CLIENTS } from "../transport/index.ts";
 
 export interface CertificateOptions {
@@ -17,6 +18,8 @@ export interface CertificateFiles {
   readonly metrics: Metrics;
   readonly http: TlsFiles | undefined;
   readonly peer: TlsFiles | undefined;
+  /** Undefined: this agent signs nothing. */
+  readonly auto: AutoTls | undefined;
 }
 
 /** A port with TLS. `key` is the section of its settings. */
@@ -33,19 +36,41 @@ export function tlsPorts({ tls, raft, isClient }: Config): readonly TlsPort[] {
 }
 
 /** The error is a sentence for the operator. */
-export function openTlsFiles({ config, clock, logger }: CertificateOptions): Result<CertificateFiles, string> {
+export async function openTlsFiles(options: CertificateOptions): Promise<Result<CertificateFiles, string>> {
+  const { config, clock, logger } = options;
   const metrics = new Metrics();
+  const { autoTls, isClient, tls } = config;
+  const signs = autoTls.isEnabled && (!isClient || (tls.isEnabled && tls.certFile === ""));
+  const auto = signs ? await AutoTls.start(options) : undefined;
   const opened = new Map<TlsPort["use"], TlsFiles>();
   for (const port of tlsPorts(config)) {
-    const files = TlsFiles.open({ ...port, clock, logger, metrics });
+    const automatic = autoTls.isEnabled ? (): TlsMaterial => automaticMaterial(config, port.use, auto) : undefined;
+    const files = TlsFiles.open({ ...port, automatic, clock, logger, metrics });
     if (!files.ok) return files;
     opened.set(port.use, files.value);
+    auto?.onChange(() => files.value.reload());
   }
-  return ok({ metrics, http: opened.get("http"), peer: opened.get("peer") });
+  return ok({ metrics, http: opened.get("http"), peer: opened.get("peer"), auto });
+}
+
+/** The cluster's CA never admits a client to the API, and a client agent gets its peer certificate from a server. */
+function automaticMaterial({ autoTls, isClient }: Config, use: TlsPort["use"], auto: AutoTls | undefined): TlsMaterial {
+  if (auto === undefined || (isClient && use === "peer"))
+    return { ca: use === "peer" ? autoTls.ca : "", cert: "", key: "" };
+  if (use === "http") return { ca: "", ...auto.own };
+  return { ca: autoTls.caKey === "" ? `${autoTls.ca}\n${auto.authority.root.toString()}` : autoTls.ca, ...auto.own };
+}
+
+export function reloadCertificates({ http, peer, auto }: CertificateFiles): void {
+  auto?.renewIfDue();
+  http?.reload();
+  peer?.reload();
 }
 
 export function certificateEnds({ http, peer }: CertificateFiles): ReturnType<ServerContext["certificateEnds"]> {
-  return Object.entries({ http, peer }).flatMap(([use, files]) => (files === undefined ? [] : { use, ...files.end }));
+  return Object.entries({ http, peer }).flatMap(([use, files]) =>
+    files === undefined || files.isAutomatic ? [] : { use, ...files.end },
+  );
 }
 
 /** The TLS options of the HTTP listener. Every certificate of the CA file is a trust anchor, also an intermediate one. */

@@ -86,7 +86,8 @@ export function tokensFor({ config, logger }: Pick<PeerPortOptions, "config" | "
 /** Undefined: plain TCP. */
 export function peerTls({ config, tls }: Pick<PeerPortOptions, "config" | "tls">): PeerTls | undefined {
   const { isNameChecked, peerName, minVersion, isPlainAccepted } = config.raft.tls;
-  return tls === undefined ? undefined : { ...tls.current, isNameChecked, peerName, minVersion, isPlainAccepted };
+  const isAutomatic = config.autoTls.isEnabled;
+  return tls && { ...tls.current, isNameChecked, peerName, minVersion, isPlainAccepted, isAutomatic };
 }
 
 /** Opens the port. The error is a sentence for the operator. */

@@ -1,5 +1,7 @@
+import { createHash } from "node:crypto";
 import type { Context } from "../app/index.ts";
-import { securityFindings, type Finding } from "../config/index.ts";
+import { securityFindings, type Config, type Finding } from "../config/index.ts";
+import { readAuthority } from "../pki/index.ts";
 import type { StartOptions } from "./start-options.ts";
 
 /** The web UI asks every second, and some findings need a look at the disk. */
@@ -29,6 +31,17 @@ export function startSecurityReport({ config, clock, logger, isDev, findings: fi
   };
   return () => {
     if (clock.now() - foundAt >= CACHE_MS) refresh();
-    return { settings, findings };
+    return { settings: { ...settings, ...credentialsOf(config) }, findings };
+  };
+}
+
+/** Names for the current CA and join token, by which the status finds a server that a rotation has missed. */
+function credentialsOf({ autoTls, raft }: Config): Readonly<Record<string, string>> {
+  const authority = autoTls.caKey === "" ? undefined : readAuthority(autoTls.ca, autoTls.caKey);
+  if (authority?.ok !== true) return {};
+  const digest = createHash("sha256").update(raft.joinTokens[0] ?? "");
+  return {
+    "auto_tls.ca": authority.value.root.subject.replace(/^CN=/, ""),
+    "raft.join_tokens": `token ${digest.digest("hex").slice(0, 4)}`,
   };
 }

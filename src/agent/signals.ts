@@ -1,5 +1,5 @@
 import type { Clock, Result } from "../base/index.ts";
-import { applyReload, type Config } from "../config/index.ts";
+import { applyReload, reloadProblem, type Config } from "../config/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { Agent } from "./running-agent.ts";
 
@@ -45,9 +45,10 @@ export function reloadOnSignal({
 }: ReloadOptions): () => Promise<string | undefined> {
   const applySettings = async (): Promise<string | undefined> => {
     const next = read();
-    if (!next.ok) {
-      logger.warn("Cannot reload the configuration: it is unchanged", { why: next.error });
-      return next.error;
+    const why = next.ok ? reloadProblem(config, next.value) : next.error;
+    if (!next.ok || why !== undefined) {
+      logger.warn("Cannot reload the configuration: it is unchanged", { why });
+      return why;
     }
     const { changed, waiting } = applyReload(config, next.value);
     logger.setLevel(config.logLevel);

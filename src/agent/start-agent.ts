@@ -3,7 +3,7 @@ import { err, ok, pause, type Result } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
 import { setOwnAddress } from "../config/index.ts";
 import { createBudget } from "./agent-budget.ts";
-import { openTlsFiles, type CertificateFiles } from "./certificates.ts";
+import { openTlsFiles, reloadCertificates, type CertificateFiles } from "./certificates.ts";
 import { startClientAgent } from "./client/start-client.ts";
 import { composeStarting } from "./compose-http.ts";
 import { dataDirectoryProblem } from "./data-directory.ts";
@@ -47,7 +47,7 @@ async function startParts(given: Omit<StartOptions, "budget" | "security">): Pro
     if (!address.ok) return address;
     setOwnAddress(given.config, address.value);
   }
-  const files = openTlsFiles(given);
+  const files = await openTlsFiles(given);
   if (!files.ok) return files;
   const options = { ...given, security: startSecurityReport(given), budget: createBudget(given, files.value.metrics) };
   const server = listen(options, files.value);
@@ -119,6 +119,7 @@ class RestartingAgent implements Agent {
   async stop(deadline: number): Promise<void> {
     const { clock, joins } = this.#options;
     joins.stop();
+    this.#files.auto?.stop();
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
     const late = async (): Promise<void> => pause(clock, deadline - clock.now());
     // While the node still works, so that its followers have a leader for the writes that they forward or redirect.
@@ -136,8 +137,7 @@ class RestartingAgent implements Agent {
   }
 
   reload(): void {
-    this.#files.http?.reload();
-    this.#files.peer?.reload();
+    reloadCertificates(this.#files);
     this.#node?.reload();
   }
 

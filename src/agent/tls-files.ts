@@ -17,6 +17,8 @@ export interface TlsFilesOptions {
   /** The extended key usages that peers require. */
   readonly uses: readonly CertificateUse[];
   readonly paths: TlsPaths;
+  /** Further CAs, and the certificate for a port without `cert_file`. */
+  readonly automatic?: (() => TlsMaterial) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -50,7 +52,7 @@ export class TlsFiles {
 
   /** The error is a sentence for the operator. */
   static open(options: TlsFilesOptions): Result<TlsFiles, string> {
-    const loaded = loadTlsFiles(options.paths);
+    const loaded = loadTlsFiles(options.paths, options.automatic?.());
     return loaded.ok
       ? ok(new TlsFiles(options, loaded.value))
       : err(`Cannot use the certificates of the ${options.use} port: ${loaded.error}`);
@@ -65,14 +67,19 @@ export class TlsFiles {
     return this.#end;
   }
 
+  /** Its certificate is renewed without the operator. */
+  get isAutomatic(): boolean {
+    return this.#options.paths.certFile === "";
+  }
+
   onChange(listener: () => void): void {
     this.#listeners.add(listener);
   }
 
   /** Reads the files, and uses their certificates if they are valid and new. */
   reload(): void {
-    const { logger, paths, use } = this.#options;
-    const loaded = loadTlsFiles(paths);
+    const { logger, paths, use, automatic } = this.#options;
+    const loaded = loadTlsFiles(paths, automatic?.());
     if (!loaded.ok) {
       // Logged once: the files may be being replaced one after the other.
       if (loaded.error !== this.#refused)
@@ -103,14 +110,16 @@ interface Loaded {
 }
 
 /** Reads the files of one port, and checks that they fit together. */
-export function loadTlsFiles({ caFile, certFile, keyFile }: TlsPaths): Result<Loaded, string> {
+export function loadTlsFiles({ caFile, certFile, keyFile }: TlsPaths, automatic?: TlsMaterial): Result<Loaded, string> {
   const ca = caFile === "" ? ok("") : readCertificates(caFile);
   if (!ca.ok) return ca;
-  const cert = readCertificates(certFile);
+  const own = certFile === "" ? automatic : undefined;
+  const cert = own === undefined ? readCertificates(certFile) : ok(own.cert);
   if (!cert.ok) return cert;
-  const key = readPrivateKey(keyFile);
+  const key = own === undefined ? readPrivateKey(keyFile) : ok(own.key);
   if (!key.ok) return key;
-  const material = { ca: ca.value, cert: cert.value, key: key.value };
+  const authorities = [ca.value, automatic?.ca ?? ""].filter((pem) => pem !== "");
+  const material = { ca: authorities.join("\n"), cert: cert.value, key: key.value };
   const checked = checkTlsFiles(material);
   return checked.ok ? ok({ material, end: checked.value }) : err(`${certFile} with ${keyFile}: ${checked.error}`);
 }

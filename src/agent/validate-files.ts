@@ -38,8 +38,9 @@ export function validateFiles(config: Config, configFiles: readonly string[], no
       warnings.push({ code: "invalid_token_file", setting, message: `is invalid: ${token.error}` });
   }
   for (const { key, paths, uses } of tlsPorts(config)) {
+    if (paths.certFile === "" && paths.caFile === "") continue;
     if ([paths.caFile, paths.certFile, paths.keyFile].some((path) => unopened.has(path))) continue;
-    const [loaded, setting] = [loadTlsFiles(paths), `${key}.cert_file`];
+    const [loaded, setting] = [loadTlsFiles(paths, { ca: "", cert: "", key: "" }), `${key}.cert_file`];
     if (!loaded.ok) errors.push({ source: key, message: loaded.error });
     for (const why of loaded.ok ? certificateProblems(loaded.value.material, { now, uses }) : [])
       warnings.push({ code: "rejected_certificate", setting, message: `will be rejected by peers or clients: ${why}` });

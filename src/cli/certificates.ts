@@ -1,12 +1,12 @@
 import type * as x509Library from "@peculiar/x509";
 import { createPrivateKey } from "node:crypto";
 import { readTextFile } from "../config/index.ts";
+import { authorityIdentifier, newSerial, P256, x509Of, type Name, type X509 } from "../pki/index.ts";
 import { CommandFailed, valueOrFail } from "./errors.ts";
 
-const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 /** Signing algorithms by OpenSSL's name of the key type or curve. */
 const SIGNING = {
-  prime256v1: ALGORITHM,
+  prime256v1: P256,
   secp384r1: { name: "ECDSA", namedCurve: "P-384", hash: "SHA-384" },
   secp521r1: { name: "ECDSA", namedCurve: "P-521", hash: "SHA-512" },
   rsa: { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" },
@@ -15,27 +15,6 @@ const SIGNING = {
 const DAY_MS = 86_400_000;
 /** Clocks of other machines may be behind. */
 const BACKDATE_MS = 3_600_000;
-
-type X509 = typeof x509Library;
-
-async function library(): Promise<X509> {
-  // The library's dependency injection needs this loaded first.
-  await import("reflect-metadata");
-  return import("@peculiar/x509");
-}
-
-function serial(): string {
-  // The first bit must be 0, or the number would be negative.
-  return `4${Buffer.from(crypto.getRandomValues(new Uint8Array(16)))
-    .toString("hex")
-    .slice(1)}`;
-}
-
-/** A subject alternative name. */
-export interface Name {
-  readonly type: "dns" | "ip" | "url";
-  readonly value: string;
-}
 
 interface SubjectOptions {
   readonly name: string;
@@ -101,14 +80,14 @@ async function exportKey(x509: X509, key: CryptoKey): Promise<string> {
 
 /** Creates a self-signed CA. */
 export async function createCa({ name, days, names = [], domains = [] }: CaOptions): Promise<KeyPair> {
-  const x509 = await library();
-  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
+  const x509 = await x509Of();
+  const keys = await crypto.subtle.generateKey(P256, true, ["sign", "verify"]);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    serialNumber: serial(),
+    serialNumber: newSerial(),
     name: [{ CN: [name] }],
     notBefore: new Date(Date.now() - BACKDATE_MS),
     notAfter: new Date(Date.now() + days * DAY_MS),
-    signingAlgorithm: ALGORITHM,
+    signingAlgorithm: P256,
     keys,
     extensions: [
       new x509.BasicConstraintsExtension(true, 0, true),
@@ -139,13 +118,13 @@ function der(tag: number, content: Uint8Array): Uint8Array {
 
 /** Creates a key and a certificate signed by the CA. @throws CommandFailed */
 export async function issueCertificate(options: CertificateOptions): Promise<KeyPair> {
-  const x509 = await library();
+  const x509 = await x509Of();
   const authority = readCaCertificate(x509, options.authority);
   const signing = await readCaKey(options.authorityKey);
-  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
+  const keys = await crypto.subtle.generateKey(P256, true, ["sign", "verify"]);
   const notAfter = Math.min(Date.now() + options.days * DAY_MS, authority.notAfter.getTime());
   const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: serial(),
+    serialNumber: newSerial(),
     subject: [{ CN: [options.name] }],
     issuer: authority.subjectName,
     notBefore: new Date(Math.max(Date.now() - BACKDATE_MS, authority.notBefore.getTime())),
@@ -168,10 +147,4 @@ export async function issueCertificate(options: CertificateOptions): Promise<Key
     );
   }
   return { certificate: `${certificate.toString("pem")}\n`, key: await exportKey(x509, keys.privateKey) };
-}
-
-/** Tools derive key identifiers differently, so it is copied from the CA certificate (RFC 5280, 4.2.1.1). */
-function authorityIdentifier(x509: X509, authority: x509Library.X509Certificate): readonly x509Library.Extension[] {
-  const found = authority.getExtension(x509.SubjectKeyIdentifierExtension);
-  return found === null ? [] : [new x509.AuthorityKeyIdentifierExtension(found.keyId)];
 }

@@ -122,6 +122,10 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "acl policy list": { lines: ["konsul acl policy list"] },
   "acl policy get": { lines: ["konsul acl policy get web"] },
   "acl policy delete": { lines: ["konsul acl policy delete web"] },
+  init: {
+    lines: ["konsul init --servers 10.0.1.10,10.0.1.11,10.0.1.12 --load-balancer konsul.example.com --out prod"],
+  },
+  "tls rotate": { lines: ["konsul tls rotate prod --out prod-2"] },
   "tls ca create": { lines: ["konsul tls ca create"] },
   "tls cert create": { lines: ["konsul tls cert create --node node-10 --host 10.0.1.10"] },
   "config validate": { lines: ["echo 'log_level: debug' > konsul.yaml", "konsul config validate konsul.yaml"] },

@@ -2,7 +2,8 @@
 export { KeptSession, type SessionCalls } from "../client/index.ts";
 export { toRecord } from "./agent-api/json-record.ts";
 export { bypassProxyForLoopback } from "./agent-api/proxy.ts";
-export { createCa, issueCertificate, type Name } from "./certificates.ts";
+export type { Name } from "../pki/index.ts";
+export { createCa, issueCertificate } from "./certificates.ts";
 export { ConsulClient, keyPath, requireBody, withErrorContext, type ConsulResponse } from "./consul-api/client.ts";
 export { VARIABLES, type Target } from "./consul-api/target.ts";
 export { CommandFailed, readOrFail, Unreachable, UsageError, valueOrFail } from "./errors.ts";

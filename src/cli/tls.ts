@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
-import { createCa, issueCertificate, type Name } from "./certificates.ts";
+import type { Name } from "../pki/index.ts";
+import { createCa, issueCertificate } from "./certificates.ts";
 import type { ParsedArgs } from "./command.ts";
 import { UsageError } from "./errors.ts";
 import { writeNewFiles } from "./new-files.ts";

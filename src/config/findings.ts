@@ -1,3 +1,4 @@
+import { rootsIn } from "../pki/index.ts";
 import type { Config } from "./config.ts";
 import { isLoopback } from "./network.ts";
 import { readTokenFile } from "./text-file.ts";
@@ -12,7 +13,7 @@ export interface Finding {
   readonly message: string;
 }
 
-/** A bootstrap token below this length could be guessed. */
+/** A token below this length could be guessed. */
 const SECRET_LENGTH_MIN = 16;
 
 /** Findings about combinations of settings. `isDev`: the agent holds nothing that must be protected. */
@@ -22,6 +23,7 @@ export function settingFindings(config: Config, isDev: boolean): readonly Findin
     ...(config.raft.isEnabled || config.isClient ? peerTlsFindings(config) : []),
     ...(config.raft.isEnabled ? joinTokenFindings(config) : []),
     ...(config.isClient ? clientAclFindings(config) : aclFindings(config, isDev)),
+    ...(config.autoTls.isEnabled ? autoTlsFindings(config) : []),
     ...scriptFindings(config),
     ...withoutEffect(
       "no_audit_log",
@@ -100,6 +102,22 @@ function* joinTokenFindings({ raft, agents }: Config): Generator<Finding> {
   if (isOpen && hasTokens(agents)) {
     const message = "does not protect the peer port: without raft.join_token_file, anyone can join as a server";
     yield { code: "servers_unauthenticated", setting, message };
+  }
+}
+
+function* autoTlsFindings({ autoTls, raft, agents, tls, isClient }: Config): Generator<Finding> {
+  if (rootsIn(autoTls.ca).length > 1 || [raft, agents].some((one) => tokensOf(one).length > 1)) {
+    const message =
+      "still accepts an old CA or join token. When the status lists no agent with old credentials, reload with the new file";
+    yield { code: "unfinished_rotation", setting: "auto_tls", message };
+  }
+  if (!isClient && [raft, agents].flatMap(tokensOf).some(({ length }) => length < SECRET_LENGTH_MIN)) {
+    const message = `lets a stranger test guesses of a join token, and one has fewer than ${SECRET_LENGTH_MIN} characters. Replace it`;
+    yield { code: "weak_join_token", setting: "auto_tls", message };
+  }
+  if (isClient && tls.isEnabled && tls.certFile === "") {
+    const message = "has a certificate that no client can verify. Use plain HTTP on loopback, or set tls.cert_file";
+    yield { code: "unverifiable_certificate", setting: "tls.enabled", message };
   }
 }
 

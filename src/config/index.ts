@@ -1,3 +1,4 @@
+export { isCertificateName } from "./auto-tls-settings.ts";
 export { setOwnAddress, type Config, type TlsPaths } from "./config.ts";
 export { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts";
 export { parseJoinSource, withoutArguments, type JoinSource } from "./join-source.ts";
@@ -6,7 +7,7 @@ export { availableMemoryBytes } from "./memory.ts";
 export { certificatesIn, readCertificates, readPrivateKey } from "./pem-file.ts";
 export { parseDuration } from "./quantities.ts";
 export { redact } from "./redact.ts";
-export { applyReload } from "./reload.ts";
+export { applyReload, reloadProblem } from "./reload.ts";
 export { flagOf, variableOf, type ConfigError, type Setting } from "./setting.ts";
 export { settingsBySection } from "./sections.ts";
 export { SETTINGS } from "./settings.ts";

@@ -1,4 +1,5 @@
 import { err, formatDuration, ok, type Result } from "../base/index.ts";
+import { rewrap } from "./pem-file.ts";
 import { parseDuration, parseSize } from "./quantities.ts";
 import type { Setting, SettingDefinition, SettingKind } from "./setting.ts";
 
@@ -14,6 +15,11 @@ export function text(entry: Checked<string>): Setting<string> {
 /** The path of a file or directory. */
 export function path(entry: Checked<string>): Setting<string> {
   return { ...text(entry), kind: "path" };
+}
+
+/** Certificates or a key, as PEM text. */
+export function pem(entry: SettingDefinition<string>): Setting<string> {
+  return scalar(entry, { kind: "pem", fallback: "", parse: (raw) => ok(rewrap(raw)) });
 }
 
 export function flag(entry: Checked<boolean>): Setting<boolean> {

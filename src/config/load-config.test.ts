@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, describe, expect, test } from "bun:test";
+import { createAuthority } from "../pki/index.ts";
 import type { Config } from "./config.ts";
 import { loadConfig } from "./load-config.ts";
 import { redact } from "./redact.ts";
@@ -32,6 +33,8 @@ const TOKEN_FILE = join(FOLDER, "token");
 writeFileSync(TOKEN_FILE, "secret");
 afterAll(() => rmSync(FOLDER, { recursive: true }));
 
+const AUTHORITY = await createAuthority();
+
 /** A value other than the default, for every setting. */
 const OTHER: Readonly<Record<string, string>> = {
   host: "127.0.0.2",
@@ -56,6 +59,11 @@ const OTHER: Readonly<Record<string, string>> = {
   client: "true",
   "agents.join_tokens": "a",
   "agents.join_token_file": "a",
+  "auto_tls.enabled": "true",
+  "auto_tls.ca": AUTHORITY.root.toString(),
+  "auto_tls.ca_key": AUTHORITY.key,
+  "auto_tls.names": "konsul.example.com",
+  "auto_tls.ttl": "1m",
   "audit.enabled": "true",
   "audit.file": "a",
   "audit.max_bytes": "1MiB",
@@ -179,6 +187,14 @@ const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> 
   "machine.services": OF_CLIENT,
   "raft.tls.enabled": prefixed("KONSUL_RAFT_TLS"),
   "tls.enabled": prefixed("KONSUL_TLS"),
+  "auto_tls.enabled": prefixed("KONSUL_RAFT_TLS"),
+  "auto_tls.ca": prefixed("KONSUL_RAFT_TLS"),
+  ...Object.fromEntries(
+    ["ca_key", "names", "ttl"].map((name) => [
+      `auto_tls.${name}`,
+      { ...prefixed("KONSUL_RAFT_TLS"), KONSUL_AUTO_TLS_CA: AUTHORITY.root.toString() },
+    ]),
+  ),
   "etcd.certificate_tokens": {
     ...prefixed("KONSUL_TLS"),
     KONSUL_TLS_ENABLED: "true",
@@ -410,12 +426,15 @@ describe("loadConfig()", () => {
       "checks.commands",
       "acl.initial_management_token",
       "acl.initial_management_token_hash",
+      "auto_tls.ca_key",
       "raft.join_tokens",
       "agents.join_tokens",
     ]);
+    const key = { KONSUL_AUTO_TLS_CA: AUTHORITY.root.toString(), KONSUL_AUTO_TLS_CA_KEY: AUTHORITY.key };
+    expect(JSON.stringify(redact(load({ environment: key })))).not.toContain("PRIVATE KEY");
     const hash = { KONSUL_ACL_INITIAL_MANAGEMENT_TOKEN_HASH: `sha256:${"0".repeat(64)}` };
     expect(JSON.stringify(redact(load({ environment: hash })))).not.toContain("sha256:");
-    const texts = secrets.map(variableOf).filter((name) => !(name in hash));
+    const texts = secrets.map(variableOf).filter((name) => !(name in hash || name in key));
     const config = load({ environment: Object.fromEntries(texts.map((name) => [name, "canary"])) });
     expect([config.acl.initialManagementToken, config.raft.joinTokens]).toEqual(["canary", ["canary"]]);
     expect(JSON.stringify(redact(config))).not.toContain("canary");

@@ -13,7 +13,7 @@ export interface NamedFile {
 
 /** A field with a secret, in YAML, JSON or HCL: a token, Consul's block of them, or its gossip key. */
 const SECRET_FIELD =
-  /(?:^|[\s{,".])(?:token|(?:join_)?tokens|encrypt|initial_management_token|acl_\w*token)"?[ \t]*(?:\{|[:=](?![ \t]*(?:""|\[\]|null)))/i;
+  /(?:^|[\s{,".])(?:token|(?:join_)?tokens|encrypt|ca_key|initial_management_token|acl_\w*token)"?[ \t]*(?:\{|[:=](?![ \t]*(?:""|\[\]|null)))/i;
 
 /** All files that an agent with this configuration reads, which may not exist. `configFiles`: those it came from. */
 export function namedFiles(config: Config, configFiles: readonly string[]): readonly NamedFile[] {

@@ -40,7 +40,7 @@ function readPem(
 }
 
 /** Environment variables and web forms turn newlines into spaces or `\n`, but the TLS library needs lines. */
-function rewrap(pem: string): string {
+export function rewrap(pem: string): string {
   return pem.replaceAll(
     /(-----BEGIN [A-Z0-9 ]+-----)([A-Za-z0-9+/=\s\\]+)(-----END [A-Z0-9 ]+-----)/g,
     (_, begin: string, body: string, end: string) => {

@@ -30,7 +30,7 @@ export function splitValue(
  */
 export function strayCharactersError(setting: Setting, texts: readonly string[]): string | undefined {
   // Secrets are used unchanged, because all members of a cluster must have the same ones, whatever their release.
-  if (setting.isSecret === true) return undefined;
+  if (setting.isSecret === true || setting.kind === "pem") return undefined;
   // Quotes around a comma list are at the ends of two of its parts.
   for (const text of [...texts, texts.join(",")]) {
     const error = textError(text) ?? (setting.kind === "path" ? pathError(text) : undefined);

@@ -10,6 +10,7 @@ export function redact(config: Config): Config {
     ...config,
     checks: { ...config.checks, commands: hidden(config.checks.commands) },
     acl: { ...config.acl, initialManagementToken, initialManagementTokenHash },
+    autoTls: { ...config.autoTls, caKey: config.autoTls.caKey === "" ? "" : "(secret)" },
     raft: {
       ...config.raft,
       joinAddresses: config.raft.joinAddresses.map(withoutArguments),

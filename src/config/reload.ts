@@ -1,4 +1,5 @@
 import { isObject } from "../base/index.ts";
+import { rootsIn } from "../pki/index.ts";
 import type { Config } from "./config.ts";
 import { isSetting, SETTING_TREE, type Section } from "./settings.ts";
 
@@ -7,6 +8,19 @@ export interface ReloadResult {
   readonly changed: readonly string[];
   /** These keep their old value until a restart. */
   readonly waiting: readonly string[];
+}
+
+/** Why a server must not take this configuration while it runs; undefined: it may. */
+export function reloadProblem(running: Config, next: Config): string | undefined {
+  if (running.autoTls.caKey === "") return undefined;
+  const areDisjoint = (of: (config: Config) => readonly string[]): boolean =>
+    of(running).length > 0 && !of(next).some((one) => of(running).includes(one));
+  if (!areDisjoint(fingerprintsOf) && !areDisjoint(({ raft }) => raft.joinTokens)) return undefined;
+  return "it shares no CA or no join token with the running one, which would cut this server off. In a rotation, server-transition.yaml comes first";
+}
+
+function fingerprintsOf({ autoTls }: Config): readonly string[] {
+  return rootsIn(autoTls.ca).map((root) => root.fingerprint256);
 }
 
 /**

@@ -11,7 +11,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "Services and health checks": ["service_ttl", "deregister_after", "checks."],
   DNS: ["dns."],
   ACLs: ["acl.", "insecure"],
-  TLS: ["tls.", "raft.tls."],
+  TLS: ["auto_tls.", "tls.", "raft.tls."],
   History: ["history."],
   Limits: ["limits."],
   "Readiness thresholds": ["health."],

@@ -4,6 +4,7 @@ import type { Result } from "../base/index.ts";
 export type SettingKind =
   | "text"
   | "path"
+  | "pem"
   | "integer"
   | "flag"
   | "duration"

@@ -1,4 +1,5 @@
 import { AUDIT } from "./audit-settings.ts";
+import { AUTO_TLS } from "./auto-tls-settings.ts";
 import { AUTOPILOT } from "./autopilot-settings.ts";
 import { AGENTS, IS_CLIENT, MACHINE } from "./client-agent-settings.ts";
 import { DNS } from "./dns-settings.ts";
@@ -205,6 +206,7 @@ export const SETTING_TREE = {
     }),
   },
   tls: API_TLS,
+  autoTls: AUTO_TLS,
   hasUi: flag({ key: "http.ui", isReloadable: true, default: "true", help: "serve the web UI at /ui" }),
   hasSwagger: flag({
     key: "http.swagger",

@@ -1,8 +1,14 @@
+import { HAS_AUTO_TLS } from "./auto-tls-settings.ts";
 import { choice, flag, integer, list, mapped, path, text } from "./kinds.ts";
 
 /** TLS of the peer port. */
 export const PEER_TLS = {
-  isEnabled: flag({ key: "raft.tls.enabled", default: "false", help: "enable mutual TLS between peers" }),
+  isEnabled: flag({
+    key: "raft.tls.enabled",
+    default: "false",
+    computeDefault: (of) => of(HAS_AUTO_TLS),
+    help: "enable mutual TLS between peers; implied by auto_tls",
+  }),
   caFile: path({
     key: "raft.tls.ca_file",
     isReloadable: true,

@@ -8,6 +8,7 @@ import type { RawValue } from "./raw-value.ts";
 import { withoutPassword } from "./redact.ts";
 import type { ConfigError } from "./setting.ts";
 import { readSingleToken, whyUnreadable, readTokenFile } from "./text-file.ts";
+import { automaticFiles, checkAutoTls } from "./validate-auto-tls.ts";
 
 /** At a lower rate, a follower would need the next snapshot before it has received this one. */
 const RATE_MIN = 16 * 1024;
@@ -48,6 +49,7 @@ export function validateConfig(
       errors.push({ source: rawValues.get(key)?.source ?? key, message });
   };
   checkNode(config, report);
+  checkAutoTls(config, report);
   checkCertificates(config, report);
   checkCertificateTokens(config, report);
   checkApi(config, report);
@@ -121,7 +123,11 @@ function checkCertificates(config: Config, report: Report): void {
   ] as const) {
     if (!tls.isEnabled) continue;
     const missing = { cert_file: tls.certFile, key_file: tls.keyFile, ...(isCaNeeded ? { ca_file: tls.caFile } : {}) };
+    // A certificate without its key, or the reverse, is a mistake even where both are optional.
+    const hasOwn = tls.certFile !== "" || tls.keyFile !== "";
+    const optional = automaticFiles(config, key).filter((name) => name === "ca_file" || !hasOwn);
     for (const [name, path] of Object.entries(missing)) {
+      if (path === "" && optional.includes(name)) continue;
       if (path === "") report(`${key}.${name}`, `is missing: ${key}.enabled needs it`);
       else if (!existsSync(path)) report(`${key}.${name}`, `${path} does not exist`);
     }

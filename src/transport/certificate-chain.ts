@@ -1,4 +1,5 @@
-import { X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
+import { certificatesIn } from "../pki/index.ts";
 
 /** Extended key usages, by their ids. */
 const USES = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" };
@@ -9,12 +10,6 @@ export interface TrustEnd {
   readonly at: number;
   /** Its subject, such as `CN=konsul-ca`. */
   readonly subject: string;
-}
-
-export function certificatesIn(pems: string): readonly X509Certificate[] {
-  return (pems.match(/-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g) ?? []).map(
-    (pem) => new X509Certificate(pem),
-  );
 }
 
 /**

@@ -19,7 +19,13 @@ import {
   type Frame,
   type FrameKind,
 } from "./frame.ts";
-import type { AcceptorHandshake, DialerHandshake, HandshakeStep, RejectReason } from "./handshake.ts";
+import {
+  rejectionIn,
+  type AcceptorHandshake,
+  type DialerHandshake,
+  type HandshakeStep,
+  type RejectReason,
+} from "./handshake.ts";
 import { startsHttp, startsTls } from "./first-bytes.ts";
 import type { Introduction } from "./introduction.ts";
 
@@ -69,6 +75,7 @@ export class Connection {
   #peer: Introduction | undefined;
   /** The certificate that the other side proved; undefined: without TLS. */
   #certificate: X509Certificate | undefined;
+  #distrust: string | undefined;
   #isClosed = false;
   #heardAt: number;
   #saidAt: number;
@@ -99,6 +106,16 @@ export class Connection {
     return "token" in this.#handshake ? this.#handshake.token : undefined;
   }
 
+  /** The other side's verified certificate; undefined: it has none, or there is no TLS. */
+  get certificate(): X509Certificate | undefined {
+    return this.#certificate;
+  }
+
+  /** Why the caller's certificate does not count. Such a caller is a client agent, and may only ask for one. */
+  get distrust(): string | undefined {
+    return this.#distrust;
+  }
+
   get isReady(): boolean {
     return this.#peer !== undefined && !this.#isClosed;
   }
@@ -115,6 +132,11 @@ export class Connection {
   /** The address of this machine on the way to the other side. */
   get localAddress(): string {
     return this.#socket?.localAddress.replace(/^::ffff:(?=\d+\.)/, "") ?? "";
+  }
+
+  /** The other side's IP address, also if it was dialed by name. */
+  get remoteAddress(): string | undefined {
+    return this.#socket?.remoteAddress;
   }
 
   /** Bytes that wait for the other side to read. */
@@ -140,11 +162,23 @@ export class Connection {
     }
   }
 
-  /** TLS: the other side's certificate is not one that we trust. */
-  onDistrusted(socket: Socket<Connection>, reason: string): void {
+  /** TLS: the caller has no certificate that we trust, which only a client agent may lack. */
+  onUncertified(socket: Socket<Connection>, distrust: string): void {
+    this.#distrust = distrust;
+    this.onOpen(socket);
+  }
+
+  /** TLS: the other side's certificate is not one that we trust. It is told `cause`, and nothing else. */
+  onDistrusted(socket: Socket<Connection>, reason: string, cause?: string): void {
+    if (cause !== undefined) this.sendFrame("reject", (out) => out.text(cause));
     // The rejection must come first: ending the socket closes the connection, which then reports no more events.
     this.#reject("certificate", reason, false);
-    socket.terminate();
+    if (cause === undefined) socket.terminate();
+  }
+
+  /** Closes the connection, and tells both sides why. */
+  reject(reason: RejectReason, message: string): void {
+    this.#reject(reason, message, true);
   }
 
   onData(chunk: Uint8Array): void {
@@ -160,6 +194,7 @@ export class Connection {
       for (const frame of this.#parser.push(chunk)) {
         if (this.#isClosed) return;
         if (this.#peer === undefined) this.#onHandshakeFrame(frame);
+        else if (frame.kind === "reject") this.#reject("refused-by-peer", rejectionIn(frame.body), false);
         else this.#events.onFrame(this, frame);
       }
     } catch (cause) {
@@ -267,17 +302,14 @@ export class Connection {
     const step: HandshakeStep = this.#handshake.onFrame(frame);
     if (step.kind === "reject") return this.#reject(step.reason, step.message, step.tellPeer);
     if (step.kind === "send") {
+      const problem = this.#certificateProblem(step.peer);
+      if (problem !== undefined) return this.#reject("certificate", problem, true);
       this.sendFrame(step.frame, (out) => out.raw(step.body));
       // The acceptor has proved itself, and its first messages may come in one chunk with its "ready".
       if (step.frame === "proof") this.#parser.allow(FRAME_BYTES_MAX);
       return;
     }
     const { send, peer } = step;
-    const certificate = this.#certificate;
-    if (certificate !== undefined && !this.#isCertificateFor(certificate, peer)) {
-      const shown = certificate.subjectAltName ?? "without a name";
-      return this.#reject("certificate", `${peer.id} showed a certificate for another node (${shown})`, true);
-    }
     const refusal = this.#claims?.admit(peer.purpose === "agent");
     if (refusal !== undefined) return this.#reject("limit", refusal, true);
     if (send !== undefined) this.sendFrame(send.frame, (out) => out.raw(send.body));
@@ -287,6 +319,13 @@ export class Connection {
     // There may be thousands of machines: their server looks after all of them together.
     if (peer.purpose !== "agent") this.#watch();
     this.#events.onReady(this, peer);
+  }
+
+  #certificateProblem(peer: Introduction): string | undefined {
+    if (this.#distrust !== undefined) return peer.purpose === "agent" ? undefined : this.#distrust;
+    const certificate = this.#certificate;
+    if (certificate === undefined || this.#isCertificateFor(certificate, peer)) return undefined;
+    return `${peer.id} showed a certificate for another node (${certificate.subjectAltName ?? "without a name"})`;
   }
 
   #watch(): void {

@@ -2,7 +2,7 @@ import type { MemberKey } from "../base/index.ts";
 import { Connection, type ConnectionEvents } from "./connection.ts";
 import { AcceptorHandshake, DialerHandshake, type HandshakeOptions } from "./handshake.ts";
 import { NONCE_BYTES, type Introduction } from "./introduction.ts";
-import { isCertificateFor, type PeerTls } from "./peer-tls.ts";
+import { isCertificateFor, type OwnCertificate, type PeerTls } from "./peer-tls.ts";
 import type { HostPort } from "./host-port.ts";
 import { dial, type DialFailure } from "./sockets.ts";
 import type { TcpTransportOptions } from "./transport-options.ts";
@@ -25,6 +25,8 @@ export interface DialTarget {
   readonly purpose: Introduction["purpose"];
   /** The member that must answer; empty: any node. */
   readonly key: MemberKey;
+  /** A client agent's automatic certificate. */
+  readonly own?: OwnCertificate | undefined;
 }
 
 /** Makes the connections of this node, dialed and accepted, and knows which there are. */
@@ -52,7 +54,7 @@ export class Connections {
       },
     });
     dial(to, connection, {
-      tls,
+      tls: tls && { ...tls, ...target.own },
       onFailure: (failure) => {
         isReached = false;
         onFailure(failure);
@@ -104,10 +106,10 @@ export class Connections {
       budget: handshake instanceof AcceptorHandshake ? this.#options.budget : undefined,
       clock: this.#options.clock,
       isCertificateFor: (certificate, peer) => {
-        const { isNameChecked = true, peerName = "" } = this.#options.tls() ?? {};
+        const { isNameChecked = true, peerName = "", isAutomatic = false } = this.#options.tls() ?? {};
         const isMachine = peer.purpose === "agent" && handshake instanceof AcceptorHandshake;
         const { clusterId } = this.#options.self();
-        return isCertificateFor(certificate, peer, { clusterId, isNameChecked, peerName, isMachine });
+        return isCertificateFor(certificate, peer, { clusterId, isNameChecked, peerName, isMachine, isAutomatic });
       },
       events: {
         ...events,
@@ -128,6 +130,7 @@ export class Connections {
     return {
       self: { ...self(), publicKey: peerKey.publicKey, purpose, to, nonce },
       tokens,
+      areAllTokensProved: this.#options.tls()?.isAutomatic === true,
       clusterVersion: clusterVersion(),
       sign: peerKey.sign,
       publicKeyOf,

@@ -21,6 +21,7 @@ export const FRAME_KINDS = [
   "call",
   "answer",
   "agent",
+  "certificate",
 ] as const;
 export type FrameKind = (typeof FRAME_KINDS)[number];
 

@@ -39,9 +39,9 @@ const PROOF =
 test("the two sides prove themselves with the bytes of peer protocol 1", () => {
   const [dialer, acceptor] = [new DialerHandshake(optionsOf("a")), new AcceptorHandshake(optionsOf("b"))];
   const reply = acceptor.onFrame({ kind: "hello", body: dialer.start().body });
-  expect(reply).toEqual({ kind: "send", frame: "hello-reply", body: new Uint8Array(Buffer.from(REPLY, "hex")) });
+  expect(reply).toMatchObject({ kind: "send", frame: "hello-reply", body: new Uint8Array(Buffer.from(REPLY, "hex")) });
   const proof = dialer.onFrame({ kind: "hello-reply", body: new Uint8Array(Buffer.from(REPLY, "hex")) });
-  expect(proof).toEqual({ kind: "send", frame: "proof", body: new Uint8Array(Buffer.from(PROOF, "hex")) });
+  expect(proof).toMatchObject({ kind: "send", frame: "proof", body: new Uint8Array(Buffer.from(PROOF, "hex")) });
   const longer = new Uint8Array(Buffer.from(`${PROOF}00`, "hex"));
   expect(() => acceptor.onFrame({ kind: "proof", body: longer })).toThrow(MalformedBytes);
   expect(acceptor.onFrame({ kind: "proof", body: new Uint8Array(Buffer.from(PROOF, "hex")) }).kind).toBe("ready");

@@ -36,7 +36,8 @@ export type RejectReason =
   | "refused-by-peer";
 
 export type HandshakeStep =
-  | { readonly kind: "send"; readonly frame: FrameKind; readonly body: Uint8Array }
+  /** `peer`: as it has introduced itself, which its certificate must confirm before the frame is sent. */
+  | { readonly kind: "send"; readonly frame: FrameKind; readonly body: Uint8Array; readonly peer: Introduction }
   | { readonly kind: "ready"; readonly peer: Introduction; readonly send?: { frame: FrameKind; body: Uint8Array } }
   | { readonly kind: "reject"; readonly reason: RejectReason; readonly message: string; readonly tellPeer: boolean };
 
@@ -47,6 +48,8 @@ export interface HandshakeOptions {
    * Empty: no proof is needed.
    */
   readonly tokens: (purpose: Purpose) => readonly string[];
+  /** Proves all tokens, so that nodes can get a new one in any order. */
+  readonly areAllTokensProved?: boolean;
   /** The cluster version, which every member must understand. */
   readonly clusterVersion: number;
   /** Signs with the key that `self` names. */
@@ -94,11 +97,12 @@ function signedBytes(side: Side, transcript: readonly Uint8Array[]): Uint8Array 
 }
 
 function prove(
-  { tokens, sign }: HandshakeOptions,
+  { tokens, sign, areAllTokensProved }: HandshakeOptions,
   { side, purpose, transcript }: { readonly side: Side; readonly purpose: Purpose; readonly transcript: Uint8Array[] },
 ): Proofs {
   // A server proves all tokens to a machine, so that a token can be changed there at any time.
-  const proven = tokens(purpose).slice(0, purpose === "agent" && side === "acceptor" ? 64 : 1);
+  const isAll = areAllTokensProved === true || (purpose === "agent" && side === "acceptor");
+  const proven = tokens(purpose).slice(0, isAll ? 64 : 1);
   const given = Buffer.concat(proven.map((token) => proof(token, side, transcript)));
   return { given: new Uint8Array(given), signature: sign(signedBytes(side, transcript)) };
 }
@@ -185,9 +189,13 @@ export function isStillForming(message: string): boolean {
   return message.includes(`to ${NO_CLUSTER}`);
 }
 
+/** @throws MalformedBytes */
+export function rejectionIn(body: Uint8Array): string {
+  return new ByteReader(body).text(1024);
+}
+
 function rejectedByPeer(body: Uint8Array): HandshakeStep {
-  const reader = new ByteReader(body);
-  return { kind: "reject", reason: "refused-by-peer", message: reader.text(1024), tellPeer: false };
+  return { kind: "reject", reason: "refused-by-peer", message: rejectionIn(body), tellPeer: false };
 }
 
 /** The side that dialed: hello → hello-reply (checked) → proof → ready. */
@@ -227,7 +235,7 @@ export class DialerHandshake {
     }
     this.#peer = peer;
     const proven = prove(this.#options, { side: "dialer", purpose: self.purpose, transcript });
-    return { kind: "send", frame: "proof", body: encode(proofsFormat, proven) };
+    return { kind: "send", frame: "proof", body: encode(proofsFormat, proven), peer };
   }
 }
 
@@ -273,6 +281,6 @@ export class AcceptorHandshake {
     const out = new ByteWriter().raw(this.#said);
     const transcript = [body, this.#said];
     proofsFormat.write(out, prove(this.#options, { side: "acceptor", purpose: peer.purpose, transcript }));
-    return { kind: "send", frame: "hello-reply", body: out.finish() };
+    return { kind: "send", frame: "hello-reply", body: out.finish(), peer };
   }
 }

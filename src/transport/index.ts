@@ -8,7 +8,7 @@ export { machineId, mintPeerKey, peerKeyFrom, peerKeyOf, type PeerKey } from "./
 export { parseHostPort, type HostPort } from "./host-port.ts";
 export { resolveName, resolveService } from "./resolve.ts";
 export { createTcpTransport } from "./tcp-transport.ts";
-export type { SelfIntroduction, TcpTransport, TcpTransportOptions } from "./transport-options.ts";
+export type { AgentEvents, SelfIntroduction, TcpTransport, TcpTransportOptions } from "./transport-options.ts";
 export { certificateProblems, type CertificateUse, type TrustEnd } from "./certificate-chain.ts";
-export { checkTlsFiles, type PeerTls } from "./peer-tls.ts";
+export { checkTlsFiles, type OwnCertificate, type PeerTls } from "./peer-tls.ts";
 export { VERIFY_CLIENTS } from "./verify-clients.ts";

@@ -3,15 +3,22 @@ import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { Socket } from "bun";
 import { err, ok, type Result, messageOf } from "../base/index.ts";
-import { certificatesIn, trustEnd, type TrustEnd } from "./certificate-chain.ts";
+import { certificatesIn, machineNameIn } from "../pki/index.ts";
+import { trustEnd, type TrustEnd } from "./certificate-chain.ts";
 import { parseHostPort } from "./host-port.ts";
 
-/** Certificates of the peer port, as PEM. */
-export interface PeerTls {
-  /** Authorities that a peer's certificate must come from. */
-  readonly ca: string;
+/** As PEM; both empty: none. */
+export interface OwnCertificate {
   readonly cert: string;
   readonly key: string;
+}
+
+/** Certificates of the peer port, as PEM. */
+export interface PeerTls extends OwnCertificate {
+  /** Authorities that a peer's certificate must come from. */
+  readonly ca: string;
+  /** Servers issue the client agents' certificates, so they hear a client agent that has no valid one. */
+  readonly isAutomatic?: boolean;
   /** A peer's certificate must name the node. A signature of the authority alone is not enough. */
   readonly isNameChecked: boolean;
   /** The name that the certificates of all peers must have, instead of their own; empty: none. */
@@ -24,16 +31,23 @@ export interface PeerTls {
 /** The options for Bun. TLS versions are the numbers of the protocol. An intermediate CA in `ca` is a trust anchor, too. */
 export function tlsOptions({ ca, cert, key, minVersion }: PeerTls): {
   readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
+  readonly cert?: string;
+  readonly key?: string;
   readonly minVersion: number;
   readonly allowPartialTrustChain: true;
 } {
-  return { ca, cert, key, minVersion: minVersion === "1.3" ? 0x0304 : 0x0303, allowPartialTrustChain: true };
+  const own = cert === "" ? {} : { cert, key };
+  return { ca, ...own, minVersion: minVersion === "1.3" ? 0x0304 : 0x0303, allowPartialTrustChain: true };
 }
 
-/** The certificate that the other side proved, or why it is not trusted. */
-export type CertificateJudgement = Result<X509Certificate, string>;
+/** Why the other side is not trusted. */
+export interface Distrust {
+  readonly message: string;
+  /** The cause alone, which a stranger may know; undefined: it showed no certificate. */
+  readonly cause: string | undefined;
+}
+
+export type CertificateJudgement = Result<X509Certificate, Distrust>;
 
 /**
  * The TLS library checks the chain first, and then looks for the dialed host in the certificate. One that is for a
@@ -42,17 +56,23 @@ export type CertificateJudgement = Result<X509Certificate, string>;
 export function judgeCertificate(socket: Socket<unknown>, cause: unknown): CertificateJudgement {
   const certificate = peerCertificate(socket);
   const code = codeOf(cause);
-  if (certificate === undefined) return err(withoutCertificate(code));
-  return socket.authorized || code === "ERR_TLS_CERT_ALTNAME_INVALID"
-    ? ok(certificate)
-    : err(`its certificate is not trusted (${code === "" ? "unknown" : code})${whose(certificate, code)}`);
+  if (certificate === undefined) return err({ message: withoutCertificate(code), cause: undefined });
+  if (socket.authorized || code === "ERR_TLS_CERT_ALTNAME_INVALID") return ok(certificate);
+  const distrusted = `its certificate is not trusted (${code === "" ? "unknown" : code})`;
+  const isTime = code === "CERT_NOT_YET_VALID" || code === "CERT_HAS_EXPIRED";
+  const advice = isTime
+    ? "the certificate has expired, or the clocks of the two hosts differ"
+    : "the two agents have different CAs, so the configuration of one is from another cluster, or outdated";
+  const detail = isTime ? whose(certificate, code) : `: it is from ${certificate.issuer.replaceAll("\n", ", ")}`;
+  const isUnknownCa = /^UNABLE_TO_|SELF_SIGNED/.test(code);
+  const full = `${distrusted}${detail}${isUnknownCa || code === "CERT_HAS_EXPIRED" ? `; ${advice}` : ""}`;
+  return err({ message: full, cause: isTime || isUnknownCa ? `${distrusted}: ${advice}` : distrusted });
 }
 
 /** The library tells that a certificate of the chain has ended, or is yet to begin, and not which. */
 function whose({ issuer, subject, validFrom, validTo }: X509Certificate, code: string): string {
   if (code === "CERT_NOT_YET_VALID")
     return `: ${subject} begins at ${validFrom}, so compare the clocks of the machines`;
-  if (code !== "CERT_HAS_EXPIRED") return "";
   return Date.parse(validTo) < Date.now()
     ? `: ${subject} ended at ${validTo}`
     : `: the certificate of its authority ${issuer}, or of one above it, has ended`;
@@ -81,7 +101,7 @@ export interface NamedPeer {
   readonly address: string;
 }
 
-export interface CertificateTerms extends Pick<PeerTls, "isNameChecked" | "peerName"> {
+export interface CertificateTerms extends Pick<PeerTls, "isNameChecked" | "peerName" | "isAutomatic"> {
   /** Empty: not known yet. */
   readonly clusterId: string;
   /** The other side is a machine, and wants to be nothing else. */
@@ -95,8 +115,10 @@ export interface CertificateTerms extends Pick<PeerTls, "isNameChecked" | "peerN
 export function isCertificateFor(
   certificate: X509Certificate,
   peer: NamedPeer,
-  { clusterId, peerName, isNameChecked, isMachine }: CertificateTerms,
+  { clusterId, peerName, isNameChecked, isMachine, isAutomatic }: CertificateTerms,
 ): boolean {
+  const machine = machineNameIn(certificate);
+  if (machine !== undefined) return isMachine && isAutomatic === true && machine.id === peer.id;
   const names = (certificate.subjectAltName ?? "")
     .split(", ")
     .flatMap((one) => /^(?:DNS|URI):(.+)$/.exec(one)?.[1] ?? []);
@@ -125,6 +147,7 @@ function isForHost(certificate: X509Certificate, address: string): boolean {
 /** Whether the three fit together, and until when. The error says which does not. */
 export function checkTlsFiles(tls: Pick<PeerTls, "ca" | "cert" | "key">): Result<TrustEnd, string> {
   try {
+    if (tls.cert === "" && tls.ca !== "") return ok(trustEnd(tls));
     const certificate = new X509Certificate(tls.cert);
     const key = createPrivateKey(tls.key);
     if (!certificate.checkPrivateKey(key)) {

@@ -19,15 +19,20 @@ const handlers: SocketHandler<Connection> = {
   },
 };
 
-/** With TLS, a connection is open only once both certificates were looked at. */
-function withTls(): SocketHandler<Connection> {
+/**
+ * With TLS, a connection is open only once both certificates were looked at. With automatic ones, the listener leaves
+ * a caller without a valid certificate to the connection, and the dialer tells the cause before it closes.
+ */
+function withTls({ isAutomatic }: PeerTls, side: "dialer" | "listener"): SocketHandler<Connection> {
   return {
     ...handlers,
     open: (socket) => socket.data.onSocket(socket),
-    handshake: (socket, _, cause) => {
+    handshake: (socket, isComplete, cause) => {
       const judged = judgeCertificate(socket, cause);
       if (judged.ok) socket.data.onOpen(socket, judged.value);
-      else socket.data.onDistrusted(socket, judged.error);
+      else if (isAutomatic !== true) socket.data.onDistrusted(socket, judged.error.message);
+      else if (side === "listener" && isComplete) socket.data.onUncertified(socket, judged.error.message);
+      else socket.data.onDistrusted(socket, judged.error.message, judged.error.cause);
     },
   };
 }
@@ -61,7 +66,7 @@ async function connectTo(to: HostPort, connection: Connection, tls: PeerTls | un
         // Judged in the handshake: the library alone would insist on the dialed host.
         ...(tls === undefined ? {} : { tls: { ...tlsOptions(tls), serverName: to.host, rejectUnauthorized: false } }),
         // The promise rejects as well as calling this.
-        socket: { ...(tls === undefined ? handlers : withTls()), connectError: () => undefined },
+        socket: { ...(tls === undefined ? handlers : withTls(tls, "dialer")), connectError: () => undefined },
       });
       return;
     } catch (cause) {
@@ -88,7 +93,7 @@ export interface PeerListener {
 
 /** @throws when the address is taken or not ours */
 export function listen(at: HostPort, tls: PeerTls | undefined, accept: Accept): TCPSocketListener<Connection> {
-  const base = tls === undefined ? handlers : withTls();
+  const base = tls === undefined ? handlers : withTls(tls, "listener");
   const socket = {
     ...base,
     open: (opened: Socket<Connection>) => {
@@ -98,6 +103,6 @@ export function listen(at: HostPort, tls: PeerTls | undefined, accept: Accept): 
     },
   };
   if (tls === undefined) return Bun.listen<Connection>({ hostname: at.host, port: at.port, socket });
-  const secured = { ...tlsOptions(tls), ...VERIFY_CLIENTS };
+  const secured = { ...tlsOptions(tls), ...VERIFY_CLIENTS, rejectUnauthorized: tls.isAutomatic !== true };
   return Bun.listen<Connection>({ hostname: at.host, port: at.port, tls: secured, socket });
 }

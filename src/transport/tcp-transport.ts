@@ -80,7 +80,7 @@ class Hub implements TcpTransport {
   renewCertificates(): void {
     const { host } = this.#options.bind;
     const port = this.#listener?.port;
-    if (port === undefined) return;
+    if (port === undefined || this.#isStopped) return;
     // Bun cannot change the certificate of a listener, so a new listener replaces it at once.
     this.#listener?.stop(false);
     this.#listener = this.#listenAt({ host, port });

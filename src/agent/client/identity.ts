@@ -10,6 +10,8 @@ import { mintBootId } from "../identity.ts";
 import { ownMember } from "../node-settings.ts";
 import { introduce, peerTls, tokensFor } from "../peer-port.ts";
 import type { StartOptions } from "../start-options.ts";
+import { MachineCertificate } from "./machine-certificate.ts";
+import type { Dialer } from "./server-connection.ts";
 
 const FILE = "machine.json";
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
@@ -59,7 +61,7 @@ function keyFromBootId(name: string, joinToken: string): PeerKey {
 export function clientDialer(
   options: StartOptions,
   { peer }: CertificateFiles,
-): { readonly id: string; readonly self: MemberKey; readonly connections: Connections } {
+): { readonly id: string; readonly self: MemberKey; readonly dialer: Dialer } {
   const { config, clock } = options;
   const tokens = tokensFor(options);
   const peerKey = machineKey({ ...options, joinToken: tokens("agent")[0] ?? "" });
@@ -77,5 +79,7 @@ export function clientDialer(
     publicKeyOf: () => "",
     onClosed: () => undefined,
   });
-  return { id, self: memberKey(id, incarnation), connections };
+  const certificate =
+    peer?.isAutomatic === true ? new MachineCertificate({ clock, config, tokens: () => tokens("agent") }) : undefined;
+  return { id, self: memberKey(id, incarnation), dialer: { connections, certificate } };
 }

@@ -1,8 +1,8 @@
 import { repeat, type Clock, type LogIndex, type Timer } from "../../base/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
-import { parseHostPort, type Connections } from "../../transport/index.ts";
+import { parseHostPort } from "../../transport/index.ts";
 import { datacenterMismatch, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
-import { ServerConnection } from "./server-connection.ts";
+import { ServerConnection, type Dialer } from "./server-connection.ts";
 
 const PING_MS = 3_000;
 /** The standby connection is pinged in every tenth round. */
@@ -23,10 +23,9 @@ const SUSPECT_MS = 400;
 const SUSPECT_ALONE_MS = 5_000;
 const LONG_DISCONNECTED_MS = 3_000;
 
-export interface LinkOptions {
+export interface LinkOptions extends Dialer {
   readonly clock: Clock;
   readonly random: () => number;
-  readonly connections: Connections;
   /** HOST:PORT of the servers' peer ports. Names are resolved for each connection. */
   readonly addresses: () => readonly string[];
   readonly hello: (server: ServerConnection) => Omit<MessageOf<"hello">, "kind">;
@@ -280,8 +279,7 @@ export class Link {
   }
 
   /** Leaves the server once the connection to the other one is ready. Empty address: there is no time for that. */
-  #moveTo(address: string, from: ServerConnection): void {
-    const why = "it asked this agent to move";
+  #moveTo(address: string, from: ServerConnection, why = "it asked this agent to move"): void {
     if (address === "") return this.leave(from, why);
     const former = this.#standby;
     this.#standby = this.#dial(address, () => this.leave(from, why));
@@ -335,6 +333,7 @@ export class Link {
     if ((this.#standby?.silentMs ?? 0) >= PING_MS / 2) this.#standby?.close();
     const main = this.connection;
     main?.ping();
+    if (main?.isOutdated === true) this.#moveTo(this.#nextAddress(), main, "this agent has new credentials");
     // A stream cannot tell a silent server from one that has nothing to say.
     if (main?.requests.hasStreams === true) this.watch(main);
     const isLeaderless = (main?.silenceMs ?? 0) >= LEADERLESS_MS;

@@ -1,14 +1,27 @@
-import type { Clock, LogIndex } from "../../base/index.ts";
-import { Calls, type CallOutcome, type Connection, type Connections, type HostPort } from "../../transport/index.ts";
+import type { Clock, LogIndex, Timer } from "../../base/index.ts";
+import {
+  Calls,
+  type CallOutcome,
+  type Connection,
+  type Connections,
+  type HostPort,
+  type OwnCertificate,
+} from "../../transport/index.ts";
 import { readMessage, sendMessage, type StreamMessage } from "../protocol/messages.ts";
+import type { MachineCertificate, TakeResponse } from "./machine-certificate.ts";
 import { RequestSender } from "./request-sender.ts";
 
 /** How often a connection is pinged that is neither the active nor the standby one. */
 const POLL_MS = 3_000;
 
-export interface ServerConnectionOptions {
-  readonly clock: Clock;
+export interface Dialer {
   readonly connections: Connections;
+  /** Missing: this agent has an operator's certificate, or none. */
+  readonly certificate?: MachineCertificate | undefined;
+}
+
+export interface ServerConnectionOptions extends Dialer {
+  readonly clock: Clock;
   /** For the connect and the handshake. */
   readonly timeoutMs: number;
 }
@@ -25,7 +38,15 @@ export interface ServerEvents {
 export class ServerConnection {
   readonly requests: RequestSender;
   readonly #calls: Calls;
-  readonly #connection: Connection;
+  readonly #options: ServerConnectionOptions;
+  readonly #events: ServerEvents;
+  readonly #to: HostPort;
+  readonly #timer: Timer;
+  readonly #credentials: string | undefined;
+  /** Replaced when the server has issued a certificate for it. */
+  #connection: Connection;
+  #isAccepted = false;
+  #takeResponse: TakeResponse | undefined;
   #why = "it does not respond";
   /** The time since the server's last contact with a leader, as of its last pong; undefined: no pong yet. */
   silenceMs: number | undefined;
@@ -35,47 +56,24 @@ export class ServerConnection {
   #pingedAt = -Infinity;
   readonly #clock: Clock;
 
-  constructor(to: HostPort, { clock, connections, timeoutMs }: ServerConnectionOptions, events: ServerEvents) {
+  constructor(to: HostPort, options: ServerConnectionOptions, events: ServerEvents) {
+    const { clock, certificate, timeoutMs } = options;
+    [this.#options, this.#events, this.#to] = [options, events, to];
     this.#clock = clock;
     this.#calls = new Calls(clock);
     this.requests = new RequestSender((message) => this.send(message));
-    this.#connection = connections.dial(
-      { to, purpose: "agent", key: "" },
-      {
-        onReady: () => {
-          timer.cancel();
-          this.ping();
-          events.onReady(this);
-        },
-        onFrame: (connection, frame) => {
-          if (frame.kind !== "agent") return this.#calls.onFrame(connection, frame);
-          const message = readMessage(frame.body);
-          if (message.kind === "pong") this.silenceMs = message.silenceMs;
-          if (message.kind === "pong" || message.kind === "answer") this.stateIndex = message.stateIndex;
-          if (message.kind === "welcome") this.lineage = message.lineage;
-          this.requests.onMessage(message);
-          events.onMessage(this, message);
-        },
-        onRejected: (_, reason, message) => {
-          this.#why = reason === "refused-by-peer" ? `rejected by the server: ${message}` : message;
-        },
-        onClosed: (connection) => {
-          timer.cancel();
-          this.#calls.onClosed(connection);
-          this.requests.endAll("the connection was lost before the response arrived");
-          events.onClosed(this, this.#why);
-        },
-      },
-      ({ message }) => {
-        this.#why = message;
-        this.#connection.onClose();
-      },
-    );
-    const timer = clock.at(clock.now() + timeoutMs, () => this.#connection.close());
+    this.#credentials = certificate?.credentials;
+    this.#connection = this.#dial(to.host, certificate?.current);
+    this.#timer = clock.at(clock.now() + timeoutMs, () => this.close());
   }
 
   get isReady(): boolean {
-    return this.#connection.isReady;
+    return this.#isAccepted && this.#connection.isReady;
+  }
+
+  /** A reload has changed the CA or the join token since this connection was made. */
+  get isOutdated(): boolean {
+    return this.#credentials !== this.#options.certificate?.credentials;
   }
 
   /** The server's key in the membership. */
@@ -116,6 +114,7 @@ export class ServerConnection {
     if (this.isSilent || !this.isReady) return;
     this.#pingedAt = this.#clock.now();
     this.send({ kind: "ping" });
+    if (this.#options.certificate?.isDue === true) this.#requestCertificate();
   }
 
   /** False: the connection is closed, or still in its handshake. */
@@ -129,5 +128,70 @@ export class ServerConnection {
 
   close(): void {
     this.#connection.close();
+  }
+
+  #dial(host: string, own: OwnCertificate | undefined): Connection {
+    const dialed = this.#options.connections.dial(
+      { to: { ...this.#to, host }, purpose: "agent", key: "", own },
+      {
+        onReady: () => {
+          if (!this.#requestCertificate()) this.#onAccepted();
+        },
+        onFrame: (connection, frame) => {
+          if (frame.kind === "agent") this.#onMessage(readMessage(frame.body));
+          else if (frame.kind === "certificate") this.#onCertificate(frame.body);
+          else this.#calls.onFrame(connection, frame);
+        },
+        onRejected: (_, reason, message) => {
+          this.#why = reason === "refused-by-peer" ? `rejected by the server: ${message}` : message;
+        },
+        onClosed: (connection) => {
+          if (connection !== this.#connection) return;
+          this.#timer.cancel();
+          this.#calls.onClosed(connection);
+          this.requests.endAll("the connection was lost before the response arrived");
+          this.#events.onClosed(this, this.#why);
+        },
+      },
+      ({ message }) => {
+        this.#why = message;
+        dialed.onClose();
+      },
+    );
+    return dialed;
+  }
+
+  /** False: this connection needs no automatic certificate, or has no TLS. */
+  #requestCertificate(): boolean {
+    const { certificate } = this.#options;
+    if (certificate === undefined || this.#connection.certificate === undefined) return false;
+    this.#takeResponse ??= certificate.request(this.#connection, this.#isAccepted);
+    return true;
+  }
+
+  #onCertificate(body: Uint8Array): void {
+    const issued = this.#takeResponse?.(body);
+    this.#takeResponse = undefined;
+    if (this.#isAccepted) return;
+    if (issued === undefined) return this.#onAccepted();
+    const former = this.#connection;
+    // A name may stand for several servers, and another one may not accept this certificate.
+    this.#connection = this.#dial(former.remoteAddress ?? this.#to.host, issued);
+    former.close();
+  }
+
+  #onAccepted(): void {
+    this.#isAccepted = true;
+    this.#timer.cancel();
+    this.ping();
+    this.#events.onReady(this);
+  }
+
+  #onMessage(message: StreamMessage): void {
+    if (message.kind === "pong") this.silenceMs = message.silenceMs;
+    if (message.kind === "pong" || message.kind === "answer") this.stateIndex = message.stateIndex;
+    if (message.kind === "welcome") this.lineage = message.lineage;
+    this.requests.onMessage(message);
+    this.#events.onMessage(this, message);
   }
 }

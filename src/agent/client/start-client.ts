@@ -8,9 +8,8 @@ import { isLoopback, type Config } from "../../config/index.ts";
 import { createKonsulFsm } from "../../fsm/index.ts";
 import { agentNodeFields, Replica } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
-import type { Connections } from "../../transport/index.ts";
 import { auditFileOf, type AuditFile } from "../audit-file.ts";
-import type { CertificateFiles } from "../certificates.ts";
+import { reloadCertificates, type CertificateFiles } from "../certificates.ts";
 import { apisOf, forOwnHosts, guardsOf } from "../compose-http.ts";
 import { STREAM_PROTOCOL, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
 import type { Agent } from "../running-agent.ts";
@@ -29,6 +28,7 @@ import { RESTART_MS_MAX } from "./reconcile.ts";
 import { RegistryCache } from "./registry-cache.ts";
 import { RequestRouter } from "./routing.ts";
 import { ServerAddresses } from "./server-addresses.ts";
+import type { Dialer } from "./server-connection.ts";
 import { ServiceHost } from "./service-host.ts";
 import { StateFile } from "./state-file.ts";
 
@@ -81,7 +81,7 @@ class ClientAgent implements Agent {
     [this.#options, this.#server, this.#files] = [options, server, files];
     const { config, clock, logger } = options;
     const fsm = createKonsulFsm({ watchWindow: 1 });
-    const { id, self, connections } = clientDialer(options, files);
+    const { id, self, dialer } = clientDialer(options, files);
     this.#id = id;
     this.#cluster = initialClusterInfo(config);
     this.#aclMarker = new AclMarker(options);
@@ -97,7 +97,7 @@ class ClientAgent implements Agent {
       },
     });
     this.#addresses = new ServerAddresses(options);
-    this.#link = this.#createLink(connections);
+    this.#link = this.#createLink(dialer);
     options.joins.onChange(() => this.#link.onNewAddresses());
     this.#services = this.#createServices(self);
     const file = new StateFile(options.isDev ? undefined : join(config.dataDir, "rights.json"), (why) =>
@@ -141,14 +141,14 @@ class ClientAgent implements Agent {
   }
 
   reload(): void {
-    this.#files.http?.reload();
-    this.#files.peer?.reload();
+    reloadCertificates(this.#files);
     this.#services.reload();
     this.#serve();
   }
 
   async stop(deadline: number): Promise<void> {
     const { clock, config, logger } = this.#options;
+    this.#files.auto?.stop();
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
     const late = async (): Promise<void> => pause(clock, deadline - clock.now());
     await Promise.race([this.#server.drain?.(), late()]);
@@ -175,12 +175,12 @@ class ClientAgent implements Agent {
     this.#process.stop();
   }
 
-  #createLink(connections: Connections): Link {
+  #createLink(dialer: Dialer): Link {
     const { config, clock, logger } = this.#options;
     return new Link({
       clock,
       random: Math.random,
-      connections,
+      ...dialer,
       addresses: () => this.#addresses.all,
       hello: (server) => {
         this.#services.own.sync.sendFailures(server);

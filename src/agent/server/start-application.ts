@@ -233,13 +233,16 @@ function observeInsight(metrics: Metrics, insight: Insight, replica: Replica): (
   };
 }
 
-type Remembered = Pick<ServerContext, "machines" | "pagingSnapshots" | "events" | "ownNodeName" | "confirmErasure">;
+type Remembered = Pick<
+  ServerContext,
+  "machines" | "pagingSnapshots" | "events" | "ownNodeName" | "confirmErasure" | "security"
+>;
 /** The parts that survive a reload of the configuration. */
 type Lasting = Remembered & Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks">;
 
 function rememberForClients(
-  { options: { clock, config }, replica, peers }: ApplicationParts,
-  { keeper }: ClientAgents,
+  { options: { clock, config, security }, replica, peers }: ApplicationParts,
+  { keeper, findings }: ClientAgents,
 ): Remembered {
   const ownNodeName = (): string => {
     const { core, self } = replica.status();
@@ -247,6 +250,10 @@ function rememberForClients(
   };
   return {
     machines: keeper,
+    security: () => {
+      const own = security();
+      return { ...own, findings: [...own.findings, ...findings()] };
+    },
     pagingSnapshots: new PagingSnapshots(clock),
     confirmErasure: confirmErasures(replica, peers),
     events: new ReceivedEvents(replica, ownNodeName),
@@ -275,7 +282,6 @@ function serverContext(
     refuseDefinition,
     services: { ...config.services, refuseCheck },
     access: config.acl,
-    security: options.security,
     aclReset: aclResetFile(config.dataDir),
     ...(peers === undefined
       ? {}

@@ -33,6 +33,36 @@ export const AGENT: Command = {
 
 /** Commands that need no running agent. */
 export const LOCAL_COMMANDS: readonly Command[] = [
+  command("init", "Create the configuration of a secure cluster: server.yaml, client.yaml and admin.env", {
+    flags: [
+      {
+        name: "servers",
+        value: "HOST,…",
+        help: "addresses or names of the 1, 3, 5 or 7 servers (required)",
+        isRepeatable: true,
+      },
+      {
+        name: "load-balancer",
+        value: "HOST,…",
+        help: "further names or addresses by which clients reach the servers",
+        isRepeatable: true,
+      },
+      { name: "out", value: "DIR", help: "directory for the three files (default: the current one)" },
+      JSON_FLAG,
+    ],
+    note: "It needs no network, and overwrites no file.",
+    load: async () => (await import("../init/init.ts")).init,
+  }),
+  command("tls rotate", "Create the files of konsul init anew, with a new CA and new join tokens", {
+    positionals: [{ name: "DIR", help: "directory with the current server.yaml, client.yaml and admin.env" }],
+    flags: [
+      { name: "out", value: "DIR", help: "directory for the new files and server-transition.yaml (required)" },
+      { name: "keep-ca", help: "replace only the join tokens" },
+      JSON_FLAG,
+    ],
+    note: "It changes no running agent. Your other settings and the management token stay.",
+    load: async () => (await import("../init/rotate.ts")).rotate,
+  }),
   command("tls ca create", "Create a certificate authority (CA) for a cluster", {
     flags: [
       {

@@ -1,7 +1,7 @@
 import { securityFindings, type Config, type Finding } from "../index.ts";
 import { inConsulNames } from "./load.ts";
 import type { Settings } from "./settings.ts";
-import { nameOf } from "./tls.ts";
+import { nameOf, NEEDS_ENCRYPT } from "./tls.ts";
 
 /** Konsul's findings in Consul's names, and those about settings that are lost in the translation. */
 export function consulFindings(settings: Settings, config: Config, isDev: boolean): readonly Finding[] {
@@ -19,7 +19,7 @@ export function translated(settings: Settings, { code, setting, message }: Findi
   return { code, setting: inConsulNames(settings, setting), message: words.join(" ") };
 }
 
-function* tlsFindings(settings: Settings, { tls, raft, isClient }: Config): Generator<Finding> {
+function* tlsFindings(settings: Settings, { tls, raft, autoTls, isClient }: Config): Generator<Finding> {
   const given = (...names: string[]): string | undefined =>
     names.find((name) => !settings.isEmpty(name) && settings.text(name) !== "false");
   const hasPeers = raft.isEnabled || isClient;
@@ -40,6 +40,10 @@ function* tlsFindings(settings: Settings, { tls, raft, isClient }: Config): Gene
   if (hasPeers && !raft.tls.isEnabled && ofPeers !== undefined) {
     const message = "has no effect without verify_incoming or verify_outgoing: traffic between agents is not encrypted";
     yield { code: "peer_tls_disabled", setting: ofPeers, message };
+  }
+  if (raft.isEnabled && !autoTls.isEnabled && settings.boolean("auto_encrypt.allow_tls") === true) {
+    const message = raft.tls.isEnabled ? NEEDS_ENCRYPT : "has no effect without verify_incoming or verify_outgoing";
+    yield { code: "auto_tls_disabled", setting: "auto_encrypt.allow_tls", message };
   }
   if (raft.tls.isEnabled && raft.tls.isPlainAccepted) {
     const message = "is not set, so a peer can connect without TLS or a certificate. Set it when all agents use TLS";

@@ -29,7 +29,7 @@ const BY_GROUP: Readonly<Record<string, string>> = {
   "auto_config.authorization.static": `allow_reuse bound_audiences bound_issuer claim_assertions claim_mappings.*
     clock_skew_leeway expiration_leeway jwks_ca_cert jwks_url jwt_supported_algs jwt_validation_pub_keys list_claim_mappings.*
     not_before_leeway oidc_discovery_ca_cert oidc_discovery_url`,
-  auto_encrypt: "allow_tls dns_san ip_san tls",
+  auto_encrypt: "dns_san ip_san",
   autopilot: "disable_upgrade_migration redundancy_zone_tag upgrade_version_tag",
   cache: "entry_fetch_max_burst entry_fetch_rate entry_fetch_rate_limit",
   cloud: "auth_url client_id client_secret hostname management_token node_id node_name resource_id scada_address",

@@ -18,6 +18,8 @@ export const MAPPED: Readonly<Record<string, string>> = {
   "addresses.https": "host",
   advertise_addr: "raft.advertise_addr",
   alt_domain: "dns.domain",
+  "auto_encrypt.allow_tls": "auto_tls.enabled",
+  "auto_encrypt.tls": "auto_tls.enabled",
   "autopilot.cleanup_dead_servers": "autopilot.cleanup_dead_servers",
   "autopilot.last_contact_threshold": "autopilot.last_contact_threshold",
   "autopilot.max_trailing_logs": "autopilot.max_trailing_logs",

@@ -63,7 +63,7 @@ describe("the table of Consul's settings", () => {
 });
 
 /** Enables the features that some settings depend on. */
-const BASE = `server = true
+const BASE = `server = true encrypt = "k"
   data_dir = "/a" bind_addr = "127.0.0.1" ports { https = 8501 serf_lan = 9301 }
   check { name = "c" args = ["/bin/true"] interval = "1s" }
   tls { defaults { cert_file = "c" key_file = "k" ca_file = "a" verify_outgoing = true } https { verify_incoming = true } }`;
@@ -97,13 +97,13 @@ const SAMPLES = {
   "tls.https.tls_min_version": '"TLSv1_3"',
 };
 const TRUTHS =
-  /^(?:acl.enabled|bootstrap|enable_.*|log_json|non_voting_server|read_replica|ui|ui_config.enabled)$|verify_/;
+  /^(?:acl.enabled|bootstrap|auto_encrypt.allow_tls|enable_.*|log_json|non_voting_server|read_replica|ui|ui_config.enabled)$|verify_/;
 
 /** Handled by the command, not the node: the tests of `consul agent` cover them. */
 const BY_THE_COMMAND =
   /^(?:services?|checks?|watches|pid_file|log_file|log_rotate_.*|acl_token|acl.tokens.(?:default|config_.*))$/;
-/** A server stays a member when it stops. */
-const OF_CLIENTS = /^(?:leave_on_terminate|skip_leave_on_interrupt)$/;
+/** A server stays a member when it stops, and gets no certificate from others. */
+const OF_CLIENTS = /^(?:auto_encrypt.tls|leave_on_terminate|skip_leave_on_interrupt)$/;
 /** Always satisfied: servers use only TLS 1.3 between them, and `ca_file` takes precedence over `ca_path`. */
 const MET = /^tls.internal_rpc.tls_|ca_path$/;
 /** Legacy names, which apply only if the newer one is unset, and what the base already sets. */

@@ -17,9 +17,6 @@ export function nameOf(settings: Settings, protocol: Protocol, name: string): st
 /** Each of these turns TLS between servers on. */
 const REASONS = ["verify_incoming", "verify_outgoing", "verify_server_hostname"];
 
-/** With these, a Consul client agent gets its certificate from the servers. */
-const ISSUERS = ["auto_encrypt.tls", "auto_config.enabled"];
-
 /** The Consul setting that a Konsul TLS setting comes from; undefined: the key is not about TLS. */
 export function tlsSource(settings: Settings, key: string): string | undefined {
   if (key === "tls.enabled") return "ports.https";
@@ -52,34 +49,46 @@ type Values = Readonly<Record<string, unknown>>;
  * TLS between agents. As in Consul, `verify_outgoing` enables it, which `verify_server_hostname` implies, and only
  * `verify_incoming` rejects plaintext connections. @throws SettingsError
  */
-export function peerTls(settings: Settings): Values {
+export function peerTls(settings: Settings, isServer: boolean): Values {
   const of = (name: string): string => nameOf(settings, "internal_rpc", name);
   const is = (name: string): boolean => settings.boolean(of(name)) === true;
   const [incoming, isNamed] = [is("verify_incoming"), is("verify_server_hostname")];
-  if (!REASONS.some(is)) return {};
-  const issuer = ISSUERS.find((name) => settings.boolean(name) === true);
-  if (issuer !== undefined && settings.text(of("cert_file")) === undefined)
+  const isIssued = !isServer && isAutoEncrypted(settings);
+  if (!REASONS.some(is) && !isIssued) return {};
+  if (settings.boolean("auto_config.enabled") === true && !isIssued && settings.text(of("cert_file")) === undefined)
     throw settings.error(
-      issuer,
-      "is not supported: Konsul's servers issue no certificates. Create one with consul tls cert create -client, and set cert_file and key_file in tls.internal_rpc",
+      "auto_config.enabled",
+      "is not supported: use auto_encrypt, or set cert_file and key_file in tls.internal_rpc",
     );
+  if (isIssued && !settings.has("encrypt")) throw settings.error("auto_encrypt.tls", NEEDS_ENCRYPT);
+  const issues = isServer && settings.boolean("auto_encrypt.allow_tls") === true && settings.has("encrypt");
   const domain = (settings.text("domain") ?? "consul").replace(/\.$/, "");
   return {
     "raft.tls.enabled": true,
     "raft.tls.ca_file": caFile(settings, "internal_rpc"),
     "raft.tls.cert_file": settings.text(of("cert_file")),
     "raft.tls.key_file": settings.text(of("key_file")),
-    "raft.tls.accept_plain": !incoming,
+    "auto_tls.enabled": isIssued || issues ? true : undefined,
+    "raft.tls.accept_plain": !incoming && !isIssued,
     "raft.tls.verify_peer": isNamed,
     "raft.tls.peer_name": isNamed ? `server.${datacenterOf(settings) ?? "dc1"}.${domain}` : undefined,
   };
+}
+
+/** Without the key, all agents use one well-known join token, which would get anyone a certificate. */
+export const NEEDS_ENCRYPT = "needs encrypt on all agents: that key admits a client agent that has no certificate yet";
+
+/** A client agent gets its certificate from the servers. Its own takes precedence. */
+function isAutoEncrypted(settings: Settings): boolean {
+  const hasOwn = settings.text(nameOf(settings, "internal_rpc", "cert_file")) !== undefined;
+  return settings.boolean("auto_encrypt.tls") === true && !hasOwn;
 }
 
 /** HTTPS of the API; undefined: there is no certificate for it. @throws SettingsError */
 export function apiTls(settings: Settings): Values | undefined {
   const of = (name: string): string => nameOf(settings, "https", name);
   const [cert, key] = [settings.text(of("cert_file")), settings.text(of("key_file"))];
-  if (cert === undefined || key === undefined) return undefined;
+  if ((cert === undefined || key === undefined) && !isAutoEncrypted(settings)) return undefined;
   const version = settings.text(of("tls_min_version"))?.toLowerCase();
   if (version === "tlsv1_3" || version === "tls13")
     throw settings.error(

@@ -174,7 +174,7 @@ function raftOf(settings: Settings, { isDev, isServer, isOpen }: Role, own: read
     peers,
     values: {
       ...timing,
-      ...peerTls(settings),
+      ...peerTls(settings, true),
       "raft.enabled": true,
       "raft.bind_addr": peers.bind,
       "raft.advertise_addr": peers.advertise,
@@ -204,7 +204,7 @@ function clientOf(settings: Settings, own: readonly InterfaceAddress[]): Values 
   const leaves = settings.boolean("leave_on_terminate");
   const stays = leaves === undefined && settings.boolean("skip_leave_on_interrupt") === true;
   return {
-    ...peerTls(settings),
+    ...peerTls(settings, false),
     client: true,
     "raft.join_addresses": joins,
     "raft.join_exec_port": execPort(settings, joins),

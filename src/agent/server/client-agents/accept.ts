@@ -1,4 +1,5 @@
 import { format, type MemberKey } from "../../../base/index.ts";
+import type { Finding } from "../../../config/index.ts";
 import type { Identity, RaftNode } from "../../../node/index.ts";
 import {
   machineReportResponseFormat,
@@ -8,8 +9,11 @@ import {
   type MachineReport,
   type Replica,
 } from "../../../replica/index.ts";
+import type { AgentEvents } from "../../../transport/index.ts";
+import { tokensFor } from "../../peer-port.ts";
 import type { NodeStart } from "../../start-options.ts";
 import type { Peers } from "../peers.ts";
+import { Certifier } from "./certifier.ts";
 import { ClientAgentHub } from "./hub.ts";
 
 const { decode, encode } = format;
@@ -23,6 +27,8 @@ export interface ClientAgents {
   readonly keeper: MachineKeeper;
   /** Undefined: this node is alone. */
   readonly hub: ClientAgentHub | undefined;
+  /** About client agents with old credentials. */
+  readonly findings: () => readonly Finding[];
   readonly stop: () => void;
 }
 
@@ -59,7 +65,12 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
   const delay = metrics.histogram("konsul_agent_stream_delay_seconds", {});
   const onDelay = delay.observe.bind(delay);
   const terms = { clock, node, replica, cluster, reportToLeader, onSent, onDelay };
-  const hub = peers && new ClientAgentHub({ ...terms, transport: peers.transport, budget: options.budget.ports.peer });
+  let certifier: Certifier | undefined;
+  const serveAgents = (events: AgentEvents): void => {
+    certifier = certifierBefore(events, options, replica);
+    peers?.transport.serveAgents(certifier ?? events);
+  };
+  const hub = peers && new ClientAgentHub({ ...terms, transport: { serveAgents }, budget: options.budget.ports.peer });
   const endMetrics = metrics.onScrape(() => {
     metrics.set("konsul_agent_connections", hub?.connectionCount ?? 0);
     // A former leader must not keep reporting its old values.
@@ -72,12 +83,26 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
   return {
     keeper,
     hub,
+    findings: () => certifier?.findings() ?? [],
     stop: () => {
       endMetrics();
       hub?.stop();
       keeper.leading.stop();
     },
   };
+}
+
+/** Undefined: certificates are not automatic, so the peer port has rejected every caller without a valid one. */
+function certifierBefore(hub: AgentEvents, options: AcceptOptions["options"], replica: Replica): Certifier | undefined {
+  const { clock, config, files } = options;
+  const { auto } = files;
+  if (auto === undefined) return undefined;
+  const tokens = tokensFor(options);
+  const registry = (): Replica["fsm"]["registry"] => replica.fsm.registry;
+  return new Certifier(
+    { clock, config, registry, authority: () => auto.authority, tokens: () => tokens("agent") },
+    hub,
+  );
 }
 
 /** Undefined: the leader does not respond, or its release does not support client agents. */

@@ -33,11 +33,25 @@ describe("roles and defaults of Consul", () => {
       expect(() => plan(SERVER, `${name} = "${none}"`)).toThrow(`${name} is a template that matches no address`);
   });
 
-  test.each(["auto_encrypt { tls = true }", "auto_config { enabled = true }"])("%s is named as unsupported", (text) =>
-    expect(() => plan("-retry-join=a", text, 'ca_file = "ca.pem" verify_outgoing = true')).toThrow(
-      /auto_\w+\.\w+ is not supported.*cert_file/,
-    ),
-  );
+  test("auto_config is named as unsupported", () =>
+    expect(() =>
+      plan("-retry-join=a", "auto_config { enabled = true }", 'ca_file = "ca.pem" verify_outgoing = true'),
+    ).toThrow(/auto_config.enabled is not supported.*cert_file/));
+
+  test("auto_encrypt needs encrypt, as the default join token is no secret", () => {
+    const files = ["ca", "cert", "key"].map((name) => `${name}_file = ${JSON.stringify(import.meta.path)}`);
+    const client = ["-retry-join=a", "auto_encrypt { tls = true }", files[0]];
+    expect(() => plan(...client)).toThrow("auto_encrypt.tls needs encrypt");
+    const { config } = plan(...client, 'encrypt = "k"');
+    expect([config.autoTls.isEnabled, config.raft.tls.isEnabled, config.raft.tls.isPlainAccepted]).toEqual([
+      true,
+      true,
+      false,
+    ]);
+    const server = [SERVER, "auto_encrypt { allow_tls = true } verify_incoming = true", ...files];
+    expect(plan(...server).config.autoTls.isEnabled).toBe(false);
+    expect(plan(...server, 'encrypt = "k"').config.autoTls.isEnabled).toBe(true);
+  });
 
   test("leave_on_terminate and skip_leave_on_interrupt say whether a machine leaves when its agent stops", () => {
     for (const [written, leave] of [

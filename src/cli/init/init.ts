@@ -1,0 +1,69 @@
+import { isIP } from "node:net";
+import { join } from "node:path";
+import { initialTokenHashOf } from "../../app/index.ts";
+import { shellWord } from "../../base/index.ts";
+import { isCertificateName } from "../../config/index.ts";
+import { createAuthority } from "../../pki/index.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import { say } from "../terminal/messages.ts";
+import { adminFile, clientFile, newJoinToken, serverFile, type ClusterPlan } from "./cluster-files.ts";
+import { writePrivateFiles } from "./write-files.ts";
+
+const SIZES: ReadonlySet<number> = new Set([1, 3, 5, 7]);
+
+export async function init(args: ParsedArgs): Promise<number> {
+  const servers = serversOf(args);
+  const loadBalancers = hostsOf(args, "load-balancer");
+  const directory = args.one("out") ?? ".";
+  const { root, key } = await createAuthority();
+  const managementToken = crypto.randomUUID();
+  const plan: ClusterPlan = {
+    servers,
+    loadBalancers,
+    ca: root.toString(),
+    caKey: key,
+    serverToken: newJoinToken(),
+    clientToken: newJoinToken(),
+    managementToken,
+    managementTokenHash: initialTokenHashOf(managementToken),
+  };
+  const texts = { "server.yaml": serverFile(plan), "client.yaml": clientFile(plan), "admin.env": adminFile(plan) };
+  writePrivateFiles(args, directory, texts);
+  // A shell looks for a sourced file without a slash on the PATH.
+  const pathOf = (name: string): string => shellWord(directory === "." ? `./${name}` : join(directory, name));
+  say.info(`On every server:           konsul agent --config ${pathOf("server.yaml")}`);
+  say.info(`On every application host: konsul agent --config ${pathOf("client.yaml")}`);
+  say.info(`Then, here:                . ${pathOf("admin.env")} && konsul cluster status`);
+  return 0;
+}
+
+function serversOf(args: ParsedArgs): readonly string[] {
+  const servers = hostsOf(args, "servers");
+  if (servers.length === 0)
+    throw new UsageError("--servers is required, such as --servers 10.0.1.10,10.0.1.11,10.0.1.12");
+  const pattern = servers.find((host) => host.includes("*") || ["0.0.0.0", "::"].includes(host));
+  if (pattern !== undefined) throw new UsageError(`--servers must name each server: "${pattern}" is not one host`);
+  if (!SIZES.has(servers.length))
+    throw new UsageError(`--servers must list 1, 3, 5 or 7 servers: it has ${servers.length}. More can join later`);
+  return servers;
+}
+
+/** Separated by commas or white space, in one flag or several. */
+function hostsOf(args: ParsedArgs, flag: string): readonly string[] {
+  const words = args.all(flag).flatMap((list) => list.split(/[\s,]+/));
+  const hosts = words.filter((word) => word !== "").map(normalized);
+  for (const [at, host] of hosts.entries()) {
+    if (!isCertificateName(host))
+      throw new UsageError(
+        `--${flag} takes IP addresses or DNS names, without a scheme or port: "${host}" is neither. Ports can be changed in the files`,
+      );
+    if (hosts.indexOf(host) < at) throw new UsageError(`--${flag} has ${host} twice`);
+  }
+  return hosts;
+}
+
+function normalized(word: string): string {
+  const bare = word.replace(/^\[(.*)\]$/, "$1");
+  return (isIP(bare) === 6 ? bare : word.replace(/\.$/, "")).toLowerCase();
+}
