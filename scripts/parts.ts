@@ -61,6 +61,7 @@ const SLOW = [
   "test/api/machine-services.test.ts",
   "test/api/removed-node.test.ts",
   "test/api/shared-lists.test.ts",
+  "test/api/stolen-files.test.ts",
   "test/cli/kv-bulk.test.ts",
   "test/cli/migrate-again.test.ts",
   "test/cli/migrate-etcd.test.ts",

@@ -22,6 +22,11 @@ export function parseConfigFile(file: {
     const hint = looksLikeHcl(file.text) ? ". For Consul's configuration, run consul agent -config-file" : "";
     return err({ source: file.name, message: cause + hint });
   };
+  if (/^export KONSUL_\w+=/m.test(file.text))
+    return err({
+      source: file.name,
+      message: "is for a shell, as admin.env is: an agent needs server.yaml or client.yaml",
+    });
   // Numbers stay text, because `007` and `1.10` may be names.
   const parsed = parseYaml(file.text, true);
   if (!parsed.ok) return reject(parsed.error);

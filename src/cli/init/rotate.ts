@@ -55,7 +55,7 @@ function authorityOf(server: ConfigFile, client: ConfigFile): Authority {
   const ca = server.text("auto_tls.ca");
   const authority = readAuthority(ca, server.text("auto_tls.ca_key"));
   if (!authority.ok) throw new CommandFailed(`${server.path}: auto_tls.ca_key ${authority.error}`);
-  if (rootsIn(ca).length > 1)
+  if (rootsIn(ca).length > 1 || server.list("raft.join_tokens").length > 1)
     throw new CommandFailed(
       `${server.path} is a transition file: finish that rotation, and start from its server.yaml`,
     );
