@@ -1,5 +1,5 @@
-import { isIP } from "node:net";
 import { duration, flag, list, pem } from "./kinds.ts";
+import { ipVersion } from "./network.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -48,6 +48,6 @@ export const AUTO_TLS = {
 
 /** A text of digits and dots must be a valid address, and a certificate has no place for an IPv6 zone. */
 export function isCertificateName(name: string): boolean {
-  if (isIP(name) > 0) return !name.includes("%");
+  if (ipVersion(name) > 0) return !name.includes("%");
   return name.length <= 253 && /^(?:\*\.)?[\w-]+(?:\.[\w-]+)*$/.test(name) && !/^[\d.]+$/.test(name);
 }

@@ -1,4 +1,4 @@
-import { rootsIn } from "../pki/index.ts";
+import { pki } from "./lazy-pki.ts";
 import type { Config } from "./config.ts";
 import { isLoopback } from "./network.ts";
 import { readTokenFile } from "./text-file.ts";
@@ -106,7 +106,7 @@ function* joinTokenFindings({ raft, agents }: Config): Generator<Finding> {
 }
 
 function* autoTlsFindings({ autoTls, raft, agents, tls, isClient }: Config): Generator<Finding> {
-  if (rootsIn(autoTls.ca).length > 1 || [raft, agents].some((one) => tokensOf(one).length > 1)) {
+  if (pki().rootsIn(autoTls.ca).length > 1 || [raft, agents].some((one) => tokensOf(one).length > 1)) {
     const message =
       "still accepts an old CA or join token. When the status lists no agent with old credentials, reload with the new file";
     yield { code: "unfinished_rotation", setting: "auto_tls", message };

@@ -1,5 +1,5 @@
 import { isObject } from "../base/index.ts";
-import { rootsIn } from "../pki/index.ts";
+import { pki } from "./lazy-pki.ts";
 import type { Config } from "./config.ts";
 import { isSetting, SETTING_TREE, type Section } from "./settings.ts";
 
@@ -20,7 +20,9 @@ export function reloadProblem(running: Config, next: Config): string | undefined
 }
 
 function fingerprintsOf({ autoTls }: Config): readonly string[] {
-  return rootsIn(autoTls.ca).map((root) => root.fingerprint256);
+  return pki()
+    .rootsIn(autoTls.ca)
+    .map((root) => root.fingerprint256);
 }
 
 /**

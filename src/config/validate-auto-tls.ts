@@ -1,5 +1,5 @@
 import { messageOf } from "../base/index.ts";
-import { readAuthority, rootsIn } from "../pki/index.ts";
+import { pki } from "./lazy-pki.ts";
 import type { Config } from "./config.ts";
 
 type Report = (key: string, message: string) => void;
@@ -18,7 +18,7 @@ export function checkAutoTls({ autoTls, raft, isClient, writtenKeys }: Config, r
     for (const key of written.filter((one) => one !== "auto_tls.ca"))
       report(key, "applies only to servers, but client is set: a client agent needs client.yaml, not server.yaml");
   } else if (caKey !== "") {
-    const authority = readAuthority(ca, caKey);
+    const authority = pki().readAuthority(ca, caKey);
     if (!authority.ok) report("auto_tls.ca_key", authority.error);
   } else if (raft.tls.certFile === "") {
     report("auto_tls.ca_key", "is missing: a server needs server.yaml, not client.yaml, or else raft.tls.cert_file");
@@ -27,7 +27,9 @@ export function checkAutoTls({ autoTls, raft, isClient, writtenKeys }: Config, r
 
 function rootsProblem(ca: string): string | undefined {
   try {
-    const hasRoot = rootsIn(ca).some((root) => root.ca);
+    const hasRoot = pki()
+      .rootsIn(ca)
+      .some((root) => root.ca);
     return hasRoot ? undefined : "must be the PEM text of a CA certificate; for a file, use raft.tls.ca_file";
   } catch (cause) {
     return `has a damaged certificate (${messageOf(cause)}): copy the file again`;
