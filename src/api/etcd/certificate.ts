@@ -55,13 +55,3 @@ export function followToken(request: ApiRequest, client: Client): void {
 export function currentTokenOf(request: ApiRequest): string | undefined {
   return following.get(request)?.certificateToken();
 }
-
-/** Whether a CA of the first bundle is missing from the second. */
-export function isCaRemoved(before: string | undefined, after: string | undefined): boolean {
-  const kept = new Set(blocksOf(after));
-  return blocksOf(before).some((block) => !kept.has(block));
-}
-
-function blocksOf(pem = ""): readonly string[] {
-  return pem.replaceAll(/\s/g, "").match(/-BEGINCERTIFICATE-+[^-]+/g) ?? [];
-}

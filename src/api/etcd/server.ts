@@ -4,8 +4,8 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import { messageOf, pause, type Clock, type PortBudget } from "../../base/index.ts";
 import { Http2Server } from "../../http2/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
-import type { App, HttpServer, ListenOptions } from "../http/index.ts";
-import { certificateOf, isCaRemoved } from "./certificate.ts";
+import { isCaRemoved, type App, type HttpServer, type ListenOptions } from "../http/index.ts";
+import { certificateOf } from "./certificate.ts";
 import { EtcdConnection, type ConnectionParts } from "./connection.ts";
 import { Deadlines } from "./deadlines.ts";
 import { Pacer } from "./pacer.ts";

@@ -44,5 +44,6 @@ export { recordResponse } from "./record-response.ts";
 export { requestId } from "./request-id.ts";
 export { RequestMetrics } from "./request-metrics.ts";
 export { RouteTable } from "./route-table.ts";
+export { isCaRemoved } from "./ca-bundle.ts";
 export { startHttpServer, type HttpServer, type ListenOptions } from "./server.ts";
 export { createStartingApp, PROBES, STARTING, WAITING_FOR_CLUSTER, type NotServingReason } from "./starting.ts";

@@ -33,6 +33,12 @@ export class Receiver {
     this.#turns = options.budget && new TurnLimit(options.budget.connections.options.clock);
   }
 
+  /** For a server that was replaced: the response closes its connection, so that the client moves to the new one. */
+  fetchLast(original: Request, server: Server): Response | Promise<Response> {
+    const response = this.fetch(original, server);
+    return response instanceof Promise ? response.then(closing) : closing(response);
+  }
+
   fetch(original: Request, server: Server): Response | Promise<Response> {
     this.count += 1;
     const delay = this.#turns?.delay();

@@ -2,16 +2,16 @@ import type { PortBudget } from "../../base/index.ts";
 import { watchConnections } from "./budget/connection-watch.ts";
 import { kernelSockets, type Address } from "./budget/kernel-sockets.ts";
 import { OpenRequests } from "./budget/open-requests.ts";
+import { isCaRemoved } from "./ca-bundle.ts";
 import type { App } from "./listener.ts";
 import { Receiver } from "./receiver.ts";
+import { ACCEPT_MS, RenewableServer, type Listen } from "./renewable-server.ts";
 
 /** A backup may be that large; every other route stops reading far earlier. */
 const BODY_BYTES_MAX = 64 * 1024 ** 3;
 
 /** How often a server that stops checks for requests in flight. */
 const IDLE_MS = 100;
-/** For connections that are being established when the listener closes. */
-const ACCEPT_MS = 20;
 /**
  * The drain ends after so many rounds of `IDLE_MS` without a request: at a listener that was hardly used, at one that
  * may have a proxy, and once a request came during the drain. A busy proxy pauses too, while its clients wait for a disk.
@@ -25,7 +25,7 @@ export interface HttpServer {
   readonly port: number;
   /** From now on, `app` handles all requests. */
   serve(app: App): void;
-  /** Uses changed certificates for new connections. Requests in flight finish, and the other connections may be closed. */
+  /** Uses changed certificates for new connections. It fails no request, unless a CA of client certificates was removed. */
   renewCertificates(): void;
   /**
    * Comes before `stop`, while the node still works: refuses new connections, and serves the open ones until their
@@ -57,56 +57,55 @@ export interface ListenOptions {
   readonly idleSeconds?: number;
 }
 
-type Server = ReturnType<typeof Bun.serve>;
-
 /** Listens. @throws Error when the address is taken */
 export function startHttpServer(first: App, listening: ListenOptions): HttpServer {
   const { host, port, tls, idleSeconds = 255 } = listening;
   const budgeted = listening.budget && {
     budget: listening.budget,
-    requests: new OpenRequests(listening.budget, { requestIP: (request) => server.requestIP(request) }),
+    requests: new OpenRequests(listening.budget, { requestIP: (request) => servers.current.requestIP(request) }),
   };
   const receiver = new Receiver(first, { idleSeconds, ...budgeted });
-  const listen = (at: number): Server => {
-    return Bun.serve({
-      ...(tls === undefined ? {} : { tls: tls() }),
+  let secure = tls?.();
+  let isEnding = false;
+  const listen: Listen = (at) =>
+    Bun.serve({
+      ...(secure === undefined ? {} : { tls: secure }),
+      ...at,
       hostname: host,
-      port: at,
-      fetch: (request, own) => receiver.fetch(request, own),
+      fetch: (request, own) =>
+        own === servers.current ? receiver.fetch(request, own) : receiver.fetchLast(request, own),
       development: false,
-      reusePort: false,
       // A host that vanishes closes no connection, so only this time-out does.
       idleTimeout: idleSeconds,
       maxRequestBodySize: BODY_BYTES_MAX,
     });
-  };
-  let server = listen(port);
-  const listeningAt = server.port ?? port;
-  const at = addressOf(server);
+  const servers = new RenewableServer(listen, port, idleSeconds * 1000);
+  const { at } = servers;
   const unwatch = budgeted && watchConnections({ ...budgeted, at, isPlain: tls === undefined });
-  /**
-   * Servers with an earlier certificate that still have requests in flight. The promise resolves when they have ended.
-   */
-  const earlier = new Map<typeof server, Promise<void>>();
   return {
-    port: listeningAt,
+    port: at.port,
     renewCertificates: () => {
-      // Bun cannot change the certificate of a server, so a new server replaces it at once.
-      const old = server;
-      const ended = old.stop(false).then(() => void earlier.delete(old));
-      earlier.set(old, ended);
-      server = listen(listeningAt);
+      if (tls === undefined || isEnding) return;
+      const before = secure;
+      secure = tls();
+      // The clients of a CA that is no longer trusted must not keep their connections.
+      if (secure.requestCert === true && isCaRemoved(before?.ca, secure.ca)) servers.replaceAtOnce();
+      else servers.replace();
     },
     serve: (next) => {
       receiver.app = next;
     },
-    drain: async (handOver) => (receiver.count === 0 ? undefined : drain(receiver, at, handOver)),
+    drain: async (handOver) => {
+      isEnding = true;
+      if (receiver.count > 0) await drain(receiver, at, handOver);
+    },
     stop: async (isForced) => {
-      const all = [server, ...earlier.keys()];
+      isEnding = true;
+      const { all } = servers;
       const end = (): void => {
         for (const one of all) void one.stop(true);
       };
-      const ended = Promise.all([server.stop(isForced), ...earlier.values()]);
+      const ended = servers.stop();
       if (isForced) end();
       // A connection on which only the beginning of a request came would hold up the end.
       const look = setInterval(() => {
@@ -119,16 +118,13 @@ export function startHttpServer(first: App, listening: ListenOptions): HttpServe
   };
 }
 
-/** The address that the host name resolved to. The runtime's types lack it. */
-function addressOf(server: Server): Address {
-  const bound: unknown = Reflect.get(server, "address");
-  const address = typeof bound === "object" && bound !== null && "address" in bound ? String(bound.address) : "";
-  return { address, port: server.port ?? 0 };
-}
-
 async function drain(receiver: Receiver, at: Address, handOver: Promise<unknown> | undefined): Promise<void> {
   const before = receiver.count;
-  await kernelSockets()?.stopListening(at, async () => Bun.sleep(ACCEPT_MS));
+  const kernel = kernelSockets();
+  const sockets = kernel?.listenersAt(at) ?? [];
+  for (const socket of sockets) kernel?.holdOff(socket);
+  await Bun.sleep(ACCEPT_MS);
+  for (const socket of sockets) kernel?.closeListener(socket);
   receiver.isDraining = true;
   await handOver;
   const quietRounds = (): number => {

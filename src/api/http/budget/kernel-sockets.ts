@@ -7,6 +7,7 @@ const [AF_INET, AF_INET6, SHUT_RDWR, TCP_LISTEN] = [2, 10, 2, 10];
 /** `MSG_DONTWAIT | MSG_NOSIGNAL` */
 const AT_ONCE = 0x40 | 0x4000;
 const [MSG_PEEK, MSG_TRUNC, O_CLOEXEC, SO_ATTACH_FILTER] = [0x2, 0x20, 0x80000, 26];
+const [SO_REUSEPORT, SO_ATTACH_REUSEPORT_CBPF, BPF_RETURN] = [15, 51, 0x06];
 /** A socket filter: load the TCP flags, drop the packet if SYN is set, and otherwise keep it. */
 const DROP_SYN = Uint32Array.of(0x30, 13, 0x0100_0045, 0x02, 0x06, 0, 0x06, 0xffff_ffff);
 /** Offsets in `struct tcp_info`, and the size that includes them. */
@@ -15,6 +16,12 @@ const INFO = { acked: 120, received: 128, unsent: 144, size: 148 };
 export interface Address {
   readonly address: string;
   readonly port: number;
+}
+
+export interface ListeningSocket {
+  readonly fd: number;
+  /** See `idOf`. */
+  readonly id: number;
 }
 
 /** The byte counters of a TCP connection. */
@@ -48,6 +55,8 @@ export class KernelSockets {
   /** Stays open, since it is needed most when no descriptor is left. */
   readonly #status = openSync("/proc/self/status", "r");
   readonly #out = Buffer.alloc(1024);
+  /** The kernel reads it through a pointer, so it must neither move nor be collected. */
+  readonly #program = new Uint32Array(new ArrayBuffer(DROP_SYN.byteLength));
   readonly #size = new Uint32Array(1);
 
   constructor(libc: Libc) {
@@ -99,19 +108,44 @@ export class KernelSockets {
     this.#libc.recv(fd, null, 2 ** 30, AT_ONCE | MSG_TRUNC);
   }
 
+  listenersAt(at: Address): readonly ListeningSocket[] {
+    const found: ListeningSocket[] = [];
+    for (let fd = this.descriptorsEnd() - 1; fd >= 0; fd -= 1) {
+      const id = this.#listensAt(fd, at) ? this.idOf(fd) : undefined;
+      if (id !== undefined) found.push({ fd, id });
+    }
+    return found;
+  }
+
+  /** Lets a socket with `SO_REUSEPORT` listen at the same address. False: that failed. */
+  sharePort({ fd }: ListeningSocket): boolean {
+    return this.#libc.setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, Int32Array.of(1), 4) === 0;
+  }
+
+  /** Sends all new connections to one of the sockets that share this one's port, counted from the oldest. */
+  steer({ fd }: ListeningSocket, position: number): void {
+    this.#attach(fd, SO_ATTACH_REUSEPORT_CBPF, Uint32Array.of(BPF_RETURN, position));
+  }
+
+  /** New connections to this socket get no response, so their clients try again. */
+  holdOff({ fd, id }: ListeningSocket): void {
+    if (this.idOf(fd) === id) this.#attach(fd, SO_ATTACH_FILTER, DROP_SYN);
+  }
+
   /**
-   * Closes a listening socket without the runtime, which would close idle connections too. New connections are held
-   * off during `accepted`, since closing resets those that are not accepted yet.
+   * Closes a listening socket without the runtime, which would close idle connections too. Call `holdOff` a moment
+   * before, since closing resets the connections that are not accepted yet.
    */
-  async stopListening(at: Address, accepted: () => Promise<void>): Promise<void> {
-    const fd = Array.from({ length: this.descriptorsEnd() }).findIndex((_, one) => this.#listensAt(one, at));
-    const id = this.idOf(fd);
-    if (id === undefined) return;
-    const program = BigUint64Array.of(BigInt(DROP_SYN.length / 2), BigInt(pointerOf(DROP_SYN)));
-    this.#libc.setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, program.byteLength);
-    await accepted();
+  closeListener({ fd, id }: ListeningSocket): void {
     // The runtime will close the descriptor, so it must stay taken.
     if (this.idOf(fd) === id) this.#libc.dup3(this.#status, fd, O_CLOEXEC);
+  }
+
+  #attach(fd: number, option: number, instructions: Uint32Array): void {
+    const code = this.#program.subarray(0, instructions.length);
+    code.set(instructions);
+    const program = BigUint64Array.of(BigInt(code.length / 2), BigInt(pointerOf(code)));
+    this.#libc.setsockopt(fd, SOL_SOCKET, option, program, program.byteLength);
   }
 
   #listensAt(fd: number, at: Address): boolean {
