@@ -8,7 +8,7 @@ import {
 import { discoveredNodesFormat } from "./discovered-nodes.ts";
 import { formationRequestFormat, type Formation } from "./formation.ts";
 import type { JoinState } from "./join-wire.ts";
-import { ask, askJoinState, tryDecode, type CallResult } from "./peer-calls.ts";
+import { ask, askJoinState, failureOf, tryDecode, withCauses, type CallResult } from "./peer-calls.ts";
 
 const ROUND_MS = 1_000;
 const SILENCE_NOTE_EVERY_MS = 10_000;
@@ -25,6 +25,8 @@ interface Survey {
   readonly vanished: readonly string[];
   readonly pristine: readonly Pristine[];
   readonly silent: readonly string[];
+  /** Why each of them did not respond. */
+  readonly causes: ReadonlyMap<string, string>;
   /** The addresses of nodes that lost the data of a cluster. That cluster may still exist, so none is bootstrapped. */
   readonly former: readonly string[];
   /** The cluster of the first member that responded, and that member's address. */
@@ -94,7 +96,7 @@ function waitingFor(options: BootstrapOptions, seen: Survey): string {
     replicas.length === 0
       ? ""
       : `; non-voters, which count only once every join address responds: ${replicas.join(", ")}`;
-  const missing = silent.length === 0 ? "" : `; unreachable: ${silent.join(", ")}`;
+  const missing = silent.length === 0 ? "" : `; unreachable: ${withCauses(seen.causes)}`;
   const others = pristine.filter(({ answer }) => answer.expect !== expect).map(({ address }) => address);
   const different = others.length === 0 ? "" : `; with another bootstrap_expect: ${others.join(", ")}`;
   const isBlocked = pristine.length + 1 >= expect && awaited(options, seen).length > 0;
@@ -168,20 +170,22 @@ async function survey(options: BootstrapOptions, everListed: Set<string>): Promi
   const listed = options.listed?.();
   for (const address of listed?.addresses ?? []) everListed.add(address);
   const pristine = new Map<string, Pristine>();
-  const [silent, former]: [string[], string[]] = [[], []];
+  const causes = new Map<string, string>();
+  const former: string[] = [];
   let cluster: Survey["cluster"];
   const known = new Set([...joinAddresses(), ...everListed, formations.read()?.proposer ?? self.address]);
   const addresses = [...known].filter((address) => address !== self.address);
-  const asked = addresses.map(async (address) => ({ address, answer: (await askJoinState(calls, address)).standing }));
-  for (const { address, answer } of await Promise.all(asked)) {
-    if (answer === undefined) silent.push(address);
+  const asked = addresses.map(async (address) => ({ address, ...(await askJoinState(calls, address)) }));
+  for (const { address, outcome, standing: answer } of await Promise.all(asked)) {
+    if (answer === undefined) causes.set(address, failureOf(outcome));
     else if (answer.standing === "member") cluster ??= { clusterId: answer.clusterId, address };
     else if (answer.standing === "former") former.push(address);
     else if (answer.key !== `${self.id}~${self.incarnation}`) pristine.set(answer.key, { address, answer });
   }
   await Promise.all([...pristine.values()].map(async ({ address }) => found.add(await askFound(calls, address))));
+  const silent = [...causes.keys()];
   const vanished = silent.filter((address) => everListed.has(address) && listed?.addresses.includes(address) !== true);
-  return { listed, vanished, pristine: [...pristine.values()], silent, former, cluster };
+  return { listed, vanished, pristine: [...pristine.values()], silent, causes, former, cluster };
 }
 
 /** The empty nodes that a peer has discovered. An older release reports none. */

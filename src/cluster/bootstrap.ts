@@ -2,7 +2,7 @@ import { format, memberKey, pause } from "../base/index.ts";
 import { bootstrapExpected } from "./bootstrap-expect.ts";
 import { WAITING_FOR_LIST, type BootstrapOptions, type BootstrapOutcome } from "./bootstrap-options.ts";
 import { joinRequestFormat, joinResponseFormat, WAS_REMOVED, type JoinResponse } from "./join-wire.ts";
-import { ask, askJoinState, tryDecode } from "./peer-calls.ts";
+import { ask, askJoinState, failureOf, tryDecode, withCauses } from "./peer-calls.ts";
 
 const ADMIT_MS_MAX = 6_000;
 const BACKOFF_MS_MIN = 1_000;
@@ -39,7 +39,7 @@ async function start(options: BootstrapOptions): Promise<BootstrapOutcome | unde
  */
 async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
   const { calls, clock, note, self } = options;
-  const [silent, responded] = [new Set<string>(), new Set<string>()];
+  const [silent, responded] = [new Map<string, string>(), new Set<string>()];
   if (othersOf(options).length === 0 && !isListPending(options))
     note(
       "Starting a new cluster, because raft.bootstrap is set. If this node was a member before, its data is lost: stop it, and start it with raft.join_addresses instead",
@@ -48,9 +48,10 @@ async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | 
   for (;;) {
     if (options.refresh !== undefined) await options.refresh();
     const isPending = isListPending(options);
-    for (const address of othersOf(options)) if (!responded.has(address)) silent.add(address);
-    const asked = [...silent].map(async (address) => ({ address, ...(await askJoinState(calls, address)) }));
-    for (const { address, standing } of await Promise.all(asked)) {
+    for (const address of othersOf(options)) if (!responded.has(address)) silent.set(address, "");
+    const asked = [...silent.keys()].map(async (address) => ({ address, ...(await askJoinState(calls, address)) }));
+    for (const { address, outcome, standing } of await Promise.all(asked)) {
+      silent.set(address, failureOf(outcome));
       if (standing === undefined) continue;
       if (standing.standing !== "pristine") return undefined;
       // A join address may be another name of this node.
@@ -69,7 +70,7 @@ async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | 
       note(
         isPending
           ? WAITING_FOR_LIST
-          : `Waiting to start a cluster: ${[...silent].join(", ")} did not respond yet. If one of them is permanently lost, start this node without join addresses`,
+          : `Waiting to start a cluster: ${withCauses(silent)} did not respond yet. If one of them is permanently lost, start this node without join addresses`,
       );
     }
     await pause(clock, BACKOFF_MS_MIN);

@@ -64,6 +64,17 @@ export async function askJoinState(
   return { ...answered, standing: outcome.kind === "answer" ? tryDecode(joinStateFormat, outcome.body) : undefined };
 }
 
+/** Why a call brought no response that this release understands. */
+export function failureOf(outcome: PeerOutcome): string {
+  return outcome.kind === "answer" ? "its response is not understood" : outcome.reason;
+}
+
+/** Lists addresses for the log, each cause once. */
+export function withCauses(causes: ReadonlyMap<string, string>): string {
+  const groups = Map.groupBy(causes.keys(), (address) => causes.get(address));
+  return Array.from(groups, ([cause, addresses]) => `${addresses.join(", ")} (${cause})`).join(", ");
+}
+
 /** Undefined: the bytes are in another release's format, which counts as no response. */
 export function tryDecode<T>(as: format.Format<T>, body: Uint8Array): T | undefined {
   try {

@@ -58,6 +58,9 @@ function askOnce({ clock, connections, calls, address, request }: AskOptions, do
     },
   );
   const timer = clock.at(clock.now() + request.timeoutMs, () =>
-    finish({ kind: "not-sent", reason: "no answer came in time" }, connection),
+    // Without a socket, closing reports the likely cause.
+    connection.hasSocket
+      ? finish({ kind: "not-sent", reason: "no answer came in time" }, connection)
+      : connection.close(),
   );
 }

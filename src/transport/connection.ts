@@ -120,6 +120,11 @@ export class Connection {
     return this.#peer !== undefined && !this.#isClosed;
   }
 
+  /** A TCP connection was established. */
+  get hasSocket(): boolean {
+    return this.#socket !== undefined;
+  }
+
   get isClosed(): boolean {
     return this.#isClosed;
   }

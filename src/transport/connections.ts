@@ -4,7 +4,7 @@ import { AcceptorHandshake, DialerHandshake, type HandshakeOptions } from "./han
 import { NONCE_BYTES, type Introduction } from "./introduction.ts";
 import { isCertificateFor, type OwnCertificate, type PeerTls } from "./peer-tls.ts";
 import type { HostPort } from "./host-port.ts";
-import { dial, type DialFailure } from "./sockets.ts";
+import { dial, unansweredDial, type DialFailure } from "./sockets.ts";
 import type { TcpTransportOptions } from "./transport-options.ts";
 
 /** A member that is started again with TLS meanwhile is to be dialed with it soon. */
@@ -50,6 +50,7 @@ export class Connections {
       ...events,
       onClosed: (closed) => {
         if (isReached && closed.peer === undefined) this.#onUnanswered(address, tls !== undefined);
+        if (isReached && !closed.hasSocket) onFailure(unansweredDial(to));
         events.onClosed(closed);
       },
     });

@@ -48,9 +48,17 @@ export function dial(
 ): void {
   connectTo(to, connection, tls).catch((cause: unknown) => {
     const code = typeof cause === "object" && cause !== null && "code" in cause ? cause.code : undefined;
-    const message = messageOf(cause);
-    onFailure({ isRefused: code === "ECONNREFUSED", message });
+    const isRefused = code === "ECONNREFUSED";
+    // The runtime has this code for a missing route too.
+    const refusal = `Failed to connect to TCP port ${to.port}: nothing listens there, a firewall rejects it, or there is no route`;
+    onFailure({ isRefused, message: isRefused ? refusal : messageOf(cause) });
   });
+}
+
+/** A dial that was given up before it had a TCP connection. */
+export function unansweredDial({ host, port }: HostPort): DialFailure {
+  const down = isIP(host) > 0 ? "or the host is down" : "the host is down, or DNS does not respond";
+  return { isRefused: false, message: `no response on TCP port ${port}: a firewall drops the packets, ${down}` };
 }
 
 /** Tries the addresses of the host in turn. */

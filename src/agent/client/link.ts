@@ -2,6 +2,7 @@ import { repeat, type Clock, type LogIndex, type Timer } from "../../base/index.
 import type { Logger } from "../../telemetry/index.ts";
 import { parseHostPort } from "../../transport/index.ts";
 import { datacenterMismatch, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
+import { FailureLog } from "./failure-log.ts";
 import { ServerConnection, type Dialer } from "./server-connection.ts";
 
 const PING_MS = 3_000;
@@ -67,9 +68,10 @@ export class Link {
   #hadServerAt: number;
   readonly #waiting = new Set<() => void>();
   readonly #stopPings: () => void;
+  readonly #failureLog: FailureLog;
 
   constructor(options: LinkOptions) {
-    this.#options = options;
+    [this.#options, this.#failureLog] = [options, new FailureLog(options)];
     this.#hadServerAt = options.clock.now();
     this.#stopPings = repeat(options.clock, PING_MS, () => this.#pingAll());
     this.#connect();
@@ -295,8 +297,7 @@ export class Link {
     }
     if (server !== this.#main) return;
     if (this.#isWelcome && this.#state !== "departing") logger.info("Lost the connection to the server", { why });
-    // One failure says little, since there is a next server.
-    if (!this.#isWelcome && this.failures === 1) logger.warn("Cannot connect to any server", { why });
+    if (!this.#isWelcome) this.#failureLog.note(server.address, why, this.failures);
     if (!this.#isWelcome) [this.failures, this.lastFailure] = [this.failures + 1, why];
     this.#forgetMain();
     if (this.#standby?.isReady === true) this.#connect();

@@ -87,6 +87,11 @@ export class ServerConnection {
     return this.#connection.localAddress;
   }
 
+  /** HOST:PORT, as it was dialed. */
+  get address(): string {
+    return this.#connection.remote;
+  }
+
   get isClosed(): boolean {
     return this.#connection.isClosed;
   }

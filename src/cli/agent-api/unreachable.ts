@@ -57,7 +57,15 @@ function connectFailedMessage({ url, redirectedBy }: ConnectionError["failure"],
     return `${origin} does not speak HTTP. Is it the peer port? The HTTP API is on port 8888 by default`;
   const why = REASONS.get(code) ?? (code === "" ? "no connection" : code);
   if (redirectedBy !== undefined) return `Cannot reach the leader at ${origin} (${why})`;
-  return `Cannot reach the agent at ${origin} (${why}). Start one with konsul agent, or set its address with --http-addr`;
+  return `Cannot reach the agent at ${origin} (${why}). ${connectRemedy(url, code)}, or set its address with --http-addr`;
+}
+
+function connectRemedy(url: string, code: string): string {
+  const { hostname, port, protocol } = new URL(url);
+  if (/^(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/.test(hostname)) return "Start one with konsul agent";
+  if (code === "ENOTFOUND" || code === "EAI_AGAIN") return "Check the name and DNS";
+  const tcpPort = port === "" ? (protocol === "https:" ? "443" : "80") : port;
+  return `Check that it runs and listens on that address (the setting host), and that no firewall blocks TCP port ${tcpPort}`;
 }
 
 /** The same in a few words, without flags of the command line. */
