@@ -66,7 +66,7 @@ for (const [name, { flags, settings }] of Object.entries(PROXIES))
     writeFileSync(join(folder, "proxy.conf"), settings(port, backends, folder));
     tracked(
       Bun.spawn([name, ...flags, join(folder, "proxy.conf")], {
-        stderr: Bun.file(`/tmp/px/${name}-${process.pid}-${Date.now()}.log`),
+        stderr: Bun.file(join(folder, "proxy.log")),
       }),
     );
     await until("the proxy listens", async () => fetch(`http://127.0.0.1:${port}/health`).catch(() => undefined));
