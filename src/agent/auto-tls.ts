@@ -11,6 +11,7 @@ import {
   type Authority,
 } from "../pki/index.ts";
 import type { Logger } from "../telemetry/index.ts";
+import type { JoinAddresses } from "./join-addresses.ts";
 import { parseHostPort } from "../transport/index.ts";
 import type { TlsMaterial } from "./tls-files.ts";
 
@@ -18,6 +19,7 @@ export interface AutoTlsOptions {
   readonly config: Config;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly joins: Pick<JoinAddresses, "fixed">;
 }
 
 const POLL_MS = 1000;
@@ -99,21 +101,24 @@ function termsOf({ autoTls: { ca, caKey, names, lifetimeMs } }: Config): string 
   return [ca, caKey, lifetimeMs, ...names].join();
 }
 
-async function issue({ config, clock }: AutoTlsOptions, former: Authority | undefined): Promise<Issued> {
+async function issue({ config, clock, joins }: AutoTlsOptions, former: Authority | undefined): Promise<Issued> {
   const [terms, { ca, caKey, lifetimeMs }] = [termsOf(config), config.autoTls];
   const read = caKey === "" ? undefined : readAuthority(ca, caKey);
   assert(read?.ok !== false, "the CA was validated with the configuration");
   const authority = read?.value ?? former ?? (await createAuthority());
   const { privateKey, publicKey } = newKey();
   const now = clock.wall();
-  const cert = await issueForServer(authority, ownNames(config), { publicKey, now, lifetimeMs });
+  const cert = await issueForServer(authority, ownNames(config, joins.fixed), { publicKey, now, lifetimeMs });
   return { authority, cert, key: privateKey, terms, at: now, renewAt: now + renewalDelay(lifetimeMs, Math.random) };
 }
 
 /** All by which peers and clients may reach this agent. A join address may stand for this server through NAT or DNS. */
-function ownNames({ autoTls, raft, hosts, httpAdvertiseAddress, isClient }: Config): readonly string[] {
+function ownNames(
+  { autoTls, raft, hosts, httpAdvertiseAddress, isClient }: Config,
+  joinAddresses: readonly string[],
+): readonly string[] {
   const addresses = [httpAdvertiseAddress.replace(/^\w+:\/\//, "")];
-  if (!isClient) addresses.push(raft.advertiseAddress, ...raft.joinAddresses);
+  if (!isClient) addresses.push(raft.advertiseAddress, ...joinAddresses);
   const local = Object.values(networkInterfaces())
     .flatMap((all) => all ?? [])
     .filter(({ internal, address }) => !internal && !address.startsWith("fe80:"))

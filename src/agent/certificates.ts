@@ -3,7 +3,7 @@ import type { ServerContext } from "../app/index.ts";
 import { ok, type Clock, type Result } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import { Metrics, type Logger } from "../telemetry/index.ts";
-import { AutoTls } from "./auto-tls.ts";
+import { AutoTls, type AutoTlsOptions } from "./auto-tls.ts";
 import { TlsFiles, type TlsFilesOptions, type TlsMaterial } from "./tls-files.ts";
 import { VERIFY_CLIENTS } from "../transport/index.ts";
 
@@ -36,7 +36,7 @@ export function tlsPorts({ tls, raft, isClient }: Config): readonly TlsPort[] {
 }
 
 /** The error is a sentence for the operator. */
-export async function openTlsFiles(options: CertificateOptions): Promise<Result<CertificateFiles, string>> {
+export async function openTlsFiles(options: AutoTlsOptions): Promise<Result<CertificateFiles, string>> {
   const { config, clock, logger } = options;
   const metrics = new Metrics();
   const { autoTls, isClient, tls } = config;

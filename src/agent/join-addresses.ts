@@ -24,8 +24,9 @@ export interface JoinAddressesOptions {
  * Those are looked up until they have a result, and later only when somebody is looking for servers.
  */
 export class JoinAddresses {
+  /** The entries that are addresses. */
+  readonly fixed: readonly string[];
   readonly #clock: Clock;
-  readonly #fixed: readonly string[];
   readonly #sources: readonly ResolvedSource[];
   readonly #listeners = new Set<() => void>();
 
@@ -35,7 +36,7 @@ export class JoinAddresses {
       for (const listener of this.#listeners) listener();
     };
     this.#clock = options.clock;
-    this.#fixed = entries.filter((entry) => parseJoinSource(entry) === undefined);
+    this.fixed = entries.filter((entry) => parseJoinSource(entry) === undefined);
     this.#sources = entries.flatMap((entry) => {
       const source = parseJoinSource(entry);
       return source === undefined
@@ -47,11 +48,11 @@ export class JoinAddresses {
 
   /** HOST:PORT each. */
   get current(): readonly string[] {
-    return [...new Set([...this.#fixed, ...this.#sources.flatMap(({ addresses }) => addresses)])];
+    return [...new Set([...this.fixed, ...this.#sources.flatMap(({ addresses }) => addresses)])];
   }
 
   get isConfigured(): boolean {
-    return this.#fixed.length > 0 || this.isChanging;
+    return this.fixed.length > 0 || this.isChanging;
   }
 
   get isChanging(): boolean {
