@@ -8,7 +8,7 @@ import { uncorrected } from "./corrections.ts";
 import { askDns, dnsDifferences } from "./dns.ts";
 import { holdAddresses, openOldClientAgent, openOldFolder } from "./old-folders.ts";
 import { hasHistory, recorded, recordedPath, RELEASES, type Release } from "./releases.ts";
-import { storedAt, storedAtClientAgent, storedDifferences } from "./stored.ts";
+import { storedAt, storedAtClientAgent, storedDifferences, withoutTtlResults } from "./stored.ts";
 
 let addresses: Bun.TCPSocketListener;
 
@@ -29,9 +29,9 @@ describe.each(RELEASES)("the data of $version", (release) => {
     const client = folder.hasClientAgent ? await openOldClientAgent(release, folder) : undefined;
     if (client !== undefined)
       expect(storedDifferences(stored[`${folder.name}-client`], await storedAtClientAgent(client, token))).toEqual([]);
-    const was = Object.entries(stored[folder.name]).filter(
-      ([name]) => hasHistory(release) || !name.startsWith("history "),
-    );
+    const hasHeartbeats = client !== undefined && release.version !== "0.3.0";
+    const lasting = hasHeartbeats ? withoutTtlResults(stored[folder.name], "app-1") : stored[folder.name];
+    const was = Object.entries(lasting).filter(([name]) => hasHistory(release) || !name.startsWith("history "));
     for (const { url } of await openOldFolder(release, folder)) {
       if (client !== undefined) await untilConnected(url, 1, token);
       const is = await storedAt(url, token, release);

@@ -156,6 +156,24 @@ function settled(instance) {
   return { ...lasting, checks: checks.map((check) => (isRun(check) ? definition(check) : check)) };
 }
 
+/**
+ * From 0.4.0 on, a client agent stores the time of each heartbeat. So a day after the recording its TTL checks have expired,
+ * which it reports to the servers at its start.
+ */
+export function withoutTtlResults(was: Record<string, any>, node: string) {
+  const ttlChecks = Object.values(was).filter(({ Node, Type }) => Node === node && Type === "ttl");
+  const left = structuredClone(was);
+  for (const { CheckID, Name, ServiceName, ServiceID } of ttlChecks) {
+    for (const field of ["Status", "Output"]) delete left[`v1 check ${node} ${CheckID}`][field];
+    const instance = left[`instance ${ServiceName} ${ServiceID}`];
+    if (instance === undefined) continue;
+    delete instance.modify_index;
+    const own = instance.checks.find(({ id, name }) => name === Name || id.endsWith(`:${CheckID}`));
+    for (const field of ["status", "output"]) delete own[field];
+  }
+  return left;
+}
+
 export function storedDifferences(was: Record<string, any>, is: Record<string, any>) {
   const changed = Object.entries(was).filter(([name, value]) => {
     return !contains(is[name], name.startsWith("instance ") ? settled(value) : value);
