@@ -352,3 +352,15 @@ test.each([false, true])(
     expect([world.creators, world.stops]).toEqual([["h0:1"], []]);
   },
 );
+
+test("two groups that cannot reach each other make one cluster if their lists have one server in common", () => {
+  const world = new World(createPrng(1), 7, 3, 0);
+  const lists = withChangingLists(world);
+  // The common server has the largest key, so neither group needs it to reach the expected number.
+  const [left, right, common] = [world.addresses.slice(0, 3), world.addresses.slice(3, 6), world.addresses[6]];
+  for (const group of [left, right]) for (const address of group) lists.set(address, [...group, common]);
+  for (const a of left) for (const b of right) world.cut.add(`${a} ${b}`).add(`${b} ${a}`);
+  for (const address of world.addresses) world.start(address);
+  world.clock.advance(200_000);
+  expect(world.creators.length).toBe(1);
+});
