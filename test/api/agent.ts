@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startAgent as start } from "../../src/agent/start-agent.ts";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
-import { loadConfig } from "../../src/config/index.ts";
+import { applyReload, loadConfig } from "../../src/config/index.ts";
 import { createLogger } from "../../src/telemetry/index.ts";
 import { afterTests } from "../clean-up.ts";
 import { freePorts } from "../e2e/free-ports.ts";
@@ -173,11 +173,16 @@ async function openBehindMachine(settings: Settings) {
   return { ...(await openAgent({ "dns.port": 0, ...Object.fromEntries(kept), ...client })), log: server.log };
 }
 
-/** Starts an agent without waiting until it is ready. */
-export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock = {}) {
+function configOf(settings: Settings) {
   const text = JSON.stringify({ port: 0, log_level: "warn", "limits.disk_reserve_bytes": 0, ...settings });
   const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "settings", text } });
   if (!config.ok) throw new Error(JSON.stringify(config.error));
+  return config;
+}
+
+/** Starts an agent without waiting until it is ready. */
+export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock = {}) {
+  const config = configOf(settings);
   const lines: string[] = [];
   const logger = createLogger({
     level: config.value.logLevel,
@@ -207,6 +212,11 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     }),
     /** As after SIGHUP, with unchanged settings. */
     reload: () => started.value.reload(),
+    /** As after SIGHUP, with these settings changed. */
+    reloadWith: (changed: Settings) => {
+      applyReload(config.value, configOf({ ...settings, ...changed }).value);
+      started.value.reload();
+    },
     /** The whole log so far. */
     log: () => lines.join("\n"),
     /** Fails if a response of the native API does not match the OpenAPI document. */

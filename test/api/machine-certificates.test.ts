@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { issueForMachine, machineNameIn, newKey, readAuthority } from "../../src/pki/index.ts";
 import { mintPeerKey } from "../../src/transport/index.ts";
 import { konsul } from "../cli/command.ts";
+import { until, untilLogged } from "../until.ts";
 import { stopAgents, temporaryFolder } from "./agent.ts";
-import { settingsIn, startInitServer } from "./init-files.ts";
+import { openInitClient, settingsIn, startInitServer } from "./init-files.ts";
 import { enrol, getsCatalog } from "./peer-caller.ts";
 
 afterAll(stopAgents);
@@ -88,4 +89,16 @@ test("a server without join tokens issues no certificate, and says why", async (
   const open = await startInitServer(folder, { "raft.join_tokens": [], "agents.join_tokens": [] });
   expect(await enrol({ ...machine("any"), port: open.peerPort, tokens: [] })).toBeUndefined();
   expect(open.log()).toContain("issues no certificates without a join token");
+});
+
+test("a client agent that is reloaded with another cluster's file says so, and keeps serving", async () => {
+  const other = temporaryFolder();
+  await konsul(["init", "--servers", "127.0.0.1"], { cwd: other });
+  const client = await openInitClient(folder, server.peer, { "raft.node_name": "reloaded" });
+  const write = async () => (await client.call("PUT /kv/a", "1", { "x-konsul-token": server.token })).status;
+  await until("the client agent forwards a write", write, { equals: 200 });
+  client.reloadWith({ "auto_tls.ca": settingsIn(join(other, "client.yaml"))["auto_tls.ca"] });
+  await untilLogged(client, /Cannot connect with the new credentials.*different CAs/);
+  await untilLogged(server, /rejected by the peer.*different CAs/);
+  await until("it still forwards a write", write, { equals: 200 });
 });

@@ -15,10 +15,14 @@ export class FailureLog {
 
   /** `failures`: the failed attempts in a row before this one. */
   note(address: string, why: string, failures: number): void {
-    const { clock, logger } = this.#options;
+    if (failures === 1) this.#clearAt = -Infinity;
     // One failure says little, since there is a next server.
-    if (failures === 0) return;
-    if (failures === 1 || clock.now() >= this.#clearAt) {
+    if (failures > 0) this.warn("Cannot connect to any server", address, why);
+  }
+
+  warn(message: string, address: string, why: string): void {
+    const { clock, logger } = this.#options;
+    if (clock.now() >= this.#clearAt) {
       this.#logged.clear();
       this.#clearAt = clock.now() + REPEAT_MS;
     }
@@ -26,6 +30,6 @@ export class FailureLog {
     const key = `${address} ${why.replaceAll(/\d+/g, "")}`;
     if (this.#logged.has(key)) return;
     this.#logged.add(key);
-    logger.warn("Cannot connect to any server", { address, why });
+    logger.warn(message, { address, why });
   }
 }

@@ -292,6 +292,8 @@ export class Link {
     const { logger } = this.#options;
     if (server === this.#suspect) this.#suspect = undefined;
     if (server === this.#standby) {
+      if (this.#main?.isOutdated === true && !server.isOutdated)
+        this.#failureLog.warn("Cannot connect with the new credentials: the old connection stays", server.address, why);
       this.#standby = undefined;
       this.#keepStandby();
     }
