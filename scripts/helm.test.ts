@@ -82,8 +82,9 @@ const VARIANTS: readonly (readonly string[])[] = [
     "networkPolicy.enabled=true",
   ],
   // As `helm upgrade --reuse-values` gives it, after a release that had no such part.
-  ["agents=null", "checks=null", "dns=null", "etcd=null", "networkPolicy.enabled=true"],
+  ["init=null", "agents=null", "checks=null", "dns=null", "etcd=null", "networkPolicy.enabled=true"],
   [...ALL_PORTS, "dns.clusterIP=10.96.0.53", ...AGENTS_WITH_CERTIFICATES],
+  ["init.secret=files", "init.names={a.example}", "agents.enabled=true", "serviceMonitor.enabled=true", ...ALL_PORTS],
   ["extraEnvironment.KONSUL_SERVICE_TTL=30s", "imagePullSecrets[0].name=pull", "tolerations[0].operator=Exists"],
 ];
 

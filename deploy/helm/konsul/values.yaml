@@ -15,6 +15,13 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+init:
+  # Secret with server.yaml and client.yaml of `konsul init`, and its CA as ca.crt. A new release then has mutual TLS and HTTPS with
+  # automatic certificates. It replaces joinToken, tls.peers, acl.initialTokenSecret, agents.joinTokenSecret and agents.tlsSecret.
+  secret: ""
+  # Names and addresses for the servers' certificates besides those of the pods and Services, such as a load balancer's.
+  names: []
+
 # Secret with the join token, which authenticates servers to each other. If empty, the chart creates one from joinToken.value, or with a
 # random token. Argo CD and other tools that only render the chart would generate a new token each time, so they need existingSecret.
 joinToken:

@@ -2,6 +2,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { requires, unmet } from "../../requires.ts";
 import { until } from "../../until.ts";
+import { konsul, temporaryFolder } from "../agent-process.ts";
+import { adminOf } from "../containers.ts";
 import {
   buildImage,
   importBaseImage,
@@ -88,6 +90,34 @@ test.if(requires(...IMAGE_NEEDS, engineStarted(engine)))(
     await untilFormed(URLS);
     for (const url of URLS) expect([await read(url, "first"), await read(url, "second")]).toEqual(["first", "second"]);
     await until("the containers are healthy", async () => (await compose("ps")).includes("healthy"));
+  },
+  600_000,
+);
+
+test.if(requires(...IMAGE_NEEDS, engineStarted(engine)))(
+  "the secure compose file runs the private files of konsul init as the image's user",
+  async () => {
+    await compose("down", "--timeout", "5");
+    const folder = temporaryFolder();
+    expect((await konsul(["init", "--servers=konsul-1,konsul-2,konsul-3", `--out=${folder}`])).code).toBe(0);
+    const secure = async (...words: readonly string[]) =>
+      engine.run(["docker-compose", "-f", "docker-compose-secure.yml", ...words], {
+        ...ENVIRONMENT,
+        KONSUL_FILES: folder,
+      });
+    try {
+      await secure("up", "--build", "--detach");
+      const addresses = URLS.join(",").replaceAll("http:", "https:");
+      const admin = { environment: { ...adminOf(folder), KONSUL_HTTP_ADDR: addresses } };
+      expect(await konsul(["cluster", "wait", "--voters=3"], admin)).toMatchObject({ code: 0 });
+      expect(await konsul(["kv", "put", "a", "1"], admin)).toMatchObject({ code: 0 });
+      expect((await secure("exec", "-T", "konsul-1", "id", "-u")).trim()).toBe("10001");
+      await until("the servers are healthy", async () => (await secure("ps")).match(/\(healthy\)/g)?.length, {
+        equals: 3,
+      });
+    } finally {
+      await secure("down", "--volumes", "--timeout", "5");
+    }
   },
   600_000,
 );

@@ -56,8 +56,67 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
 {{- end -}}
 
+{{/* Not empty if the servers' API is HTTPS. */}}
+{{- define "konsul.https" -}}
+{{- if or .Values.tls.api.enabled (.Values.init).secret }}true{{ end -}}
+{{- end -}}
+
 {{- define "konsul.scheme" -}}
-{{ ternary "https" "http" .Values.tls.api.enabled }}
+{{ ternary "http" "https" (empty (include "konsul.https" .)) }}
+{{- end -}}
+
+{{/* The volume with the CA of the servers' API. Of the Secret of konsul init, it has nothing else. */}}
+{{- define "konsul.apiVolume" -}}
+- name: api
+  secret:
+    {{- if .Values.tls.api.enabled }}
+    secretName: {{ .Values.tls.api.secret }}
+    {{- else }}
+    secretName: {{ .Values.init.secret }}
+    items: [{ key: ca.crt, path: ca.crt }]
+    {{- end }}
+    defaultMode: 0440
+{{- end -}}
+
+{{/* The volume with one file of konsul init, so that the CA's key reaches only servers. */}}
+{{- define "konsul.initVolume" -}}
+- name: init
+  secret:
+    secretName: {{ .root.Values.init.secret }}
+    items: [{ key: {{ .file }}, path: {{ .file }} }]
+    defaultMode: 0440
+{{- end -}}
+
+{{/* For automatic certificates. A server adds its own addresses and the join addresses by itself. */}}
+{{- define "konsul.certificateNames" -}}
+{{- $namespace := .Release.Namespace -}}
+{{- $services := list (include "konsul.name" .) -}}
+{{- if (.Values.etcd).enabled -}}{{- $services = append $services (print (include "konsul.name" .) "-etcd") -}}{{- end -}}
+{{- $names := list (printf "*.%s.%s.svc.cluster.local" (include "konsul.peers" .) $namespace) -}}
+{{- range $services -}}
+{{- $names = concat $names (list . (print . "." $namespace) (print . "." $namespace ".svc") (print . "." $namespace ".svc.cluster.local")) -}}
+{{- end -}}
+{{- concat $names (.Values.init.names | default list) | join "," | lower -}}
+{{- end -}}
+
+{{/* Rejects values that the files of konsul init would override, or that would override them. */}}
+{{- define "konsul.checkInit" -}}
+{{- if (.Values.init).secret -}}
+{{- $conflicts := dict
+  "joinToken.existingSecret" .Values.joinToken.existingSecret
+  "joinToken.value" .Values.joinToken.value
+  "tls.peers.enabled" .Values.tls.peers.enabled
+  "acl.enabled=false" (not .Values.acl.enabled)
+  "acl.initialTokenSecret.name" (.Values.acl.initialTokenSecret).name
+  "agents.joinTokenSecret.name" ((.Values.agents).joinTokenSecret).name
+  "agents.tlsSecret" (.Values.agents).tlsSecret
+  "extraEnvironment.KONSUL_AUTO_TLS_NAMES" (hasKey .Values.extraEnvironment "KONSUL_AUTO_TLS_NAMES") -}}
+{{- range $name, $isSet := $conflicts -}}
+{{- if $isSet -}}{{- fail (print $name ": conflicts with init.secret, so set only one") -}}{{- end -}}
+{{- end -}}
+{{- else if (.Values.init).names -}}
+{{- fail "init.names: has no effect without init.secret" -}}
+{{- end -}}
 {{- end -}}
 
 {{/* Every pod's API, by the names in the certificate. A job tries the next one if a pod is down. */}}
@@ -98,6 +157,11 @@ httpGet: { path: /health/{{ .endpoint }}, port: http, scheme: {{ ternary "HTTPS"
 {{- define "konsul.mounts" -}}
 - name: data
   mountPath: /data
+{{- if (.Values.init).secret }}
+- name: init
+  mountPath: /etc/konsul/init
+  readOnly: true
+{{- else }}
 - name: join
   mountPath: /etc/konsul/join
   readOnly: true
@@ -106,12 +170,13 @@ httpGet: { path: /health/{{ .endpoint }}, port: http, scheme: {{ ternary "HTTPS"
   mountPath: /etc/konsul/agents
   readOnly: true
 {{- end }}
+{{- end }}
 {{- if .Values.tls.peers.enabled }}
 - name: peers
   mountPath: /etc/konsul/peers
   readOnly: true
 {{- end }}
-{{- if .Values.tls.api.enabled }}
+{{- if include "konsul.https" . }}
 - name: api
   mountPath: /etc/konsul/api
   readOnly: true

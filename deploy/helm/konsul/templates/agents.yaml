@@ -1,5 +1,6 @@
 {{- if (.Values.agents).enabled }}
 {{- $agents := .Values.agents }}
+{{- $isInit := (.Values.init).secret }}
 {{- $isHttps := not (empty $agents.apiTlsSecret) }}
 {{- if and .Values.tls.api.requireClientCertificate (not $isHttps) }}
 {{- fail "agents.apiTlsSecret: required with tls.api.requireClientCertificate, or client agents would accept requests without a certificate" }}
@@ -43,7 +44,7 @@ spec:
         - name: konsul
           image: {{ include "konsul.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [agent, --client]
+          args: [agent, --client{{ if $isInit }}, --config, /etc/konsul/init/client.yaml{{ end }}]
           env:
             - name: HOST_IP
               valueFrom:
@@ -75,8 +76,17 @@ spec:
               value: {{ .Values.acl.enabled | quote }}
             - name: KONSUL_RAFT_JOIN_ADDRESSES
               value: {{ include "konsul.joinAddresses" . }}
+            {{- if $isInit }}
+            {{- /* client.yaml has DNS on loopback, and an audit log in the data directory. */}}
+            {{- range $name, $value := dict "KONSUL_DNS_HOST" "0.0.0.0" "KONSUL_AUDIT_ENABLED" "false" }}
+            {{- if not (hasKey (default dict $agents.extraEnvironment) $name) }}
+            - { name: {{ $name }}, value: {{ $value | quote }} }
+            {{- end }}
+            {{- end }}
+            {{- else }}
             - name: KONSUL_RAFT_JOIN_TOKEN_FILE
               value: /etc/konsul/agents/{{ $agents.joinTokenSecret.key }}
+            {{- end }}
             {{- if .Values.tls.peers.enabled }}
             - name: KONSUL_RAFT_TLS_ENABLED
               value: "true"
@@ -137,8 +147,8 @@ spec:
             capabilities:
               drop: [ALL]
           volumeMounts:
-            - name: agents
-              mountPath: /etc/konsul/agents
+            - name: {{ if $isInit }}init{{ else }}agents{{ end }}
+              mountPath: /etc/konsul/{{ if $isInit }}init{{ else }}agents{{ end }}
               readOnly: true
             {{- if .Values.tls.peers.enabled }}
             - name: peers
@@ -157,7 +167,11 @@ spec:
             secretName: {{ $agents.apiTlsSecret }}
             defaultMode: 0440
         {{- end }}
+        {{- if $isInit }}
+        {{- include "konsul.initVolume" (dict "root" . "file" "client.yaml") | nindent 8 }}
+        {{- else }}
         {{- include "konsul.agentsToken" . | nindent 8 }}
+        {{- end }}
         {{- if .Values.tls.peers.enabled }}
         - name: peers
           secret:

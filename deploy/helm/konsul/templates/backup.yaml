@@ -39,7 +39,7 @@ spec:
               env:
                 - name: KONSUL_HTTP_ADDR
                   value: {{ include "konsul.apiAddresses" . }}
-                {{- if .Values.tls.api.enabled }}
+                {{- if include "konsul.https" . }}
                 - name: KONSUL_CA_CERT
                   value: /etc/konsul/api/ca.crt
                 {{- end }}
@@ -64,7 +64,7 @@ spec:
               volumeMounts:
                 - name: backup
                   mountPath: /backup
-                {{- if .Values.tls.api.enabled }}
+                {{- if include "konsul.https" . }}
                 - name: api
                   mountPath: /etc/konsul/api
                   readOnly: true
@@ -73,10 +73,7 @@ spec:
             - name: backup
               persistentVolumeClaim:
                 claimName: {{ .Values.backup.claim }}
-            {{- if .Values.tls.api.enabled }}
-            - name: api
-              secret:
-                secretName: {{ .Values.tls.api.secret }}
-                defaultMode: 0440
+            {{- if include "konsul.https" . }}
+            {{- include "konsul.apiVolume" . | nindent 12 }}
             {{- end }}
 {{- end }}

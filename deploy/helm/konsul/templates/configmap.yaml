@@ -12,9 +12,17 @@ data:
   KONSUL_ACL_ENABLED: {{ .Values.acl.enabled | quote }}
   KONSUL_FOLLOWER_WRITES: {{ .Values.followerWrites }}
   KONSUL_RAFT_BIND_ADDR: 0.0.0.0:7000
+  {{- include "konsul.checkInit" . }}
+  {{- if (.Values.init).secret }}
+  KONSUL_AUTO_TLS_NAMES: {{ include "konsul.certificateNames" . | quote }}
+  {{- if and (.Values.dns).enabled (not (hasKey .Values.extraEnvironment "KONSUL_DNS_HOST")) }}
+  KONSUL_DNS_HOST: 0.0.0.0
+  {{- end }}
+  {{- else }}
   KONSUL_RAFT_JOIN_TOKEN_FILE: /etc/konsul/join/{{ .Values.joinToken.key }}
   {{- if (.Values.agents).enabled }}
   KONSUL_AGENTS_JOIN_TOKEN_FILE: /etc/konsul/agents/{{ .Values.agents.joinTokenSecret.key }}
+  {{- end }}
   {{- end }}
   {{- if .Values.tls.peers.enabled }}
   KONSUL_RAFT_TLS_ENABLED: "true"

@@ -15,11 +15,11 @@ spec:
     - port: http
       path: /metrics
       interval: {{ .Values.serviceMonitor.interval }}
-      scheme: {{ ternary "https" "http" .Values.tls.api.enabled }}
+      scheme: {{ include "konsul.scheme" . }}
       {{- with .Values.tls.api }}
-      {{- if .enabled }}
+      {{- if include "konsul.https" $ }}
       tlsConfig:
-        ca: { secret: { name: {{ .secret }}, key: ca.crt } }
+        ca: { secret: { name: {{ ternary .secret ($.Values.init).secret .enabled }}, key: ca.crt } }
         # Prometheus connects to pod IP addresses, which are not in the certificate.
         serverName: {{ include "konsul.certifiedName" $ }}
         {{- if .requireClientCertificate }}

@@ -1,6 +1,6 @@
 {{- if .Values.scaleDown.enabled }}
 {{- $name := include "konsul.name" . }}
-{{- $flags := ternary "--ca-cert=/etc/konsul/api/ca.crt" "" .Values.tls.api.enabled }}
+{{- $flags := ternary "" "--ca-cert=/etc/konsul/api/ca.crt" (empty (include "konsul.https" .)) }}
 {{- if .Values.tls.api.requireClientCertificate }}
 {{- $flags = print $flags " --client-cert=/etc/konsul/api/tls.crt --client-key=/etc/konsul/api/tls.key" }}
 {{- end }}
@@ -64,17 +64,14 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-          {{- if .Values.tls.api.enabled }}
+          {{- if include "konsul.https" . }}
           volumeMounts:
             - name: api
               mountPath: /etc/konsul/api
               readOnly: true
           {{- end }}
-      {{- if .Values.tls.api.enabled }}
+      {{- if include "konsul.https" . }}
       volumes:
-        - name: api
-          secret:
-            secretName: {{ .Values.tls.api.secret }}
-            defaultMode: 0440
+        {{- include "konsul.apiVolume" . | nindent 8 }}
       {{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- if not .Values.joinToken.existingSecret }}
+{{- if not (or .Values.joinToken.existingSecret (.Values.init).secret) }}
 {{- $name := include "konsul.tokenSecret" . }}
 {{- $existing := lookup "v1" "Secret" .Release.Namespace $name }}
 apiVersion: v1

@@ -1,4 +1,4 @@
-{{- $probe := dict "root" . "isHttps" .Values.tls.api.enabled "serverName" (include "konsul.certifiedName" .) }}
+{{- $probe := dict "root" . "isHttps" (not (empty (include "konsul.https" .))) "serverName" (include "konsul.certifiedName" .) }}
 {{- $live := include "konsul.probe" (set $probe "endpoint" "live") }}
 {{- $ready := include "konsul.probe" (set $probe "endpoint" "ready") }}
 apiVersion: apps/v1
@@ -84,7 +84,16 @@ spec:
               fail() { echo "$1" >&2; exit 1; }
               mkdir -p /data/konsul && chmod 700 /data/konsul
               [ -w /data/konsul ] || fail "the volume at /data is not writable by user $(id -u): check its fsGroup"
+              {{- if (.Values.init).secret }}
+              grep -q 'ca_key:' /etc/konsul/init/server.yaml || fail "server.yaml in init.secret is not the one from konsul init"
+              # The chart's list replaces the file's.
+              set -f
+              for name in $(sed -n 's/^  names: \[\(.*\)\]/\1/p' /etc/konsul/init/server.yaml | tr '",' '  '); do
+                case ",$KONSUL_AUTO_TLS_NAMES," in *",$name,"*) ;; *) fail "$name is in auto_tls.names of server.yaml: add it to init.names" ;; esac
+              done
+              {{- else }}
               [ -s "$KONSUL_RAFT_JOIN_TOKEN_FILE" ] || fail "the join token secret is empty or lacks the key in joinToken.key"
+              {{- end }}
               for file in "${KONSUL_RAFT_TLS_CA_FILE:-}" "${KONSUL_RAFT_TLS_CERT_FILE:-}" "${KONSUL_RAFT_TLS_KEY_FILE:-}" \
                 "${KONSUL_TLS_CA_FILE:-}" "${KONSUL_TLS_CERT_FILE:-}" "${KONSUL_TLS_KEY_FILE:-}"; do
                 [ -z "$file" ] || [ -s "$file" ] || fail "$file is missing or empty: check the TLS secret"
@@ -102,7 +111,7 @@ spec:
         - name: konsul
           image: {{ include "konsul.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [agent]
+          args: [agent{{ if (.Values.init).secret }}, --config, /etc/konsul/init/server.yaml{{ end }}]
           env:
             - name: KONSUL_RAFT_NODE_ID
               valueFrom:
@@ -127,7 +136,7 @@ spec:
                   key: {{ .key }}
             {{- end }}
             {{- end }}
-            {{- if .Values.tls.api.enabled }}
+            {{- if include "konsul.https" . }}
             # For the CLI in this container.
             - name: KONSUL_HTTP_ADDR
               value: https://$(KONSUL_HTTP_ADVERTISE_ADDR)
@@ -192,6 +201,9 @@ spec:
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+        {{- if (.Values.init).secret }}
+        {{- include "konsul.initVolume" (dict "root" . "file" "server.yaml") | nindent 8 }}
+        {{- else }}
         - name: join
           secret:
             secretName: {{ include "konsul.tokenSecret" . }}
@@ -199,17 +211,15 @@ spec:
         {{- if (.Values.agents).enabled }}
         {{- include "konsul.agentsToken" . | nindent 8 }}
         {{- end }}
+        {{- end }}
         {{- if .Values.tls.peers.enabled }}
         - name: peers
           secret:
             secretName: {{ .Values.tls.peers.secret }}
             defaultMode: 0440
         {{- end }}
-        {{- if .Values.tls.api.enabled }}
-        - name: api
-          secret:
-            secretName: {{ .Values.tls.api.secret }}
-            defaultMode: 0440
+        {{- if include "konsul.https" . }}
+        {{- include "konsul.apiVolume" . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
