@@ -226,6 +226,30 @@ describe("required content:", () => {
     expect(lines.slice(0, 20).join("\n")).toContain(section("README.md", "Install, run and test"));
   });
 
+  test("the production setup is short, and begins with the README's four commands", () => {
+    const page = read("docs/production.md");
+    const [first] = readPages().filter(({ place }) => place.startsWith("docs/production.md"));
+    expect([first.place, first.text.split("\n").length]).toEqual(["docs/production.md:3", 4]);
+    expect(read("README.md")).toContain(first.text);
+    expect(page.split("\n").length).toBeLessThanOrEqual(154);
+    expect(page.split(/\s+/).length).toBeLessThanOrEqual(1024);
+  });
+
+  test("the table of insecure configurations has every code", () => {
+    const sources = [
+      "config/findings",
+      "config/file-findings",
+      "config/consul/findings",
+      "api/native/insight/security",
+      "agent/server/client-agents/certifier",
+    ];
+    const text = sources.map((name) => read(`src/${name}.ts`)).join("");
+    const codes = [...text.matchAll(/(?:code: |withoutEffect\(\s*)"(\w+)"/g)].map(([, code]) => code);
+    const table = section("docs/security.md", "Insecure configurations");
+    expect(codes).toContain("old_credentials");
+    expect(codes.filter((code) => !table.includes(`\`${code}\``))).toEqual([]);
+  });
+
   test("the index and the README's table link every page", () => {
     const pages = readdirSync(join(TOP, "docs")).filter((name) => name.endsWith(".md") && name !== "index.md");
     const links = [...pages, "../CHANGELOG.md"];

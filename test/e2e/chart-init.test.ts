@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, expect, test } from "bun:test";
+import { afterAll, afterEach, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
 import { helm } from "../../scripts/helm.ts";
 import { requires } from "../requires.ts";
@@ -11,11 +11,8 @@ import { createNetwork, type Network } from "./network.ts";
 
 let network: Network | undefined;
 
-afterEach(async () => {
-  await cleanUp();
-  network?.remove();
-  network = undefined;
-});
+afterEach(cleanUp);
+afterAll(() => network?.remove());
 
 const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 const PODS = [0, 1, 2].map((at) => `k-${at}.k-peers.ns.svc`);
@@ -105,7 +102,7 @@ async function untilProbesPass({ main }, at) {
 test.if(requires("network namespaces", "dig", "curl"))(
   "every part of the chart works with konsul init's files",
   async () => {
-    network = createNetwork(4);
+    network ??= createNetwork(4);
     const release = { manifests: render([...ALL_PARTS, `init.names={${BALANCER}}`]), secrets: await createSecrets() };
     const { files, admin } = release.secrets;
     const servers = [0, 1, 2].map((at) => podOf(release, "StatefulSet", at));
@@ -157,7 +154,7 @@ test.if(requires("network namespaces", "dig", "curl"))(
 test.if(requires("network namespaces"))(
   "the init container names a wrong file, and a name that would be lost",
   async () => {
-    network = createNetwork(1);
+    network ??= createNetwork(4);
     const [manifests, secrets] = [render([]), await createSecrets()];
     const prepare = async (files) => podOf({ manifests, secrets: { files } }, "StatefulSet", 0).prepare();
     expect(await prepare(secrets.files)).toMatchObject({

@@ -12,7 +12,8 @@ export interface RunningCluster {
   readonly urls: readonly URL[];
   /** Undefined: ACLs are off. */
   readonly token: string | undefined;
-  readonly caFile: string | undefined;
+  /** A file, or PEM text. */
+  readonly ca: string | undefined;
   readonly folder: string;
 }
 
@@ -25,8 +26,11 @@ export async function useAsReader(cluster: RunningCluster): Promise<void> {
 }
 
 /** Writes twice through each server, and returns the last value. */
-async function writeThroughBalancer({ urls, token, caFile, folder }: RunningCluster): Promise<string> {
+async function writeThroughBalancer({ urls, token, ca, folder }: RunningCluster): Promise<string> {
   const address = `${urls[0].hostname}:${BALANCER_PORT}`;
+  const isText = ca?.includes("-----BEGIN") === true;
+  const caFile = isText ? join(folder, "haproxy-ca.pem") : ca;
+  if (isText) writeFileSync(caFile, `${ca}\n`);
   const tls = urls[0].protocol === "https:" ? ` ssl verify required ca-file ${caFile}` : "";
   const config = join(folder, "haproxy.cfg");
   const lines = [

@@ -3,11 +3,9 @@ import { join } from "node:path";
 import { KONSUL, temporaryFolder } from "../agent-process.ts";
 
 const TOP = join(import.meta.dir, "..", "..", "..");
-/** Replace the commands that need root, other hosts or a cloud: systemctl, ssh, scp, chown and aws. */
+/** Replace the commands that need root, other hosts or a cloud: systemctl, ssh, scp, chown, install and aws. */
 const STAND_INS = join(import.meta.dir, "stand-ins");
 const OWN_DIRECTORIES = ["/etc/konsul", "/var/lib/konsul", "/usr/local/bin"];
-/** A script instead of a link, so that steps which copy the executable copy a few bytes. */
-const EXECUTABLE = `#!/bin/sh\nexec ${JSON.stringify(KONSUL)} "$@"\n`;
 
 /**
  * The machines of a runbook, all of them this one. `10.0.1.N` and `127.0.0.N` become addresses of the loopback network.
@@ -30,12 +28,14 @@ export class Machines {
     for (const on of new Set(["", ...addresses])) {
       for (const directory of ["etc/konsul", "var/lib", "usr/local/bin"])
         mkdirSync(join(this.#root(on), directory), { recursive: true });
-      writeFileSync(join(this.#root(on), "usr/local/bin/konsul"), EXECUTABLE, { mode: 0o755 });
+      writeFileSync(join(this.#root(on), "usr/local/bin/konsul"), this.#executable(on), { mode: 0o755 });
+      writeFileSync(join(this.#root(on), "api"), this.apiOf(on));
       symlinkSync(
         join(TOP, "scripts/rolling-upgrade.sh"),
         join(this.#root(on), "usr/local/bin/konsul-rolling-upgrade"),
       );
       writeFileSync(this.variablesFile(on), "");
+      writeFileSync(this.environmentFile(on), "");
     }
   }
 
@@ -56,9 +56,20 @@ export class Machines {
     return join(this.#root(on), "variables");
   }
 
+  /** The same variables as `env -0` prints them. */
+  environmentFile(on: string): string {
+    return join(this.#root(on), "environment");
+  }
+
+  /** The URL that commands on this machine call by default. */
+  apiOf(on: string): string {
+    return this.text("http://127.0.0.1:8888", on);
+  }
+
   /** A variable that the steps on the reader's machine have exported. */
   variable(name: string): string | undefined {
-    return new RegExp(`^declare -x ${name}="(.*)"$`, "m").exec(readFileSync(this.variablesFile(""), "utf8"))?.[1];
+    const all = readFileSync(this.environmentFile(""), "utf8").split("\0");
+    return all.find((one) => one.startsWith(`${name}=`))?.slice(name.length + 1);
   }
 
   /** The last lines that agents started by systemctl have logged. */
@@ -71,17 +82,23 @@ export class Machines {
   }
 
   environment(on: string): Record<string, string> {
-    // The defaults of agents and commands.
-    const standard = this.text("127.0.0.1", on);
     return {
       PATH: `${join(this.#root(on), "usr/local/bin")}:${STAND_INS}:${process.env["PATH"] ?? ""}`,
       HOME: this.folder,
       MACHINE: this.#root(on),
       ADDRESS: this.text(on, ""),
-      KONSUL_HOST: standard,
-      KONSUL_HTTP_ADDR: `http://${standard}:8888`,
+      // The defaults of agents and commands.
+      KONSUL_HOST: this.text("127.0.0.1", on),
+      KONSUL_HTTP_ADDR: this.apiOf(on),
       KONSUL_LIMITS_DISK_RESERVE_BYTES: "0",
     };
+  }
+
+  /** A script instead of a link, so that steps which copy the executable copy a few bytes. */
+  #executable(on: string): string {
+    const machine = [join(STAND_INS, "as-machine"), this.#root(on), this.text(on, ""), this.text("127.0.0.1", on)];
+    const words = [...(on === "" ? [] : machine), KONSUL];
+    return `#!/bin/sh\nexec ${words.map((word) => JSON.stringify(word)).join(" ")} "$@"\n`;
   }
 
   #root(on: string): string {

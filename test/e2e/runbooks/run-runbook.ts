@@ -9,12 +9,19 @@ import type { Block } from "./pages.ts";
 
 const STEP_MS_MAX = 90_000;
 const CLIENTS = 2;
+/** Leaves CPU time to the steps. */
+const CLIENT_PAUSE_MS = 5;
 /** An agent's message once it serves, or once it waits for others. */
-const LISTENS = /http=http|Waiting for/;
+const LISTENS = /http="?http|Waiting for/;
 
 /** Where a block runs: the addresses in its tag `on`, or "" for the reader's machine. */
 function machinesOf({ tags }: Block): readonly string[] {
-  return (tags.get("on") ?? "").split(",");
+  return (tags.get("on") ?? "").split(/[,;]/);
+}
+
+/** The command, with a wait for three servers and all other agents before its call of the CLI. */
+function afterForming(command: string, agentCount: number): string {
+  return command.replace("konsul ", `konsul cluster wait --voters 3 --machines ${agentCount - 3} && konsul `);
 }
 
 /** One runbook from its first block to its last, in one folder. */
@@ -26,7 +33,8 @@ export class Runbook {
   #stopClients: (() => Promise<WriterReport>) | undefined;
 
   constructor(number: number, blocks: readonly Block[]) {
-    this.#addresses = [...new Set(blocks.flatMap(machinesOf))];
+    const named = blocks.flatMap(({ text }) => text.match(/\b10\.0\.1\.\d+/g) ?? []);
+    this.#addresses = [...new Set([...blocks.flatMap(machinesOf), ...named])];
     this.#machines = new Machines(number, this.#addresses);
     if (blocks.some(({ text }) => text.includes("dist/release/konsul-client-"))) {
       const release = join(this.#machines.folder, "dist", "release");
@@ -41,6 +49,7 @@ export class Runbook {
     if (tags.has("file")) return this.#write(block, tags.get("file") ?? "");
     if (language === "text") return this.#expectOutput(block);
     if (tags.has("clients")) await this.#changeClients(block, tags.get("clients") ?? "");
+    if (tags.get("on")?.includes(";") === true) return this.#runInTerminals(block);
     for (const on of machinesOf(block)) {
       const command = this.#commands(text, on);
       if (tags.has("background")) await this.#start(block, command, on);
@@ -56,7 +65,7 @@ export class Runbook {
     return {
       urls: (machines.variable("KONSUL_HTTP_ADDR") ?? "").split(",").map((url) => new URL(url)),
       token: machines.variable("KONSUL_TOKEN"),
-      caFile: machines.variable("KONSUL_CA_CERT"),
+      ca: machines.variable("KONSUL_CA_CERT"),
       folder: machines.folder,
     };
   }
@@ -73,24 +82,48 @@ export class Runbook {
     }
   }
 
-  /**
-   * From this block on, clients write to these addresses without a pause; `none`: the clients stop. @throws Error if
-   * one of them failed
-   */
-  async #changeClients({ place }: Block, urls: string): Promise<void> {
+  /** @throws Error if a client failed */
+  async stopClients(place: string): Promise<void> {
     const report = await this.#stopClients?.();
     this.#stopClients = undefined;
-    if (report !== undefined) process.stderr.write(figureOf(report));
-    if (report !== undefined && report.strange.length > 0)
-      throw new Error(`${place}: clients failed before this step:\n${report.strange.join("\n")}`);
-    if (urls === "none") return;
-    let token = "";
+    if (report === undefined) return;
+    process.stderr.write(figureOf(report));
+    if (report.strange.length > 0 || report.written.size === 0)
+      throw new Error(`Clients failed before ${place}:\n${report.strange.join("\n")}`);
+  }
+
+  /**
+   * From this block on, clients keep writing to these URLs, or to the client agents of these machines; `none`: the
+   * clients stop.
+   */
+  async #changeClients({ place }: Block, targets: string): Promise<void> {
+    await this.stopClients(place);
+    if (targets === "none") return;
+    const machines = this.#machines;
     const headers = (): Readonly<Record<string, string>> => {
-      // The file of variables is rewritten when a step ends.
-      token = this.#machines.variable("CLIENT_TOKEN") ?? token;
-      return token === "" ? {} : { "X-Konsul-Token": token };
+      const token = machines.variable("CLIENT_TOKEN") ?? machines.variable("KONSUL_TOKEN");
+      return token === undefined ? {} : { "X-Konsul-Token": token };
     };
-    this.#stopClients = startWriters(this.#machines.text(urls, "").split(","), CLIENTS, { headers });
+    const urls = targets.split(",").map((one) => (one.includes("://") ? machines.text(one, "") : machines.apiOf(one)));
+    this.#stopClients = startWriters(urls, CLIENTS, { headers, pauseMs: CLIENT_PAUSE_MS });
+  }
+
+  /**
+   * A block whose tag `on` names the machines of each line, with `;` between the lines. Agents run in terminals of their
+   * own until the block ends. A reader types slower than a cluster forms, so the other lines wait for that.
+   */
+  async #runInTerminals(block: Block): Promise<void> {
+    const places = (block.tags.get("on") ?? "").split(";");
+    const agents: Bun.Subprocess[] = [];
+    for (const [at, line] of block.text.split("\n").entries()) {
+      for (const on of (places[at] ?? "").split(",")) {
+        const command = this.#commands(line, on);
+        if (line.startsWith("konsul agent ")) agents.push(await this.#start(block, `exec ${command}`, on));
+        else await this.#finish(block, agents.length === 0 ? command : afterForming(command, agents.length), on);
+      }
+    }
+    for (const agent of agents) agent.kill("SIGKILL");
+    await Promise.all(agents.map(async ({ exited }) => exited));
   }
 
   /** The page's text for this machine, with quicker polling loops. */
@@ -143,18 +176,21 @@ export class Runbook {
   }
 
   /** Starts an agent as in a terminal of its own, and goes on once it listens. */
-  async #start({ place }: Block, command: string, on: string): Promise<void> {
+  async #start({ place }: Block, command: string, on: string): Promise<Bun.Subprocess> {
     const { child, output } = this.#spawn(command, on);
     const isOver = (text: string): boolean => LISTENS.test(text) || child.exitCode !== null;
     const text = await until(`the agent of ${place} listens`, output, { is: isOver, withinMs: STEP_MS_MAX });
     if (!LISTENS.test(text)) throw new Error(`${place} does not listen:\n${command}\n${text}`);
+    return child;
   }
 
   #spawn(command: string, on: string): { readonly child: Bun.Subprocess; readonly output: () => string } {
     const file = join(this.#machines.folder, `output-${this.#groups.length}`);
     const variables = this.#machines.variablesFile(on);
     // The next step on this machine gets the variables of this one, as in one terminal.
-    const keep = `declare -px | grep -vE '^declare -x (KONSUL_HOST|PATH)=' > ${variables}`;
+    const exported = this.#machines.environmentFile(on);
+    // Clients read the second file at any time, so it is replaced at once.
+    const keep = `declare -px | grep -vE '^declare -x (KONSUL_HOST|PATH)=' > ${variables}; env -0 > ${exported}.$$; mv ${exported}.$$ ${exported}`;
     const script = `set -euo pipefail\n. ${variables}\ntrap "${keep.replaceAll('"', '\\"')}" EXIT\n${command}\n`;
     const child = Bun.spawn(["bash", "-c", script], {
       cwd: this.#machines.folder,

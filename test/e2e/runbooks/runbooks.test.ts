@@ -15,9 +15,9 @@ const canUseAsReader = requires(BROWSER, "haproxy");
 afterAll(cleanUp);
 
 const blocks = readPages();
-const runbooks = Map.groupBy(
-  blocks.filter(({ tags }) => tags.has("run")),
-  ({ tags }) => tags.get("run") ?? "",
+const namesOf = ({ tags }: Block): readonly string[] => tags.get("run")?.split(",") ?? [];
+const runbooks = new Map(
+  blocks.flatMap(namesOf).map((name) => [name, blocks.filter((block) => namesOf(block).includes(name))]),
 );
 
 function steps(of: readonly Block[]): number {
@@ -37,6 +37,7 @@ for (const [at, [name, own]] of [...runbooks].entries()) {
       const runbook = new Runbook(at, own);
       try {
         for (const block of own) await runbook.run(block);
+        await runbook.stopClients("the end");
         const cluster = await runbook.runningCluster();
         if (DEPLOYMENTS.includes(name)) expect(cluster).toBeDefined();
         if (cluster !== undefined && canUseAsReader) await useAsReader(cluster);
