@@ -58,6 +58,7 @@ const SLOW = [
   "test/api/every-api.test.ts",
   "test/api/leaks.test.ts",
   "test/api/leaks-lasting.test.ts",
+  "test/api/machine-certificates.test.ts",
   "test/api/machine-services.test.ts",
   "test/api/removed-node.test.ts",
   "test/api/shared-lists.test.ts",

@@ -5,7 +5,7 @@ import type { Config } from "../config/index.ts";
 import { Metrics, type Logger } from "../telemetry/index.ts";
 import { AutoTls, type AutoTlsOptions } from "./auto-tls.ts";
 import { TlsFiles, type TlsFilesOptions, type TlsMaterial } from "./tls-files.ts";
-import { VERIFY_CLIENTS } from "../transport/index.ts";
+import { trustEnd, VERIFY_CLIENTS } from "../transport/index.ts";
 
 export interface CertificateOptions {
   readonly config: Config;
@@ -68,9 +68,11 @@ export function reloadCertificates({ http, peer, auto }: CertificateFiles): void
 }
 
 export function certificateEnds({ http, peer }: CertificateFiles): ReturnType<ServerContext["certificateEnds"]> {
-  return Object.entries({ http, peer }).flatMap(([use, files]) =>
-    files === undefined || files.isAutomatic ? [] : { use, ...files.end },
-  );
+  return Object.entries({ http, peer }).flatMap(([use, files]) => {
+    if (files?.isAutomatic !== true) return files === undefined ? [] : { use, ...files.end };
+    // Its own certificate is renewed. An operator's CA is not.
+    return files.current.ca === "" ? [] : { use, ...trustEnd({ cert: "", ca: files.current.ca }) };
+  });
 }
 
 /** The TLS options of the HTTP listener. Every certificate of the CA file is a trust anchor, also an intermediate one. */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { err, ok, repeat, type Clock, type Result } from "../base/index.ts";
+import { err, messageOf, ok, repeat, type Clock, type Result } from "../base/index.ts";
 import { readCertificates, readPrivateKey, type TlsPaths } from "../config/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
 import { checkTlsFiles, certificateProblems, type CertificateUse, type TrustEnd } from "../transport/index.ts";
@@ -36,6 +36,8 @@ export class TlsFiles {
   #current: TlsMaterial;
   #end: TrustEnd;
   #refused = "";
+  /** False: a port may have lost its listener. */
+  #isApplied = true;
   readonly stop: () => void;
 
   private constructor(options: TlsFilesOptions, { material, end }: Loaded) {
@@ -89,11 +91,17 @@ export class TlsFiles {
     }
     this.#refused = "";
     const { material, end } = loaded.value;
-    if (isDeepStrictEqual(material, this.#current)) return;
+    if (isDeepStrictEqual(material, this.#current) && this.#isApplied) return;
     this.#current = material;
     this.#end = end;
     this.#warn();
-    for (const listener of this.#listeners) listener();
+    try {
+      this.#isApplied = false;
+      for (const listener of this.#listeners) listener();
+      this.#isApplied = true;
+    } catch (cause) {
+      return logger.error("Cannot listen with the new certificates: trying again", { use, why: messageOf(cause) });
+    }
     logger.info("New certificates are in use", { use, until: new Date(end.at).toISOString() });
   }
 

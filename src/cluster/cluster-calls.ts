@@ -17,6 +17,8 @@ export interface ClusterCallOptions {
   readonly clock: Clock;
   readonly self: Member;
   readonly isBootstrap: boolean;
+  /** Its peers' certificates come from the CA of one cluster, so they are all meant to be in that cluster. */
+  readonly hasClusterCa?: boolean;
   /** `bootstrap_expect`; 0: off. */
   readonly expect: number;
   /** The cluster that this node belonged to before its data was lost; empty: none. */

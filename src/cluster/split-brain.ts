@@ -127,17 +127,23 @@ function silentMembers({ core, now }: NodeStatus): readonly MemberKey[] {
 }
 
 /**
- * Why this node must stop; undefined: it need not. Only a cluster of one stops, and only if its node has the ID of a
- * member of the other cluster: then it was restarted with an empty data directory. @throws MalformedBytes
+ * Why this node must stop; undefined: it need not. Only a cluster of one stops, and only if it was restarted with an
+ * empty data directory: its node has the ID of a member of the other cluster, or its address and CA.
+ * @throws MalformedBytes
  */
 export function handleClaim(
-  own: { readonly identity: () => Identity | undefined; readonly node: () => RaftNode | undefined },
+  own: {
+    readonly identity: () => Identity | undefined;
+    readonly node: () => RaftNode | undefined;
+    readonly hasClusterCa?: boolean;
+  },
   { body, peer }: { readonly body: Uint8Array; readonly peer: PeerIdentity },
 ): string | undefined {
   const claimed = format.decode(claimFormat, body);
   const [identity, node] = [own.identity(), own.node()];
   if (identity === undefined || node === undefined || peer.clusterId === "") return undefined;
-  if (peer.clusterId === identity.clusterId || claimed !== identity.nodeId) return undefined;
+  if (peer.clusterId === identity.clusterId || (claimed !== identity.nodeId && own.hasClusterCa !== true))
+    return undefined;
   if (node.status().core.membership.members.size > 1) return undefined;
   return (
     `This node bootstrapped cluster ${identity.clusterId} by itself, but ${claimed} is a member of cluster ${peer.clusterId}, ` +

@@ -115,6 +115,10 @@ function* autoTlsFindings({ autoTls, raft, agents, tls, isClient }: Config): Gen
     const message = `lets a stranger test guesses of a join token, and one has fewer than ${SECRET_LENGTH_MIN} characters. Replace it`;
     yield { code: "weak_join_token", setting: "auto_tls", message };
   }
+  if (!isClient && !raft.isEnabled && !tls.isEnabled) {
+    const message = "has no effect without tls.enabled: the API is plain HTTP, and this server has no peers";
+    yield { code: "tls_disabled", setting: "auto_tls", message };
+  }
   if (isClient && tls.isEnabled && tls.certFile === "") {
     const message = "has a certificate that no client can verify. Use plain HTTP on loopback, or set tls.cert_file";
     yield { code: "unverifiable_certificate", setting: "tls.enabled", message };
@@ -127,7 +131,7 @@ function hasTokens({ joinTokens, joinTokenFile }: JoinTokens): boolean {
   return joinTokens.length > 0 || joinTokenFile !== "";
 }
 
-function tokensOf({ joinTokens, joinTokenFile }: JoinTokens): readonly string[] {
+export function tokensOf({ joinTokens, joinTokenFile }: JoinTokens): readonly string[] {
   const inFile = joinTokenFile === "" ? undefined : readTokenFile(joinTokenFile);
   return [...joinTokens, ...(inFile?.ok === true ? inFile.value : [])];
 }

@@ -1,4 +1,5 @@
 import { isObject } from "../base/index.ts";
+import { tokensOf } from "./findings.ts";
 import { pki } from "./lazy-pki.ts";
 import type { Config } from "./config.ts";
 import { isSetting, SETTING_TREE, type Section } from "./settings.ts";
@@ -10,13 +11,20 @@ export interface ReloadResult {
   readonly waiting: readonly string[];
 }
 
-/** Why a server must not take this configuration while it runs; undefined: it may. */
+/** Why an agent must not take this configuration while it runs; undefined: it may. */
 export function reloadProblem(running: Config, next: Config): string | undefined {
+  if (running.autoTls.isEnabled !== next.autoTls.isEnabled) return "turning auto_tls on or off needs a restart";
+  if (running.isClient && running.autoTls.isEnabled && ownCertificates(running) !== ownCertificates(next))
+    return "changing between a client agent's own certificate and an automatic one needs a restart";
   if (running.autoTls.caKey === "") return undefined;
   const areDisjoint = (of: (config: Config) => readonly string[]): boolean =>
     of(running).length > 0 && !of(next).some((one) => of(running).includes(one));
-  if (!areDisjoint(fingerprintsOf) && !areDisjoint(({ raft }) => raft.joinTokens)) return undefined;
+  if (!areDisjoint(fingerprintsOf) && !areDisjoint(({ raft }) => tokensOf(raft))) return undefined;
   return "it shares no CA or no join token with the running one, which would cut this server off. In a rotation, server-transition.yaml comes first";
+}
+
+function ownCertificates({ tls, raft }: Config): string {
+  return [tls, raft.tls].map(({ certFile }) => certFile !== "").join();
 }
 
 function fingerprintsOf({ autoTls }: Config): readonly string[] {

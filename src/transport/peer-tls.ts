@@ -53,20 +53,25 @@ export type CertificateJudgement = Result<X509Certificate, Distrust>;
  * The TLS library checks the chain first, and then looks for the dialed host in the certificate. One that is for a
  * node's name or the cluster is fine without that host: `isCertificateFor` decides.
  */
-export function judgeCertificate(socket: Socket<unknown>, cause: unknown): CertificateJudgement {
+export function judgeCertificate(socket: Socket<unknown>, cause: unknown, isComplete = false): CertificateJudgement {
   const certificate = peerCertificate(socket);
   const code = codeOf(cause);
-  if (certificate === undefined) return err({ message: withoutCertificate(code), cause: undefined });
+  if (certificate === undefined) return err({ message: withoutCertificate(isComplete ? "" : code), cause: undefined });
   if (socket.authorized || code === "ERR_TLS_CERT_ALTNAME_INVALID") return ok(certificate);
   const distrusted = `its certificate is not trusted (${code === "" ? "unknown" : code})`;
   const isTime = code === "CERT_NOT_YET_VALID" || code === "CERT_HAS_EXPIRED";
   const advice = isTime
     ? "the certificate has expired, or the clocks of the two hosts differ"
     : "the two agents have different CAs, so the configuration of one is from another cluster, or outdated";
-  const detail = isTime ? whose(certificate, code) : `: it is from ${certificate.issuer.replaceAll("\n", ", ")}`;
+  const detail = isTime ? whose(certificate, code) : `: it is from ${issuerOf(certificate)}`;
   const isUnknownCa = /^UNABLE_TO_|SELF_SIGNED/.test(code);
   const full = `${distrusted}${detail}${isUnknownCa || code === "CERT_HAS_EXPIRED" ? `; ${advice}` : ""}`;
   return err({ message: full, cause: isTime || isUnknownCa ? `${distrusted}: ${advice}` : distrusted });
+}
+
+/** The runtime gives `undefined` for an empty name. */
+function issuerOf({ issuer }: Partial<Pick<X509Certificate, "issuer">>): string {
+  return issuer?.replaceAll("\n", ", ") ?? "a CA without a name";
 }
 
 /** The library tells that a certificate of the chain has ended, or is yet to begin, and not which. */

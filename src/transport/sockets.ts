@@ -12,7 +12,8 @@ const handlers: SocketHandler<Connection> = {
   data: (socket, chunk) => socket.data.onData(chunk),
   drain: (socket) => socket.data.onDrain(),
   close: (socket) => socket.data.onClose(),
-  error: (socket) => socket.data.onClose(),
+  // Also an exception in a handler, which leaves the socket open.
+  error: (socket) => socket.data.terminate(),
   end: (socket) => {
     socket.end();
     socket.data.onClose();
@@ -28,7 +29,7 @@ function withTls({ isAutomatic }: PeerTls, side: "dialer" | "listener"): SocketH
     ...handlers,
     open: (socket) => socket.data.onSocket(socket),
     handshake: (socket, isComplete, cause) => {
-      const judged = judgeCertificate(socket, cause);
+      const judged = judgeCertificate(socket, cause, isComplete);
       if (judged.ok) socket.data.onOpen(socket, judged.value);
       else if (isAutomatic !== true) socket.data.onDistrusted(socket, judged.error.message);
       else if (side === "listener" && isComplete) socket.data.onUncertified(socket, judged.error.message);

@@ -28,7 +28,8 @@ export function createTcpTransport(options: TcpTransportOptions): TcpTransport {
 
 /** A prober at this port comes every few seconds, and would fill the log. */
 const QUIET_MS = 60_000;
-const SAID_MAX = 1000;
+/** Different lines in that time. A stranger chooses a part of their text. */
+const SAID_MAX = 200;
 
 class Hub implements TcpTransport {
   readonly #options: TcpTransportOptions;
@@ -250,8 +251,8 @@ class Hub implements TcpTransport {
     this.#options.onRejected(reason);
     const line = `Dropped the peer connection with ${connection.remote}: ${reason === "refused-by-peer" ? "rejected by the peer: " : ""}${message}`;
     const now = this.#options.clock.now();
-    if (now - (this.#saidAt.get(line) ?? -Infinity) < QUIET_MS) return;
-    if (this.#saidAt.size >= SAID_MAX) this.#saidAt.clear();
+    for (const [said, at] of this.#saidAt) if (now - at >= QUIET_MS) this.#saidAt.delete(said);
+    if (this.#saidAt.has(line) || this.#saidAt.size >= SAID_MAX) return;
     this.#saidAt.set(line, now);
     const say = isStillForming(message) ? this.#options.debug : this.#options.warn;
     say(line, { reason });

@@ -200,6 +200,8 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     reloadSettings: async () => undefined,
   });
   if (!started.ok) throw new Error(started.error);
+  let halted: string | undefined;
+  started.value.onHalt((reason) => void (halted = reason));
   const { isEnabled, plainPort } = config.value.tls;
   const url = `http://127.0.0.1:${isEnabled ? plainPort : started.value.port}`;
   const agent = {
@@ -210,6 +212,8 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     toldToStop: new Promise<void>((resolve) => {
       started.value.onStopRequest(resolve);
     }),
+    /** Why the process would end; undefined: it would not. */
+    halted: () => halted,
     /** As after SIGHUP, with unchanged settings. */
     reload: () => started.value.reload(),
     /** As after SIGHUP, with these settings changed. */

@@ -1,13 +1,16 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { issueForMachine, machineNameIn, newKey, readAuthority } from "../../src/pki/index.ts";
 import { mintPeerKey } from "../../src/transport/index.ts";
 import { konsul } from "../cli/command.ts";
+import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
-import { stopAgents, temporaryFolder } from "./agent.ts";
+import { SOON_MISSED, stopAgents, temporaryFolder } from "./agent.ts";
 import { openInitClient, settingsIn, startInitServer } from "./init-files.ts";
 import { enrol, getsCatalog } from "./peer-caller.ts";
+import { tlsSettings } from "./tls-settings.ts";
 
 afterAll(stopAgents);
 
@@ -101,4 +104,48 @@ test("a client agent that is reloaded with another cluster's file says so, and k
   await untilLogged(client, /Cannot connect with the new credentials.*different CAs/);
   await untilLogged(server, /rejected by the peer.*different CAs/);
   await until("it still forwards a write", write, { equals: 200 });
+});
+
+test("an agent with its own certificate is not reported for old credentials, unlike one with an old token", async () => {
+  const own = await tlsSettings(temporaryFolder());
+  const [cert, key] = [own["tls.cert_file"], own["tls.key_file"]];
+  const tokens = [...settings["agents.join_tokens"], "the-old-join-token"];
+  const ca = join(dirname(cert), "konsul-ca.pem");
+  const mixed = await startInitServer(folder, { "raft.tls.ca_file": ca, "agents.join_tokens": tokens });
+  const files = { "raft.tls.cert_file": cert, "raft.tls.key_file": key, "raft.node_name": "n" };
+  await openInitClient(folder, mixed.peer, files);
+  await openInitClient(folder, mixed.peer, { "raft.node_name": "old", "raft.join_tokens": tokens.slice(1) });
+  await until("both are listed", async () => (await mixed.asAdmin("GET /machines")).body.machines.length, {
+    equals: 2,
+  });
+  const { findings } = (await mixed.asAdmin("GET /security")).body;
+  expect(findings.find(({ code }) => code === "old_credentials").message).toContain("client agents old:");
+});
+
+test.if(requires("openssl"))("a caller whose certificate has no names is dropped like any other", async () => {
+  const file = join(temporaryFolder(), "nameless.pem");
+  const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", `${file}.key`];
+  expect(Bun.spawnSync(["openssl", "req", "-x509", "-subj", "/", ...key, "-out", file]).success).toBe(true);
+  const own = { cert: readFileSync(file, "utf8"), key: readFileSync(`${file}.key`, "utf8") };
+  expect(await getsCatalog({ ...machine("nameless"), own })).toBe(false);
+  await untilLogged(server, /from a CA without a name/);
+});
+
+test("the one server of a cluster that has grown starts no lasting second one after losing its disk", async () => {
+  const quick = { ...SOON_MISSED, "autopilot.cleanup_dead_servers": false };
+  const first = await startInitServer(folder, quick);
+  const others = await Promise.all(
+    [1, 2].map(async (n) => startInitServer(folder, { ...quick, "raft.node_name": `s${n}` }, { join: first.peer })),
+  );
+  const status = async ({ asAdmin }) => (await asAdmin("GET /cluster/status")).body;
+  const grown = await until("one server may fail", () => status(others[0]), {
+    is: (body) => body.failure_tolerance === 1,
+  });
+  await first.stop();
+  const again = await startInitServer(folder, quick, { peerPort: first.peerPort });
+  await until(
+    "it has left its own cluster",
+    async () =>
+      (await status(again)).cluster_id === grown.cluster_id || again.halted()?.includes("bootstrapped cluster"),
+  );
 });

@@ -2,6 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { applyReload, loadConfig, reloadProblem } from "../../src/config/index.ts";
+import { createAuthority } from "../../src/pki/index.ts";
 import { stopAgents, temporaryFolder } from "../api/agent.ts";
 import { settingsIn } from "../api/init-files.ts";
 import { konsul } from "./command.ts";
@@ -95,6 +96,8 @@ test.each([[[]], [["--keep-ca"]]])(
     const { run, read, write, settings } = await initialized();
     // As edited on Windows.
     write("prod/server.yaml", `\uFEFF# ours\nlog_format: json\n${read("prod/server.yaml")}`.replaceAll("\n", "\r\n"));
+    const own = (await createAuthority()).root.toString();
+    write("prod/admin.env", read("prod/admin.env").replace("CERT='", `CERT='${own}`));
     expect((await run("tls", "rotate", "prod", "--out", "next", ...flags)).code).toBe(0);
     expect(read("next/server.yaml")).toContain("# ours");
     const ca = flags.length > 0 ? [] : ["auto_tls.ca"];
@@ -110,7 +113,7 @@ test.each([[[]], [["--keep-ca"]]])(
     expect(applyReload(running, last)).toEqual({ changed: [...ca, ...tokens], waiting: [] });
     const client = applyReload(configOf(read("prod/client.yaml")), configOf(read("next/client.yaml")));
     expect(client).toEqual({ changed: [...ca, "raft.join_tokens"], waiting: [] });
-    expect(read("next/admin.env")).toContain(settings("next/client.yaml")["auto_tls.ca"].trim());
+    expect(read("next/admin.env")).toContain(own + settings("next/client.yaml")["auto_tls.ca"].trim());
   },
 );
 
@@ -129,4 +132,19 @@ test("tls rotate rejects files that do not belong together, and a transition fil
   write("prod/client.yaml", other.read("prod/client.yaml"));
   expect(await rotate("prod", "--out", "x")).toContain("has another CA");
   expect(existsSync(join(cwd, "x"))).toBe(false);
+});
+
+test("a reload that could apply only half of a change of certificates is rejected", async () => {
+  const { read } = await initialized();
+  const files = ["ca", "cert", "key"].map((name) => `raft.tls.${name}_file: ${import.meta.path}\n`).join("");
+  const automatic = read("prod/client.yaml");
+  const both = files + automatic;
+  const manual = `raft.tls.enabled: true\n${both.replace(/auto_tls:[^]*/, "")}`;
+  for (const [from, to] of [
+    [manual, both],
+    [both, manual],
+    [both, automatic],
+    [automatic, both],
+  ])
+    expect(reloadProblem(configOf(from), configOf(to))).toContain("needs a restart");
 });

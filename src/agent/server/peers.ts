@@ -91,6 +91,7 @@ export class Peers implements OwnCluster {
       formations,
       found: this.#found,
       isBootstrap: config.raft.isBootstrap,
+      hasClusterCa: config.autoTls.caKey !== "",
       expect: config.raft.bootstrapExpect,
       identity: () => this.#identity,
       node: () => this.#node,

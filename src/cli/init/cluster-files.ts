@@ -32,7 +32,7 @@ raft:
   bind_addr: "${hostPort(everywhere, PEER_PORT)}"
   # Each server finds its own address. Its name is its host name.
   advertise_addr: auto
-  # The cluster starts when so many servers have met. Later ones join it with this file.
+${servers.length === 1 ? ALONE : TOGETHER}
   bootstrap_expect: ${servers.length}
   join_addresses: ${joinAddresses(plan)}
   join_tokens: ${listOf([plan.serverToken])}
@@ -111,6 +111,10 @@ export KONSUL_CA_CERT='${ca.trim()}'
 export function newJoinToken(): string {
   return Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("hex");
 }
+
+const TOGETHER = "  # The cluster starts when so many servers have met. Later ones join it with this file.";
+const ALONE = `  # Before you add servers, list them all here and raise this number, on every server. Otherwise this one starts
+  # a second cluster if it loses its disk.`;
 
 const DNS = `dns:
   # DNS on port 8600 resolves every service for whoever reaches it. The HTTP API shows nothing without a token.

@@ -45,7 +45,7 @@ function serversOf(args: ParsedArgs): readonly string[] {
   const pattern = servers.find((host) => host.includes("*") || ["0.0.0.0", "::"].includes(host));
   if (pattern !== undefined) throw new UsageError(`--servers must name each server: "${pattern}" is not one host`);
   if (!SIZES.has(servers.length))
-    throw new UsageError(`--servers must list 1, 3, 5 or 7 servers: it has ${servers.length}. More can join later`);
+    throw new UsageError(`--servers must list 1, 3, 5 or 7 servers: it has ${servers.length}`);
   return servers;
 }
 

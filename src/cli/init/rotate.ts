@@ -10,7 +10,6 @@ import { writePrivateFiles } from "./write-files.ts";
 
 type Values = Readonly<Record<string, string | readonly string[]>>;
 
-const CERTIFICATES = /-----BEGIN CERTIFICATE-----[\s\S]*-----END CERTIFICATE-----/;
 const TRANSITION = "# Only for the first step of a rotation: it also accepts the old CA and join tokens.\n";
 
 /** Writes the files of `konsul init` with new credentials. Everything else in them stays, comments too. */
@@ -19,8 +18,9 @@ export async function rotate(args: ParsedArgs): Promise<number> {
   const directory = args.one("out");
   if (directory === undefined) throw new UsageError("--out is required: a new directory, as no file is overwritten");
   const [server, client] = [new ConfigFile(join(from, "server.yaml")), new ConfigFile(join(from, "client.yaml"))];
-  const admin = readAdminFile(join(from, "admin.env"));
   const old = authorityOf(server, client);
+  const oldCa = old.root.toString().trim();
+  const admin = readAdminFile(join(from, "admin.env"), oldCa);
   const next = args.has("keep-ca") ? old : await createAuthority(old);
   const ca = next.root.toString();
   const [serverToken, clientToken] = [newJoinToken(), newJoinToken()];
@@ -40,7 +40,7 @@ export async function rotate(args: ParsedArgs): Promise<number> {
       "auto_tls.ca_key": next.key,
     }),
     "client.yaml": client.with({ "raft.join_tokens": [clientToken], "auto_tls.ca": ca }),
-    "admin.env": admin.replace(CERTIFICATES, ca.trim()),
+    "admin.env": admin.replace(oldCa, ca.trim()),
   });
   say.info("Install each file and reload its agent. Finish each step before the next:");
   say.info("1. server-transition.yaml on every server");
@@ -65,10 +65,10 @@ function authorityOf(server: ConfigFile, client: ConfigFile): Authority {
   return authority.value;
 }
 
-function readAdminFile(path: string): string {
-  const text = valueOrFail(readTextFile(path));
-  if (!CERTIFICATES.test(text))
-    throw new CommandFailed(`${path} has no CA certificate, unlike the file of konsul init`);
+/** One without the cluster's CA is left as it is: the API may have a certificate of the operator's CA. */
+function readAdminFile(path: string, ca: string): string {
+  const text = valueOrFail(readTextFile(path)).replaceAll("\r\n", "\n");
+  if (!text.includes(ca)) say.warn(`${path} does not have the CA of server.yaml, so it is copied unchanged`);
   return text;
 }
 

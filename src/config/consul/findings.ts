@@ -41,9 +41,12 @@ function* tlsFindings(settings: Settings, { tls, raft, autoTls, isClient }: Conf
     const message = "has no effect without verify_incoming or verify_outgoing: traffic between agents is not encrypted";
     yield { code: "peer_tls_disabled", setting: ofPeers, message };
   }
-  if (raft.isEnabled && !autoTls.isEnabled && settings.boolean("auto_encrypt.allow_tls") === true) {
+  const issuing = isClient ? "auto_encrypt.tls" : "auto_encrypt.allow_tls";
+  // A client agent with TLS and without `auto_tls` has its own certificate.
+  const isUnused = hasPeers && !autoTls.isEnabled && !(isClient && raft.tls.isEnabled);
+  if (isUnused && settings.boolean(issuing) === true) {
     const message = raft.tls.isEnabled ? NEEDS_ENCRYPT : "has no effect without verify_incoming or verify_outgoing";
-    yield { code: "auto_tls_disabled", setting: "auto_encrypt.allow_tls", message };
+    yield { code: "auto_tls_disabled", setting: issuing, message };
   }
   if (raft.tls.isEnabled && raft.tls.isPlainAccepted) {
     const message = "is not set, so a peer can connect without TLS or a certificate. Set it when all agents use TLS";

@@ -54,7 +54,7 @@ export function peerTls(settings: Settings, isServer: boolean): Values {
   const is = (name: string): boolean => settings.boolean(of(name)) === true;
   const [incoming, isNamed] = [is("verify_incoming"), is("verify_server_hostname")];
   const isIssued = !isServer && isAutoEncrypted(settings);
-  if (!REASONS.some(is) && !isIssued) return {};
+  if (!REASONS.some(is)) return {};
   if (settings.boolean("auto_config.enabled") === true && !isIssued && settings.text(of("cert_file")) === undefined)
     throw settings.error(
       "auto_config.enabled",
@@ -81,7 +81,8 @@ export const NEEDS_ENCRYPT = "needs encrypt on all agents: that key admits a cli
 /** A client agent gets its certificate from the servers. Its own takes precedence. */
 function isAutoEncrypted(settings: Settings): boolean {
   const hasOwn = settings.text(nameOf(settings, "internal_rpc", "cert_file")) !== undefined;
-  return settings.boolean("auto_encrypt.tls") === true && !hasOwn;
+  const hasTls = REASONS.some((name) => settings.boolean(nameOf(settings, "internal_rpc", name)) === true);
+  return settings.boolean("auto_encrypt.tls") === true && hasTls && !hasOwn;
 }
 
 /** HTTPS of the API; undefined: there is no certificate for it. @throws SettingsError */

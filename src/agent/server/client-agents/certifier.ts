@@ -1,4 +1,4 @@
-import { format, type Clock } from "../../../base/index.ts";
+import { format, type Clock, type Timer } from "../../../base/index.ts";
 import type { Config, Finding } from "../../../config/index.ts";
 import type { KonsulFsm } from "../../../fsm/index.ts";
 import { issueForMachine, machineNameIn, readPublicKey, type Authority } from "../../../pki/index.ts";
@@ -15,6 +15,7 @@ const ENROLMENT_MS_MAX = 10_000;
 /** The lifetime of a certificate for a machine that has no node, and which no removal can therefore revoke. */
 const UNLISTED_MS_MAX = 60_000;
 const NAMES_MAX = 20;
+const NO_TOKEN = "this server issues no certificates without a join token (agents.join_tokens)";
 
 export interface CertifierOptions {
   readonly clock: Clock;
@@ -30,7 +31,10 @@ interface Caller {
   /** It has a valid certificate, or needs none. Any other caller never reaches the hub. */
   readonly isAdmitted: boolean;
   isSigning: boolean;
-  authorities: readonly string[];
+  /** Undefined: it has its own certificate, and does not say. */
+  authorities?: readonly string[];
+  /** Closes a connection that was not admitted. */
+  readonly deadline: Timer | undefined;
 }
 
 /** Stands before the hub: issues certificates to client agents, and passes on only those that have a valid one. */
@@ -49,9 +53,10 @@ export class Certifier implements AgentEvents {
     // The handshake has proved the key.
     if (peer.id !== machineId(peer.publicKey)) return connection.close();
     const isAdmitted = this.#isValid(connection, peer);
-    this.#callers.set(connection, { peer, isAdmitted, isSigning: false, authorities: [] });
+    if (!isAdmitted && connection.provenToken === "") return connection.reject("token", NO_TOKEN);
+    const deadline = isAdmitted ? undefined : clock.at(clock.now() + ENROLMENT_MS_MAX, () => connection.close());
+    this.#callers.set(connection, { peer, isAdmitted, isSigning: false, deadline });
     if (isAdmitted) this.#hub.onReady(connection, peer);
-    else clock.at(clock.now() + ENROLMENT_MS_MAX, () => connection.close());
   }
 
   readonly onFrame: AgentEvents["onFrame"] = (connection, frame) => {
@@ -64,7 +69,9 @@ export class Certifier implements AgentEvents {
   };
 
   onClosed(connection: Connection): void {
-    if (this.#callers.get(connection)?.isAdmitted === true) this.#hub.onClosed(connection);
+    const caller = this.#callers.get(connection);
+    caller?.deadline?.cancel();
+    if (caller?.isAdmitted === true) this.#hub.onClosed(connection);
     this.#callers.delete(connection);
   }
 
@@ -75,7 +82,7 @@ export class Certifier implements AgentEvents {
     const [root, [token]] = [authority().root.fingerprint256, tokens()];
     const names = new Set<string>();
     for (const [{ provenToken }, { peer, isAdmitted, authorities }] of this.#callers) {
-      const isCurrent = authorities.includes(root) && provenToken === token;
+      const isCurrent = authorities?.includes(root) !== false && provenToken === (token ?? "");
       if (isAdmitted && !isCurrent) names.add(peer.name);
     }
     if (names.size === 0) return [];
@@ -103,8 +110,7 @@ export class Certifier implements AgentEvents {
     if (caller.isAdmitted && !request.isRenewal) return respond(connection, { kind: "accepted" });
     const publicKey = readPublicKey(request.publicKey);
     if (publicKey === undefined) return connection.reject("malformed", "its public key is no ECDSA P-256 key");
-    if (connection.provenToken === "")
-      return connection.reject("token", "this server issues no certificates without a join token (agents.join_tokens)");
+    if (connection.provenToken === "") return connection.reject("token", NO_TOKEN);
     caller.isSigning = true;
     this.#issue(connection, caller, publicKey).catch(() => connection.close());
   }

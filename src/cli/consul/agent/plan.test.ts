@@ -40,7 +40,11 @@ describe("roles and defaults of Consul", () => {
 
   test("auto_encrypt needs encrypt, as the default join token is no secret", () => {
     const files = ["ca", "cert", "key"].map((name) => `${name}_file = ${JSON.stringify(import.meta.path)}`);
-    const client = ["-retry-join=a", "auto_encrypt { tls = true }", files[0]];
+    // Release 0.4.0 started this one.
+    expect(plan("-retry-join=a", "auto_encrypt { tls = true } ports { https = 8501 }").config.raft.tls.isEnabled).toBe(
+      false,
+    );
+    const client = ["-retry-join=a", "auto_encrypt { tls = true } verify_outgoing = true", files[0]];
     expect(() => plan(...client)).toThrow("auto_encrypt.tls needs encrypt");
     const { config } = plan(...client, 'encrypt = "k"');
     expect([config.autoTls.isEnabled, config.raft.tls.isEnabled, config.raft.tls.isPlainAccepted]).toEqual([
