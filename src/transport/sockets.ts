@@ -20,20 +20,28 @@ const handlers: SocketHandler<Connection> = {
   },
 };
 
+/** The other side may show no certificate because only one of the two has `auto_tls`. */
+const UNCERTIFIED_HINTS = {
+  dialer: { automatic: ". This agent has auto_tls, so the servers need it too", manual: "" },
+  listener: { automatic: "", manual: ". Or it is a client agent with auto_tls, which this server does not have" },
+};
+
 /**
  * With TLS, a connection is open only once both certificates were looked at. With automatic ones, the listener leaves
  * a caller without a valid certificate to the connection, and the dialer tells the cause before it closes.
  */
-function withTls({ isAutomatic }: PeerTls, side: "dialer" | "listener"): SocketHandler<Connection> {
+function withTls({ isAutomatic = false }: PeerTls, side: "dialer" | "listener"): SocketHandler<Connection> {
+  const hint = UNCERTIFIED_HINTS[side][isAutomatic ? "automatic" : "manual"];
   return {
     ...handlers,
     open: (socket) => socket.data.onSocket(socket),
     handshake: (socket, isComplete, cause) => {
       const judged = judgeCertificate(socket, cause, isComplete);
-      if (judged.ok) socket.data.onOpen(socket, judged.value);
-      else if (isAutomatic !== true) socket.data.onDistrusted(socket, judged.error.message);
-      else if (side === "listener" && isComplete) socket.data.onUncertified(socket, judged.error.message);
-      else socket.data.onDistrusted(socket, judged.error.message, judged.error.cause);
+      if (judged.ok) return socket.data.onOpen(socket, judged.value);
+      const message = judged.error.message + (judged.error.cause === undefined ? hint : "");
+      if (!isAutomatic) socket.data.onDistrusted(socket, message);
+      else if (side === "listener" && isComplete) socket.data.onUncertified(socket, message);
+      else socket.data.onDistrusted(socket, message, judged.error.cause);
     },
   };
 }

@@ -13,6 +13,9 @@ import { RequestSender } from "./request-sender.ts";
 
 /** How often a connection is pinged that is neither the active nor the standby one. */
 const POLL_MS = 3_000;
+const SILENT = "it does not respond";
+const NO_ISSUER =
+  "it closed the connection after the TLS handshake, as a server without auto_tls (Consul's auto_encrypt.allow_tls) does";
 
 export interface Dialer {
   readonly connections: Connections;
@@ -47,7 +50,8 @@ export class ServerConnection {
   #connection: Connection;
   #isAccepted = false;
   #takeResponse: TakeResponse | undefined;
-  #why = "it does not respond";
+  /** Why the connection failed or ended; undefined: the server has closed it without a word. */
+  #why: string | undefined;
   /** The time since the server's last contact with a leader, as of its last pong; undefined: no pong yet. */
   silenceMs: number | undefined;
   /** The lineage of its `welcome`, and the index that it last reported; undefined: its release reports none. */
@@ -132,6 +136,7 @@ export class ServerConnection {
   }
 
   close(): void {
+    this.#why ??= SILENT;
     this.#connection.close();
   }
 
@@ -155,7 +160,7 @@ export class ServerConnection {
           this.#timer.cancel();
           this.#calls.onClosed(connection);
           this.requests.endAll("the connection was lost before the response arrived");
-          this.#events.onClosed(this, this.#why);
+          this.#events.onClosed(this, this.#why ?? this.#likelyCause());
         },
       },
       ({ message }) => {
@@ -164,6 +169,13 @@ export class ServerConnection {
       },
     );
     return dialed;
+  }
+
+  /** A server that issues no certificates drops a caller without one in its TLS library, which gives no reason. */
+  #likelyCause(): string {
+    const { certificate, peer } = this.#connection;
+    const isDropped = certificate !== undefined && peer === undefined;
+    return isDropped && this.#options.certificate !== undefined ? NO_ISSUER : SILENT;
   }
 
   /** False: this connection needs no automatic certificate, or has no TLS. */
