@@ -50,6 +50,7 @@ const TIMEOUTS = [
   "test/e2e/machines",
   "test/e2e/network-faults",
   "test/e2e/sabotage",
+  "test/e2e/secure/renewal.test.ts",
 ];
 /** Bun gives neighbouring files to one process. The disk faults take long, and would end minutes after all other files. */
 const DISK_FAULTS = "test/e2e/disk-faults";

@@ -11,7 +11,7 @@ export { KONSUL };
  * The default of clusters in tests, so that a busy machine's slow leader is not taken for dead. A leader whose process
  * ends is still replaced at once.
  */
-const PATIENT = {
+export const PATIENT = {
   KONSUL_RAFT_HEARTBEAT_TIMEOUT: "5s",
   KONSUL_RAFT_ELECTION_TIMEOUT: "5s",
   KONSUL_RAFT_LEADER_LEASE_TIMEOUT: "5s",

@@ -1,5 +1,9 @@
+import { networkInterfaces } from "node:os";
+
 /** Hosts in network namespaces of their own, behind one bridge and without a default route. This process stands at the bridge. */
 export interface Network {
+  /** The interface that all packets between hosts cross. */
+  readonly bridge: string;
   /** The namespace of each host. */
   readonly names: readonly string[];
   readonly address: (at: number) => string;
@@ -33,9 +37,20 @@ export function run(...words: readonly string[]): void {
   if (!ran.success) throw new Error(`${words.join(" ")}: ${ran.stderr.toString()}`);
 }
 
+/** The kernel removes a namespace's interfaces some time after the namespace, so a process never reuses a name. */
+let networkCount = 0;
+
+/** A subnet that no other test's bridge has. */
+function freeSubnet(): string {
+  const used = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address));
+  const subnets = Array.from({ length: 250 }, (_, at) => `10.251.${(process.pid + at) % 250}`);
+  return subnets.find((net) => !used.includes(`${net}.1`)) ?? subnets[0];
+}
+
 export function createNetwork(count: number): Network {
-  const tag = process.pid % 100_000;
-  const net = `10.251.${process.pid % 250}`;
+  networkCount += 1;
+  const tag = `${process.pid % 100_000}x${networkCount.toString(36)}`;
+  const net = freeSubnet();
   const bridge = `kb${tag}`;
   const names = Array.from({ length: count }, (_, at) => `kn${tag}-${at}`);
   const address = (at: number): string => `${net}.${11 + at}`;
@@ -52,6 +67,7 @@ export function createNetwork(count: number): Network {
     ip("-n", name, "link", "set", "lo", "up");
   }
   return {
+    bridge,
     names,
     address,
     inside: (at) => ["ip", "netns", "exec", names[at] ?? ""],

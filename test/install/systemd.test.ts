@@ -16,13 +16,14 @@ const needs = [...DOCKER_NEEDS, "dpkg-deb"];
 const engine = unmet(...needs).length === 0 ? await startDockerEngine() : undefined;
 
 /** What systemd needs to rule the container's own groups of processes, and nothing of this machine. */
-const MACHINE = `--network=none --cgroupns=private --cap-add=SYS_ADMIN --env=container=docker
+const MACHINE = `--cgroupns=private --cap-add=SYS_ADMIN --env=container=docker
   --security-opt=seccomp=unconfined --security-opt=apparmor=unconfined --security-opt=systempaths=unconfined
   --tmpfs=/run --tmpfs=/run/lock --tmpfs=/tmp`.split(/\s+/);
 const BOOT = `awk '$3 ~ /^cgroup/ { print $2 }' /proc/mounts | xargs -n 1 mount -o remount,rw,bind; exec /sbin/init`;
 
-/** Runs a script in the machine, and gives what it prints. */
-const inside = async (script) => (await engine.run(["docker", "exec", "machine", "sh", "-ec", script])).trim();
+/** Runs a script in a machine, and gives what it prints. */
+const on = async (name, script) => (await engine.run(["docker", "exec", name, "sh", "-ec", script])).trim();
+const inside = async (script) => on("machine", script);
 /** The state of a unit, also where `systemctl` calls it a failure. */
 const state = async (question, unit = "konsul") => inside(`systemctl ${question} ${unit} || true`);
 const install = async () => inside("dpkg --install /opt/konsul.deb 2>&1");
@@ -37,19 +38,28 @@ async function passes(name, check) {
   });
 }
 
+let debianPackage;
+
+/** Starts a machine that has the package's file. */
+async function boot(name, network) {
+  const own = [`--name=${name}`, `--hostname=${name}`, ...network];
+  await engine.run(["docker", "run", "--detach", ...own, ...MACHINE, IMAGE, "sh", "-c", BOOT]);
+  await engine.run(["docker", "cp", debianPackage, `${name}:/opt/konsul.deb`]);
+  await until(`systemd has started on ${name}`, async () => on(name, "systemctl is-system-running || true"), {
+    is: (said) => ["running", "degraded"].includes(said),
+  });
+}
+
 afterAll(async () => engine?.stop());
 
 describe.if(requires(...needs, engineStarted(engine)))("the Debian package under systemd", () => {
   beforeAll(async () => {
     await importBaseImage(engine, IMAGE, ["systemd-sysv", "adduser", "curl", "procps", "dbus"]);
-    await engine.run(["docker", "run", "--detach", "--name=machine", ...MACHINE, IMAGE, "sh", "-c", BOOT]);
     const debian = ARCHITECTURES[process.arch];
     const [folder, version] = [temporaryFolder(), versionOf(ROOT)];
     const built = { root: ROOT, folder, executable: KONSUL, version, name: "", os: "linux", cpu: "", debian };
-    await engine.run(["docker", "cp", join(folder, packDebian(built)), "machine:/opt/konsul.deb"]);
-    await until("systemd has started", async () =>
-      ["running", "degraded"].includes(await state("is-system-running", "")),
-    );
+    debianPackage = join(folder, packDebian(built));
+    await boot("machine", ["--network=none"]);
   }, 1_200_000);
   afterAll(async () => {
     await engine.run(["docker", "rm", "--force", "machine"]);
@@ -164,6 +174,38 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     const log = await inside("journalctl --unit='role-*' --unit=dbus --lines=60");
     expect(await members(), log).toHaveLength(1);
     await inside("systemctl stop role-server; rm -r /etc/systemd/system/role-*");
+  });
+
+  test("the files of konsul init make a cluster, with the unit as it is", async () => {
+    const [serverCount, clientCount] = unmet("--long").length === 0 ? [3, 2] : [1, 1];
+    const names = Array.from({ length: serverCount + clientCount }, (_, at) => `host-${at}`);
+    const addresses = names.map((_, at) => `10.252.0.${10 + at}`);
+    const out = join(temporaryFolder(), "prod");
+    await engine.run([KONSUL, "init", `--servers=${addresses.slice(0, serverCount).join()}`, `--out=${out}`]);
+    await engine.run(["docker", "network", "create", "--subnet=10.252.0.0/24", "cluster"]);
+    await using _ = {
+      [Symbol.asyncDispose]: async () => {
+        await engine.run(["docker", "rm", "--force", ...names]);
+        await engine.run(["docker", "network", "rm", "cluster"]);
+      },
+    };
+    for (const [at, name] of names.entries()) {
+      await boot(name, ["--network=cluster", `--ip=${addresses[at]}`]);
+      await engine.run(["docker", "cp", out, `${name}:/root/prod`]);
+      const file = `/root/prod/${at < serverCount ? "server" : "client"}.yaml`;
+      await on(name, `dpkg --install /opt/konsul.deb; install -o konsul -m 600 ${file} /etc/konsul/konsul.yaml`);
+      await on(name, "systemctl restart --no-block konsul");
+    }
+    const admin = async (script) => on(names.at(-1), `. /root/prod/admin.env; ${script}`);
+    await admin(`konsul cluster wait --voters ${serverCount} --machines ${clientCount} --timeout 120s`);
+    await admin("konsul kv put a b --http-addr http://127.0.0.1:8888 --timeout 60s");
+    expect(await admin("konsul kv get a --consistent --timeout 60s")).toBe("b");
+    expect(JSON.parse(await admin("konsul cluster status --json || true")).security).toEqual([]);
+    for (const name of names)
+      await until(`the unit is active on ${name}`, async () => on(name, "systemctl show -P ActiveState konsul"), {
+        equals: "active",
+      });
+    expect(await on(names.at(-1), "cat /var/lib/konsul/audit.log")).toContain('"keys":["a"]');
   });
 
   test("a purge leaves the data alone, and nothing else", async () => {
