@@ -126,6 +126,7 @@ class RestartingAgent implements Agent {
     const handedOver =
       deadline > clock.now() ? this.#node?.handOver(Math.min(deadline, clock.now() + HAND_OVER_MS)) : undefined;
     await Promise.race([Promise.all([handedOver, this.#server.drain?.(handedOver)]), late()]);
+    await Promise.race([this.#node?.drain(), late()]);
     this.#node?.release();
     const requestsEnded = this.#server.stop(false);
     // This node accepts no writes any more, so let another node lead even if some clients do not end their requests.

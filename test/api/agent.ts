@@ -231,10 +231,10 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     },
     /** Starts the stopped agent once more, with the same settings and data. */
     again: async () => openAgent(settings, { aheadMs }),
-    /** Stops at once, without handing over the lead. */
-    stop: async () => {
+    /** Stops at once, without handing over the lead, unless it is given time. */
+    stop: async ({ withinMs = 0 } = {}) => {
       running.delete(agent);
-      await started.value.stop(clock.now());
+      await started.value.stop(clock.now() + withinMs);
       await untilWorkersClosed();
     },
   };

@@ -24,6 +24,8 @@ export interface Caller {
   readonly claims?: object;
 }
 
+const HELLO = { protocol: 1, version: "0", address: "127.0.0.1", meta: [], lineage: "", index: 0 };
+
 const clock = createSystemClock();
 
 /** Resolves with what `onReady` or `onFrame` passes to `end`, or with undefined when the server closes the connection. */
@@ -95,18 +97,36 @@ export async function enrol(caller: Caller, publicKey?: Uint8Array) {
 
 /** Says `hello` without asking for a certificate. True: the server sends the catalog, and has listed or refused the node. */
 export async function getsCatalog(caller: Caller) {
-  const hello = { protocol: 1, version: "0", address: "127.0.0.1", meta: [], lineage: "", index: 0 };
   const awaited = new Set(["rows", "listed"]);
   const result = await connect<true>(
     caller,
     "agent",
-    (connection) => sendMessage(connection, { kind: "hello", datacenter: undefined, ...hello }),
+    (connection) => sendMessage(connection, { kind: "hello", datacenter: undefined, ...HELLO }),
     ({ kind, body }, end) => {
       if (kind === "agent") awaited.delete(readMessage(body).kind);
       if (awaited.size === 0) end(true);
     },
   );
   return result === true;
+}
+
+/** Sends a write that crosses the server's request to leave, which `onWelcome` brings about. Returns its status. */
+export async function writesWhileLeaving(caller: Caller, token: string, onWelcome: () => void) {
+  const write = { number: 1, method: "PUT", path: "/kv/late", body: Uint8Array.of(49), hasMore: false };
+  let server: Connection;
+  return connect<number>(
+    caller,
+    "agent",
+    (connection) => sendMessage((server = connection), { kind: "hello", datacenter: undefined, ...HELLO }),
+    ({ kind, body }, end) => {
+      const message = kind === "agent" ? readMessage(body) : undefined;
+      if (message?.kind === "welcome") onWelcome();
+      if (message?.kind === "answer") end(message.status);
+      if (message?.kind !== "leave") return;
+      sendMessage(server, { kind: "request", headers: [["x-konsul-token", token]], ...write });
+      sendMessage(server, { kind: "left" });
+    },
+  );
 }
 
 /** Whether the handshake of a connection between servers succeeds. */

@@ -61,6 +61,8 @@ export interface NodeAgent {
   notReady(): string | undefined;
   /** Applies a reloaded `config`. */
   reload(): void;
+  /** Sends the client agents to other servers, and finishes their writes. */
+  drain(): Promise<void>;
   /** Ends waiting requests and all background tasks. */
   release(): void;
   /** Transfers leadership to another member, if there is one. */
@@ -139,6 +141,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
       history?.finishErasures().catch(() => undefined);
       serve();
     },
+    drain: machines.drain,
     release: () => {
       for (const stop of stops) stop?.();
       keepers.stop();

@@ -66,7 +66,7 @@ class Cluster {
     const url = exposedApiOf(client);
     await untilWritten(url, {}, "ready");
     const targets = (["native", "consul"] as const).map((api) => ({ api, url }));
-    this.#all.push(new Writers(targets, () => ({}), 50));
+    this.#all.push(new Writers(targets, () => ({}), 5));
     this.#running.set(client, this.#all.at(-1));
   }
 

@@ -108,7 +108,7 @@ describe.if(requires(...HOST_NEEDS, "tcpdump", "dig", "curl"))("a cluster from k
     for (const [host, key] of [
       [clients[0], KEY],
       [servers[0], "other"],
-    ]) {
+    ] as const) {
       const isWrite = (line: string) => line.includes(`"keys":["${key}"]`) && JSON.parse(line).status === 200;
       const lines = await untilLines(join(host.directory, "data", "audit.log"), (all) => all.some(isWrite));
       for (const secret of [VALUE, files.token]) expect(lines.join()).not.toContain(secret);

@@ -14,6 +14,7 @@ import { tokensFor } from "../../peer-port.ts";
 import type { NodeStart } from "../../start-options.ts";
 import type { Peers } from "../peers.ts";
 import { Certifier } from "./certifier.ts";
+import { drainSessions } from "./drain.ts";
 import { ClientAgentHub } from "./hub.ts";
 
 const { decode, encode } = format;
@@ -29,6 +30,8 @@ export interface ClientAgents {
   readonly hub: ClientAgentHub | undefined;
   /** About client agents with old credentials. */
   readonly findings: () => readonly Finding[];
+  /** Comes before `stop`, while the node still works. */
+  readonly drain: () => Promise<void>;
   readonly stop: () => void;
 }
 
@@ -72,7 +75,7 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
   };
   const hub = peers && new ClientAgentHub({ ...terms, transport: { serveAgents }, budget: options.budget.ports.peer });
   const endMetrics = metrics.onScrape(() => {
-    metrics.set("konsul_agent_connections", hub?.connectionCount ?? 0);
+    metrics.set("konsul_agent_connections", hub?.sessions.length ?? 0);
     // A former leader must not keep reporting its old values.
     metrics.reset("konsul_machines");
     for (const [state, count] of keeper.counts()) metrics.set("konsul_machines", count, { state });
@@ -84,6 +87,11 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
     keeper,
     hub,
     findings: () => certifier?.findings() ?? [],
+    drain: async () => {
+      if (hub === undefined) return;
+      hub.isAccepting = false;
+      await drainSessions(clock, hub.sessions);
+    },
     stop: () => {
       endMetrics();
       hub?.stop();

@@ -47,9 +47,7 @@ const POLL_MS = 1_000;
 const TICK_MS = 200;
 const ACL_MS = 50;
 const SILENT_FOR_EVER_MS = 2 ** 40;
-/**
- * The number of client agents that get a frame in one turn of the event loop, so that Raft's messages never wait long.
- */
+/** So many client agents get a frame in one turn of the event loop, so that Raft's messages never wait long. */
 const SENDS_IN_TURN = 200;
 /** A client agent that reads more slowly than the catalog changes is disconnected, and then resynchronises. */
 const QUEUE_BYTES_MAX = 32 * 1024 * 1024;
@@ -90,6 +88,8 @@ export class ClientAgentHub {
   #fetchFor: ((machine: string) => Fetch) | undefined;
   #authorize: Authorize | undefined;
   #aclTimer: Timer | undefined;
+  /** False: this server is stopping. */
+  isAccepting = true;
 
   constructor(options: HubOptions) {
     this.#options = options;
@@ -102,7 +102,7 @@ export class ClientAgentHub {
     this.#awake = new AwakeClock(clock);
     this.#reports = new HeartbeatReports({
       ...options,
-      sessions: () => [...this.#sessions.values()].filter(({ hello }) => hello !== undefined),
+      sessions: () => this.sessions.filter(({ hello }) => hello !== undefined),
       awakeNow: () => this.#awake.now(),
       mayTakeOver: async (session) => this.#mayTakeOver(session),
     });
@@ -163,8 +163,8 @@ export class ClientAgentHub {
   }
 
   /** Includes standby connections. */
-  get connectionCount(): number {
-    return this.#sessions.size;
+  get sessions(): readonly Session[] {
+    return [...this.#sessions.values()];
   }
 
   /** Sends the client agents to other servers. Their requests are still served until the peer port closes. */
@@ -282,7 +282,7 @@ export class ClientAgentHub {
   #onHello(connection: Connection, session: Session, hello: MessageOf<"hello">): void {
     const { replica, cluster } = this.#options;
     // The client agent would take an old state for the current one.
-    if (!replica.hasCaughtUp()) return connection.close();
+    if (!replica.hasCaughtUp() || !this.isAccepting) return connection.close();
     const [{ lineage }, isKnown] = [replica.freshness(), this.#reports.isKnown(session)];
     sendMessage(connection, { kind: "welcome", protocol: STREAM_PROTOCOL, lineage, isKnown, ...cluster });
     // The agent sees the same in the welcome, and disconnects.

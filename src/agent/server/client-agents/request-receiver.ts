@@ -46,6 +46,11 @@ export class RequestReceiver {
     else if (message.kind === "cancel") this.#end(message.number);
   }
 
+  /** A request that may write has no response yet. */
+  get hasPendingWrite(): boolean {
+    return this.#running.values().some(({ isRead, sent }) => !isRead && sent === undefined);
+  }
+
   /** Aborts all requests, since the connection has closed. */
   endAll(): void {
     for (const number of this.#running.keys()) this.#end(number);
