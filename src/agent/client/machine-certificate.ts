@@ -4,7 +4,7 @@ import { newKey, renewalDelay, rootsIn } from "../../pki/index.ts";
 import type { Connection, OwnCertificate } from "../../transport/index.ts";
 import { certificateRequestFormat, certificateResponseFormat } from "../protocol/certificate-messages.ts";
 
-/** A renewal that got no response is repeated after this time. */
+/** A server responds to a renewal or closes the connection. Only after this time does another connection ask. */
 const RETRY_MS = 5000;
 
 export interface MachineCertificateOptions {

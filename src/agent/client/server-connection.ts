@@ -13,6 +13,10 @@ import { RequestSender } from "./request-sender.ts";
 
 /** How often a connection is pinged that is neither the active nor the standby one. */
 const POLL_MS = 3_000;
+/** One is enough, unless the machine's node changes meanwhile. */
+const REDIALS_MAX = 3;
+const NOT_ACCEPTED =
+  "each server at this address rejects the certificate that another has issued. Without auto_tls.ca_key, as with auto_encrypt, join each server by its own address, not through a load balancer";
 const SILENT = "it does not respond";
 const NO_ISSUER =
   "it closed the connection after the TLS handshake, as a server without auto_tls (Consul's auto_encrypt.allow_tls) does";
@@ -49,6 +53,7 @@ export class ServerConnection {
   /** Replaced when the server has issued a certificate for it. */
   #connection: Connection;
   #isAccepted = false;
+  #redials = 0;
   #takeResponse: TakeResponse | undefined;
   /** Why the connection failed or ended; undefined: the server has closed it without a word. */
   #why: string | undefined;
@@ -191,6 +196,11 @@ export class ServerConnection {
     this.#takeResponse = undefined;
     if (this.#isAccepted) return;
     if (issued === undefined) return this.#onAccepted();
+    if (this.#redials === REDIALS_MAX) {
+      this.#why = NOT_ACCEPTED;
+      return this.close();
+    }
+    this.#redials += 1;
     const former = this.#connection;
     // A name may stand for several servers, and another one may not accept this certificate.
     this.#connection = this.#dial(former.remoteAddress ?? this.#to.host, issued);
