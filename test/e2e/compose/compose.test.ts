@@ -101,7 +101,7 @@ test.if(requires(...IMAGE_NEEDS, engineStarted(engine)))(
     const folder = temporaryFolder();
     expect((await konsul(["init", "--servers=konsul-1,konsul-2,konsul-3", `--out=${folder}`])).code).toBe(0);
     const secure = async (...words: readonly string[]) =>
-      engine.run(["docker-compose", "-f", "docker-compose-secure.yml", ...words], {
+      engine.run(["docker-compose", "-f", "deploy/docker-compose-secure.yml", ...words], {
         ...ENVIRONMENT,
         KONSUL_FILES: folder,
       });

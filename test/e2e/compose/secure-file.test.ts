@@ -1,4 +1,4 @@
-// Runs the services of docker-compose-secure.yml without a Docker engine, which few machines have.
+// Runs the services of deploy/docker-compose-secure.yml without a Docker engine, which few machines have.
 import { cpSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
@@ -18,7 +18,7 @@ afterEach(async () => {
 const read = (path) => readFileSync(join(import.meta.dir, "..", "..", "..", path), "utf8");
 
 test.if(requires("network namespaces"))("the secure Compose file forms a cluster from konsul init", async () => {
-  const text = read("docker-compose-secure.yml").replaceAll(/\$\{\w+:-(.*?)\}/g, "$1");
+  const text = read("deploy/docker-compose-secure.yml").replaceAll(/\$\{\w+:-(.*?)\}/g, "$1");
   const { files, ...servers } = parse(text.replaceAll("$$", "$"), { merge: true }).services;
   const names = Object.keys(servers);
   network = createNetwork(4);

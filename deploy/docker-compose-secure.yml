@@ -1,10 +1,10 @@
 # Three servers on one host, with ACLs, mutual TLS and HTTPS. HTTPS API: 8881 to 8883. DNS: 8601 to 8603. etcd's API: 23791 to 23793.
 #
 #   konsul init --servers konsul-1,konsul-2,konsul-3 --out prod
-#   docker-compose -f docker-compose-secure.yml up --build
+#   docker-compose -f deploy/docker-compose-secure.yml up --build
 x-image: &image
   build:
-    context: .
+    context: ..
     dockerfile: deploy/Dockerfile
     args:
       BASE_IMAGE: ${BASE_IMAGE:-debian:12-slim}
@@ -37,7 +37,7 @@ services:
         install -o 10001 -m 400 /prod/server.yaml /etc/konsul/server.yaml
         . /prod/admin.env
         echo "$$KONSUL_CA_CERT" > /etc/konsul/ca.pem
-    volumes: ["${KONSUL_FILES:-./prod}:/prod:ro", "files:/etc/konsul"]
+    volumes: ["${KONSUL_FILES:-../prod}:/prod:ro", "files:/etc/konsul"]
   konsul-1:
     <<: *node
     hostname: konsul-1
