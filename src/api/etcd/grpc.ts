@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type Rejection } from "../../base/index.ts";
+import type { Rejection } from "../../base/index.ts";
 import { encodeHeaders, type HeaderBlock, type Http2Stream } from "../../http2/index.ts";
 import { LightRequest, LightResponse } from "../http/index.ts";
 import { GRPC, isGrpcType } from "./body.ts";
@@ -8,6 +8,7 @@ import { CODE, EtcdError, overLimit, toRefusal } from "./errors.ts";
 import { sendToStream } from "./flow.ts";
 import { MessageReader } from "./grpc-messages.ts";
 import { GRPC_ROUTES, type GrpcRoute } from "./grpc-routes.ts";
+import { UnreadRequest, type RequestFields } from "./unread-request.ts";
 
 const HEADER_FIELDS = [
   [":status", "200"],
@@ -18,7 +19,6 @@ const SUCCESS = encodeHeaders([["grpc-status", "0"]]);
 /** Clients reject larger trailers. */
 const STATUS_MESSAGE_MAX = 4096;
 
-type RequestFields = ConstructorParameters<typeof LightRequest>[1];
 type Status = Pick<EtcdError, "code" | "message">;
 
 const STOPPED = new EtcdError(CODE.unavailable, "server stopped");
@@ -68,21 +68,6 @@ function onlyTrailers(httpStatus: string, { code, message }: Status): HeaderBloc
   return encodeHeaders([[":status", httpStatus], ["content-type", GRPC], ...status]);
 }
 
-/** A request whose message is read only when the application asks for it, after it has screened the caller. */
-class UnreadRequest extends LightRequest {
-  readonly #reader: MessageReader;
-  #message: Promise<Uint8Array<ArrayBuffer>> | undefined;
-
-  constructor(url: string, headers: RequestFields, reader: MessageReader) {
-    super(url, headers, EMPTY_BYTES);
-    this.#reader = reader;
-  }
-
-  override bytes(): Promise<Uint8Array<ArrayBuffer>> {
-    return (this.#message ??= this.#reader.only());
-  }
-}
-
 class GrpcCall {
   readonly #stream: Http2Stream;
   readonly #client: Client;
@@ -110,13 +95,13 @@ class GrpcCall {
     if (this.#isEnded || this.#stream.isCancelled) return;
     const headers = this.#requestHeaders(message?.length);
     const request =
-      message === undefined ? new UnreadRequest(url, headers, this.#reader) : new LightRequest(url, headers, message);
+      message === undefined
+        ? new UnreadRequest(url, headers, this.#reader, (bytes) => this.#reserve(bytes))
+        : new LightRequest(url, headers, message);
     this.#request = request;
     const response = await this.#client.fetchLight(request);
     const body = response instanceof LightResponse ? response.body : await response.bytes();
-    // With this code, clients repeat a read by themselves. Waiting for room would keep the response in memory.
-    if (isRead && !this.#stream.reserve(body.length))
-      throw new EtcdError(CODE.unavailable, overLimit(this.#client.budget.buffered_bytes.refusal).message);
+    if (isRead) this.#reserve(body.length);
     if (body.length > 0 && this.#respond()) this.#stream.write(body);
     if (response instanceof LightResponse) this.#end("0", "");
     else this.#endAs(response);
@@ -149,6 +134,14 @@ class GrpcCall {
   fail({ code, message }: Status): void {
     this.#end(String(code), encodeURI(message.toWellFormed()));
     this.#request?.abort();
+  }
+
+  /** For the response to a read. @throws EtcdError */
+  #reserve(bytes: number): void {
+    if (this.#stream.reserve(bytes)) return;
+    // With this code, clients repeat a read by themselves. Waiting for room would keep the response in memory.
+    const { message, status } = overLimit(this.#client.budget.buffered_bytes.refusal);
+    throw new EtcdError(CODE.unavailable, message, status);
   }
 
   #onEvict(rejection: Rejection): void {

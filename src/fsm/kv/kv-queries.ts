@@ -4,7 +4,7 @@ import type { TableMoment } from "../state/state-table.ts";
 import { keyAfter, prefixEnd } from "../table/byte-keys.ts";
 import type { KeyMarks } from "./key-marks.ts";
 import type { KvTable } from "./kv-apply.ts";
-import { readKvHead, type KvRow } from "./kv-row.ts";
+import { readKvHead, readValueBytes, type KvRow } from "./kv-row.ts";
 
 export interface KvPair {
   readonly key: Uint8Array;
@@ -51,6 +51,8 @@ export type KvScope = { readonly key: Uint8Array } | { readonly prefix: Uint8Arr
 /** Reads of the state at the applied index. Its pages must not be advanced across a change. */
 export interface KvQueries extends KvRows {
   get(key: Uint8Array): KvRow | undefined;
+  /** The size of a key's value, without copying it; 0 for a missing key. */
+  valueBytesOf(key: Uint8Array): number;
   /** The keys as they are now, for reads that take several turns of the event loop. */
   moment(): KvMoment;
   /** Keys under a prefix, counted up to `max`: the answer `max` means "that many or more". */
@@ -74,6 +76,7 @@ const PAGE_BYTES_MAX = 8 * 1024 * 1024;
 export function createKvQueries(table: KvTable, feed: ChangeFeed, marks: KeyMarks): KvQueries {
   return {
     get: (key) => table.get(key),
+    valueBytesOf: (key) => table.getPart(key, readValueBytes) ?? 0,
     ...rowsOf(table),
     moment: () => momentOf(table.moment()),
     count: (prefix, max) => count(table, prefix, max),

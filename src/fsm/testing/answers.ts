@@ -25,6 +25,7 @@ const ABSENT = "none";
 /** A moment reads as the others do. */
 const KEYS: Questions<KvQueries, "moment" | "hasChangedSince" | "range" | "keys"> = {
   get: (kv) => [...kv.names({ prefix: ALL })].map((key) => kv.get(key)),
+  valueBytesOf: (kv) => [...kv.names({ prefix: ALL })].map((key) => kv.valueBytesOf(key)),
   pairs: (kv) => [...kv.pairs({ prefix: ALL })],
   names: (kv) => [...kv.names({ prefix: ALL })],
   count: (kv) => kv.count(ALL, LIMIT),
