@@ -9,7 +9,7 @@ import {
   type Timer,
   messageOf,
 } from "../base/index.ts";
-import { CallerClaims } from "./caller-claims.ts";
+import { CallerClaims, type Transfers } from "./caller-claims.ts";
 import {
   FRAME_BYTES_MAX,
   FRAME_HEAD_BYTES,
@@ -205,10 +205,12 @@ export class Connection {
     } catch (cause) {
       this.#reject("malformed", messageOf(cause), true);
     }
+    this.countQueued(0);
   }
 
   onDrain(): void {
     this.#flush();
+    this.countQueued(0);
   }
 
   /** Called when the socket is closed, for any reason. */
@@ -276,7 +278,21 @@ export class Connection {
 
   /** Charges the budget for a transfer that has stalled since the last call. */
   examineTransfers(): void {
-    this.#claims?.examine(this.#queuedBytes + this.#parser.pendingBytes, this.#movedBytes);
+    this.#claims?.examine(this.#transfers());
+  }
+
+  /** Whether the budget has room for a response of this size to a client agent. If so, `countQueued` must follow. */
+  reserveQueue(bytes: number): boolean {
+    return this.#isClosed || (this.#claims?.reserve(bytes) ?? true);
+  }
+
+  /** Charges the budget for a client agent's transfers, of which a response has just queued so many bytes. */
+  countQueued(bytes: number): void {
+    if (this.#peer?.purpose === "agent" && !this.#isClosed) this.#claims?.count(this.#transfers(), bytes);
+  }
+
+  #transfers(): Transfers {
+    return { pendingBytes: this.#parser.pendingBytes, queuedBytes: this.#queuedBytes, movedBytes: this.#movedBytes };
   }
 
   /** Sends a frame. The bytes that the socket does not accept are copied into the queue. */

@@ -4,6 +4,7 @@ import type { ReadableStreamDefaultReader } from "node:stream/web";
 export const PART_BYTES = 64 * 1024;
 /** The flow-control window: parts that were sent but not yet read. */
 const PARTS_MAX = 16;
+export const WINDOW_BYTES = PARTS_MAX * PART_BYTES;
 
 /** A body that arrives in parts. */
 export class IncomingBody {
@@ -31,6 +32,7 @@ export class IncomingBody {
   }
 
   take(part: Uint8Array, hasMore: boolean): void {
+    if (this.#failure !== undefined) return;
     if (part.length > 0) this.#parts.push(part);
     this.#hasMore = hasMore;
     this.#wake?.();
@@ -39,7 +41,14 @@ export class IncomingBody {
   /** Fails the stream, since the rest will not arrive. */
   fail(reason: string): void {
     if (!this.#hasMore) return;
-    this.#failure = new Error(reason);
+    this.#failure ??= new Error(reason);
+    this.#wake?.();
+  }
+
+  /** The same, and drops what has not been read. */
+  refuse(failure: Error): void {
+    this.#parts.length = 0;
+    this.#failure = failure;
     this.#wake?.();
   }
 }

@@ -12,7 +12,8 @@ export { createApp, type NodeApp } from "./app.ts";
 export type { AuditLine } from "./audit.ts";
 export { bodyOf, isJson, parseJson, readBytes, readDeclared } from "./body.ts";
 export { needsMetering } from "./budget/metered-body.ts";
-export { sizedResponse } from "./budget/response-size.ts";
+export { refusalOf } from "./budget/refusals.ts";
+export { sizedResponse, sizeOfResponse } from "./budget/response-size.ts";
 export { CommonHeaders } from "./common-headers.ts";
 export {
   describeOperation,

@@ -9,13 +9,15 @@ import {
   type MachineReport,
   type Replica,
 } from "../../../replica/index.ts";
-import type { AgentEvents } from "../../../transport/index.ts";
+import type { AgentEvents, Connection } from "../../../transport/index.ts";
 import { tokensFor } from "../../peer-port.ts";
 import type { NodeStart } from "../../start-options.ts";
 import type { Peers } from "../peers.ts";
 import { Certifier } from "./certifier.ts";
 import { drainSessions } from "./drain.ts";
 import { ClientAgentHub } from "./hub.ts";
+import { ReadTurns } from "./read-turns.ts";
+import { RequestLimits } from "./request-limits.ts";
 
 const { decode, encode } = format;
 
@@ -73,7 +75,10 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
     certifier = certifierBefore(events, options, replica);
     peers?.transport.serveAgents(certifier ?? events);
   };
-  const hub = peers && new ClientAgentHub({ ...terms, transport: { serveAgents }, budget: options.budget.ports.peer });
+  const reads = new ReadTurns(clock);
+  const limitsOf = (connection: Connection): RequestLimits =>
+    new RequestLimits(options.budget.ports.peer, connection, reads);
+  const hub = peers && new ClientAgentHub({ ...terms, transport: { serveAgents }, limitsOf });
   const endMetrics = metrics.onScrape(() => {
     metrics.set("konsul_agent_connections", hub?.sessions.length ?? 0);
     // A former leader must not keep reporting its old values.

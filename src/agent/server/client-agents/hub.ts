@@ -6,7 +6,6 @@ import {
   pause,
   repeat,
   type Clock,
-  type PortBudget,
   type Timer,
 } from "../../../base/index.ts";
 import { asciiLower, SERF_HEALTH, type RegistryChange } from "../../../fsm/index.ts";
@@ -36,6 +35,7 @@ import {
   type Authorize,
 } from "./node-writes.ts";
 import { RegistryFeed } from "./registry-feed.ts";
+import type { RequestLimits } from "./request-limits.ts";
 import { RequestReceiver } from "./request-receiver.ts";
 import type { Fetch, Session } from "./session.ts";
 
@@ -66,7 +66,7 @@ export interface HubOptions {
   readonly node: Pick<RaftNode, "status" | "observe">;
   readonly replica: HeartbeatReportsOptions["replica"] & Pick<Replica, "freshness">;
   readonly transport: Pick<TcpTransport, "serveAgents">;
-  readonly budget?: PortBudget;
+  readonly limitsOf?: (connection: Connection) => RequestLimits;
   readonly cluster: Omit<MessageOf<"welcome">, "kind" | "protocol" | "lineage" | "isKnown">;
   readonly reportToLeader: HeartbeatReportsOptions["reportToLeader"];
   /** Counts the bytes sent to keep the client agents' caches up to date. */
@@ -177,10 +177,10 @@ export class ClientAgentHub {
   #onReady(connection: Connection, { name, id, boot, publicKey, commandVersion }: Introduction): void {
     // The handshake has proved the key.
     if (id !== machineId(publicKey)) return connection.close();
-    const { clock, replica, budget } = this.#options;
+    const { clock, replica, limitsOf } = this.#options;
     const requests = new RequestReceiver({
       clock,
-      limits: budget && { budget, connection },
+      limits: limitsOf?.(connection),
       send: (message) => sendMessage(connection, message),
       fetch: (request) => {
         session.fetch ??= this.#fetchFor?.(name) ?? ((): Response => new Response(null, { status: 503 }));

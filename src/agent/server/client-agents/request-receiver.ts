@@ -1,19 +1,16 @@
-import { EMPTY_BYTES, PROGRESS_BYTES, type Clock, type PortBudget } from "../../../base/index.ts";
-import type { Connection } from "../../../transport/index.ts";
-import { IncomingBody, OutgoingBody } from "../../protocol/bodies.ts";
+import { refusalOf, sizeOfResponse } from "../../../api/http/index.ts";
+import { EMPTY_BYTES, type Clock } from "../../../base/index.ts";
+import { IncomingBody, OutgoingBody, WINDOW_BYTES } from "../../protocol/bodies.ts";
 import type { MessageOf, StreamMessage } from "../../protocol/messages.ts";
+import type { BodyMeter, RequestLimits } from "./request-limits.ts";
 
 /** Longer responses are sent in parts. */
 const WHOLE_BYTES_MAX = 1024 * 1024;
-/** While a client agent has this much to read, its large reads are refused. */
-const UNREAD_BYTES_MAX = 24 * 1024 * 1024;
 
 export interface RequestReceiverOptions {
   readonly clock: Pick<Clock, "defer">;
   /** Missing: there are none. */
-  readonly limits?:
-    | { readonly budget: PortBudget; readonly connection: Pick<Connection, "remote" | "queuedBytes"> }
-    | undefined;
+  readonly limits?: RequestLimits | undefined;
   readonly send: (message: StreamMessage) => boolean;
   /** Handles a request of the client agent's clients. */
   readonly fetch: (request: Request) => Response | Promise<Response>;
@@ -26,8 +23,12 @@ interface RunningRequest {
   readonly isRead: boolean;
   readonly abort: AbortController;
   readonly received: IncomingBody | undefined;
+  /** Until the body is complete, or the response has begun. */
+  meter: BodyMeter | undefined;
   sent: OutgoingBody | undefined;
 }
+
+type AnswerHead = Omit<MessageOf<"answer">, "body" | "hasMore">;
 
 /** The server's side of the requests that a client agent forwards. */
 export class RequestReceiver {
@@ -40,8 +41,8 @@ export class RequestReceiver {
 
   /** Ignores messages of other kinds. */
   onMessage(message: StreamMessage): void {
-    if (message.kind === "request") void this.#handle(message);
-    else if (message.kind === "part") this.#running.get(message.number)?.received?.take(message.body, message.hasMore);
+    if (message.kind === "request") this.#admit(message);
+    else if (message.kind === "part") this.#onPart(message);
     else if (message.kind === "read") this.#running.get(message.number)?.sent?.onRead();
     else if (message.kind === "cancel") this.#end(message.number);
   }
@@ -56,55 +57,100 @@ export class RequestReceiver {
     for (const number of this.#running.keys()) this.#end(number);
   }
 
-  async #handle({ number, method, path, headers, body, hasMore }: MessageOf<"request">): Promise<void> {
-    const { send, fetch, limits } = this.#options;
-    const abort = new AbortController();
+  #admit(message: MessageOf<"request">): void {
+    const { limits } = this.#options;
+    const { number, method, body, hasMore } = message;
+    // The first one could no longer be cancelled.
+    if (this.#running.has(number)) return;
+    const claim = limits?.admit(this.#running.size);
+    if (typeof claim === "string") return this.#refuse(number, claim);
     const received = hasMore
       ? new IncomingBody({
-          onRead: () => void send({ kind: "read", number }),
-          onCancel: () => void send({ kind: "cancel", number }),
+          onRead: () => void this.#send({ kind: "read", number }),
+          onCancel: () => void this.#send({ kind: "cancel", number }),
         })
       : undefined;
-    received?.take(body, true);
-    const answered: RunningRequest = { isRead: method === "GET", abort, received, sent: undefined };
-    this.#running.set(number, answered);
-    const given: [string, string][] = headers.map(([name, value]) => [name, value]);
-    const content = received?.stream ?? (body.length === 0 ? undefined : Buffer.from(body));
-    const sent = content === undefined ? {} : { body: content };
-    const request = new Request(`http://machine${path}`, { method, headers: given, signal: abort.signal, ...sent });
-    const streams = limits?.budget.streams;
-    const claim = streams?.take({ address: limits?.connection.remote ?? "", evict: () => undefined });
-    try {
-      const isRefused = streams !== undefined && claim === undefined;
-      await this.#reply(number, answered, isRefused ? refusal(streams.refusal) : await fetch(request));
-    } catch {
-      // The application turns its failures into responses, so only a body can fail here.
-      send({ kind: "broken", number });
+    const isRead = method === "GET";
+    const running: RunningRequest = {
+      isRead,
+      abort: new AbortController(),
+      received,
+      meter: undefined,
+      sent: undefined,
+    };
+    this.#running.set(number, running);
+    if (received !== undefined) {
+      running.meter = limits?.meterBody((reason) => {
+        stopMetering(running);
+        received.refuse(refusalOf({ limit: "buffered_bytes", reason }));
+      });
+      this.#onPart({ number, body, hasMore });
     }
-    claim?.release();
-    this.#running.delete(number);
+    const handle = async (): Promise<void> => {
+      if (!running.abort.signal.aborted) await this.#handle(message, running);
+      stopMetering(running);
+      claim?.release();
+      this.#running.delete(number);
+    };
+    if (isRead && limits !== undefined) limits.reads.run(handle);
+    else void handle();
   }
 
-  async #reply(number: number, answered: RunningRequest, response: Response): Promise<void> {
-    const { send, clock, registryIndex, stateIndex } = this.#options;
-    const { status, headers } = response;
-    const indexes = { index: registryIndex(), stateIndex: stateIndex() };
-    const head = { kind: "answer", number, status, headers: [...headers], ...indexes } as const;
-    const body: ReadableStream<Uint8Array> = response.body ?? new Response("").body ?? new ReadableStream();
-    const begun = await beginning(body, clock);
-    const { limits } = this.#options;
-    const isLargeRead = answered.isRead && begun.isWhole && begun.bytes.length > PROGRESS_BYTES;
-    if (isLargeRead && limits !== undefined && limits.connection.queuedBytes > UNREAD_BYTES_MAX) {
-      const reason = "the client agent has not read the server's earlier responses";
-      limits.budget.buffered_bytes.report("buffered_bytes", limits.connection.remote, reason);
-      return this.#reply(number, answered, refusal(reason));
+  #onPart({ number, body, hasMore }: Omit<MessageOf<"part">, "kind">): void {
+    const running = this.#running.get(number);
+    if (running === undefined) return;
+    if (hasMore) running.meter?.add(body.length);
+    else stopMetering(running);
+    running.received?.take(body, hasMore);
+  }
+
+  async #handle({ number, method, path, headers, body }: MessageOf<"request">, running: RunningRequest): Promise<void> {
+    try {
+      const given: [string, string][] = headers.map(([name, value]) => [name, value]);
+      const content = running.received?.stream ?? (body.length === 0 ? undefined : Buffer.from(body));
+      const init = { method, headers: given, signal: running.abort.signal, ...(content && { body: content }) };
+      const response = await this.#options.fetch(new Request(`http://machine${path}`, init));
+      stopMetering(running);
+      await this.#reply(number, running, response);
+    } catch {
+      // The application turns its failures into responses, so only a malformed request or a body can fail here.
+      this.#send({ kind: "broken", number });
     }
-    if (begun.isWhole) return void send({ ...head, body: begun.bytes, hasMore: false });
-    send({ ...head, body: EMPTY_BYTES, hasMore: true });
+  }
+
+  async #reply(number: number, running: RunningRequest, response: Response): Promise<void> {
+    const limits = running.isRead ? this.#options.limits : undefined;
+    const head = this.#headOf(number, response);
+    const body: ReadableStream<Uint8Array> = response.body ?? new Response("").body ?? new ReadableStream();
+    const begun = await beginning(body, this.#options.clock);
+    const refusal = limits?.refusalOfRead(begun.isWhole ? begun.bytes.length : heldBytesOf(response));
+    if (refusal !== undefined) {
+      this.#refuse(number, refusal);
+      return begun.isWhole ? undefined : begun.stream.cancel();
+    }
+    if (begun.isWhole) return void this.#send({ ...head, body: begun.bytes, hasMore: false });
+    this.#send({ ...head, body: EMPTY_BYTES, hasMore: true });
     const sent = new OutgoingBody(begun.stream);
-    answered.sent = sent;
-    if (answered.abort.signal.aborted) return sent.cancel();
-    await sent.send((part, hasMore) => void send({ kind: "part", number, body: part, hasMore }));
+    running.sent = sent;
+    if (running.abort.signal.aborted) return sent.cancel();
+    await sent.send((part, hasMore) => void this.#send({ kind: "part", number, body: part, hasMore }));
+  }
+
+  #refuse(number: number, reason: string): void {
+    const { code, message, status } = refusalOf({ limit: "buffered_bytes", reason });
+    const headers = new Headers({ "Content-Type": "application/json", "Retry-After": "1" });
+    const body = Buffer.from(JSON.stringify({ code, message }));
+    this.#send({ ...this.#headOf(number, { status, headers }), body, hasMore: false });
+  }
+
+  #headOf(number: number, { status, headers }: Pick<Response, "status" | "headers">): AnswerHead {
+    const { registryIndex, stateIndex } = this.#options;
+    return { kind: "answer", number, status, headers: [...headers], index: registryIndex(), stateIndex: stateIndex() };
+  }
+
+  #send(message: StreamMessage): boolean {
+    const { limits, send } = this.#options;
+    return limits === undefined ? send(message) : limits.counted(() => send(message));
   }
 
   #end(number: number): void {
@@ -116,9 +162,15 @@ export class RequestReceiver {
   }
 }
 
-function refusal(reason: string): Response {
-  const message = `Nothing was done, because ${reason}: try again later`;
-  return Response.json({ code: "overloaded", message }, { status: 429, headers: { "Retry-After": "1" } });
+function stopMetering(running: RunningRequest): void {
+  running.meter?.release();
+  running.meter = undefined;
+}
+
+/** What a response that is sent in parts needs of the budget. Of a shared one, only the parts in flight are copies. */
+function heldBytesOf(response: Response): number {
+  const size = sizeOfResponse(response);
+  return size === undefined ? 0 : size.isShared ? WINDOW_BYTES : size.retainedBytes();
 }
 
 type Beginning =
