@@ -2,6 +2,7 @@ import { Budget, type Clock, type Rejection, type Resource } from "../base/index
 import { openFilesMax } from "../check/index.ts";
 import { availableMemoryBytes, type Config } from "../config/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
+import { garbageGuard } from "./garbage-guard.ts";
 
 const KIB = 1024;
 /** For the data directory, the log, listeners and connections to other servers. */
@@ -12,6 +13,10 @@ const MEMORY_PER_CONNECTION = 128 * KIB;
 /** A connection of a client agent needs a quarter of that. */
 const SAVED_BY_PEER = 3 / 4;
 const MEMORY_PER_STREAM = 32 * KIB;
+/** The agent itself, its connections and its buffers need this much besides. */
+const MEMORY_BESIDE_STREAMS = 256 * KIB ** 2;
+/** The streams beyond `limits.max_watchers` are for short requests. */
+const STREAMS_PER_WATCHER = 1.25;
 /** More would delay Raft when they open or end together. */
 const STREAMS_MAX = 50_000;
 /** Buffers are copied while they grow and are decoded, and the garbage collector frees them late. */
@@ -33,12 +38,20 @@ export function createBudget(
   machine = { memoryBytes: availableMemoryBytes(), filesMax: openFilesMax() },
 ): Budget {
   const warn = rejectionLog(parts);
+  const limitOf = budgetLimits(parts.config.limits, machine, () => lightCount(budget));
+  const guardMemory = garbageGuard({
+    clock: parts.clock,
+    bufferedBytesMax: () => limitOf("buffered_bytes"),
+    usage: () => process.memoryUsage(),
+    collect: (isBlocking) => Bun.gc(isBlocking),
+  });
   const budget: Budget = new Budget({
     clock: parts.clock,
-    limitOf: budgetLimits(parts.config.limits, machine, () => lightCount(budget)),
+    limitOf,
     onRejection: (rejection) => {
       metrics.increase("konsul_budget_rejections_total", { port: rejection.port, limit: rejection.limit });
       warn(rejection);
+      guardMemory();
     },
   });
   metrics.onScrape(() => {
@@ -68,11 +81,12 @@ export function budgetLimits(
   const byFiles = Math.max(1, (filesMax - OWN_FILES) * PART_OF_FILES);
   const connections = (): number =>
     Math.floor(Math.min(byFiles, memoryBytes / MEMORY_PER_CONNECTION + moreConnections()));
-  const streams = Math.floor(Math.min(STREAMS_MAX, memoryBytes / MEMORY_PER_STREAM));
+  const streams = Math.floor(Math.min(STREAMS_MAX, (memoryBytes - MEMORY_BESIDE_STREAMS) / MEMORY_PER_STREAM));
   const bytes = Math.floor(Math.min(BUFFERED_BYTES.max, Math.max(BUFFERED_BYTES.min, memoryBytes * PART_OF_MEMORY)));
   return (resource) => {
     if (resource === "connections") return limits.connectionsMax || connections();
-    if (resource === "streams") return limits.streamsMax || Math.max(streams, 2 * limits.watchersMax);
+    if (resource === "streams")
+      return limits.streamsMax || Math.max(streams, Math.ceil(STREAMS_PER_WATCHER * limits.watchersMax));
     return limits.bufferedBytesMax || bytes;
   };
 }

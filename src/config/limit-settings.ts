@@ -85,7 +85,7 @@ export const LIMITS = {
     isReloadable: true,
     default: "0",
     max: 1e7,
-    help: "maximum number of streams and requests in progress on all ports together; 0: one per 32 KiB of memory up to 50000, and at least twice limits.max_watchers",
+    help: "maximum number of streams and requests in progress on all ports together; 0: one per 32 KiB of the memory above 256 MiB, up to 50000, and at least 1.25 times limits.max_watchers",
   }),
   bufferedBytesMax: size({
     key: "limits.max_buffered_bytes",

@@ -8,6 +8,8 @@ const REST_MS = 250;
 const CROWDED_REST_MS = 10;
 /** With many connections, the rest is this multiple of a round's work. */
 const REST_FACTOR = { calm: 50, crowded: 4 };
+/** A round's time includes pauses of the process, and no limit or deadline acts during the rest. */
+const REST_MS_MAX = 5000;
 
 interface Known {
   readonly id: number;
@@ -68,9 +70,10 @@ class ConnectionWatch {
       workMs -= clock.now();
     }
     workMs += clock.now();
-    this.#restMs = this.#isCrowded
+    const restMs = this.#isCrowded
       ? Math.max(CROWDED_REST_MS, REST_FACTOR.crowded * workMs)
       : Math.max(REST_MS, REST_FACTOR.calm * workMs);
+    this.#restMs = Math.min(restMs, REST_MS_MAX);
   }
 
   *#turns(): Generator<undefined, void> {
