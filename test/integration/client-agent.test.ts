@@ -56,7 +56,10 @@ test.concurrent("a server that waits for a cluster describes itself, and is a me
   const [port, peer] = freePorts(2);
   const raft = { "raft.enabled": true, "raft.bind_addr": `127.0.0.1:${peer}`, "raft.join_tokens": ["secret"] };
   const started = openAgent({ port, "dns.port": 0, "raft.node_name": "waiting", ...raft });
-  const get = async (path) => (await fetch(`http://127.0.0.1:${port}/v1/agent/${path}`)).json().catch(() => undefined);
+  const get = async (path) =>
+    fetch(`http://127.0.0.1:${port}/v1/agent/${path}`)
+      .then((response) => response.json())
+      .catch(() => undefined);
   await until("it describes itself", async () => (await get("self"))?.Config.NodeName, { equals: "waiting" });
   expect(await get("members")).toMatchObject([{ Name: "waiting" }]);
   expect((await fetch(`http://127.0.0.1:${port}/v1/agent/join/${peers[0]}`, { method: "PUT" })).status).toBe(200);

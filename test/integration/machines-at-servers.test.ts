@@ -23,13 +23,13 @@ async function pretend(peer: string, name: string) {
   const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "", text: JSON.stringify(settings) } });
   const logger = { warn: () => undefined };
   const clock = createSystemClock();
-  const { connections } = clientDialer({ config: config.value, clock, logger, isDev: true }, {});
+  const { dialer } = clientDialer({ config: config.value, clock, logger, isDev: true }, {});
   const [host = "", port] = peer.split(":");
   const listed = Promise.withResolvers<string>();
   const server: ServerConnection = await new Promise((resolve) => {
     void new ServerConnection(
       { host, port: Number(port) },
-      { clock, connections, timeoutMs: 60_000 },
+      { clock, ...dialer, timeoutMs: 60_000 },
       {
         onReady: resolve,
         onMessage: (_, message) => message.kind === "listed" && listed.resolve(message.refusal),

@@ -42,7 +42,9 @@ export class PlayedMachine {
   constructor(options: PlayedMachineOptions) {
     const { clock, name, servers, standing } = options;
     [this.name, this.#options, this.#standing] = [name, options, standing];
-    const { connections } = clientDialer({ config: configOf(name), clock, logger, isDev: true }, {});
+    const {
+      dialer: { connections },
+    } = clientDialer({ config: configOf(name), clock, logger, isDev: true }, {});
     this.#link = new Link({
       clock,
       random: Math.random,
