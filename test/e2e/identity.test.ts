@@ -54,55 +54,51 @@ describe("one identity", () => {
     expect(status?.nodes?.map(({ id }) => id).toSorted()).toEqual(["node-0", "node-1", "node-2"]);
   }, 300_000);
 
-  const STARTS = [
-    ["started at once: neither of the two counts until one is gone", false],
-    ["that is ahead of the original: the original stops, and only the copy counts", true],
-  ] as const;
-  test.each(STARTS)(
-    "in a copied folder %s",
-    async (_, isCopyAhead) => {
-      const one = site(4);
-      const nodes = await threeOf(one);
-      const [leader, follower, twin] = await rolesIn(one);
-      const leading = nodes[leader];
-      if (leading === undefined) throw new Error("there is a leader");
-      await nodes[twin]?.end("SIGTERM");
-      cpSync(join(one.folder, `n${twin}`), join(one.folder, "n3"), { recursive: true });
-      const second = startAgent(
-        one.flags(3, "--raft").map((flag) => (flag.startsWith("--node-id") ? `--node-id=node-${twin}` : flag)),
-        {},
-        { isReadyAwaited: false },
-      );
-      if (isCopyAhead) {
-        // Without the other follower, a write is acknowledged only once the copy has it.
-        await nodes[follower]?.end("SIGTERM");
-        await untilPut(one.urls[leader], "ahead");
-        nodes[follower] = await startAgent(one.flags(follower, "--raft"));
-      }
-      const original = launchAgent(one.flags(twin, "--raft"));
-      const isBehind = /it was rolled back to an older one/;
-      await (isCopyAhead ? said(original, isBehind) : said(leading, /Two live processes claim to be one member/));
-      // Two of the three members still count.
-      await untilPut(one.urls[leader], "with-two");
-      await nodes[follower]?.end("SIGKILL");
-      if (isCopyAhead) await untilPut(one.urls[leader], "with-one");
-      else if ((await put(one.urls[leader], "with-one")) === 200) {
-        // A busy machine starts one of them late. It is then behind and stops, which lets the other one count.
-        expect(original.log() + (await second).log()).toMatch(isBehind);
-      }
-      await (await second).end("SIGKILL");
-      // The copy may have promised more than the original knows. The original then starts anew from the others.
-      await startAgent(one.flags(follower, "--raft"), {}, { isReadyAwaited: false });
-      await untilVoters(one.urls.slice(0, 3), 3);
-      await untilPut(one.urls[leader], "with-two-again");
-      for (const key of ["with-two", "with-two-again"]) {
-        const read = async (): Promise<Response> => fetch(`${one.urls[twin]}/kv/${key}?raw&consistent`);
-        const answer = await until("a read succeeds", read, { is: ({ ok }) => ok });
-        expect(await answer.text()).toBe(key);
-      }
-    },
-    300_000,
-  );
+  const startTwice = async (isCopyAhead: boolean) => {
+    const one = site(4);
+    const nodes = await threeOf(one);
+    const [leader, follower, twin] = await rolesIn(one);
+    const leading = nodes[leader];
+    if (leading === undefined) throw new Error("there is a leader");
+    await nodes[twin]?.end("SIGTERM");
+    cpSync(join(one.folder, `n${twin}`), join(one.folder, "n3"), { recursive: true });
+    const second = startAgent(
+      one.flags(3, "--raft").map((flag) => (flag.startsWith("--node-id") ? `--node-id=node-${twin}` : flag)),
+      {},
+      { isReadyAwaited: false },
+    );
+    if (isCopyAhead) {
+      // Without the other follower, a write is acknowledged only once the copy has it.
+      await nodes[follower]?.end("SIGTERM");
+      await untilPut(one.urls[leader], "ahead");
+      nodes[follower] = await startAgent(one.flags(follower, "--raft"));
+    }
+    const original = launchAgent(one.flags(twin, "--raft"));
+    const isBehind = /it was rolled back to an older one/;
+    await (isCopyAhead ? said(original, isBehind) : said(leading, /Two live processes claim to be one member/));
+    // Two of the three members still count.
+    await untilPut(one.urls[leader], "with-two");
+    await nodes[follower]?.end("SIGKILL");
+    if (isCopyAhead) await untilPut(one.urls[leader], "with-one");
+    else if ((await put(one.urls[leader], "with-one")) === 200) {
+      // A busy machine starts one of them late. It is then behind and stops, which lets the other one count.
+      expect(original.log() + (await second).log()).toMatch(isBehind);
+    }
+    await (await second).end("SIGKILL");
+    // The copy may have promised more than the original knows. The original then starts anew from the others.
+    await startAgent(one.flags(follower, "--raft"), {}, { isReadyAwaited: false });
+    await untilVoters(one.urls.slice(0, 3), 3);
+    await untilPut(one.urls[leader], "with-two-again");
+    for (const key of ["with-two", "with-two-again"]) {
+      const read = async (): Promise<Response> => fetch(`${one.urls[twin]}/kv/${key}?raw&consistent`);
+      const answer = await until("a read succeeds", read, { is: ({ ok }) => ok });
+      expect(await answer.text()).toBe(key);
+    }
+  };
+
+  test("in a copied folder: neither of the two counts until one is gone", async () => startTwice(false), 300_000);
+
+  test("in a copy that is ahead: the original stops, and only the copy counts", async () => startTwice(true), 300_000);
 
   test("that was lost with its disk: a new one at the old address takes its place", async () => {
     const one = site(3);
