@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
 import { shellWord } from "../../base/index.ts";
+import { bracketed } from "../../config/consul/index.ts";
 
 /** What differs between clusters. */
 export interface ClusterPlan {
@@ -126,7 +127,7 @@ function joinAddresses({ servers }: ClusterPlan): string {
 }
 
 function hostPort(host: string, port: number): string {
-  return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
+  return `${bracketed(host)}:${port}`;
 }
 
 function listOf(texts: readonly string[]): string {

@@ -1,4 +1,4 @@
-import { format, type Clock, type Timer } from "../../../base/index.ts";
+import { format, messageOf, type Clock, type Timer } from "../../../base/index.ts";
 import type { Config, Finding } from "../../../config/index.ts";
 import type { KonsulFsm } from "../../../fsm/index.ts";
 import { issueForMachine, machineNameIn, readPublicKey, type Authority } from "../../../pki/index.ts";
@@ -112,7 +112,9 @@ export class Certifier implements AgentEvents {
     if (publicKey === undefined) return connection.reject("malformed", "its public key is no ECDSA P-256 key");
     if (connection.provenToken === "") return connection.reject("token", NO_TOKEN);
     caller.isSigning = true;
-    this.#issue(connection, caller, publicKey).catch(() => connection.close());
+    this.#issue(connection, caller, publicKey).catch((cause: unknown) =>
+      connection.reject("certificate", `this server cannot sign a certificate: ${messageOf(cause)}`),
+    );
   }
 
   async #issue(connection: Connection, caller: Caller, publicKey: Uint8Array): Promise<void> {
