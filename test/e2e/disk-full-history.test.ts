@@ -30,6 +30,12 @@ async function fillWith(ballast, agent, freeBytes) {
   await until("writes are rejected", () => put(agent, "probe", "1"), { equals: 503 });
 }
 
+/** The server may have measured the disk in the moment when the ballast left no byte. */
+async function remove({ url }, path) {
+  const status = async () => (await fetch(`${url}/kv/${path}`, { method: "DELETE" })).status;
+  await until("the delete is accepted", status, { equals: 200 });
+}
+
 async function free(ballast, agent) {
   rmSync(ballast);
   await until("a write succeeds", () => put(agent, "probe", "1"), { equals: 200 });
@@ -41,8 +47,8 @@ test.if(requires("permission to mount")).each([0, 10 * MIB])(
     const { agent, restart, ballast } = await start("80m");
     for (let at = 0; at < 100; at += 1) expect(await put(agent, `blob/${at % 2}`)).toBe(200);
     await fillWith(ballast, agent, freeBytes);
-    const deleted = await fetch(`${agent.url}/kv/blob/0`, { method: "DELETE" });
-    if (freeBytes > 0) expect(deleted.status).toBe(200);
+    if (freeBytes > 0) await remove(agent, "blob/0");
+    else await fetch(`${agent.url}/kv/blob/0`, { method: "DELETE" });
     // The server reclaims space every 2 s.
     await Bun.sleep(5000);
     expect((await konsul(["kv", "history", "cfg/a"], agent)).out).toContain("good");
@@ -60,7 +66,7 @@ test.if(requires("permission to mount"))(
     const { agent, ballast } = await start("80m");
     for (let at = 0; at < 40; at += 1) expect(await put(agent, `blob/${at}`)).toBe(200);
     await fillWith(ballast, agent, 10 * MIB);
-    expect((await fetch(`${agent.url}/kv/blob/?recurse`, { method: "DELETE" })).status).toBe(200);
+    await remove(agent, "blob/?recurse");
     await untilLogged(agent, /The history has a gap at index \d+, because the disk is full/);
     await free(ballast, agent);
     await expectLossNamed(agent);
