@@ -1,4 +1,5 @@
 export { isCertificateName } from "./auto-tls-settings.ts";
+export { parseBackupUrl, type BackupLocation } from "./backup-url.ts";
 export { setOwnAddress, type Config, type TlsPaths } from "./config.ts";
 export { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts";
 export { parseJoinSource, withoutArguments, type JoinSource } from "./join-source.ts";

@@ -67,6 +67,18 @@ const OTHER: Readonly<Record<string, string>> = {
   "audit.enabled": "true",
   "audit.file": "a",
   "audit.max_bytes": "1MiB",
+  "backup.url": "s3://bucket/other",
+  "backup.key_file": "a",
+  "backup.key": "a",
+  "backup.encrypt": "false",
+  "backup.interval": "1s",
+  "backup.keep": "1d",
+  "backup.restore_on_bootstrap": "true",
+  "backup.s3.endpoint": "http://127.0.0.1:1",
+  "backup.s3.region": "eu-west-1",
+  "backup.s3.ca_file": "a",
+  "backup.s3.credentials_file": "a",
+  "backup.s3.credentials": "aws",
   "agents.ttl": "1m",
   "agents.hold_share": "0.5",
   "agents.hold_time": "1m",
@@ -429,6 +441,7 @@ describe("loadConfig()", () => {
       "auto_tls.ca_key",
       "raft.join_tokens",
       "agents.join_tokens",
+      "backup.key",
     ]);
     const key = { KONSUL_AUTO_TLS_CA: AUTHORITY.root.toString(), KONSUL_AUTO_TLS_CA_KEY: AUTHORITY.key };
     expect(JSON.stringify(redact(load({ environment: key })))).not.toContain("PRIVATE KEY");

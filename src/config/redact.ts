@@ -11,6 +11,10 @@ export function redact(config: Config): Config {
     checks: { ...config.checks, commands: hidden(config.checks.commands) },
     acl: { ...config.acl, initialManagementToken, initialManagementTokenHash },
     autoTls: { ...config.autoTls, caKey: config.autoTls.caKey === "" ? "" : "(secret)" },
+    backup: {
+      ...config.backup,
+      keys: hidden(config.backup.keys),
+    },
     raft: {
       ...config.raft,
       joinAddresses: config.raft.joinAddresses.map(withoutArguments),

@@ -13,6 +13,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   ACLs: ["acl.", "insecure"],
   TLS: ["auto_tls.", "tls.", "raft.tls."],
   History: ["history."],
+  Backup: ["backup."],
   Limits: ["limits."],
   "Readiness thresholds": ["health."],
   "Logging and tracing": ["log_", "audit.", "tracing."],

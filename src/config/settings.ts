@@ -1,6 +1,7 @@
 import { AUDIT } from "./audit-settings.ts";
 import { AUTO_TLS } from "./auto-tls-settings.ts";
 import { AUTOPILOT } from "./autopilot-settings.ts";
+import { BACKUP } from "./backup-settings.ts";
 import { AGENTS, IS_CLIENT, MACHINE } from "./client-agent-settings.ts";
 import { DNS } from "./dns-settings.ts";
 import {
@@ -307,6 +308,7 @@ export const SETTING_TREE = {
     }),
   },
   autopilot: AUTOPILOT,
+  backup: BACKUP,
   snapshots: {
     sendsMax: integer({
       key: "snapshots.max_concurrent_sends",

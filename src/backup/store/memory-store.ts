@@ -1,0 +1,49 @@
+import {
+  byName,
+  bytesOf,
+  StoreError,
+  type ListOptions,
+  type ObjectBody,
+  type ObjectStore,
+  type StoredObject,
+} from "./object-store.ts";
+
+/** For tests, which may read and change `objects`. */
+export class MemoryStore implements ObjectStore {
+  readonly objects = new Map<string, Uint8Array>();
+
+  async put(name: string, body: ObjectBody, signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted();
+    const bytes = await bytesOf(body);
+    signal?.throwIfAborted();
+    this.objects.set(name, bytes);
+  }
+
+  async *get(name: string, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+    signal?.throwIfAborted();
+    const bytes = this.objects.get(name);
+    if (bytes === undefined) throw new StoreError("get", "not-found", `Cannot read ${name}: there is no such object`);
+    yield Uint8Array.from(bytes);
+  }
+
+  async list(prefix: string, { startAfter = "", signal }: ListOptions = {}): Promise<readonly StoredObject[]> {
+    signal?.throwIfAborted();
+    return [...this.objects]
+      .filter(([name]) => name.startsWith(prefix) && name > startAfter)
+      .map(([name, bytes]) => ({ name, sizeBytes: bytes.length }))
+      .toSorted(byName);
+  }
+
+  async listDirectories(prefix: string, signal?: AbortSignal): Promise<readonly string[]> {
+    const objects = await this.list(prefix, { signal });
+    const names = objects.flatMap(({ name }) => name.slice(prefix.length).split("/").slice(0, -1).slice(0, 1));
+    return [...new Set(names)].toSorted();
+  }
+
+  async delete(name: string, signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted();
+    this.objects.delete(name);
+  }
+
+  async close(): Promise<void> {}
+}

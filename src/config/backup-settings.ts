@@ -1,0 +1,72 @@
+import { choice, duration, flag, list, path, text } from "./kinds.ts";
+
+const DAY_MS = 86_400_000;
+
+export const BACKUP = {
+  /** Empty: continuous backup is off. `parseBackupUrl` takes it apart. */
+  url: text({
+    key: "backup.url",
+    help: "where the leader ships snapshots and the log: s3://BUCKET/PREFIX or file:///DIRECTORY; unset: no continuous backup",
+  }),
+  keyFile: path({
+    key: "backup.key_file",
+    isReloadable: true,
+    help: "file of konsul backup keygen or age-keygen, with one key per line: the first encrypts, all decrypt",
+  }),
+  keys: list({
+    key: "backup.key",
+    isReloadable: true,
+    isSecret: true,
+    help: "the keys themselves, in place of backup.key_file; konsul init writes it",
+  }),
+  isEncrypted: flag({
+    key: "backup.encrypt",
+    default: "true",
+    help: "encrypt backups; false: whoever can read the store can read all data",
+  }),
+  intervalMs: duration({
+    key: "backup.interval",
+    isReloadable: true,
+    default: "5s",
+    min: 100,
+    max: 3_600_000,
+    help: "time between uploads of the log, and so the most that is lost with all servers while the store is reachable",
+  }),
+  keepMs: duration({
+    key: "backup.keep",
+    isReloadable: true,
+    default: "7d",
+    min: 1000,
+    max: 3660 * DAY_MS,
+    help: "how far back a restore can go; older backups are deleted, but never the last two snapshots",
+  }),
+  isRestoredOnBootstrap: flag({
+    key: "backup.restore_on_bootstrap",
+    default: "false",
+    help: "a new cluster restores the latest backup before it serves requests",
+  }),
+  s3: {
+    endpoint: text({
+      key: "backup.s3.endpoint",
+      help: "URL of an S3-compatible service, such as https://minio.example.com:9000; unset: AWS",
+    }),
+    region: text({
+      key: "backup.s3.region",
+      help: "region of the bucket; unset: AWS_REGION, AWS_DEFAULT_REGION or us-east-1",
+    }),
+    caFile: path({
+      key: "backup.s3.ca_file",
+      help: "CA certificates that verify the endpoint, in PEM; unset: the public CAs",
+    }),
+    credentialsFile: path({
+      key: "backup.s3.credentials_file",
+      help: "file with aws_access_key_id and aws_secret_access_key; unset: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN",
+    }),
+    credentials: choice({
+      key: "backup.s3.credentials",
+      choices: ["static", "aws"],
+      default: "static",
+      help: "static: from backup.s3.credentials_file or the environment; aws: the AWS SDK's chain, with profiles, web identity and instance roles",
+    }),
+  },
+};
