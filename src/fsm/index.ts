@@ -65,6 +65,7 @@ export {
   RESTORED_AT,
   TIME_OF_DAY,
 } from "./settings/settings-row.ts";
+export * from "./settings/cluster-origin.ts";
 export type { LeftOut } from "./restore/left-out.ts";
 export { BackupDifference } from "./restore/backup-difference.ts";
 export { BackupRows, ClusterTooOld } from "./restore/backup-rows.ts";

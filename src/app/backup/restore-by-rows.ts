@@ -3,6 +3,7 @@ import { pause, type Clock } from "../../base/index.ts";
 import {
   INDEX_MARGIN,
   LAST_RESTORE,
+  parentClusterRow,
   type BackupRows,
   type RestoreCommand,
   type RestoreResult,
@@ -32,6 +33,7 @@ export class RestoreWriteFailed extends Error {
 interface Deps {
   readonly replica: Replica;
   readonly clock: Clock;
+  readonly clusterId: string;
   readonly limits: { readonly stateBytesMax: number; readonly txnBytesMax: number };
   /** As in `WriteOptions`. */
   readonly confirm: () => void;
@@ -68,6 +70,8 @@ export class RestoreByRows {
         const { index, time } = header;
         const { stateHash, hashVersion } = part.trailer;
         await this.#add(rows.end({ index, time, stateHash, hashVersion }));
+        if (header.clusterId !== this.#context.clusterId)
+          await this.#add([{ kind: "restore-rows", ...parentClusterRow(header.clusterId) }]);
         return this.#write({ kind: "restore-finish", id, count: this.#count }, () => this.#isRestored());
       }
     }
