@@ -13,6 +13,7 @@ import type { CheckDefinition, NodeInput, UserEvent } from "../fsm/index.ts";
 import type { History } from "../history/index.ts";
 import type { LeaseKeeper, MachineKeeper, RegistryKeeper, Replica } from "../replica/index.ts";
 import type { Logger, Metrics, Tracing } from "../telemetry/index.ts";
+import type { ContinuousBackup } from "./backup/backup-status.ts";
 import type { AclOptions } from "./caller.ts";
 import type { SizeKeeper } from "./cluster/size-keeper.ts";
 import type { Insight } from "./insight/insight.ts";
@@ -147,6 +148,8 @@ export interface ServerContext extends Context {
   readonly size: Pick<SizeKeeper, "expectedVoters" | "reduce" | "acceptance">;
   /** Missing: it is turned off. */
   readonly history?: History;
+  /** Missing: `backup.url` is not set. */
+  readonly backup?: ContinuousBackup;
   /** The health of the last day, as this server saw it. */
   readonly insight: Insight;
   readonly kvCounters: KvCounters;

@@ -2,6 +2,14 @@ export type { LeftOut } from "../fsm/index.ts";
 export { editAcl, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
 export type { ApiRequest, RequestHeaders } from "./api-request.ts";
 export { AUDIT_HEADER, AuditTrail, type AuditNames } from "./audit/trail.ts";
+export {
+  BACKUP_PROBLEM_KINDS,
+  backupStatusFields,
+  type BackupProblem,
+  type BackupProblemKind,
+  type BackupStatus,
+  type ContinuousBackup,
+} from "./backup/backup-status.ts";
 export { compareBackup } from "./backup/compare-backup.ts";
 export { inspectBackup, type BackupSummary } from "./backup/read-backup.ts";
 export { damagedBackupError, leftOutCounts, restore, toRestoreError } from "./backup/restore.ts";

@@ -216,6 +216,43 @@ export interface BackupList {
   }>;
 }
 
+/** Continuous backup, as the leader reports it. */
+export interface BackupStatus {
+  /** `off`: `backup.url` is not set; `standby`: this server is not the leader; `starting`: the leader has no restorable timeline yet; `failing`: new writes do not reach the store. */
+  readonly state: "off" | "standby" | "starting" | "ok" | "failing";
+  /** `backup.url`. */
+  readonly url: string | null;
+  /** Nothing is uploaded until the cluster has formed, or has restored its backup. */
+  readonly waiting_for: "cluster" | "restore" | null;
+  /** The timeline that the leader writes. */
+  readonly timeline: string | null;
+  /** The index of the newest state that can be restored. */
+  readonly index: number | null;
+  /** When that state was uploaded. */
+  readonly shipped_at: string | null;
+  /** The age of the oldest write that is not in the store; 0: there is none. */
+  readonly lag_ms: number | null;
+  /** When the timeline's newest snapshot was taken. */
+  readonly snapshot_at: string | null;
+  /** An erasure or an upgrade has no snapshot after it yet. */
+  readonly snapshot_due: boolean;
+  /** When the leader last checked the timeline for gaps and forks. */
+  readonly checked_at: string | null;
+  /** Of all reachable servers; there may be some while `state` is `ok`. */
+  readonly problems: ReadonlyArray<{
+    /** What fails; `probe`: a server's test of the store. */
+    readonly kind: "probe" | "upload" | "snapshot" | "check" | "retention" | "gap" | "fork" | "configuration";
+    /** The node ID of the server that has it. */
+    readonly server: string;
+    /** A summary for operators; the wording may change. */
+    readonly message: string;
+    /** When it began. */
+    readonly since: string | null;
+  }>;
+  /** No leader could be reached: this is the local server's view. */
+  readonly partial?: boolean;
+}
+
 /** The bootstrap token. */
 export interface BootstrapToken {
   /** The public ID of the token. */
@@ -477,6 +514,8 @@ export interface ClusterStatus {
   readonly clocks_disagree: boolean;
   /** About all reachable servers; they do not affect `state`. */
   readonly security?: ReadonlyArray<Finding>;
+  /** Continuous backup, as the leader reports it. */
+  readonly backup?: BackupStatus;
   /** Autopilot's view; null: not known. */
   readonly autopilot: {
     /** All servers are healthy. */

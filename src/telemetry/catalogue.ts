@@ -134,7 +134,36 @@ export const CATALOGUE = [
   {
     name: "konsul_last_backup_timestamp_seconds",
     kind: "gauge",
-    help: "Unix time of the last complete backup download",
+    help: "Unix time of the last complete backup: a download, or a snapshot of continuous backup",
+  },
+  { name: "konsul_backup_enabled", kind: "gauge", help: "1 on a server that has backup.url" },
+  {
+    name: "konsul_backup_lag_seconds",
+    kind: "gauge",
+    help: "On the leader: age of the oldest write that is not in the backup store; 0 if there is none",
+  },
+  {
+    name: "konsul_backup_errors_total",
+    kind: "counter",
+    help: "Failed operations of continuous backup: probe, upload, snapshot, check or retention",
+    labels: ["operation"],
+  },
+  {
+    name: "konsul_backup_problems",
+    kind: "gauge",
+    help: "1 while continuous backup has a problem on this server: probe, upload, snapshot, check, retention, gap or fork",
+    labels: ["kind"],
+  },
+  {
+    name: "konsul_backup_timelines_total",
+    kind: "counter",
+    help: "Backup timelines that this server began: first, unproven, compacted, gap or fork",
+    labels: ["reason"],
+  },
+  {
+    name: "konsul_backup_checked_timestamp_seconds",
+    kind: "gauge",
+    help: "On the leader: Unix time of its last check of the backup store for gaps and forks; otherwise 0",
   },
   {
     name: "konsul_services_failing",

@@ -44,6 +44,9 @@ async function untilOnlyLeaderKnows(nodes) {
  * or DNS.
  */
 const NOT_HERE = [
+  "konsul_backup_errors_total",
+  "konsul_backup_problems",
+  "konsul_backup_timelines_total",
   "konsul_peer_rejected_total",
   "konsul_tls_certificate_expiry_seconds",
   "konsul_checks_run_total",

@@ -61,6 +61,7 @@ test("every form of every operation's successful response is seen, and matches i
 const READS = [
   ["/health", "/health/live", "/health/ready", "/metrics", "/debug?collect", "/machines", "/machines/app-1"],
   ["/security"],
+  ["/backup/status"],
   [
     "status",
     "leader",

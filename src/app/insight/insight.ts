@@ -51,6 +51,8 @@ export class Insight {
   readonly serversView: CachedView<Readonly<Record<string, unknown>>>;
   /** What the other servers report about their security settings. */
   readonly securityView: CachedView<Readonly<Record<string, unknown>>>;
+  /** What the other servers report about continuous backup, with their IDs. */
+  readonly backupViews: CachedView<readonly (readonly [string, Readonly<Record<string, unknown>>])[]>;
   /** The number of services that did not pass at the last count. */
   failingServices = 0;
   /** Since when servers have been lagging, as the leader sees it, by ID. */
@@ -75,6 +77,7 @@ export class Insight {
     this.health = new HealthReporter({ replica, clock });
     this.serversView = new CachedView(clock);
     this.securityView = new CachedView(clock);
+    this.backupViews = new CachedView(clock);
     this.keysChangedAt = Math.max(1, replica.fsm.stateIndex);
     const unsubscribe = replica.fsm.changes.onChange(({ index }) => (this.keysChangedAt = index));
     const stopTimer = repeat(clock, INTERVAL_MS, () => {

@@ -14,11 +14,12 @@ import {
 import { commandSince } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import { BACKUP_REQUEST } from "../bodies/request-schemas.ts";
-import { BACKUP, RESTORE } from "../permissions.ts";
+import { BACKUP_STATUS_PATH, backupView, ownBackupView } from "../insight/backup-view.ts";
+import { BACKUP, CLUSTER_READ, RESTORE } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
-import { RESTORE_PREVIEW, RESTORED } from "../schemas/backup.ts";
+import { BACKUP_STATUS, RESTORE_PREVIEW, RESTORED } from "../schemas/backup.ts";
 import { anyOf } from "../schemas/schema.ts";
 
 export function backupRoutes(router: Router): void {
@@ -41,7 +42,17 @@ export function backupRoutes(router: Router): void {
         400: "the backup is corrupt, and nothing was changed",
         ...WRITE_FAILURES,
       },
+    })
+    .get(BACKUP_STATUS_PATH, backupStatus, {
+      needs: CLUSTER_READ,
+      query: [parameter("own", "boolean", "only this server's local view")],
+      summary: "Reports the status of continuous backup",
+      responses: { 200: BACKUP_STATUS },
     });
+}
+
+async function backupStatus(context: ServerContext, call: Call, query: Query): Promise<Response> {
+  return call.respond.json(query.flag("own") ? ownBackupView(context) : await backupView(context, call));
 }
 
 /** A point-in-time copy of the state. Without `stale`, it contains every write that was acknowledged before. */

@@ -13,6 +13,7 @@ import { parseMemberKey, pause, type MemberKey } from "../../../base/index.ts";
 import { distrustedIds, failureTolerance, needsRecovery } from "../../../cluster/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
+import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
 import { clusterFindings } from "../insight/security.ts";
 import { leaderView, withLeaderView } from "../leader-view.ts";
 import { CLUSTER_READ } from "../permissions.ts";
@@ -100,10 +101,14 @@ function nodeFields(context: ServerContext): Readonly<Record<string, unknown>>[]
 
 /** The leader's view of the cluster, with the statistics of the local log. */
 export async function clusterStatus(context: ServerContext, call: Call): Promise<Response> {
-  const [remote, security] = await Promise.all([leaderView(context, call), clusterFindings(context, call)]);
+  const [remote, security, backup] = await Promise.all([
+    leaderView(context, call),
+    clusterFindings(context, call),
+    backupView(context, call, BACKUP_CACHE_MS),
+  ]);
   const own = ownStatus(context);
   const view = remote === undefined ? own : { ...remote, stats: own["stats"] };
-  return call.respond.json(withShortage({ ...view, security }, await voterShortage(context, call)));
+  return call.respond.json(withShortage({ ...view, security, backup }, await voterShortage(context, call)));
 }
 
 /** Only the leader reports `healthy`: another server uses its local view only if it cannot reach the leader. */

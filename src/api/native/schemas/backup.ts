@@ -1,5 +1,19 @@
+import { BACKUP_PROBLEM_KINDS } from "../../../app/index.ts";
 import { WRITE_INDEX } from "./keys.ts";
-import { array, boolean, integer, map, MESSAGE, model, object, STRING, string, time } from "./schema.ts";
+import {
+  array,
+  boolean,
+  choice,
+  integer,
+  map,
+  MESSAGE,
+  model,
+  nullable,
+  object,
+  STRING,
+  string,
+  time,
+} from "./schema.ts";
 
 const COUNTS = {
   keys: integer("the number of keys"),
@@ -38,4 +52,32 @@ export const RESTORE_PREVIEW = model("RestorePreview", "with `check`: the backup
   returning: integer("the number of keys that a restore would create or change"),
   vanishing: integer("the number of keys that it would delete"),
   ...OUTCOME_FIELDS,
+});
+
+export const BACKUP_STATUS = model("BackupStatus", "continuous backup, as the leader reports it", {
+  state: choice(
+    ["off", "standby", "starting", "ok", "failing"],
+    "`off`: `backup.url` is not set; `standby`: this server is not the leader; `starting`: the leader has no restorable timeline yet; `failing`: new writes do not reach the store",
+  ),
+  url: nullable(string("`backup.url`")),
+  waiting_for: nullable(
+    choice(["cluster", "restore"], "nothing is uploaded until the cluster has formed, or has restored its backup"),
+  ),
+  timeline: nullable(string("the timeline that the leader writes")),
+  index: nullable(integer("the index of the newest state that can be restored")),
+  shipped_at: nullable(time("when that state was uploaded")),
+  lag_ms: nullable(integer("the age of the oldest write that is not in the store; 0: there is none")),
+  snapshot_at: nullable(time("when the timeline's newest snapshot was taken")),
+  snapshot_due: boolean("an erasure or an upgrade has no snapshot after it yet"),
+  checked_at: nullable(time("when the leader last checked the timeline for gaps and forks")),
+  problems: array(
+    object("a problem", {
+      kind: choice(BACKUP_PROBLEM_KINDS, "what fails; `probe`: a server's test of the store"),
+      server: string("the node ID of the server that has it"),
+      message: MESSAGE,
+      since: nullable(time("when it began")),
+    }),
+    "of all reachable servers; there may be some while `state` is `ok`",
+  ),
+  "partial?": boolean("no leader could be reached: this is the local server's view"),
 });

@@ -1,4 +1,5 @@
 import { AUTOPILOT_BODY } from "../../../app/index.ts";
+import { BACKUP_STATUS } from "./backup.ts";
 import { WRITE_INDEX } from "./keys.ts";
 import { array, boolean, choice, integer, MESSAGE, model, nullable, object, STRING, string, time } from "./schema.ts";
 
@@ -103,6 +104,7 @@ export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster"
   "advice?": string("only if the other voters are no quorum without them: how to recover"),
   clocks_disagree: boolean("the servers do not agree on the time"),
   "security?": array(FINDING, "about all reachable servers; they do not affect `state`"),
+  "backup?": BACKUP_STATUS,
   autopilot: nullable(
     object("autopilot's view; null: not known", {
       healthy: boolean("all servers are healthy"),

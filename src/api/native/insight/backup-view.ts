@@ -1,0 +1,76 @@
+import {
+  askServer,
+  backupStatusFields,
+  canForward,
+  forwardedJsonOf,
+  isUnreachable,
+  type ServerContext,
+} from "../../../app/index.ts";
+import { isObject, parseMemberKey } from "../../../base/index.ts";
+import type { Call } from "../route.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export const BACKUP_STATUS_PATH = "/backup/status";
+/** For views that the web UI requests every second. */
+export const BACKUP_CACHE_MS = 2000;
+const TIMEOUT_MS = 500;
+
+export function ownBackupView({ backup, replica }: ServerContext): Fields {
+  return backupStatusFields(backup?.status(), parseMemberKey(replica.status().self).id);
+}
+
+/**
+ * The leader's status, with the problems of all reachable servers: any of them may be the next leader. The server that
+ * got the request collects them, as a leader that waited for a slow server would itself seem unresponsive. What the
+ * others report is at most `ageMsMax` old. The caller must have `cluster:read`.
+ */
+export async function backupView(context: ServerContext, call: Call, ageMsMax = 0): Promise<Fields> {
+  const others = canForward(context, call)
+    ? await context.insight.backupViews.get(ageMsMax, async () => otherViews(context, call))
+    : [];
+  const { self, core } = context.replica.status();
+  const own = ownBackupView(context);
+  const views = new Map([...others, [parseMemberKey(self).id, own]]);
+  const leading = core.leader === undefined ? undefined : views.get(parseMemberKey(core.leader).id);
+  const view = leading ?? own;
+  const problems = [...[...views.values()].flatMap(problemsOf), ...differences(views, view["url"])];
+  if (leading === undefined || leading["state"] === "standby") return { ...view, problems, partial: true };
+  // A leader without the setting uploads nothing, although the operator expects backups.
+  return { ...view, problems, ...(view["state"] === "off" && problems.length > 0 ? { state: "failing" } : {}) };
+}
+
+/** By server ID. A server that does not respond in time is left out. */
+async function otherViews(context: ServerContext, call: Call): Promise<readonly (readonly [string, Fields])[]> {
+  const status = context.replica.status();
+  const others = [...status.core.membership.members].filter(
+    ([key]) => key !== status.self && !isUnreachable(context, status, key),
+  );
+  const views = others.map(async ([server, { id }]) => {
+    const path = `${BACKUP_STATUS_PATH}?own`;
+    const response = await askServer(context, call, { server, path, timeoutMs: TIMEOUT_MS });
+    // Releases before 0.5.0 lack the route, and the feature.
+    if (response?.status === 404) return [[id, backupStatusFields(undefined, id)] as const];
+    const view = response?.status === 200 ? forwardedJsonOf(response) : undefined;
+    return view === undefined ? [] : [[id, view] as const];
+  });
+  return (await Promise.all(views)).flat();
+}
+
+function problemsOf({ problems }: Fields): readonly Fields[] {
+  return Array.isArray(problems) ? problems.filter(isObject) : [];
+}
+
+function differences(views: ReadonlyMap<string, Fields>, leaderUrl: unknown): readonly Fields[] {
+  const expected = leaderUrl ?? [...views.values()].find(({ url }) => url !== null)?.["url"];
+  if (typeof expected !== "string") return [];
+  return [...views]
+    .filter(([, { url }]) => url !== expected)
+    .map(([server, { url }]) => {
+      const cause =
+        typeof url === "string"
+          ? `Server ${server} has backup.url ${url}, so backups go there while it is the leader`
+          : `Server ${server} has no backup.url, or runs a release before 0.5.0, so nothing is backed up while it is the leader`;
+      return { kind: "configuration", server, message: `${cause}. Set ${expected} on all servers`, since: null };
+    });
+}
