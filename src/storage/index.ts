@@ -1,5 +1,6 @@
 export { lockFolder } from "./dir-lock.ts";
 export { collectDiskThreads } from "./disk-client.ts";
+export { readEntries, writeEntries } from "./entry-codec.ts";
 export { replaceFile, storePaths, syncDirectory, type DataFolders, type StorePaths } from "./files.ts";
 export { markFolder, readFolderMark, type FolderMark } from "./folder-mark.ts";
 export { openLogStore } from "./log-store.ts";

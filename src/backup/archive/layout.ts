@@ -76,7 +76,12 @@ export function logFrom(timeline: string, index: LogIndex): string {
 
 export function objectName(object: ObjectName): string {
   const { timeline, index, chain, stateIndex, time, parent } = object;
-  const end = [chain.toString(16).padStart(8, "0"), stateIndex, timeText(time), ...(parent === undefined ? [] : [parent])];
+  const end = [
+    chain.toString(16).padStart(8, "0"),
+    stateIndex,
+    timeText(time),
+    ...(parent === undefined ? [] : [parent]),
+  ];
   return object.kind === "snapshot"
     ? `${snapshotsPrefix(timeline)}${padded(index)}-${end.join("-")}.konsul`
     : `${logPrefix(timeline)}${padded(index)}-${padded(object.first)}-${end.join("-")}.seg`;
