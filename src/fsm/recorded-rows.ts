@@ -1,43 +1,26 @@
 import { ByteReader } from "../base/index.ts";
-import { policyRowFormat, tokenRowFormat } from "./acl/acl-row.ts";
-import { leaseRowFormat } from "./leases/lease-table.ts";
-import { checkRowFormat } from "./registry/check-row.ts";
-import { instanceRowFormat } from "./registry/instance-row.ts";
-import { nodeRowFormat } from "./registry/node-row.ts";
-import { settingsRowFormat } from "./settings/settings-row.ts";
+import { formatOf, TABLE_NAMES, TABLES, type RowOf, type TableName } from "./state/tables.ts";
 
 /** Tables whose changes a `RowFollower` hears, besides that of the keys. */
-const FORMATS = {
-  policies: policyRowFormat,
-  tokens: tokenRowFormat,
-  settings: settingsRowFormat,
-  nodes: nodeRowFormat,
-  instances: instanceRowFormat,
-  checks: checkRowFormat,
-  leases: leaseRowFormat,
-} as const;
+export type RecordedTable = Exclude<
+  { [Name in TableName]: (typeof TABLES)[Name]["isRecorded"] extends true ? Name : never }[TableName],
+  "keys"
+>;
+export type RecordedRow<Name extends RecordedTable> = RowOf<Name>;
 
-export type RecordedTable = keyof typeof FORMATS;
-export type RecordedRow<Name extends RecordedTable> = ReturnType<(typeof FORMATS)[Name]["read"]>;
+type Readers = { readonly [Name in RecordedTable]: (bytes: Uint8Array) => RecordedRow<Name> };
 
 /** Their numbers in snapshots. */
-export const RECORDED_TABLES: Readonly<Record<RecordedTable, number>> = {
-  policies: policyRowFormat.section,
-  tokens: tokenRowFormat.section,
-  settings: settingsRowFormat.section,
-  nodes: nodeRowFormat.section,
-  instances: instanceRowFormat.section,
-  checks: checkRowFormat.section,
-  leases: leaseRowFormat.section,
-};
+export const RECORDED_TABLES: Readonly<Record<RecordedTable, number>> = ofEach((name) => TABLES[name].format.section);
 
 /** Readers of stored rows. */
-export const readRecorded: { readonly [Name in RecordedTable]: (bytes: Uint8Array) => RecordedRow<Name> } = {
-  policies: (bytes) => policyRowFormat.read(new ByteReader(bytes)),
-  tokens: (bytes) => tokenRowFormat.read(new ByteReader(bytes)),
-  settings: (bytes) => settingsRowFormat.read(new ByteReader(bytes)),
-  nodes: (bytes) => nodeRowFormat.read(new ByteReader(bytes)),
-  instances: (bytes) => instanceRowFormat.read(new ByteReader(bytes)),
-  checks: (bytes) => checkRowFormat.read(new ByteReader(bytes)),
-  leases: (bytes) => leaseRowFormat.read(new ByteReader(bytes)),
-};
+// oxlint-disable-next-line typescript/no-unsafe-type-assertion -- each name gets the reader of its own format
+export const readRecorded: Readers = ofEach(
+  (name) => (bytes: Uint8Array) => formatOf(name).read(new ByteReader(bytes)),
+) as Readers;
+
+function ofEach<Value>(valueOf: (name: TableName) => Value): Readonly<Record<RecordedTable, Value>> {
+  const names = TABLE_NAMES.filter((name) => TABLES[name].isRecorded && name !== "keys");
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the filter is the condition of the type
+  return Object.fromEntries(names.map((name) => [name, valueOf(name)])) as Record<RecordedTable, Value>;
+}

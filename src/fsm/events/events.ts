@@ -1,6 +1,7 @@
 import type { LogIndex } from "../../base/index.ts";
-import { StateTable, type TableFactory } from "../state/state-table.ts";
-import { eventRowFormat, type EventFire, type EventResult, type UserEvent } from "./event-command.ts";
+import type { StateTable } from "../state/state-table.ts";
+import type { TableSet } from "../state/table-set.ts";
+import type { EventFire, EventResult, UserEvent } from "./event-command.ts";
 
 /** Older ones are forgotten. */
 const EVENTS_MAX = 256;
@@ -10,8 +11,8 @@ export class Events {
   readonly table: StateTable<UserEvent>;
   readonly #listeners = new Set<() => void>();
 
-  constructor(tables: TableFactory) {
-    this.table = new StateTable(tables(), eventRowFormat, () => undefined);
+  constructor(tables: TableSet) {
+    this.table = tables.get("events");
   }
 
   apply({ id, name, payload, node, service, tag }: EventFire, index: LogIndex): EventResult {

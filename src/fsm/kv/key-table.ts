@@ -1,5 +1,7 @@
-import { StateTable, type TableFactory } from "../state/state-table.ts";
-import { kvRow, kvRowFormat, readVersion, type KvRow } from "./kv-row.ts";
+import type { Table } from "../../base/index.ts";
+import type { StoredRowFormat } from "../state/row-format.ts";
+import { StateTable } from "../state/state-table.ts";
+import { kvRow, readVersion, type KvRow } from "./kv-row.ts";
 
 export interface KeyTableTerms {
   /** The state has cluster version 3. */
@@ -15,8 +17,8 @@ export class KeyTable extends StateTable<KvRow> {
   /** What the change under way replaces, if anybody wants it. */
   #before: KvRow | undefined;
 
-  constructor(tables: TableFactory, terms: KeyTableTerms) {
-    super(tables(), kvRowFormat, (key, row) => terms.changed(key, row, this.#before));
+  constructor(rows: Table, format: StoredRowFormat<KvRow>, terms: KeyTableTerms) {
+    super(rows, format, (key, row) => terms.changed(key, row, this.#before));
     this.#terms = terms;
   }
 

@@ -1,26 +1,13 @@
-import { assert, format, fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
+import { assert, fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
 import type { KvTable } from "../kv/kv-apply.ts";
 import { kvRow, readKvHead, type KvRow } from "../kv/kv-row.ts";
 import type { KvResult } from "../kv/kv-result.ts";
 import { LockHolders } from "../sessions/lock-holders.ts";
-import type { StoredRowFormat } from "../state/row-format.ts";
-import { StateTable, type TableFactory } from "../state/state-table.ts";
+import type { StateTable } from "../state/state-table.ts";
+import type { TableSet } from "../state/table-set.ts";
 import type { LeaseCommand, LeaseResult } from "./lease-command.ts";
+import type { LeaseRow } from "./lease-row.ts";
 import type { Moment } from "../moment.ts";
-
-const { flag, record, u53 } = format;
-
-const lease = record({
-  ttlMs: u53,
-  /** It was made with its only key. */
-  isOfKey: flag,
-  /** Cluster time at which it ends at the earliest, if nobody renews it. */
-  endsAt: u53,
-});
-
-export type LeaseRow = format.ValueOf<typeof lease>;
-
-export const leaseRowFormat: StoredRowFormat<LeaseRow> = { section: 41, name: "leases", ...lease };
 
 /** An undefined row means that the lease ended. */
 export type LeaseListener = (id: string, row: LeaseRow | undefined) => void;
@@ -49,9 +36,9 @@ export class LeaseTable implements LeaseQueries {
   readonly #kv: KvTable;
   readonly #listeners = new Set<LeaseListener>();
 
-  constructor(tables: TableFactory, kv: KvTable, rowFormat = leaseRowFormat) {
+  constructor(tables: TableSet, kv: KvTable) {
     this.#kv = kv;
-    this.table = new StateTable(tables(), rowFormat, (key, row) => {
+    this.table = tables.open("leases", (key, row) => {
       for (const listener of this.#listeners) listener(fromUtf8(key), row);
     });
   }
@@ -87,9 +74,8 @@ export class LeaseTable implements LeaseQueries {
     this.#listeners.add(listener);
   }
 
-  /** Exchanges all leases with those of another table in constant time, without reporting any change. */
-  exchange(other: LeaseTable): void {
-    this.table.exchange(other.table);
+  /** To be called when the rows of the two tables are exchanged. */
+  exchangeLookups(other: LeaseTable): void {
     [this.attached, other.attached] = [other.attached, this.attached];
   }
 

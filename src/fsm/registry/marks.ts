@@ -1,16 +1,8 @@
-import { format, fromUtf8, utf8, type LogIndex, type Steps } from "../../base/index.ts";
-import type { Numbering, StoredRowFormat } from "../state/row-format.ts";
-import { StateTable, type TableFactory } from "../state/state-table.ts";
+import { fromUtf8, utf8, type LogIndex, type Steps } from "../../base/index.ts";
+import type { StateTable } from "../state/state-table.ts";
+import type { TableSet } from "../state/table-set.ts";
 import { asciiLower } from "./fields.ts";
-
-const { record, u53 } = format;
-
-export const markFormat = record({ rows: u53, checks: u53 });
-
-/** Index at which the rows of a scope last changed, and index at which its checks did. */
-type MarkRow = format.ValueOf<typeof markFormat>;
-
-const markRowFormat: StoredRowFormat<MarkRow> = { section: 23, name: "registry-marks", ...markFormat };
+import type { MarkRow } from "./mark-row.ts";
 
 /**
  * The part of the registry that a read covers. It has its own index, and only changes in this part wake a waiting read.
@@ -65,8 +57,8 @@ export class Marks {
   /** Services with capital letters, by their names in small letters. Derived from the table. */
   #capitals = new Map<string, Set<string>>();
 
-  constructor(tables: TableFactory, numbered: Numbering) {
-    this.table = new StateTable(tables(), numbered(markRowFormat), () => undefined);
+  constructor(tables: TableSet) {
+    this.table = tables.get("registryMarks");
   }
 
   get isTouched(): boolean {
@@ -156,8 +148,7 @@ export class Marks {
   }
 
   /** Swaps all rows with the other marks. */
-  exchange(other: Marks): void {
-    this.table.exchange(other.table);
+  exchangeLookups(other: Marks): void {
     [this.#capitals, other.#capitals] = [other.#capitals, this.#capitals];
     for (const marks of [this, other]) marks.#touched.clear();
   }

@@ -2,15 +2,15 @@ import { ByteReader, fromUtf8, utf8, type LogIndex, type Steps } from "../../bas
 import type { Moment } from "../moment.ts";
 import { isKnownStatus } from "../services/active-check.ts";
 import type { CopiedRows } from "../state/copied-row.ts";
-import type { Numbering } from "../state/row-format.ts";
 import type { RowFollower } from "../state/row-follower.ts";
-import type { Section } from "../state/section.ts";
-import { StateTable, type TableFactory } from "../state/state-table.ts";
-import { checkKey, checkRowFormat, isMaintenance, type CheckRow } from "./check-row.ts";
+import type { StateTable } from "../state/state-table.ts";
+import type { TableSet } from "../state/table-set.ts";
+import { checkKey, isMaintenance, type CheckRow } from "./check-row.ts";
 import { asciiLower } from "./fields.ts";
-import { instanceKey, instanceRowFormat, type InstanceRow } from "./instance-row.ts";
-import { markFormat, Marks, nodeMark, serviceMark, type ChangedPart } from "./marks.ts";
-import { nodeKey, nodeRowFormat, type NodeRow } from "./node-row.ts";
+import { instanceKey, type InstanceRow } from "./instance-row.ts";
+import { markFormat } from "./mark-row.ts";
+import { Marks, nodeMark, serviceMark, type ChangedPart } from "./marks.ts";
+import { nodeKey, type NodeRow } from "./node-row.ts";
 import { Attempts, PlacedRows, type RowMoment, type Unstamped } from "./placed-rows.ts";
 import { Places, under } from "./places.ts";
 import { EntryChanges, type RegistryChange } from "./registry-change.ts";
@@ -35,13 +35,12 @@ export class RegistryTables {
   readonly #check: PlacedRows<CheckRow>;
   #follower: RowFollower | undefined;
 
-  /** `numbered` gives other numbers to tables that replace the present ones later. */
-  constructor(tables: TableFactory, numbered: Numbering = (format) => format) {
-    this.marks = new Marks(tables, numbered);
-    this.nodes = new StateTable(tables(), numbered(nodeRowFormat), this.#changes.onNode);
-    this.instances = new StateTable(tables(), numbered(instanceRowFormat), this.#changes.onInstance);
-    this.checks = new StateTable(tables(), numbered(checkRowFormat), this.#changes.onCheck);
-    this.#places = new Places(tables);
+  constructor(tables: TableSet) {
+    this.marks = new Marks(tables);
+    this.nodes = tables.open("nodes", this.#changes.onNode);
+    this.instances = tables.open("instances", this.#changes.onInstance);
+    this.checks = tables.open("checks", this.#changes.onCheck);
+    this.#places = new Places(tables.lookup);
     this.#node = new PlacedRows(this.nodes, this.#attempts, {
       add: (row) => this.places.addNode(row),
       remove: (row) => this.places.removeNode(row),
@@ -61,13 +60,8 @@ export class RegistryTables {
     return this.#places;
   }
 
-  get sections(): readonly Section[] {
-    return [this.nodes, this.instances, this.checks, this.marks.table];
-  }
-
   follow(follower: RowFollower): void {
     this.#follower = follower;
-    for (const table of [this.nodes, this.instances, this.checks]) table.follower = follower;
   }
 
   node(name: string): NodeRow | undefined {
@@ -213,18 +207,15 @@ export class RegistryTables {
     return this.#changes.take(index, marks);
   }
 
-  /** Swaps all rows with the other tables. Afterwards everything counts as changed. */
-  exchange(other: RegistryTables): void {
-    this.nodes.exchange(other.nodes);
-    this.instances.exchange(other.instances);
-    this.checks.exchange(other.checks);
-    this.marks.exchange(other.marks);
+  /** To be called when the rows of the two are exchanged. Afterwards everything counts as changed. */
+  exchangeLookups(other: RegistryTables): void {
+    this.marks.exchangeLookups(other.marks);
     [this.#places, other.#places] = [other.#places, this.#places];
     for (const tables of [this, other]) tables.#changes.reset();
   }
 
   clear(): void {
-    for (const section of this.sections) section.clear();
+    for (const table of [this.nodes, this.instances, this.checks, this.marks.table]) table.clear();
     this.marks.rebuild();
     this.places.clear();
     this.#changes.forgetRows();

@@ -7,7 +7,7 @@ import { RestoreFailed, StateRestorer } from "../snapshot/restore-state.ts";
 import type { StateTables } from "../state/state-tables.ts";
 import type { FinishedStaging } from "./restore-apply.ts";
 import type { RestoreCommand, RestoreResult } from "./restore-command.ts";
-import { takeOver } from "./take-over.ts";
+import { refuseLaterTables, takeOver } from "./take-over.ts";
 
 /** A whole encoded state. */
 interface EncodedState {
@@ -35,7 +35,7 @@ export function replaceByParts(
     if (!(cause instanceof RestoreFailed)) throw cause;
     return { kind: "restore-refused", reason: cause.message };
   }
-  const reason = state.registry.refuseBackup(source.registry);
+  const reason = state.registry.refuseBackup(source.registry) ?? refuseLaterTables(source);
   if (reason !== undefined) return { kind: "restore-refused", reason };
   const index = entry.index + state.indexOffset;
   takeOver(state, source, { index, time: entry.time });
@@ -46,20 +46,20 @@ export function replaceByParts(
 
 /** The same with complete tables. Its time does not depend on the size of the state. */
 export function replaceByTables(state: StateTables, { id, stamp }: FinishedStaging, entry: Moment): RestoreResult {
-  const { sessions, leases, once, restore, keys, settings, registry, acl } = state;
+  const { tables, sessions, leases, once, restore, keys, settings, registry, marks } = state;
   delayHeldLocks(sessions, entry.time);
-  sessions.sessions.clear();
+  // The marks are reset below, which keeps the one that tells the cluster version.
+  for (const table of tables.where((declared) => declared.restore === "clear"))
+    if (table !== marks.table) table.clear();
   leases.table.clear();
   once.clear();
-  restore.parts.clear();
   // Without sessions and leases this reads no key. The staged leases bring their own look-up.
   runAll(rebuildLocks(sessions, state.places, leases));
-  restore.state.exchange({ kv: keys, leases, settings, registry: registry.tables, ...acl });
+  restore.state.exchange({ tables, leases, registry: registry.tables });
   state.indexOffset = Math.max(state.indexOffset, stamp - entry.index);
   keepOffset(settings, state.indexOffset, stamp);
   noteRestore(settings, { id, time: entry.time }, stamp);
-  state.events.table.clear();
-  state.marks.reset(stamp);
+  marks.reset(stamp);
   state.access.changed();
   return { kind: "restore-done", modifyIndex: stamp, keys: keys.size, services: registry.services.count };
 }

@@ -12,7 +12,7 @@ import type { RowFollower } from "../state/row-follower.ts";
 import type { Section } from "../state/section.ts";
 import type { RestoreResult } from "./restore-command.ts";
 
-/** A table that people write to. */
+/** A table that the history records. */
 export interface FollowedTable extends Section {
   follower: Pick<RowFollower, "row"> | undefined;
   freezeRows(): FrozenTable;

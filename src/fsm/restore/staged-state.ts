@@ -1,10 +1,8 @@
 import { ByteReader, type LogIndex, type Steps } from "../../base/index.ts";
-import { bootstrapRowFormat, policyRowFormat, tokenRowFormat } from "../acl/acl-row.ts";
-import type { AclTables } from "../acl/acl-apply.ts";
-import { detailRowFormat } from "../acl/acl-detail.ts";
 import type { KvTable } from "../kv/kv-apply.ts";
 import { kvRow, kvRowFormat } from "../kv/kv-row.ts";
-import { leaseRowFormat, LeaseTable } from "../leases/lease-table.ts";
+import { leaseRowFormat } from "../leases/lease-row.ts";
+import { LeaseTable } from "../leases/lease-table.ts";
 import { checkRowFormat } from "../registry/check-row.ts";
 import { instanceRowFormat } from "../registry/instance-row.ts";
 import { NativeTable } from "../registry/native-table.ts";
@@ -12,36 +10,19 @@ import { nodeRowFormat } from "../registry/node-row.ts";
 import { SERF_HEALTH } from "../registry/node-health.ts";
 import { RegistryTables } from "../registry/registry-tables.ts";
 import { serviceRowFormat } from "../services/service-row.ts";
-import { isOwnSetting, settingsRowFormat, type SettingsRow } from "../settings/settings-row.ts";
-import { staged } from "../state/row-format.ts";
+import { isOwnSetting, settingsRowFormat } from "../settings/settings-row.ts";
 import type { Section } from "../state/section.ts";
-import { StateTable, type TableFactory } from "../state/state-table.ts";
+import type { TableFactory } from "../state/state-table.ts";
+import { TableSet } from "../state/table-set.ts";
+import { formatOf, replacedTable, type TableName } from "../state/tables.ts";
 import type { RowBatch } from "./restore-command.ts";
 
-/** The present tables, which a restore replaces. */
-export interface LiveTables extends AclTables {
-  readonly kv: KvTable;
+/** The present tables, which a restore replaces, and their look-ups. */
+export interface LiveTables {
+  readonly tables: TableSet;
   readonly leases: LeaseTable;
-  readonly settings: StateTable<SettingsRow>;
   readonly registry: RegistryTables;
 }
-
-/** The tables whose rows a restore takes. In the others is what ends with it, or what it begins anew. */
-export const RESTORED_SECTIONS: ReadonlySet<number> = new Set(
-  [
-    kvRowFormat,
-    serviceRowFormat,
-    policyRowFormat,
-    tokenRowFormat,
-    bootstrapRowFormat,
-    settingsRowFormat,
-    nodeRowFormat,
-    instanceRowFormat,
-    checkRowFormat,
-    detailRowFormat,
-    leaseRowFormat,
-  ].map(({ section }) => section),
-);
 
 interface BackupRow {
   readonly key: Uint8Array;
@@ -60,38 +41,30 @@ interface Stamp {
  * wherever it joins in.
  */
 export class StagedState {
+  readonly sections: readonly Section[];
+  readonly #tables: TableSet;
   readonly #kv: KvTable;
   readonly #leases: LeaseTable;
-  readonly #settings: StateTable<SettingsRow>;
-  readonly #acl: AclTables;
   readonly #registry: RegistryTables;
 
-  constructor(tables: TableFactory) {
-    this.#kv = new StateTable(tables(), staged(kvRowFormat), (key, row) => this.#leases.attached.onChange(key, row));
-    this.#leases = new LeaseTable(tables, this.#kv, staged(leaseRowFormat));
-    this.#settings = new StateTable(tables(), staged(settingsRowFormat), tellNobody);
-    this.#acl = {
-      policies: new StateTable(tables(), staged(policyRowFormat), tellNobody),
-      tokens: new StateTable(tables(), staged(tokenRowFormat), tellNobody),
-      bootstrap: new StateTable(tables(), staged(bootstrapRowFormat), tellNobody),
-      details: new StateTable(tables(), staged(detailRowFormat), tellNobody),
-    };
-    this.#registry = new RegistryTables(tables, staged);
-  }
-
-  /** By ascending number. */
-  get sections(): readonly Section[] {
-    const { policies, tokens, bootstrap, details } = this.#acl;
-    const first = [this.#kv, policies, tokens, bootstrap, this.#settings];
-    return [...first, ...this.#registry.sections, details, this.#leases.table];
+  constructor(factory: TableFactory) {
+    const tables = new TableSet(factory, "staged");
+    this.#tables = tables;
+    this.#kv = tables.open("keys", (key, row) => this.#leases.attached.onChange(key, row));
+    this.#leases = new LeaseTable(tables, this.#kv);
+    this.#registry = new RegistryTables(tables);
+    // The registry writes its marks anew as its rows arrive.
+    this.sections = [...tables.where(({ restore }) => restore === "replace"), this.#registry.marks.table];
   }
 
   /** Adds rows of the table with this number. All indexes in them become that of the stamp, and all times its time. */
   add({ kind, section, rows }: RowBatch, stamp: Stamp): void {
     const keepsLeases = kind === "restore-leased-rows";
+    const table = replacedTable(section);
     for (const bytes of rows) {
       const reader = new ByteReader(bytes);
-      this.#add(section, { key: reader.bytes(), reader, keepsLeases }, stamp);
+      // Release 0.2.0 brings rows of all other tables, too.
+      if (table !== undefined) this.#add(table, { key: reader.bytes(), reader, keepsLeases }, stamp);
     }
     this.#registry.finish(stamp.index);
   }
@@ -110,14 +83,9 @@ export class StagedState {
 
   /** Moves the staged rows into the live tables, and drops the old rows. */
   exchange(live: LiveTables): void {
-    this.#kv.exchange(live.kv);
-    this.#leases.exchange(live.leases);
-    this.#settings.exchange(live.settings);
-    this.#acl.policies.exchange(live.policies);
-    this.#acl.tokens.exchange(live.tokens);
-    this.#acl.bootstrap.exchange(live.bootstrap);
-    this.#acl.details.exchange(live.details);
-    this.#registry.exchange(live.registry);
+    for (const name of this.#tables.names) this.#tables.get(name).exchange(live.tables.get(name));
+    this.#leases.exchangeLookups(live.leases);
+    this.#registry.exchangeLookups(live.registry);
     this.clear();
   }
 
@@ -127,62 +95,57 @@ export class StagedState {
     this.#leases.attached.clear();
   }
 
-  #add(section: number, { key, reader, keepsLeases }: BackupRow, stamp: Stamp): void {
+  /** A table needs a case only if its rows have other indexes than these two, times, or look-ups. */
+  #add(table: TableName, { key, reader, keepsLeases }: BackupRow, stamp: Stamp): void {
     const stamps = { createIndex: stamp.index, modifyIndex: stamp.index };
-    const { policies, tokens, bootstrap, details } = this.#acl;
-    switch (section) {
-      case kvRowFormat.section: {
+    // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the default is right for a new table
+    switch (table) {
+      case "keys": {
         const { value, flags, lease } = kvRowFormat.read(reader);
         const attached = keepsLeases && lease !== undefined ? { lease } : {};
         return this.#kv.set(key, kvRow({ value, flags, ...stamps, ...attached }));
       }
-      case leaseRowFormat.section: {
+      case "leases": {
         if (!keepsLeases) return undefined;
         const row = leaseRowFormat.read(reader);
         return this.#leases.table.set(key, { ...row, endsAt: stamp.time + row.ttlMs });
       }
-      case serviceRowFormat.section:
+      case "services":
         return new NativeTable(this.#registry, stamp).set(key, { ...serviceRowFormat.read(reader), ...stamps });
-      case policyRowFormat.section:
-        return policies.set(key, { ...policyRowFormat.read(reader), ...stamps });
-      case tokenRowFormat.section:
-        return tokens.set(key, { ...tokenRowFormat.read(reader), ...stamps });
-      case bootstrapRowFormat.section:
-        return bootstrap.set(key, { index: stamp.index });
-      case detailRowFormat.section:
-        return details.set(key, detailRowFormat.read(reader));
-      case settingsRowFormat.section: {
+      case "aclBootstrap":
+        return this.#tables.get(table).set(key, { index: stamp.index });
+      case "settings": {
         const { text } = settingsRowFormat.read(reader);
         // It is this cluster's own.
-        if (!isOwnSetting(key)) this.#settings.set(key, { text, modifyIndex: stamp.index });
+        if (!isOwnSetting(key)) this.#tables.get(table).set(key, { text, modifyIndex: stamp.index });
         return undefined;
       }
+      case "nodes":
+      case "instances":
+      case "checks":
+        return this.#addToRegistry(table, reader, stamp);
       default:
-        return this.#addToRegistry(section, reader, stamp);
+        return this.#tables.get(table).set(key, { ...formatOf(table).read(reader), ...stamps });
     }
   }
 
-  /** Stages a row of the registry. Release 0.2.0 brings rows of all other tables, too: they are passed over. */
-  #addToRegistry(section: number, reader: ByteReader, stamp: Stamp): void {
+  #addToRegistry(table: "nodes" | "instances" | "checks", reader: ByteReader, stamp: Stamp): void {
     const registry = this.#registry;
-    if (section === nodeRowFormat.section) {
+    if (table === "nodes") {
       const row = nodeRowFormat.read(reader);
       const isServer = row.kind === "server";
       // The servers of that cluster are none of this one: they stay as places of instances, if there are any.
       if (isServer && !registry.places.isUsed(row.name)) return;
       registry.putNode({ ...row, kind: isServer ? "derived" : row.kind }, stamp);
-    } else if (section === instanceRowFormat.section) {
+    } else if (table === "instances") {
       const row = instanceRowFormat.read(reader);
       if (row.origin === "server") return;
       const since = row.criticalSince === undefined ? {} : { criticalSince: stamp.time };
       registry.putInstance({ ...row, ...since }, stamp);
-    } else if (section === checkRowFormat.section) {
+    } else {
       const row = checkRowFormat.read(reader);
       if (row.id === SERF_HEALTH) return;
       registry.putCheck({ ...row, since: stamp.index, statusAt: stamp.time, outputAt: stamp.time }, stamp);
     }
   }
 }
-
-/** Staged rows have no listeners. */
-function tellNobody(): void {}

@@ -9,14 +9,23 @@ import { rebuildLocks } from "../sessions/session-state.ts";
 import { isOwnSetting, type SettingsRow } from "../settings/settings-row.ts";
 import type { StateTable } from "../state/state-table.ts";
 
+/**
+ * Why `takeOver` cannot take this backup; undefined: it can. Only a restore that began at cluster version 1 comes this
+ * way, so it does not learn new tables. Members that do not know them reject the backup, too.
+ */
+export function refuseLaterTables({ tables }: StateTables): string | undefined {
+  const later = tables.where(({ since }) => since > 4).find(({ size }) => size > 0);
+  return later && `the backup has ${later.name}, and the restore began at cluster version 1: start it again`;
+}
+
 /** Puts the rows of a backup in the place of all present ones. */
 export function takeOver(present: StateTables, source: StateTables, { index, time }: Moment): void {
   const { sessions, registry, marks } = present;
   const hasMarks = marks.isKept;
   delayHeldLocks(sessions, time);
-  for (const section of present.sections.first) if (section !== sessions.delays) section.clear();
-  present.events.table.clear();
-  present.acl.details.clear();
+  // The marks are reset instead. Released members keep the leases here, so all must.
+  const spared = new Set<unknown>([marks.table, present.leases.table]);
+  for (const table of present.tables.where(({ restore }) => restore !== "keep")) if (!spared.has(table)) table.clear();
   if (hasMarks) marks.reset(index);
   takeOverKeys(sessions.kv, source.sessions, index);
   registry.replace(source.registry, { index, time });

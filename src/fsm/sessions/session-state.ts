@@ -4,23 +4,22 @@ import { isHeld } from "../kv/kv-row.ts";
 import type { LeaseTable } from "../leases/lease-table.ts";
 import type { RegistryRename } from "../registry/registry-command.ts";
 import type { RegistryChange } from "../registry/registry-change.ts";
-import { StateTable, type TableFactory } from "../state/state-table.ts";
+import type { TableSet } from "../state/table-set.ts";
 import { DelayEnds } from "./delay-ends.ts";
 import { LockHolders } from "./lock-holders.ts";
 import { applySession, type SessionTables } from "./session-apply.ts";
 import type { SessionPlaces } from "./session-places.ts";
 import type { SessionListener } from "./session-queries.ts";
-import { lockDelayRowFormat, sessionRowFormat } from "./session-row.ts";
 import type { Moment } from "../moment.ts";
 
 /** Rows without a lock that are passed over in one step. */
 const ROWS_OF_STEP = 1000;
 
 /** Empty tables; the listener hears of every session that comes, changes or ends. */
-export function createSessionTables(tables: TableFactory, kv: KvTable, listener: SessionListener): SessionTables {
-  const sessions = new StateTable(tables(), sessionRowFormat, (key, row) => listener(fromUtf8(key), row));
-  const delayEnds = new DelayEnds(tables());
-  const delays = new StateTable(tables(), lockDelayRowFormat, (key, row) => {
+export function createSessionTables(tables: TableSet, kv: KvTable, listener: SessionListener): SessionTables {
+  const sessions = tables.open("sessions", (key, row) => listener(fromUtf8(key), row));
+  const delayEnds = new DelayEnds(tables.lookup());
+  const delays = tables.open("lockDelays", (key, row) => {
     if (row !== undefined) delayEnds.add(key, row);
   });
   return { sessions, delays, delayEnds, kv, holders: new LockHolders((row) => row?.lock?.session ?? "") };

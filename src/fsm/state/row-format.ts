@@ -3,7 +3,7 @@ import type { RowHasher } from "./row-hash.ts";
 
 /** A format whose hash and size are computed from the stored bytes. Rows never share memory with them. */
 export interface StoredRowFormat<Row> extends format.Format<Row> {
-  /** Number of the table in snapshots and hashes. Never reused. */
+  /** Number of the table in snapshots and hashes. Below 100, and never reused. */
   readonly section: number;
   /** Of the table that takes the rows over later: rows hash the same in both. By default the own number. */
   readonly hashedAs?: number;
@@ -22,9 +22,6 @@ export interface RowFormat<Row> extends StoredRowFormat<Row> {
    */
   scan?(reader: ByteReader, hasher: RowHasher): number;
 }
-
-/** Gives a format the number of another table. */
-export type Numbering = <Format extends { readonly section: number }>(format: Format) => Format;
 
 /** The same rows in a table that takes the place of the first one later. */
 export function staged<Format extends { readonly section: number }>(format: Format): Format {

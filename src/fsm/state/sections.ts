@@ -1,53 +1,43 @@
 import type { Section } from "./section.ts";
+import type { TableSet } from "./table-set.ts";
 
-/** All tables of the state, each group by ascending number. */
-interface Groups {
-  /** Tables of the first release. */
-  readonly first: readonly Section[];
-  /** Tables of cluster version 2. They are replicated while the marks are kept. */
-  readonly later: readonly Section[];
-  /** Tables of cluster version 3. */
-  readonly newest: readonly Section[];
-  readonly marks: { readonly isKept: boolean; readonly isOfVersion3: boolean };
+/**
+ * Tells which tables are replicated at the present cluster version, by ascending number. Only version 1 is a case of
+ * its own: its members fill the registry's later tables for their own reads. From version 2 on, a table is empty
+ * until its version, and an empty table shows in neither hash nor snapshot.
+ */
+export class Sections {
+  /** Also those that the present cluster version does not have. */
+  readonly all: readonly Section[];
   /** Tables that a restore fills beside the present ones. */
   readonly staged: readonly Section[];
-}
+  readonly #first: readonly Section[];
+  readonly #live: readonly Section[];
+  readonly #marks: { readonly isKept: boolean };
 
-/** Tells which tables are replicated at the present cluster version. */
-export class Sections {
-  readonly #groups: Groups;
-
-  constructor(groups: Groups) {
-    this.#groups = groups;
-  }
-
-  get first(): readonly Section[] {
-    return this.#groups.first;
-  }
-
-  get staged(): readonly Section[] {
-    return this.#groups.staged;
+  /** There are marks from cluster version 2 on. */
+  constructor(tables: TableSet, staged: readonly Section[], marks: { readonly isKept: boolean }) {
+    this.#first = byNumber(tables.where(({ since }) => since === 1));
+    this.#live = byNumber(tables.where(() => true));
+    this.staged = staged;
+    this.all = byNumber([...this.#live, ...staged]);
+    this.#marks = marks;
   }
 
   /** The replicated tables without those that a restore fills. */
   get live(): readonly Section[] {
-    const { first, later, newest, marks } = this.#groups;
-    if (marks.isOfVersion3) return [...first, ...later, ...newest];
-    return marks.isKept ? [...first, ...later] : first;
+    return this.#marks.isKept ? this.#live : this.#first;
   }
 
-  /** Members of cluster version 1 know the first ones alone. */
   get replicated(): readonly Section[] {
-    return this.#groups.marks.isKept ? [...this.live, ...this.staged] : this.live;
-  }
-
-  /** Also those that the present cluster version does not have. */
-  get all(): readonly Section[] {
-    const { first, later, newest } = this.#groups;
-    return [...first, ...later, ...newest, ...this.staged];
+    return this.#marks.isKept ? this.all : this.#first;
   }
 }
 
 export function bytesOf(sections: readonly Section[]): number {
   return sections.reduce((sum, section) => sum + section.sizeBytes, 0);
+}
+
+function byNumber(sections: readonly Section[]): readonly Section[] {
+  return sections.toSorted((a, b) => a.number - b.number);
 }

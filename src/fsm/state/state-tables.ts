@@ -7,32 +7,26 @@ import { ChangeFeed, type ChangeFeedLimits } from "../feed/change-feed.ts";
 import type { KvTable } from "../kv/kv-apply.ts";
 import { createKvQueries, type KvQueries } from "../kv/kv-queries.ts";
 import { KeyMarks } from "../kv/key-marks.ts";
-import { KeyTable } from "../kv/key-table.ts";
+import { KeyTable, type KeyTableTerms } from "../kv/key-table.ts";
 import { LeaseTable } from "../leases/lease-table.ts";
 import type { Moment } from "../moment.ts";
 import { OnceResults } from "../once/once-apply.ts";
-import { onceRowFormat } from "../once/once-row.ts";
 import { RegistryState } from "../registry/registry-state.ts";
 import type { FollowedTable } from "../restore/replaced-rows.ts";
 import type { RestoreTables } from "../restore/restore-apply.ts";
-import { stagedRowFormat } from "../restore/staged-row.ts";
 import { StagedState } from "../restore/staged-state.ts";
 import type { SessionTables } from "../sessions/session-apply.ts";
 import { SessionPlaces } from "../sessions/session-places.ts";
 import { createSessionQueries, type SessionListener, type SessionQueries } from "../sessions/session-queries.ts";
 import { createSessionTables, rebuildLocks } from "../sessions/session-state.ts";
-import {
-  INDEX_OFFSET,
-  LAST_RESTORE,
-  settingsRowFormat,
-  TIME_OF_DAY,
-  type SettingsRow,
-} from "../settings/settings-row.ts";
+import { INDEX_OFFSET, LAST_RESTORE, TIME_OF_DAY, type SettingsRow } from "../settings/settings-row.ts";
 import { Sections } from "./sections.ts";
-import { StateTable, type TableFactory } from "./state-table.ts";
+import type { StateTable, TableFactory } from "./state-table.ts";
+import { TableSet } from "./table-set.ts";
 
 /** All tables of the state, with the look-ups that follow from them. */
 export class StateTables {
+  readonly tables: TableSet;
   readonly changes: ChangeFeed;
   readonly marks: KeyMarks;
   readonly events: Events;
@@ -49,7 +43,7 @@ export class StateTables {
   readonly access: AclIndex;
   readonly once: OnceResults;
   readonly sections: Sections;
-  /** The tables that people write to. */
+  /** The tables that the history records. */
   readonly followed: readonly FollowedTable[];
   /** State index minus log index. Kept in the settings; it never decreases but by a restore of a snapshot. */
   indexOffset = 0;
@@ -57,13 +51,15 @@ export class StateTables {
   #beganAt: number | undefined;
 
   /** `nextIndex`: of the entry that is being applied. */
-  constructor(tables: TableFactory, limits: ChangeFeedLimits, nextIndex: () => number) {
+  constructor(factory: TableFactory, limits: ChangeFeedLimits, nextIndex: () => number) {
+    const tables = new TableSet(factory);
+    this.tables = tables;
     const feed = new ChangeFeed(limits);
     this.changes = feed;
     this.marks = new KeyMarks(tables);
     this.events = new Events(tables);
     const isOfVersion3 = (): boolean => this.marks.isOfVersion3;
-    this.keys = new KeyTable(tables, {
+    const terms: KeyTableTerms = {
       isCounted: isOfVersion3,
       wantsBefore: () => feed.wantsBefore,
       changed: (key, row, replaced) => {
@@ -79,7 +75,8 @@ export class StateTables {
             : ({ index, sub, table: "kv", key, kind: "put", row } as const);
         feed.record(replaced === undefined ? change : { ...change, before: replaced });
       },
-    });
+    };
+    this.keys = tables.openAs("keys", (rows, format) => new KeyTable(rows, format, terms));
     this.leases = new LeaseTable(tables, this.keys);
     this.registry = new RegistryState(tables, {
       // planted: guessed-from-rows
@@ -95,24 +92,14 @@ export class StateTables {
       for (const listener of listeners) listener(id, row);
     });
     this.sessionQueries = createSessionQueries(this.sessions, this.places, listeners);
-    const parts = new StateTable(tables(), stagedRowFormat, () => undefined);
-    this.restore = { parts, state: new StagedState(tables) };
-    this.settings = new StateTable(tables(), settingsRowFormat, () => this.forgetTimeOfDay());
+    this.restore = { parts: tables.get("restoreParts"), state: new StagedState(factory) };
+    this.settings = tables.open("settings", () => this.forgetTimeOfDay());
     this.access = new AclIndex(() => this.acl, this.marks);
     this.acl = createAclTables(tables, this.access);
-    const once = new StateTable(tables(), onceRowFormat, () => undefined);
-    this.once = new OnceResults(once);
-    const { policies, tokens, bootstrap, details } = this.acl;
-    const own = [this.keys, this.registry.oldSection, this.sessions.sessions, this.sessions.delays];
-    this.sections = new Sections({
-      first: [...own, policies, tokens, bootstrap, parts, this.settings, once],
-      later: [...this.registry.newSections, this.marks.table, this.events.table, details],
-      newest: [this.leases.table],
-      marks: this.marks,
-      staged: this.restore.state.sections,
-    });
-    const { nodes, instances, checks } = this.registry.tables;
-    this.followed = [this.keys, this.settings, policies, tokens, nodes, instances, checks, this.leases.table];
+    this.once = new OnceResults(tables.get("once"));
+    // After all domains: these create every table that none has opened.
+    this.sections = new Sections(tables, this.restore.state.sections, this.marks);
+    this.followed = tables.where(({ isRecorded }) => isRecorded);
     this.kv = createKvQueries(this.keys, feed, this.marks);
   }
 
