@@ -1,5 +1,6 @@
 import type { BootId, LogIndex, MemberKey, Term } from "../base/index.ts";
 import type { CoreStatus, Entry, MembershipChange, Observation, Refusal, SnapshotMeta } from "../raft/index.ts";
+import type { AppliedLog } from "./applied-log.ts";
 import type { ApplyResult } from "./ports.ts";
 
 /** The outcome of a proposal. `unknown` is an outcome of its own, so none is ever guessed. */
@@ -125,6 +126,7 @@ export interface RaftNode {
   status(): NodeStatus;
   /** The term that this node leads in; undefined: it does not lead. Costs nothing, unlike the status. */
   leadingTerm(): Term | undefined;
+  appliedLog(): AppliedLog;
   /** Size of the log on disk. Asks the file system. */
   logSizeBytes(): number;
   /** The disk broke a promise outside of any request: this node stops counting, and says why. */

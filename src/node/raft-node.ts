@@ -9,6 +9,7 @@ import {
   type Timer,
 } from "../base/index.ts";
 import { createCore, type MembershipChange, type RaftEvent } from "../raft/index.ts";
+import { appliedLogOf, type AppliedLog } from "./applied-log.ts";
 import { recover, type Recovered } from "./boot.ts";
 import { tooNewFor, versionIn } from "./cluster-version.ts";
 import type {
@@ -199,6 +200,10 @@ class Node implements RaftNode {
 
   leadingTerm(): Term | undefined {
     return this.#turn.core.leadingTerm;
+  }
+
+  appliedLog(): AppliedLog {
+    return appliedLogOf(this.#turn, this.#options.log, () => this.#condition.kind === "running");
   }
 
   logSizeBytes(): number {

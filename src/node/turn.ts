@@ -126,6 +126,10 @@ export class Turn implements Driver {
     return this.#applier.applied;
   }
 
+  get appliedBytes(): number {
+    return this.#applier.bytes;
+  }
+
   submit(event: RaftEvent): void {
     this.#inbox.push(event);
     this.schedule();

@@ -99,6 +99,11 @@ export class FollowedNode implements RaftNode {
     return undefined;
   }
 
+  /** A client agent gets rows, not entries. */
+  appliedLog(): ReturnType<RaftNode["appliedLog"]> {
+    return { pointAt: () => undefined, read: (_, done) => this.#options.clock.defer(() => done([])), bytes: () => 0 };
+  }
+
   logSizeBytes(): number {
     return 0;
   }

@@ -78,6 +78,7 @@ function guard(gate: Gate, node: RaftNode): RaftNode {
     tellCommit: (to) => gate.enter(() => node.tellCommit(to)),
     status: () => node.status(),
     leadingTerm: () => node.leadingTerm(),
+    appliedLog: () => node.appliedLog(),
     logSizeBytes: () => node.logSizeBytes(),
     distrust: (reason) => node.distrust(reason),
     onConfession: (peer) => gate.enter(() => node.onConfession(peer)),
