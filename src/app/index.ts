@@ -2,6 +2,7 @@ export type { LeftOut } from "../fsm/index.ts";
 export { editAcl, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
 export type { ApiRequest, RequestHeaders } from "./api-request.ts";
 export { AUDIT_HEADER, AuditTrail, type AuditNames } from "./audit/trail.ts";
+export { BackupDamaged, type BackupHeader } from "./backup/backup-format.ts";
 export {
   BACKUP_PROBLEM_KINDS,
   backupStatusFields,
@@ -11,9 +12,10 @@ export {
   type ContinuousBackup,
 } from "./backup/backup-status.ts";
 export { compareBackup } from "./backup/compare-backup.ts";
-export { inspectBackup, type BackupSummary } from "./backup/read-backup.ts";
+export { inspectBackup, readBackup, type BackupSummary } from "./backup/read-backup.ts";
 export { damagedBackupError, leftOutCounts, restore, toRestoreError } from "./backup/restore.ts";
 export { takeBackup } from "./backup/take-backup.ts";
+export { writeBackup } from "./backup/write-backup.ts";
 export { Caller, hashSecret, initialTokenHashOf, TOKEN_SOURCE_HEADER, type CallerContext } from "./caller.ts";
 export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
 export { changeAutopilot } from "./cluster/autopilot.ts";

@@ -1,2 +1,10 @@
+export * from "./archive/archive-error.ts";
+export { readCatalog, type Catalog } from "./archive/catalog.ts";
+export { latestTimeline, timelineNamed } from "./archive/lineage.ts";
+export { archiveErrorOf, checkSnapshot } from "./archive/read-object.ts";
+export { replay, type Replayed } from "./archive/replay.ts";
+export { prunePlan, type PrunePlan } from "./archive/retention.ts";
+export type { Timeline } from "./archive/timeline.ts";
+export { verifyTimeline } from "./archive/verify.ts";
 export { MemoryStore } from "./store/memory-store.ts";
 export * from "./store/object-store.ts";

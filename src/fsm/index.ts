@@ -86,4 +86,5 @@ export { overallStatus, type ServiceInstance } from "./services/service-row.ts";
 export type { FrozenState } from "./snapshot/freeze-state.ts";
 export { RestoreFailed } from "./snapshot/restore-state.ts";
 export type { FollowedEntry, RowFollower } from "./state/row-follower.ts";
+export { HASH_VERSION } from "./state/row-hash.ts";
 export { prefixEnd } from "./table/byte-keys.ts";

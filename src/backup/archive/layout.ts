@@ -5,6 +5,7 @@ import type { ClusterId, LogIndex } from "../../base/index.ts";
 //   START-CLUSTER-EPOCH-RANDOM/                                 a timeline
 //     snapshots/INDEX-CHAIN-STATEINDEX-TIME[-PARENT].konsul     an ordinary backup
 //     log/INDEX-FIRST-CHAIN-STATEINDEX-TIME[-PARENT].seg        the entries from FIRST to INDEX
+//   indexes/STATEINDEX                                          empty: a restored cluster began to serve at this index
 //
 // INDEX comes first and is padded, so a listing can start after an index.
 
@@ -103,6 +104,16 @@ export function parseObjectName(name: string): ObjectName | undefined {
   const object: ObjectName =
     first === undefined ? { kind: "snapshot", ...end } : { kind: "segment", first: Number(first), ...end };
   return objectName(object) === name ? object : undefined;
+}
+
+export function indexMarkName(stateIndex: LogIndex): string {
+  return `indexes/${padded(stateIndex)}`;
+}
+
+/** Undefined: it is another object. */
+export function parseIndexMark(name: string): LogIndex | undefined {
+  const stateIndex = Number(/^indexes\/(\d{16})$/.exec(name)?.[1]);
+  return Number.isSafeInteger(stateIndex) ? stateIndex : undefined;
 }
 
 function padded(index: LogIndex): string {

@@ -1,0 +1,36 @@
+import type { LogIndex } from "../../base/index.ts";
+
+/** A state that an archive can restore. */
+export interface RestorePoint {
+  readonly timeline: string;
+  readonly stateIndex: LogIndex;
+  /** Unix time in ms. */
+  readonly time: number;
+}
+
+export type ArchiveErrorKind = "empty" | "ambiguous" | "gap" | "fork" | "damaged" | "no-such-point";
+
+/** The archive cannot give the state that was asked for. */
+export class ArchiveError extends Error {
+  override readonly name = "ArchiveError";
+  readonly kind: ArchiveErrorKind;
+  /** The message without the last good point. */
+  readonly problem: string;
+  readonly lastGood: RestorePoint | undefined;
+
+  constructor(kind: ArchiveErrorKind, problem: string, lastGood?: RestorePoint) {
+    super(lastGood === undefined ? problem : `${problem}. ${lastGoodText(lastGood)}`);
+    this.kind = kind;
+    this.problem = problem;
+    this.lastGood = lastGood;
+  }
+}
+
+/** Such as `index 4711 (2026-05-01T20:00:00.000Z)`. Either can be given to `--at`. */
+export function pointText({ stateIndex, time }: Omit<RestorePoint, "timeline">): string {
+  return `index ${stateIndex} (${new Date(time).toISOString()})`;
+}
+
+function lastGoodText(point: RestorePoint): string {
+  return `The last good point is ${pointText(point)}: use --at ${point.stateIndex} --timeline ${point.timeline}`;
+}

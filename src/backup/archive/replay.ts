@@ -1,0 +1,91 @@
+import { writeBackup } from "../../app/index.ts";
+import { VERSION, type ClusterId, type LogIndex } from "../../base/index.ts";
+import type { Erasure } from "../../fsm/index.ts";
+import type { ObjectStore } from "../store/object-store.ts";
+import { ArchiveError, type RestorePoint } from "./archive-error.ts";
+import type { Catalog } from "./catalog.ts";
+import { chooseRange, pointBefore, type ChosenRange, type Wanted } from "./choose-range.ts";
+import { lineageOf } from "./lineage.ts";
+import { archiveErrorOf } from "./read-object.ts";
+import { replayTo } from "./replay-to.ts";
+import type { ArchiveSource } from "./replayer.ts";
+
+export interface ReplayOptions extends Wanted {
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A checked state, in memory. */
+export interface Replayed extends RestorePoint {
+  readonly clusterId: ClusterId;
+  /** The log index. */
+  readonly index: LogIndex;
+  readonly stateHash: string;
+  readonly keys: number;
+  readonly services: number;
+  /** The backup says this index, so that a restore lifts all indexes above what any client has seen. */
+  readonly newestIndex: LogIndex;
+  /** The erasures after the point. A restore brings their values back. */
+  readonly erasedSince: readonly Erasure[];
+  /** Damage that does not affect this state. */
+  readonly warnings: readonly string[];
+  /** The state as an ordinary backup. */
+  backup(): ReadableStream<Uint8Array>;
+}
+
+/** Replays an archive up to a point, and checks all that it reads. @throws ArchiveError, StoreError */
+export async function replay(store: ObjectStore, catalog: Catalog, options: ReplayOptions = {}): Promise<Replayed> {
+  const chosen = chooseRange(catalog, options);
+  const { timeline, range } = chosen;
+  const source = { store, signal: options.signal };
+  const warnings = new Set<string>();
+  // First, so that two states are never in use together.
+  const later = await erasuresAfter(source, catalog, chosen);
+  const onSkipped = (problem: string): void => void warnings.add(`${problem}. An earlier snapshot was used instead`);
+  const { fsm, point } = await replayTo({ ...source, onSkipped }, chosen).catch((cause: unknown) => {
+    const { kind, problem, lastGood } = archiveErrorOf(cause);
+    const isUnreadable = kind === "damaged" && lastGood === undefined;
+    throw isUnreadable ? new ArchiveError(kind, problem, pointBefore(catalog, timeline, range)) : cause;
+  });
+  for (const problem of later.problems) warnings.add(`Keys may have been erased after this point: ${problem}`);
+  const newestIndex = Math.max(catalog.newestIndex, fsm.stateIndex);
+  const { clusterId } = timeline;
+  const header = {
+    clusterId,
+    version: VERSION,
+    takenAt: new Date(point.time).toISOString(),
+    stateIndex: newestIndex,
+    hasCopies: fsm.registry.hasCopies(),
+  };
+  return {
+    ...point,
+    clusterId,
+    index: fsm.appliedIndex,
+    stateHash: fsm.stateHash(),
+    keys: fsm.keyCount(),
+    services: fsm.services.count,
+    newestIndex,
+    erasedSince: later.erasures.filter(({ index }) => index > point.stateIndex),
+    warnings: [...warnings],
+    backup: () => writeBackup(fsm.freeze(), header, { defer: (run) => void setImmediate(run) }),
+  };
+}
+
+/** A state remembers the erasures of its cluster, so this replays the last state of each that comes after the point. */
+async function erasuresAfter(
+  source: ArchiveSource,
+  catalog: Catalog,
+  { timeline, range, at }: ChosenRange,
+): Promise<{ readonly erasures: readonly Erasure[]; readonly problems: readonly string[] }> {
+  const following = catalog.timelines.filter(
+    (other) => other.name >= timeline.name && other.ranges.length > 0 && lineageOf(catalog, other).includes(timeline),
+  );
+  const erasures: Erasure[] = [];
+  const problems: string[] = [];
+  for (const last of new Map(following.map((other) => [other.clusterId, other.ranges.at(-1)])).values()) {
+    if (last === undefined || (last === range && at === undefined)) continue;
+    const replayed = await replayTo(source, { range: last, at: undefined }).catch(archiveErrorOf);
+    if (replayed instanceof ArchiveError) problems.push(replayed.problem);
+    else erasures.push(...replayed.fsm.erasures());
+  }
+  return { erasures, problems };
+}

@@ -1,0 +1,47 @@
+import type { ObjectStore } from "../store/object-store.ts";
+import { ArchiveError, pointText } from "./archive-error.ts";
+import type { Catalog } from "./catalog.ts";
+import { brokenEnd } from "./choose-range.ts";
+import type { SnapshotName } from "./layout.ts";
+import { archiveErrorOf, checkSnapshot, readSegment } from "./read-object.ts";
+import { Replayer } from "./replayer.ts";
+import type { Listed, Range, Timeline } from "./timeline.ts";
+
+/**
+ * Reads every object of a timeline, replays each range from its first snapshot, and compares the state with every hash
+ * on the way. Returns all that is wrong. @throws StoreError
+ */
+export async function verifyTimeline(
+  store: ObjectStore,
+  catalog: Catalog,
+  timeline: Timeline,
+): Promise<readonly ArchiveError[]> {
+  const problems: ArchiveError[] = [];
+  const note = (cause: unknown): undefined => void problems.push(archiveErrorOf(cause));
+  const hashes = new Map<SnapshotName, string>();
+  for (const snapshot of timeline.snapshots) {
+    const hash = await checkSnapshot(store, snapshot).catch(note);
+    if (hash !== undefined) hashes.set(snapshot, hash);
+  }
+  const replayed = new Set<Listed>();
+  for (const range of timeline.ranges) await verifyRange(store, range, { hashes, replayed }).catch(note);
+  for (const segment of timeline.segments) if (!replayed.has(segment)) await readSegment(store, segment).catch(note);
+  for (const { after, before } of timeline.gaps.slice(0, timeline.ranges.slice(1).length))
+    problems.push(new ArchiveError("gap", `Timeline ${timeline.name} has a gap before ${pointText(before)}`, after));
+  const all = [...problems, brokenEnd(catalog, timeline) ?? []].flat();
+  // The segment that ended a replay was read once more.
+  return all.filter(({ problem }, at) => all.findIndex((other) => other.problem === problem) === at);
+}
+
+async function verifyRange(
+  store: ObjectStore,
+  range: Range,
+  { hashes, replayed }: { readonly hashes: ReadonlyMap<SnapshotName, string>; readonly replayed: Set<Listed> },
+): Promise<void> {
+  const base = range.snapshots.find((snapshot) => hashes.has(snapshot));
+  if (base === undefined) return;
+  const replayer = await Replayer.load({ store }, base);
+  for (const [{ index }, hash] of hashes) replayer.expect(index, hash);
+  await replayer.finish(range);
+  for (const segment of range.segments) if (segment.index > base.index) replayed.add(segment);
+}
