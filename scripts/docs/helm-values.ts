@@ -26,8 +26,8 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   "agents.dnsPort": "Host port of a client agent's DNS server.",
   "agents.nodeSelector": "Node selector of the client agents.",
   "agents.tolerations": "Tolerations of the client agents.",
-  "backup.schedule": "Cron schedule of the backups.",
-  "backup.keep": "Number of backups to retain.",
+  "backup.schedule": "Schedule of the CronJob.",
+  "backup.keep": "Number of files that the CronJob retains.",
   "serviceMonitor.interval": "Scrape interval.",
   "prometheusRule.enabled": "Installs the [alerts](metrics.md#alerts) as a PrometheusRule.",
 };

@@ -141,14 +141,35 @@ agents:
 networkPolicy:
   enabled: false
 
-# Saves a backup to a volume on a schedule, and deletes the oldest ones.
 backup:
+  continuous:
+    # Turns on continuous backup, to s3://BUCKET/PREFIX, or to file:///DIRECTORY on one of extraVolumes that all servers share.
+    # Leave it empty if init.secret is from `konsul init --backup`.
+    url: ""
+    # Secret with the file of `konsul backup keygen`. Required with url. Keep a copy outside of the Kubernetes cluster.
+    keySecret: { name: "", key: backup.key }
+    # How far back a restore can go, such as 30d. If empty, 7d.
+    keep: ""
+    # Servers that all start with empty volumes restore the latest backup before they serve requests.
+    restoreOnBootstrap: true
+    s3:
+      # URL of an S3-compatible service. If empty, AWS.
+      endpoint: ""
+      # Region of the bucket.
+      region: ""
+      # Secret with a file that has aws_access_key_id and aws_secret_access_key. A changed file needs no restart.
+      credentialsSecret: { name: "", key: credentials }
+      # Existing service account of the servers, with an AWS role (IRSA or EKS Pod Identity), in place of credentialsSecret.
+      serviceAccountName: ""
+      # Secret with the CA of the endpoint, if that is a private one.
+      caSecret: { name: "", key: ca.crt }
+  # Creates a CronJob that saves an unencrypted backup file to a volume, and deletes the oldest ones. Continuous backup does not need it.
   enabled: false
   schedule: "17 3 * * *"
-  # PersistentVolumeClaim for the backups.
+  # PersistentVolumeClaim for the CronJob's files.
   claim: ""
   keep: 14
-  # Secret with a `cluster:backup` token. Required with acl.enabled.
+  # Secret with a `cluster:backup` token for the CronJob. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
 
 # Creates a ServiceMonitor for the Prometheus operator.

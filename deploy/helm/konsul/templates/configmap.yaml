@@ -57,6 +57,12 @@ data:
   {{- if and (.Values.dns).enabled (hasKey .Values.extraEnvironment "KONSUL_DNS_PORT") }}
   {{- fail "extraEnvironment.KONSUL_DNS_PORT: conflicts with dns.enabled, whose Service expects port 8600" }}
   {{- end }}
+  {{- range $name, $value := include "konsul.backupEnvironment" . | fromYaml }}
+  {{- if hasKey $.Values.extraEnvironment $name }}
+  {{- fail (print "extraEnvironment." $name ": conflicts with backup.continuous, so set only one") }}
+  {{- end }}
+  {{ $name }}: {{ $value | quote }}
+  {{- end }}
   {{- range $name, $value := .Values.extraEnvironment }}
   {{ $name }}: {{ $value | quote }}
   {{- end }}

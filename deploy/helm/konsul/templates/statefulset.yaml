@@ -26,6 +26,9 @@ spec:
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       automountServiceAccountToken: false
+      {{- with ((.Values.backup.continuous).s3).serviceAccountName }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       # The agent would mistake service link variables such as KONSUL_HTTP_PORT for settings.
       enableServiceLinks: false
       {{- with .Values.imagePullSecrets }}
@@ -191,6 +194,11 @@ spec:
           securityContext: *restricted
           volumeMounts:
             {{- include "konsul.mounts" . | nindent 12 }}
+            {{- if include "konsul.backupSources" . }}
+            - name: backup-secrets
+              mountPath: /etc/konsul/backup
+              readOnly: true
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -220,6 +228,12 @@ spec:
         {{- end }}
         {{- if include "konsul.https" . }}
         {{- include "konsul.apiVolume" . | nindent 8 }}
+        {{- end }}
+        {{- with include "konsul.backupSources" . }}
+        - name: backup-secrets
+          projected:
+            defaultMode: 0440
+            sources: {{- . | trim | nindent 14 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
