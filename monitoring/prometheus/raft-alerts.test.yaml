@@ -302,6 +302,154 @@ tests:
       - alertname: KonsulOldBackup
         eval_time: 5m
         exp_alerts: []
+  - name: KonsulOldBackup is silent for an idle cluster with continuous backup
+    interval: 1m
+    input_series:
+      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="a"}', values: '-200000x20' }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: '1x20' }
+    alert_rule_test:
+      - { alertname: KonsulOldBackup, eval_time: 5m, exp_alerts: [] }
+  - name: KonsulBackupLag fires, also while a new leader counts from zero
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: '0+60x10 stale' }
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="b"}', values: '0x11 60+60x10 0x20' }
+    alert_rule_test:
+      - { alertname: KonsulBackupLag, eval_time: 5m, exp_alerts: [] }
+      - alertname: KonsulBackupLag
+        eval_time: 6m
+        exp_alerts: &KonsulBackupLag
+          - exp_labels: { severity: critical, job: konsul }
+            exp_annotations:
+              action: "Run konsul backup status for the cause (docs/continuous-backup.md). Until it is fixed, take backups with konsul snapshot save"
+              summary: "konsul has writes that were not backed up for more than 5 minutes"
+      - alertname: KonsulBackupLag
+        eval_time: 12m
+        exp_alerts: *KonsulBackupLag
+      - alertname: KonsulBackupLag
+        eval_time: 16m
+        exp_alerts: *KonsulBackupLag
+      - alertname: KonsulBackupLag
+        eval_time: 17m
+        exp_alerts: *KonsulBackupLag
+      - { alertname: KonsulBackupLag, eval_time: 31m, exp_alerts: [] }
+  - name: KonsulBackupLag is silent under load, and after a short outage of the store
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: '4x5 60+60x3 4x20' }
+    alert_rule_test:
+      - { alertname: KonsulBackupLag, eval_time: 9m, exp_alerts: [] }
+      - { alertname: KonsulBackupLag, eval_time: 20m, exp_alerts: [] }
+  - name: KonsulBackupFails fires, although no server leads for 10 minutes
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: '1x5 stale' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="b",kind="upload"}', values: '0x6 1x5 0x20' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="c",kind="upload"}', values: '0x13 1x5 0x20' }
+    alert_rule_test:
+      - { alertname: KonsulBackupFails, eval_time: 9m, exp_alerts: [] }
+      - alertname: KonsulBackupFails
+        eval_time: 11m
+        exp_alerts: &KonsulBackupFailsupload
+          - exp_labels: { severity: warning, job: konsul, kind: upload }
+            exp_annotations:
+              action: "Run konsul backup status for the store's error. Check the network, the credentials and the permissions of the server that it names"
+              summary: "The upload step of the continuous backup of konsul keeps failing"
+      - alertname: KonsulBackupFails
+        eval_time: 13m
+        exp_alerts: *KonsulBackupFailsupload
+      - alertname: KonsulBackupFails
+        eval_time: 19m
+        exp_alerts: *KonsulBackupFailsupload
+      - { alertname: KonsulBackupFails, eval_time: 25m, exp_alerts: [] }
+  - name: KonsulBackupFails is silent after a short outage of the store
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: '1x4 0x20' }
+    alert_rule_test:
+      - { alertname: KonsulBackupFails, eval_time: 11m, exp_alerts: [] }
+  - name: KonsulBackupGapOrFork fires, also after the leader that saw it has stopped
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="fork"}', values: '0 1 stale' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="b",kind="fork"}', values: '0x20' }
+    alert_rule_test:
+      - alertname: KonsulBackupGapOrFork
+        eval_time: 1m
+        exp_alerts: &KonsulBackupGapOrForkfork
+          - exp_labels: { severity: critical, job: konsul, kind: fork }
+            exp_annotations:
+              action: "Run konsul backup list and konsul backup verify. After a gap, find what deletes objects, such as a lifecycle rule. After a fork, stop the clone of this cluster that uses the same backup.url"
+              summary: "The backups of konsul have a fork: some points in time cannot be restored"
+      - alertname: KonsulBackupGapOrFork
+        eval_time: 8m
+        exp_alerts: *KonsulBackupGapOrForkfork
+  - name: KonsulBackupGapOrFork is silent for other problems
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="gap"}', values: '0x20' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: '1x20' }
+    alert_rule_test:
+      - { alertname: KonsulBackupGapOrFork, eval_time: 10m, exp_alerts: [] }
+  - name: KonsulBackupRetentionFails fires across a leader change
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="retention"}', values: '1x60 stale' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="b",kind="retention"}', values: '0x65 1x90' }
+    alert_rule_test:
+      - alertname: KonsulBackupRetentionFails
+        eval_time: 125m
+        exp_alerts: &KonsulBackupRetentionFails
+          - exp_labels: { severity: warning, job: konsul }
+            exp_annotations:
+              action: "Run konsul backup status, and allow the servers to delete objects. Uploads continue, but the store grows, and keeps erased values"
+              summary: "Old backups of konsul are not being deleted"
+  - name: KonsulBackupRetentionFails is silent if the next attempt succeeds
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="retention"}', values: '1x60 0x90' }
+    alert_rule_test:
+      - { alertname: KonsulBackupRetentionFails, eval_time: 125m, exp_alerts: [] }
+  - name: KonsulBackupUnchecked fires 3 hours after the last check of a former leader
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_enabled{job="konsul",instance="b"}', values: '1x220' }
+      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="a"}', values: '600x20 stale' }
+      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="b"}', values: '0x220' }
+    alert_rule_test:
+      - { alertname: KonsulBackupUnchecked, eval_time: 3h, exp_alerts: [] }
+      - alertname: KonsulBackupUnchecked
+        eval_time: 210m
+        exp_alerts: &KonsulBackupUnchecked
+          - exp_labels: { severity: warning, job: konsul }
+            exp_annotations:
+              action: "Run konsul backup status. Check that the leader has backup.url, and may list the store"
+              summary: "The backups of konsul were not checked for gaps in the last 3 hours"
+  - name: KonsulBackupUnchecked is silent, as are the others, for an idle cluster
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: '1x300' }
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: '0x300' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: '0x300' }
+      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="a"}', values: '1x59 3600x59 7200x59 10800x59 14400x60' }
+    alert_rule_test:
+      - { alertname: KonsulBackupLag, eval_time: 5h, exp_alerts: [] }
+      - { alertname: KonsulBackupFails, eval_time: 5h, exp_alerts: [] }
+      - { alertname: KonsulBackupGapOrFork, eval_time: 5h, exp_alerts: [] }
+      - { alertname: KonsulBackupRetentionFails, eval_time: 5h, exp_alerts: [] }
+      - { alertname: KonsulBackupUnchecked, eval_time: 5h, exp_alerts: [] }
+  - name: The alerts of continuous backup are silent for a cluster without it
+    interval: 1m
+    input_series:
+      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: '0x300' }
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: '0x300' }
+      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="a"}', values: '0x300' }
+    alert_rule_test:
+      - { alertname: KonsulBackupLag, eval_time: 5h, exp_alerts: [] }
+      - { alertname: KonsulBackupFails, eval_time: 5h, exp_alerts: [] }
+      - { alertname: KonsulBackupGapOrFork, eval_time: 5h, exp_alerts: [] }
+      - { alertname: KonsulBackupRetentionFails, eval_time: 5h, exp_alerts: [] }
+      - { alertname: KonsulBackupUnchecked, eval_time: 5h, exp_alerts: [] }
   - name: KonsulServicesFail fires
     interval: 30s
     input_series:

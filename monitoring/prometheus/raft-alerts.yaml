@@ -88,11 +88,51 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of free disk space for its data directory"
           action: "Free disk space or delete keys. A server with a full disk rejects writes that add data"
       - alert: KonsulOldBackup
-        expr: time() - max by (job) (konsul_last_backup_timestamp_seconds) > 2 * 86400
+        # Continuous backup takes no snapshot of an idle cluster, and has its own alerts.
+        expr: >-
+          time() - max by (job) (konsul_last_backup_timestamp_seconds) > 2 * 86400
+          unless max by (job) (konsul_backup_enabled) == 1
         labels: { severity: warning }
         annotations:
           summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
           action: "Check the job that runs konsul snapshot save"
+      - alert: KonsulBackupLag
+        # A new leader counts from its election, so the range bridges the 5 minutes until it reports the lag itself.
+        expr: max by (job) (max_over_time(konsul_backup_lag_seconds[7m])) > 300
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has writes that were not backed up for more than 5 minutes"
+          action: "Run konsul backup status for the cause (docs/continuous-backup.md). Until it is fixed, take backups with konsul snapshot save"
+      - alert: KonsulBackupFails
+        # The range bridges an election.
+        expr: max by (job, kind) (max_over_time(konsul_backup_problems{kind=~"probe|upload|snapshot|check"}[2m])) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.kind }} step of the continuous backup of {{ $labels.job }} keeps failing"
+          action: "Run konsul backup status for the store's error. Check the network, the credentials and the permissions of the server that it names"
+      - alert: KonsulBackupGapOrFork
+        expr: max by (job, kind) (max_over_time(konsul_backup_problems{kind=~"gap|fork"}[10m])) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The backups of {{ $labels.job }} have a {{ $labels.kind }}: some points in time cannot be restored"
+          action: "Run konsul backup list and konsul backup verify. After a gap, find what deletes objects, such as a lifecycle rule. After a fork, stop the clone of this cluster that uses the same backup.url"
+      - alert: KonsulBackupRetentionFails
+        expr: max by (job) (max_over_time(konsul_backup_problems{kind="retention"}[10m])) == 1
+        for: 2h
+        labels: { severity: warning }
+        annotations:
+          summary: "Old backups of {{ $labels.job }} are not being deleted"
+          action: "Run konsul backup status, and allow the servers to delete objects. Uploads continue, but the store grows, and keeps erased values"
+      - alert: KonsulBackupUnchecked
+        expr: >-
+          time() - max by (job) (max_over_time(konsul_backup_checked_timestamp_seconds[3h])) > 3 * 3600
+          and max by (job) (konsul_backup_enabled) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backups of {{ $labels.job }} were not checked for gaps in the last 3 hours"
+          action: "Run konsul backup status. Check that the leader has backup.url, and may list the store"
       - alert: KonsulServicesFail
         expr: max by (job) (konsul_services_failing) > 0
         for: 5m
