@@ -25,6 +25,7 @@ export * from "./request-body.ts";
 export * from "./retained.ts";
 export * from "./result.ts";
 export * from "./ring.ts";
+export * from "./rough-duration.ts";
 export * from "./shell-word.ts";
 export * from "./spare-writer.ts";
 export * from "./steady-time.ts";

@@ -55,6 +55,8 @@ export interface Attention {
   readonly items: ReadonlyArray<AttentionItem>;
   /** The current incidents. */
   readonly incidents: ReadonlyArray<Incident>;
+  /** Continuous backup, as the leader reports it. */
+  readonly backup?: BackupStatus;
   /** No leader could be reached: this is the local server's view. */
   readonly partial?: boolean;
   /** The name of the datacenter. */
@@ -86,7 +88,7 @@ export interface Attention {
 
 /** A problem that needs an operator. */
 export interface AttentionItem {
-  /** A code, such as `service`, `server_gone`, `machine_silent`, `disk_full` or `certificate_ends`. */
+  /** A code, such as `service`, `server_gone`, `machine_silent`, `disk_full`, `backup_upload` or `certificate_ends`. */
   readonly kind: string;
   /** Its severity. */
   readonly level: "warning" | "critical";
@@ -813,6 +815,8 @@ export interface HistoryErased {
   readonly modify_index: number;
   /** A current value still exists; it was not erased. */
   readonly current: boolean;
+  /** With continuous backup: the store that has the values until they expire, or until `konsul backup prune --before` with `modify_index`. */
+  readonly backup_url?: string;
   /** The IDs of the servers that did not confirm the erasure, and may return the values until they catch up. */
   readonly unconfirmed?: ReadonlyArray<string>;
 }

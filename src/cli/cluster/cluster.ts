@@ -6,6 +6,7 @@ import { UsageError } from "../errors.ts";
 import { paint, paintState } from "../terminal/colours.ts";
 import { fieldTable, plural, printResult, rowsOf, table, text } from "../terminal/output.ts";
 import { watchScreen } from "../terminal/watch-screen.ts";
+import { backupLine } from "./backup-line.ts";
 import { missingVoters } from "./missing-voters.ts";
 import { headline, problems } from "./problems.ts";
 
@@ -51,6 +52,10 @@ function overview(body: Fields, known: Fields): string {
     const why = led === null ? "There is no leader" : "The leader did not respond";
     lines.push(paint("dim", `${why}. This is one server's local view, which is incomplete`));
   }
+  const backup = toFields(body["backup"]);
+  // The age is measured by the servers' clock.
+  const nowMs = typeof known["now"] === "string" ? Date.parse(known["now"]) : Date.now();
+  if ((backup["state"] ?? "off") !== "off") lines.push(backupLine(backup, nowMs));
   lines.push(...problems(known));
   const columns = [
     "id",

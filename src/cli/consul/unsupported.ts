@@ -31,7 +31,7 @@ export const UNSUPPORTED: Readonly<Record<string, string>> = {
   "services export": NO_PEERS,
   "services exported-services": NO_PEERS,
   "tls cert renew": "Create a new certificate with consul tls cert create",
-  "snapshot agent": "Save a backup at fixed times with cron or a systemd timer and konsul snapshot save",
+  "snapshot agent": "Set backup.url on the servers, which then back up continuously",
   "snapshot decode": "Use consul snapshot inspect, or konsul kv export for the keys",
   troubleshoot: "Konsul has no service mesh: konsul health lists the cluster's problems",
 };

@@ -30,7 +30,7 @@ export async function erase(args: ParsedArgs): Promise<number> {
   if (toRecord(response.bytes)["current"] === true)
     notes.push("A current value remains. If it is the secret, overwrite or delete it, then erase again");
   else if (await hasNoChanges(client, scope)) notes.push("No such key exists or is in the history: check the name");
-  const { unconfirmed } = toRecord(response.bytes);
+  const { unconfirmed, backup_url: store, modify_index: index } = toRecord(response.bytes);
   if (Array.isArray(unconfirmed) && unconfirmed.length > 0)
     notes.push(
       printable(
@@ -39,6 +39,12 @@ export async function erase(args: ParsedArgs): Promise<number> {
     );
   if (!isPrefix && name.endsWith("/"))
     notes.push(printable(`The keys under it keep their history: ${commandText(args, "history", { prefix: name })}`));
+  if (typeof store === "string")
+    notes.push(
+      printable(`The backups in ${store} have the values until they expire (backup.keep).`),
+      "To delete them now, with every earlier restore point, run this with the servers' configuration file:",
+      `  konsul backup prune --before ${Number(index)} --config server.yaml`,
+    );
   return printResult(args, response.bytes, { note: notes });
 }
 

@@ -81,6 +81,19 @@ const INCIDENT = object({
 });
 export type Incident = ReturnType<typeof INCIDENT>;
 
+const BACKUP_STATUS = object({
+  state: text,
+  url: nullable(text),
+  waiting_for: nullable(text),
+  index: nullable(number),
+  shipped_at: nullable(text),
+  lag_ms: nullable(number),
+  snapshot_at: nullable(text),
+  checked_at: nullable(text),
+  partial: or(flag, false),
+});
+export type BackupStatus = ReturnType<typeof BACKUP_STATUS>;
+
 const ATTENTION = object({
   cluster: text,
   server: text,
@@ -94,6 +107,8 @@ const ATTENTION = object({
   verdict: VERDICT,
   items: list(ITEM),
   incidents: or(list(INCIDENT), []),
+  /** Undefined: the token lacks `cluster:read`, or the servers are older than 0.5.0. */
+  backup: or(BACKUP_STATUS, undefined),
   /** The number of services in each state. `items` may list fewer. */
   counts: or(object({ down: number, hurt: number }), undefined),
   /** The log index of the last change of each kind, as this server has applied it. */

@@ -10,6 +10,7 @@ import { usePermissions } from "../state/permissions.ts";
 import { bytes, GroupedNumber } from "../text/numbers.tsx";
 import { download } from "../text/download.ts";
 import { at, Time } from "../text/times.tsx";
+import { ContinuousBackup } from "./continuous-backup.tsx";
 import { Restore } from "./restore.tsx";
 
 const CLUSTER = { resource: "cluster", name: "" } as const;
@@ -46,7 +47,7 @@ export function Backups(): JSX.Element {
             {last === undefined
               ? "No backup has been recorded."
               : `The last backup was taken ${at(Date.parse(last.time))}.`}{" "}
-            Konsul does not store backups: the file goes to the client that requests it.
+            The servers keep no copy of a downloaded backup.
           </p>
         </div>
         <Actions
@@ -66,6 +67,7 @@ export function Backups(): JSX.Element {
         </p>
       )}
       {chosen !== undefined && <Restore {...chosen} onClose={() => setChosen(undefined)} />}
+      <ContinuousBackup />
       {data === undefined ? <Placeholder error={error} /> : data.length > 0 && <BackupTable backups={data} />}
     </>
   );

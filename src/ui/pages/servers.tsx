@@ -1,8 +1,9 @@
 import type { JSX } from "preact";
 import type { Server, Servers } from "../api/cluster.ts";
+import { BackupState } from "../components/backup-state.tsx";
 import { Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import { unreachableSince } from "../state/poll.ts";
+import { attention, unreachableSince } from "../state/poll.ts";
 import { bytes, GroupedNumber } from "../text/numbers.tsx";
 import { when, duration, Time } from "../text/times.tsx";
 import { PropertyList } from "../components/property-list.tsx";
@@ -107,6 +108,7 @@ function summary({ day }: Server): string {
 export function ClusterFacts({ data: { facts, servers } }: { readonly data: Servers }): JSX.Element {
   const { keys, state_bytes: state, state_bytes_max: limit, history_since: since, history_bytes: past } = facts;
   const versions = [...new Set(servers.map(({ version }) => version))];
+  const backup = attention.value?.backup;
   const rows: readonly (readonly [string, JSX.Element | string | undefined])[] = [
     ["Keys", keys === null ? undefined : <GroupedNumber of={keys} />],
     ["State size", state === null ? undefined : `${bytes(state)}${limit === null ? "" : ` of ${bytes(limit)}`}`],
@@ -114,7 +116,9 @@ export function ClusterFacts({ data: { facts, servers } }: { readonly data: Serv
       "History",
       since === null || past === null ? "none" : `${duration(serverTime() - Date.parse(since))}, ${bytes(past)}`,
     ],
-    ["Last backup", facts.last_backup === null ? "none" : <Time of={Date.parse(facts.last_backup)} />],
+    backup === undefined || backup.state === "off"
+      ? ["Last backup", facts.last_backup === null ? "none" : <Time of={Date.parse(facts.last_backup)} />]
+      : ["Backup", <BackupState key="backup" of={backup} />],
     ["Version", versions.join(", ")],
   ];
   return (

@@ -62,13 +62,7 @@ export function timeOfDay(ms: number): string {
   return text.includes(":") ? clock(ms, true) : `${text} ${clock(ms)}`;
 }
 
-/** Such as `22 s`, `7 min`, `3 h`, `6 days`. */
-export function duration(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
-  if (seconds < 100) return `${seconds} s`;
-  if (seconds < 6000) return `${Math.round(seconds / 60)} min`;
-  return seconds < 172_800 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`;
-}
+export { roughDuration as duration } from "../../base/rough-duration.ts";
 
 /** With a preposition: "at 02:58", "on 21 Dec". */
 export function at(ms: number): string {

@@ -75,7 +75,7 @@ export function restrictedVerdictOf(
       short: "Leader not responding",
       ...stale,
     };
-  const hidden = "The state of the servers needs cluster:read.";
+  const hidden = "The state of the servers and their backups needs cluster:read.";
   const text = sentences(maintenanceSentence(services), hidden);
   const headline =
     services.names.length === 0

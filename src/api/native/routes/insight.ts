@@ -15,6 +15,8 @@ import { isObject, parseMemberKey } from "../../../base/index.ts";
 import { registryScope, type AclNeed } from "../../../fsm/index.ts";
 import { serverNodeNames } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
+import { withBackupItems } from "../insight/backup-items.ts";
+import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
 import { clusterItems } from "../insight/cluster-items.ts";
 import { incidentFields, iso } from "../insight/incident.ts";
 import { machineItems } from "../insight/machine-items.ts";
@@ -80,11 +82,13 @@ const EXPLAINED_MAX = 10;
 async function attention(context: ServerContext, call: Call): Promise<Response> {
   call.caller.requireTokenOrAnonymousRules();
   const seesCluster = CLUSTER_READ().every((need) => call.caller.may(need));
-  const [remote, findings] = await Promise.all([
+  const [remote, findings, backup] = await Promise.all([
     leaderView(context, call),
     seesCluster ? clusterFindings(context, call) : [],
+    seesCluster ? backupView(context, call, BACKUP_CACHE_MS) : undefined,
   ]);
-  const view = withSecurityItems(remote ?? (await ownView(context, call)), findings);
+  const secured = withSecurityItems(remote ?? (await ownView(context, call)), findings);
+  const view = backup === undefined ? secured : withBackupItems(secured, backup);
   const shortage = seesCluster ? await voterShortage(context, call) : undefined;
   const { fsm } = context.replica;
   return call.respond.json({

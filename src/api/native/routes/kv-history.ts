@@ -147,5 +147,12 @@ export async function eraseHistory(context: ServerContext, call: KeyCall, query:
   const unconfirmed = await others;
   const { kv } = context.replica.fsm;
   const current = isPrefix ? kv.count(key, 1) > 0 : kv.get(key) !== undefined;
-  return call.respond.json({ message: "Erased", key: call.keyText, modify_index: modifyIndex, current, unconfirmed });
+  return call.respond.json({
+    message: "Erased",
+    key: call.keyText,
+    modify_index: modifyIndex,
+    current,
+    unconfirmed,
+    backup_url: context.backup?.status().url,
+  });
 }

@@ -114,6 +114,9 @@ export const HISTORY_ERASED = model("HistoryErased", "with `history`: the past v
   key: string("the key or prefix"),
   modify_index: WRITE_INDEX,
   current: boolean("a current value still exists; it was not erased"),
+  "backup_url?": string(
+    "with continuous backup: the store that has the values until they expire, or until `konsul backup prune --before` with `modify_index`",
+  ),
   "unconfirmed?": array(
     STRING,
     "the IDs of the servers that did not confirm the erasure, and may return the values until they catch up",

@@ -1,3 +1,4 @@
+import { BACKUP_STATUS } from "./backup.ts";
 import { CAUSE_KINDS, CAUSE_NAME, SUSPECT_FIELDS } from "./changes.ts";
 import { CLUSTER_VERSION, FINDING, LAG_ENTRIES, NODE_ID, PARTIAL, PEER_FIELDS, QUORUM_FIELDS } from "./cluster.ts";
 import {
@@ -20,7 +21,9 @@ import { SERVICE_NAME, STATUSES, TIMELINE } from "./services.ts";
 const SINCE = nullable(time("when it began; null: not known"));
 
 const ITEM = model("AttentionItem", "a problem that needs an operator", {
-  kind: string("a code, such as `service`, `server_gone`, `machine_silent`, `disk_full` or `certificate_ends`"),
+  kind: string(
+    "a code, such as `service`, `server_gone`, `machine_silent`, `disk_full`, `backup_upload` or `certificate_ends`",
+  ),
   level: choice(["warning", "critical"], "its severity"),
   subject: object(
     "what it is about",
@@ -88,6 +91,7 @@ export const ATTENTION = model("Attention", "the overall status, and the current
   }),
   items: array(ITEM, "those that put the quorum at risk first, then the other critical ones"),
   incidents: array(INCIDENT, "the current incidents"),
+  "backup?": BACKUP_STATUS,
   ...PARTIAL,
   cluster: string("the name of the datacenter"),
   server: string("the node ID of the server that responded"),

@@ -1,0 +1,21 @@
+import { printable, roughDuration } from "../../base/index.ts";
+import { paint } from "../terminal/colours.ts";
+import { text } from "../terminal/output.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** How far continuous backup has come, from a `BackupStatus`. Its problems are not part of the line. */
+export function backupLine(status: Fields, nowMs: number): string {
+  const { state, index, shipped_at: at, lag_ms: lagMs, waiting_for: waitingFor, partial } = status;
+  if (state === "off") return "Continuous backup is off";
+  if (partial === true) return paint("yellow", "The state of continuous backup is unknown without the leader");
+  if (typeof at !== "string") {
+    if (state === "failing") return paint("red", "Continuous backup is failing");
+    const why = typeof waitingFor === "string" ? `waits for the ${printable(waitingFor)}` : "is starting";
+    return `Continuous backup ${why}`;
+  }
+  const reached = `up to index ${text(index)}, ${roughDuration(nowMs - Date.parse(at))} ago`;
+  if (state === "failing") return `${paint("red", "Continuous backup is failing")}: backed ${reached}`;
+  // An idle cluster uploads nothing, so an old upload is no problem.
+  return `Backed ${reached}${lagMs === 0 ? "; no writes since" : ""}`;
+}
