@@ -1,4 +1,3 @@
-export type { AppliedLog } from "./applied-log.ts";
 export * from "./node-types.ts";
 export * from "./options.ts";
 export * from "./ports.ts";

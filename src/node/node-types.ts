@@ -1,6 +1,13 @@
 import type { BootId, LogIndex, MemberKey, Term } from "../base/index.ts";
-import type { CoreStatus, Entry, MembershipChange, Observation, Refusal, SnapshotMeta } from "../raft/index.ts";
-import type { AppliedLog } from "./applied-log.ts";
+import type {
+  CoreStatus,
+  Entry,
+  EntryPoint,
+  MembershipChange,
+  Observation,
+  Refusal,
+  SnapshotMeta,
+} from "../raft/index.ts";
 import type { ApplyResult } from "./ports.ts";
 
 /** The outcome of a proposal. `unknown` is an outcome of its own, so none is ever guessed. */
@@ -99,6 +106,22 @@ export interface NodeObserver {
   onSnapshotInstalled?(measure: SnapshotMeasure): void;
   /** A proposal had another end. */
   onProposal?(outcome: "refused" | "unknown"): void;
+}
+
+/** The entries that a node has applied. They are committed, so they are the same on all members, and never change. */
+export interface AppliedLog {
+  /** Undefined: the entry is not applied yet, or was compacted. The last compacted entry is still known. */
+  pointAt(index: LogIndex): EntryPoint | undefined;
+  /**
+   * The applied entries of `[from, to)`, at most `bytesMax` but at least one. None: the first is not applied, compacted
+   * or unreadable, or the node does not run. A reader never holds back compaction.
+   */
+  read(
+    range: { readonly from: LogIndex; readonly to: LogIndex; readonly bytesMax: number },
+    done: (entries: readonly Entry[]) => void,
+  ): void;
+  /** The total size of the entries that this process has applied. */
+  bytes(): number;
 }
 
 /**

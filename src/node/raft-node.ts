@@ -9,10 +9,11 @@ import {
   type Timer,
 } from "../base/index.ts";
 import { createCore, type MembershipChange, type RaftEvent } from "../raft/index.ts";
-import { appliedLogOf, type AppliedLog } from "./applied-log.ts";
+import { appliedLogOf } from "./applied-log.ts";
 import { recover, type Recovered } from "./boot.ts";
 import { tooNewFor, versionIn } from "./cluster-version.ts";
 import type {
+  AppliedLog,
   ChangeOutcome,
   NodeCondition,
   NodeObserver,
