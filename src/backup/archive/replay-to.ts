@@ -67,7 +67,11 @@ async function runToTime(replayer: Replayer, range: Range, timeMs: number): Prom
   entries: for await (const batch of replayer.entries(range))
     for (const dated of batch) {
       const { entry, time, setBackFrom = 0 } = dated;
-      if (time !== undefined && time > timeMs) break entries;
+      if (time !== undefined && time > timeMs) {
+        const again = range.segments.findLast((segment) => segment.index > entry.index && segment.time <= timeMs);
+        if (again === undefined || time - again.time <= CLOCK_TOLERANCE_MS) break entries;
+        throw repeatedTime(timeMs, [replayer.point, again]);
+      }
       if (setBackFrom > timeMs) throw repeatedTime(timeMs, [replayer.point]);
       if (time !== undefined) beforeUndated = undefined;
       else if (entry.kind === "command") beforeUndated ??= replayer.point;
