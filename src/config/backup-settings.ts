@@ -48,11 +48,12 @@ export const BACKUP = {
   s3: {
     endpoint: text({
       key: "backup.s3.endpoint",
-      help: "URL of an S3-compatible service, such as https://minio.example.com:9000; unset: AWS",
+      help: "URL of an S3-compatible service, such as https://minio.example.com:9000, with {bucket} in its host for virtual-hosted style; unset: AWS",
     }),
     region: text({
       key: "backup.s3.region",
-      help: "region of the bucket; unset: AWS_REGION, AWS_DEFAULT_REGION or us-east-1",
+      check: (region) => (/^[\w-]{0,64}$/.test(region) ? undefined : "must be the name of a region, such as eu-west-1"),
+      help: "region of the bucket; unset: AWS_REGION, AWS_DEFAULT_REGION or us-east-1, until the service names another",
     }),
     caFile: path({
       key: "backup.s3.ca_file",

@@ -46,3 +46,14 @@ function bucketAt(bucket: string, path: string): Result<BackupLocation, string> 
     return err(`must have a prefix of at most ${PREFIX_BYTES_MAX} bytes`);
   return ok({ kind: "s3", bucket, prefix });
 }
+
+/** In the host of an endpoint, it asks for virtual-hosted-style requests. */
+export const BUCKET_PLACEHOLDER = "{bucket}";
+
+/** Completes "backup.s3.endpoint …", and does not repeat the URL either. */
+export function endpointProblem(endpoint: string): string | undefined {
+  if (/[@?#]/.test(endpoint)) return "must not contain credentials, ? or #";
+  const url = /^https?:\/\//i.test(endpoint) ? URL.parse(endpoint.replace(BUCKET_PLACEHOLDER, "bucket")) : null;
+  if (url === null || /[{}]/.test(url.host)) return "must be a URL such as https://minio.example.com:9000";
+  return url.pathname === "/" ? undefined : "must have no path: the bucket and the prefix belong in backup.url";
+}

@@ -25,6 +25,7 @@ export function settingFindings(config: Config, isDev: boolean): readonly Findin
     ...(config.isClient ? clientAclFindings(config) : aclFindings(config, isDev)),
     ...(config.autoTls.isEnabled ? autoTlsFindings(config) : []),
     ...scriptFindings(config),
+    ...backupFindings(config),
     ...withoutEffect(
       "no_audit_log",
       { "audit.max_bytes": !config.isAudited && config.writtenKeys.includes("audit.max_bytes") },
@@ -196,5 +197,21 @@ function* scriptFindings({ checks, acl, hosts, isClient }: Config): Generator<Fi
     const message =
       "lets anyone who reaches the API run commands here. Use checks.commands, or ACLs that deny by default";
     yield { code: "open_scripts", setting: "checks.scripts", message };
+  }
+}
+
+function* backupFindings({ backup, writtenKeys }: Config): Generator<Finding> {
+  const writtenIn = (section: string): Readonly<Record<string, boolean>> =>
+    Object.fromEntries(writtenKeys.map((key) => [key, key.startsWith(section) && key !== "backup.url"]));
+  if (backup.url === "") {
+    yield* withoutEffect("unused_backup_setting", writtenIn("backup."), "without backup.url: nothing is backed up");
+    return;
+  }
+  if (!/^s3:/i.test(backup.url))
+    yield* withoutEffect("unused_backup_setting", writtenIn("backup.s3."), "while backup.url is a directory");
+  if (!backup.isEncrypted) {
+    const message =
+      "is false, so whoever can read or write the backups can read or forge all data. Set backup.key_file";
+    yield { code: "unencrypted_backup", setting: "backup.encrypt", message };
   }
 }

@@ -1,5 +1,6 @@
 export { isCertificateName } from "./auto-tls-settings.ts";
-export { parseBackupUrl, type BackupLocation } from "./backup-url.ts";
+export { readBackupKeys, type BackupKeys } from "./backup-keys.ts";
+export { BUCKET_PLACEHOLDER, parseBackupUrl, type BackupLocation } from "./backup-url.ts";
 export { setOwnAddress, type Config, type TlsPaths } from "./config.ts";
 export { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts";
 export { parseJoinSource, withoutArguments, type JoinSource } from "./join-source.ts";
@@ -9,6 +10,7 @@ export { certificatesIn, readCertificates, readPrivateKey } from "./pem-file.ts"
 export { parseDuration } from "./quantities.ts";
 export { redact } from "./redact.ts";
 export { applyReload, reloadProblem } from "./reload.ts";
+export { readS3Credentials, type S3Credentials } from "./s3-credentials.ts";
 export { flagOf, variableOf, type ConfigError, type Setting } from "./setting.ts";
 export { settingsBySection } from "./sections.ts";
 export { SETTINGS } from "./settings.ts";

@@ -195,6 +195,8 @@ const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> 
   "raft.bootstrap_expect": { KONSUL_RAFT_JOIN_ADDRESSES: "a:1,b:1,c:1" },
   client: { KONSUL_RAFT_JOIN_ADDRESSES: "a:1" },
   "acl.initial_policies": { KONSUL_ACL_INITIAL_MANAGEMENT_TOKEN: "a" },
+  "backup.url": { KONSUL_BACKUP_ENCRYPT: "false" },
+  "backup.restore_on_bootstrap": { KONSUL_BACKUP_URL: "file:///a", KONSUL_BACKUP_ENCRYPT: "false" },
   "machine.leave": OF_CLIENT,
   "machine.services": OF_CLIENT,
   "raft.tls.enabled": prefixed("KONSUL_RAFT_TLS"),

@@ -11,13 +11,13 @@ export interface NamedFile {
   readonly hasSecret: boolean;
 }
 
-/** A field with a secret, in YAML, JSON or HCL: a token, Consul's block of them, or its gossip key. */
+/** A field with a secret, in YAML, JSON or HCL: a token, Consul's block of them, its gossip key, or a backup key. */
 const SECRET_FIELD =
-  /(?:^|[\s{,".])(?:token|(?:join_)?tokens|encrypt|ca_key|initial_management_token|acl_\w*token)"?[ \t]*(?:\{|[:=](?![ \t]*(?:""|\[\]|null)))/i;
+  /(?:^|[\s{,".])(?:token|(?:join_)?tokens|encrypt|ca_key|initial_management_token|acl_\w*token)"?[ \t]*(?:\{|[:=](?![ \t]*(?:""|\[\]|null|["']?(?:true|false|yes|no|on|off)(?![\w+/=-]))))|AGE-SECRET-KEY-/i;
 
 /** All files that an agent with this configuration reads, which may not exist. `configFiles`: those it came from. */
 export function namedFiles(config: Config, configFiles: readonly string[]): readonly NamedFile[] {
-  const { tls, raft, agents, acl, etcd, machine } = config;
+  const { tls, raft, agents, acl, etcd, machine, backup } = config;
   return [
     ...configFiles.map((path) => withText("The configuration", path)),
     ...Object.entries({ tls, "raft.tls": raft.tls })
@@ -32,8 +32,11 @@ export function namedFiles(config: Config, configFiles: readonly string[]): read
       ["raft.join_token_file", raft.joinTokenFile],
       ["agents.join_token_file", agents.joinTokenFile],
       ["acl.initial_management_token_file", acl.initialManagementTokenFile],
+      ["backup.key_file", backup.keyFile],
+      ["backup.s3.credentials_file", backup.s3.credentialsFile],
       ...Object.values(etcd.certificateTokenFiles).map((path) => ["etcd.certificate_tokens", path] as const),
     ),
+    ...named(false, ["backup.s3.ca_file", backup.s3.caFile]),
     ...machine.services.flatMap(filesAt).map((path) => withText("machine.services", path)),
   ];
 }

@@ -1,4 +1,5 @@
 import { isObject } from "../base/index.ts";
+import { readBackupKeys } from "./backup-keys.ts";
 import { tokensOf } from "./findings.ts";
 import { pki } from "./lazy-pki.ts";
 import type { Config } from "./config.ts";
@@ -16,11 +17,20 @@ export function reloadProblem(running: Config, next: Config): string | undefined
   if (running.autoTls.isEnabled !== next.autoTls.isEnabled) return "turning auto_tls on or off needs a restart";
   if (running.isClient && running.autoTls.isEnabled && ownCertificates(running) !== ownCertificates(next))
     return "changing between a client agent's own certificate and an automatic one needs a restart";
+  if (losesBackupKey(running.backup, next.backup))
+    return "it lacks the key of the latest backups, which could no longer be restored. Keep that key after the new one, or restart";
   if (running.autoTls.caKey === "") return undefined;
   const areDisjoint = (of: (config: Config) => readonly string[]): boolean =>
     of(running).length > 0 && !of(next).some((one) => of(running).includes(one));
   if (!areDisjoint(fingerprintsOf) && !areDisjoint(({ raft }) => tokensOf(raft))) return undefined;
   return "it shares no CA or no join token with the running one, which would cut this server off. In a rotation, server-transition.yaml comes first";
+}
+
+function losesBackupKey(running: Config["backup"], next: Config["backup"]): boolean {
+  if (running.url === "") return false;
+  const before = readBackupKeys(running);
+  const after = readBackupKeys(next);
+  return before.ok && !(after.ok && after.value.includes(before.value[0]));
 }
 
 function ownCertificates({ tls, raft }: Config): string {

@@ -9,6 +9,7 @@ import { withoutPassword } from "./redact.ts";
 import type { ConfigError } from "./setting.ts";
 import { readSingleToken, whyUnreadable, readTokenFile } from "./text-file.ts";
 import { automaticFiles, checkAutoTls } from "./validate-auto-tls.ts";
+import { checkBackup } from "./validate-backup.ts";
 
 /** At a lower rate, a follower would need the next snapshot before it has received this one. */
 const RATE_MIN = 16 * 1024;
@@ -56,7 +57,9 @@ export function validateConfig(
   checkInitialAcl(config, report);
   checkAudit(config, report);
   // A file may be validated on a machine that does not have the tokens, or by a user who may not read them.
-  checkTokenFiles(config, report, (path) => path !== "" && (!isFileOnly || whyUnreadable(path) === undefined));
+  const isChecked = (path: string): boolean => path !== "" && (!isFileOnly || whyUnreadable(path) === undefined);
+  checkTokenFiles(config, report, isChecked);
+  checkBackup(config, report, isChecked);
   if (config.tracing.isEnabled) checkTracing(config, report);
   if (!config.isClient) checkNoClient(rawValues, report);
   if (config.isClient) checkClient(config, rawValues, report, isFileOnly || arePeersDiscovered);
@@ -235,7 +238,7 @@ function checkClient(
   mayLackServers: boolean,
 ): void {
   for (const key of rawValues.keys())
-    if (SERVER_ONLY.has(key) || key.startsWith("agents."))
+    if (SERVER_ONLY.has(key) || key.startsWith("agents.") || key.startsWith("backup."))
       report(key, "applies only to servers, but client is set: remove one of the two", ["client"]);
   if (raft.joinAddresses.length === 0 && !mayLackServers)
     report("client", "needs the servers' addresses: set raft.join_addresses (--join)", ["raft.join_addresses"]);

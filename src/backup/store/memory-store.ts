@@ -1,7 +1,8 @@
+import { bytesOf } from "./chunks.ts";
 import {
   byName,
-  bytesOf,
-  StoreError,
+  checkName,
+  storeError,
   type ListOptions,
   type ObjectBody,
   type ObjectStore,
@@ -13,16 +14,14 @@ export class MemoryStore implements ObjectStore {
   readonly objects = new Map<string, Uint8Array>();
 
   async put(name: string, body: ObjectBody, signal?: AbortSignal): Promise<void> {
-    signal?.throwIfAborted();
-    const bytes = await bytesOf(body);
-    signal?.throwIfAborted();
-    this.objects.set(name, bytes);
+    checkName("put", name);
+    this.objects.set(name, await bytesOf(body, signal));
   }
 
   async *get(name: string, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
     signal?.throwIfAborted();
     const bytes = this.objects.get(name);
-    if (bytes === undefined) throw new StoreError("get", "not-found", `Cannot read ${name}: there is no such object`);
+    if (bytes === undefined) throw storeError({ operation: "get", target: name }, "not-found", "it does not exist");
     yield Uint8Array.from(bytes);
   }
 

@@ -67,12 +67,21 @@ export function byName(a: StoredObject, b: StoredObject): number {
   return a.name < b.name ? -1 : Number(a.name > b.name);
 }
 
-export async function* chunksOf(body: ObjectBody): AsyncGenerator<Uint8Array> {
-  if (body instanceof Uint8Array) yield body;
-  else yield* body;
+const VERBS: Readonly<Record<StoreOperation, string>> = { put: "write", get: "read", list: "list", delete: "delete" };
+
+/** What a call does, and to which name or URL. */
+export interface Attempt {
+  readonly operation: StoreOperation;
+  readonly target: string;
 }
 
-/** A whole body in memory, such as the result of `get`. */
-export async function bytesOf(body: ObjectBody): Promise<Uint8Array> {
-  return Buffer.concat(await Array.fromAsync(chunksOf(body)));
+export function storeError({ operation, target }: Attempt, kind: StoreErrorKind, why: string): StoreError {
+  return new StoreError(operation, kind, `Cannot ${VERBS[operation]} ${target}: ${why}`);
+}
+
+/** Rejects a name that a path or URL would resolve to another object, and the names of hidden files. */
+export function checkName(operation: StoreOperation, name: string): void {
+  const parts = name.split("/").slice(0, operation === "list" ? -1 : undefined);
+  if (parts.some((part) => part === "" || part.startsWith(".")))
+    throw storeError({ operation, target: JSON.stringify(name) }, "other", "the name is invalid");
 }

@@ -1,0 +1,51 @@
+import type { Result } from "../base/index.ts";
+import { readBackupKeys } from "./backup-keys.ts";
+import { endpointProblem, parseBackupUrl } from "./backup-url.ts";
+import type { Config } from "./config.ts";
+import { readCertificates } from "./pem-file.ts";
+import { readS3Credentials } from "./s3-credentials.ts";
+
+type Report = (key: string, message: string, related?: readonly string[]) => void;
+
+/** Its errors show neither URL, as one may contain a password. `isChecked`: whether to load a file. */
+export function checkBackup({ backup, isClient }: Config, report: Report, isChecked: (path: string) => boolean): void {
+  if (isClient) return;
+  if (backup.url === "") {
+    // The other settings only lack an effect. With this one, new servers would serve an empty store.
+    if (backup.isRestoredOnBootstrap) report("backup.restore_on_bootstrap", "needs backup.url", ["backup.url"]);
+    return;
+  }
+  const location = parseBackupUrl(backup.url);
+  if (!location.ok) report("backup.url", location.error);
+  checkKeys(backup, report, isChecked);
+  if (location.ok && location.value.kind === "s3") checkS3(backup.s3, report, isChecked);
+}
+
+function checkKeys(backup: Config["backup"], report: Report, isChecked: (path: string) => boolean): void {
+  const { keys, keyFile, isEncrypted } = backup;
+  const related = ["backup.key", "backup.key_file", "backup.encrypt"];
+  const key = keyFile === "" ? "backup.key" : "backup.key_file";
+  if (keyFile === "" && keys.length === 0) {
+    const message = "needs a key: set backup.key_file to a file of konsul backup keygen, or backup.encrypt to false";
+    if (isEncrypted) report("backup.url", message, related);
+  } else if (!isEncrypted) report("backup.encrypt", `is false, but ${key} is set: remove one of the two`, related);
+  else if (keyFile !== "" && keys.length > 0) report(key, "conflicts with backup.key: remove one of the two");
+  else if (keyFile === "" || isChecked(keyFile)) reportFailure(report, key, readBackupKeys(backup));
+}
+
+function checkS3(s3: Config["backup"]["s3"], report: Report, isChecked: (path: string) => boolean): void {
+  const { endpoint, caFile, credentialsFile, credentials } = s3;
+  const problem = endpoint === "" ? undefined : endpointProblem(endpoint);
+  if (problem !== undefined) report("backup.s3.endpoint", problem);
+  if (caFile !== "" && /^http:/i.test(endpoint))
+    report("backup.s3.ca_file", "has no effect, because backup.s3.endpoint is plain HTTP: use https://, or remove it");
+  else if (isChecked(caFile)) reportFailure(report, "backup.s3.ca_file", readCertificates(caFile));
+  if (credentialsFile !== "" && credentials === "aws")
+    report("backup.s3.credentials_file", "conflicts with backup.s3.credentials: aws: remove one of the two");
+  else if (isChecked(credentialsFile))
+    reportFailure(report, "backup.s3.credentials_file", readS3Credentials(credentialsFile, {}));
+}
+
+function reportFailure(report: Report, key: string, loaded: Result<unknown, string>): void {
+  if (!loaded.ok) report(key, loaded.error);
+}
