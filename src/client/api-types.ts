@@ -230,6 +230,8 @@ export interface BackupStatus {
   readonly timeline: string | null;
   /** The index of the newest state that can be restored. */
   readonly index: number | null;
+  /** The index of the current state. */
+  readonly state_index?: number;
   /** When that state was uploaded. */
   readonly shipped_at: string | null;
   /** The age of the oldest write that is not in the store; 0: there is none. */

@@ -1,7 +1,7 @@
 import { printable } from "../../base/index.ts";
 import { listIn, toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
-import { UsageError } from "../errors.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
 import { plural, text } from "../terminal/output.ts";
 import { missingVoters } from "./missing-voters.ts";
 
@@ -33,6 +33,7 @@ export function conditionsOf(args: ParsedArgs): readonly Condition[] {
     ...(machines === undefined ? [] : [machinesConnected(machines)]),
     ...args.all("machine").map(machineConnected),
     ...args.all("service").map((name) => servicePasses(name, instances ?? 1)),
+    ...(args.has("backup") ? [backedUp()] : []),
   ];
   return [READY, ...(named.length > 0 || args.has("ready") ? named : [HEALTHY])];
 }
@@ -115,4 +116,24 @@ function servicePasses(name: string, count: number): Condition {
     return { isMet: length >= count, text: `${name} has ${plural(length, "passing instance")}` };
   };
   return { path: `/services/${encodeURIComponent(name)}?passing`, alsoJudges: 404, judge };
+}
+
+/** Later writes do not count, or the wait would never end on a busy cluster. */
+function backedUp(): Condition {
+  let target: unknown;
+  const judge = (status: Fields): Finding => {
+    const { state, index, snapshot_due: isSnapshotDue, partial } = status;
+    if (partial === true) return { isMet: false, text: "The leader does not report the state of the backup" };
+    if (state === "off") throw new CommandFailed("Continuous backup is off: set backup.url on all servers");
+    target ??= status["state_index"];
+    const problems = listIn(status, "problems").map(({ message }) => printable(text(message)));
+    const isShipped = typeof index === "number" && index >= Number(target);
+    const sentences = [
+      typeof index === "number" ? `Backed up to index ${index}` : "The leader has backed up nothing yet",
+      ...(isSnapshotDue === true ? ["A snapshot is due"] : []),
+      ...new Set(problems),
+    ];
+    return { isMet: isShipped && isSnapshotDue !== true, text: sentences.join(". ") };
+  };
+  return { path: "/backup/status", judge };
 }

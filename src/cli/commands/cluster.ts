@@ -37,6 +37,7 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
       { name: "machine", value: "NAME", help: "this client agent is connected", isRepeatable: true },
       { name: "service", value: "NAME", help: "this service has a passing instance", isRepeatable: true },
       { name: "instances", value: "N", help: "with --service: at least N passing instances (default: 1)" },
+      { name: "backup", help: "continuous backup has stored all earlier writes, and a snapshot after any erasure" },
       { name: "timeout", value: "DURATION", help: "maximum time to wait; 0s checks once (default: 2m)" },
     ],
     note: "Every condition includes --ready, so the agent need not be running yet. Exits with 0 when the conditions hold, and with 1 at the timeout or as soon as the token is denied.",

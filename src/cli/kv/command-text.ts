@@ -4,15 +4,9 @@ import { AGENT_FLAGS, type ParsedArgs } from "../command.ts";
 /** The keys that a command applies to. */
 export type Scope = { readonly key: string } | { readonly prefix: string };
 
-/**
- * A `konsul kv` command for the user to copy. It goes to the same agent as `args`; `--token` is left out, as it is a
- * secret.
- */
+/** A `konsul kv` command for the user to copy. */
 export function commandText(args: ParsedArgs, verb: string, scope: Scope, flags: readonly string[] = []): string {
-  const connection = AGENT_FLAGS.flatMap(({ name }) => {
-    const value = name === "token" ? undefined : args.one(name);
-    return value === undefined ? [] : [`--${name}`, shellWord(value)];
-  });
+  const connection = connectionWords(args);
   const name = "key" in scope ? scope.key : scope.prefix;
   const isFlagLike = name.startsWith("-");
   const words =
@@ -22,4 +16,12 @@ export function commandText(args: ParsedArgs, verb: string, scope: Scope, flags:
         ? [...flags, ...connection, "--", shellWord(name)]
         : [shellWord(name), ...flags, ...connection];
   return `konsul kv ${verb} ${words.join(" ")}`;
+}
+
+/** The flags that send another command to the same agent as `args`. `--token` is left out, as it is a secret. */
+export function connectionWords(args: ParsedArgs): readonly string[] {
+  return AGENT_FLAGS.flatMap(({ name }) => {
+    const value = name === "token" ? undefined : args.one(name);
+    return value === undefined ? [] : [`--${name}`, shellWord(value)];
+  });
 }

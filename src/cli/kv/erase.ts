@@ -5,7 +5,7 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { printResult } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
-import { commandText, type Scope } from "./command-text.ts";
+import { commandText, connectionWords, type Scope } from "./command-text.ts";
 import { pathOf, scopeOf } from "./keys.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
 
@@ -42,8 +42,9 @@ export async function erase(args: ParsedArgs): Promise<number> {
   if (typeof store === "string")
     notes.push(
       printable(`The backups in ${store} have the values until they expire (backup.keep).`),
-      "To delete them now, with every earlier restore point, run this with the servers' configuration file:",
-      `  konsul backup prune --before ${Number(index)} --config server.yaml`,
+      "To delete them now, with every earlier restore point, run these with the servers' configuration file:",
+      ["  konsul cluster wait --backup", ...connectionWords(args)].join(" "),
+      `  konsul backup prune --before ${Number(index)} --config server.yaml --yes`,
     );
   return printResult(args, response.bytes, { note: notes });
 }

@@ -17,7 +17,8 @@ export const BACKUP_CACHE_MS = 2000;
 const TIMEOUT_MS = 500;
 
 export function ownBackupView({ backup, replica }: ServerContext): Fields {
-  return backupStatusFields(backup?.status(), parseMemberKey(replica.status().self).id);
+  const fields = backupStatusFields(backup?.status(), parseMemberKey(replica.status().self).id);
+  return backup === undefined ? fields : { ...fields, state_index: replica.fsm.stateIndex };
 }
 
 /**

@@ -65,6 +65,7 @@ export const BACKUP_STATUS = model("BackupStatus", "continuous backup, as the le
   ),
   timeline: nullable(string("the timeline that the leader writes")),
   index: nullable(integer("the index of the newest state that can be restored")),
+  "state_index?": integer("the index of the current state"),
   shipped_at: nullable(time("when that state was uploaded")),
   lag_ms: nullable(integer("the age of the oldest write that is not in the store; 0: there is none")),
   snapshot_at: nullable(time("when the timeline's newest snapshot was taken")),
