@@ -123,7 +123,10 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "acl policy get": { lines: ["konsul acl policy get web"] },
   "acl policy delete": { lines: ["konsul acl policy delete web"] },
   init: {
-    lines: ["konsul init --servers 10.0.1.10,10.0.1.11,10.0.1.12 --load-balancer konsul.example.com --out prod"],
+    lines: [
+      "konsul init --servers 10.0.1.10,10.0.1.11,10.0.1.12 --load-balancer konsul.example.com --out prod",
+      "konsul init --servers 10.0.2.10 --backup s3://bucket/konsul/test --out test",
+    ],
   },
   "tls rotate": { lines: ["konsul tls rotate prod --out prod-2"] },
   "tls ca create": { lines: ["konsul tls ca create"] },

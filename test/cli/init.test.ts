@@ -47,6 +47,24 @@ test("admin.env sets the addresses, the CA and a token that no other file has", 
   expect(read("prod/server.yaml") + read("prod/client.yaml")).not.toContain(token);
 });
 
+test.each(["s3://bucket/konsul prod/", "file:///mnt/backup"])(
+  "--backup %s gives only the servers a key, which a rotation keeps",
+  async (url) => {
+    const { run, read, write } = await initialized("--servers", SERVERS, "--backup", url);
+    expect(read("prod/client.yaml") + read("prod/admin.env")).not.toMatch(/backup|AGE-/i);
+    // The comments are settings that the user enables.
+    write("prod/server.yaml", read("prod/server.yaml").replace("# s3.endpoint", "s3.endpoint"));
+    const { code, out, problems } = await run("config", "validate", "prod/server.yaml");
+    expect([code, out + problems]).toEqual([0, expect.not.stringMatching(/warn|insecure|AGE-/i)]);
+    const { backup } = configOf(read("prod/server.yaml"));
+    expect(backup).toMatchObject({ url, isRestoredOnBootstrap: true, keys: [expect.stringMatching(/^AGE-SECRET/)] });
+    expect(backup.s3.endpoint !== "").toBe(url.startsWith("s3"));
+    await run("tls", "rotate", "prod", "--out", "next");
+    for (const name of ["server", "server-transition"])
+      expect(configOf(read(`next/${name}.yaml`)).backup).toEqual(backup);
+  },
+);
+
 test("one existing file stops the command, which then leaves nothing behind", async () => {
   const cwd = temporaryFolder();
   writeFileSync(join(cwd, "admin.env"), "mine");
@@ -63,6 +81,8 @@ test.each([
   [["--servers", "https://a"], "without a scheme or port"],
   [["--servers", "10.0.1"], '"10.0.1" is neither'],
   [["--servers", "0.0.0.0"], "is not one host"],
+  [["--servers", "a", "--backup", "/mnt/backup"], "put file:// before the path"],
+  [["--servers", "a", "--backup", ""], "--backup "],
   [["--servers", "a", "--load-balancer", "$(id)"], "--load-balancer takes"],
 ])("init %j is rejected", async (flags, cause) => {
   const cwd = temporaryFolder();

@@ -47,6 +47,11 @@ export const LOCAL_COMMANDS: readonly Command[] = [
         help: "further names or addresses by which clients reach the servers",
         isRepeatable: true,
       },
+      {
+        name: "backup",
+        value: "URL",
+        help: "back up continuously to s3://BUCKET/PREFIX or file:///DIRECTORY, with a new key in server.yaml",
+      },
       { name: "out", value: "DIR", help: "directory for the three files (default: the current one)" },
       JSON_FLAG,
     ],
@@ -60,7 +65,7 @@ export const LOCAL_COMMANDS: readonly Command[] = [
       { name: "keep-ca", help: "replace only the join tokens" },
       JSON_FLAG,
     ],
-    note: "It changes no running agent. Your other settings and the management token stay.",
+    note: "It changes no running agent. Your other settings, the backup key and the management token stay.",
     load: async () => (await import("../init/rotate.ts")).rotate,
   }),
   command("tls ca create", "Create a certificate authority (CA) for a cluster", {

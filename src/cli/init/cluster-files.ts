@@ -14,6 +14,13 @@ export interface ClusterPlan {
   readonly clientToken: string;
   readonly managementToken: string;
   readonly managementTokenHash: string;
+  readonly backup: BackupPlan | undefined;
+}
+
+export interface BackupPlan {
+  readonly url: string;
+  readonly key: string;
+  readonly isDirectory: boolean;
 }
 
 const [API_PORT, PEER_PORT] = [8888, 7000];
@@ -59,7 +66,7 @@ ${DNS}
 audit:
   # audit.log in the data directory.
   enabled: true
-
+${plan.backup === undefined ? "" : backupSection(plan.backup)}
 # Servers issue and renew their own certificates and the client agents' with this CA, which does not expire.
 auto_tls:
   # Further names in each server's certificate, such as a load balancer's.
@@ -121,6 +128,29 @@ const DNS = `dns:
   # DNS on port 8600 resolves every service for whoever reaches it. The HTTP API shows nothing without a token.
   permissions: all
   host: 127.0.0.1`;
+
+const S3_ACCESS = `  # Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, unless you choose one of these:
+  # s3.credentials_file: /etc/konsul/s3-credentials
+  # s3.credentials: aws
+  # The bucket's region, and the address of a service other than AWS:
+  # s3.region: us-east-1
+  # s3.endpoint: https://minio.example.com:9000`;
+
+const DIRECTORY_ACCESS = `  # The directory must exist and be shared by all servers. Use one below the mount point, which also exists unmounted.
+  # With systemd, add it to the unit's ReadWritePaths.`;
+
+function backupSection({ url, key, isDirectory }: BackupPlan): string {
+  return `
+# The leader ships every write to this store within seconds, encrypted.
+backup:
+  url: ${JSON.stringify(url)}
+${isDirectory ? DIRECTORY_ACCESS : S3_ACCESS}
+  # Servers that all start with this file and empty disks come back with the data.
+  restore_on_bootstrap: true
+  # No backup can be read without this key. Keep a copy of this file off the servers.
+  key: ${listOf([key])}
+`;
+}
 
 function joinAddresses({ servers }: ClusterPlan): string {
   return listOf(servers.map((host) => hostPort(host, PEER_PORT)));

@@ -2,12 +2,12 @@ import { isIP } from "node:net";
 import { join } from "node:path";
 import { initialTokenHashOf } from "../../app/index.ts";
 import { shellWord } from "../../base/index.ts";
-import { isCertificateName } from "../../config/index.ts";
+import { isCertificateName, parseBackupUrl } from "../../config/index.ts";
 import { createAuthority } from "../../pki/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { adminFile, clientFile, newJoinToken, serverFile, type ClusterPlan } from "./cluster-files.ts";
+import { adminFile, clientFile, newJoinToken, serverFile, type BackupPlan, type ClusterPlan } from "./cluster-files.ts";
 import { writePrivateFiles } from "./write-files.ts";
 
 const SIZES: ReadonlySet<number> = new Set([1, 3, 5, 7]);
@@ -15,6 +15,7 @@ const SIZES: ReadonlySet<number> = new Set([1, 3, 5, 7]);
 export async function init(args: ParsedArgs): Promise<number> {
   const servers = serversOf(args);
   const loadBalancers = hostsOf(args, "load-balancer");
+  const backup = await backupOf(args);
   const directory = args.one("out") ?? ".";
   const { root, key } = await createAuthority();
   const managementToken = crypto.randomUUID();
@@ -27,6 +28,7 @@ export async function init(args: ParsedArgs): Promise<number> {
     clientToken: newJoinToken(),
     managementToken,
     managementTokenHash: initialTokenHashOf(managementToken),
+    backup,
   };
   const texts = { "server.yaml": serverFile(plan), "client.yaml": clientFile(plan), "admin.env": adminFile(plan) };
   writePrivateFiles(args, directory, texts);
@@ -35,7 +37,27 @@ export async function init(args: ParsedArgs): Promise<number> {
   say.info(`On every server:           konsul agent --config ${pathOf("server.yaml")}`);
   say.info(`On every application host: konsul agent --config ${pathOf("client.yaml")}`);
   say.info(`Then, here:                . ${pathOf("admin.env")} && konsul cluster status`);
+  if (backup !== undefined) explainBackup(backup, pathOf("server.yaml"));
   return 0;
+}
+
+async function backupOf(args: ParsedArgs): Promise<BackupPlan | undefined> {
+  const url = args.one("backup")?.trim();
+  if (url === undefined) return undefined;
+  const location = parseBackupUrl(url);
+  if (!location.ok) throw new UsageError(`--backup ${location.error}`);
+  const { generateKey } = await import("../../backup/index.ts");
+  return { url, key: await generateKey(), isDirectory: location.value.kind === "directory" };
+}
+
+function explainBackup({ isDirectory }: BackupPlan, serverPath: string): void {
+  say.info(`To list the backups:       konsul backup list --config ${serverPath}`);
+  say.info(
+    isDirectory
+      ? "First mount the backup directory on every server. With systemd, add it to the unit's ReadWritePaths"
+      : `First set the S3 credentials, region and endpoint: see the comments under backup in ${serverPath}`,
+  );
+  say.info(`Keep a copy of ${serverPath} off the servers: no backup can be restored without its key`);
 }
 
 function serversOf(args: ParsedArgs): readonly string[] {
