@@ -1,5 +1,6 @@
 import { command, type Command } from "./command.ts";
 import { ACL_COMMANDS } from "./commands/acl.ts";
+import { BACKUP_COMMANDS } from "./commands/backup.ts";
 import { CLUSTER_COMMANDS } from "./commands/cluster.ts";
 import { KV_COMMANDS } from "./commands/kv.ts";
 import { AGENT, LOCAL_COMMANDS } from "./commands/local.ts";
@@ -16,6 +17,7 @@ export const COMMANDS: readonly Command[] = [
   ...CLUSTER_COMMANDS,
   ...MACHINE_COMMANDS,
   ...OPERATIONS_COMMANDS,
+  ...BACKUP_COMMANDS,
   ...ACL_COMMANDS,
   ...LOCAL_COMMANDS,
   // Defined here because its handler needs this list.
@@ -39,6 +41,7 @@ export const GROUPS: ReadonlyMap<string, string> = new Map([
   ["cluster autopilot", "Configure automatic promotion and removal of servers"],
   ["machine", "Manage client agents and node maintenance"],
   ["snapshot", "Save, inspect and restore backups"],
+  ["backup", "Check, restore and prune continuous backups"],
   ["acl", "Manage ACL tokens and policies"],
   ["acl token", "Manage ACL tokens"],
   ["acl policy", "Manage ACL policies, which grant permissions to tokens"],

@@ -6,6 +6,7 @@ export interface Example {
 
 const CLUSTER = "needs several servers";
 const STOPPED = "needs the data directory of a stopped server";
+const STORE = "needs a continuous backup";
 const SETUP = "part of the setup above";
 
 /**
@@ -98,6 +99,25 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "snapshot save": { lines: ["konsul snapshot save backup.konsul"] },
   "snapshot inspect": { lines: ["konsul snapshot inspect backup.konsul"] },
   "snapshot restore": { lines: ["konsul snapshot restore backup.konsul --dry-run"] },
+  "backup keygen": { lines: ["konsul backup keygen backup.key"] },
+  "backup status": { lines: ["konsul backup status"], notRun: STORE },
+  "backup list": {
+    lines: [
+      "konsul backup list --config server.yaml",
+      "konsul backup list --backup-url s3://bucket/konsul/prod --backup-key-file backup.key",
+    ],
+    notRun: STORE,
+  },
+  "backup restore": {
+    lines: [
+      "konsul backup restore --config server.yaml --at 2h --dry-run",
+      "konsul backup restore --config server.yaml --at 4711 --yes",
+    ],
+    notRun: STORE,
+  },
+  "backup export": { lines: ["konsul backup export backup.konsul --config server.yaml --at 22:00"], notRun: STORE },
+  "backup verify": { lines: ["konsul backup verify --config server.yaml"], notRun: STORE },
+  "backup prune": { lines: ["konsul backup prune --config server.yaml --before 2d --dry-run"], notRun: STORE },
   "debug log": { lines: ["konsul debug log /var/lib/konsul --from 1000"], notRun: STOPPED },
   migrate: {
     lines: ["konsul migrate --from http://consul.example:8500", "konsul migrate --from-etcd http://etcd.example:2379"],

@@ -49,14 +49,23 @@ export async function* streamInput(given: string): AsyncGenerator<Uint8Array> {
   }
 }
 
+export interface TempFile {
+  readonly file: string;
+  readonly remove: () => void;
+}
+
 /** Copies an input that can be read only once, such as a pipe, to a temporary file. */
-export async function spoolToTempFile(given: string): Promise<{ readonly file: string; readonly remove: () => void }> {
+export async function spoolToTempFile(given: string): Promise<TempFile> {
+  return spool(streamInput(given));
+}
+
+export async function spool(chunks: AsyncIterable<Uint8Array>): Promise<TempFile> {
   const { unfinished } = await import("../agent/index.ts");
   const file = join(tmpdir(), `konsul-input-${crypto.randomUUID()}`);
   const copy = unfinished(file);
   const fd = openSync(file, "wx", 0o600);
   try {
-    for await (const chunk of streamInput(given)) writeFileSync(fd, chunk);
+    for await (const chunk of chunks) writeFileSync(fd, chunk);
   } catch (cause) {
     copy.remove();
     throw cause;

@@ -13,11 +13,14 @@ export interface FileValues {
   readonly errors: readonly ConfigError[];
 }
 
-/** Reads the settings from a YAML or JSON file. Fails if the file is neither. */
-export function parseConfigFile(file: {
-  readonly name: string;
-  readonly text: string;
-}): Result<FileValues, ConfigError> {
+/** Reads the settings from a YAML or JSON file, or only those of one section. Fails if the file is neither. */
+export function parseConfigFile(
+  file: {
+    readonly name: string;
+    readonly text: string;
+  },
+  section?: string,
+): Result<FileValues, ConfigError> {
   const reject = (cause: string): Result<FileValues, ConfigError> => {
     const hint = looksLikeHcl(file.text) ? ". For Consul's configuration, run consul agent -config-file" : "";
     return err({ source: file.name, message: cause + hint });
@@ -39,6 +42,7 @@ export function parseConfigFile(file: {
     return reject(parsed.value.suspicion() ?? 'must be a mapping of settings, such as "port: 8888"');
   const known = new Map(SETTINGS.map((setting) => [setting.key, setting]));
   walk([content], "", (key, value) => {
+    if (section !== undefined && key.split(".")[0] !== section) return;
     const source = `${file.name}: ${key}`;
     const setting = known.get(key);
     const texts = setting === undefined ? err(unknownKey(key)) : toTexts(value, setting);

@@ -18,6 +18,8 @@ export interface Sources {
   readonly isFileOnly?: boolean;
   /** With `bootstrap_expect`, the servers need no join addresses: they are joined later, or discover each other. */
   readonly arePeersDiscovered?: boolean;
+  /** Only this section is read, for a command that runs where the others may name files that do not exist. */
+  readonly section?: string;
 }
 
 const NO_FILE: FileValues = { values: new Map(), invalid: [], errors: [] };
@@ -31,8 +33,9 @@ export function collectRawValues(sources: Sources): {
   /** Whether the file could be read. True if there is no file. */
   readonly isFileRead: boolean;
 } {
-  const { flags, environment } = sources;
-  const read = sources.file === undefined ? ok(NO_FILE) : parseConfigFile(sources.file);
+  const { flags, section } = sources;
+  const environment = section === undefined ? sources.environment : variablesOf(section, sources.environment);
+  const read = sources.file === undefined ? ok(NO_FILE) : parseConfigFile(sources.file, section);
   const file = read.ok ? read.value : NO_FILE;
   const values = new Map<string, RawValue>();
   for (const setting of SETTINGS) {
@@ -51,4 +54,9 @@ export function collectRawValues(sources: Sources): {
     invalid: new Set(file.invalid.filter((key) => !values.has(key))),
     isFileRead: read.ok,
   };
+}
+
+function variablesOf(section: string, environment: Environment): Environment {
+  const prefix = variableOf({ key: `${section}.` });
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => name.startsWith(prefix)));
 }

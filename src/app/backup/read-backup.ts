@@ -17,6 +17,10 @@ const inflate = promisify(zstdDecompress);
 /** The most bytes of the state in one record. */
 const PART_BYTES_MAX = 16 * 1024 * 1024;
 
+/** How the objects of a continuous backup begin, which are easily taken for backups. */
+const AGE_MAGIC = "age-encr";
+const SEGMENT_MAGIC = "KONSULL1";
+
 export type BackupPart =
   | { readonly kind: "header"; readonly header: BackupHeader }
   | { readonly kind: "data"; readonly bytes: Uint8Array }
@@ -63,6 +67,12 @@ export async function* readBackup(source: AsyncIterable<Uint8Array>): AsyncGener
 /** The last letter is the format. @throws BackupDamaged */
 function checkMagic(found: string): void {
   if (found === MAGIC) return;
+  if (found === AGE_MAGIC)
+    throw new BackupDamaged(
+      "it is encrypted. Decrypt it with age -d -i KEY_FILE, or use konsul backup restore, which also replays the log",
+    );
+  if (found === SEGMENT_MAGIC)
+    throw new BackupDamaged("it is a log segment of a continuous backup: use konsul backup restore");
   if (found.slice(0, -1) !== MAGIC.slice(0, -1))
     throw new BackupDamaged("it does not begin as a backup of Konsul does");
   throw new BackupDamaged(

@@ -19,6 +19,8 @@ export interface Replayed extends RestorePoint {
   readonly clusterId: ClusterId;
   /** The log index. */
   readonly index: LogIndex;
+  /** The timeline has nothing after it. */
+  readonly isEnd: boolean;
   readonly stateHash: string;
   readonly keys: number;
   readonly services: number;
@@ -60,6 +62,7 @@ export async function replay(store: ObjectStore, catalog: Catalog, options: Repl
     ...point,
     clusterId,
     index: fsm.appliedIndex,
+    isEnd: fsm.appliedIndex === timeline.end.index,
     stateHash: fsm.stateHash(),
     keys: fsm.keyCount(),
     services: fsm.services.count,

@@ -1,10 +1,18 @@
-import { formatLocalTime, formatPointInTime, parsePointInTime, printable, timeLookalike } from "../../base/index.ts";
+import {
+  formatLocalTime,
+  formatPointInTime,
+  parsePointInTime,
+  printable,
+  timeLookalike,
+  type PointInTime,
+} from "../../base/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 
 /** A point in time that a flag names. */
 export interface TimeFlag {
+  readonly point: PointInTime;
   readonly isIndex: boolean;
   /** For a query. A time ago stays relative, so that the server's clock decides, but it does not drift. */
   parameter(): string;
@@ -24,11 +32,17 @@ export function timeFlag(args: ParsedArgs, flag: string): TimeFlag | undefined {
   if (point.kind === "index") {
     const advice = timeLookalike(point.index, now);
     if (advice !== undefined) say.warn(`--${flag} is the log index ${point.index}; ${advice}`);
-    return { isIndex: true, parameter: () => String(point.index), includes: ({ index }) => index <= point.index };
+    return {
+      point,
+      isIndex: true,
+      parameter: () => String(point.index),
+      includes: ({ index }) => index <= point.index,
+    };
   }
   const { timeMs, agoMs } = point;
   say.info(`--${flag} is ${localTime(timeMs)} (${distanceText(now - timeMs)})`);
   return {
+    point,
     isIndex: false,
     includes: (change) => change.timeMs <= timeMs,
     parameter: () =>

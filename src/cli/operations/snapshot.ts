@@ -13,29 +13,48 @@ import { stdout, write } from "../terminal/standard-output.ts";
 import { writeVerified } from "../verified-file.ts";
 import { renameNoReplace } from "./rename-no-replace.ts";
 
+type Fields = Readonly<Record<string, unknown>>;
+
 export async function save(args: ParsedArgs): Promise<number> {
+  checkNewFile(args.positionals[0] ?? "");
+  return saveBackup(args, new Client(args).download(args.has("stale") ? "/snapshot?stale" : "/snapshot"));
+}
+
+/** Whether a backup can be saved under this name. @throws CommandFailed */
+export function checkNewFile(file: string): void {
+  if (file === "-" && stdout.isTerminal)
+    throw new CommandFailed("Standard output is a terminal: redirect the backup to a file or pipe");
+  if (file !== "-" && existsSync(file))
+    throw new CommandFailed(`${file} already exists and will not be overwritten: choose another name`);
+}
+
+/** Writes a backup to the command's FILE, which appears only once it is verified. `more`: further fields of the JSON. */
+export async function saveBackup(
+  args: ParsedArgs,
+  backup: AsyncIterable<Uint8Array>,
+  more: Fields = {},
+): Promise<number> {
   const [file = ""] = args.positionals;
-  const path = args.has("stale") ? "/snapshot?stale" : "/snapshot";
   let size = 0;
   const chunks = (async function* measured(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of new Client(args).download(path)) {
+    for await (const chunk of backup) {
       size += chunk.length;
       yield chunk;
     }
   })();
-  const saved = async (): Promise<BackupSummary> => (file === "-" ? stream(chunks) : saveTo(file, chunks));
-  const summary = await withProgress(() => `Saving the backup: ${sizeText(size)}`, saved);
+  const saved = async (): Promise<BackupSummary> =>
+    file === "-" ? stream(chunks) : writeVerified(file, chunks, { check: read, name: renameNoReplace });
+  const fields = fieldsOf(await withProgress(() => `Saving the backup: ${sizeText(size)}`, saved));
   if (args.has("quiet")) return 0;
-  if (file !== "-") return show(args, summary, `Saved ${file}`);
+  if (file !== "-")
+    return printResult(args, { ...fields, ...more }, { note: `Saved ${file}`, text: fieldTable(fields) });
   // Standard output carries the backup, so the summary goes to standard error.
-  say.info(args.has("json") ? JSON.stringify(fieldsOf(summary)) : fieldTable(fieldsOf(summary)));
+  say.info(args.has("json") ? JSON.stringify({ ...fields, ...more }) : fieldTable(fields));
   return 0;
 }
 
 /** Writes a backup to standard output, and checks it on its way. */
 async function stream(chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary> {
-  if (stdout.isTerminal)
-    throw new CommandFailed("Standard output is a terminal: redirect the backup to a file or pipe");
   const passed = (async function* passOn(): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
       await write(chunk);
@@ -45,53 +64,58 @@ async function stream(chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary>
   return check(passed, "The backup that the agent sent");
 }
 
-/** The file appears only after it has been read back and verified. */
-async function saveTo(file: string, chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary> {
-  if (existsSync(file))
-    throw new CommandFailed(`${file} already exists and will not be overwritten: choose another name`);
-  return writeVerified(file, chunks, { check: read, name: renameNoReplace });
-}
-
 export async function inspect(args: ParsedArgs): Promise<number> {
   const [given = ""] = args.positionals;
-  return show(args, await read(given), `${given === "-" ? "The backup" : given} is valid`);
+  const fields = fieldsOf(await read(given));
+  return printResult(args, fields, {
+    note: `${given === "-" ? "The backup" : given} is valid`,
+    text: fieldTable(fields),
+  });
 }
 
-/** Checks the whole backup before sending it. */
 export async function restore(args: ParsedArgs): Promise<number> {
   const [given = ""] = args.positionals;
   const { file, remove } =
     given === "-" ? await spoolToTempFile(given) : { file: inputFileName(given), remove: () => undefined };
   try {
-    const summary = await withProgress(
-      () => "Checking the backup",
-      async () => read(file),
-    );
-    if (args.has("dry-run")) {
-      const changes = await new Client(args).upload("PUT", "/snapshot?check", Bun.file(file));
-      const counts = `${plural(changes["returning"], "key")} would come back or change, ${plural(changes["vanishing"], "key")} would go`;
-      const acls = aclSummary(toFields(changes["after"]), "would replace the current ones");
-      return printResult(args, changes, {
-        text: `${counts}${acls}. Nothing was changed${lostToken(changes)}${leftOutLines(changes)}`,
-      });
-    }
-    if (!args.has("yes")) {
-      throw new CommandFailed(
-        `This replaces ALL data of the cluster with the ${plural(summary.keys, "key")} and ${plural(summary.services, "service")} of ${summary.takenAt}, ` +
-          "ends all sessions, and restores the ACL tokens of that time. Add --yes to confirm",
-      );
-    }
-    const backup = Bun.file(file);
-    const body = await withProgress(
-      () => `Restoring ${sizeText(backup.size)}, ${plural(summary.keys, "key")}`,
-      async () => new Client(args).upload("PUT", "/snapshot", backup),
-    );
-    const note = `Restored ${plural(body["keys"], "key")} and ${plural(body["services"], "service")}`;
-    const acls = aclSummary(body, "replaced the previous ones");
-    return printResult(args, body, { note: `${note}${acls}${lostToken(body)}${leftOutLines(body)}` });
+    return await restoreFile(args, file);
   } finally {
     remove();
   }
+}
+
+/** Checks the whole backup before sending it. `more`: further fields of the JSON. */
+export async function restoreFile(args: ParsedArgs, file: string, more: Fields = {}): Promise<number> {
+  const summary = await withProgress(
+    () => "Checking the backup",
+    async () => read(file),
+  );
+  if (args.has("dry-run")) {
+    const changes = await new Client(args).upload("PUT", "/snapshot?check", Bun.file(file));
+    const counts = `${plural(changes["returning"], "key")} would come back or change, ${plural(changes["vanishing"], "key")} would go`;
+    const acls = aclSummary(toFields(changes["after"]), "would replace the current ones");
+    return printResult(
+      args,
+      { ...changes, ...more },
+      {
+        text: `${counts}${acls}. Nothing was changed${lostToken(changes)}${leftOutLines(changes)}`,
+      },
+    );
+  }
+  if (!args.has("yes")) {
+    throw new CommandFailed(
+      `This replaces ALL data of the cluster with the ${plural(summary.keys, "key")} and ${plural(summary.services, "service")} of ${summary.takenAt}, ` +
+        "ends all sessions, and restores the ACL tokens of that time. Add --yes to confirm",
+    );
+  }
+  const backup = Bun.file(file);
+  const body = await withProgress(
+    () => `Restoring ${sizeText(backup.size)}, ${plural(summary.keys, "key")}`,
+    async () => new Client(args).upload("PUT", "/snapshot", backup),
+  );
+  const note = `Restored ${plural(body["keys"], "key")} and ${plural(body["services"], "service")}`;
+  const acls = aclSummary(body, "replaced the previous ones");
+  return printResult(args, { ...body, ...more }, { note: `${note}${acls}${lostToken(body)}${leftOutLines(body)}` });
 }
 
 /** Empty without ACLs. */
@@ -120,12 +144,7 @@ async function check(chunks: AsyncIterable<Uint8Array>, name: string): Promise<B
   }
 }
 
-function show(args: ParsedArgs, summary: BackupSummary, note: string): number {
-  const fields = fieldsOf(summary);
-  return printResult(args, fields, { note, text: fieldTable(fields) });
-}
-
-function fieldsOf(summary: BackupSummary): Readonly<Record<string, unknown>> {
+function fieldsOf(summary: BackupSummary): Fields {
   const { clusterId, index, version, takenAt, stateHash, stateBytes, keys, services, sessions, tokens } = summary;
   return {
     cluster_id: clusterId,

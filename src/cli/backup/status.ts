@@ -1,0 +1,17 @@
+import { printable } from "../../base/index.ts";
+import { Client } from "../agent-api/client.ts";
+import { toFields } from "../agent-api/json-record.ts";
+import { backupLine } from "../cluster/backup-line.ts";
+import type { ParsedArgs } from "../command.ts";
+import { printResult, text } from "../terminal/output.ts";
+
+export async function status(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("GET", "/backup/status");
+  const { state, partial, problems: listed } = body;
+  const problems = (Array.isArray(listed) ? listed : []).map(toFields);
+  const lines = problems.map(({ server, message, since }) =>
+    printable(`${text(server)}, since ${text(since)}: ${text(message)}`),
+  );
+  printResult(args, body, { text: [backupLine(body, Date.now()), ...lines].join("\n") });
+  return state === "off" || state === "failing" || partial === true || problems.length > 0 ? 1 : 0;
+}

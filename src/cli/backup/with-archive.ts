@@ -1,0 +1,49 @@
+import {
+  ArchiveError,
+  openStore,
+  readCatalog,
+  StoreError,
+  type Catalog,
+  type ObjectStore,
+} from "../../backup/index.ts";
+import { printable } from "../../base/index.ts";
+import { loadConfig, type Config } from "../../config/index.ts";
+import type { ParsedArgs } from "../command.ts";
+import { STORE_SETTING_FLAGS } from "../commands/backup.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { readText } from "../input.ts";
+import { withProgress } from "../terminal/progress.ts";
+
+/** Opens and lists the store that the flags, the environment or `--config` name. @throws UsageError, CommandFailed */
+export async function withArchive<T>(
+  args: ParsedArgs,
+  use: (store: ObjectStore, catalog: Catalog) => Promise<T> | T,
+): Promise<T> {
+  const store = await openStore(settingsOf(args));
+  try {
+    const catalog = await withProgress(
+      () => "Listing the store",
+      async () => readCatalog(store),
+    );
+    return await use(store, catalog);
+  } catch (cause) {
+    if (cause instanceof ArchiveError || cause instanceof StoreError) throw new CommandFailed(printable(cause.message));
+    throw cause;
+  } finally {
+    await store.close();
+  }
+}
+
+function settingsOf(args: ParsedArgs): Config["backup"] {
+  const name = args.one("config");
+  const config = loadConfig({
+    flags: new Map([...args.flags].filter(([flag]) => STORE_SETTING_FLAGS.some((one) => one.name === flag))),
+    environment: process.env,
+    section: "backup",
+    ...(name === undefined ? {} : { file: { name, text: readText(name) } }),
+  });
+  if (!config.ok) throw new UsageError(config.error.map(({ source, message }) => `${source}: ${message}`).join("; "));
+  if (config.value.backup.url !== "") return config.value.backup;
+  const cause = name === undefined ? "No store is named" : `${name} has no backup.url`;
+  throw new UsageError(`${cause}: give a server's file with --config, or set --backup-url or KONSUL_BACKUP_URL`);
+}
