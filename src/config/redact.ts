@@ -14,6 +14,7 @@ export function redact(config: Config): Config {
     backup: {
       ...config.backup,
       keys: hidden(config.backup.keys),
+      s3: { ...config.backup.s3, endpoint: withoutPassword(config.backup.s3.endpoint) },
     },
     raft: {
       ...config.raft,

@@ -10,6 +10,11 @@ type Report = (key: string, message: string, related?: readonly string[]) => voi
 /** Its errors show neither URL, as one may contain a password. `isChecked`: whether to load a file. */
 export function checkBackup({ backup, isClient }: Config, report: Report, isChecked: (path: string) => boolean): void {
   if (isClient) return;
+  // Every later message about the file would show the key.
+  if (backup.keyFile.includes("AGE-SECRET-KEY-")) {
+    report("backup.key_file", "is a key, not the name of a file: set backup.key instead");
+    return;
+  }
   if (backup.url === "") {
     // The other settings only lack an effect. With this one, new servers would serve an empty store.
     if (backup.isRestoredOnBootstrap) report("backup.restore_on_bootstrap", "needs backup.url", ["backup.url"]);
