@@ -142,7 +142,8 @@ test("an error in the 200 that completes an upload fails the put, and aborts the
   const parts = seen.filter(({ method }) => method === "PUT");
   expect(parts.map(({ body }) => body.length)).toEqual([8 * MIB, 1]);
   for (const { headers, body } of parts) expect(headers.get("content-md5")).toBe(Bun.MD5.hash(body, "base64"));
-  expect(seen.filter(({ method }) => method === "DELETE")[0].url.search).toBe("?uploadId=u");
+  const abort = await until("the upload is aborted", () => seen.find(({ method }) => method === "DELETE"));
+  expect(abort.url.search).toBe("?uploadId=u");
 });
 
 test("an object that is replaced between two ranges is an error", async () => {

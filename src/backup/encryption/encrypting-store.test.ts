@@ -59,7 +59,7 @@ test("a flipped bit, a cut or an added byte is damage, never a wrong key", async
   const chunk = 64 * 1024 + 16;
   const start = whole.length - 2 * chunk;
   const places = [...Array.from({ length: start + 1 }, (_, at) => at), start + chunk, whole.length - 1];
-  const flipped = places.map((at) => whole.map((byte, index) => (index === at ? byte ^ 1 : byte)));
+  const flipped = places.map((at) => Buffer.from(whole).fill(whole[at] ^ 1, at, at + 1));
   const cut = [0, 30, start - 1, start, start + chunk, whole.length - 1].map((length) => whole.subarray(0, length));
   for (const [index, bytes] of [...flipped, ...cut, Buffer.concat([whole, Buffer.alloc(1)])].entries()) {
     inner.objects.set("a.age", bytes);

@@ -1,5 +1,5 @@
 import type { Config } from "../../../config/index.ts";
-import { partsOf } from "../chunks.ts";
+import { abortable, partsOf } from "../chunks.ts";
 import { Deadline } from "../deadline.ts";
 import {
   byName,
@@ -156,10 +156,11 @@ export class S3Store implements ObjectStore {
 
   /** Frees the parts, also for a caller that has given up. If this fails, only a lifecycle rule removes them. */
   async #abortUpload(call: Call, uploadId: string): Promise<void> {
+    const request = { ...call, signal: undefined, query: { uploadId }, accept: confirmsDeletion };
+    const aborted = this.#client.send({ ...request, method: "DELETE" });
+    // With a slow service it continues in the background.
     using soon = new Deadline(CLEAN_UP_MS, undefined);
-    await this.#client
-      .send({ ...call, signal: soon.signal, method: "DELETE", query: { uploadId }, accept: confirmsDeletion })
-      .catch(() => undefined);
+    await abortable(aborted, soon.signal).catch(() => undefined);
   }
 }
 
