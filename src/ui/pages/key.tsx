@@ -12,7 +12,7 @@ import { ReadOnly } from "../components/read-only.tsx";
 import { TextReader } from "../components/text-editor.tsx";
 import { Breadcrumbs, Tree } from "../components/tree.tsx";
 import { VersionList, useVersions } from "../components/versions.tsx";
-import { VersionView } from "../components/version-view.tsx";
+import { lazy } from "../components/lazy.tsx";
 import { TtlDialog, MoveDialog } from "./keys-header.tsx";
 import { query, to } from "../router.ts";
 import { recordKeyAction, type Action } from "../state/undo.ts";
@@ -25,6 +25,8 @@ import { syntaxOf } from "../text/highlight.tsx";
 import { bytes, GroupedNumber, plural } from "../text/numbers.tsx";
 import { download } from "../text/download.ts";
 import { at as timeText, changeTime, duration } from "../text/times.tsx";
+
+const VersionView = lazy(async () => (await import("../components/version-view.tsx")).VersionView);
 
 function prefixOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/") + 1);
