@@ -29,6 +29,7 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   leave: ["node_id"],
   machines: ["machines", "name"],
   snapshot: ["modify_index", "index"],
+  backup: ["shipped_at"],
   acl: ["accessor_id", "tokens", "policies", "name", "enabled", "keys"],
   security: ["findings"],
   debug: ["runtime"],
