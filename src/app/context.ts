@@ -149,7 +149,7 @@ export interface ServerContext extends Context {
   /** Missing: it is turned off. */
   readonly history?: History;
   /** Missing: `backup.url` is not set. */
-  readonly backup?: ContinuousBackup;
+  readonly backup?: ContinuousBackup | undefined;
   /** The health of the last day, as this server saw it. */
   readonly insight: Insight;
   readonly kvCounters: KvCounters;

@@ -55,7 +55,7 @@ export { askServer } from "./forward/ask-server.ts";
 export { atLeader, canForward, forwardToLeader } from "./forward/at-leader.ts";
 export { forwardedJsonOf, handleForwarded, isForwardable, toResponse } from "./forward/messages.ts";
 export { refuseIdempotencyKey } from "./idempotency.ts";
-export { backups, lastBackup } from "./insight/backup-records.ts";
+export { backups, lastBackupAt } from "./insight/backup-records.ts";
 export { causeOf, LOOK_BACK_MS, oldestFirst, servicesFailingLike, type Cause } from "./insight/common-cause.ts";
 export {
   conditionOf,

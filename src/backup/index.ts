@@ -6,6 +6,7 @@ export { replay, type Replayed } from "./archive/replay.ts";
 export { prunePlan, type PrunePlan } from "./archive/retention.ts";
 export type { Timeline } from "./archive/timeline.ts";
 export { verifyTimeline } from "./archive/verify.ts";
+export { startShipper, type RunningShipper, type StartShipperOptions } from "./shipper/start-shipper.ts";
 export { MemoryStore } from "./store/memory-store.ts";
 export { generateKey } from "./encryption/generate-key.ts";
 export { bytesOf, chunksOf } from "./store/chunks.ts";

@@ -5,7 +5,7 @@ import { RequestMetrics } from "../../api/http/index.ts";
 import {
   bindKvCounters,
   Insight,
-  lastBackup,
+  lastBackupAt,
   notReady,
   PagingSnapshots,
   type Forwarder,
@@ -38,6 +38,7 @@ import {
   unreachableByLeaderCondition,
   wrongClockConditions,
 } from "./conditions.ts";
+import { startContinuousBackup } from "./continuous-backup.ts";
 import { logEventLoopStalls } from "./event-loop-stall.ts";
 import { shouldForwardWrites } from "./follower-writes.ts";
 import { reclaimDiskSpace } from "./full-disk.ts";
@@ -105,26 +106,17 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const returns = recordInDataDirectory(parts);
   logNode(node, logger, { halted: halt.emit, untrusted: untrusted.emit, comesBack: () => returns.isThere });
   const machines = acceptClientAgents(parts);
-  const stops = [
-    machines.stop,
-    startDns({ config, replica, clock, metrics, logger, budget: parts.options.budget.ports.dns }, halt.emit),
-    ...warnOfConditions(parts, clocks),
-    startHistory(parts, clocks),
-    shareHistory(parts),
-    detectSplitBrain(parts),
-    fullDisks.stop.bind(fullDisks),
-    reclaimDiskSpace(clock, replica),
-    history && !isDev ? shrinkHistoryOnFullDisk({ clock, config, replica, history }) : undefined,
-  ];
+  const stops = [machines.stop, ...startBackgroundTasks(parts, clocks, halt.emit)];
   const keepers = startKeepers(options, { node, replica, metrics, fullDisks, clocks });
   const { hasFullDisk } = keepers;
   const forgetRaft = observeRaft(metrics, { node, replica, config, hasFullDisk });
   const requests = new RequestMetrics(metrics);
   const dataDir = isDev ? undefined : config.dataDir;
   const insight = new Insight({ replica, history, clock, health: config.health, hasFullDisk, dataDir });
-  const endInsight = observeInsight(metrics, insight, replica);
+  const backup = startBackup(parts, clocks);
+  const endInsight = observeInsight(metrics, { insight, replica, backup });
   const stopNode = (): void => stopRequest.emit(undefined);
-  const lasting = { ...rememberForClients(parts, machines), startedAtMs, insight, stopNode, clocks, fullDisks };
+  const lasting = { ...rememberForClients(parts, machines), startedAtMs, insight, stopNode, clocks, fullDisks, backup };
   const file = auditFileOf(options);
   const audit = file?.write.bind(file);
   const serve = (): void =>
@@ -137,6 +129,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
     notReady: () => notReady({ replica, health: config.health, access: config.acl }),
     reload: () => {
       keepers.reload();
+      backup?.reload();
       // The history retries by itself.
       history?.finishErasures().catch(() => undefined);
       serve();
@@ -153,6 +146,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
     },
     handOver: async (deadline) => new Promise((resolve) => node.transfer(undefined, deadline, () => resolve())),
     stop: async (deadline) => {
+      await backup?.stop(deadline);
       await new Promise<void>((resolve) => node.stop(deadline, resolve));
       await Promise.all([history?.close(deadline), file?.settle()]);
       await tracing?.stop(TRACING_STOP_MS);
@@ -161,6 +155,40 @@ export function startApplication(given: ApplicationParts): NodeAgent {
     onUntrusted: untrusted.listen,
     onStopRequest: stopRequest.listen,
   };
+}
+
+/** Returns functions that stop them. */
+function startBackgroundTasks(
+  parts: ApplicationParts,
+  clocks: ServerClocks,
+  onHalt: (reason: string) => void,
+): readonly ((() => void) | undefined)[] {
+  const { options, replica, history, fullDisks } = parts;
+  const { config, clock, logger, isDev, files, budget } = options;
+  return [
+    startDns({ config, replica, clock, metrics: files.metrics, logger, budget: budget.ports.dns }, onHalt),
+    ...warnOfConditions(parts, clocks),
+    startHistory(parts, clocks),
+    shareHistory(parts),
+    detectSplitBrain(parts),
+    fullDisks.stop.bind(fullDisks),
+    reclaimDiskSpace(clock, replica),
+    history && !isDev ? shrinkHistoryOnFullDisk({ clock, config, replica, history }) : undefined,
+  ];
+}
+
+function startBackup(
+  { options, node, replica: { fsm }, identity }: ApplicationParts,
+  clocks: ServerClocks,
+): ReturnType<typeof startContinuousBackup> {
+  const {
+    config,
+    clock,
+    logger,
+    files: { metrics },
+  } = options;
+  const isTimeAgreed = (): boolean => clocks.areAgreed;
+  return startContinuousBackup({ settings: config.backup, node, fsm, identity, clock, isTimeAgreed, logger, metrics });
 }
 
 /** Returns a function that stops this. */
@@ -222,12 +250,13 @@ function warnOfConditions(
 }
 
 /** Returns a function that stops the insight itself, too. */
-function observeInsight(metrics: Metrics, insight: Insight, replica: Replica): () => void {
+function observeInsight(metrics: Metrics, parts: Parameters<typeof lastBackupAt>[0]): () => void {
+  const { insight } = parts;
   const forget = metrics.onScrape(() => {
     const free = insight.freeBytes();
     if (free !== undefined) metrics.set("konsul_disk_free_bytes", free);
-    const backup = lastBackup({ replica, insight });
-    if (backup !== undefined) metrics.set("konsul_last_backup_timestamp_seconds", Math.floor(backup.at / 1000));
+    const backupAt = lastBackupAt(parts);
+    if (backupAt !== undefined) metrics.set("konsul_last_backup_timestamp_seconds", Math.floor(backupAt / 1000));
     metrics.set("konsul_services_failing", insight.failingServices);
   });
   return () => {
@@ -241,7 +270,8 @@ type Remembered = Pick<
   "machines" | "pagingSnapshots" | "events" | "ownNodeName" | "confirmErasure" | "security"
 >;
 /** The parts that survive a reload of the configuration. */
-type Lasting = Remembered & Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks">;
+type Lasting = Remembered &
+  Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks" | "backup">;
 
 function rememberForClients(
   { options: { clock, config, security }, replica, peers }: ApplicationParts,

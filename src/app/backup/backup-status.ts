@@ -40,6 +40,8 @@ export interface BackupStatus {
 /** What the APIs see of continuous backup. */
 export interface ContinuousBackup {
   status(): BackupStatus;
+  /** On the leader: the last time at which the newest snapshot was known to hold the whole state. */
+  lastBackupAt(): number | undefined;
 }
 
 /** The JSON form. `server` is the ID of the server whose status this is. Without a status, backups are off. */

@@ -22,6 +22,12 @@ export function lastBackup({ replica, insight }: Pick<ServerContext, "replica" |
   return [...insight.unrecordedBackups].at(-1) ?? backupIn(replica.fsm.settings(LAST_BACKUP));
 }
 
+/** Also counts the snapshots of continuous backup. They are not recorded, or each would cause another upload. */
+export function lastBackupAt(context: Pick<ServerContext, "replica" | "insight" | "backup">): number | undefined {
+  const times = [lastBackup(context)?.at, context.backup?.lastBackupAt()].filter((at) => at !== undefined);
+  return times.length === 0 ? undefined : Math.max(...times);
+}
+
 /** Newest first, as far as the history goes back. */
 export async function backups(context: ServerContext): Promise<readonly Backup[]> {
   // Their records may be committed while the history is read.

@@ -1,0 +1,45 @@
+import { timelineName, type ObjectEnd } from "../archive/layout.ts";
+import type { ShipperOptions, TimelineReason } from "./options.ts";
+import { judgeTail, listTail, newestSnapshot, newestTimeline } from "./tail.ts";
+import type { Inherited } from "./timeline-writer.ts";
+
+/** A timeline that this leader cannot continue, for a reason that its tail may not show. */
+export interface Abandoned {
+  readonly timeline: string;
+  readonly reason: TimelineReason;
+}
+
+export type Opening =
+  | ({ readonly kind: "continue"; readonly end: ObjectEnd } & Inherited)
+  /** `previous`: the timeline that it cannot continue. */
+  | { readonly kind: "begin"; readonly timeline: string; readonly reason: TimelineReason; readonly previous?: string };
+
+/**
+ * Where a server's next upload belongs: the store is the cursor. It lists first and confirms its leadership then, so
+ * every entry that an earlier leader has shipped is in its log. Undefined: `confirm` failed. @throws StoreError
+ */
+export async function findOpening(
+  { source, store, clock, random }: Pick<ShipperOptions, "source" | "store" | "clock" | "random">,
+  given: { readonly confirm: () => Promise<boolean>; readonly abandoned?: Abandoned | undefined },
+  signal: AbortSignal,
+): Promise<Opening | undefined> {
+  const { clusterId, epoch } = source;
+  const newest = await newestTimeline(store, clusterId, signal);
+  const known = newest?.name === given.abandoned?.timeline ? given.abandoned?.reason : undefined;
+  const isCandidate = newest?.epoch === epoch && known === undefined;
+  const snapshot = isCandidate ? await newestSnapshot(store, newest.name, signal) : undefined;
+  const tail = snapshot === undefined ? undefined : await listTail(store, snapshot, signal);
+  if (!(await given.confirm())) return undefined;
+  const begin = (reason: TimelineReason): Opening => {
+    // The names must sort in the order of the timelines, also after the clock was set back.
+    const startedAt = Math.max(Math.floor(clock.wall()), (newest?.startedAt ?? 0) + 1);
+    const hex = Math.floor(random() * 2 ** 32).toString(16);
+    const timeline = timelineName({ startedAt, clusterId, epoch, random: hex.padStart(8, "0") });
+    return { kind: "begin", timeline, reason, ...(newest && { previous: newest.name }) };
+  };
+  if (newest === undefined) return begin(given.abandoned?.reason ?? "first");
+  if (snapshot === undefined || tail === undefined) return begin(known ?? "unproven");
+  const verdict = judgeTail(tail, source);
+  if (verdict.kind !== "continues") return begin(verdict.kind);
+  return { kind: "continue", end: verdict.end, snapshot, logBytes: tail.sizeBytes };
+}

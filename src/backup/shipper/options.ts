@@ -1,0 +1,70 @@
+import type { BackupProblemKind } from "../../app/index.ts";
+import type { Clock, ClusterId, LogIndex, Term } from "../../base/index.ts";
+import type { KonsulFsm } from "../../fsm/index.ts";
+import type { AppliedLog } from "../../node/index.ts";
+import type { ObjectStore } from "../store/object-store.ts";
+import type { Inspector } from "./inspect.ts";
+
+const MIB = 1024 * 1024;
+const HOUR_MS = 3_600_000;
+
+export interface ShipperPolicy {
+  /** A segment ends at about this size of its entries. */
+  readonly segmentBytes: number;
+  readonly snapshotEveryMs: number;
+  /** A snapshot is also due when the log since the last one exceeds both this and the state. */
+  readonly snapshotLogBytes: number;
+  /** The check of the whole archive, with retention. */
+  readonly checkEveryMs: number;
+  /** The check of the newest segments. It takes one request, and is left out while nothing is uploaded. */
+  readonly tailCheckEveryMs: number;
+}
+
+export const SHIPPER_POLICY: ShipperPolicy = {
+  segmentBytes: 8 * MIB,
+  snapshotEveryMs: 6 * HOUR_MS,
+  snapshotLogBytes: 64 * MIB,
+  checkEveryMs: HOUR_MS,
+  tailCheckEveryMs: 60_000,
+};
+
+/** The server whose state is backed up. */
+export interface ShipperSource {
+  readonly clusterId: ClusterId;
+  /** The counter of the cluster's epoch. */
+  readonly epoch: number;
+  readonly fsm: KonsulFsm;
+  readonly log: AppliedLog;
+  readonly leadingTerm: () => Term | undefined;
+  /** A consistent read. True: this server has applied all that was committed before the call. */
+  readonly catchUp: () => Promise<boolean>;
+  /** The committed membership, and its log index. */
+  readonly membership: () => { readonly isForming: boolean; readonly clusterVersion: number; readonly index: LogIndex };
+  /** Whether a majority of the servers agrees with the clock. */
+  readonly isTimeAgreed: () => boolean;
+}
+
+export type BackupOperation = Exclude<BackupProblemKind, "gap" | "fork" | "configuration">;
+
+/** Why a leader began a timeline. `unproven`: the newest one is of another epoch, or has no snapshot. */
+export type TimelineReason = "first" | "unproven" | "compacted" | "gap" | "fork";
+
+export interface ShipperEvents {
+  readonly onError: (operation: BackupOperation) => void;
+  /** Without a reason, the leader continues the timeline. */
+  readonly onTimeline: (timeline: string, reason: TimelineReason | undefined) => void;
+  readonly onSnapshot: (snapshot: { readonly index: LogIndex; readonly sizeBytes: number }) => void;
+}
+
+export interface ShipperOptions {
+  readonly source: ShipperSource;
+  readonly store: ObjectStore;
+  readonly inspector: Inspector;
+  /** With the time of day that the servers agree on. */
+  readonly clock: Clock;
+  readonly random: () => number;
+  /** Read at each use, as a reload changes them. */
+  readonly settings: () => { readonly url: string; readonly intervalMs: number; readonly keepMs: number };
+  readonly policy: ShipperPolicy;
+  readonly events: ShipperEvents;
+}

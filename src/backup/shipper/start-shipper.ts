@@ -1,0 +1,123 @@
+import { BACKUP_PROBLEM_KINDS, type ContinuousBackup } from "../../app/index.ts";
+import type { Clock } from "../../base/index.ts";
+import type { Config } from "../../config/index.ts";
+import type { KonsulFsm } from "../../fsm/index.ts";
+import type { Identity, RaftNode } from "../../node/index.ts";
+import type { Logger, Metrics } from "../../telemetry/index.ts";
+import { openStoreInWorker } from "../store/worker/worker-store.ts";
+import { SHIPPER_POLICY, type ShipperEvents, type ShipperSource } from "./options.ts";
+import { probeUntilUsable } from "./probe.ts";
+import { Shipper } from "./shipper.ts";
+import { inspectorInWorker } from "./worker-inspector.ts";
+
+const CONFIRM_MS = 5000;
+/** A store that does not respond must leave time for the rest of a graceful stop. */
+const FINISH_MS_MAX = 5000;
+
+export interface StartShipperOptions {
+  /** A reload changes them in place. */
+  readonly settings: Config["backup"];
+  readonly node: RaftNode;
+  readonly fsm: KonsulFsm;
+  readonly identity: Pick<Identity, "clusterId" | "epoch">;
+  /** With the time of day that the servers agree on. */
+  readonly clock: Clock;
+  readonly isTimeAgreed: () => boolean;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+export interface RunningShipper extends ContinuousBackup {
+  /** Probes the store again, as keys or permissions may have changed. */
+  reload(): void;
+  /** Ships the last entries, in at most half of the time until `deadline`. The node must still run. */
+  stop(deadline: number): Promise<void>;
+}
+
+/** Continuous backup on a server: the shipper on the real node and store, with its probe, log lines and metrics. */
+export function startShipper(options: StartShipperOptions): RunningShipper {
+  const { settings, node, clock, logger, metrics } = options;
+  const store = openStoreInWorker(settings);
+  const events = eventsOf(options);
+  const shipper = new Shipper({
+    source: sourceOf(options),
+    store,
+    inspector: inspectorInWorker(settings),
+    clock,
+    random: Math.random,
+    settings: () => settings,
+    policy: SHIPPER_POLICY,
+    events,
+  });
+  node.observe({ onObservation: ({ kind }) => void (kind === "role" && clock.defer(() => shipper.poll())) });
+  let probing = new AbortController();
+  const probe = (): void => {
+    probing.abort();
+    probing = new AbortController();
+    probeUntilUsable(store, { clock, events, problems: shipper.problems, signal: probing.signal });
+  };
+  probe();
+  const forgetMetrics = metrics.onScrape(() => setGauges(metrics, shipper));
+  logger.info("Continuous backup enabled", { url: settings.url, encrypted: settings.isEncrypted });
+  return {
+    status: () => shipper.status(),
+    lastBackupAt: () => shipper.lastBackupAt(),
+    reload: probe,
+    stop: async (deadline) => {
+      probing.abort();
+      const timeoutMs = Math.min(FINISH_MS_MAX, (deadline - clock.now()) / 2);
+      const mayFinish = timeoutMs > 0 && node.status().condition.kind === "running";
+      const reason = mayFinish ? await shipper.finish(clock.now() + timeoutMs) : undefined;
+      if (reason !== undefined) logger.warn("The last writes may be missing from the backup", { reason });
+      shipper.stop();
+      setGauges(metrics, shipper);
+      forgetMetrics();
+      await store.close();
+    },
+  };
+}
+
+function sourceOf({ node, fsm, identity, clock, isTimeAgreed }: StartShipperOptions): ShipperSource {
+  return {
+    clusterId: identity.clusterId,
+    epoch: identity.epoch.counter,
+    fsm,
+    log: node.appliedLog(),
+    leadingTerm: () => node.leadingTerm(),
+    // Not through the replica, which rejects reads from the start of a graceful stop.
+    catchUp: async () =>
+      new Promise((resolve) => node.readPoint(clock.now() + CONFIRM_MS, ({ kind }) => resolve(kind === "ready"))),
+    membership: () => {
+      const { isForming, committedMembership, committedMembershipIndex: index } = node.status().core;
+      return { isForming, clusterVersion: committedMembership.clusterVersion, index };
+    },
+    isTimeAgreed,
+  };
+}
+
+function eventsOf({ logger, metrics }: StartShipperOptions): ShipperEvents {
+  // A series that begins at 1 shows no increase.
+  for (const operation of ["probe", "upload", "snapshot", "check", "retention"])
+    metrics.increase("konsul_backup_errors_total", { operation }, 0);
+  for (const reason of ["first", "unproven", "compacted", "gap", "fork"])
+    metrics.increase("konsul_backup_timelines_total", { reason }, 0);
+  return {
+    onError: (operation) => metrics.increase("konsul_backup_errors_total", { operation }),
+    onTimeline: (timeline, reason) => {
+      if (reason === undefined) return logger.info("Backup timeline continued", { timeline });
+      metrics.increase("konsul_backup_timelines_total", { reason });
+      logger.info("Backup timeline begun", { timeline, reason });
+    },
+    onSnapshot: ({ index, sizeBytes }) => logger.info("Backup snapshot uploaded", { index, size_bytes: sizeBytes }),
+  };
+}
+
+function setGauges(metrics: Metrics, shipper: Shipper): void {
+  const { lagMs = 0, checkedAt = 0, problems } = shipper.status();
+  metrics.set("konsul_backup_enabled", 1);
+  metrics.set("konsul_backup_lag_seconds", Math.round(lagMs) / 1000);
+  metrics.set("konsul_backup_checked_timestamp_seconds", Math.floor(checkedAt / 1000));
+  // Only a status request compares the configuration of the servers.
+  for (const kind of BACKUP_PROBLEM_KINDS.filter((one) => one !== "configuration"))
+    metrics.set("konsul_backup_problems", Number(problems.some((problem) => problem.kind === kind)), { kind });
+}
