@@ -27,6 +27,7 @@ const MEANINGS: Readonly<Record<string, string | undefined>> = {
   state_full: "The state exceeds `limits.max_state_bytes`. Delete keys or raise the limit on all servers.",
   untrusted_node: "The server's storage lost or corrupted data, or the server was removed. Use another one.",
   stale: "The agent has had no contact with a leader for longer than `?max_stale` or `acl.max_stale` allows.",
+  restore_pending: "A new cluster with `backup.restore_on_bootstrap` waits for its backup. The message says why.",
   timeout: "The agent did not complete the request in time. Retry, or use another one.",
   outcome_unknown: "The write may or may not have been applied. See [Retries](#retries).",
 } satisfies Record<ErrorCode, string>;

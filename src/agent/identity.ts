@@ -11,7 +11,7 @@ import {
 } from "../base/index.ts";
 import type { BootstrapOutcome } from "../cluster/index.ts";
 import type { Config } from "../config/index.ts";
-import { encodeCommand } from "../fsm/index.ts";
+import { encodeCommand, RESTORE_PENDING } from "../fsm/index.ts";
 import type { Identity, LogStore, StoredState } from "../node/index.ts";
 import {
   chainAfter,
@@ -27,6 +27,13 @@ import { randomHex } from "./random-hex.ts";
 
 /** A new cluster's catalog has the newest format from its first registration on. */
 const FIRST_COMMANDS = [encodeCommand({ kind: "registry-convert" })];
+
+/** Only the node that creates a cluster writes the marker, so `backup.restore_on_bootstrap` never replaces data. */
+function firstCommands({ backup }: Config): readonly Uint8Array[] {
+  if (!backup.isRestoredOnBootstrap) return FIRST_COMMANDS;
+  const text = "the leader is about to read the backup store";
+  return [encodeCommand({ kind: "settings-set", name: RESTORE_PENDING, text }), ...FIRST_COMMANDS];
+}
 
 export function mintBootId(): BootId {
   return randomHex(8);
@@ -63,7 +70,7 @@ export async function identify(config: Config, { log, self, peerKey, form }: Ide
   const { secret } = peerKey;
   const { identity, first } =
     formed.kind === "create"
-      ? createCluster(self, secret, FIRST_COMMANDS, formed.votersExpected)
+      ? createCluster(self, secret, firstCommands(config), formed.votersExpected)
       : joinCluster(self, formed, secret);
   return new Promise((resolve) => {
     log.bootstrap(identity, { hard: first.hard, entries: first.entries }, (result) => {

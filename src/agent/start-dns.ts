@@ -81,7 +81,7 @@ function readOptions({ config, replica, cluster, hasPermissions }: DnsParts) {
     gate: () => (isRestricted() ? current().gate : OutputGate.OPEN),
     isReadable: () => {
       // A client may cache NXDOMAIN, so a state that is still being replayed must not give it.
-      if (replica.refusal() !== undefined || replica.isCatchingUp()) return false;
+      if (replica.refusal() !== undefined || replica.isCatchingUp() || replica.mayAwaitRestore()) return false;
       if (isRestricted() && hasPermissions?.() === false) return false;
       const { hasLeader, lastContactMs } = replica.freshness();
       return replica.fsm.stateIndex > 0 && (hasLeader || lastContactMs <= config.dns.staleMsMax);

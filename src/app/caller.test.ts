@@ -59,6 +59,7 @@ test("a new leader that has not applied all entries of the last one denies no to
     replica: {
       fsm,
       leadingTerm: () => core.term,
+      pendingRestore: () => undefined,
       hasCaughtUp: () => true,
       freshness: () => ({ hasLeader: true, lastContactMs: 0 }),
       status: () => ({ core }),

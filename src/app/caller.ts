@@ -4,6 +4,7 @@ import {
   ANONYMOUS,
   grantOf,
   isAllowed,
+  MANAGEMENT_POLICY,
   OutputGate,
   type AclIdentity,
   type AclNeed,
@@ -12,7 +13,7 @@ import {
 import type { Replica } from "../replica/index.ts";
 import { ApiError, Failure, isDenial } from "./errors.ts";
 import { readFailure } from "./failures.ts";
-import { isInitialTokenDue, untilInitialToken, type InitialToken } from "./initial-token.ts";
+import { configuredTokenHash, isInitialTokenDue, untilInitialToken, type InitialToken } from "./initial-token.ts";
 
 export interface AclOptions extends InitialToken {
   /** Whether a request is allowed if no rule covers it. Permissions over the ACLs themselves always need a rule. */
@@ -122,7 +123,15 @@ export class Caller {
   /** Undefined: the token is not known here. */
   get identity(): AclIdentity | undefined {
     const { acl } = this.#context.replica.fsm;
-    return this.#secretHash === undefined ? acl.anonymous() : acl.identify(this.#secretHash);
+    return this.#secretHash === undefined ? acl.anonymous() : (acl.identify(this.#secretHash) ?? this.#beforeRestore());
+  }
+
+  /** A cluster that waits for its backup has no tokens. The configured one lets an operator end the wait. */
+  #beforeRestore(): AclIdentity | undefined {
+    const { replica, access } = this.#context;
+    if (replica.pendingRestore() === undefined || this.#secretHash !== configuredTokenHash(access)) return undefined;
+    const policies = [MANAGEMENT_POLICY];
+    return { accessor: "initial-management-token", policies, rules: replica.fsm.acl.rulesOf(policies), expiresAt: 0 };
   }
 
   /** For routes that need no permission. */

@@ -24,6 +24,7 @@ export const STATUS_OF = {
   state_full: 503,
   untrusted_node: 503,
   stale: 503,
+  restore_pending: 503,
   timeout: 504,
   outcome_unknown: 504,
 } as const;

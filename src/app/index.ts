@@ -13,6 +13,8 @@ export {
 } from "./backup/backup-status.ts";
 export { compareBackup } from "./backup/compare-backup.ts";
 export { inspectBackup, readBackup, type BackupSummary } from "./backup/read-backup.ts";
+export { awaitedRestore, awaitedRestoreError, skipRestore } from "./backup/pending-restore.ts";
+export { RestoreByRows, RestoreWriteFailed } from "./backup/restore-by-rows.ts";
 export { damagedBackupError, leftOutCounts, restore, toRestoreError } from "./backup/restore.ts";
 export { takeBackup } from "./backup/take-backup.ts";
 export { writeBackup } from "./backup/write-backup.ts";
@@ -117,7 +119,7 @@ export { writeStep } from "./past/revert-write.ts";
 export { revertKeys, RevertReport } from "./past/revert.ts";
 export { diffServices } from "./past/service-diff.ts";
 export { diffValues } from "./past/value-diff.ts";
-export { hasInitialToken, settledBootstrapIndex } from "./initial-token.ts";
+export { configuredTokenHash, hasInitialToken, settledBootstrapIndex } from "./initial-token.ts";
 export { notReady } from "./readiness.ts";
 export {
   FROM_CLIENT,

@@ -26,9 +26,19 @@ export function hasInitialToken(access: InitialToken): boolean {
   return access.isEnabled && (access.initialManagementToken !== "" || access.initialManagementTokenHash !== "");
 }
 
+/** The hash of the configured token's secret, as tokens keep it. Undefined: there is none. */
+export function configuredTokenHash(access: InitialToken): string | undefined {
+  if (!hasInitialToken(access)) return undefined;
+  return access.initialManagementTokenHash === ""
+    ? Bun.CryptoHasher.hash("sha256", access.initialManagementToken, "hex")
+    : access.initialManagementTokenHash.replace("sha256:", "").toLowerCase();
+}
+
 /** Whether this cluster is about to create the configured bootstrap token, as far as this server knows. */
 export function isInitialTokenDue({ access, replica }: Omit<InitialTokenContext, "clock">): boolean {
-  return hasInitialToken(access) && replica.fsm.acl.bootstrapIndex === undefined;
+  return (
+    hasInitialToken(access) && replica.fsm.acl.bootstrapIndex === undefined && replica.pendingRestore() === undefined
+  );
 }
 
 /** Waits for a limited time while the token is due. */

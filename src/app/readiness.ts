@@ -1,4 +1,5 @@
 import { REMOVED_MESSAGE } from "../replica/index.ts";
+import { awaitedRestore } from "./backup/pending-restore.ts";
 import type { ServerContext } from "./context.ts";
 import { INITIAL_TOKEN_DUE, isInitialTokenDue } from "./initial-token.ts";
 
@@ -10,6 +11,8 @@ export function notReady(context: Pick<ServerContext, "replica" | "health" | "ac
   if (core.role === "removed") return REMOVED_MESSAGE;
   if (core.leader === undefined) return "no cluster leader";
   if (core.isForming) return "the cluster is still forming: it waits for raft.bootstrap_expect voters";
+  const awaited = awaitedRestore(context.replica);
+  if (awaited !== undefined) return awaited;
   const { lagEntriesMax, lagMsMax, lastContactMsMax } = context.health;
   const lag = leaderCommit - core.applied;
   const lagMs = context.replica.lagMs();

@@ -7,6 +7,7 @@ export { prunePlan, type PrunePlan } from "./archive/retention.ts";
 export type { Timeline } from "./archive/timeline.ts";
 export { verifyTimeline } from "./archive/verify.ts";
 export { startShipper, type RunningShipper, type StartShipperOptions } from "./shipper/start-shipper.ts";
+export { BootstrapRestore } from "./bootstrap/bootstrap-restore.ts";
 export { MemoryStore } from "./store/memory-store.ts";
 export { generateKey } from "./encryption/generate-key.ts";
 export { bytesOf, chunksOf } from "./store/chunks.ts";

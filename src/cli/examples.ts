@@ -115,6 +115,10 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
     notRun: STORE,
   },
+  "backup skip-restore": {
+    lines: ["konsul backup skip-restore --yes"],
+    notRun: "needs a cluster that waits for its backup",
+  },
   "backup export": { lines: ["konsul backup export backup.konsul --config server.yaml --at 22:00"], notRun: STORE },
   "backup verify": { lines: ["konsul backup verify --config server.yaml"], notRun: STORE },
   "backup prune": { lines: ["konsul backup prune --config server.yaml --before 2d --dry-run"], notRun: STORE },

@@ -29,7 +29,7 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   leave: ["node_id"],
   machines: ["machines", "name"],
   snapshot: ["modify_index", "index"],
-  backup: ["shipped_at"],
+  backup: ["shipped_at", "modify_index"],
   acl: ["accessor_id", "tokens", "policies", "name", "enabled", "keys"],
   security: ["findings"],
   debug: ["runtime"],
@@ -60,6 +60,7 @@ const ERROR_CODES: Readonly<Record<ErrorCode, true>> = {
   state_full: true,
   untrusted_node: true,
   stale: true,
+  restore_pending: true,
   timeout: true,
   outcome_unknown: true,
 };

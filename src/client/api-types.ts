@@ -514,6 +514,8 @@ export interface ClusterStatus {
   readonly distrusted?: ReadonlyArray<string>;
   /** Only if the other voters are no quorum without them: how to recover. */
   readonly advice?: string;
+  /** Only while a new cluster waits for its backup: why. */
+  readonly restore_pending?: string;
   /** The servers do not agree on the time. */
   readonly clocks_disagree: boolean;
   /** About all reachable servers; they do not affect `state`. */
@@ -659,7 +661,7 @@ export interface ErasedKey {
 }
 
 /** The stable code of an error. */
-export type ErrorCode = "not_leader" | "bad_request" | "invalid_key" | "invalid_json" | "unauthenticated" | "permission_denied" | "not_found" | "method_not_allowed" | "cas_conflict" | "lock_held" | "conflict" | "would_lose_quorum" | "forgotten" | "too_large" | "unsupported_media_type" | "rate_limited" | "internal" | "no_leader" | "overloaded" | "shutting_down" | "disk_full" | "state_full" | "untrusted_node" | "stale" | "timeout" | "outcome_unknown";
+export type ErrorCode = "not_leader" | "bad_request" | "invalid_key" | "invalid_json" | "unauthenticated" | "permission_denied" | "not_found" | "method_not_allowed" | "cas_conflict" | "lock_held" | "conflict" | "would_lose_quorum" | "forgotten" | "too_large" | "unsupported_media_type" | "rate_limited" | "internal" | "no_leader" | "overloaded" | "shutting_down" | "disk_full" | "state_full" | "untrusted_node" | "stale" | "restore_pending" | "timeout" | "outcome_unknown";
 
 /** An error; a revert that failed halfway also reports what it had done. */
 export interface ErrorResponse {
@@ -761,7 +763,7 @@ export interface Health {
   readonly uptime_seconds: number;
   /** When it started; a change means a restart. */
   readonly started_at: string;
-  /** By name: `storage`, `leader`, `quorum`, `voters`, `replication_lag`, `recent_elections`, `peers_reachable`, `clocks`, `service_checks`. */
+  /** By name: `storage`, `leader`, `quorum`, `voters`, `replication_lag`, `recent_elections`, `peers_reachable`, `clocks`, `service_checks`, and `restore` while a new cluster waits for its backup. */
   readonly checks: Readonly<Record<string, {
     /** Its result. */
     readonly status: "pass" | "warn" | "fail";
@@ -1785,6 +1787,14 @@ export interface RestorePreview {
   }>>;
   /** The token of this request is still valid after the restore. */
   readonly token_stays: boolean;
+}
+
+/** The cluster no longer waits for a backup. */
+export interface RestoreSkipped {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
 }
 
 /** The backup was restored. */

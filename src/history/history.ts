@@ -1,5 +1,5 @@
 import { messageOf, repeat, SteadyTime, type Clock, type LogIndex } from "../base/index.ts";
-import { KEYS_TABLE, type Erasure, type KonsulFsm } from "../fsm/index.ts";
+import { KEYS_TABLE, RestoreMarker, type Erasure, type KonsulFsm } from "../fsm/index.ts";
 import type { Batch } from "./batch.ts";
 import type { ChangeCount } from "./change-counts.ts";
 import type { CurrentTime } from "./entry-dater.ts";
@@ -36,7 +36,7 @@ export interface NodeTime extends CurrentTime {
   readonly isAgreed: () => boolean;
 }
 
-type FollowedState = Pick<KonsulFsm, "follow" | "erasures">;
+type FollowedState = Pick<KonsulFsm, "follow" | "erasures" | "settings" | "appliedIndex">;
 
 const TRIM_MS = 10_000;
 /** How often changes are passed to the Worker. */
@@ -82,12 +82,16 @@ export class History {
       excluded: this.#excluded(),
     });
     if (note !== undefined) warn(note);
+    const marker = new RestoreMarker(fsm);
     const recorder = new Recorder({
       clock: { now: () => clock.now(), defer: (task) => clock.defer(task), wall: () => this.#time.wall() },
       isLive: () => this.#time.isLive(),
       latestTime,
       known: until,
       onBatch: this.#append.bind(this),
+      isRestorePending: () => marker.text !== undefined,
+      onFirstState: (index, time) =>
+        void this.#thread.call("begin", { index, time }).catch((cause: unknown) => this.#fail(cause)),
       onInstalled: (index) => {
         this.#passedUntil = Math.max(this.#passedUntil, index);
         this.#erase().catch((cause: unknown) => this.#fail(cause));

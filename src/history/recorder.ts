@@ -25,6 +25,10 @@ export interface RecorderOptions {
   readonly onBatch: (batch: Batch | undefined, until: LogIndex, time: number) => void;
   /** A snapshot was installed, so the changes up to this index are missing. */
   readonly onInstalled: (index: LogIndex) => void;
+  /** Whether the state is the empty one of a new cluster that waits for its backup. */
+  readonly isRestorePending?: () => boolean;
+  /** Such a cluster got its data at this index. The state before it must not be shown as its past. */
+  readonly onFirstState?: (index: LogIndex, time: number) => void;
 }
 
 /** Records the rows that each entry changes, in batches. */
@@ -35,6 +39,7 @@ export class Recorder implements RowFollower {
   /** The entry that is being applied, and whether its header is written. */
   #entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
   #isOpen = false;
+  #wasRestorePending = false;
   /** Where the current entry begins in the writer. */
   #entryFrom = 0;
   #begun = 0;
@@ -56,6 +61,7 @@ export class Recorder implements RowFollower {
   }
 
   entry(entry: FollowedEntry): void {
+    this.#wasRestorePending = this.#options.isRestorePending?.() === true;
     this.#dater.follow(entry);
     this.#isOpen = false;
     if (entry.isTermStart) this.#undated = [];
@@ -92,6 +98,7 @@ export class Recorder implements RowFollower {
     const { time } = entry;
     const { clock, known, onBatch } = this.#options;
     if (index <= known) return;
+    if (this.#wasRestorePending) return this.#options.onFirstState?.(index, time);
     const before = this.#until;
     let writer = new BatchWriter();
     const leave = (until: LogIndex): void => {

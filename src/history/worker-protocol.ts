@@ -56,6 +56,8 @@ export interface WorkerCalls {
     readonly request: { readonly batch?: Batch; readonly until: LogIndex; readonly time: number };
     readonly response: void;
   };
+  /** Deletes all before this index, at which the state had this time. */
+  begin: { readonly request: { readonly index: LogIndex; readonly time: number }; readonly response: void };
   /** Records a gap. */
   skip: { readonly request: Skip; readonly response: void };
   backfill: {

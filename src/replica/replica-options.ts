@@ -20,6 +20,8 @@ export interface ReplicaOptions {
   readonly limits: ReplicaLimits;
   /** Identifies the history that indexes belong to: indexes of different lineages cannot be compared. */
   readonly lineage?: string;
+  /** The configuration makes a new cluster wait for its backup. */
+  readonly expectsRestore?: boolean;
   /** Missing if all data is in memory. */
   readonly disk?: {
     /** There is no space for any entry of the log. */

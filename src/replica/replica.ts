@@ -1,5 +1,5 @@
 import type { MemberKey, Term } from "../base/index.ts";
-import type { Command, KonsulFsm, ResultOf } from "../fsm/index.ts";
+import { RestoreMarker, type Command, type KonsulFsm, type ResultOf } from "../fsm/index.ts";
 import type { ChangeOutcome, Member, MembershipChange, NodeStatus, SnapshotOutcome } from "../node/index.ts";
 import { FreshnessTracker, type Freshness } from "./freshness.ts";
 import type { MembershipOutcome, ReadFailure, WriteOutcome, WriteRefusal } from "./outcome.ts";
@@ -26,6 +26,7 @@ export class Replica {
   readonly watchSlots: WatchSlots;
   readonly #reads: Reads;
   readonly #writes: Writes;
+  readonly #marker: RestoreMarker;
   #isStopping = false;
 
   constructor(options: ReplicaOptions) {
@@ -37,6 +38,7 @@ export class Replica {
     this.watchSlots = new WatchSlots(options.limits);
     this.#reads = new Reads(options, this.#freshness);
     this.#writes = new Writes(options);
+    this.#marker = new RestoreMarker(options.fsm);
     options.node.observe({
       onCondition: () => this.#reads.endIfRefused(),
       onObservation: ({ kind }) => void (kind === "role" && this.#reads.endIfRefused()),
@@ -76,6 +78,16 @@ export class Replica {
   refusal(): string | undefined {
     const { condition } = this.#freshness;
     return condition.kind === "untrusted" || condition.kind === "halted" ? condition.reason : undefined;
+  }
+
+  /** What a new cluster waits for before it has its backup. Undefined: nothing, as far as this node knows. */
+  pendingRestore(): string | undefined {
+    return this.#marker.text;
+  }
+
+  /** Whether a restore is pending, or this node expects one and has not applied enough to know. */
+  mayAwaitRestore(): boolean {
+    return this.#options.expectsRestore === true ? !this.#marker.isGone : this.#marker.text !== undefined;
   }
 
   freshness(): Freshness {

@@ -33,6 +33,7 @@ export type RejectReason =
   | "certificate"
   | "timeout"
   | "limit"
+  | "restore-pending"
   | "refused-by-peer";
 
 export type HandshakeStep =

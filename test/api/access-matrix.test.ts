@@ -42,6 +42,7 @@ const NEEDS = {
   "GET /cluster/attention": "a token",
   "GET /security": "cluster:read",
   "GET /cluster/servers": "cluster:read",
+  "POST /backup/skip-restore": "cluster:admin",
   "GET /backup/status": "cluster:read",
   "GET /cluster/backups": "cluster:read",
   "GET /find": "service:read",

@@ -1,7 +1,15 @@
 // `agent.call` validates every response against the OpenAPI document. This test makes sure that none is left out.
 import { afterAll, expect, test } from "bun:test";
 import { declaredRoutes } from "../../src/api/native/testing/declared-routes.ts";
-import { startCluster, startMachine, stopAgents, type TestAgent } from "../api/agent.ts";
+import {
+  openAgent,
+  startCluster,
+  startMachine,
+  stopAgents,
+  temporaryFolder,
+  untilBody,
+  type TestAgent,
+} from "../api/agent.ts";
 import { checkResponse, formsOf, validated } from "../api/check-response.ts";
 import { until } from "../until.ts";
 
@@ -50,6 +58,7 @@ test("every form of every operation's successful response is seen, and matches i
   });
   await at(nodes[first])("POST /leave");
   await send(`DELETE /cluster/leave/node-${second}`);
+  await skipRestore();
 
   expect(
     declaredRoutes()
@@ -124,6 +133,13 @@ async function useServices(send: Send, atMachine: Send) {
     forms.push(`since=${start}&${form}`);
   for (const form of forms) await send(`GET /changes?${form}`);
   await send("DELETE /deregister/web");
+}
+
+async function skipRestore() {
+  const store = { "backup.url": `file://${temporaryFolder()}/unmounted`, "backup.encrypt": false };
+  const agent = await openAgent({ ...store, "backup.restore_on_bootstrap": true });
+  await untilBody(agent, "GET /health/ready", ({ reason }) => reason?.includes("keeps trying"));
+  expect((await agent.call("POST /backup/skip-restore")).status).toBe(200);
 }
 
 const POLICY = { rules: [{ resource: "kv", prefix: "app/", capabilities: ["read", "list"] }] };

@@ -394,7 +394,10 @@ describe("the history", () => {
   test("closes by the deadline, whatever its thread or a comparison still does", async () => {
     let recorder;
     let isOver = false;
-    const { history } = await follow("late", { follow: (follower) => (recorder = follower) });
+    const { history } = await follow("late", {
+      follow: (follower) => (recorder = follower),
+      settings: () => undefined,
+    });
     recorder.entry({ index: 1, clusterTime: 1, by: "" });
     recorder.replaced(1, function* () {
       while (!isOver) yield;

@@ -1,5 +1,5 @@
 import { renameSync, rmSync } from "node:fs";
-import { decodeCommand, LEADER, SERF_HEALTH, TIME_OF_DAY, type Command } from "../../fsm/index.ts";
+import { decodeCommand, LEADER, RESTORE_PENDING, SERF_HEALTH, TIME_OF_DAY, type Command } from "../../fsm/index.ts";
 import type { StoredState } from "../../node/index.ts";
 import { decodeMembership, type Entry } from "../../raft/index.ts";
 import { storePaths, syncDirectory, type DataFolders } from "../../storage/index.ts";
@@ -23,7 +23,8 @@ function isOfServer({ kind, data }: Entry): boolean {
   if (kind === "membership") return decodeMembership(data).members.size === 1;
   if (kind !== "command") return true;
   const command = decodeCommand(data);
-  if (command.kind === "settings-set") return [TIME_OF_DAY, LEADER].includes(command.name);
+  if (command.kind === "settings-set" || command.kind === "settings-swap")
+    return [TIME_OF_DAY, LEADER, RESTORE_PENDING].includes(command.name);
   if (command.kind !== "registry-register") return WITHOUT_CONTENT.has(command.kind);
   const { node, service, checks } = command;
   const isOwn = service === undefined || service.origin === "server";

@@ -16,6 +16,7 @@ function clusterAt(version: number) {
       status: () => ({ core: { leader: "a" } }),
       clusterVersion: () => version,
       prepareRead: () => undefined,
+      pendingRestore: () => undefined,
       write: async (command) => (left-- > 0 ? { kind: "done", result: apply(command) } : { kind: "unknown" }),
     };
     const timers: (() => void)[] = [];

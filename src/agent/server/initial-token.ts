@@ -1,4 +1,4 @@
-import { hashSecret, hasInitialToken } from "../../app/index.ts";
+import { configuredTokenHash } from "../../app/index.ts";
 import { repeat, type Clock } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import { commandSince, type AccessEdit, type AclChange, type AclCommand } from "../../fsm/index.ts";
@@ -21,16 +21,16 @@ export interface InitialTokenOptions {
  */
 export function keepInitialToken({ clock, config, logger }: InitialTokenOptions, replica: Replica): () => void {
   const { acl } = config;
-  if (!hasInitialToken(acl)) return () => undefined;
+  const secretHash = configuredTokenHash(acl);
+  if (secretHash === undefined) return () => undefined;
   const isHashed = acl.initialManagementTokenHash !== "";
   const setting = `acl.initial_management_token${isHashed ? "_hash" : ""}`;
-  const secretHash = isHashed
-    ? acl.initialManagementTokenHash.replace("sha256:", "").toLowerCase()
-    : hashSecret(acl.initialManagementToken);
   let isCompared = false;
   const poll = async (): Promise<void> => {
     if (replica.status().core.leader === undefined) return;
     if ((await replica.prepareRead({ isConsistent: true })) !== undefined) return;
+    // The backup has its own tokens.
+    if (replica.pendingRestore() !== undefined) return;
     if (replica.fsm.acl.bootstrapIndex !== undefined) {
       isCompared = true;
       if (replica.fsm.acl.identify(secretHash) === undefined)

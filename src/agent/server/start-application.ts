@@ -25,6 +25,7 @@ import { startDns } from "../start-dns.ts";
 import type { NodeStart } from "../start-options.ts";
 import { StickyEvent } from "../sticky-event.ts";
 import { agreeOnTime } from "./agreed-time.ts";
+import { awaitRestore } from "./await-restore.ts";
 import { backfillHistory, serveBackfill } from "./backfill-history.ts";
 import { acceptClientAgents, type ClientAgents } from "./client-agents/accept.ts";
 import { composeHttp } from "./compose-app.ts";
@@ -170,6 +171,7 @@ function startBackgroundTasks(
     ...warnOfConditions(parts, clocks),
     startHistory(parts, clocks),
     shareHistory(parts),
+    awaitRestore(options, replica, parts.identity.clusterId),
     detectSplitBrain(parts),
     fullDisks.stop.bind(fullDisks),
     reclaimDiskSpace(clock, replica),

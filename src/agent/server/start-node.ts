@@ -131,7 +131,8 @@ async function serve(options: NodeStart, opened: OpenedNode): Promise<NodeAgent>
   peers?.attach(node);
   const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers?.transport });
   const traced = await startTracing({ config, clock, logger, node, nodeId: identity.nodeId, peers });
-  const terms = { node, fsm, clock, limits: config.limits, ...traced };
+  const expectsRestore = config.backup.isRestoredOnBootstrap;
+  const terms = { node, fsm, clock, limits: config.limits, expectsRestore, ...traced };
   const own = { ...traced, ...createReplica(terms, { identity, peers, space }), history };
   return startApplication({ options, node, identity, peers, forgetRecord, ...own });
 }

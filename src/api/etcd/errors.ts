@@ -99,6 +99,7 @@ const OTHERS: Partial<Record<ErrorCode, Code>> = {
   conflict: CODE.failedPrecondition,
   untrusted_node: CODE.unavailable,
   stale: CODE.unavailable,
+  restore_pending: CODE.unavailable,
 };
 
 export function toEtcdError(failure: Failure, request: ApiRequest): EtcdError {

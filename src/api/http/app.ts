@@ -68,7 +68,8 @@ function withShortcuts(context: Context, { table, requests, execute }: AppOption
     if (keys === undefined || !isServer(context)) continue;
     const target = table.target(keys.path);
     const [reads, write] = [new ReadFastPath(context, target, keys.show), keys.writes?.(context, requests)];
-    shortcuts.set(target, (routed) => reads.handle(routed) ?? write?.(routed) ?? dispatch(routed));
+    const shortcut: Stage = (routed) => reads.handle(routed) ?? write?.(routed) ?? dispatch(routed);
+    shortcuts.set(target, (routed) => (context.replica.mayAwaitRestore() ? dispatch(routed) : shortcut(routed)));
   }
   return (routed) => {
     const { request, method, url, target } = routed;

@@ -1,11 +1,20 @@
-import { ApiError, Caller, Failure, noRoute, type Context, type RequestContext } from "../../app/index.ts";
+import {
+  ApiError,
+  awaitedRestoreError,
+  Caller,
+  Failure,
+  isDenial,
+  noRoute,
+  type Context,
+  type RequestContext,
+} from "../../app/index.ts";
 import { assert } from "../../base/index.ts";
 import type { Tracing } from "../../telemetry/index.ts";
 import type { Routed, Stage } from "./api.ts";
 import { rejectContentEncoding } from "./body.ts";
 import { sizeOfResponse } from "./budget/response-size.ts";
 import { DenialLog, type Denial } from "./denial-log.ts";
-import { hasBody, mayTakeLong, type Endpoint } from "./endpoint.ts";
+import { hasBody, isServedBeforeRestore, mayTakeLong, type Endpoint } from "./endpoint.ts";
 import type { ApiResponse } from "./light.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
@@ -38,6 +47,9 @@ export function createDispatch(context: Context, metrics: RequestMetrics, execut
     return response;
   };
   const work = (routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> => {
+    const { endpoint } = routed;
+    if (context.replica.mayAwaitRestore() && endpoint !== undefined && !isServedBeforeRestore(endpoint))
+      throw awaitedRestoreError(context.replica);
     const accessor = context.access.isEnabled ? routed.request.headers.get(SEEN_AS) : null;
     if (accessor === null) return run(execute, routed, incoming);
     return seenAs(incoming, accessor).then(async (other) => run(execute, routed, other));
@@ -130,7 +142,9 @@ export function errorResponse(
   id: string,
   cause: unknown,
 ): Response {
-  const failure = cause instanceof Failure ? cause : unexpected(context, id, cause);
+  const given = cause instanceof Failure ? cause : unexpected(context, id, cause);
+  // The backup may have this token.
+  const failure = isDenial(given) && context.replica.mayAwaitRestore() ? awaitedRestoreError(context.replica) : given;
   return target.api.refuse(failure, { request, pathname: url.pathname, requestId: id, context });
 }
 

@@ -31,6 +31,11 @@ export interface RouteTraits {
   readonly isUnlimited?: true | undefined;
   /** Monitoring polls it: it is traced only if the client sends a trace. */
   readonly isPolled?: true | undefined;
+  /**
+   * It is served while a new cluster waits for its backup, as are the routes about the agent's process. So it must not
+   * show or change data, except by a restore.
+   */
+  readonly isServedBeforeRestore?: true | undefined;
   /** Handles `OPTIONS` like `GET`, for load balancers that probe this way. */
   readonly takesOptions?: true | undefined;
 }
@@ -59,6 +64,10 @@ export function hasBody(method: string): boolean {
 /** `endpoint` undefined: the path has no route for the method. */
 export function effectOf(endpoint: RouteTraits | undefined, method: string): Effect {
   return endpoint?.effect ?? (hasBody(method) ? "write" : "read");
+}
+
+export function isServedBeforeRestore({ isServedBeforeRestore: isServed, atClient }: Endpoint): boolean {
+  return isServed === true || atClient === "process" || atClient === "process-until-joined";
 }
 
 export function mayWait(endpoint: RouteTraits | undefined, url: RequestUrl): boolean {

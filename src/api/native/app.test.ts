@@ -28,7 +28,13 @@ function open(routes: Readonly<Record<string, Endpoint["handle"]>>, clock = { no
   const native = nativeApi({ isMetricsPublic: false, hasSwagger: false, hasUi: false });
   const table = new RouteTable([native, apiWith(routes)], requests);
   const freshness = () => ({ stateIndex: 1, lineage: "", hasLeader: true, lastContactMs: 0 });
-  const context = { clock, logger, metrics, replica: { freshness }, access: { isEnabled: false } };
+  const context = {
+    clock,
+    logger,
+    metrics,
+    replica: { freshness, mayAwaitRestore: () => false },
+    access: { isEnabled: false },
+  };
   const execute = (endpoint, incoming) => endpoint.handle(context, incoming);
   return { app: createApp(context, { table, requests, execute }), lines, metrics };
 }

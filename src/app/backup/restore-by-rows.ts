@@ -35,6 +35,8 @@ interface Deps {
   readonly clock: Clock;
   readonly clusterId: string;
   readonly limits: { readonly stateBytesMax: number; readonly txnBytesMax: number };
+  /** The restored state gets a higher index. */
+  readonly indexMin?: number;
   /** As in `WriteOptions`. */
   readonly confirm: () => void;
 }
@@ -63,7 +65,8 @@ export class RestoreByRows {
         ({ header } = part);
         // Random, so that two clusters which are made from one backup do not give one index to different writes.
         const lift = INDEX_MARGIN + randomInt(INDEX_MARGIN / 2);
-        const stamp = Math.max(this.#context.replica.fsm.stateIndex, header.stateIndex) + lift;
+        const { replica, indexMin = 0 } = this.#context;
+        const stamp = Math.max(replica.fsm.stateIndex, header.stateIndex, indexMin) + lift;
         await this.#write({ kind: "restore-stage", id, stamp }, () => this.#progress() === 0);
       } else if (part.kind === "data") await this.#add(rows.part(part.bytes));
       else if (header !== undefined) {

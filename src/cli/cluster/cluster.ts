@@ -1,3 +1,4 @@
+import { printable } from "../../base/index.ts";
 import { parseDuration } from "../../config/index.ts";
 import { Client, getFromLeader } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
@@ -45,6 +46,7 @@ function overview(body: Fields, known: Fields): string {
     healthy === null ? "" : `, ${text(healthy)} ${healthyVerb(body["nodes"])}, ${text(tolerance)} more may fail`;
   const lines = [
     ...headline(known),
+    ...pendingRestore(body),
     `${paintState(text(state))}: ${plural(voters, "voter")}, quorum ${text(quorum)}${answering}`,
     `leader ${led === null ? paint("red", "none") : text(toFields(led)["id"])}, term ${text(term)}, commit index ${text(committed)}`,
   ];
@@ -116,6 +118,7 @@ export async function clusterHealth(args: ParsedArgs): Promise<number> {
       : body["partial"] === true
         ? `${paintState(state)}: no cluster leader`
         : `${paintState(state)}: ${text(healthy)} of ${text(voters)} voters ${healthyVerb(body["nodes"])}, ${text(tolerance)} more may fail`,
+    ...pendingRestore(body),
     ...missingVoters(body),
     ...unhealthyMembers(body["nodes"]),
     ...(typeof body["advice"] === "string" ? [body["advice"]] : []),
@@ -125,6 +128,10 @@ export async function clusterHealth(args: ParsedArgs): Promise<number> {
   // The exit code is about the present voters: one that is missing does not fail a script.
   const arePresentHealthy = state === "degraded" && healthy === voters && body["clocks_disagree"] !== true;
   return state === "healthy" || arePresentHealthy ? 0 : 1;
+}
+
+function pendingRestore({ restore_pending: why }: Fields): readonly string[] {
+  return typeof why === "string" ? [`${paint("red", "The cluster waits for its backup")}: ${printable(why)}`] : [];
 }
 
 /** Scripts search for these verbs. "answer" would be wrong while a voter is unhealthy only because of a full disk. */

@@ -57,6 +57,11 @@ export const BACKUP_COMMANDS: readonly Command[] = [
     note: IN_MEMORY,
     load: async () => (await import("../backup/restore.ts")).restore,
   }),
+  agentCommand("backup skip-restore", "Start a new cluster empty, instead of waiting for its backup", {
+    flags: [{ name: "yes", help: "confirm that the cluster starts without data (required)" }],
+    note: "With ACLs it needs the token of acl.initial_management_token. The backups stay in the store.",
+    load: async () => (await import("../backup/skip-restore.ts")).skipRestore,
+  }),
   command("backup export", "Write a state from the store as an unencrypted backup file, without an agent", {
     positionals: [{ name: "FILE", help: "a new file, for konsul snapshot restore; - is standard output" }],
     flags: [AT, TIMELINE, ...STORE_FLAGS, JSON_FLAG],

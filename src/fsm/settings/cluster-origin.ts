@@ -1,4 +1,4 @@
-import { ByteWriter, utf8 } from "../../base/index.ts";
+import { ByteWriter, utf8, type LogIndex } from "../../base/index.ts";
 import { settingsRowFormat } from "./settings-row.ts";
 
 // Where a cluster's data comes from. Both are ordinary settings, so every release applies them alike.
@@ -8,6 +8,9 @@ import { settingsRowFormat } from "./settings-row.ts";
  * other settings; a cluster that starts empty clears the text.
  */
 export const RESTORE_PENDING = "restore-pending";
+
+/** The marker is the first command of the log, or there is none. */
+const MARKER_INDEX = 2;
 
 /** The ID of the other cluster whose backup this one restored. */
 export const PARENT_CLUSTER = "parent-cluster";
@@ -20,6 +23,27 @@ interface Settings {
 export function pendingRestoreOf(fsm: Settings): string | undefined {
   const text = fsm.settings(RESTORE_PENDING);
   return text === "" ? undefined : text;
+}
+
+/** Reads the marker until it is known to be gone. It never returns, so later calls cost nothing. */
+export class RestoreMarker {
+  readonly #fsm: Settings & { readonly appliedIndex: LogIndex };
+  #isGone = false;
+
+  constructor(fsm: Settings & { readonly appliedIndex: LogIndex }) {
+    this.#fsm = fsm;
+  }
+
+  /** False also for a state that is too new to tell. */
+  get isGone(): boolean {
+    this.#isGone ||= this.#fsm.appliedIndex >= MARKER_INDEX && pendingRestoreOf(this.#fsm) === undefined;
+    return this.#isGone;
+  }
+
+  /** As `pendingRestoreOf`. */
+  get text(): string | undefined {
+    return this.isGone ? undefined : pendingRestoreOf(this.#fsm);
+  }
 }
 
 /** Undefined: the data was never restored from another cluster. */

@@ -1,3 +1,4 @@
+import { awaitedRestore } from "../../../app/index.ts";
 import { format, type MemberKey } from "../../../base/index.ts";
 import type { Finding } from "../../../config/index.ts";
 import type { Identity, RaftNode } from "../../../node/index.ts";
@@ -73,7 +74,7 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
   let certifier: Certifier | undefined;
   const serveAgents = (events: AgentEvents): void => {
     certifier = certifierBefore(events, options, replica);
-    peers?.transport.serveAgents(certifier ?? events);
+    peers?.transport.serveAgents(afterRestore(certifier ?? events, replica));
   };
   const reads = new ReadTurns(clock);
   const limitsOf = (connection: Connection): RequestLimits =>
@@ -102,6 +103,19 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
       hub?.stop();
       keeper.leading.stop();
     },
+  };
+}
+
+/** Rejects client agents while the cluster waits for its backup. They keep their caches, and retry. */
+function afterRestore(events: AgentEvents, replica: Replica): AgentEvents {
+  return {
+    onReady: (connection, peer) => {
+      const reason = awaitedRestore(replica);
+      if (reason === undefined) events.onReady(connection, peer);
+      else connection.reject("restore-pending", reason);
+    },
+    onFrame: events.onFrame.bind(events),
+    onClosed: events.onClosed.bind(events),
   };
 }
 

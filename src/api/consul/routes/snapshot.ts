@@ -22,6 +22,7 @@ export const SNAPSHOT_ROUTES: readonly Route[] = [
     path: "snapshot",
     needs: ["acl", "write"],
     takesLong: true,
+    isServedBeforeRestore: true,
     summary: "Restores a snapshot, replacing the whole state",
     body: { bytes: "the archive" },
     handle: restoreArchive,

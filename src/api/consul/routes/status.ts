@@ -7,6 +7,7 @@ export const STATUS_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "status/leader",
+    isServedBeforeRestore: true,
     atClient: "cache",
     isAboutServers: true,
     needs: "nothing",
@@ -14,7 +15,8 @@ export const STATUS_ROUTES: readonly Route[] = [
     handle: ({ context: { replica } }) => {
       // A removed server still remembers a leader, and probes would take that as a sign of health.
       // Scripts also wait for a leader before their first write, which a forming cluster rejects.
-      const isUsable = replica.refusal() === undefined && !replica.status().core.isForming;
+      const isUsable =
+        replica.refusal() === undefined && !replica.status().core.isForming && !replica.mayAwaitRestore();
       const leader = isUsable ? replica.leader() : undefined;
       return json(leader === undefined ? "" : peerAddress(leader));
     },
@@ -22,6 +24,7 @@ export const STATUS_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "status/peers",
+    isServedBeforeRestore: true,
     atClient: "cache",
     isAboutServers: true,
     needs: "nothing",

@@ -5,6 +5,7 @@ import {
   forwardsWrites,
   readFailure,
   restore,
+  skipRestore,
   takeBackup,
   toRestoreError,
   writeFailure,
@@ -19,7 +20,7 @@ import { BACKUP, CLUSTER_READ, RESTORE } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
-import { BACKUP_STATUS, RESTORE_PREVIEW, RESTORED } from "../schemas/backup.ts";
+import { BACKUP_STATUS, RESTORE_PREVIEW, RESTORE_SKIPPED, RESTORED } from "../schemas/backup.ts";
 import { anyOf } from "../schemas/schema.ts";
 
 export function backupRoutes(router: Router): void {
@@ -32,6 +33,7 @@ export function backupRoutes(router: Router): void {
       responses: { 200: { description: "the backup", content: BACKUP_REQUEST.content } },
     })
     .put("/snapshot", restoreBackup, {
+      isServedBeforeRestore: true,
       needs: RESTORE,
       takesLong: true,
       query: [parameter("check", "boolean", "only verifies the backup, and reports what a restore would change")],
@@ -42,6 +44,12 @@ export function backupRoutes(router: Router): void {
         400: "the backup is corrupt, and nothing was changed",
         ...WRITE_FAILURES,
       },
+    })
+    .post("/backup/skip-restore", startEmpty, {
+      needs: RESTORE,
+      isServedBeforeRestore: true,
+      summary: "Starts a new cluster empty, instead of waiting for its backup",
+      responses: { 200: RESTORE_SKIPPED, ...WRITE_FAILURES, 409: "the cluster does not wait for a backup" },
     })
     .get(BACKUP_STATUS_PATH, backupStatus, {
       needs: CLUSTER_READ,
@@ -88,6 +96,10 @@ async function restoreBackup(context: Context, call: Call, query: Query): Promis
     policies: acl.policies().length,
     token_stays: caller.isOff || caller.identity !== undefined,
   });
+}
+
+async function startEmpty(context: Context, { respond }: Call): Promise<Response> {
+  return respond.json({ message: "The cluster starts empty", modify_index: await skipRestore(context) });
 }
 
 /** Runs on any server, which compares the backup with its local state. */

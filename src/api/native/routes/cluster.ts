@@ -27,6 +27,7 @@ import { serversOf } from "./autopilot.ts";
 export function clusterRoutes(router: Router): void {
   router
     .get("/cluster/status", clusterStatus, {
+      isServedBeforeRestore: true,
       needs: CLUSTER_READ,
       summary: "Reports the leader's view of the cluster",
       query: "any",
@@ -39,12 +40,14 @@ export function clusterRoutes(router: Router): void {
       responses: { 200: CURRENT_LEADER, 404: "`no_leader`: no leader is known, or the cluster is still forming" },
     })
     .get("/cluster/peers", withLeaderView(clusterPeers), {
+      isServedBeforeRestore: true,
       needs: CLUSTER_READ,
       summary: "Lists the servers",
       query: "any",
       responses: { 200: PEER_LIST },
     })
     .get("/cluster/config", clusterConfig, {
+      isServedBeforeRestore: true,
       needs: CLUSTER_READ,
       summary: "Returns the Raft membership",
       query: "any",
@@ -123,10 +126,16 @@ function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
   const leader = context.replica.leader();
   const isTimeDisputed = context.clocks.isDisputed;
   const isStopped = needsRecovery(core);
+  const pending = context.replica.pendingRestore();
   const isAllHealthy = isLeader && healthy === voters && !isTimeDisputed;
   return {
     cluster_id: context.clusterId,
-    state: leader === undefined || isStopped ? "unavailable" : isAllHealthy ? "healthy" : "degraded",
+    state:
+      leader === undefined || isStopped || pending !== undefined
+        ? "unavailable"
+        : isAllHealthy
+          ? "healthy"
+          : "degraded",
     leader: leader === undefined ? null : nameFields(leader),
     nodes: nodeFields(context),
     quorum,
@@ -137,6 +146,7 @@ function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
     ...(isStopped
       ? { advice: `The distrusted servers were rolled back, or their disks failed: ${RECOVERY_ADVICE}` }
       : {}),
+    ...(pending === undefined ? {} : { restore_pending: pending }),
     clocks_disagree: isTimeDisputed,
     autopilot: isLeader ? autopilotOf(context) : null,
     ...(isLeader ? {} : { partial: true }),

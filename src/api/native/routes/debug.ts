@@ -11,6 +11,7 @@ import { DEBUG_REPORT } from "../schemas/agent.ts";
 
 export function debugRoute(router: Router): void {
   router.get("/debug", debug, {
+    isServedBeforeRestore: true,
     needs: CLUSTER_ADMIN,
     takesLong: true,
     summary: "Returns this server's redacted configuration, its last log lines and a CPU profile",

@@ -1,4 +1,11 @@
-import { freeSpaceAdvice, isUnreachable, notReady, type Context, type ServerContext } from "../../../app/index.ts";
+import {
+  awaitedRestore,
+  freeSpaceAdvice,
+  isUnreachable,
+  notReady,
+  type Context,
+  type ServerContext,
+} from "../../../app/index.ts";
 import { COMMIT } from "../../../base/index.ts";
 import { overallStatus } from "../../../fsm/index.ts";
 import { REMOVED_MESSAGE } from "../../../replica/index.ts";
@@ -16,6 +23,7 @@ import { shortageText, voterShortage, type VoterShortage } from "../voter-shorta
 export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
   router
     .get("/health", health, {
+      isServedBeforeRestore: true,
       needs: CLUSTER_READ,
       isPolled: true,
       summary: "Reports the detailed health of this server",
@@ -33,6 +41,7 @@ export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
       responses: { 200: LIVENESS, 503: anyOf([READINESS, ERROR], "with `?raft`: Raft has not loaded its state yet") },
     })
     .get(PROBES.ready, ready, {
+      isServedBeforeRestore: true,
       needs: "open",
       isUnlimited: true,
       isPolled: true,
@@ -127,9 +136,11 @@ async function health(context: ServerContext, call: Call): Promise<Response> {
     .filter(([key]) => isUnreachable(context, node, key))
     .map(([, { id }]) => id);
   const leaders = context.replica.recentLeaders();
+  const awaited = awaitedRestore(context.replica);
   const unrun = context.unrunChecks();
   const checks: Readonly<Record<string, Check>> = {
     storage: storageCheck(context),
+    ...(awaited === undefined ? {} : { restore: { status: "fail", message: awaited } }),
     leader: leaderCheck(node),
     quorum:
       core.leader === undefined

@@ -4,6 +4,7 @@ import type { Router } from "../router.ts";
 import { ready } from "./health.ts";
 
 const PUBLIC: RouteOptions = {
+  isServedBeforeRestore: true,
   needs: "open",
   isHidden: true,
   takesOptions: true,

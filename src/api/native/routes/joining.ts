@@ -9,6 +9,7 @@ import { MEMBER_JOINED, MEMBER_REMOVED } from "../schemas/cluster.ts";
 export function joiningRoutes(router: Router): void {
   router
     .post("/cluster/join", join, {
+      isServedBeforeRestore: true,
       needs: CLUSTER_ADMIN,
       summary: "Connects to a server and adds it as a learner",
       body: jsonBody(JOIN_BODY),

@@ -31,6 +31,7 @@ const NODE = "the node ID";
 export function membershipRoutes(router: Router): void {
   router
     .delete("/cluster/leave/:id", leave, {
+      isServedBeforeRestore: true,
       needs: CLUSTER_ADMIN,
       summary: "Removes a server from the cluster",
       name: NODE,
@@ -57,6 +58,7 @@ export function membershipRoutes(router: Router): void {
       responses: { 200: SIZE_ACCEPTED, ...WRITE_FAILURES },
     })
     .post("/cluster/transfer", transfer, {
+      isServedBeforeRestore: true,
       needs: CLUSTER_ADMIN,
       summary: "Transfers leadership to the given voter, or to the most suitable one",
       query: "any",

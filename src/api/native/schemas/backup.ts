@@ -35,6 +35,11 @@ const STATE_COUNTS = model("StateCounts", "the size of the state", {
   sessions: integer("the number of sessions"),
 });
 
+export const RESTORE_SKIPPED = model("RestoreSkipped", "the cluster no longer waits for a backup", {
+  message: MESSAGE,
+  modify_index: WRITE_INDEX,
+});
+
 export const RESTORED = model("Restored", "the backup was restored", {
   message: MESSAGE,
   modify_index: WRITE_INDEX,

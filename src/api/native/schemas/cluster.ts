@@ -102,6 +102,7 @@ export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster"
     "the node IDs of servers that were rolled back or reported a failed disk, and do not vote",
   ),
   "advice?": string("only if the other voters are no quorum without them: how to recover"),
+  "restore_pending?": string("only while a new cluster waits for its backup: why"),
   clocks_disagree: boolean("the servers do not agree on the time"),
   "security?": array(FINDING, "about all reachable servers; they do not affect `state`"),
   "backup?": BACKUP_STATUS,
