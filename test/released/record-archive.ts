@@ -1,0 +1,94 @@
+// Has the executable write a small continuous backup. Usage: bun test/released/record-archive.ts VERSION
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { inspectBackup } from "../../src/app/index.ts";
+import { konsul } from "../cli/command.ts";
+import { cleanUp, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
+import { freePorts } from "../e2e/free-ports.ts";
+
+export const ARCHIVES = join(import.meta.dir, "archives");
+
+/**
+ * Fills `folder` with `store.tar.gz`, its key, and `points.json`: states of the running server, from backups that it
+ * gave out, so they owe nothing to the archive.
+ */
+export async function recordArchive(folder: string) {
+  const cwd = temporaryFolder();
+  const keyFile = join(folder, "backup.key");
+  mkdirSync(join(cwd, "store"));
+  succeeded(await konsul(["backup", "keygen", keyFile]));
+  const [etcdPort] = freePorts(1);
+  const backup = [`--backup-url=file://${cwd}/store`, `--backup-key-file=${keyFile}`, "--backup-interval=100ms"];
+  const flags = [`--data-dir=${cwd}/data`, "--acl-enabled", "--dns-port=0", `--etcd-port=${etcdPort}`, ...backup];
+  const agent = await startAgent(flags);
+  const { url } = agent;
+  const token = succeeded(await konsul(["acl", "bootstrap"], { url }));
+  const run = async (line: string) =>
+    succeeded(await konsul([...line.split(" "), "--timeout=2m"], { url, cwd, environment: { KONSUL_TOKEN: token } }));
+  const etcd = async (path: string, body: object) => {
+    const request = { method: "POST", headers: { authorization: token }, body: JSON.stringify(body) };
+    const response = await fetch(`http://127.0.0.1:${etcdPort}/v3/${path}`, request);
+    if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
+  };
+  const points = [];
+  const mark = async (name: string) => {
+    await run(`snapshot save ${name}`);
+    const { stateIndex, stateHash, keys } = await inspectBackup(Bun.file(join(cwd, name)).stream());
+    const [{ time }] = JSON.parse(await run("kv history app/step --json")).versions;
+    points.push({ name, index: stateIndex, state_hash: stateHash, keys, step_time: time });
+    await run("cluster wait --backup");
+  };
+
+  await run("cluster wait --backup");
+  await run("kv put app/secret mistake --flags=7");
+  await run("kv put app/banner soon --ttl=24h");
+  await run("kv put app/step keys");
+  await mark("keys");
+  const session = await run("session create --ttl=24h --name=deploy");
+  await run(`kv put locks/deploy host-1 --acquire=${session}`);
+  await etcd("lease/grant", { ID: "77", TTL: "86400" });
+  await etcd("kv/put", { key: btoa("leased"), value: btoa("1"), lease: "77" });
+  await run("service register web --port=80 --ttl=24h --tag=blue");
+  await run("acl policy set app --rule=kv:prefix:app/:read,list,write");
+  await run("acl token create --policy=app");
+  await run("kv put app/step everything");
+  await mark("everything");
+  await run("kv delete app/ --recurse");
+  await run("snapshot restore everything --yes");
+  await run("kv put app/step restored");
+  await mark("restored");
+  await run("kv put app/secret corrected");
+  await run("kv erase app/secret --yes");
+  await run("cluster wait --backup");
+  await run("kv put app/step erased");
+  await mark("erased");
+  await agent.end("SIGTERM");
+
+  const packed = Bun.spawnSync(["tar", "-czf", join(folder, "store.tar.gz"), "-C", cwd, "store"]);
+  if (!packed.success) throw new Error(packed.stderr.toString());
+  writeFileSync(join(folder, "points.json"), `${JSON.stringify(points, undefined, 2)}\n`);
+}
+
+/** Unpacks a recording into a new directory. */
+export function openArchive(folder: string) {
+  const cwd = temporaryFolder();
+  const unpacked = Bun.spawnSync(["tar", "-xzf", join(folder, "store.tar.gz"), "-C", cwd]);
+  if (!unpacked.success) throw new Error(unpacked.stderr.toString());
+  const environment = { KONSUL_BACKUP_URL: `file://${cwd}/store`, KONSUL_BACKUP_KEY_FILE: join(folder, "backup.key") };
+  return { cwd, environment, points: JSON.parse(readFileSync(join(folder, "points.json"), "utf8")) };
+}
+
+export function succeeded({ code, out, problems }) {
+  if (code !== 0) throw new Error(problems);
+  return out.trim();
+}
+
+if (import.meta.main) {
+  const [version] = process.argv.slice(2);
+  if (version === undefined) throw new Error("Usage: bun test/released/record-archive.ts VERSION");
+  try {
+    await recordArchive(join(ARCHIVES, version));
+  } finally {
+    await cleanUp();
+  }
+}
