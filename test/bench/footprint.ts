@@ -127,7 +127,7 @@ function diskWritten(cluster: Running): number {
 }
 
 /** Resident bytes. */
-function memoryOf(pid: number): number {
+export function memoryOf(pid: number): number {
   const text = readFileSync(`/proc/${pid}/status`, "utf8");
   return Number(/^VmRSS:\s+(\d+) kB$/m.exec(text)?.[1] ?? NaN) * 1024;
 }

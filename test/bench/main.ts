@@ -4,6 +4,7 @@ import { againstReleases } from "./against-releases.ts";
 import { complain, say, type Bench } from "./bench.ts";
 import { leaveNothingBehind, wasCutShort } from "./cut.ts";
 import { consulApi } from "./consul-api.ts";
+import { continuousBackup } from "./continuous-backup.ts";
 import { dns } from "./dns.ts";
 import { etcdApi } from "./etcd-api.ts";
 import { expiry } from "./expiry.ts";
@@ -47,6 +48,7 @@ const ALL: readonly Bench[] = [
   footprint,
   snapshot,
   restore,
+  continuousBackup,
   growth,
   heartbeats,
   expiry,

@@ -69,6 +69,7 @@ export async function startS3Server({ hasTls = false, region = "us-east-1" } = {
   };
   return {
     endpoint,
+    child,
     stop,
     request,
     /** A URL with a prefix of its own. */
