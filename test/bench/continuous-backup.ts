@@ -39,8 +39,12 @@ export const continuousBackup: Bench = {
       const shipping: Contender = {
         ...own,
         pids: () => [...own.pids(), s3.child.pid],
-        // The last upload must not slow the other cluster's turn.
-        load: async (shape) => own.load(shape).finally(async () => shipped(on)),
+        load: async (shape) => {
+          const load = await own.load(shape);
+          // The last upload must not slow the other cluster's turn.
+          await shipped(on);
+          return load;
+        },
       };
       const responding = await measure("store responds", [shipping, other], [on, off]);
       s3.child.kill("SIGSTOP");
