@@ -1,6 +1,6 @@
 import type { ObjectStore } from "../store/object-store.ts";
 import { ArchiveError, pointText } from "./archive-error.ts";
-import type { Catalog } from "./catalog.ts";
+import { readCatalog, type Catalog } from "./catalog.ts";
 import { brokenEnd } from "./choose-range.ts";
 import type { SnapshotName } from "./layout.ts";
 import { archiveErrorOf, checkSnapshot, readSegment } from "./read-object.ts";
@@ -16,6 +16,17 @@ export async function verifyTimeline(
   catalog: Catalog,
   timeline: Timeline,
 ): Promise<readonly ArchiveError[]> {
+  const problems = await problemsOf(store, catalog, timeline);
+  if (problems.length === 0) return problems;
+  // The leader goes on meanwhile. It expires the oldest snapshot first, and a listing may miss a segment that it adds.
+  const [now] = (await readCatalog(store, { timeline: timeline.name })).timelines;
+  const hasExpired = now?.snapshots[0]?.name !== timeline.snapshots[0]?.name;
+  if (hasExpired && now?.snapshots[0] === undefined) return timeline === catalog.timelines.at(-1) ? problems : [];
+  const hasChanged = now !== undefined && (hasExpired || now.gaps.length < timeline.gaps.length);
+  return hasChanged ? problemsOf(store, catalog, now) : problems;
+}
+
+async function problemsOf(store: ObjectStore, catalog: Catalog, timeline: Timeline): Promise<readonly ArchiveError[]> {
   const problems: ArchiveError[] = [];
   const note = (cause: unknown): undefined => void problems.push(archiveErrorOf(cause));
   const hashes = new Map<SnapshotName, string>();
@@ -30,7 +41,7 @@ export async function verifyTimeline(
     problems.push(new ArchiveError("gap", `Timeline ${timeline.name} has a gap before ${pointText(before)}`, after));
   const all = [...problems, brokenEnd(catalog, timeline) ?? []].flat();
   // The segment that ended a replay was read once more.
-  return all.filter(({ problem }, at) => all.findIndex((other) => other.problem === problem) === at);
+  return [...Map.groupBy(all, ({ problem }) => problem).values()].flatMap((same) => same.slice(0, 1));
 }
 
 async function verifyRange(
