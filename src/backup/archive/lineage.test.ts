@@ -19,7 +19,7 @@ async function written(store, digit, hours, parent) {
 test("foreign objects are no archive", async () => {
   const store = new MemoryStore();
   for (const name of ["notes.txt", "other/log/1.seg"]) await store.put(name, new Uint8Array(1));
-  expect((await refusal(store)).kind).toBe("empty");
+  expect(await refusal(store)).toMatchObject({ kind: "empty", message: expect.stringContaining("such as notes.txt") });
   const cluster = await written(store, "a", 0);
   expect((await readCatalog(store)).foreign).toEqual(["notes.txt", "other/log/1.seg"]);
   expect((await restored(store)).stateHash).toBe(cluster.state.hash);

@@ -10,7 +10,7 @@ const NAMES_MAX = 5;
 /** The timeline that continues all others. @throws ArchiveError if there is none, or if that is not certain */
 export function latestTimeline(catalog: Catalog): Timeline {
   const latest = catalog.timelines.at(-1);
-  if (latest === undefined) throw new ArchiveError("empty", "The store has no backups at this URL");
+  if (latest === undefined) throw noBackups(catalog);
   const related = new Set(lineageOf(catalog, latest));
   const unrelated = catalog.timelines.filter((other) => !related.has(other) && other.snapshots.length > 0);
   if (unrelated.length > 0) throw ambiguous("The store has backups of unrelated clusters", [...unrelated, latest]);
@@ -47,6 +47,13 @@ export function rivalsOf({ timelines }: Catalog, { name, startedAt }: Timeline):
   return timelines.filter(
     (other) => other.name !== name && (other.name > name || other.end.time > startedAt + CLOCK_TOLERANCE_MS),
   );
+}
+
+/** Other objects suggest that the URL is a level too high or too low. */
+function noBackups({ foreign }: Catalog): ArchiveError {
+  const other = foreign.find((name) => !name.startsWith("probe-"));
+  const hint = other === undefined ? "" : `, but other objects, such as ${other}`;
+  return new ArchiveError("empty", `The store has no backups at this URL${hint}`);
 }
 
 export function ambiguous(why: string, timelines: readonly Timeline[]): ArchiveError {
