@@ -10,6 +10,8 @@ const RUNBOOK_MS_MAX = 600_000;
 
 /** These must leave their cluster running. */
 const DEPLOYMENTS = ["cluster", "production"];
+/** These end with a cluster like that of a deployment, so a reader's visit would only take time. */
+const UNVISITED = ["standby"];
 const canUseAsReader = requires(BROWSER, "haproxy");
 
 afterAll(cleanUp);
@@ -40,7 +42,7 @@ for (const [at, [name, own]] of [...runbooks].entries()) {
         await runbook.stopClients("the end");
         const cluster = await runbook.runningCluster();
         if (DEPLOYMENTS.includes(name)) expect(cluster).toBeDefined();
-        if (cluster !== undefined && canUseAsReader) await useAsReader(cluster);
+        if (cluster !== undefined && canUseAsReader && !UNVISITED.includes(name)) await useAsReader(cluster);
       } finally {
         runbook.end();
       }
