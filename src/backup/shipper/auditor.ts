@@ -1,5 +1,5 @@
 import type { ObjectEnd } from "../archive/layout.ts";
-import type { ShipperOptions } from "./options.ts";
+import type { ShipperOptions, TimelineReason } from "./options.ts";
 import type { Problems } from "./problems.ts";
 import { judgeTail, listTail } from "./tail.ts";
 import { Task } from "./task.ts";
@@ -11,7 +11,7 @@ export interface AuditorOptions extends ShipperOptions {
   readonly confirm: () => Promise<boolean>;
   /** The names of the snapshots that this server has read back. */
   readonly verified: Set<string>;
-  readonly onFault: (timeline: TimelineWriter, fault: "gap" | "fork") => void;
+  readonly onFault: (timeline: TimelineWriter, fault: TimelineReason) => void;
 }
 
 /** Checks a leader's timeline for gaps and forks, and deletes what has expired. */
@@ -75,6 +75,8 @@ export class Auditor {
     for (const name of known) verified.delete(name);
     for (const name of survey.verified) verified.add(name);
     if (survey.fault !== undefined) return onFault(timeline, survey.fault);
+    // A timeline that begins after them is the latest beyond doubt, and lets them expire.
+    if ((survey.straysEndAt ?? Infinity) <= clock.wall()) return onFault(timeline, "unproven");
     if (survey.ambiguity !== undefined) {
       const advice = "Give each cluster its own backup.url, and move the timelines of others out of this one";
       const message = `A restore cannot tell that timeline ${timeline.name} is the latest. ${survey.ambiguity}. ${advice}`;

@@ -1,9 +1,9 @@
 import type { LogIndex } from "../../base/index.ts";
 import { ArchiveError } from "../archive/archive-error.ts";
 import { readCatalog, type Catalog } from "../archive/catalog.ts";
-import type { SnapshotName } from "../archive/layout.ts";
-import { latestTimeline } from "../archive/lineage.ts";
-import { archiveErrorOf, checkSnapshot } from "../archive/read-object.ts";
+import type { ObjectEnd, SnapshotName } from "../archive/layout.ts";
+import { latestTimeline, rivalsOf } from "../archive/lineage.ts";
+import { archiveErrorOf, checkSnapshot, readSegment } from "../archive/read-object.ts";
 import { expiredObjects, type RetentionOptions } from "../archive/retention.ts";
 import type { Timeline } from "../archive/timeline.ts";
 import type { ObjectStore } from "../store/object-store.ts";
@@ -25,6 +25,11 @@ export interface Survey {
   readonly fault: "gap" | "fork" | undefined;
   /** Why a restore of the latest backup would not choose that timeline. */
   readonly ambiguity: string | undefined;
+  /**
+   * Set if all timelines that were written at the same time hold only this cluster's history: the time of their last
+   * object. A deposed leader leaves one if its first snapshot arrives after its successor has continued the old timeline.
+   */
+  readonly straysEndAt?: number | undefined;
   /** In the order of deletion. */
   readonly expired: readonly string[];
   /** The snapshots that are known to be intact, and still exist. */
@@ -61,7 +66,36 @@ async function survey(store: ObjectStore, request: SurveyRequest, signal: AbortS
     if (verified.has(snapshot.name) || (await inspectorOf(store).damageOf(snapshot, signal)) !== undefined) continue;
     expired = planWith(verified.add(snapshot.name));
   }
-  return { fault, ambiguity: ambiguityOf(catalog, own), expired, verified };
+  const straysEndAt = await endOfStrays(store, own, rivalsOf(catalog, own), signal);
+  return { fault, ambiguity: ambiguityOf(catalog, own), straysEndAt, expired, verified };
+}
+
+async function endOfStrays(
+  store: ObjectStore,
+  own: Timeline,
+  rivals: readonly Timeline[],
+  signal: AbortSignal | undefined,
+): Promise<number | undefined> {
+  for (const { clusterId, epoch, forkAt, end } of rivals) {
+    if (clusterId !== own.clusterId || epoch !== own.epoch || forkAt !== undefined) return undefined;
+    if (!(await includes(store, own, end, signal))) return undefined;
+  }
+  return rivals.length === 0 ? undefined : Math.max(...rivals.map(({ end }) => end.time));
+}
+
+/** Whether the timeline has that entry, and so the same history up to it. */
+async function includes(
+  store: ObjectStore,
+  { objects, segments }: Timeline,
+  { index, chain }: ObjectEnd,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const isSame = (other: Pick<ObjectEnd, "index" | "chain">): boolean => other.index === index && other.chain === chain;
+  if (objects.some(isSame)) return true;
+  const segment = segments.find((one) => one.first <= index && index < one.index);
+  if (segment === undefined) return false;
+  const read = await readSegment(store, segment, signal).catch(archiveErrorOf);
+  return !(read instanceof ArchiveError) && read.entries.some(isSame);
 }
 
 function faultOf(own: Timeline | undefined, shippedIndex: LogIndex): Survey["fault"] {

@@ -49,7 +49,7 @@ export class LeaderTerm {
     this.#options = options;
     this.#upload = new Task("upload", options);
     this.#snapshots = new Task("snapshot", options);
-    const onFault = (timeline: TimelineWriter, fault: "gap" | "fork"): void => this.#abandon(timeline, fault);
+    const onFault = (timeline: TimelineWriter, fault: TimelineReason): void => this.#abandon(timeline, fault);
     this.#auditor = new Auditor({ ...options, onFault });
   }
 
@@ -134,7 +134,7 @@ export class LeaderTerm {
     const timeline = new TimelineWriter(this.#options, start);
     this.#timeline = timeline;
     this.#cut = { at: clock.now(), bytes: source.log.bytes() };
-    const frozen = timeline.freeze(cut);
+    const frozen = timeline.freeze(cut, opening.askedAt);
     void this.#snapshots.run(async () => this.#takeFirstSnapshot(timeline, frozen, reason));
   }
 
@@ -143,12 +143,15 @@ export class LeaderTerm {
    * deleting all that is before it removes every erased value.
    */
   async #ship(timeline: TimelineWriter): Promise<void> {
-    const { source, clock, signal } = this.#options;
+    const { source, clock, signal, confirm } = this.#options;
+    const askedAt = clock.wall();
+    // A deposed leader may ship entries, which have their own dates, but its state is outdated.
+    const takesSnapshot = this.#isSnapshotDue(timeline) && (await confirm()) && this.#isSnapshotDue(timeline);
     const cut = cutNow(source);
     if (cut === undefined) return;
     const at = clock.now();
     this.#cut = { at, bytes: source.log.bytes() };
-    let frozen = this.#isSnapshotDue(timeline) ? timeline.freeze(cut) : undefined;
+    let frozen = takesSnapshot ? timeline.freeze(cut, askedAt) : undefined;
     try {
       if (!(await timeline.log.shipTo(cut, signal))) return this.#abandon(timeline, "compacted");
       if (this.#timeline !== timeline) return;

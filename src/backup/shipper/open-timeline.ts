@@ -11,8 +11,15 @@ export interface Abandoned {
 
 export type Opening =
   | ({ readonly kind: "continue"; readonly end: ObjectEnd } & Inherited)
-  /** `previous`: the timeline that it cannot continue. */
-  | { readonly kind: "begin"; readonly timeline: string; readonly reason: TimelineReason; readonly previous?: string };
+  | {
+      readonly kind: "begin";
+      readonly timeline: string;
+      readonly reason: TimelineReason;
+      /** The time of day before the confirmation. */
+      readonly askedAt: number;
+      /** The timeline that it cannot continue. */
+      readonly previous?: string;
+    };
 
 /**
  * Where a server's next upload belongs: the store is the cursor. It lists first and confirms its leadership then, so
@@ -27,18 +34,20 @@ export async function findOpening(
   const newest = await newestTimeline(store, clusterId, signal);
   const known = newest?.name === given.abandoned?.timeline ? given.abandoned?.reason : undefined;
   const isCandidate = newest?.epoch === epoch && known === undefined;
-  const snapshot = isCandidate ? await newestSnapshot(store, newest.name, signal) : undefined;
+  const snapshot = newest === undefined ? undefined : await newestSnapshot(store, newest.name, signal);
   const tail = snapshot === undefined ? undefined : await listTail(store, snapshot, signal);
+  const askedAt = Math.floor(clock.wall());
   if (!(await given.confirm())) return undefined;
   const begin = (reason: TimelineReason): Opening => {
-    // The names must sort in the order of the timelines, also after the clock was set back.
-    const startedAt = Math.max(Math.floor(clock.wall()), (newest?.startedAt ?? 0) + 1);
+    // Also after the clock was set back, it must sort after the newest timeline, and not seem to overlap it.
+    const endedAt = Math.max(snapshot?.time ?? 0, tail?.segments.at(-1)?.time ?? 0);
+    const startedAt = Math.max(askedAt, endedAt, (newest?.startedAt ?? 0) + 1);
     const hex = Math.floor(random() * 2 ** 32).toString(16);
     const timeline = timelineName({ startedAt, clusterId, epoch, random: hex.padStart(8, "0") });
-    return { kind: "begin", timeline, reason, ...(newest && { previous: newest.name }) };
+    return { kind: "begin", timeline, reason, askedAt, ...(newest && { previous: newest.name }) };
   };
   if (newest === undefined) return begin(given.abandoned?.reason ?? "first");
-  if (snapshot === undefined || tail === undefined) return begin(known ?? "unproven");
+  if (!isCandidate || snapshot === undefined || tail === undefined) return begin(known ?? "unproven");
   const verdict = judgeTail(tail, source);
   if (verdict.kind !== "continues") return begin(verdict.kind);
   return { kind: "continue", end: verdict.end, snapshot, logBytes: tail.sizeBytes };

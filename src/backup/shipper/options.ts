@@ -46,7 +46,10 @@ export interface ShipperSource {
 
 export type BackupOperation = Exclude<BackupProblemKind, "gap" | "fork" | "configuration">;
 
-/** Why a leader began a timeline. `unproven`: the newest one is of another epoch, or has no snapshot. */
+/**
+ * Why a leader began a timeline. `unproven`: the newest one is of another epoch or has no snapshot, or two leaders of
+ * this cluster wrote different ones.
+ */
 export type TimelineReason = "first" | "unproven" | "compacted" | "gap" | "fork";
 
 export interface ShipperEvents {

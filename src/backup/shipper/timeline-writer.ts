@@ -1,6 +1,7 @@
 import { writeBackup } from "../../app/index.ts";
 import { VERSION } from "../../base/index.ts";
 import type { FrozenState } from "../../fsm/index.ts";
+import { dateOfEntry } from "../archive/dating.ts";
 import { objectName, type ObjectEnd, type SnapshotName } from "../archive/layout.ts";
 import type { Cut } from "./cut.ts";
 import { LogWriter } from "./log-writer.ts";
@@ -57,10 +58,13 @@ export class TimelineWriter {
     return logBytes > policy.snapshotLogBytes && logBytes > source.fsm.stateBytes();
   }
 
-  /** Call it in the same turn as `cutNow`. */
-  freeze({ index, chain, stateIndex, parent }: Cut): Frozen {
+  /**
+   * Call it in the same turn as `cutNow`. `askedAt`: the time of day at which the leader asked for the confirmation that
+   * it has just got. The snapshot is not dated now: after a pause, the cluster may have left this state long ago.
+   */
+  freeze({ index, chain, stateIndex, parent, time: lastEntryAt }: Cut, askedAt: number): Frozen {
     const { source, clock } = this.#options;
-    const time = Math.floor(clock.wall());
+    const time = Math.max(Math.floor(askedAt), dateOfEntry(source.fsm, lastEntryAt, clock.wall()));
     return {
       name: { kind: "snapshot", timeline: this.name, index, chain, stateIndex, time, parent },
       state: source.fsm.freeze(),

@@ -1,0 +1,196 @@
+// Real shippers and state machines on a modelled Raft, an unreliable store and a manual clock.
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
+import { forSeeds } from "../fuzz.ts";
+import { createPrng, utf8, type Prng } from "../../src/base/index.ts";
+import { createManualClock } from "../../src/node/testing/manual-clock.ts";
+import { readCatalog, type Catalog } from "../../src/backup/archive/catalog.ts";
+import { replay } from "../../src/backup/archive/replay.ts";
+import { atIndex } from "../../src/backup/archive/testing/restore.ts";
+import { MemoryStore } from "../../src/backup/store/memory-store.ts";
+import { ModelCluster } from "../../src/backup/shipper/testing/model-cluster.ts";
+import { KEEP_MS } from "../../src/backup/shipper/testing/model-server.ts";
+import { LATE_MS_MAX, STEP_MS, type World } from "../../src/backup/shipper/testing/unreliable-store.ts";
+
+const STEPS = 500;
+const AUDIT_EVERY_STEPS = 25;
+/** Longer than the longest backoff. */
+const SETTLE_MS_MAX = 3_700_000;
+
+let compress;
+// In another thread it would end at no certain time of the manual clock.
+beforeAll(() => {
+  compress = spyOn(Bun, "zstdCompress").mockImplementation(async (bytes) => Bun.zstdCompressSync(bytes));
+});
+afterAll(() => compress.mockRestore());
+
+interface Scenario {
+  readonly hasClockSteps?: boolean;
+  readonly hasClone?: boolean;
+}
+
+class Run {
+  readonly events: string[] = [];
+  readonly clock = createManualClock();
+  readonly store = new MemoryStore();
+  readonly world: World;
+  readonly clusters: ModelCluster[];
+  /** The points that were restored, each with the elapsed time at which it was written. */
+  readonly #offered = new Map<string, number>();
+  #hasSteppedClock = false;
+
+  constructor(readonly random: Prng) {
+    const { clock, store, events } = this;
+    const note = (event) => void events.push(event);
+    this.world = { clock, random, store, faultRate: 0, work: [], note };
+    this.clusters = [new ModelCluster(this.world, "a".repeat(32))];
+  }
+
+  async step(replication: number) {
+    for (const cluster of this.clusters) cluster.replicate(replication);
+    this.clock.advance(STEP_MS);
+    await Promise.all(this.world.work.splice(0));
+  }
+
+  async idle(ms: number) {
+    for (let passed = 0; passed < ms; passed += STEP_MS) await this.step(1);
+  }
+
+  act(cluster: ModelCluster, { hasClockSteps }: Scenario) {
+    const { random, clock, world } = this;
+    const key = utf8(`k/${random.between(0, 8)}`);
+    const server = random.pick(cluster.servers);
+    if (random.chance(0.25)) {
+      const value = utf8(String(random.between(0, 1e9)).repeat(random.pick([1, 1, 30])));
+      cluster.write({ kind: "kv-set", key, value, flags: 0n });
+    }
+    if (random.chance(0.005)) cluster.write({ kind: "history-erase", key, isPrefix: false });
+    if (random.chance(0.005))
+      cluster.write({ kind: "settings-advance-index", to: cluster.states.at(-1).stateIndex + 1000 });
+    if (random.chance(0.02)) world.faultRate = random.pick([0, 0, 0.1, 0.3, 0.9]);
+    if (random.chance(0.015)) cluster.elect();
+    if (random.chance(0.008)) {
+      cluster.leader.pausedUntil = clock.now() + random.between(500, 30_000);
+      cluster.elect();
+    }
+    if (random.chance(0.008)) cluster.restart(server);
+    if (random.chance(0.03))
+      server.compactedIndex = Math.max(server.compactedIndex, server.fsm.appliedIndex - random.pick([0, 5, 30]));
+    if (hasClockSteps && random.chance(0.008)) {
+      this.#hasSteppedClock = true;
+      cluster.stepClock(random.pick([-1, 1]) * random.between(3000, 90_000));
+    }
+  }
+
+  /** Restores each point that is offered. A later audit restores only the new points, and the ends of each range. */
+  async audit(): Promise<Catalog> {
+    const catalog = await readCatalog(this.store);
+    const offered = new Set<string>();
+    for (const { name: timeline, ranges } of catalog.timelines)
+      for (const { from, to } of ranges) {
+        const writer = this.clusters.find(({ entries }) => entries[to.index - 1]?.chain === to.chain);
+        expect(writer, `${to.name} ends with a committed entry`).toBeDefined();
+        for (let index = from.index; index <= to.index; index++) {
+          const { stateIndex, hash, elapsedMs } = writer.states[index - 1];
+          const point = `${timeline} ${index} ${hash}`;
+          offered.add(point);
+          if (this.#offered.has(point) && index !== from.index && index !== to.index) continue;
+          // Alone in its catalog, as a restore also replays the last timeline to find later erasures.
+          const only = { ...catalog, timelines: catalog.timelines.filter(({ name }) => name === timeline) };
+          const got = await replay(this.store, only, { timeline, ...atIndex(stateIndex) });
+          expect([got.index, got.stateHash, got.warnings], point).toEqual([index, hash, []]);
+          this.#offered.set(point, elapsedMs);
+        }
+      }
+    if (!this.#hasSteppedClock) this.#checkDates(catalog);
+    if (this.#offered.size > 0) expect(offered.size, "retention leaves a backup").toBeGreaterThan(0);
+    if (this.clusters.length === 1) this.#checkNothingIsLost(catalog, offered);
+    return catalog;
+  }
+
+  /** A restore to a time, and `prune`, rely on it: the cluster had a snapshot's state at the time in its name. */
+  #checkDates({ timelines }: Catalog) {
+    for (const { name, index, chain, time } of timelines.flatMap(({ snapshots }) => snapshots)) {
+      const writers = this.clusters.filter(({ entries }) => entries[index - 1]?.chain === chain);
+      const hadIt = ({ states }) => states[index - 1].wall <= time && time <= (states[index]?.wall ?? Infinity);
+      expect(writers.some(hadIt), `the date of ${name}`).toBe(true);
+    }
+  }
+
+  /** Only a clone may take back what was offered, by a fork. */
+  #checkNothingIsLost(catalog: Catalog, offered: ReadonlySet<string>) {
+    const stateOf = (point) => point.slice(point.indexOf(" "));
+    const states = new Set([...offered].map(stateOf));
+    const keptSince = this.clusters[0].elapsedMs() - KEEP_MS;
+    const young = [...this.#offered].filter(([, elapsedMs]) => elapsedMs > keptSince).map(([point]) => point);
+    expect(young.filter((point) => !states.has(stateOf(point)))).toEqual([]);
+    expect(catalog.timelines.filter(({ forkAt }) => forkAt !== undefined)).toEqual([]);
+    const { leader, servers } = this.clusters[0];
+    const { shipped } = leader.shipper.status();
+    const ends = catalog.timelines.flatMap(({ ranges }) => ranges.map(({ to }) => to.stateIndex));
+    if (shipped)
+      expect(Math.max(...ends), "the status claims no more than is there").toBeGreaterThanOrEqual(shipped.index);
+    const problems = servers.flatMap(({ shipper }) => shipper.status().problems);
+    const alarms = problems.filter(({ kind }) => kind === "gap" || kind === "fork");
+    // After the clock was set back, two timelines may still seem to overlap. A restore then asks for one.
+    const isExcused = ({ message }) => this.#hasSteppedClock && message.includes("written at the same time");
+    expect(alarms.filter((alarm) => !isExcused(alarm))).toEqual([]);
+  }
+
+  /** Without faults, the leader catches up, and then rests. */
+  async settle(cluster: ModelCluster) {
+    this.world.faultRate = 0;
+    await this.idle(LATE_MS_MAX + 30_000);
+    const isSettled = () => {
+      const { state, lagMs, isSnapshotDue } = cluster.leader.shipper.status();
+      return state === "ok" && lagMs === 0 && !isSnapshotDue;
+    };
+    for (let ms = 0; ms < SETTLE_MS_MAX && !isSettled(); ms += 1000) await this.idle(1000);
+    expect(cluster.leader.shipper.status()).toMatchObject({ state: "ok", lagMs: 0, isSnapshotDue: false });
+  }
+}
+
+async function simulate(random: Prng, scenario: Scenario): Promise<Run> {
+  const run = new Run(random);
+  const [cluster] = run.clusters;
+  const cloneAt = scenario.hasClone ? random.between(20, STEPS - 100) : -1;
+  for (let step = 1; step <= STEPS; step++) {
+    if (step === cloneAt) run.clusters.push(new ModelCluster(run.world, cluster.clusterId, cluster));
+    for (const one of run.clusters) run.act(one, scenario);
+    await run.step(0.2);
+    if (step % AUDIT_EVERY_STEPS === 0) await run.audit();
+  }
+  for (const one of run.clusters) await run.settle(one);
+  const catalog = await run.audit();
+  for (const one of run.clusters) {
+    // Where several timelines may be the latest, a restore asks for one.
+    const timeline = scenario.hasClone || scenario.hasClockSteps ? one.leader.shipper.status().timeline : undefined;
+    expect((await replay(run.store, catalog, { timeline })).stateHash).toBe(one.states.at(-1).hash);
+  }
+  await run.idle(25_000);
+  const before = run.events.length;
+  await run.idle(45_000);
+  expect(run.events.slice(before), "an idle cluster uploads nothing").not.toContain("put");
+  return run;
+}
+
+const COVERED = ["lost put", "late put", "delete", "timeline continued", "timeline compacted"];
+
+test.each([
+  ["elections, pauses, crashes, compaction and a failing store", {}, COVERED],
+  ["clock steps as well", { hasClockSteps: true }, COVERED],
+  ["a clone of the cluster as well", { hasClone: true }, [...COVERED, "timeline fork"]],
+])("every offered point restores the state that the cluster had, with %s", async (_, scenario, covered) => {
+  const seen = new Set<string>();
+  await forSeeds(6, async (random) => {
+    for (const event of (await simulate(random, scenario)).events) seen.add(event);
+  });
+  if (process.env["FUZZ_SEED"] === undefined) expect(covered.filter((event) => !seen.has(event))).toEqual([]);
+});
+
+test("a seed always runs alike", async () => {
+  const outcome = async () => {
+    const { events, store } = await simulate(createPrng(1), {});
+    return [events, [...store.objects.keys()]];
+  };
+  expect(await outcome()).toEqual(await outcome());
+});
