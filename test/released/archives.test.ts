@@ -30,7 +30,8 @@ describe.each([...readdirSync(ARCHIVES), "this build"])("a continuous backup of 
   });
 
   test("restores a change at the time that kv history gave it, and above every earlier index", async () => {
-    const { url, end } = await startAgent(["--dev", "--dns-port=0"]);
+    const agent = await startAgent(["--dev", "--dns-port=0"]);
+    const { url } = agent;
     const { name, step_time: time } = archive.points[1];
     await run(["backup", "restore", `--at=${time}`, "--yes"], url);
     expect([await run(["kv", "get", "app/step"], url), await run(["kv", "get", "leased"], url)]).toEqual([name, "1"]);
@@ -38,19 +39,19 @@ describe.each([...readdirSync(ARCHIVES), "this build"])("a continuous backup of 
     expect(index).toBeGreaterThan(archive.points.at(-1).index + 2 ** 30);
     await run(["backup", "restore", `--at=${new Date(Date.parse(time) - 1).toISOString()}`, "--yes"], url);
     expect(await run(["kv", "get", "app/step"], url)).toBe(archive.points[0].name);
-    await end("SIGKILL");
+    await agent.end("SIGKILL");
   });
 
   test.if(requires("age"))("has a snapshot that age decrypts and snapshot restore takes", async () => {
     const { cwd, environment } = archive;
     const names = readdirSync(cwd, { recursive: true }).filter((name) => name.endsWith(".konsul.age"));
-    const age = Bun.spawnSync(["age", "-d", "-i", environment.KONSUL_BACKUP_KEY_FILE, names.toSorted().at(-1)], {
-      cwd,
-    });
+    const newest = names.toSorted((one, other) => one.localeCompare(other)).at(-1);
+    const age = Bun.spawnSync(["age", "-d", "-i", environment.KONSUL_BACKUP_KEY_FILE, newest], { cwd });
     expect(age.stderr.toString()).toBe("");
-    const { url, end } = await startAgent(["--dev", "--dns-port=0"]);
+    const agent = await startAgent(["--dev", "--dns-port=0"]);
+    const { url } = agent;
     succeeded(await konsul(["snapshot", "restore", "-", "--yes"], { url, input: age.stdout }));
     expect(await run(["kv", "get", "app/secret"], url)).toBe("corrected");
-    await end("SIGKILL");
+    await agent.end("SIGKILL");
   });
 });
