@@ -45,8 +45,8 @@ export function Backups(): JSX.Element {
           <h1>Backups</h1>
           <p class="description">
             {last === undefined
-              ? "No backup has been recorded."
-              : `The last backup was taken ${at(Date.parse(last.time))}.`}{" "}
+              ? "No backup file has been saved."
+              : `The last backup file was saved ${at(Date.parse(last.time))}.`}{" "}
             The servers keep no copy of a downloaded backup.
           </p>
         </div>
