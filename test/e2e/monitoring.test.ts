@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
-import { cleanUp } from "./agent-process.ts";
+import { cleanUp, temporaryFolder } from "./agent-process.ts";
 import { startPrometheus, type PrometheusServer } from "./prometheus-server.ts";
 import { startThreeNodes, type ThreeNodes } from "./three-nodes.ts";
 
@@ -72,7 +72,11 @@ async function unanswered(scraped: PrometheusServer, queries: typeof QUERIES): P
 
 describe.if(requires("prometheus"))("a Prometheus that scrapes three nodes", () => {
   test("finds data for every query of the dashboard, and evaluates every alert", async () => {
-    const cluster = await startThreeNodes(["--checks-allow=127.0.0.0/8"]);
+    const cluster = await startThreeNodes([
+      "--checks-allow=127.0.0.0/8",
+      `--backup-url=file://${temporaryFolder()}`,
+      "--backup-encrypt=false",
+    ]);
     prometheus = await startPrometheus({ job: JOB, nodes: cluster.urls, ruleFiles: [RULES] });
     const scraped = prometheus;
     expect(QUERIES.length).toBeGreaterThan(25);
