@@ -1,6 +1,8 @@
 // The agent and its checks under the system calls and address families that the systemd unit allows, on any Linux.
+import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { generateKey } from "../../src/backup/index.ts";
 import { cleanUp, konsul, startAgent } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { requires } from "../requires.ts";
@@ -16,9 +18,17 @@ test.if(requires(...FILTER_NEEDS))(
     const { folder, konsul: confined } = confinedExecutables();
     const [port] = freePorts(1);
     const flags = ["--data-dir", join(folder, "data"), "--checks-scripts", "--checks-allow", "127.0.0.0/8", "--raft"];
+    const store = join(folder, "store");
+    mkdirSync(store);
+    chmodSync(store, 0o777);
+    const backup = {
+      KONSUL_BACKUP_URL: `file://${store}`,
+      KONSUL_BACKUP_KEY: await generateKey(),
+      KONSUL_BACKUP_INTERVAL: "100ms",
+    };
     const agent = await startAgent(
       [...flags, "--raft-bind-addr", `127.0.0.1:${port}`, "--bootstrap", "--dns-port", "0"],
-      {},
+      backup,
       { isReadyAwaited: true, executable: confined },
     );
     const { url } = agent;
@@ -26,6 +36,7 @@ test.if(requires(...FILTER_NEEDS))(
     await ran("kv", "put", "a", "1");
     await ran("snapshot", "save", join(folder, "backup"));
     await ran("snapshot", "restore", join(folder, "backup"), "--yes");
+    await ran("cluster", "wait", "--backup");
     const { host } = new URL(url);
     const kinds = { script: { Args: ["sh", "-c", "ls /"] }, http: { HTTP: `${url}/health/live` }, tcp: { TCP: host } };
     for (const [name, kind] of Object.entries(kinds)) {
