@@ -4,6 +4,8 @@ import { createPrivateKey } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { readBackup } from "../../src/app/backup/read-backup.ts";
+import { bytesOf, openStore } from "../../src/backup/index.ts";
+import { loadConfig } from "../../src/config/index.ts";
 import { createAuthority, issueForServer, newKey, readAuthority } from "../../src/pki/index.ts";
 import { mintPeerKey, peerKeyOf } from "../../src/transport/index.ts";
 import { konsul } from "../cli/command.ts";
@@ -26,6 +28,7 @@ const [[, ...ABILITIES], , ...ROWS] = (/### Stolen files[^|]*((?:\|.*\n)+)/.exec
       .map((cell) => cell.trim()),
   );
 
+const store = temporaryFolder();
 let folder: string;
 let server: Awaited<ReturnType<typeof startInitServer>>;
 let ca: string;
@@ -51,7 +54,7 @@ function textOfPart(part: object) {
 
 beforeAll(async () => {
   const top = temporaryFolder();
-  await konsul(["init", "--servers", "127.0.0.1", "--out", "old"], { cwd: top });
+  await konsul(["init", "--servers", "127.0.0.1", "--backup", `file://${store}`, "--out", "old"], { cwd: top });
   await konsul(["tls", "rotate", "old", "--out", "new"], { cwd: top });
   folder = join(top, "new");
   server = await startInitServer(folder);
@@ -66,6 +69,7 @@ beforeAll(async () => {
   const backup = await fetch(`${server.url}/snapshot`, { headers: { "x-konsul-token": server.token }, tls: { ca } });
   const shown = await Promise.all(["/v1/agent/self", "/debug"].map((path) => server.asAdmin(`GET ${path}`)));
   expect(shown.map(({ status }) => status)).toEqual([200, 200]);
+  await until("the store has a snapshot", async () => (await server.asAdmin("GET /backup/status")).body.snapshot_at);
   loot = {
     None: "",
     "`client.yaml`": textOf(join(folder, "client.yaml")),
@@ -74,13 +78,14 @@ beforeAll(async () => {
     "`server.yaml`": textOf(join(folder, "server.yaml")),
     "A client agent's data directory": textsIn(dataDir),
     "A server's data directory": textsIn(server.dataDir),
-    "A backup": (await Array.fromAsync(readBackup(backup.body))).map(textOfPart).join(""),
+    "A backup file": (await Array.fromAsync(readBackup(backup.body))).map(textOfPart).join(""),
+    "The backup store": textsIn(store),
     "`client.yaml` or `server.yaml` after a rotation": textOf(
       join(top, "old/client.yaml"),
       join(top, "old/server.yaml"),
     ),
   };
-  expect(loot["A backup"]).toContain("secret");
+  expect(loot["A backup file"]).toContain("secret");
 });
 
 /** What looks like a credential in a text. */
@@ -89,6 +94,7 @@ function credentialsIn(text: string) {
   const certificates = all(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g).join("\n");
   return {
     tokens: all(/[\da-f]{64}|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/g),
+    backupKeys: all(/AGE-SECRET-KEY-1\w{58}/g),
     peerKeys: all(/MC4CAQAwBQYDK2VwBCIEI[\w+/]{43}/g).map(peerKeyOf),
     authorities: all(/-----BEGIN PRIVATE KEY-----[^-]+-----END PRIVATE KEY-----/g)
       .map((key) => readAuthority(`${certificates}\n${ca}`, key))
@@ -120,6 +126,13 @@ async function deceivesApiClient(own: { cert: string; key: string }) {
   );
 }
 
+async function decryptsSnapshot(key: string) {
+  const environment = { KONSUL_BACKUP_URL: `file://${store}`, KONSUL_BACKUP_KEY: key };
+  const opened = await openStore(loadConfig({ flags: new Map(), environment }).value.backup);
+  const { name } = (await opened.list("")).find((one) => one.name.includes("/snapshots/"));
+  return (await bytesOf(opened.get(name)).catch(() => {})) !== undefined;
+}
+
 async function anyOf<T>(all: readonly T[], succeeds: (one: T) => Promise<boolean>) {
   for (const one of all) if (await succeeds(one)) return true;
   return false;
@@ -128,7 +141,7 @@ async function anyOf<T>(all: readonly T[], succeeds: (one: T) => Promise<boolean
 test("the table has every file", () => expect(ROWS.map(([file]) => file)).toEqual(Object.keys(loot)));
 
 test.each(ROWS)("%s permits what the manual says", async (file, ...cells) => {
-  const { tokens, peerKeys, authorities } = credentialsIn(loot[file]);
+  const { tokens, backupKeys, peerKeys, authorities } = credentialsIn(loot[file]);
   await forSeeds(1, async (random) => {
     // Its own name, or that of a server or of a connected machine.
     const names = [`thief-${random.next()}`, "app", "localhost", "127.0.0.1"];
@@ -166,6 +179,7 @@ test.each(ROWS)("%s permits what the manual says", async (file, ...cells) => {
       ),
       "Impersonate a server": await anyOf(certificates, deceivesClientAgent),
       "Impersonate the API": await anyOf(certificates, deceivesApiClient),
+      "Decrypt the backup store": await anyOf(backupKeys, decryptsSnapshot),
     };
     expect(found).toEqual(Object.fromEntries(ABILITIES.map((ability, at) => [ability, cells[at] === "Yes"])));
   });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { KONSUL, temporaryFolder } from "../agent-process.ts";
 
 const TOP = join(import.meta.dir, "..", "..", "..");
-/** Replace the commands that need root, other hosts or a cloud: systemctl, ssh, scp, chown, install and aws. */
+/** Replace the commands that need root or other hosts: systemctl, ssh, scp, chown and install. */
 const STAND_INS = join(import.meta.dir, "stand-ins");
 const OWN_DIRECTORIES = ["/etc/konsul", "/var/lib/konsul", "/usr/local/bin"];
 

@@ -29,7 +29,9 @@ function steps(of: readonly Block[]): number {
 /** The programs that these blocks call and that a machine may lack. */
 function programsOf(own: readonly Block[]): readonly string[] {
   const commands = own.filter(({ language }) => language === "sh").map(({ text }) => text);
-  return ["dig", "jq"].filter((program) => commands.some((text) => new RegExp(`\\b${program} `).test(text)));
+  return ["age", "dig", "jq"].filter((program) =>
+    commands.some((text) => new RegExp(`(?<![\\w-])${program} `).test(text)),
+  );
 }
 
 for (const [at, [name, own]] of [...runbooks].entries()) {
