@@ -19,6 +19,7 @@ interface Rule {
 export class Rules {
   readonly #exact = new Map<string, RuleLevel>();
   readonly #prefixes = new Map<string, RuleLevel>();
+  readonly #resources = new Set<string>();
   /** The length of the longest prefix. */
   readonly #prefixLengthMax: number = 0;
 
@@ -27,6 +28,7 @@ export class Rules {
     for (const text of texts) {
       for (const { resource, name, isPrefix, level } of parseRules(text)) {
         const rules = isPrefix ? this.#prefixes : this.#exact;
+        this.#resources.add(resource);
         if (isPrefix) this.#prefixLengthMax = Math.max(this.#prefixLengthMax, name.length);
         const key = `${resource}\0${name}`;
         const known = rules.get(key);
@@ -51,6 +53,11 @@ export class Rules {
       if (level !== undefined) return level;
     }
     return undefined;
+  }
+
+  /** Whether any rule is about the resource. */
+  mentions(resource: string): boolean {
+    return this.#resources.has(resource);
   }
 
   /** The names and prefixes for which a rule allows anything. */

@@ -5,6 +5,7 @@ export {
   CLUSTER_ADMIN,
   clusterWidePermission,
   hasPermission,
+  hasRuleFor,
   tokenScopeOf,
   type Capability,
   type TokenScope,

@@ -1,5 +1,5 @@
 import { unreachable } from "../base/index.ts";
-import type { AclNeed, AclQueries } from "../fsm/index.ts";
+import { ACL_RESOURCES, type AclNeed, type AclQueries } from "../fsm/index.ts";
 import { tokenDetail } from "./consul-details.ts";
 import type { ConsulPermission } from "./consul-permission.ts";
 import { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";
@@ -16,6 +16,14 @@ export function hasPermission(
   const isByDefault =
     isAllowedByDefault && need.resource !== "acl" && !(need.capability === "backup" && hasSecrets(acl));
   return tokenRulesOf(acl).of(token).decide(toRight(need), need, isByDefault);
+}
+
+/** Whether a token has a rule for a resource, or for any. Without one, only the default policy can allow a request. */
+export function hasRuleFor(acl: AclQueries, token: TokenPolicies, wanted?: Resource): boolean {
+  const rules = tokenRulesOf(acl).of(token);
+  return (wanted === undefined ? ACL_RESOURCES : [wanted]).some((resource) =>
+    rules.mentions(toRight({ resource, capability: "read", scope: { exact: "" } }).resource, resource),
+  );
 }
 
 /** What the present rules of a token open. */

@@ -1,5 +1,13 @@
 // Token resolution: turns a token's policies into its authorizer.
-import { beginningsIn, grantOf, isAllowed, type AclIdentity, type AclNeed, type AclQueries } from "../fsm/index.ts";
+import {
+  beginningsIn,
+  grantOf,
+  isAllowed,
+  type AclIdentity,
+  type AclNeed,
+  type AclQueries,
+  type AclRule,
+} from "../fsm/index.ts";
 import { policyDetail, tokenDetail } from "./consul-details.ts";
 import type { ConsulPermission } from "./consul-permission.ts";
 import { Rules, type RuleLevel } from "./consul-rules.ts";
@@ -14,10 +22,10 @@ class HeldRules {
   readonly #rules: Rules;
   readonly #texts: readonly string[];
   /** The rules of policies that the native API created. */
-  readonly #native: AclIdentity["rules"];
+  readonly #native: readonly AclRule[];
   #name: string | undefined;
 
-  constructor(texts: readonly string[], native: AclIdentity["rules"]) {
+  constructor(texts: readonly string[], native: readonly AclRule[]) {
     this.#rules = new Rules(texts);
     this.#texts = texts;
     this.#native = native;
@@ -27,6 +35,16 @@ class HeldRules {
   get name(): string {
     this.#name ??= new Bun.CryptoHasher("sha256").update(JSON.stringify([this.#texts, this.#native])).digest("base64");
     return this.#name;
+  }
+
+  /** Whether it has neither a rule nor a rule text. */
+  get isEmpty(): boolean {
+    return this.#texts.length === 0 && this.#native.length === 0;
+  }
+
+  /** Whether any rule is about the resource, in either language. */
+  mentions(consul: ConsulPermission["resource"], native: AclNeed["resource"]): boolean {
+    return this.#rules.mentions(consul) || this.#native.some(({ resource }) => resource === native);
   }
 
   /** The names and prefixes for which a rule allows something. Another rule may deny it. */

@@ -1,4 +1,4 @@
-import { hasPermission, tokenScopeOf, type TokenPolicies, type TokenScope } from "../acl/index.ts";
+import { hasPermission, hasRuleFor, tokenScopeOf, type TokenPolicies, type TokenScope } from "../acl/index.ts";
 import type { Clock } from "../base/index.ts";
 import {
   ANONYMOUS,
@@ -130,8 +130,7 @@ export class Caller {
   #beforeRestore(): AclIdentity | undefined {
     const { replica, access } = this.#context;
     if (replica.pendingRestore() === undefined || this.#secretHash !== configuredTokenHash(access)) return undefined;
-    const policies = [MANAGEMENT_POLICY];
-    return { accessor: "initial-management-token", policies, rules: replica.fsm.acl.rulesOf(policies), expiresAt: 0 };
+    return { accessor: "initial-management-token", policies: [MANAGEMENT_POLICY], expiresAt: 0 };
   }
 
   /** For routes that need no permission. */
@@ -204,12 +203,14 @@ export class Caller {
     await this.demand([]);
     // The handler must still check the permissions on the keys or services that the body names.
     this.#isDecided = false;
-    const { accessor = "", rules = [] } = this.identity ?? {};
-    // A token of Consul's API may have permissions by an identity, without a policy.
-    const isOfConsul = this.#context.replica.fsm.acl.detail("token", accessor) !== undefined;
-    const hasSome = isOfConsul || rules.some(({ resource }) => resource === kind.resource);
-    if (this.#context.access.isAllowedByDefault || hasSome) return;
-    throw denied(kind, this.isAnonymous);
+    if (!this.#hasRuleFor(kind.resource)) throw denied(kind, this.isAnonymous);
+  }
+
+  /** The default policy `allow` counts as a rule. */
+  #hasRuleFor(resource?: AclNeed["resource"]): boolean {
+    const { access, replica } = this.#context;
+    const { identity } = this;
+    return access.isAllowedByDefault || (identity !== undefined && hasRuleFor(replica.fsm.acl, identity, resource));
   }
 
   /** Whether the policies of any token allow it, or the cluster's default where no rule matches. */
@@ -269,9 +270,8 @@ export class Caller {
    * @throws ApiError
    */
   requireTokenOrAnonymousRules(): void {
-    const { access, replica } = this.#context;
-    if (this.isOff || !this.isAnonymous || access.isAllowedByDefault) return;
-    if (replica.fsm.acl.anonymous().rules.length === 0) throw new ApiError("unauthenticated", "This needs a token");
+    if (!this.isOff && this.isAnonymous && !this.#hasRuleFor())
+      throw new ApiError("unauthenticated", "This needs a token");
   }
 
   /** Checks again after a wait: permissions may have been revoked. @throws Failure */

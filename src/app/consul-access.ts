@@ -1,7 +1,6 @@
 import {
   permissionsForRows,
   policyDetail,
-  tokenDetail,
   tokenRulesOf,
   toNativePermission,
   type ConsulPermission,
@@ -130,8 +129,7 @@ export function mayDoNothing({ access, replica }: Pick<Context, "access" | "repl
   if (caller.isOff) return false;
   const { identity } = caller;
   if (identity === undefined) return true;
-  if (!caller.isAnonymous || access.isAllowedByDefault || identity.policies.length > 0) return false;
-  return (tokenDetail(replica.fsm.acl, identity.accessor)?.rules ?? []).length === 0;
+  return caller.isAnonymous && !access.isAllowedByDefault && tokenRulesOf(replica.fsm.acl).of(identity).isEmpty;
 }
 
 function withNativeName(denial: string, permission: ConsulPermission): string {

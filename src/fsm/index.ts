@@ -1,6 +1,6 @@
 export type { AccessEdit } from "./acl/access-edit.ts";
 export type * from "./acl/acl-command.ts";
-export type { AclIdentity, AclQueries, AclRows } from "./acl/acl-queries.ts";
+export { ACL_RESOURCES, type AclIdentity, type AclQueries, type AclRows } from "./acl/acl-queries.ts";
 export { ANONYMOUS, MANAGEMENT_POLICY, type AclPolicyRow, type AclTokenRow } from "./acl/acl-row.ts";
 export * from "./acl/acl-rule.ts";
 export { OutputDenied, OutputGate } from "./acl/output-gate.ts";

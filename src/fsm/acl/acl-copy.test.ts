@@ -14,7 +14,8 @@ test("a copy knows a token with its rights until it is told to forget it, and ot
   const copy = createKonsulFsm();
   const take = (rows: ReturnType<typeof source.acl.rowsFor>) =>
     copy.takeRows({ index: source.stateIndex, rows, isWhole: false });
-  const known = () => tokens.map(({ secretHash }) => copy.acl.identify(secretHash)?.rules);
+  const known = () =>
+    tokens.map(({ secretHash }) => copy.acl.identify(secretHash)).map((one) => one && copy.acl.rulesOf(one.policies));
   expect(known()).toEqual([undefined, undefined]);
   for (const { accessor } of tokens) take(source.acl.rowsFor(accessor));
   expect(known()).toEqual([[RULE], [RULE]]);

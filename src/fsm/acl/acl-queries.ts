@@ -7,12 +7,12 @@ import { bootstrapIndex, type AclTables } from "./acl-apply.ts";
 import { detailKey } from "./acl-detail.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY, type AclPolicyRow, type AclTokenRow } from "./acl-row.ts";
 import { ACL_CAPABILITIES, type AclResource, type AclRule } from "./acl-rule.ts";
+import { resolveToken } from "./resolve-token.ts";
 
-/** The token of a request, and the rules of its policies. */
+/** The token of a request, and its effective policies. */
 export interface AclIdentity {
   readonly accessor: string;
   readonly policies: readonly string[];
-  readonly rules: readonly AclRule[];
   /** Wall clock, ms since 1970; 0: never. */
   readonly expiresAt: number;
 }
@@ -42,6 +42,8 @@ export interface AclQueries extends AclRows {
   readonly bootstrapIndex: LogIndex | undefined;
   /** The token with this hash of a secret. */
   identify(secretHash: string): AclIdentity | undefined;
+  /** The token with this accessor ID, or the anonymous one. */
+  identityOf(accessor: string): AclIdentity | undefined;
   /** The rows that decide the rights of this token, for a copy on another machine. */
   rowsFor(accessor: string): readonly CopiedRow[];
   /** The rows that make a copy forget this token. */
@@ -62,9 +64,9 @@ export interface AclQueries extends AclRows {
   onChange(listener: (change: AclChange) => void): () => void;
 }
 
-const RESOURCES: readonly AclResource[] = ["kv", "service", "health", "session", "cluster", "acl"];
+export const ACL_RESOURCES: readonly AclResource[] = ["kv", "service", "health", "session", "cluster", "acl"];
 
-const EVERYTHING: readonly AclRule[] = RESOURCES.map((resource) => ({
+const EVERYTHING: readonly AclRule[] = ACL_RESOURCES.map((resource) => ({
   resource,
   match: { kind: "prefix", pattern: "" },
   capabilities: ACL_CAPABILITIES[resource].filter((one) => one !== "deny"),
@@ -145,6 +147,10 @@ export class AclIndex implements AclQueries {
     return accessor === undefined ? undefined : this.#identity(accessor);
   }
 
+  identityOf(accessor: string): AclIdentity | undefined {
+    return accessor === ANONYMOUS || this.token(accessor) !== undefined ? this.#identity(accessor) : undefined;
+  }
+
   rowsFor(accessor: string): readonly CopiedRow[] {
     return aclRowsFor(this.#tables(), accessor);
   }
@@ -218,9 +224,8 @@ export class AclIndex implements AclQueries {
   #identity(accessor: string): AclIdentity {
     const known = this.#identities.get(accessor);
     if (known !== undefined) return known;
-    const row = this.token(accessor);
-    const policies = row?.policies ?? [];
-    const identity = { accessor, policies, rules: this.rulesOf(policies), expiresAt: row?.expiresAt ?? 0 };
+    const { policies } = resolveToken(this.#tables(), accessor);
+    const identity = { accessor, policies, expiresAt: this.token(accessor)?.expiresAt ?? 0 };
     this.#identities.set(accessor, identity);
     return identity;
   }

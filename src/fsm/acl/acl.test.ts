@@ -82,12 +82,13 @@ describe("access control", () => {
     applyNext(fsm, { kind: "acl-policy-set", name: "p", description: "", rules: [RULE] });
     applyNext(fsm, token);
     expect(applyNext(fsm, token)).toEqual({ kind: "acl-exists" });
-    expect(fsm.acl.identify(HASH)).toEqual({ accessor: "a", policies: ["p"], rules: [RULE], expiresAt: 0 });
+    expect(fsm.acl.identify(HASH)).toEqual({ accessor: "a", policies: ["p"], expiresAt: 0 });
+    expect(fsm.acl.rulesOf(["p"])).toEqual([RULE]);
     expect(fsm.acl.identify(HASH.replace("0", "1"))).toBeUndefined();
     const { version } = fsm.acl;
     applyNext(fsm, { kind: "acl-policy-set", name: "p", description: "", rules: [] });
     expect(fsm.acl.version).toBeGreaterThan(version);
-    expect(fsm.acl.identify(HASH)?.rules).toEqual([]);
+    expect(fsm.acl.rulesOf(fsm.acl.identify(HASH)!.policies)).toEqual([]);
     expect(applyNext(fsm, { kind: "acl-policy-delete", name: "p" })).toEqual({
       kind: "acl-policy-in-use",
       accessor: "a",
@@ -99,7 +100,7 @@ describe("access control", () => {
 
   test("the anonymous token has no secret, and what is built in stays", () => {
     const fsm = createKonsulFsm();
-    expect(fsm.acl.anonymous().rules).toEqual([]);
+    expect(fsm.acl.rulesOf(fsm.acl.anonymous().policies)).toEqual([]);
     const update: Command = {
       kind: "acl-token-update",
       accessor: "anonymous",
@@ -107,7 +108,7 @@ describe("access control", () => {
       policies: ["global-management"],
     };
     expect(applyNext(fsm, update)).toMatchObject({ kind: "acl-changed" });
-    expect(fsm.acl.anonymous().rules.length).toBeGreaterThan(0);
+    expect(fsm.acl.rulesOf(fsm.acl.anonymous().policies).length).toBeGreaterThan(0);
     expect(fsm.acl.identify("")).toBeUndefined();
     expect(applyNext(fsm, { ...update, accessor: "nobody" })).toEqual({ kind: "acl-not-found" });
     expect(applyNext(fsm, { kind: "acl-policy-set", name: "global-management", description: "", rules: [] })).toEqual({
@@ -144,14 +145,14 @@ test("what somebody may do is not derived anew when another token changes, but w
   const setPolicy = (rules: readonly AclRule[]): void => {
     applyNext(fsm, { kind: "acl-policy-set", name: "p", description: "", rules });
   };
-  const rulesOf = (accessor: string): readonly AclRule[] | undefined =>
-    fsm.acl.identify(accessor.padStart(64, "0"))?.rules;
+  const identify = (accessor: string) => fsm.acl.identify(accessor.padStart(64, "0"))!;
+  const rulesOf = (accessor: string) => fsm.acl.rulesOf(identify(accessor).policies);
   setPolicy([]);
   create("1");
-  const before = rulesOf("1");
+  const before = identify("1");
   create("2");
   applyNext(fsm, { kind: "acl-token-delete", accessor: "2" });
-  expect(rulesOf("1")).toBe(before);
+  expect(identify("1")).toBe(before);
   const rule: AclRule = { resource: "kv", match: { kind: "prefix", pattern: "a/" }, capabilities: ["read"] };
   setPolicy([rule]);
   expect(rulesOf("1")).toEqual([rule]);

@@ -87,6 +87,7 @@ const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version"> = {
   isIndexKept: (acl) => acl.isIndexKept,
   bootstrapIndex: (acl) => acl.bootstrapIndex,
   identify: (acl) => acl.tokens().map(([, { secretHash }]) => acl.identify(secretHash)),
+  identityOf: (acl) => acl.tokens().map(([accessor]) => acl.identityOf(accessor)),
   rowsFor: (acl) => acl.tokens().map(([accessor]) => acl.rowsFor(accessor)),
   anonymous: (acl) => acl.anonymous(),
   policy: (acl) => acl.policies().map(([name]) => acl.policy(name)),

@@ -1,7 +1,6 @@
 import { ApiError, badRequest, type Context } from "../../../app/index.ts";
 import {
   ACL_CAPABILITIES,
-  ANONYMOUS,
   isAllowed,
   type AclNeed,
   type AclQueries,
@@ -42,11 +41,9 @@ async function tokenPermissions(context: Context, { caller, respond }: Call, que
   const accessor = query.raw("accessor") ?? caller.actor;
   if (accessor !== caller.actor) await caller.demand(ACL_ADMIN());
   const { acl } = context.replica.fsm;
-  const token = acl.token(accessor);
-  if (token === undefined && accessor !== ANONYMOUS) throw new ApiError("not_found", "There is no such token");
-  const names = token?.policies ?? [];
+  const identity = acl.identityOf(accessor);
+  if (identity === undefined) throw new ApiError("not_found", "There is no such token");
   const name = query.raw("name") ?? "";
-  const identity = { accessor, policies: names };
   const isNamed = resource === "kv" || resource === "service";
   const { beginnings } = isNamed ? caller.tokenScopeOf(identity, resource) : { beginnings: [] };
   const longer = [...new Set(beginnings)].filter((one) => one.startsWith(name) && one !== name).toSorted();
@@ -56,12 +53,12 @@ async function tokenPermissions(context: Context, { caller, respond }: Call, que
     const isPermitted = (exact: string): boolean => caller.allows(identity, needOn(exact));
     const allowed = isPermitted(name);
     const below = allowed ? [] : longer.filter(isPermitted);
-    const reason = reasonOf(acl, names, needOn(name), allowed);
+    const reason = reasonOf(acl, identity.policies, needOn(name), allowed);
     return [[capability, { allowed, ...reason, ...(below.length === 0 ? {} : { below }) }] as const];
   });
   return respond.json({
     enabled: true,
-    token: { accessor_id: accessor, description: token?.description ?? "" },
+    token: { accessor_id: accessor, description: acl.token(accessor)?.description ?? "" },
     may: Object.fromEntries(decisions),
   });
 }
