@@ -5,7 +5,7 @@ import { createPrng, utf8, type Prng } from "../../src/base/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
 import { readCatalog, type Catalog } from "../../src/backup/archive/catalog.ts";
 import { replay } from "../../src/backup/archive/replay.ts";
-import { atIndex } from "../../src/backup/archive/testing/restore.ts";
+import { atIndex, restored } from "../../src/backup/archive/testing/restore.ts";
 import { MemoryStore } from "../../src/backup/store/memory-store.ts";
 import { ModelCluster } from "../../src/backup/shipper/testing/model-cluster.ts";
 import { KEEP_MS } from "../../src/backup/shipper/testing/model-server.ts";
@@ -167,6 +167,8 @@ async function simulate(random: Prng, scenario: Scenario): Promise<Run> {
     expect((await replay(run.store, catalog, { timeline })).stateHash).toBe(one.states.at(-1).hash);
   }
   await run.idle(25_000);
+  const isAlarmed = ({ leader }) => leader.shipper.status().problems.some(({ kind }) => kind === "fork");
+  if (scenario.hasClone) expect(run.clusters.some(isAlarmed), "the clone is noticed").toBe(true);
   const before = run.events.length;
   await run.idle(45_000);
   expect(run.events.slice(before), "an idle cluster uploads nothing").not.toContain("put");
@@ -193,4 +195,48 @@ test("a seed always runs alike", async () => {
     return [events, [...store.objects.keys()]];
   };
   expect(await outcome()).toEqual(await outcome());
+});
+
+function write(cluster: ModelCluster) {
+  cluster.write({ kind: "kv-set", key: utf8("k"), value: utf8(String(cluster.entries.length)), flags: 0n });
+}
+
+/** The leader compacts a write before it is shipped. Returns the timeline that it begins. */
+async function overtake(run: Run, cluster: ModelCluster): Promise<string> {
+  const { leader } = cluster;
+  write(cluster);
+  leader.applyTo(cluster.entries.length);
+  leader.compactedIndex = cluster.entries.length;
+  for (let step = 0; step < 100 && !run.events.includes("timeline compacted"); step++) await run.step(1);
+  expect(run.events).toContain("timeline compacted");
+  return leader.shipper.status().timeline;
+}
+
+test("a deposed leader's late first snapshot does not leave the latest backup ambiguous", async () => {
+  const run = new Run(createPrng(1));
+  const [cluster] = run.clusters;
+  await run.idle(5000);
+  const stray = await overtake(run, cluster);
+  const late = [...run.store.objects].filter(([name]) => name.startsWith(stray));
+  for (const [name] of late) run.store.objects.delete(name);
+  cluster.restart(cluster.leader);
+  while (cluster.leader.compactedIndex > 0) cluster.elect();
+  await run.idle(5000);
+  write(cluster);
+  await run.idle(2000);
+  for (const [name, bytes] of late) run.store.objects.set(name, bytes);
+  await expect(restored(run.store)).rejects.toThrow("written at the same time");
+  await run.settle(cluster);
+  expect((await restored(run.store)).stateHash).toBe(cluster.states.at(-1).hash);
+});
+
+test("a timeline that begins after the clock was set back is the latest", async () => {
+  const run = new Run(createPrng(1));
+  const [cluster] = run.clusters;
+  await run.idle(60_000);
+  write(cluster);
+  await run.idle(5000);
+  cluster.stepClock(-30_000);
+  const timeline = await overtake(run, cluster);
+  expect(await restored(run.store)).toMatchObject({ timeline, stateHash: cluster.states.at(-1).hash });
 });
