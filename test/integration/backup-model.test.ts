@@ -5,7 +5,7 @@ import { createPrng, utf8, type Prng } from "../../src/base/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
 import { readCatalog, type Catalog } from "../../src/backup/archive/catalog.ts";
 import { replay } from "../../src/backup/archive/replay.ts";
-import { atIndex, restored } from "../../src/backup/archive/testing/restore.ts";
+import { atIndex, refusal, restored } from "../../src/backup/archive/testing/restore.ts";
 import { MemoryStore } from "../../src/backup/store/memory-store.ts";
 import { ModelCluster } from "../../src/backup/shipper/testing/model-cluster.ts";
 import { KEEP_MS } from "../../src/backup/shipper/testing/model-server.ts";
@@ -225,7 +225,7 @@ test("a deposed leader's late first snapshot does not leave the latest backup am
   write(cluster);
   await run.idle(2000);
   for (const [name, bytes] of late) run.store.objects.set(name, bytes);
-  await expect(restored(run.store)).rejects.toThrow("written at the same time");
+  expect((await refusal(run.store)).kind).toBe("ambiguous");
   await run.settle(cluster);
   expect((await restored(run.store)).stateHash).toBe(cluster.states.at(-1).hash);
 });
