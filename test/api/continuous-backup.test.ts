@@ -136,6 +136,37 @@ test("a restart continues the timeline, and konsul recover begins another", asyn
   expect(await backup.latest()).toMatchObject({ timeline: status.timeline, keys: 3 });
 });
 
+test.each(["runs", "is stopped"])("a key that goes while the server %s leaves a restorable backup", async (when) => {
+  const backup = await newBackup();
+  const { "backup.key": key, ...settings } = backup.settings;
+  const folder = temporaryFolder();
+  const file = join(folder, "key");
+  const useKeys = (...keys: string[]) => {
+    writeFileSync(`${file}.new`, keys.join("\n"), { mode: 0o600 });
+    renameSync(`${file}.new`, file);
+  };
+  const other = await generateKey();
+  useKeys(key, other);
+  let agent = await startAgent({ ...settings, "backup.key_file": file, data_dir: join(folder, "data") });
+  const { timeline } = await untilShipped(agent);
+  // A rotation that is undone: the snapshot stays readable, but not the log after it.
+  useKeys(other, key);
+  await untilShipped(agent, await put(agent, "a"));
+  if (when === "is stopped") await agent.stop();
+  useKeys(key);
+  if (when === "is stopped") agent = await agent.again();
+  await untilBody(agent, "GET /backup/status", (body) => body?.state === "ok" && body.timeline !== timeline);
+  expect((await backup.latest()).keys).toBe(1);
+});
+
+test("the log is shipped before compaction can overtake a long interval", async () => {
+  const backup = await newBackup("1h");
+  const agent = await startAgent({ ...backup.settings, "raft.trailing_logs": 60 });
+  const { timeline, index } = await untilShipped(agent);
+  for (let count = 0; count < 30; count++) await put(agent, "a");
+  expect((await untilShipped(agent, index + 30)).timeline).toBe(timeline);
+});
+
 test("a snapshot follows an erasure, so that all objects with the value can be pruned", async () => {
   const backup = await newBackup();
   const agent = await startAgent(backup.settings);

@@ -189,8 +189,8 @@ function startBackup(
     logger,
     files: { metrics },
   } = options;
-  const isTimeAgreed = (): boolean => clocks.areAgreed;
-  return startContinuousBackup({ settings: config.backup, node, fsm, identity, clock, isTimeAgreed, logger, metrics });
+  const live = { isTimeAgreed: () => clocks.areAgreed, trailingEntries: () => config.raft.trailingLogs };
+  return startContinuousBackup({ settings: config.backup, node, fsm, identity, clock, logger, metrics, ...live });
 }
 
 /** Returns a function that stops this. */

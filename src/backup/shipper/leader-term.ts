@@ -14,6 +14,9 @@ import { TimelineWriter, type Frozen } from "./timeline-writer.ts";
  */
 const FIRST_SNAPSHOT_MS = 30_000;
 
+/** However few entries the log retains, fewer are no reason for a segment. */
+const EARLY_CUT_ENTRIES_MIN = 20;
+
 const FAULTS = {
   gap: "has a gap: objects were deleted, or the store has lost them",
   fork: "has entries that are not this cluster's: a copy of the cluster writes to the same backup.url, or the data directories were rolled back",
@@ -27,6 +30,8 @@ export interface LeaderTermOptions extends ShipperOptions {
   readonly confirm: () => Promise<boolean>;
   /** The names of the snapshots that this server has read back. */
   readonly verified: Set<string>;
+  /** A timeline that it must not continue. */
+  readonly abandoned: Abandoned | undefined;
   readonly waitingFor: () => BackupStatus["waitingFor"];
   /** Whether an erasure or an upgrade came after the snapshot. */
   readonly isSuperseded: (snapshot: { readonly index: number; readonly stateIndex: number }) => boolean;
@@ -47,6 +52,7 @@ export class LeaderTerm {
 
   constructor(options: LeaderTermOptions) {
     this.#options = options;
+    this.#abandoned = options.abandoned;
     this.#upload = new Task("upload", options);
     this.#snapshots = new Task("snapshot", options);
     const onFault = (timeline: TimelineWriter, fault: TimelineReason): void => this.#abandon(timeline, fault);
@@ -105,6 +111,9 @@ export class LeaderTerm {
   #isCutDue(timeline: TimelineWriter): boolean {
     const { source, clock, settings, policy } = this.#options;
     if (this.#upload.isFailing || source.log.bytes() - this.#cut.bytes >= policy.segmentBytes) return true;
+    // Or compaction would overtake a long interval.
+    const unshipped = source.fsm.appliedIndex - timeline.log.end.index;
+    if (unshipped >= Math.max(EARLY_CUT_ENTRIES_MIN, source.trailingEntries() / 2)) return true;
     const { intervalMs } = settings();
     const isHeld = timeline.snapshot === undefined && timeline.log.entryBytes === 0;
     return clock.now() - this.#cut.at >= (isHeld ? FIRST_SNAPSHOT_MS : intervalMs);

@@ -1,4 +1,5 @@
-import { timelineName, type ObjectEnd } from "../archive/layout.ts";
+import { objectName, timelineName, type ObjectEnd, type ObjectName } from "../archive/layout.ts";
+import { StoreError, type ObjectStore } from "../store/object-store.ts";
 import type { ShipperOptions, TimelineReason } from "./options.ts";
 import { judgeTail, listTail, newestSnapshot, newestTimeline } from "./tail.ts";
 import type { Inherited } from "./timeline-writer.ts";
@@ -36,6 +37,8 @@ export async function findOpening(
   const isCandidate = newest?.epoch === epoch && known === undefined;
   const snapshot = newest === undefined ? undefined : await newestSnapshot(store, newest.name, signal);
   const tail = snapshot === undefined ? undefined : await listTail(store, snapshot, signal);
+  const last = isCandidate ? tail?.segments.at(-1) : undefined;
+  const isReadable = last === undefined || (await canDecrypt(store, last, signal));
   const askedAt = Math.floor(clock.wall());
   if (!(await given.confirm())) return undefined;
   const begin = (reason: TimelineReason): Opening => {
@@ -47,8 +50,22 @@ export async function findOpening(
     return { kind: "begin", timeline, reason, askedAt, ...(newest && { previous: newest.name }) };
   };
   if (newest === undefined) return begin(given.abandoned?.reason ?? "first");
-  if (!isCandidate || snapshot === undefined || tail === undefined) return begin(known ?? "unproven");
+  if (!isCandidate || !isReadable || snapshot === undefined || tail === undefined) return begin(known ?? "unproven");
   const verdict = judgeTail(tail, source);
   if (verdict.kind !== "continues") return begin(verdict.kind);
   return { kind: "continue", end: verdict.end, snapshot, logBytes: tail.sizeBytes };
+}
+
+/** The log may have another key than the snapshot, which the leader reads back later. The first bytes show it. */
+async function canDecrypt(store: ObjectStore, object: ObjectName, signal: AbortSignal): Promise<boolean> {
+  const chunks = store.get(objectName(object), signal)[Symbol.asyncIterator]();
+  try {
+    await chunks.next();
+    return true;
+  } catch (cause) {
+    if (cause instanceof StoreError && (cause.kind === "wrong-key" || cause.kind === "undecryptable")) return false;
+    throw cause;
+  } finally {
+    await chunks.return?.();
+  }
 }

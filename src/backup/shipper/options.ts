@@ -35,6 +35,8 @@ export interface ShipperSource {
   readonly epoch: number;
   readonly fsm: KonsulFsm;
   readonly log: AppliedLog;
+  /** How many entries a compaction leaves. */
+  readonly trailingEntries: () => number;
   readonly leadingTerm: () => Term | undefined;
   /** A consistent read. True: this server has applied all that was committed before the call. */
   readonly catchUp: () => Promise<boolean>;
@@ -47,8 +49,8 @@ export interface ShipperSource {
 export type BackupOperation = Exclude<BackupProblemKind, "gap" | "fork" | "configuration">;
 
 /**
- * Why a leader began a timeline. `unproven`: the newest one is of another epoch or has no snapshot, or two leaders of
- * this cluster wrote different ones.
+ * Why a leader began a timeline. `unproven`: the newest one is of another epoch or has no snapshot, a key has gone,
+ * or two leaders of this cluster wrote different ones.
  */
 export type TimelineReason = "first" | "unproven" | "compacted" | "gap" | "fork";
 

@@ -6,7 +6,7 @@ import type { ObjectEnd } from "../archive/layout.ts";
 import { cutNow } from "./cut.ts";
 import { LeaderTerm } from "./leader-term.ts";
 import { LogWriter } from "./log-writer.ts";
-import { findOpening } from "./open-timeline.ts";
+import { findOpening, type Abandoned } from "./open-timeline.ts";
 import type { ShipperOptions } from "./options.ts";
 import { Problems } from "./problems.ts";
 
@@ -52,6 +52,14 @@ export class Shipper implements ContinuousBackup {
   /** Call it when this server's role changes, so that even a short term counts. */
   poll(): void {
     if (!this.#isStopped) void this.#loop.poll();
+  }
+
+  /** Call it when a key has gone. What it encrypted cannot be restored any more, so a leader begins a new timeline. */
+  distrustArchive(): void {
+    this.#verified.clear();
+    if (this.#term === undefined) return;
+    const timeline = this.#term.work.timeline?.name;
+    this.#beginTerm(timeline === undefined ? undefined : { timeline, reason: "unproven" });
   }
 
   status(): BackupStatus {
@@ -120,7 +128,7 @@ export class Shipper implements ContinuousBackup {
     this.#endTerm();
   }
 
-  #beginTerm(): void {
+  #beginTerm(abandoned?: Abandoned): void {
     this.#endTerm();
     const { source } = this.#options;
     const term = source.leadingTerm();
@@ -130,6 +138,7 @@ export class Shipper implements ContinuousBackup {
       problems: this.problems,
       signal: end.signal,
       verified: this.#verified,
+      abandoned,
       confirm: async () => (await source.catchUp()) && source.leadingTerm() === term && !end.signal.aborted,
       waitingFor: () => this.#waitingFor(),
       isSuperseded: (snapshot) => this.#isSuperseded(snapshot),

@@ -1,6 +1,6 @@
 import { BACKUP_PROBLEM_KINDS, type ContinuousBackup } from "../../app/index.ts";
-import type { Clock } from "../../base/index.ts";
-import type { Config } from "../../config/index.ts";
+import { repeat, type Clock } from "../../base/index.ts";
+import { readBackupKeys, type Config } from "../../config/index.ts";
 import type { KonsulFsm } from "../../fsm/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
 import type { Logger, Metrics } from "../../telemetry/index.ts";
@@ -11,6 +11,7 @@ import { Shipper } from "./shipper.ts";
 import { inspectorInWorker } from "./worker-inspector.ts";
 
 const CONFIRM_MS = 5000;
+const KEYS_POLL_MS = 1000;
 /** A store that does not respond must leave time for the rest of a graceful stop. */
 const FINISH_MS_MAX = 5000;
 
@@ -23,6 +24,7 @@ export interface StartShipperOptions {
   /** With the time of day that the servers agree on. */
   readonly clock: Clock;
   readonly isTimeAgreed: () => boolean;
+  readonly trailingEntries: () => number;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
@@ -57,6 +59,7 @@ export function startShipper(options: StartShipperOptions): RunningShipper {
     probeUntilUsable(store, { clock, events, problems: shipper.problems, signal: probing.signal });
   };
   probe();
+  const stopWatchingKeys = watchKeys(options, () => shipper.distrustArchive());
   const forgetMetrics = metrics.onScrape(() => setGauges(metrics, shipper));
   logger.info("Continuous backup enabled", { url: settings.url, encrypted: settings.isEncrypted });
   return {
@@ -65,6 +68,7 @@ export function startShipper(options: StartShipperOptions): RunningShipper {
     reload: probe,
     stop: async (deadline) => {
       probing.abort();
+      stopWatchingKeys();
       const timeoutMs = Math.min(FINISH_MS_MAX, (deadline - clock.now()) / 2);
       const mayFinish = timeoutMs > 0 && node.status().condition.kind === "running";
       const reason = mayFinish ? await shipper.finish(clock.now() + timeoutMs) : undefined;
@@ -77,12 +81,30 @@ export function startShipper(options: StartShipperOptions): RunningShipper {
   };
 }
 
-function sourceOf({ node, fsm, identity, clock, isTimeAgreed }: StartShipperOptions): ShipperSource {
+/** The key file is read at each use, so it may change without a reload. Returns a function that stops this. */
+function watchKeys({ settings, clock, logger }: StartShipperOptions, onGone: () => void): () => void {
+  let known: readonly string[] = [];
+  const compare = (): undefined => {
+    const keys = settings.isEncrypted ? readBackupKeys(settings) : undefined;
+    // Without valid keys every upload fails, and says why.
+    if (keys?.ok !== true) return;
+    const hasGone = known.some((key) => !keys.value.includes(key));
+    known = keys.value;
+    if (!hasGone) return;
+    logger.warn("A backup key was removed. The backups that it encrypted cannot be restored without it");
+    onGone();
+  };
+  compare();
+  return repeat(clock, KEYS_POLL_MS, compare);
+}
+
+function sourceOf({ node, fsm, identity, clock, isTimeAgreed, trailingEntries }: StartShipperOptions): ShipperSource {
   return {
     clusterId: identity.clusterId,
     epoch: identity.epoch.counter,
     fsm,
     log: node.appliedLog(),
+    trailingEntries,
     leadingTerm: () => node.leadingTerm(),
     // Not through the replica, which rejects reads from the start of a graceful stop.
     catchUp: async () =>

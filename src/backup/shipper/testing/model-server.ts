@@ -6,6 +6,7 @@ import { Shipper } from "../shipper.ts";
 import { unreliableStore, type World } from "./unreliable-store.ts";
 
 export const KEEP_MS = 40_000;
+const TRAILING_ENTRIES = 10_000;
 
 /** Small, so that minutes hold all that days do. */
 const POLICY: ShipperPolicy = {
@@ -107,6 +108,7 @@ export class ModelServer {
           }),
         bytes: () => this.#appliedBytes,
       },
+      trailingEntries: () => TRAILING_ENTRIES,
       leadingTerm: () => this.leadingTerm,
       catchUp: async () => {
         const isLeader = this.leadingTerm === cluster.term;
