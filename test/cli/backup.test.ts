@@ -71,6 +71,7 @@ test("the store is named by a server's file, whose other settings are not checke
     ["list --config none.yaml", 2, "none.yaml has no backup.url"],
     ["list --config typo.yaml", 2, "did you mean backup.url"],
     ["list --config missing.yaml", 1, "missing.yaml"],
+    ["list --config server.yaml --backup-s3-region eu", 2, "--backup-s3-region has no effect"],
     [`list --backup-url ${root} --backup-key-file backup.key`, 2, "put file:// before the path"],
     [`list --backup-url file://${root}`, 2, "needs a key"],
     [`list --backup-url file://${root}/unmounted --backup-key-file backup.key`, 1, "unmounted"],

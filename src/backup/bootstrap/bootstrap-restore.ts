@@ -99,7 +99,10 @@ export class BootstrapRestore {
     const { timeline, stateIndex: index, keys, indexMin, warnings } = point;
     for (const problem of warnings) logger.warn("The backup store has a damaged object", { problem });
     const time = new Date(point.time).toISOString();
-    await this.#note(term, `the leader is restoring ${keys} keys of ${time} from the timeline ${timeline}`);
+    await this.#note(
+      term,
+      `the leader is restoring the state of ${time} from the timeline ${timeline} (keys: ${keys})`,
+    );
     const id = `${ID_PREFIX}${crypto.randomUUID()}`;
     // It runs before each entry. Any other restore that could end the wait meanwhile displaces this one's staged rows.
     const confirm = (): void => {

@@ -43,6 +43,9 @@ function settingsOf(args: ParsedArgs): Config["backup"] {
     ...(name === undefined ? {} : { file: { name, text: readText(name) } }),
   });
   if (!config.ok) throw new UsageError(config.error.map(({ source, message }) => `${source}: ${message}`).join("; "));
+  const unused = [...args.flags.keys()].find((flag) => flag.startsWith("backup-s3-"));
+  if (unused !== undefined && /^file:/i.test(config.value.backup.url))
+    throw new UsageError(`--${unused} has no effect, as the store is a directory`);
   if (config.value.backup.url !== "") return config.value.backup;
   const cause = name === undefined ? "No store is named" : `${name} has no backup.url`;
   throw new UsageError(`${cause}: give a server's file with --config, or set --backup-url or KONSUL_BACKUP_URL`);
