@@ -35,6 +35,7 @@ const BODILESS = new Set([
   "POST /cluster/upgrade/finalize",
   "POST /cluster/accept-size",
   "POST /cluster/advance-index",
+  "POST /backup/skip-restore",
 ]);
 
 const PLACES = {

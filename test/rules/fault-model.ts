@@ -22,6 +22,9 @@ export const FAULT_TESTS: Readonly<Record<string, readonly Proof[]>> = {
     ["test/e2e/forming.test.ts", "a node whose disk was lost comes back empty"],
     ["src/raft/forming.test.ts", "no write is accepted until the expected voters are committed"],
   ],
+  "All servers lose their disks, with continuous backup": [
+    ["test/e2e/backup/disaster.test.ts", "under load, the data comes back"],
+  ],
   "A disk is full": [["test/e2e/disk-faults/everywhere.test.ts", "nothing is acknowledged that is not kept"]],
   "An fsync fails, or files are damaged, truncated or missing": [
     ["test/storage/damage.test.ts", "no flipped bit, cut, deletion or older copy of a single file"],
