@@ -28,8 +28,7 @@ export const continuousBackup: Bench = {
     tracked(s3.child);
     const keyFile = join(temporaryFolder(), "backup.key");
     writeFileSync(keyFile, await generateKey(), { mode: 0o600 });
-    const settings = { "backup.url": s3.newUrl(), "backup.key_file": keyFile, ...s3.settings };
-    const flags = Object.entries(settings).map(([name, value]) => `--${name.replaceAll(/[._]/g, "-")}=${value}`);
+    const flags = [...s3.newFlags(), `--backup-key-file=${keyFile}`];
     const [on, off] = [await startKonsul(3, flags), await startKonsul(3)];
     try {
       for (const running of [on, off]) await seed(konsulSystem, running);

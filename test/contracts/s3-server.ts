@@ -67,21 +67,26 @@ export async function startS3Server({ hasTls = false, region = "us-east-1" } = {
     writeFileSync(file, `[default]\n${lines.join("")}`, { mode: 0o600 });
     return file;
   };
+  const settings = {
+    "backup.s3.endpoint": endpoint,
+    "backup.s3.credentials_file": fileOf({
+      access_key_id: ROOT_USER.accessKeyId,
+      secret_access_key: ROOT_USER.secretAccessKey,
+    }),
+    ...(hasTls && { "backup.s3.ca_file": join(directory, "ca.pem") }),
+  };
   return {
     endpoint,
     child,
     stop,
     request,
-    /** A URL with a prefix of its own. */
-    newUrl: () => `s3://backups/${crypto.randomUUID()}`,
-    settings: {
-      "backup.s3.endpoint": endpoint,
-      "backup.s3.credentials_file": fileOf({
-        access_key_id: ROOT_USER.accessKeyId,
-        secret_access_key: ROOT_USER.secretAccessKey,
-      }),
-      ...(hasTls && { "backup.s3.ca_file": join(directory, "ca.pem") }),
-    },
+    newUrl,
+    settings,
+    /** An agent's flags for a new URL. */
+    newFlags: () =>
+      Object.entries({ "backup.url": newUrl(), ...settings }).map(
+        ([name, value]) => `--${name.replaceAll(/[._]/g, "-")}=${value}`,
+      ),
     /** A file with temporary credentials that allow only these actions, such as `s3:GetObject`. */
     credentialsFor: async (actions: readonly string[]) => {
       const Statement = [{ Effect: "Allow", Action: actions, Resource: ["arn:aws:s3:::*"] }];
@@ -98,6 +103,11 @@ export async function startS3Server({ hasTls = false, region = "us-east-1" } = {
       });
     },
   };
+}
+
+/** A URL with a prefix of its own. */
+function newUrl(): string {
+  return `s3://backups/${crypto.randomUUID()}`;
 }
 
 async function writeCertificates(directory: string) {

@@ -84,6 +84,19 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     expect(JSON.parse(inspected)).toMatchObject({ keys: 1 });
   });
 
+  test("continuous backup to a directory names the read-only file system, and works with ReadWritePaths", async () => {
+    await inside(`install -d -o konsul /srv/backup /etc/systemd/system/konsul.service.d
+      cd /etc/systemd/system/konsul.service.d
+      printf '[Service]\\nEnvironment=KONSUL_BACKUP_URL=file:///srv/backup KONSUL_BACKUP_ENCRYPT=false\\n' > backup.conf
+      systemctl daemon-reload; systemctl restart konsul`);
+    await until("the status has the cause", async () => inside("konsul backup status 2>&1 || true"), {
+      is: (said) => /read-only/i.test(said),
+    });
+    await inside(`echo ReadWritePaths=/srv/backup >> /etc/systemd/system/konsul.service.d/backup.conf
+      systemctl daemon-reload; systemctl restart konsul; konsul cluster wait --backup
+      rm -r /etc/systemd/system/konsul.service.d; systemctl daemon-reload; systemctl restart konsul; rm -r /srv/backup`);
+  });
+
   test("a start is done at an address of its own, too, and a wrong setting ends it for good", async () => {
     await inside("echo KONSUL_PORT=9999 >> /etc/konsul/environment; systemctl restart konsul");
     expect(await inside("konsul kv get first --http-addr http://127.0.0.1:9999")).toBe("key");
