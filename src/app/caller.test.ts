@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { createKonsulFsm, encodeCommand, type AclNeed, type Command } from "../fsm/index.ts";
-import { Caller, hashSecret } from "./caller.ts";
+import { Caller } from "./caller.ts";
+import { hashSecret } from "./secret-hash.ts";
 
 test("a follower that has no state yet, as a snapshot takes its place, denies nothing that the snapshot allows", async () => {
   const fsm = createKonsulFsm();

@@ -14,6 +14,7 @@ import type { Replica } from "../replica/index.ts";
 import { ApiError, Failure, isDenial } from "./errors.ts";
 import { readFailure } from "./failures.ts";
 import { configuredTokenHash, isInitialTokenDue, untilInitialToken, type InitialToken } from "./initial-token.ts";
+import { hashSecret } from "./secret-hash.ts";
 
 export interface AclOptions extends InitialToken {
   /** Whether a request is allowed if no rule covers it. Permissions over the ACLs themselves always need a rule. */
@@ -400,18 +401,6 @@ function alone(code: "no_leader" | "stale", why: string): ApiError {
     `${why}, so this token's current permissions are unknown. Management tokens still work, and so do requests about the cluster`,
     { headers: { "Retry-After": "1" } },
   );
-}
-
-/** As tokens keep it. Only hashes are compared, so the time of a comparison tells nothing about a secret. */
-export function hashSecret(secret: string): string;
-export function hashSecret(secret: string | undefined): string | undefined;
-export function hashSecret(secret: string | undefined): string | undefined {
-  return secret === undefined ? undefined : Bun.CryptoHasher.hash("sha256", secret, "hex");
-}
-
-/** The value of `acl.initial_management_token_hash` for a secret. */
-export function initialTokenHashOf(secret: string): string {
-  return `sha256:${hashSecret(secret)}`;
 }
 
 function denied(

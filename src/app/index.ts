@@ -18,7 +18,7 @@ export { RestoreByRows, RestoreWriteFailed } from "./backup/restore-by-rows.ts";
 export { damagedBackupError, leftOutCounts, restore, toRestoreError } from "./backup/restore.ts";
 export { takeBackup } from "./backup/take-backup.ts";
 export { writeBackup } from "./backup/write-backup.ts";
-export { Caller, hashSecret, initialTokenHashOf, TOKEN_SOURCE_HEADER, type CallerContext } from "./caller.ts";
+export { Caller, TOKEN_SOURCE_HEADER, type CallerContext } from "./caller.ts";
 export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
 export { changeAutopilot } from "./cluster/autopilot.ts";
 export { leaveCluster } from "./cluster/leave.ts";
@@ -119,7 +119,8 @@ export { writeStep } from "./past/revert-write.ts";
 export { revertKeys, RevertReport } from "./past/revert.ts";
 export { diffServices } from "./past/service-diff.ts";
 export { diffValues } from "./past/value-diff.ts";
-export { configuredTokenHash, hasInitialToken, settledBootstrapIndex } from "./initial-token.ts";
+export { configuredTokenHash, hasInitialToken, settledBootstrapIndex, initialTokenHashOf } from "./initial-token.ts";
+export { hashSecret } from "./secret-hash.ts";
 export { notReady } from "./readiness.ts";
 export {
   FROM_CLIENT,

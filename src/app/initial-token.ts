@@ -2,6 +2,7 @@ import { pause, type Clock, type LogIndex } from "../base/index.ts";
 import type { Replica } from "../replica/index.ts";
 import { ApiError } from "./errors.ts";
 import { readFailure } from "./failures.ts";
+import { hashSecret } from "./secret-hash.ts";
 
 /** The settings that give the bootstrap token. At most one of the secret and its hash is not empty. */
 export interface InitialToken {
@@ -26,11 +27,16 @@ export function hasInitialToken(access: InitialToken): boolean {
   return access.isEnabled && (access.initialManagementToken !== "" || access.initialManagementTokenHash !== "");
 }
 
+/** The value of `acl.initial_management_token_hash` for a secret. */
+export function initialTokenHashOf(secret: string): string {
+  return `sha256:${hashSecret(secret)}`;
+}
+
 /** The hash of the configured token's secret, as tokens keep it. Undefined: there is none. */
 export function configuredTokenHash(access: InitialToken): string | undefined {
   if (!hasInitialToken(access)) return undefined;
   return access.initialManagementTokenHash === ""
-    ? Bun.CryptoHasher.hash("sha256", access.initialManagementToken, "hex")
+    ? hashSecret(access.initialManagementToken)
     : access.initialManagementTokenHash.replace("sha256:", "").toLowerCase();
 }
 
