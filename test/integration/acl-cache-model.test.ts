@@ -68,3 +68,13 @@ test.each([1, 2, 3, 4, 5])("a client agent's cache decides as the servers do, se
   }
   expect(seen.size).toBeGreaterThan(20);
 });
+
+test("the rules of a token's identities count for their resources alone", () => {
+  const fsm = createKonsulFsm();
+  const found = () => ["kv", "service", undefined].map((one) => hasRuleFor(fsm.acl, fsm.acl.anonymous(), one));
+  expect(found()).toEqual([false, false, false]);
+  const detail = JSON.stringify({ rules: ['service "web" { policy = "write" }'] });
+  const token = { accessor: ANONYMOUS, description: "", policies: [], expiresAt: 0, detail };
+  applyNext(fsm, { kind: "acl-token-write", ...token });
+  expect(found()).toEqual([false, true, true]);
+});
