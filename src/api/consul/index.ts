@@ -1,6 +1,5 @@
 export { CONSUL_API } from "./api.ts";
 export { readArchive, type ArchiveSummary } from "./archive/read-archive.ts";
-export { Pattern } from "./filter/pattern.ts";
 export { ReceivedEvents } from "./received-events.ts";
 export { readDefinition, registrationProblem } from "./registry/read-definition.ts";
 export { CONSUL_ROUTES } from "./routes.ts";

@@ -1,6 +1,6 @@
+import { Pattern } from "../../app/index.ts";
 import type { UserEvent } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
-import { Pattern } from "./filter/pattern.ts";
 
 /**
  * The user events whose filters match this server's node, as a Consul agent lists them. Filters are evaluated on

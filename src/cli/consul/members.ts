@@ -1,4 +1,4 @@
-import type { Pattern } from "../../api/consul/index.ts";
+import type { Pattern } from "../../app/index.ts";
 import type { ConsulClient } from "../index.ts";
 import { UsageError } from "../index.ts";
 import { rejected, string, boolean, type Command } from "./declaration.ts";
@@ -77,7 +77,7 @@ async function members(client: ConsulClient, args: Args): Promise<number> {
 
 /** @throws UsageError */
 async function statusPattern(written: string): Promise<Pattern> {
-  const { Pattern: Expression } = await import("../../api/consul/index.ts");
+  const { Pattern: Expression } = await import("../../app/index.ts");
   try {
     return new Expression(written);
   } catch (cause) {

@@ -1,10 +1,14 @@
-import { mayDoNothing } from "../../../app/index.ts";
+import {
+  checkPatternCost,
+  mayDoNothing,
+  parseExpression,
+  Pattern,
+  type Expression,
+  type Match,
+} from "../../../app/index.ts";
 import { isObject, truthOf, unreachable } from "../../../base/index.ts";
 import { serverError } from "../consul-error.ts";
 import type { Call } from "../route.ts";
-import { parseExpression, type Expression, type Match } from "./expression.ts";
-import { checkCost, costOf } from "./pattern-cost.ts";
-import { Pattern } from "./pattern.ts";
 import type { Shape } from "./shape.ts";
 
 /** Whether a row matches. */
@@ -19,18 +23,12 @@ export class InvalidFilter extends Error {
 export function compileFilter(text: string, shape: Shape): Filter {
   try {
     const expression = parseExpression(text);
-    checkCost(patternCostOf(expression));
+    checkPatternCost(expression);
     return compile(expression, shape);
   } catch (cause) {
     if (cause instanceof SyntaxError) throw new InvalidFilter(cause.message, { cause });
     throw cause;
   }
-}
-
-function patternCostOf(expression: Expression): number {
-  if (expression.kind === "match") return expression.operator === "matches" ? costOf(expression.value) : 0;
-  if (expression.kind === "not") return patternCostOf(expression.part);
-  return expression.parts.reduce((sum, part) => sum + patternCostOf(part), 0);
 }
 
 function compile(expression: Expression, shape: Shape): Filter {

@@ -1,9 +1,8 @@
-import { unexpectedResult } from "../../../app/index.ts";
+import { Pattern, unexpectedResult } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import type { UserEvent } from "../../../fsm/index.ts";
 import { readBytes } from "../body.ts";
 import { badRequest, serverError } from "../consul-error.ts";
-import { Pattern } from "../filter/pattern.ts";
 import { base64 } from "../key-fields.ts";
 import { READ } from "../parameters.ts";
 import { readUntil } from "../reads.ts";

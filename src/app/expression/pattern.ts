@@ -1,4 +1,4 @@
-import { messageOf } from "../../../base/index.ts";
+import { messageOf } from "../../base/index.ts";
 import type { RE2JS } from "re2js";
 import { checkCost, costOf } from "./pattern-cost.ts";
 

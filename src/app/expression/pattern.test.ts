@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { createPrng, type Prng } from "../../../base/index.ts";
+import { createPrng, type Prng } from "../../base/index.ts";
 import { Pattern } from "./pattern.ts";
 
 test("Pattern matches what the runtime's RegExp matches (seed 12)", () => {

@@ -1,3 +1,5 @@
+import type { Expression } from "./expression.ts";
+
 /** So much compiles in some tens of milliseconds. */
 const COST_MAX = 5000;
 /** A Unicode class has hundreds of ranges. */
@@ -29,6 +31,17 @@ export function costOf(pattern: string): number {
     }
   }
   return outer.reduce((sum, one) => sum + one, cost + once);
+}
+
+/** Limits the patterns of an expression together. @throws SyntaxError */
+export function checkPatternCost(expression: Expression): void {
+  checkCost(patternCostOf(expression));
+}
+
+function patternCostOf(expression: Expression): number {
+  if (expression.kind === "match") return expression.operator === "matches" ? costOf(expression.value) : 0;
+  if (expression.kind === "not") return patternCostOf(expression.part);
+  return expression.parts.reduce((sum, part) => sum + patternCostOf(part), 0);
 }
 
 /** @throws SyntaxError */
