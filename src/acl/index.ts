@@ -2,6 +2,15 @@ export { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetai
 export { toNativePermission, type ConsulPermission, type Level, type Resource } from "./consul-permission.ts";
 export { DnsAccess } from "./dns-access.ts";
 export {
+  grantsOfToken,
+  identitiesToConsul,
+  NO_GRANTS,
+  rulesOfGrants,
+  type GrantedRules,
+  type TokenGrants,
+} from "./grants.ts";
+export { problemOfGrants, problemOfName, ROLE_NAME, type GrantProblem, type NameRule } from "./grant-names.ts";
+export {
   CLUSTER_ADMIN,
   clusterWidePermission,
   hasPermission,
@@ -19,5 +28,7 @@ export {
   permissionsToRegister,
   servicePermission,
 } from "./registry-permissions.ts";
+export { ruleSourcesOf, type RuleSource } from "./rule-sources.ts";
+export { MANAGEMENT_RULES, READ_ONLY_RULES, TEMPLATES, type Template } from "./templates.ts";
 export { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";
 export { CHOSEN_SECRET, isChosenSecretValid } from "./token-secret.ts";

@@ -8,9 +8,9 @@ import {
   type AclQueries,
   type AclRule,
 } from "../fsm/index.ts";
-import { policyDetail, tokenDetail } from "./consul-details.ts";
 import type { ConsulPermission } from "./consul-permission.ts";
 import { Rules, type RuleLevel } from "./consul-rules.ts";
+import { ruleSourcesOf } from "./rule-sources.ts";
 
 const KNOWN_MAX = 10_000;
 
@@ -18,7 +18,7 @@ const KNOWN_MAX = 10_000;
 export type TokenPolicies = Pick<AclIdentity, "accessor" | "policies">;
 
 /** The rules of one token, which never change: a change of the ACLs makes new ones. */
-class HeldRules {
+export class HeldRules {
   readonly #rules: Rules;
   readonly #texts: readonly string[];
   /** The rules of policies that the native API created. */
@@ -76,29 +76,28 @@ export function tokenRulesOf(acl: AclQueries): TokenRules {
   return made;
 }
 
-/** The permissions of tokens by Consul's rules. The rules of each token are parsed once, until the ACLs change. */
+/** The permissions of tokens by Consul's rules. The rules of each token are parsed once, until they may have changed. */
 class TokenRules {
   readonly #acl: AclQueries;
   readonly #known = new Map<string, HeldRules>();
-  #version = -1;
 
   constructor(acl: AclQueries) {
     this.#acl = acl;
+    acl.onChange((change) => {
+      if (change !== "all" && "token" in change) this.#known.delete(change.token);
+      else this.#known.clear();
+    });
   }
 
   of(identity: TokenPolicies): HeldRules {
-    if (this.#version !== this.#acl.version || this.#known.size > KNOWN_MAX) this.#known.clear();
-    this.#version = this.#acl.version;
+    if (this.#known.size > KNOWN_MAX) this.#known.clear();
     const known = this.#known.get(identity.accessor);
     if (known !== undefined) return known;
-    const texts: string[] = [...(tokenDetail(this.#acl, identity.accessor)?.rules ?? [])];
-    const isOfConsul = (name: string): boolean => {
-      const detail = policyDetail(this.#acl, name);
-      if (detail !== undefined) texts.push(detail.rules);
-      return detail !== undefined;
-    };
-    const others = identity.policies.filter((name) => !isOfConsul(name));
-    const made = new HeldRules(texts, this.#acl.rulesOf(others));
+    const sources = ruleSourcesOf(this.#acl, identity);
+    const made = new HeldRules(
+      [...new Set(sources.flatMap(({ texts }) => texts))],
+      sources.flatMap(({ native }) => native),
+    );
     this.#known.set(identity.accessor, made);
     return made;
   }

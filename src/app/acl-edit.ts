@@ -1,8 +1,10 @@
 import {
   commandSince,
+  isOfFirstTables,
   MANAGEMENT_POLICY,
   type AccessEdit,
   type AclChange,
+  type AclQueries,
   type AclResult,
   type AclRows,
 } from "../fsm/index.ts";
@@ -10,14 +12,20 @@ import type { Context } from "./context.ts";
 import { retryOnConflict } from "./retry.ts";
 import { untilReadable } from "./until-readable.ts";
 
-/** The policies and tokens that a change may follow from, each by its name. */
+/** The objects that a change may follow from, each by its name or ID. */
 export type AclView = Pick<AclRows, "policy" | "token" | "detail">;
 
+/** The same with roles, auth methods and binding rules. */
+export type AclEditView = AclView &
+  Pick<AclQueries, "links" | "role" | "roleNamed" | "authMethod" | "bindingRule"> & {
+    readonly bindingRules: (method: string) => ReturnType<AclQueries["bindingRules"]>;
+  };
+
 /** Gives the changes, from what `look` shows and from nothing else in the ACLs. It may be called several times. */
-export type ComputeAclChanges = (look: AclView) => readonly [AclChange, ...AclChange[]];
+export type ComputeAclChanges = (look: AclEditView) => readonly [AclChange, ...AclChange[]];
 
 /**
- * Makes changes that follow from the present tokens and policies, in one entry. If another change of the same ones
+ * Makes changes that follow from the present ACLs, in one entry. If another change of the same ones
  * comes first, they are computed again. So a permission that was just revoked does not come back. Before cluster
  * version 3, each is an entry of its own, without this protection, and all but the first are follow-ups. @throws ApiError
  */
@@ -30,8 +38,18 @@ export async function editAcl(
     if (!replica.isSettledLeader()) await untilReadable(replica, { isConsistent: true });
     const [seen, look] = noting(replica.fsm.acl);
     const changes = compute(look);
-    if (replica.clusterVersion() < commandSince("access-edit")) return oneByOne(replica.fsm.acl, changes, write);
-    const result = await write({ kind: "access-edit", seen, changes }, false);
+    const version = replica.clusterVersion();
+    const hasRoles = version >= commandSince("acl-role-set");
+    // A change that needs a later version is rejected as a whole.
+    if (
+      version < commandSince("access-edit") &&
+      changes.every(({ kind }) => commandSince(kind) <= commandSince("access-edit"))
+    )
+      return oneByOne(replica.fsm.acl, changes, write);
+    const result = await write(
+      { kind: "access-edit", seen: hasRoles ? seen : seen.filter(isOfFirstTables), changes },
+      false,
+    );
     return result.kind === "acl-moved" ? undefined : result;
   });
 }
@@ -67,24 +85,43 @@ function* inOldCommands(acl: AclRows, change: AclChange): Generator<AclChange> {
   yield { kind: "acl-policy-delete", name };
 }
 
+type Seen = AccessEdit["seen"][number];
+
 /** Notes which rows are looked at, and when each of them last changed. */
-function noting(acl: AclView): readonly [AccessEdit["seen"], AclView] {
-  const seen: AccessEdit["seen"][number][] = [];
-  const look: AclView = {
-    policy: (name) => {
-      const row = acl.policy(name);
-      seen.push({ table: "policies", name, index: row?.modifyIndex ?? 0 });
-      return row;
+function noting(acl: AclEditView): readonly [AccessEdit["seen"], AclEditView] {
+  const seen: Seen[] = [];
+  const note = <Row extends { readonly modifyIndex: number } | undefined>(
+    table: Seen["table"],
+    name: string,
+    row: Row,
+  ): Row => {
+    seen.push({ table, name, index: row?.modifyIndex ?? 0 });
+    return row;
+  };
+  const look: AclEditView = {
+    policy: (name) => note("policies", name, acl.policy(name)),
+    token: (accessor) => note("tokens", accessor, acl.token(accessor)),
+    role: (id) => note("roles", id, acl.role(id)),
+    authMethod: (name) => note("methods", name, acl.authMethod(name)),
+    bindingRule: (id) => note("bindings", id, acl.bindingRule(id)),
+    bindingRules: (method) => {
+      const rules = acl.bindingRules(method);
+      note("bindingsOfMethod", method, { modifyIndex: Math.max(0, ...rules.map(([, rule]) => rule.modifyIndex)) });
+      return rules;
     },
-    token: (accessor) => {
-      const row = acl.token(accessor);
-      seen.push({ table: "tokens", name: accessor, index: row?.modifyIndex ?? 0 });
-      return row;
+    // A name that is taken meanwhile is refused when the role is written.
+    roleNamed: (name) => {
+      const role = acl.roleNamed(name);
+      return role && note("roles", role.id, role);
     },
-    // It changes with its row alone.
+    // These change with their row alone.
     detail: (kind, name) => {
       look[kind](name);
       return acl.detail(kind, name);
+    },
+    links: (accessor) => {
+      look.token(accessor);
+      return acl.links(accessor);
     },
   };
   return [seen, look];

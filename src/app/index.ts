@@ -1,5 +1,5 @@
 export type { LeftOut } from "../fsm/index.ts";
-export { editAcl, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
+export { editAcl, type AclEditView, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
 export type { ApiRequest, RequestHeaders } from "./api-request.ts";
 export { AUDIT_HEADER, AuditTrail, type AuditNames } from "./audit/trail.ts";
 export { BackupDamaged, type BackupHeader } from "./backup/backup-format.ts";
@@ -159,3 +159,12 @@ export {
   writeOptionsOf,
   type WriteCall,
 } from "./write.ts";
+export {
+  linkedRole,
+  loginCommand,
+  roleChange,
+  tokenChanges,
+  type NewLogin,
+  type RoleEdit,
+  type TokenEdit,
+} from "./roles.ts";

@@ -1,8 +1,12 @@
-export type { AccessEdit } from "./acl/access-edit.ts";
+export { isOfFirstTables, type AccessEdit } from "./acl/access-edit.ts";
 export type * from "./acl/acl-command.ts";
-export { ACL_RESOURCES, type AclIdentity, type AclQueries, type AclRows } from "./acl/acl-queries.ts";
+export { ACL_RESOURCES, type AclIdentity, type AclNotice, type AclQueries } from "./acl/acl-queries.ts";
 export { ANONYMOUS, MANAGEMENT_POLICY, type AclPolicyRow, type AclTokenRow } from "./acl/acl-row.ts";
+export type { AclRows } from "./acl/acl-rows.ts";
 export * from "./acl/acl-rule.ts";
+export type { AclAuthMethodRow, AclBindingRuleRow, AclLogin } from "./acl/login-row.ts";
+export type { TokenLinks } from "./acl/resolve-token.ts";
+export { READ_ONLY_POLICY, type AclGrants, type AclRole, type AclRoleRow } from "./acl/role-row.ts";
 export { OutputDenied, OutputGate } from "./acl/output-gate.ts";
 export * from "./command-versions.ts";
 export * from "./commands.ts";

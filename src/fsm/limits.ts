@@ -42,6 +42,18 @@ export const ACL_LIMITS = {
   patternBytesMax: 1024,
   policiesMax: 64,
   detailBytesMax: 64 * 1024,
+  roleNameBytesMax: 256,
+  /** Of one token. */
+  rolesMax: 64,
+  /** Of each kind, in one role. */
+  identitiesMax: 256,
+  /** Of one auth method. They are deleted with it, in one entry. */
+  bindingRulesMax: 1000,
+  selectorBytesMax: 4096,
+  bindNameBytesMax: 1024,
+  subjectBytesMax: 512,
+  /** Tokens that one entry deletes. */
+  sweptMax: 500,
 } as const;
 
 /** Keys on one lease, and locks of one session. All of them go in one entry, when their holder ends. */

@@ -58,7 +58,12 @@ export function failureOf(result: AclResult): ApiError {
       return new ApiError("conflict", `The token ${result.accessor} has this policy: remove it from the token first`, {
         fields: { accessor_id: result.accessor },
       });
+    case "acl-policy-in-role":
+      return new ApiError("conflict", `The role ${result.role} has this policy: remove it from the role first`, {
+        fields: { role: result.role },
+      });
     case "acl-changed":
+    case "acl-too-many":
     case "acl-exists":
     case "acl-bootstrapped":
     case "acl-moved":

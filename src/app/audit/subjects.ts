@@ -23,6 +23,9 @@ export const SUBJECT_FIELDS = [
   "leases",
   "policies",
   "tokens",
+  "roles",
+  "auth_methods",
+  "binding_rules",
   "events",
   "settings",
 ] as const;
@@ -32,7 +35,7 @@ export type SubjectField = (typeof SUBJECT_FIELDS)[number];
 /** `isImplied`: the state names it, not the client, which may not be allowed to know it. */
 export type Subject = readonly [field: SubjectField, name: string, isImplied?: true];
 
-type State = Pick<KonsulFsm, "leases" | "registry" | "sessions">;
+type State = Pick<KonsulFsm, "acl" | "leases" | "registry" | "sessions">;
 type Describe<C> = (command: C, state: State) => readonly Subject[];
 
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -89,6 +92,21 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "acl-token-write": ofToken,
   "acl-token-delete": ofToken,
   "acl-bootstrap": ofToken,
+  "acl-token-roles": ofToken,
+  "acl-tokens-sweep": ({ accessors }) => accessors.map((accessor) => ["tokens", accessor]),
+  "acl-role-set": ({ name }) => [["roles", name]],
+  "acl-role-delete": ({ id }, { acl }) => [["roles", acl.role(id)?.name ?? id]],
+  "acl-method-set": ({ name }) => [["auth_methods", name]],
+  "acl-method-delete": ({ name }) => [["auth_methods", name]],
+  "acl-binding-set": ({ id, method }) => [
+    ["binding_rules", id],
+    ["auth_methods", method],
+  ],
+  "acl-binding-delete": ({ id }) => [["binding_rules", id]],
+  "acl-login": ({ accessor, method }) => [
+    ["tokens", accessor],
+    ["auth_methods", method],
+  ],
   "acl-index-keep": nothing,
   "access-edit": ({ changes }, state) => changes.flatMap((change) => subjectsOf(change, state)),
   "event-fire": ({ name }) => [["events", name]],

@@ -1,12 +1,18 @@
 import { format, MalformedBytes, utf8, type LogIndex } from "../../base/index.ts";
 import { commandFormat, type CommandOf } from "../command-format.ts";
-import { applyAcl, type AclTables } from "./acl-apply.ts";
+import { applyAcl } from "./acl-apply.ts";
 import { aclCommands, type AclChange, type AclResult } from "./acl-command.ts";
+import type { AclTables } from "./acl-tables.ts";
+import { lastBindingIndex } from "./login-apply.ts";
 
 const { list, oneOf, record, text, u53 } = format;
 
-/** A policy or token from which the changes follow. `index`: when it last changed; 0: it is not there. */
-const seenRow = record({ table: oneOf(["policies", "tokens"]), name: text(), index: u53 });
+/** A row from which the changes follow. `index`: when it last changed; 0: it is not there. */
+const seenRow = record({
+  table: oneOf(["policies", "tokens", "roles", "methods", "bindings", "bindingsOfMethod"]),
+  name: text(),
+  index: u53,
+});
 
 const change: format.Format<AclChange> = {
   write: (out, command) => aclCommands.write(out, command),
@@ -32,12 +38,23 @@ export const accessEditCommands = commandFormat({
 
 export type AccessEdit = CommandOf<typeof accessEditCommands>;
 
+/** Whether cluster version 3 has the table. The others came with the roles. */
+export function isOfFirstTables({ table }: AccessEdit["seen"][number]): boolean {
+  return table === "policies" || table === "tokens";
+}
+
 export function applyAccessEdit(tables: AclTables, index: LogIndex, { seen, changes }: AccessEdit): AclResult {
-  const isSame = seen.every((one) => one.index === (tables[one.table].get(utf8(one.name))?.modifyIndex ?? 0));
+  const isSame = seen.every((one) => one.index === indexOf(tables, one));
   if (!isSame) return { kind: "acl-moved" };
   for (const one of changes) {
     const result = applyAcl(tables, index, one);
     if (result.kind !== "acl-changed") return result;
   }
   return { kind: "acl-changed", modifyIndex: index };
+}
+
+function indexOf(tables: AclTables, { table, name }: AccessEdit["seen"][number]): LogIndex {
+  return table === "bindingsOfMethod"
+    ? lastBindingIndex(tables, name)
+    : (tables[table].get(utf8(name))?.modifyIndex ?? 0);
 }

@@ -1,11 +1,11 @@
 import { ByteReader } from "../../base/index.ts";
 import type { CopiedRow } from "../state/copied-row.ts";
-import type { AclTables } from "./acl-apply.ts";
-import { ownRowsOf, resolveToken } from "./resolve-token.ts";
+import type { AclTables } from "./acl-tables.ts";
+import { decidingRowsOf, ownRowsOf } from "./resolve-token.ts";
 
 /** The rows that decide the permissions of a token, for a client agent's cache. */
 export function aclRowsFor(tables: AclTables, accessor: string): readonly CopiedRow[] {
-  return resolveToken(tables, accessor).rows.map(({ table, key }) => ({
+  return decidingRowsOf(tables, accessor).map(({ table, key }) => ({
     section: tables[table].number,
     key,
     row: tables[table].getPart(key, (row) => row.rest()),
@@ -18,9 +18,11 @@ export function aclRowsWithout(tables: AclTables, accessor: string): readonly Co
 }
 
 /** Takes over such rows, and ignores those of other tables. */
-export function takeAclRows({ policies, tokens, details }: AclTables, rows: readonly CopiedRow[]): void {
+export function takeAclRows(tables: AclTables, rows: readonly CopiedRow[]): void {
+  const { policies, tokens, details, links, roles, methods } = tables;
   for (const { section, key, row } of rows) {
     const reader = row === undefined ? undefined : new ByteReader(row);
-    for (const table of [policies, tokens, details]) if (table.number === section) table.take(key, reader);
+    for (const table of [policies, tokens, details, links, roles, methods])
+      if (table.number === section) table.take(key, reader);
   }
 }

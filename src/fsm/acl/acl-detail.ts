@@ -7,12 +7,12 @@ export const aclDetail = format.text(ACL_LIMITS.detailBytesMax);
 
 const row = format.record({ json: aclDetail });
 
-/** The fields of a policy or token that only Consul's API has. */
+/** The fields of a policy or token that only Consul's API has, or the config or secret of an auth method. */
 export type AclDetailRow = format.ValueOf<typeof row>;
 
 export const detailRowFormat: StoredRowFormat<AclDetailRow> = { section: 40, name: "acl-details", ...row };
 
-export function detailKey(kind: "policy" | "token", name: string): Uint8Array {
+export function detailKey(kind: "policy" | "token" | "method" | "method-secret", name: string): Uint8Array {
   return utf8(`${kind}/${name}`);
 }
 

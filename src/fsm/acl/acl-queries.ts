@@ -1,41 +1,45 @@
-import { EMPTY_BYTES, fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
+import { fromUtf8, type LogIndex } from "../../base/index.ts";
 import type { KeyMarks } from "../kv/key-marks.ts";
-import type { TableMoment } from "../state/state-table.ts";
 import type { CopiedRow } from "../state/copied-row.ts";
 import { aclRowsFor, aclRowsWithout } from "./acl-copy.ts";
-import { bootstrapIndex, type AclTables } from "./acl-apply.ts";
-import { detailKey } from "./acl-detail.ts";
+import { generationKey } from "./acl-lookups.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY, type AclPolicyRow, type AclTokenRow } from "./acl-row.ts";
+import { aclRowsOf, type AclRows } from "./acl-rows.ts";
 import { ACL_CAPABILITIES, type AclResource, type AclRule } from "./acl-rule.ts";
-import { resolveToken } from "./resolve-token.ts";
+import type { AclTables } from "./acl-tables.ts";
+import { KnownTokens } from "./known-tokens.ts";
+import { loginCountOf, revisionOf } from "./login-apply.ts";
+import type { AclAuthMethodRow, AclBindingRuleRow } from "./login-row.ts";
+import { resolveToken, type TokenLinks } from "./resolve-token.ts";
+import { roleIdOf } from "./role-apply.ts";
+import type { AclRole, AclRoleRow } from "./role-row.ts";
+import { bootstrapIndex } from "./token-apply.ts";
 
 /** The token of a request, and its effective policies. */
 export interface AclIdentity {
   readonly accessor: string;
+  /** Its own, and those of its roles. */
   readonly policies: readonly string[];
   /** Wall clock, ms since 1970; 0: never. */
   readonly expiresAt: number;
+  /** The person or workload that logged in, and the auth method; missing: no login made the token. */
+  readonly subject?: { readonly method: string; readonly name: string };
 }
 
-/** What an entry changed. `all`: anything, as after a restore. */
-export type AclChange = { readonly policy: string } | { readonly token: string } | "all";
+/** A change that may affect any token. `all`: anything, as after a restore. */
+type SharedChange = { readonly policy: string } | { readonly role: string } | { readonly method: string } | "all";
 
-/** Tokens and policies. */
-export interface AclRows {
-  policy(name: string): AclPolicyRow | undefined;
-  policies(): Iterable<readonly [string, AclPolicyRow]>;
-  token(accessor: string): AclTokenRow | undefined;
-  tokens(): Iterable<readonly [string, AclTokenRow]>;
-  /** The fields that only Consul's API has; undefined: the native API made this policy or token. */
-  detail(kind: "policy" | "token", name: string): string | undefined;
-}
+/** What an entry changed. */
+export type AclNotice = SharedChange | { readonly token: string } | { readonly bindingRule: string };
 
 /** Reads of access control at the applied index. */
 export interface AclQueries extends AclRows {
-  /** Rises with every change of a token or policy. */
+  /** Rises with every change of the ACLs. */
   readonly version: number;
-  /** No entry after this one has changed a token or policy. Where it is kept, it is the same on every server. */
+  /** No entry after this one has changed the ACLs. Where it is kept, it is the same on every server. */
   readonly changedIndex: LogIndex;
+  /** No entry after this one has taken a permission away. New tokens do not raise it. It differs between servers. */
+  readonly revokedIndex: LogIndex;
   /** Whether `changedIndex` is in the state. Before, a server that starts from a snapshot takes the snapshot's index. */
   readonly isIndexKept: boolean;
   /** Index of the entry that last made a first token; undefined: there was none. */
@@ -54,6 +58,19 @@ export interface AclQueries extends AclRows {
   policyNames(): Iterable<string>;
   tokens(): readonly (readonly [string, AclTokenRow])[];
   readonly tokenCount: number;
+  roles(): readonly (readonly [string, AclRoleRow])[];
+  /** The case of the name does not matter. */
+  roleNamed(name: string): AclRole | undefined;
+  authMethods(): readonly (readonly [string, AclAuthMethodRow])[];
+  bindingRules(method?: string): readonly (readonly [string, AclBindingRuleRow])[];
+  /** Changes with an auth method and with its binding rules. A login names the one that it follows from. */
+  methodRevision(name: string): string;
+  /** The tokens of an auth method that count towards its limit, expired ones too. */
+  loginCount(method: string): number;
+  /** The accessors of tokens whose auth method was deleted, in no order. Their rows wait to be swept. */
+  orphans(): Iterable<string>;
+  /** The accessors of tokens by the node that forwarded their login, in lower case. */
+  loginsByNode(): ReadonlyMap<string, ReadonlySet<string>>;
   /** As they are now, for reads that take several turns of the event loop. */
   moment(): AclRows;
   /** The rules of policies with these names. */
@@ -61,7 +78,7 @@ export interface AclQueries extends AclRows {
   /** Ids of the tokens that expired before this moment (wall clock, ms since 1970). */
   expiredBefore(moment: number): readonly string[];
   /** Calls back after every change; the function it gives ends that. */
-  onChange(listener: (change: AclChange) => void): () => void;
+  onChange(listener: (change: AclNotice) => void): () => void;
 }
 
 export const ACL_RESOURCES: readonly AclResource[] = ["kv", "service", "health", "session", "cluster", "acl"];
@@ -77,10 +94,14 @@ export class AclIndex implements AclQueries {
   readonly #tables: () => AclTables;
   readonly #marks: Pick<KeyMarks, "accessAt" | "onAccess">;
   #changedIndex: LogIndex = 0;
-  readonly #listeners = new Set<(change: AclChange) => void>();
+  #revokedIndex: LogIndex = 0;
+  /** The only token that the present entry has changed; false: it has changed more; undefined: no permission. */
+  #touched: string | false | undefined;
+  readonly #listeners = new Set<(change: AclNotice) => void>();
   #known: KnownTokens | undefined;
   readonly #identities = new Map<string, AclIdentity>();
   #version = 0;
+  #liveRows: AclRows | undefined;
 
   constructor(tables: () => AclTables, marks: Pick<KeyMarks, "accessAt" | "onAccess">) {
     this.#tables = tables;
@@ -89,6 +110,10 @@ export class AclIndex implements AclQueries {
 
   get changedIndex(): LogIndex {
     return this.#marks.accessAt() ?? this.#changedIndex;
+  }
+
+  get revokedIndex(): LogIndex {
+    return Math.min(this.#revokedIndex, this.changedIndex);
   }
 
   get isIndexKept(): boolean {
@@ -103,21 +128,29 @@ export class AclIndex implements AclQueries {
     return bootstrapIndex(this.#tables());
   }
 
-  /** Call this once for an entry that changed a token or policy. */
+  /** Call this once for an entry that changed the ACLs. */
   onEntry(index: LogIndex): void {
     this.#changedIndex = index;
     this.#marks.onAccess(index);
+    const touched = this.#touched;
+    this.#touched = undefined;
+    if (touched === undefined) return;
+    if (touched === false || touched === ANONYMOUS || this.token(touched)?.createIndex !== index)
+      this.#revokedIndex = index;
   }
 
   /** Call this when the whole state was replaced by a snapshot of this index. */
   onRestored(index: LogIndex): void {
+    this.#revokedIndex = index;
+    this.#touched = undefined;
     this.#changedIndex = index;
   }
 
   /** Call this when the whole state was replaced. It derives everything again. */
   changed(): void {
     this.#known = undefined;
-    this.onPolicy();
+    for (const lookup of Object.values({ ...this.#tables().lookups })) lookup.reset();
+    this.onShared("all");
   }
 
   /** Call this when a token was set or (`row` undefined) deleted. The rights of other tokens do not change. */
@@ -128,26 +161,33 @@ export class AclIndex implements AclQueries {
 
   onTokenDetail(accessor: string): void {
     this.#identities.delete(accessor);
+    this.#touched = (this.#touched ?? accessor) === accessor && accessor;
     this.#tell({ token: accessor });
   }
 
-  /** Call this when a policy has changed, as any token may have it. Without a name, all may have changed. */
-  onPolicy(name?: string): void {
+  onShared(change: SharedChange): void {
     this.#identities.clear();
-    this.#tell(name === undefined ? "all" : { policy: name });
+    this.#touched = false;
+    this.#tell(change);
   }
 
-  onChange(listener: (change: AclChange) => void): () => void {
+  onBindingRule(id: string): void {
+    this.#tell({ bindingRule: id });
+  }
+
+  onChange(listener: (change: AclNotice) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
   identify(secretHash: string): AclIdentity | undefined {
     const accessor = this.#knownTokens().accessorOf(secretHash);
-    return accessor === undefined ? undefined : this.#identity(accessor);
+    return accessor === undefined ? undefined : this.identityOf(accessor);
   }
 
   identityOf(accessor: string): AclIdentity | undefined {
+    const known = this.#identities.get(accessor);
+    if (known !== undefined) return known;
     return accessor === ANONYMOUS || this.token(accessor) !== undefined ? this.#identity(accessor) : undefined;
   }
 
@@ -164,11 +204,11 @@ export class AclIndex implements AclQueries {
   }
 
   policy(name: string): AclPolicyRow | undefined {
-    return this.#tables().policies.get(utf8(name));
+    return this.#rows.policy(name);
   }
 
   policies(): readonly (readonly [string, AclPolicyRow])[] {
-    return Array.from(this.#tables().policies.range({ from: EMPTY_BYTES }), ([key, row]) => [fromUtf8(key), row]);
+    return [...this.#rows.policies()];
   }
 
   *policyNames(): Iterable<string> {
@@ -176,31 +216,86 @@ export class AclIndex implements AclQueries {
   }
 
   token(accessor: string): AclTokenRow | undefined {
-    return this.#tables().tokens.get(utf8(accessor));
+    return this.#rows.token(accessor);
   }
 
   tokens(): readonly (readonly [string, AclTokenRow])[] {
-    return Array.from(this.#tables().tokens.range({ from: EMPTY_BYTES }), ([key, row]) => [fromUtf8(key), row]);
+    return [...this.#rows.tokens()];
   }
 
   get tokenCount(): number {
-    return this.#tables().tokens.size;
-  }
-
-  moment(): AclRows {
-    const tables = this.#tables();
-    const [policies, tokens, details] = [tables.policies.moment(), tables.tokens.moment(), tables.details.moment()];
-    return {
-      policy: (name) => policies.get(utf8(name)),
-      policies: () => named(policies),
-      token: (accessor) => tokens.get(utf8(accessor)),
-      tokens: () => named(tokens),
-      detail: (kind, name) => details.get(detailKey(kind, name))?.json,
-    };
+    return this.#orphansByMethod().reduce((count, { size }) => count - size, this.#tables().tokens.size);
   }
 
   detail(kind: "policy" | "token", name: string): string | undefined {
-    return this.#tables().details.get(detailKey(kind, name))?.json;
+    return this.#rows.detail(kind, name);
+  }
+
+  links(accessor: string): TokenLinks {
+    return this.#rows.links(accessor);
+  }
+
+  role(id: string): AclRoleRow | undefined {
+    return this.#rows.role(id);
+  }
+
+  roles(): readonly (readonly [string, AclRoleRow])[] {
+    return [...this.#rows.roles()];
+  }
+
+  roleNamed(name: string): AclRole | undefined {
+    const id = roleIdOf(this.#tables(), name) ?? "";
+    const row = this.role(id);
+    return row && { ...row, id };
+  }
+
+  authMethod(name: string): AclAuthMethodRow | undefined {
+    return this.#rows.authMethod(name);
+  }
+
+  authMethods(): readonly (readonly [string, AclAuthMethodRow])[] {
+    return [...this.#rows.authMethods()];
+  }
+
+  bindingRule(id: string): AclBindingRuleRow | undefined {
+    return this.#rows.bindingRule(id);
+  }
+
+  bindingRules(method?: string): readonly (readonly [string, AclBindingRuleRow])[] {
+    if (method === undefined) return [...this.#rows.bindingRules()];
+    return [...this.#tables().lookups.bindingsByMethod.membersOf(method)].toSorted().flatMap((id) => {
+      const row = this.bindingRule(id);
+      return row === undefined ? [] : [[id, row] as const];
+    });
+  }
+
+  methodRevision(name: string): string {
+    return revisionOf(this.#tables(), name);
+  }
+
+  loginCount(method: string): number {
+    return loginCountOf(this.#tables(), method);
+  }
+
+  *orphans(): Iterable<string> {
+    for (const accessors of this.#orphansByMethod()) yield* accessors;
+  }
+
+  loginsByNode(): ReadonlyMap<string, ReadonlySet<string>> {
+    return this.#tables().lookups.loginsByNode.all;
+  }
+
+  moment(): AclRows {
+    const { policies, tokens, details, links, roles, methods, bindings } = this.#tables();
+    return aclRowsOf({
+      policies: policies.moment(),
+      tokens: tokens.moment(),
+      details: details.moment(),
+      links: links.moment(),
+      roles: roles.moment(),
+      methods: methods.moment(),
+      bindings: bindings.moment(),
+    });
   }
 
   rulesOf(policies: readonly string[]): readonly AclRule[] {
@@ -211,71 +306,34 @@ export class AclIndex implements AclQueries {
     return this.#knownTokens().expiredBefore(moment);
   }
 
-  #tell(change: AclChange): void {
+  get #rows(): AclRows {
+    this.#liveRows ??= aclRowsOf(this.#tables());
+    return this.#liveRows;
+  }
+
+  #orphansByMethod(): readonly ReadonlySet<string>[] {
+    const { methods, lookups } = this.#tables();
+    const live = new Set(Array.from(methods.range({}), ([key, row]) => generationKey(fromUtf8(key), row.generation)));
+    return [...lookups.loginsByMethod.all].filter(([key]) => !live.has(key)).map(([, accessors]) => accessors);
+  }
+
+  #tell(change: AclNotice): void {
     this.#version += 1;
     for (const listener of this.#listeners) listener(change);
   }
 
   #knownTokens(): KnownTokens {
-    this.#known ??= new KnownTokens(this.tokens());
+    this.#known ??= new KnownTokens(this.#tables().tokens.range({}));
     return this.#known;
   }
 
   #identity(accessor: string): AclIdentity {
     const known = this.#identities.get(accessor);
     if (known !== undefined) return known;
-    const { policies } = resolveToken(this.#tables(), accessor);
-    const identity = { accessor, policies, expiresAt: this.token(accessor)?.expiresAt ?? 0 };
+    const { policies, login } = resolveToken(this.#tables(), accessor);
+    const subject = login && { subject: { method: login.method, name: login.subject } };
+    const identity = { accessor, policies, expiresAt: this.token(accessor)?.expiresAt ?? 0, ...subject };
     this.#identities.set(accessor, identity);
     return identity;
-  }
-}
-
-function* named<Row>(rows: TableMoment<Row>): Iterable<readonly [string, Row]> {
-  for (const [key, row] of rows.range({})) yield [fromUtf8(key), row];
-}
-
-/**
- * Finds tokens by their secret. It is updated for each token, because going through thousands of tokens after every
- * change would be slow.
- */
-class KnownTokens {
-  /**
-   * By the hash of the secret. Two tokens that were made at once may share one: then the first counts, on every server.
-   */
-  readonly #accessors = new Map<string, readonly string[]>();
-  readonly #rows = new Map<string, Pick<AclTokenRow, "secretHash" | "expiresAt">>();
-
-  constructor(tokens: readonly (readonly [string, AclTokenRow])[]) {
-    for (const [accessor, row] of tokens) this.set(accessor, row);
-  }
-
-  accessorOf(secretHash: string): string | undefined {
-    return this.#accessors.get(secretHash)?.[0];
-  }
-
-  expiredBefore(moment: number): readonly string[] {
-    const expired: string[] = [];
-    for (const [accessor, { expiresAt }] of this.#rows) if (expiresAt > 0 && expiresAt < moment) expired.push(accessor);
-    return expired.toSorted();
-  }
-
-  /** `row` undefined: the token was deleted. */
-  set(accessor: string, row: AclTokenRow | undefined): void {
-    this.#forget(accessor);
-    // The token `anonymous` has no secret.
-    if (row === undefined || row.secretHash === "") return;
-    const { secretHash, expiresAt } = row;
-    this.#accessors.set(secretHash, [...(this.#accessors.get(secretHash) ?? []), accessor].toSorted());
-    this.#rows.set(accessor, { secretHash, expiresAt });
-  }
-
-  #forget(accessor: string): void {
-    const known = this.#rows.get(accessor);
-    if (known === undefined) return;
-    this.#rows.delete(accessor);
-    const others = this.#accessors.get(known.secretHash)?.filter((one) => one !== accessor) ?? [];
-    if (others.length > 0) this.#accessors.set(known.secretHash, others);
-    else this.#accessors.delete(known.secretHash);
   }
 }

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, utf8, type LogIndex, type Steps } from "../../base/index.ts";
-import type { AclTables } from "../acl/acl-apply.ts";
+import type { AclTables } from "../acl/acl-tables.ts";
 import { AclIndex } from "../acl/acl-queries.ts";
 import { createAclTables } from "../acl/acl-state.ts";
 import { Events } from "../events/events.ts";

@@ -4,6 +4,7 @@ import { commandSince } from "../command-versions.ts";
 import { createKonsulFsm, encodeCommand, readState, type Command, type KonsulFsm } from "../index.ts";
 import { checkInput, instanceInput, nodeInput, registration } from "../registry/registry-input.ts";
 import { BackupRows, ClusterTooOld } from "../restore/backup-rows.ts";
+import { bindingSet, methodSet, roleSet } from "../testing/acl-commands.ts";
 import { applyNext, drain, restoreFrom } from "../testing/log.ts";
 import { TABLE_NAMES, TABLES, type TableName } from "./tables.ts";
 
@@ -40,6 +41,10 @@ function commandsOf(name: string): readonly Command[] {
     { kind: "acl-policy-write", name, description: "", rules: [], detail: "{}" },
     { kind: "event-fire", id: name, name, payload: key, node: "", service: "", tag: "" },
     { kind: "lease-grant", id: name, ttlMs: 1000 },
+    roleSet(name),
+    methodSet(name),
+    bindingSet(name, name),
+    { kind: "acl-token-roles", accessor: name, roles: [name] },
   ];
 }
 

@@ -1,5 +1,7 @@
 import { detailRowFormat } from "../acl/acl-detail.ts";
 import { bootstrapRowFormat, policyRowFormat, tokenRowFormat } from "../acl/acl-row.ts";
+import { bindingRowFormat, linksRowFormat, methodRowFormat } from "../acl/login-row.ts";
+import { roleRowFormat } from "../acl/role-row.ts";
 import { eventRowFormat } from "../events/event-command.ts";
 import { keyMarkFormat } from "../kv/key-mark-row.ts";
 import { kvRowFormat } from "../kv/kv-row.ts";
@@ -49,6 +51,10 @@ export const TABLES = {
   events: { format: eventRowFormat, since: 2, restore: "clear", isRecorded: false },
   aclDetails: { format: detailRowFormat, since: 2, restore: "replace", isRecorded: false },
   leases: { format: leaseRowFormat, since: 3, restore: "replace", isRecorded: true },
+  roles: { format: roleRowFormat, since: 5, restore: "replace", isRecorded: true },
+  authMethods: { format: methodRowFormat, since: 5, restore: "replace", isRecorded: true },
+  bindingRules: { format: bindingRowFormat, since: 5, restore: "replace", isRecorded: true },
+  tokenLinks: { format: linksRowFormat, since: 5, restore: "replace", isRecorded: true },
 } as const satisfies Readonly<Record<string, TableDeclaration>>;
 
 export type TableName = keyof typeof TABLES;

@@ -81,8 +81,8 @@ const SESSIONS: Questions<SessionQueries, "onChange" | "moment"> = {
   count: (sessions) => sessions.count,
 };
 
-/** `version` counts the changes that this process saw. */
-const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version"> = {
+/** `version` and `revokedIndex` follow from the changes that this process saw. */
+const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version" | "revokedIndex"> = {
   changedIndex: (acl) => acl.isIndexKept && acl.changedIndex,
   isIndexKept: (acl) => acl.isIndexKept,
   bootstrapIndex: (acl) => acl.bootstrapIndex,
@@ -100,6 +100,18 @@ const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version"> = {
     ...acl.policies().map(([name]) => acl.detail("policy", name)),
     ...acl.tokens().map(([accessor]) => acl.detail("token", accessor)),
   ],
+  links: (acl) => acl.tokens().map(([accessor]) => acl.links(accessor)),
+  role: (acl) => acl.roles().map(([id]) => acl.role(id)),
+  roles: (acl) => acl.roles(),
+  roleNamed: (acl) => acl.roles().map(([, { name }]) => acl.roleNamed(name)),
+  authMethod: (acl) => acl.authMethods().map(([name]) => acl.authMethod(name)),
+  authMethods: (acl) => acl.authMethods(),
+  bindingRule: (acl) => acl.bindingRules().map(([id]) => acl.bindingRule(id)),
+  bindingRules: (acl) => acl.authMethods().map(([name]) => acl.bindingRules(name)),
+  methodRevision: (acl) => acl.authMethods().map(([name]) => acl.methodRevision(name)),
+  loginCount: (acl) => acl.authMethods().map(([name]) => acl.loginCount(name)),
+  orphans: (acl) => [...acl.orphans()].toSorted(),
+  loginsByNode: (acl) => [...acl.loginsByNode()].flatMap(([node, all]) => [...all].map((one) => node + one)).toSorted(),
   rulesOf: (acl) => acl.rulesOf(acl.policies().map(([name]) => name)),
   expiredBefore: (acl) => acl.expiredBefore(Number.MAX_SAFE_INTEGER),
 };

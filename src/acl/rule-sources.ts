@@ -1,0 +1,49 @@
+import type { AclIdentity, AclQueries, AclRule } from "../fsm/index.ts";
+import { policyDetail, tokenDetail } from "./consul-details.ts";
+import { grantsOfToken, rulesOfGrants, type GrantedRules } from "./grants.ts";
+
+/** Some rules of a token, and where they come from. */
+export interface RuleSource extends Omit<GrantedRules, "rules"> {
+  /** The name of the role; undefined: the token has them itself. */
+  readonly role: string | undefined;
+  /** Rules in Consul's language. */
+  readonly texts: readonly string[];
+  readonly native: readonly AclRule[];
+}
+
+/** All rules of a token. */
+export function ruleSourcesOf(
+  acl: AclQueries,
+  { accessor, policies }: Pick<AclIdentity, "accessor" | "policies">,
+): readonly RuleSource[] {
+  const { roles } = acl.links(accessor);
+  const own = acl.token(accessor)?.policies ?? [];
+  const ofPolicy = (name: string): RuleSource => {
+    const role = own.includes(name) ? undefined : roles.find((one) => one.policies.includes(name))?.name;
+    const text = policyDetail(acl, name)?.rules;
+    const rules = text === undefined ? { texts: [], native: acl.rulesOf([name]) } : { texts: [text], native: [] };
+    return { kind: "policy", name, role, ...rules };
+  };
+  return [
+    ...ownSources(acl, accessor),
+    ...roles.flatMap((role) => rulesOfGrants(role, role.datacenter).map((one) => sourceOf(one, role.name))),
+    ...policies.map(ofPolicy),
+  ];
+}
+
+/** The rules that are stored with the token count. Its identities only say where each comes from. */
+function ownSources(acl: AclQueries, accessor: string): readonly RuleSource[] {
+  const stored = new Set(tokenDetail(acl, accessor)?.rules);
+  if (stored.size === 0) return [];
+  const named = rulesOfGrants(grantsOfToken(acl, accessor), undefined).filter(({ rules }) =>
+    rules.every((rule) => stored.has(rule)),
+  );
+  // Of a template that has changed since.
+  const others = [...stored.difference(new Set(named.flatMap(({ rules }) => rules)))];
+  const unnamed = others.length === 0 ? [] : [{ kind: "templated-policy", name: "", rules: others } as const];
+  return [...named, ...unnamed].map((one) => sourceOf(one, undefined));
+}
+
+function sourceOf({ rules, ...origin }: GrantedRules, role: string | undefined): RuleSource {
+  return { ...origin, role, texts: rules, native: [] };
+}
