@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { createPrng, EMPTY_BYTES, utf8 } from "../base/index.ts";
 import { COMMAND_SINCE, createKonsulFsm, decodeCommand, encodeCommand, INDEX_MARGIN, readState } from "./index.ts";
 import { BackupRows, ClusterTooOld } from "./restore/backup-rows.ts";
+import { randomIdentityCommand } from "./testing/acl-commands.ts";
 import { answersOf } from "./testing/answers.ts";
 import { randomLogOfAll } from "./testing/commands.ts";
 import { applyNext, commandEntry, drain, restoreFrom } from "./testing/log.ts";
@@ -109,8 +110,8 @@ function restoreOf(source, { id, stamp, version }) {
     try {
       return [...rows.part(bytes), ...rows.end(claim)];
     } catch (cause) {
-      // Copies of services need cluster version 4.
-      if (cause instanceof ClusterTooOld && clusterVersion === 3) return batchesAt(4);
+      // Copies of services need cluster version 4, and roles 5.
+      if (cause instanceof ClusterTooOld && clusterVersion < 5) return batchesAt(clusterVersion + 1);
       throw cause;
     }
   };
@@ -156,7 +157,9 @@ test.each(Array.from({ length: LOGS }, (_, at) => at + 1))(
       at > 40 && prng.chance(0.3) ? otherCommand(prng, at) : decodeCommand(data),
     );
     while (waiting.length > 0) {
-      const command = waiting.shift();
+      // With an even seed, the cluster stays at a version without roles, whose backups every restore takes.
+      const isOfIdentity = seed % 2 === 1 && whole.appliedIndex > 40 && prng.chance(0.3);
+      const command = isOfIdentity ? randomIdentityCommand(prng, whole) : waiting.shift();
       const entry = commandEntry(whole.appliedIndex + 1, command);
       const result = whole.apply(entry);
       applied.add(command.kind);

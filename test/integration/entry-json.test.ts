@@ -3,6 +3,7 @@ import { entryFromJson, entryToJson } from "../../src/agent/offline/entry-json.t
 import { createPrng, utf8 } from "../../src/base/index.ts";
 import { COMMAND_SINCE } from "../../src/fsm/command-versions.ts";
 import { decodeCommand, encodeCommand } from "../../src/fsm/index.ts";
+import { bindingSet, login, methodSet, roleSet } from "../../src/fsm/testing/acl-commands.ts";
 import { randomLogOfAll } from "../../src/fsm/testing/commands.ts";
 
 /** A command of each kind, in hex, unless `samples` builds one. */
@@ -71,6 +72,15 @@ function samples() {
     policy,
     { kind: "access-edit", seen: [], changes: [policy] },
     { kind: "acl-index-keep" },
+    roleSet("r"),
+    { kind: "acl-role-delete", id: "r" },
+    { kind: "acl-token-roles", accessor: "a", roles: ["r"] },
+    { kind: "acl-tokens-sweep", accessors: ["a"] },
+    methodSet("m"),
+    { kind: "acl-method-delete", name: "m" },
+    bindingSet("b", "m"),
+    { kind: "acl-binding-delete", id: "b" },
+    login({ methodRevision: () => "1/1" }, { method: "m", accessor: "a", secretHash: "a".repeat(64) }),
     { kind: "lock-take", session: "s", key: utf8("k"), value: utf8("v"), replacesValue: true },
     { kind: "lock-return", session: "s", key: utf8("k"), deletesUnused: true },
     { kind: "restore-commit", id: "r", chunks: 1, index: 2, time: 3, stateHash: "0".repeat(16), hashVersion: 1 },
@@ -93,7 +103,7 @@ test("the JSON of every kind of command is parsed into the same bytes (seed 3)",
     kinds.add(kind);
     expect(entryToJson(entryOf(data), ALL).command.kind).toBe(kind);
     expect(roundTrip(entryOf(data), ALL)).toEqual(entryOf(data));
-    if (!/^acl-(token|bootstrap)|^restore-(chunk|.*rows)/.test(kind))
+    if (!/^acl-(token|bootstrap|login|method-set)|^restore-(chunk|.*rows)/.test(kind))
       expect(roundTrip(entryOf(data), { hasValues: true })).toEqual(entryOf(data));
   }
   expect(
@@ -106,6 +116,13 @@ test("so is that of an unknown command, and of entries that are no commands", ()
   const bytes = Uint8Array.of(1, 255, 3);
   for (const entry of [entryOf(bytes), entryOf(bytes, "check"), entryOf(new Uint8Array(0), "noop")])
     expect(roundTrip(entry, ALL)).toEqual(entry);
+});
+
+test("the JSON of an auth method has neither its config nor its secret", () => {
+  const method = methodSet("m", { config: '{"OIDCClientSecret":"hush"}', secret: "hush" });
+  const entry = entryOf(encodeCommand({ kind: "access-edit", seen: [], changes: [method] }));
+  expect(JSON.stringify(entryToJson(entry, { hasValues: true }))).not.toContain("hush");
+  expect(JSON.stringify(entryToJson(entry, ALL))).toContain("hush");
 });
 
 test("JSON that hides a value or a secret is rejected", () => {

@@ -1,5 +1,7 @@
-import type { AclCommand } from "../acl/acl-command.ts";
+import type { Prng } from "../../base/index.ts";
+import type { AclChange, AclCommand } from "../acl/acl-command.ts";
 import type { AclQueries } from "../acl/acl-queries.ts";
+import type { KonsulFsm } from "../state-machine.ts";
 
 type More<Kind> = Partial<AclCommand<Kind>>;
 
@@ -27,4 +29,27 @@ export function login(
   const token = { description: "", policies: [], roles: [], expiresAt: 0, detail: "{}" };
   const revision = acl.methodRevision(given.method);
   return { kind: "acl-login", subject: "web", node: "", revision, tokensMax: 100_000, ...token, ...given };
+}
+
+/** A command of cluster version 5, about a few objects. It may be refused. */
+export function randomIdentityCommand(
+  prng: Prng,
+  { acl, appliedIndex }: Pick<KonsulFsm, "acl" | "appliedIndex">,
+): AclChange {
+  const [id, name, rule] = [prng.pick(["r1", "r2"]), prng.pick(["m1", "m2"]), prng.pick(["b1", "b2", "b3"])];
+  const accessor = `t${prng.between(0, 9)}`;
+  const roles = acl.roles().flatMap(([one]) => (prng.chance(0.6) ? [one] : []));
+  const policies = [...acl.policyNames()].filter(() => prng.chance(0.4));
+  const token = { accessor, secretHash: String(appliedIndex).padStart(64, "f"), expiresAt: prng.between(0, 3) };
+  const role = roleSet(id, { name: prng.pick(["a", "A", "b"]), policies });
+  const logIn = login(acl, { ...token, method: name, roles, policies, node: prng.pick(["", "n1"]), tokensMax: 3 });
+  const others: readonly AclChange[] = [
+    { kind: "acl-role-delete", id },
+    { kind: "acl-token-roles", accessor, roles },
+    { kind: "acl-tokens-sweep", accessors: [accessor] },
+    { kind: "acl-method-delete", name },
+    bindingSet(rule, name),
+    { kind: "acl-binding-delete", id: rule },
+  ];
+  return prng.pick([role, role, methodSet(name), methodSet(name), logIn, logIn, logIn, ...others]);
 }
