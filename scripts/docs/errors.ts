@@ -18,7 +18,7 @@ const MEANINGS: Readonly<Record<string, string | undefined>> = {
   forgotten: "The history does not cover the requested point in time, or the value was erased.",
   too_large: "The request exceeds a [limit](limits.md#limits).",
   unsupported_media_type: "The route does not accept this `Content-Type` or `Content-Encoding`.",
-  rate_limited: "The client address exceeded `http.rate_limit` or `limits.max_watchers_per_address`.",
+  rate_limited: "The client address exceeded `http.rate_limit` or `limits.max_watchers_per_address`, or a limit of logins.",
   internal: "A bug in Konsul. Search the agent's log for the `request_id`.",
   no_leader: "An election is in progress, there is no quorum, or the agent cannot reach the leader. A write waits up to 2 s for a new leader first. Retry.",
   overloaded: "Too many writes or blocking queries are pending. Retry with backoff.",
@@ -28,6 +28,7 @@ const MEANINGS: Readonly<Record<string, string | undefined>> = {
   untrusted_node: "The server's storage lost or corrupted data, or the server was removed. Use another one.",
   stale: "The agent has had no contact with a leader for longer than `?max_stale` or `acl.max_stale` allows.",
   restore_pending: "A new cluster with `backup.restore_on_bootstrap` waits for its backup. The message says why.",
+  provider_unavailable: "A login could not be verified, because the identity provider is unreachable or responds wrongly. Retry.",
   timeout: "The agent did not complete the request in time. Retry, or use another one.",
   outcome_unknown: "The write may or may not have been applied. See [Retries](#retries).",
 } satisfies Record<ErrorCode, string>;

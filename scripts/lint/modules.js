@@ -37,7 +37,7 @@ export const MODULES = {
   check: ["base", "fsm", "replica", "telemetry", "transport"],
   history: ["base", "fsm", "storage"],
   acl: ["base", "fsm"],
-  app: ["base", "fsm", "history", "replica", "cluster", "telemetry", "acl"],
+  app: ["base", "fsm", "history", "replica", "cluster", "check", "telemetry", "acl"],
   backup: ["base", "raft", "fsm", "storage", "node", "replica", "telemetry", "config", "app"],
   "api/http": UNDER_APIS,
   "api/native": [...UNDER_APIS, "api/http"],

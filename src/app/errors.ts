@@ -25,6 +25,7 @@ export const STATUS_OF = {
   untrusted_node: 503,
   stale: 503,
   restore_pending: 503,
+  provider_unavailable: 503,
   timeout: 504,
   outcome_unknown: 504,
 } as const;

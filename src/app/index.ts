@@ -99,6 +99,19 @@ export { PagingSnapshots } from "./keys/paging-snapshots.ts";
 export { putOnLease } from "./keys/put-on-lease.ts";
 export { putWithTtl } from "./keys/put-with-ttl.ts";
 export { CHARACTERS_BEFORE_MATCH, shortText, textOf } from "./keys/value-text.ts";
+export {
+  AUTH_METHOD_TYPES,
+  CONFIG_FIELDS,
+  HIDDEN_SECRET,
+  LOGIN_BODY_BYTES_MAX,
+  visibleConfig,
+  type AuthMethodType,
+  type Casing,
+  type ConfigField,
+} from "./login/config-fields.ts";
+export type { AuthMethodInput, BindingRuleInput, DryRun, IssuedToken, RuleResult } from "./login/index.ts";
+export { BIND_TYPES, loadLogin, LOGIN_TOKENS_MAX } from "./login/load.ts";
+export { bindingRuleWarning } from "./login/rule-warning.ts";
 export { describeChange, permissionToSee } from "./past/change-description.ts";
 export { entriesNewestFirst } from "./past/entries-newest-first.ts";
 export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
@@ -124,8 +137,10 @@ export { diffServices } from "./past/service-diff.ts";
 export { diffValues } from "./past/value-diff.ts";
 export { configuredTokenHash, hasInitialToken, settledBootstrapIndex, initialTokenHashOf } from "./initial-token.ts";
 export { hashSecret } from "./secret-hash.ts";
+export { RateLimit } from "./rate-limit.ts";
 export { notReady } from "./readiness.ts";
 export {
+  addressOf,
   FROM_CLIENT,
   FROM_PEER,
   localNode,

@@ -32,6 +32,17 @@ export interface RequestContext {
   /** The name in the path, still percent-encoded; empty: the route has none. */
   readonly rawName: string;
   readonly caller: Caller;
+  /** Finds the client's address, which is slow. Missing: another node forwarded the request. */
+  readonly listener?: { requestIP(request: ApiRequest): { readonly address: string } | null } | undefined;
+}
+
+/** The client's address, or the name of the client agent through which the request came. */
+export function addressOf({
+  request,
+  origin,
+  listener,
+}: Pick<RequestContext, "request" | "origin" | "listener">): string {
+  return origin.kind === "client-agent" ? origin.node : (listener?.requestIP(request)?.address ?? "");
 }
 
 /** The catalog name of the agent that the client called: the default node of its sessions and services. */

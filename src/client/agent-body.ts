@@ -61,6 +61,7 @@ const ERROR_CODES: Readonly<Record<ErrorCode, true>> = {
   untrusted_node: true,
   stale: true,
   restore_pending: true,
+  provider_unavailable: true,
   timeout: true,
   outcome_unknown: true,
 };

@@ -64,6 +64,12 @@ export const CATALOGUE = [
   },
   { name: "konsul_http_requests_in_flight", kind: "gauge", help: "HTTP requests in progress" },
   {
+    name: "konsul_acl_logins_total",
+    kind: "counter",
+    help: "Logins by auth method and result: success, invalid_token, no_binding, provider_unavailable, rate_limited, unknown_method or error",
+    labels: ["method", "result"],
+  },
+  {
     name: "konsul_budget_used",
     kind: "gauge",
     help: "Connections, streams or buffered bytes that the callers of a port hold",

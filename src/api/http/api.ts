@@ -155,8 +155,3 @@ export interface Routed {
 
 /** A stage of the request pipeline. Without a wait it returns no promise, which keeps local reads cheap. */
 export type Stage = (routed: Routed) => ApiResponse | Promise<ApiResponse>;
-
-/** The client's address, or the name of the client agent through which the request came. */
-export function addressOf({ request, origin, listener }: Routed): string {
-  return origin.kind === "client-agent" ? origin.node : (listener?.requestIP(request)?.address ?? "");
-}

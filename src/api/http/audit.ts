@@ -1,5 +1,5 @@
-import { AUDIT_HEADER, AuditTrail, Caller, type AuditNames, type CallerContext } from "../../app/index.ts";
-import { addressOf, type Routed, type Stage } from "./api.ts";
+import { addressOf, AUDIT_HEADER, AuditTrail, Caller, type AuditNames, type CallerContext } from "../../app/index.ts";
+import type { Routed, Stage } from "./api.ts";
 import { fullResponse, type ApiResponse } from "./light.ts";
 import { INVALID_URL } from "./request-url.ts";
 

@@ -87,7 +87,8 @@ export function createDispatch(context: Context, metrics: RequestMetrics, execut
   };
 }
 
-function requestContextOf(context: Context, { request, method, url, target, effect, origin }: Routed): RequestContext {
+function requestContextOf(context: Context, routed: Routed): RequestContext {
+  const { request, method, url, target, effect, origin, listener } = routed;
   const { api, nameAt } = target;
   const { pathname } = url;
   return {
@@ -97,6 +98,7 @@ function requestContextOf(context: Context, { request, method, url, target, effe
     url,
     effect,
     origin,
+    listener,
     requestId: requestId(request),
     rawName: nameAt === undefined ? "" : pathname.slice(nameAt.from, pathname.length - nameAt.rest),
     caller: new Caller(context, context.access.isEnabled ? api.secretOf(request, url) : undefined),

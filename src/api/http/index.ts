@@ -38,7 +38,6 @@ export { BlockingRequestLimit } from "./guard/blocking-request-limit.ts";
 export { Cors } from "./guard/cors.ts";
 export { allowOrigins, type Guards } from "./guard/guard.ts";
 export { rejectUnknownHosts } from "./guard/known-hosts.ts";
-export { RateLimit } from "./guard/rate-limit.ts";
 export { fullResponse, LightRequest, LightResponse, type ApiResponse } from "./light.ts";
 export type { App } from "./listener.ts";
 export { recordResponse } from "./record-response.ts";

@@ -1,5 +1,5 @@
-import { ApiError } from "../../../app/index.ts";
-import { addressOf, type Routed, type Stage } from "../api.ts";
+import { addressOf, ApiError, type RateLimit } from "../../../app/index.ts";
+import type { Routed, Stage } from "../api.ts";
 import { mayWait } from "../endpoint.ts";
 import { fullResponse, type ApiResponse } from "../light.ts";
 import type { App } from "../listener.ts";
@@ -7,7 +7,6 @@ import { requestId } from "../request-id.ts";
 import { INVALID_URL } from "../request-url.ts";
 import type { BlockingRequestLimit } from "./blocking-request-limit.ts";
 import type { Cors } from "./cors.ts";
-import type { RateLimit } from "./rate-limit.ts";
 
 export interface Guards {
   readonly cors: Cors;

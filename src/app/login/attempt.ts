@@ -1,0 +1,125 @@
+// What surrounds every step of a login: limits, the log of refusals, and metrics.
+import type { Clock } from "../../base/index.ts";
+import type { Replica } from "../../replica/index.ts";
+import type { Context } from "../context.ts";
+import { ApiError, type ErrorCode } from "../errors.ts";
+import { refuseIfCancelled } from "../failures.ts";
+import { RateLimit } from "../rate-limit.ts";
+import { addressOf, type RequestContext } from "../request-context.ts";
+import { FairQueue } from "./fair-queue.ts";
+import { findMethod, type AuthMethod } from "./method.ts";
+import { NoBinding, tooManyLogins } from "./refusals.ts";
+
+export type LoginCall = Pick<RequestContext, "request" | "caller" | "origin" | "requestId" | "listener">;
+
+const RESULTS: Partial<Record<ErrorCode, string>> = {
+  unauthenticated: "invalid_token",
+  too_large: "invalid_token",
+  permission_denied: "no_binding",
+  provider_unavailable: "provider_unavailable",
+  rate_limited: "rate_limited",
+  not_found: "unknown_method",
+};
+
+const PROVIDER_QUEUE = { runningMax: 32, waitingMax: 1000, waitMsMax: 10_000 };
+
+/** Of one server. A client is an address or a client agent. */
+class Limits {
+  /** By method and client: logins that a provider has rejected. */
+  readonly rejected: RateLimit;
+  /** By method, client and subject. A workload in a restart loop must not use up its method's tokens at once. */
+  readonly issued: RateLimit;
+  readonly queues = new WeakMap<AuthMethod, FairQueue>();
+  readonly linesOfClient: RateLimit;
+  readonly lines: RateLimit;
+  /** Refusals since the last line of the log. */
+  unloggedCount = 0;
+
+  constructor(clock: Clock) {
+    this.rejected = new RateLimit(10, clock, 100);
+    this.issued = new RateLimit(10, clock, 2000);
+    this.linesOfClient = new RateLimit(1, clock, 50);
+    this.lines = new RateLimit(20, clock, 500);
+  }
+}
+
+const limitsByReplica = new WeakMap<Replica, Limits>();
+
+/** Runs an unauthenticated step of a login with the method of this name. @throws ApiError */
+export async function attemptLogin<T>(
+  context: Context,
+  call: LoginCall,
+  name: string,
+  step: (method: AuthMethod) => Promise<T>,
+): Promise<T> {
+  const client = addressOf(call);
+  // Stays empty for an unknown method: callers must not choose the labels of a metric.
+  let known = "";
+  try {
+    const method = await findMethod(context, name);
+    known = name;
+    // Checking a signature costs no more than rejecting the request would, so no valid JWT is locked out.
+    if (method.row.type === "jwt") return await step(method);
+    return await inTurn(context, { method, client }, async () => {
+      refuseIfCancelled(call.request);
+      return step(method);
+    });
+  } catch (cause) {
+    const result = (cause instanceof ApiError ? RESULTS[cause.code] : undefined) ?? "error";
+    context.metrics.increase("konsul_acl_logins_total", { method: known, result });
+    if (cause instanceof ApiError) logRefusal(context, cause, { method: known, client, request_id: call.requestId });
+    throw cause;
+  }
+}
+
+/** Counts a token that is about to be created. @throws ApiError */
+export function admitToken(context: Context, call: LoginCall, { name }: AuthMethod, subject: string): void {
+  const waitSeconds = limitsOf(context).issued.take(`${name} ${addressOf(call)} ${subject}`);
+  if (waitSeconds > 0) throw tooManyLogins("This identity logs in too often from this client", waitSeconds);
+}
+
+/** Each step of these methods may be a request to the provider, which a flood must not pass on. */
+async function inTurn<T>(
+  context: Context,
+  { method, client }: { readonly method: AuthMethod; readonly client: string },
+  step: () => Promise<T>,
+): Promise<T> {
+  const { queues, rejected } = limitsOf(context);
+  const queue = queues.get(method) ?? new FairQueue(context.clock, PROVIDER_QUEUE);
+  queues.set(method, queue);
+  if (!(await queue.enter(client))) throw tooManyLogins("Too many logins are waiting for the identity provider", 1);
+  const key = `${method.name} ${client}`;
+  try {
+    const waitSeconds = rejected.take(key, 0);
+    if (waitSeconds > 0) throw tooManyLogins("Too many logins from this client had an invalid token", waitSeconds);
+    return await step();
+  } catch (cause) {
+    if (cause instanceof ApiError && cause.code === "unauthenticated") rejected.take(key);
+    throw cause;
+  } finally {
+    queue.leave();
+  }
+}
+
+function logRefusal(
+  context: Context,
+  cause: ApiError,
+  fields: Record<"method" | "client" | "request_id", string>,
+): void {
+  const limits = limitsOf(context);
+  if (limits.linesOfClient.take(fields.client) > 0 || limits.lines.take("") > 0) {
+    limits.unloggedCount += 1;
+    return;
+  }
+  const reason =
+    cause instanceof NoBinding ? { reason: cause.detail, subject: cause.subject } : { reason: cause.message };
+  const skipped = limits.unloggedCount > 0 && { not_logged: limits.unloggedCount };
+  context.logger.warn("A login was refused", { ...fields, ...reason, ...skipped });
+  limits.unloggedCount = 0;
+}
+
+function limitsOf({ replica, clock }: Context): Limits {
+  const limits = limitsByReplica.get(replica) ?? new Limits(clock);
+  limitsByReplica.set(replica, limits);
+  return limits;
+}

@@ -1,0 +1,109 @@
+import { formatDuration } from "../../base/index.ts";
+import { ACL_LIMITS, type AclAuthMethodRow, type AclCommand, type AclResult } from "../../fsm/index.ts";
+import { editAcl } from "../acl-edit.ts";
+import type { Context } from "../context.ts";
+import { ApiError, badRequest } from "../errors.ts";
+import { unexpectedResult, type WriteCall } from "../write.ts";
+import { checkSize, inCasing, writeAcl } from "./acl-writes.ts";
+import { checkConfig, checkProvider } from "./check-config.ts";
+import { AUTH_METHOD_TYPES, storedConfig, type AuthMethodType, type Casing } from "./config-fields.ts";
+import { configOf, readConfig } from "./config.ts";
+import { METHOD_NAME, untilCurrent } from "./method.ts";
+import { quoted } from "./refusals.ts";
+import { openRuleProblem } from "./rule-warning.ts";
+
+export interface AuthMethodInput {
+  readonly name: string;
+  /** Empty: that of the existing method. */
+  readonly type: string;
+  readonly displayName?: string | undefined;
+  readonly description?: string | undefined;
+  /** 0: its tokens never expire. */
+  readonly maxTokenTtlMs?: number | undefined;
+  readonly isGlobal?: boolean | undefined;
+  readonly config: unknown;
+  readonly casing: Casing;
+  readonly mustBeNew?: boolean | undefined;
+}
+
+const TTL_MS_MIN = 60_000;
+const TTL_MS_MAX = 24 * 3_600_000;
+
+/** Creates or replaces an auth method. Its tokens stay. @throws ApiError */
+export async function putAuthMethod(
+  context: Context,
+  call: WriteCall,
+  input: AuthMethodInput,
+): Promise<AclAuthMethodRow> {
+  const { name, casing } = input;
+  if (!METHOD_NAME.test(name))
+    throw badRequest(inCasing("Name", casing), 'must be 1 to 128 letters, digits, "_" or "-"');
+  await untilCurrent(context);
+  const { acl } = context.replica.fsm;
+  await checkProvider(configOf(commandFor(input, acl.authMethod(name))), casing);
+  const result = await editAcl(
+    context,
+    (look) => {
+      const command = commandFor(input, look.authMethod(name));
+      for (const [id, rule] of look.bindingRules(name)) {
+        const problem = openRuleProblem(command, rule);
+        if (problem !== undefined) throw new ApiError("conflict", `The selector of the binding rule ${id} ${problem}`);
+      }
+      return [command];
+    },
+    async (edit) => writeAcl(context, call, edit),
+  );
+  if (result.kind !== "acl-changed") throw unexpectedResult(result);
+  const row = acl.authMethod(name);
+  if (row === undefined || row.modifyIndex < result.modifyIndex) throw notShown(name);
+  return row;
+}
+
+/** It was deleted at once, or this server is far behind the leader. */
+function notShown(name: string): ApiError {
+  return new ApiError("outcome_unknown", `The auth method ${name} was written, but this server does not have it now`);
+}
+
+/** Deletes its binding rules and tokens, too. False: there was no such method. @throws ApiError */
+export async function deleteAuthMethod(context: Context, call: WriteCall, name: string): Promise<boolean> {
+  await untilCurrent(context);
+  return METHOD_NAME.test(name) && isDeleted(await writeAcl(context, call, { kind: "acl-method-delete", name }));
+}
+
+export function isDeleted(result: AclResult): boolean {
+  if (result.kind !== "acl-changed" && result.kind !== "acl-not-found") throw unexpectedResult(result);
+  return result.kind === "acl-changed";
+}
+
+function commandFor(input: AuthMethodInput, before: AclAuthMethodRow | undefined): AclCommand<"acl-method-set"> {
+  const { name, displayName = "", description = "", maxTokenTtlMs = 0, isGlobal = false, casing } = input;
+  if (before !== undefined && input.mustBeNew === true)
+    throw new ApiError("conflict", `The auth method ${name} already exists`);
+  const type = typeOf(input, before);
+  checkSize(inCasing("DisplayName", casing), displayName, ACL_LIMITS.descriptionBytesMax);
+  checkSize(inCasing("Description", casing), description, ACL_LIMITS.descriptionBytesMax);
+  checkTtl(inCasing("MaxTokenTTL", casing), maxTokenTtlMs, type);
+  const config = readConfig(input.config, { type, casing, previous: before === undefined ? {} : storedConfig(before) });
+  checkSize(inCasing("Config", casing), config, ACL_LIMITS.detailBytesMax);
+  checkConfig(type, configOf({ config }), casing);
+  const secret = before?.secret ?? crypto.randomUUID();
+  return { kind: "acl-method-set", name, secret, type, displayName, description, maxTokenTtlMs, isGlobal, config };
+}
+
+function typeOf({ type: given, casing }: AuthMethodInput, before: AclAuthMethodRow | undefined): AuthMethodType {
+  const field = inCasing("Type", casing);
+  if (before !== undefined) {
+    if (given === "" || given === before.type) return before.type;
+    throw badRequest(field, `is immutable: the auth method has the type ${before.type}`);
+  }
+  const type = AUTH_METHOD_TYPES.find((one) => one === given);
+  if (type !== undefined) return type;
+  const problem = given === "" ? "is required" : `${quoted(given)} is not supported`;
+  throw badRequest(field, `${problem}: the types are ${AUTH_METHOD_TYPES.join(", ")}`);
+}
+
+function checkTtl(field: string, ttlMs: number, type: AuthMethodType): void {
+  if (ttlMs === 0 && type === "oidc") throw badRequest(field, "is required for type oidc, such as 8h");
+  if (ttlMs !== 0 && !(Number.isInteger(ttlMs) && ttlMs >= TTL_MS_MIN && ttlMs <= TTL_MS_MAX))
+    throw badRequest(field, `must be between ${formatDuration(TTL_MS_MIN)} and ${formatDuration(TTL_MS_MAX)}`);
+}
