@@ -1,7 +1,7 @@
 export type { LeftOut } from "../fsm/index.ts";
 export { editAcl, type AclEditView, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
 export type { ApiRequest, RequestHeaders } from "./api-request.ts";
-export { AUDIT_HEADER, AuditTrail, type AuditNames } from "./audit/trail.ts";
+export { AUDIT_HEADER, AuditTrail, type AuditFacts } from "./audit/trail.ts";
 export { BackupDamaged, type BackupHeader } from "./backup/backup-format.ts";
 export {
   BACKUP_PROBLEM_KINDS,
@@ -112,7 +112,7 @@ export {
 export type { AuthMethodInput, BindingRuleInput, DryRun, IssuedToken, RuleResult } from "./login/index.ts";
 export { BIND_TYPES, loadLogin, LOGIN_TOKENS_MAX } from "./login/load.ts";
 export { bindingRuleWarning } from "./login/rule-warning.ts";
-export { describeChange, permissionToSee } from "./past/change-description.ts";
+export { describeChange, permissionToSee, withoutLoginTokens } from "./past/change-description.ts";
 export { entriesNewestFirst } from "./past/entries-newest-first.ts";
 export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
 export { diffKeys, type DiffQuery } from "./past/key-diff.ts";

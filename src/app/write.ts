@@ -61,12 +61,20 @@ export function writeOptionsOf(context: Context, call: WriteCall): WriteOptions 
   return { ...withoutIdempotency(context, call), onceKey: idempotencyKeyOf(call) };
 }
 
+/** What the history records about the caller of a write. */
+export function authorOptionsOf(caller: WriteCall["caller"]): Pick<WriteOptions, "by" | "subject"> {
+  const identity = caller.isOff ? undefined : caller.identity;
+  return { by: identity?.accessor, subject: identity?.subject };
+}
+
 export function withoutIdempotency(context: Context, call: WriteCall): WriteOptions {
   const { request, caller } = call;
+  const { by, subject } = authorOptionsOf(caller);
   return {
     forwards: () => forwardsWrites(context, call),
     awaitsLeader: true,
-    by: caller.accessor,
+    by,
+    subject,
     secret: caller.secret ?? "",
     confirm: () => {
       if (call.isUncancellable !== true) refuseIfCancelled(request);

@@ -293,6 +293,13 @@ export interface BriefKeyDifferences {
     readonly by: string | null;
     /** The description of that token. */
     readonly by_name?: string;
+    /** Who logged in, if a login made that token. It stays after the token is gone. */
+    readonly by_subject?: {
+      /** The auth method. */
+      readonly method: string;
+      /** The person or workload. */
+      readonly name: string;
+    };
   }>;
   /** Pass it as `from` for the next page. */
   readonly next?: string;
@@ -363,6 +370,13 @@ export interface ChangePage {
     readonly by: string | null;
     /** The description of that token. */
     readonly by_name?: string;
+    /** Who logged in, if a login made that token. It stays after the token is gone. */
+    readonly by_subject?: {
+      /** The auth method. */
+      readonly method: string;
+      /** The person or workload. */
+      readonly name: string;
+    };
   }>;
   /** Pass it as `until` for the next page. */
   readonly next?: number;
@@ -929,6 +943,13 @@ export interface KeyChange {
   readonly by: string | null;
   /** The description of that token. */
   readonly by_name?: string;
+  /** Who logged in, if a login made that token. It stays after the token is gone. */
+  readonly by_subject?: {
+    /** The auth method. */
+    readonly method: string;
+    /** The person or workload. */
+    readonly name: string;
+  };
 }
 
 /** The key was deleted. */
@@ -1148,6 +1169,13 @@ export interface KeyVersion {
   readonly by: string | null;
   /** The description of that token. */
   readonly by_name?: string;
+  /** Who logged in, if a login made that token. It stays after the token is gone. */
+  readonly by_subject?: {
+    /** The auth method. */
+    readonly method: string;
+    /** The person or workload. */
+    readonly name: string;
+  };
   /** The key. */
   readonly key?: string;
   /** The value, if it is valid UTF-8. */

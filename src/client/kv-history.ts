@@ -50,5 +50,6 @@ function toVersion(wire: KeyVersion): Version {
     entry: hasValue ? toEntry({ ...wire, key, create_index, flags }) : undefined,
     time: time === null ? undefined : new Date(time),
     by: by ?? undefined,
+    subject: wire.by_subject,
   };
 }

@@ -91,6 +91,8 @@ export interface Version {
   readonly time: Date | undefined;
   /** The accessor ID of the token that made the change. */
   readonly by: string | undefined;
+  /** The auth method and the person or workload, if a login made that token. */
+  readonly subject?: { readonly method: string; readonly name: string } | undefined;
 }
 
 export interface History {

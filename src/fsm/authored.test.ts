@@ -30,6 +30,20 @@ test("an authored command does what it does alone, and tells its author to whoev
   ]);
 });
 
+test("authored-as also tells the subject, in the bytes of cluster version 5", () => {
+  const subject = { method: "m", name: "n" };
+  const as = { kind: "authored-as", by: "me", subject, command };
+  const inner = `${Buffer.of(command.length, 0, 0, 0).toString("hex")} ${Buffer.from(command).toString("hex")}`;
+  expect(goldenProblems(as, `01 b1 02000000 6d65 01000000 6d 01000000 6e ${inner}`)).toEqual([]);
+  const fsm = createKonsulFsm();
+  const entries = [];
+  fsm.follow({ entry: (entry) => entries.push(entry), row: () => undefined, applied: () => undefined });
+  expect(applyNext(fsm, as)).toEqual(applyNext(createKonsulFsm(), SET));
+  expect(entries).toMatchObject([{ by: "me", subject }]);
+  const outer = encodeCommand({ kind: "authored", by: "you", command: encodeCommand(as) });
+  expect(() => decodeCommand(outer)).toThrow(UndecodableCommand);
+});
+
 test("an authored command holds no other one, nor does one that is done once", () => {
   const authored = encodeCommand({ kind: "authored", by: "me", command });
   for (const outer of [

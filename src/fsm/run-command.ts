@@ -1,6 +1,7 @@
 import type { LogIndex } from "../base/index.ts";
 import { applyAccessEdit } from "./acl/access-edit.ts";
 import { applyAcl } from "./acl/acl-apply.ts";
+import { isAuthored } from "./authored.ts";
 import {
   decodeCommand,
   isAclCommand,
@@ -60,7 +61,7 @@ export class Commands {
     const state = this.#state;
     const { time } = entry;
     const index = entry.index + state.indexOffset;
-    if (command.kind === "authored") return this.run(entry, decodeCommand(command.command));
+    if (isAuthored(command)) return this.run(entry, decodeCommand(command.command));
     if (isKvCommand(command)) return applyKv(state.keys, index, command);
     const since = commandSince(command.kind);
     const instances = since > 1 ? leaveFirstVersion(state, { index, time }) : 0;

@@ -52,6 +52,12 @@ function otherCommand(prng, index) {
   return prng.pick([
     { kind: "kv-delete", key },
     { kind: "kv-delete-prefix", prefix: key, limit: 9, whenMore: "slice" },
+    {
+      kind: "authored-as",
+      by: "me",
+      subject: { method: "m", name },
+      command: encodeCommand({ kind: "kv-delete", key }),
+    },
     { kind: "authored", by: "somebody", command: encodeCommand({ kind: "kv-delete", key }) },
     { kind: "kv-txn", operations: [{ op: "delete", key }] },
     { kind: "txn", operations: [operation] },

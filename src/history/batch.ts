@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, copyBytes, readU32, type LogIndex } from "../base/index.ts";
-import { KEYS_TABLE, type Erasure } from "../fsm/index.ts";
+import { KEYS_TABLE, type AclSubject, type Erasure } from "../fsm/index.ts";
 
 /** How a time relates to an entry: it is `exact`, or the entry was written at an unknown time `before` or `after` it. */
 export type TimeAccuracy = (typeof TIME_ACCURACIES)[number];
@@ -16,6 +16,8 @@ export interface DatedEntry extends EntryTimestamp {
   readonly index: LogIndex;
   /** The accessor ID of the token with which it was written; empty: none. */
   readonly by: string;
+  /** Of that token, if a login made it. */
+  readonly subject?: AclSubject | undefined;
 }
 
 /** The changes of the entries from `first` to `last`, in log order. */
@@ -64,6 +66,8 @@ const AFTER_BYTES_MAX = 1024;
 const ENTRY = 0;
 /** The header of an entry: its mark, index, time, and the length of its author. */
 const ENTRY_BYTES = 21;
+/** An author is an accessor, or accessor, auth method and name with this between them. Only the name may contain it. */
+const AUTHOR_SEPARATOR = "\n";
 const FLAGS = { before: 1, after: 2, large: 4, erased: 8 } as const;
 /** The dating is stored in the time field, in multiples of this. 0.3.0 reads such a time as one in the far future. */
 const DATING_UNIT = 2 ** 48;
@@ -84,7 +88,7 @@ export class BatchWriter {
     return this.#writer.length;
   }
 
-  entry({ index, time, dating, by }: DatedEntry): void {
+  entry({ index, time, dating, by, subject }: DatedEntry): void {
     if (this.length === 0) this.first = index;
     this.#beforeLast = this.last;
     this.last = index;
@@ -92,7 +96,7 @@ export class BatchWriter {
       .u8(ENTRY)
       .u53(index)
       .u53(dating === "exact" ? time : time + TIME_ACCURACIES.indexOf(dating) * DATING_UNIT)
-      .text(by);
+      .text(subject === undefined ? by : [by, subject.method, subject.name].join(AUTHOR_SEPARATOR));
   }
 
   row(table: number, key: Uint8Array, before: ByteReader | undefined, after: Uint8Array | undefined): void {
@@ -126,6 +130,7 @@ export class BatchWriter {
 export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Generator<RowChange, void> {
   const { table: wantedTable, tables, by, key: wantedKey, prefix = wantedKey, holds } = filter;
   let entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
+  let storedSubject: string | undefined;
   let sub = 0;
   // A search scans half a million changes, so it skips the others without a `ByteReader`.
   for (let at = 0; at < bytes.length;) {
@@ -134,7 +139,15 @@ export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Genera
       const reader = new ByteReader(bytes, at + 1);
       const index = reader.u53();
       const stored = reader.u53();
-      entry = { index, time: stored % DATING_UNIT, dating: datingOf(stored), by: reader.text() };
+      const author = reader.text();
+      const end = author.indexOf(AUTHOR_SEPARATOR);
+      entry = {
+        index,
+        time: stored % DATING_UNIT,
+        dating: datingOf(stored),
+        by: end < 0 ? author : author.slice(0, end),
+      };
+      storedSubject = end < 0 ? undefined : author.slice(end + 1);
       at = reader.at;
       sub = 0;
       continue;
@@ -162,6 +175,7 @@ export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Genera
         time,
         dating,
         by: entry.by,
+        subject: storedSubject === undefined ? undefined : toSubject(storedSubject),
         sub,
         table,
         key,
@@ -266,6 +280,11 @@ export function cutBatch(bytes: Uint8Array, { afterIndex, until }: IndexRange): 
     ended: last.time,
     bytes: copyBytes(bytes, from, to),
   };
+}
+
+function toSubject(stored: string): AclSubject {
+  const end = stored.indexOf(AUTHOR_SEPARATOR);
+  return { method: stored.slice(0, end), name: stored.slice(end + 1) };
 }
 
 function datingOf(storedTime: number): TimeAccuracy {

@@ -37,17 +37,17 @@ export class EntryDater {
     this.#offset = offset;
   }
 
-  date({ index, by, clusterTime }: FollowedEntry): DatedEntry {
+  date({ index, by, subject, clusterTime }: FollowedEntry): DatedEntry {
     if (this.#offset !== undefined) {
       this.#latest = clusterTime + this.#offset;
-      return { index, time: this.#latest, dating: "exact", by };
+      return { index, time: this.#latest, dating: "exact", by, subject };
     }
     const wall = Math.floor(this.#present.wall());
-    if (wall < this.#latest - CLOCK_TOLERANCE_MS) return { index, time: this.#latest, dating: "after", by };
+    if (wall < this.#latest - CLOCK_TOLERANCE_MS) return { index, time: this.#latest, dating: "after", by, subject };
     const time = Math.max(wall, this.#latest);
-    if (!this.#present.isLive()) return { index, time, dating: "before", by };
+    if (!this.#present.isLive()) return { index, time, dating: "before", by, subject };
     this.#latest = time;
-    return { index, time, dating: "exact", by };
+    return { index, time, dating: "exact", by, subject };
   }
 
   /**

@@ -93,8 +93,8 @@ export function* findOldRows(segments: Segments, query: OldRowsQuery): Generator
 
 /** The row after one more of its changes. `known`: undefined for the first one. */
 function withChange(known: OldRow | undefined, change: RowChange): OldRow {
-  const { key, before, index, time, dating, by, after } = change;
-  return { ...(known ?? { key, row: before, replacedAt: index }), last: { index, time, dating, by, after } };
+  const { key, before, index, time, dating, by, subject, after } = change;
+  return { ...(known ?? { key, row: before, replacedAt: index }), last: { index, time, dating, by, subject, after } };
 }
 
 type PageLimits = Pick<OldRowsQuery, "limit" | "bytesMax">;

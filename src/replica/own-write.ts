@@ -1,5 +1,5 @@
 import type { Clock } from "../base/index.ts";
-import type { Command } from "../fsm/index.ts";
+import type { AclSubject, Command } from "../fsm/index.ts";
 import type { Proposal } from "./forward-wire.ts";
 import type { WriteOutcome, WriteRefusal } from "./outcome.ts";
 
@@ -23,6 +23,8 @@ export interface WriteOptions {
   readonly awaitsLeader?: boolean;
   /** The accessor ID of the client's token, for the history; missing: there is none. */
   readonly by?: string | undefined;
+  /** Of that token, if a login made it. */
+  readonly subject?: AclSubject | undefined;
   /** The client's token. A client agent sends it along, and the server authorises the write again. */
   readonly secret?: string | undefined;
   /**

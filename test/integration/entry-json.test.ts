@@ -84,6 +84,7 @@ function samples() {
     { kind: "lock-take", session: "s", key: utf8("k"), value: utf8("v"), replacesValue: true },
     { kind: "lock-return", session: "s", key: utf8("k"), deletesUnused: true },
     { kind: "restore-commit", id: "r", chunks: 1, index: 2, time: 3, stateHash: "0".repeat(16), hashVersion: 1 },
+    { kind: "authored-as", by: "me", subject: { method: "m", name: "n" }, command: set },
     { kind: "authored", by: "me", command: encodeCommand({ kind: "once", key: "k", command: set }) },
     { ...register, kind: "service-register-checked" },
     { kind: "kv-delete", key: utf8("\uFEFFä") },

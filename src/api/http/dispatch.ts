@@ -173,5 +173,7 @@ function noEndpoint({ target, method, url }: Routed): ApiError {
 function logFields({ method, url, requestId: request_id, caller }: RequestContext, status: number): Denial {
   // The native API also takes the key as a parameter. The rest of the query may hold a secret.
   const key = url.searchParams.get("key")?.slice(0, LOGGED_KEY_LENGTH_MAX);
-  return { method, path: url.pathname, ...(key === undefined ? {} : { key }), actor: caller.actor, status, request_id };
+  const subject = caller.isOff ? undefined : caller.identity?.subject;
+  const actor = { actor: caller.actor, ...(subject && { auth_method: subject.method, subject: subject.name }) };
+  return { method, path: url.pathname, ...(key === undefined ? {} : { key }), ...actor, status, request_id };
 }

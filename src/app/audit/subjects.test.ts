@@ -13,10 +13,10 @@ test("names that do not fit into a line are counted, also by the node that has f
   const note = server.noteFor(createKonsulFsm());
   // JSON takes six bytes for each control character.
   for (let at = 0; at < 1000; at += 1) note({ kind: "kv-delete", key: Buffer.from(`${at}${"\u0001".repeat(99)}`) });
-  const { keys, omitted } = server.names();
+  const { keys, omitted } = server.facts();
   expect(JSON.stringify(keys).length).toBeWithin(32_000, 32 * 1024 + 2);
   expect(keys.length + omitted).toBe(1000);
   expect(server.header().length).toBeLessThan(0xffff);
   front.merge(server.header());
-  expect(front.names()).toEqual(server.names());
+  expect(front.facts()).toEqual(server.facts());
 });

@@ -102,7 +102,10 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
     ["binding_rules", id],
     ["auth_methods", method],
   ],
-  "acl-binding-delete": ({ id }) => [["binding_rules", id]],
+  "acl-binding-delete": ({ id }, { acl }) => {
+    const method = acl.bindingRule(id)?.method;
+    return [["binding_rules", id], ...(method === undefined ? [] : [["auth_methods", method] as const])];
+  },
   "acl-login": ({ accessor, method }) => [
     ["tokens", accessor],
     ["auth_methods", method],
@@ -123,6 +126,7 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "restore-finish": nothing,
   once: nothing,
   authored: nothing,
+  "authored-as": nothing,
 };
 
 /** What a command changes if it succeeds. `state` is that before the command. */

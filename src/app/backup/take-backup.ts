@@ -2,6 +2,7 @@ import type { Caller } from "../caller.ts";
 import type { ServerContext } from "../context.ts";
 import { recordBackup } from "../insight/backup-records.ts";
 import { rechecked, recheckOfState } from "../retracted.ts";
+import { authorOptionsOf } from "../write.ts";
 import { writeBackup } from "./write-backup.ts";
 
 /**
@@ -13,7 +14,8 @@ export function takeBackup(
   caller: Caller,
   wrap = (backup: ReadableStream<Uint8Array>, _index: number): ReadableStream<Uint8Array> => backup,
 ): { readonly stream: Uint8Array | ReadableStream<Uint8Array>; readonly index: number } {
-  const { actor, accessor } = caller;
+  const { actor } = caller;
+  const author = authorOptionsOf(caller);
   const { replica, clock, clusterId, version } = context;
   const { fsm } = replica;
   const index = fsm.stateIndex;
@@ -23,7 +25,7 @@ export function takeBackup(
     fsm.freeze(),
     source,
     clock,
-    (sizeBytes) => void recordBackup(context, { at: clock.wall(), index, sizeBytes, actor }, accessor),
+    (sizeBytes) => void recordBackup(context, { at: clock.wall(), index, sizeBytes, actor }, author),
   );
   return { stream: rechecked(wrap(stream, index), recheckOfState(replica, caller, index)), index };
 }

@@ -1,5 +1,6 @@
 import { isObject, utf8 } from "../../base/index.ts";
 import { readRecorded, RECORDED_TABLES } from "../../fsm/index.ts";
+import type { WriteOptions } from "../../replica/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { Backup } from "./insight.ts";
 
@@ -8,11 +9,15 @@ export const LAST_BACKUP = "last-backup";
 
 const BACKUPS_MAX = 50;
 
-export async function recordBackup(context: ServerContext, backup: Backup, by: string | undefined): Promise<void> {
+export async function recordBackup(
+  context: ServerContext,
+  backup: Backup,
+  author: Pick<WriteOptions, "by" | "subject">,
+): Promise<void> {
   const { replica, logger, insight } = context;
   insight.unrecordedBackups.add(backup);
   const command = { kind: "settings-set", name: LAST_BACKUP, text: JSON.stringify(backup) } as const;
-  const outcome = await replica.write(command, { forwards: true, by });
+  const outcome = await replica.write(command, { forwards: true, ...author });
   insight.unrecordedBackups.delete(backup);
   if (outcome.kind !== "done") logger.warn("The backup is complete, but the cluster could not record its time");
 }

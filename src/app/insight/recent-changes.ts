@@ -6,7 +6,7 @@ import { diffValues, type ValueDiff } from "../past/value-diff.ts";
 import { rowOf, type PastRow } from "../past/past-row.ts";
 
 /** A change of a key around an outage. */
-export interface RecentChange extends ValueDiff, Pick<RowChange, "index" | "time" | "by"> {
+export interface RecentChange extends ValueDiff, Pick<RowChange, "index" | "time" | "by" | "subject"> {
   readonly key: string;
   /** The one of the names that is in the key; empty: none. */
   readonly service: string;
@@ -74,8 +74,8 @@ export async function recentChanges(
       isTruncated ||= changes.length === end;
       if (changes.length === end) break;
       const described = describe(rowOf(change.before), await rowAfter(change));
-      const { index, time, by } = change;
-      if (described !== undefined) changes.push({ key, service, index, time, by, ...described });
+      const { index, time, by, subject } = change;
+      if (described !== undefined) changes.push({ key, service, index, time, by, subject, ...described });
     }
   }
   return { changes, isTruncated };

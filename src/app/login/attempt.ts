@@ -1,6 +1,7 @@
 // What surrounds every step of a login: limits, the log of refusals, and metrics.
 import type { Clock } from "../../base/index.ts";
 import type { Replica } from "../../replica/index.ts";
+import { AuditTrail } from "../audit/trail.ts";
 import type { Context } from "../context.ts";
 import { ApiError, type ErrorCode } from "../errors.ts";
 import { refuseIfCancelled } from "../failures.ts";
@@ -67,6 +68,7 @@ export async function attemptLogin<T>(
   } catch (cause) {
     const result = (cause instanceof ApiError ? RESULTS[cause.code] : undefined) ?? "error";
     context.metrics.increase("konsul_acl_logins_total", { method: known, result });
+    AuditTrail.of(call.request)?.noteLogin({ method: known, result });
     if (cause instanceof ApiError) logRefusal(context, cause, { method: known, client, request_id: call.requestId });
     throw cause;
   }

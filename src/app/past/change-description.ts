@@ -15,7 +15,7 @@ import { firstLine } from "../insight/condition.ts";
 /** Describes a change of anything but a key. */
 export interface ChangeDescription {
   readonly of: "services" | "machines" | "access" | "cluster";
-  /** The service, machine, token, policy or setting. */
+  /** The service, machine, setting, or object of the ACLs. For a token from a login, its subject. */
   readonly name: string;
   /** The instance of the service. */
   readonly instance?: string;
@@ -85,6 +85,27 @@ const DESCRIBERS: ReadonlyMap<number, (change: Changed) => ChangeDescription | u
       text: "token",
     };
   }),
+  describer("tokenLinks", (before, after) => {
+    const login = (after ?? before)?.login;
+    return (
+      login && { of: "access", name: login.subject, kind: verbOf(before, after), text: `token from ${login.method}` }
+    );
+  }),
+  describer("roles", (before, after, id) => {
+    const name = (after ?? before)?.name ?? id;
+    return { of: "access", name, kind: verbOf(before, after), text: "role" };
+  }),
+  describer("authMethods", (before, after, name) => ({
+    of: "access",
+    name,
+    kind: verbOf(before, after),
+    text: "auth method",
+  })),
+  describer("bindingRules", (before, after, id) => {
+    const { description = "", method = "" } = after ?? before ?? {};
+    const name = description === "" ? id : description;
+    return { of: "access", name, kind: verbOf(before, after), text: `binding rule of ${method}` };
+  }),
   describer("settings", (_, after, name) => {
     const kind = SETTINGS.get(name);
     return kind === undefined || after === undefined ? undefined : { of: "cluster", name, kind, text: after.text };
@@ -118,6 +139,14 @@ function describer<Name extends RecordedTable>(
   const read = (row: Uint8Array | string | undefined): RecordedRow<Name> | undefined =>
     row instanceof Uint8Array ? readRecorded[name](row) : undefined;
   return [RECORDED_TABLES[name], ({ key, before, after }) => describe(read(before), read(after), fromUtf8(key))];
+}
+
+/** The changes of one entry, in which a token from a login is there once: with its links, which name its subject. */
+export function withoutLoginTokens(entry: readonly RowChange[]): readonly RowChange[] {
+  const { tokens, tokenLinks } = RECORDED_TABLES;
+  const logins = entry.filter((change) => change.table === tokenLinks && describeChange(change) !== undefined);
+  const accessors = new Set(logins.map(({ key }) => fromUtf8(key)));
+  return entry.filter(({ table, key }) => table !== tokens || !accessors.has(fromUtf8(key)));
 }
 
 export function describeChange(change: Changed & Pick<RowChange, "table">): ChangeDescription | undefined {

@@ -1,4 +1,4 @@
-import { printable } from "../../base/index.ts";
+import { isObject, printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { listIn, toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -101,9 +101,18 @@ export async function* differencePages(client: Client, parameters: Record<string
 }
 
 /** Time, index, kind and author. */
-function columnsOf({ time, before, modify_index: index, kind, by, by_name: name }: Fields): readonly string[] {
+function columnsOf({
+  time,
+  before,
+  modify_index: index,
+  kind,
+  by,
+  by_name: name,
+  by_subject: subject,
+}: Fields): readonly string[] {
+  const author = isObject(subject) ? `${text(subject["name"])} (${text(subject["method"])})` : text(name ?? by);
   const bound = typeof before === "string" ? `before ${changeTime(before)}` : "unknown";
-  return [typeof time === "string" ? changeTime(time) : bound, String(index), String(kind), text(name ?? by)];
+  return [typeof time === "string" ? changeTime(time) : bound, String(index), String(kind), author];
 }
 
 /** One line of it. JSON shows the whole value. */

@@ -1,4 +1,5 @@
 import type { ByteReader, LogIndex, Steps } from "../../base/index.ts";
+import type { AclSubject } from "../authored.ts";
 
 export interface FollowedEntry {
   readonly index: LogIndex;
@@ -10,6 +11,8 @@ export interface FollowedEntry {
   readonly timeOfDay: number | undefined;
   /** The accessor id of the token with which it was written; empty: none. */
   readonly by: string;
+  /** Undefined: no login made that token. */
+  readonly subject: AclSubject | undefined;
 }
 
 /** Hears what each entry changes in the tables that people write to, while the entry is applied. */

@@ -1,3 +1,4 @@
+import { hashSecret } from "../../../app/index.ts";
 import { EMPTY_BYTES, format, unreachable, type LogIndex } from "../../../base/index.ts";
 import {
   copySourceOf,
@@ -57,7 +58,8 @@ export async function writeForMachine(
     const reason = own === undefined ? NOT_OWN : isRegistration ? await authorize(token, own) : undefined;
     if (own !== undefined && reason === undefined) {
       for (const id of servicesIn(fsm, own)) ids.add(id);
-      const outcome = await replica.write(own, { forwards: true });
+      const author = isRegistration && token !== "" ? fsm.acl.identify(hashSecret(token) ?? "") : undefined;
+      const outcome = await replica.write(own, { forwards: true, by: author?.accessor, subject: author?.subject });
       if (outcome.kind === "refused") obstacle ||= obstacleOf(outcome.refusal);
       return outcome.kind === "done";
     }

@@ -78,12 +78,12 @@ function readableFields(context: ServerContext, caller: Caller, found: RecentCha
   const suspects = suspectsIn(readable, isLatest);
   return {
     isTruncated: found.isTruncated && readable.length > 0,
-    changes: readable.map(({ time, by, ...change }, at) => ({
+    changes: readable.map(({ time, by, subject, ...change }, at) => ({
       ...change,
       key: caller.gate.key(change.key),
       is_latest: isLatest(change),
       is_suspect: suspects[at],
-      ...authorOf(context, { time, by, dating: "exact" }),
+      ...authorOf(context, { time, by, subject, dating: "exact" }),
     })),
   };
 }

@@ -6,6 +6,7 @@ import {
   permissionToSee,
   rowAfter,
   rowOf,
+  withoutLoginTokens,
   type Caller,
   type ServerContext,
 } from "../../../app/index.ts";
@@ -15,13 +16,17 @@ import type { ChangeFilter, RowChange } from "../../../history/index.ts";
 import type { KeyFields } from "../keys/key-fields.ts";
 import { authorOf, kindOf } from "./versions.ts";
 
+const ACCESS_TABLES = (["policies", "tokens", "tokenLinks", "roles", "authMethods", "bindingRules"] as const).map(
+  (name) => RECORDED_TABLES[name],
+);
+
 /** The values of `?kind=`, with their tables. */
 export const KINDS: ReadonlyMap<string, readonly number[] | undefined> = new Map([
   ["all", undefined],
   ["keys", [KEYS_TABLE]],
   ["services", [RECORDED_TABLES.instances, RECORDED_TABLES.checks]],
   ["machines", [RECORDED_TABLES.nodes, RECORDED_TABLES.checks]],
-  ["access", [RECORDED_TABLES.policies, RECORDED_TABLES.tokens]],
+  ["access", ACCESS_TABLES],
   ["cluster", [RECORDED_TABLES.settings]],
 ]);
 
@@ -52,9 +57,9 @@ export async function listChanges(
   let count = 0;
   const range = { ...filter, ...(tables === undefined ? {} : { tables }), until };
   for await (const entry of entriesNewestFirst(historyOf(context), range)) {
-    for (const change of entry) {
+    for (const change of withoutLoginTokens(entry)) {
       const described = await changeFields(context, caller, change);
-      if (described !== undefined && (kind === "all" || described["of"] === kind) && matches(described, text))
+      if (described !== undefined && (kind === "all" || described["of"] === kind) && matches(described, change, text))
         changes.push(described);
     }
     count += entry.length;
@@ -63,9 +68,10 @@ export async function listChanges(
   return { changes };
 }
 
-function matches(described: KeyFields, text: string): boolean {
+function matches(described: KeyFields, { subject }: RowChange, text: string): boolean {
   return (
     text === "" ||
+    subject?.name.toLowerCase().includes(text) === true ||
     ["name", "instance", "by_name", "text", "was", "now"].some((field) => {
       const value = described[field];
       return typeof value === "string" && value.toLowerCase().includes(text);

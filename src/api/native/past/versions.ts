@@ -81,10 +81,15 @@ export async function versionsOf(
 
 /** The time and the author of a change. */
 export function authorOf({ replica }: Context, change: Omit<DatedEntry, "index">): KeyFields {
-  const { by } = change;
+  const { by, subject } = change;
   if (by === "") return { ...timeFields(change), by: null };
   const name = replica.fsm.acl.token(by)?.description ?? "";
-  return { ...timeFields(change), by, ...(name === "" ? {} : { by_name: name }) };
+  return {
+    ...timeFields(change),
+    by,
+    ...(name === "" ? {} : { by_name: name }),
+    ...(subject && { by_subject: subject }),
+  };
 }
 
 /** A time that is not known is null. `before` is then its upper bound, if there is one. */

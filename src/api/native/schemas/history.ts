@@ -24,6 +24,10 @@ export const AUTHOR_FIELDS = {
   ...TIME_FIELDS,
   by: nullable(string("the accessor ID of the token that made the change; null: none is known")),
   "by_name?": string("the description of that token"),
+  "by_subject?": object("who logged in, if a login made that token. It stays after the token is gone", {
+    method: string("the auth method"),
+    name: string("the person or workload"),
+  }),
 };
 
 /** The first line that differs between two values. */
