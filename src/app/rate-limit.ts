@@ -27,14 +27,14 @@ export class RateLimit {
     return this.#perSecond === 0;
   }
 
-  /** Seconds until the client may retry; 0: now, and `count` requests were counted. */
-  take(client: string, count: 0 | 1 = 1): number {
+  /** Seconds until the client may retry; 0: now, and that was counted. */
+  take(client: string): number {
     if (this.#perSecond === 0) return 0;
     const now = this.#clock.now();
     const known = this.#buckets.get(client) ?? { tokens: this.#burst, at: now };
     const tokens = Math.min(this.#burst, known.tokens + ((now - known.at) / 1000) * this.#perSecond);
     this.#buckets.delete(client);
-    this.#buckets.set(client, { tokens: tokens >= 1 ? tokens - count : tokens, at: now });
+    this.#buckets.set(client, { tokens: tokens >= 1 ? tokens - 1 : tokens, at: now });
     if (this.#buckets.size > CLIENTS_MAX)
       for (const [oldest] of this.#buckets) {
         this.#buckets.delete(oldest);

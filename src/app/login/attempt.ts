@@ -23,11 +23,11 @@ const RESULTS: Partial<Record<ErrorCode, string>> = {
 };
 
 const PROVIDER_QUEUE = { runningMax: 32, waitingMax: 1000, waitMsMax: 10_000 };
+/** An invalid token keeps its place so long. That paces a flood, and locks out no client that shares its address. */
+const REJECTED_MS = 200;
 
 /** Of one server. A client is an address or a client agent. */
 class Limits {
-  /** By method and client: logins that a provider has rejected. */
-  readonly rejected: RateLimit;
   /** By method, client and subject. A workload in a restart loop must not use up its method's tokens at once. */
   readonly issued: RateLimit;
   readonly queues = new WeakMap<AuthMethod, FairQueue>();
@@ -37,7 +37,6 @@ class Limits {
   unloggedCount = 0;
 
   constructor(clock: Clock) {
-    this.rejected = new RateLimit(10, clock, 100);
     this.issued = new RateLimit(10, clock, 2000);
     this.linesOfClient = new RateLimit(1, clock, 50);
     this.lines = new RateLimit(20, clock, 500);
@@ -86,20 +85,20 @@ async function inTurn<T>(
   { method, client }: { readonly method: AuthMethod; readonly client: string },
   step: () => Promise<T>,
 ): Promise<T> {
-  const { queues, rejected } = limitsOf(context);
-  const queue = queues.get(method) ?? new FairQueue(context.clock, PROVIDER_QUEUE);
+  const { clock } = context;
+  const { queues } = limitsOf(context);
+  const queue = queues.get(method) ?? new FairQueue(clock, PROVIDER_QUEUE);
   queues.set(method, queue);
   if (!(await queue.enter(client))) throw tooManyLogins("Too many logins are waiting for the identity provider", 1);
-  const key = `${method.name} ${client}`;
+  let isRejected = false;
   try {
-    const waitSeconds = rejected.take(key, 0);
-    if (waitSeconds > 0) throw tooManyLogins("Too many logins from this client had an invalid token", waitSeconds);
     return await step();
   } catch (cause) {
-    if (cause instanceof ApiError && cause.code === "unauthenticated") rejected.take(key);
+    isRejected = cause instanceof ApiError && cause.code === "unauthenticated";
     throw cause;
   } finally {
-    queue.leave();
+    if (isRejected) clock.at(clock.now() + REJECTED_MS, () => queue.leave());
+    else queue.leave();
   }
 }
 

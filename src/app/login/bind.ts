@@ -45,8 +45,9 @@ interface Outcome extends Pick<RuleResult, "isMatch" | "binding" | "problem"> {
 }
 
 const MANAGEMENT: AclNeed = { resource: "acl", capability: "admin", scope: { exact: "" } };
-/** Of each kind. */
-const GRANTS_MAX = Math.min(ACL_LIMITS.rolesMax, ACL_LIMITS.policiesMax);
+const LINKS_MAX = Math.min(ACL_LIMITS.rolesMax, ACL_LIMITS.policiesMax);
+/** With the longest names, their rules still fit into a token's detail. */
+const IDENTITIES_MAX = 32;
 const PROBLEMS_NAMED_MAX = 3;
 
 /** Applies the binding rules of a method to an identity. All rules that match add up. */
@@ -138,9 +139,13 @@ function refusalOf(outcomes: readonly (Outcome & { readonly id: string })[], gra
   const described = ({ id, problem }: (typeof outcomes)[number]): string => `binding rule ${id}: ${problem}`;
   const fatal = outcomes.find(({ isFatal }) => isFatal === true);
   if (fatal !== undefined) return `No token can be created: ${described(fatal)}`;
-  const counts = Object.values({ ...grants }).map(({ length }) => length);
-  if (Math.max(...counts) > GRANTS_MAX) return `The binding rules grant more than ${GRANTS_MAX} objects of one type`;
-  if (Math.max(...counts) > 0) return undefined;
+  const linkCount = Math.max(grants.roles.length, grants.policies.length);
+  if (linkCount > LINKS_MAX) return `The binding rules grant more than ${LINKS_MAX} roles or policies`;
+  const identityCount =
+    grants.serviceIdentities.length + grants.nodeIdentities.length + grants.templatedPolicies.length;
+  if (identityCount > IDENTITIES_MAX)
+    return `The binding rules grant more than ${IDENTITIES_MAX} identities and templated policies`;
+  if (linkCount + identityCount > 0) return undefined;
   if (outcomes.length === 0) return "The auth method has no binding rules";
   const matching = outcomes.filter(({ isMatch }) => isMatch);
   const troubled = matching.length > 0 ? matching : outcomes.filter(({ problem }) => problem !== undefined);

@@ -66,6 +66,9 @@ export async function issueToken(
     const result = await writeOrFindOut(context, call, command);
     if (result === undefined && (unknownCount += 1) > 1) throw unknownOutcome();
     return result !== undefined && isCreated(method, result) ? token : undefined;
+  }).catch((cause: unknown) => {
+    // "Nothing was done" is no longer certain.
+    throw unknownCount > 0 && cause instanceof ApiError ? unknownOutcome() : cause;
   });
   context.metrics.increase("konsul_acl_logins_total", { method: method.name, result: "success" });
   return issued;

@@ -77,7 +77,7 @@ async function send(url: URL, init: BunFetchRequestInit, outbound: Outbound): Pr
   const headers = new Headers(init.headers);
   headers.set("accept-encoding", "identity");
   // If the name has another address by now, that host has no certificate for it.
-  if (isTls) return outbound.send(url, { ...init, headers });
+  if (isTls) return outbound.send(url, { ...init, headers, ...(isLoopback(url) && { proxy: false }) });
   headers.set("host", url.host);
   let failure: unknown;
   for (const address of addresses) {
@@ -100,6 +100,10 @@ async function addressesOf({ protocol, hostname }: URL, resolve: Resolve): Promi
   return protocol === "https:" && hasProxy ? [] : resolve(host);
 }
 
+function isLoopback({ hostname }: URL): boolean {
+  return /^(?:localhost|127\.[\d.]+|\[::1\])$/.test(hostname);
+}
+
 async function complete(response: Response): Promise<Response> {
   const { status, headers } = response;
   const parts: Uint8Array[] = [];
@@ -119,5 +123,7 @@ function whyFailed(cause: unknown): string {
   if (!(cause instanceof Error && "code" in cause)) return reasonOf(cause);
   if (cause.code === "ConnectionRefused" || cause.code === "FailedToOpenSocket") return "it accepts no connection";
   const reason = reasonOf(cause);
-  return reason === cause.message ? String(cause.code) : reason;
+  if (reason !== cause.message) return reason;
+  const code = String(cause.code);
+  return code.includes("CERT") ? `its certificate is not trusted (${code})` : code;
 }

@@ -99,7 +99,8 @@ function limitsOwner(method: Method, { owners }: SharedIssuer, selector: string)
     if (isNegated || name === undefined) return false;
     if (group === "list") return operator === "contains";
     // Without its end, `^acme` also matches `acme-evil`.
-    const isAnchored = operator === "matches" && /^\^[\w:-]+(?:\$$|\/)/.test(value) && !/\|(?![^(]*\))/.test(value);
+    const isAnchored =
+      operator === "matches" && /^\^[\w:-]+(?:\$$|\/(?![?*{]))/.test(value) && !/\|(?![^(]*\))/.test(value);
     return fields.includes(name) && (operator === "equals" || isAnchored);
   };
   try {
