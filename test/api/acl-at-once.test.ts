@@ -34,6 +34,13 @@ const WRITES: Readonly<Record<string, ((given: Three) => readonly [string, unkno
   "PUT acl/policy": "does not touch it",
   "PUT acl/policy/{id}": ({ other }) => [`PUT /v1/acl/policy/${other.id}`, { Name: `${other.name}-new` }],
   "DELETE acl/policy/{id}": ({ other }) => [`DELETE /v1/acl/policy/${other.id}`],
+  ...Object.fromEntries(
+    `PUT acl/role, PUT acl/role/{id}, DELETE acl/role/{id}, POST acl/templated-policy/preview/{name}, PUT acl/auth-method,
+    PUT acl/auth-method/{name}, DELETE acl/auth-method/{name}, PUT acl/binding-rule, PUT acl/binding-rule/{id},
+    DELETE acl/binding-rule/{id}, POST acl/login, POST acl/logout, POST acl/oidc/auth-url, POST acl/oidc/callback`
+      .split(/,\s+/)
+      .map((route) => [route, "does not touch it"]),
+  ),
   "PUT native description": ({ accessor }) => [`PUT /acl/tokens/${accessor}`, { description: "new" }],
 };
 

@@ -228,13 +228,8 @@ describe("rules", () => {
     expect(unknown.status).toBe(500);
   });
 
-  test("lists of roles and login methods are empty, and a token with a role is rejected", async () => {
-    for (const path of ["acl/roles", "acl/auth-methods", "acl/binding-rules"])
-      expect((await ask(path)).body).toEqual([]);
-    expect((await ask("acl/templated-policies")).body).toEqual({});
+  test("replication is disabled", async () => {
     expect((await ask("acl/replication")).body.Enabled).toBe(false);
-    const refused = await put("acl/token", { Roles: [{ Name: "ops" }] });
-    expect([refused.status, refused.text]).toEqual([500, 'No such ACL role with name "ops"']);
   });
 
   test("a rule in another encoding is rejected, as it would protect another name", async () => {

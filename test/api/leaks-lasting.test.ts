@@ -6,6 +6,7 @@ import { hashSecret } from "../../src/app/index.ts";
 import { Konsul } from "../../src/client/package.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { resolverOf } from "../resolver.ts";
+import { createKey, pemOf } from "../jwt-provider.ts";
 import { until } from "../until.ts";
 import { call, metric, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 import { connect, under } from "./etcd-client.ts";
@@ -63,7 +64,11 @@ beforeAll(async () => {
   await change(newMarker());
   await ask("PUT /v1/kv/held/0", "the holder");
   const { ID: policy } = await ask("PUT /v1/acl/policy", { Name: "fixed", Rules: "" });
+  const Config = { JWTValidationPubKeys: [pemOf(createKey())], BoundAudiences: ["konsul"] };
+  await ask("PUT /v1/acl/auth-method", { Name: "fixed", Type: "jwt", Config });
   made = {
+    role: (await ask("PUT /v1/acl/role", { Name: "fixed" })).ID,
+    rule: (await ask("PUT /v1/acl/binding-rule", { AuthMethod: "fixed", BindType: "role", BindName: "fixed" })).ID,
     session: (await ask("PUT /v1/session/create", { Node: "ext", NodeChecks: [] })).ID,
     accessor: (await ask("PUT /v1/acl/token", {})).AccessorID,
     policy,

@@ -69,7 +69,7 @@ const INVALID: readonly (readonly [object, string])[] = [
   [service({ ServiceName: "web*" }), "ServiceName"],
   [service({ ServiceName: "web", Datacenters: [""] }), "Datacenters"],
   [service({ ServiceName: "web", Datacentre: "dc2" }), "Datacentre"],
-  [{ ServiceIdentities: Array.from({ length: 900 }, (_, n) => ({ ServiceName: `s${n}` })) }, "ServiceIdentities"],
+  [{ ServiceIdentities: Array.from({ length: 900 }, (_, n) => ({ ServiceName: `s${n}` })) }, "dentities"],
   [{ NodeIdentities: [{ NodeName: "n" }] }, "Datacenter"],
   [{ NodeIdentities: [{ Datacenter: "dc1" }] }, "NodeName"],
   [template(""), "TemplateName"],
@@ -87,6 +87,19 @@ test("an invalid token is neither created nor updated", async () => {
   }
   expect(await tokenCount()).toBe(count);
   expect((await ask(`GET /v1/acl/token/${token.AccessorID}`)).body).toEqual(token);
+});
+
+test("a role is validated like a token", async () => {
+  const { body: role } = await ask("PUT /v1/acl/role", { Name: "valid" });
+  const ofRoles = INVALID.filter(([body]) =>
+    /Description|Policies|Identities|Namespace|^TTL/.test(Object.keys(body)[0]),
+  );
+  expect(ofRoles.length).toBeGreaterThan(10);
+  for (const [body, name] of ofRoles) {
+    expectRejected(await ask("PUT /v1/acl/role", { Name: "new", ...body }), name);
+    expectRejected(await ask(`PUT /v1/acl/role/${role.ID}`, { Name: "valid", ...body }), name);
+  }
+  expect((await ask("GET /v1/acl/roles")).body).toEqual([role]);
 });
 
 test("an update or a clone cannot change what a token keeps", async () => {

@@ -26,7 +26,7 @@ export async function readFields(request: ApiRequest, isOptional = false): Promi
   return fieldsOf(await readBytes(request, JSON_BYTES_MAX), isOptional);
 }
 
-/** Like `readFields`, for policies and tokens, which must not have duplicate field names. @throws ConsulError */
+/** Like `readFields`, for ACL objects, which must not have duplicate field names. @throws ConsulError */
 export async function readAclFields(
   request: ApiRequest,
   isOptional = false,
@@ -39,7 +39,7 @@ export async function readAclFields(
   return fields;
 }
 
-/** The description of a policy or token. @throws ConsulError */
+/** The description of an ACL object. @throws ConsulError */
 export function descriptionIn(fields: Fields): string {
   const description = fields.text("Description");
   if (Buffer.byteLength(description) <= ACL_LIMITS.descriptionBytesMax) return description;

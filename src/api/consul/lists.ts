@@ -1,7 +1,7 @@
 import type { ConsulPermission } from "../../acl/index.ts";
 import { rechecked, recheckOfList, type Permissions } from "../../app/index.ts";
 import { indented, listText, type LogIndex, type Rows, type Texts } from "../../base/index.ts";
-import { registryScope, type AclRows, type OutputGate, type StateScope } from "../../fsm/index.ts";
+import { registryScope, type AclQueries, type AclRows, type OutputGate, type StateScope } from "../../fsm/index.ts";
 import { cacheKeyOf, type FoundList, type ListMetadata } from "../../replica/index.ts";
 import {
   awaitConsistency,
@@ -10,9 +10,10 @@ import {
   isExpired,
   isFutureIndex,
   minIndexOf,
+  read,
   waitForChange,
 } from "./reads.ts";
-import type { Reply } from "./reply.ts";
+import { json, type Reply } from "./reply.ts";
 import { acceptsGzip, GZIP_BYTES_MIN } from "./respond.ts";
 import type { Call } from "./route.ts";
 
@@ -114,7 +115,7 @@ function orderOf(call: Call, { scope, text, type = "", isOfNow = false }: ListQu
   };
 }
 
-/** Serves a list of tokens or policies. */
+/** Serves a list of ACL objects. */
 export async function readAcl(call: Call, rows: (acl: AclRows, allows: Allows) => Rows<unknown>): Promise<Reply> {
   return readList(call, {
     scope: { all: "acl" },
@@ -122,4 +123,14 @@ export async function readAcl(call: Call, rows: (acl: AclRows, allows: Allows) =
       return yield* listText(rows(call.context.replica.fsm.acl.moment(), allows));
     },
   });
+}
+
+/** Serves one ACL object, or a 404 that names its `kind`, and on whose index a client can block. */
+export function readAclObject(call: Call, kind: string, find: (acl: AclQueries) => unknown): Reply | Promise<Reply> {
+  const missing = { status: 404, body: { text: `Requested ${kind} does not exist: ACL not found` } };
+  const handle = (): Reply => {
+    const found = find(call.context.replica.fsm.acl);
+    return found === undefined ? missing : json(found);
+  };
+  return read(call, { scope: { all: "acl" }, handle });
 }

@@ -55,3 +55,12 @@ export class Query {
     return value === undefined ? undefined : Math.min(Number(value), Number.MAX_SAFE_INTEGER);
   }
 }
+
+/** For a name in a path that may have a slash: Go clients encode it twice. */
+export function decodedAgain(name: string): string {
+  try {
+    return decodeURIComponent(name);
+  } catch {
+    return name;
+  }
+}

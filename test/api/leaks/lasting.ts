@@ -15,6 +15,8 @@ export interface Made {
   readonly session: string;
   readonly accessor: string;
   readonly policy: string;
+  readonly role: string;
+  readonly rule: string;
   /** The lease of the client that queues for a lock. */
   readonly lease: string;
 }
@@ -31,7 +33,7 @@ export interface Waiting {
 const showing = (path) => ({ path, shows: true }) as const;
 const streaming = (path, body?) => ({ path, body, isStream: true, shows: true }) as const;
 
-export const waitingOf = ({ session, accessor, policy, lease }: Made): Record<string, Waiting> => ({
+export const waitingOf = ({ session, accessor, policy, role, rule, lease }: Made): Record<string, Waiting> => ({
   "GET /kv/:key": showing("/kv/w/key"),
   "GET /kv": showing("/kv?key=w/key"),
   "GET /kv/txn": showing("/kv/txn"),
@@ -63,6 +65,13 @@ export const waitingOf = ({ session, accessor, policy, lease }: Made): Record<st
   "GET /v1/acl/policies": { path: "/v1/acl/policies" },
   "GET /v1/acl/policy/name/{name}": { path: "/v1/acl/policy/name/fixed" },
   "GET /v1/acl/policy/{id}": { path: `/v1/acl/policy/${policy}` },
+  "GET /v1/acl/roles": { path: "/v1/acl/roles" },
+  "GET /v1/acl/role/name/{name}": { path: "/v1/acl/role/name/fixed" },
+  "GET /v1/acl/role/{id}": { path: `/v1/acl/role/${role}` },
+  "GET /v1/acl/auth-methods": { path: "/v1/acl/auth-methods" },
+  "GET /v1/acl/auth-method/{name}": { path: "/v1/acl/auth-method/fixed" },
+  "GET /v1/acl/binding-rules": { path: "/v1/acl/binding-rules" },
+  "GET /v1/acl/binding-rule/{id}": { path: `/v1/acl/binding-rule/${rule}` },
   "POST /v3/watch": streaming("/v3/watch", { create_request: range("w") }),
   "POST /v3/election/observe": streaming("/v3/election/observe", { name: base64("w/election") }),
   "POST /v3/lock/lock": { path: "/v3/lock/lock", body: { name: base64("held"), lease }, isStream: true },
@@ -91,7 +100,7 @@ export const WITHOUT_COPY = {
   "POST /v3/health/watch": "it sends no stored data, and needs no token",
   "POST /v3/lease/keepalive": "it sends no stored data, and each renewal is checked",
   ...Object.fromEntries(
-    `acl/roles acl/auth-methods acl/binding-rules acl/templated-policies acl/replication catalog/connect/{service}
+    `acl/templated-policies acl/replication catalog/connect/{service}
     catalog/gateway-services/{gateway} config/{kind} connect/intentions coordinate/nodes health/connect/{service}
     health/ingress/{service} query connect/ca/roots agent/connect/ca/roots`
       .split(/\s+/)

@@ -1,56 +1,98 @@
-import { isDeepStrictEqual } from "node:util";
-import type { TokenDetail } from "../../../acl/index.ts";
-import type { AclView } from "../../../app/index.ts";
-import { ACL_LIMITS, type AclQueries } from "../../../fsm/index.ts";
-import { serverError } from "../consul-error.ts";
+import { ApiError, linkedRole, type AclEditView } from "../../../app/index.ts";
+import type { AclGrants, AclQueries } from "../../../fsm/index.ts";
+import { serverError, type ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
-import { checkIdentity, identityRules, type IdentityList } from "./identity-rules.ts";
-import { policyNamed, policyWithId, READ_ONLY, READ_ONLY_RULES, type Policy } from "./objects.ts";
+import { policyNamed, policyWithId } from "./objects.ts";
 
-/** The fields that give permissions to their holder. */
+/** The fields that give permissions to a token or role. */
 export const GRANT_FIELDS = "Policies ServiceIdentities NodeIdentities TemplatedPolicies";
+/** The same, for the OpenAPI document. */
+export const GRANTS = GRANT_FIELDS.replaceAll(" ", ", ");
 
-type Identities = Pick<TokenDetail, "serviceIdentities" | "nodeIdentities" | "templatedPolicies">;
-
-/** The permissions of a holder, as they are stored. */
-export interface Grants extends Identities, Pick<TokenDetail, "rules" | "isReadOnly"> {
-  readonly policies: readonly string[];
-}
-
-export interface GrantScope {
-  readonly acl: AclQueries;
-  readonly look: AclView;
-  readonly datacenter: string;
-  /** What the holder has now. An earlier release did not validate it, and it may be sent back. */
-  readonly before: Identities | undefined;
-}
-
-/** Reads and validates the `GRANT_FIELDS` of a body. @throws ConsulError */
-export function readGrants(fields: Fields, scope: GrantScope): Grants {
-  const identities = (list: IdentityList, stored: readonly unknown[] = []): readonly unknown[] => {
-    const given = fields.list(list);
-    for (const [at, identity] of fields.objects(list).entries())
-      if (!stored.some((one) => isDeepStrictEqual(one, given[at]))) checkIdentity(list, identity);
-    return given;
+/** Reads the `GRANT_FIELDS` of a body. `roleChange` and `tokenChanges` validate them. @throws ConsulError */
+export function readGrants(fields: Fields, acl: AclQueries, look: AclEditView): AclGrants {
+  const entries = (list: string, known: string): readonly Fields[] => {
+    const all = fields.objects(list);
+    for (const one of all) one.rejectUnknown(known);
+    return all;
   };
-  const lists = {
-    serviceIdentities: identities("ServiceIdentities", scope.before?.serviceIdentities),
-    nodeIdentities: identities("NodeIdentities", scope.before?.nodeIdentities),
-    templatedPolicies: identities("TemplatedPolicies", scope.before?.templatedPolicies),
+  return {
+    policies: fields.objects("Policies").map((link) => {
+      const { id, name } = readLink(link);
+      // The ID takes precedence, because the policy may have been renamed.
+      const policy = id === "" ? policyNamed(look, name) : policyWithId(acl, id, look);
+      if (policy === undefined) throw noSuch("policy", link);
+      return policy.name;
+    }),
+    serviceIdentities: entries("ServiceIdentities", "ServiceName Datacenters").map((one) => ({
+      name: one.text("ServiceName"),
+      datacenters: one.strings("Datacenters"),
+    })),
+    nodeIdentities: entries("NodeIdentities", "NodeName Datacenter").map((one) => ({
+      name: one.text("NodeName"),
+      datacenter: one.text("Datacenter"),
+    })),
+    // Consul adds `TemplateID` to its responses.
+    templatedPolicies: entries("TemplatedPolicies", "TemplateName TemplateID TemplateVariables Datacenters").map(
+      (one) => ({
+        template: one.text("TemplateName"),
+        name: variableIn(one.object("TemplateVariables")),
+        datacenters: one.strings("Datacenters"),
+      }),
+    ),
   };
-  const names = new Set(fields.objects("Policies").map((link) => linkedPolicy(link, scope).name));
-  const isReadOnly = names.delete(READ_ONLY);
-  if (names.size > ACL_LIMITS.policiesMax)
-    throw serverError(`Policies must have at most ${ACL_LIMITS.policiesMax} entries`);
-  const rules = identityRules(fields, scope.datacenter);
-  return { ...lists, policies: [...names], rules: isReadOnly ? [...rules, READ_ONLY_RULES] : rules, isReadOnly };
 }
 
-/** The ID takes precedence, because the policy may have been renamed. */
-function linkedPolicy(link: Fields, { acl, look }: GrantScope): Policy {
+/** The IDs of the roles that a token's body links to. @throws ConsulError */
+export function readRoles(fields: Fields, look: AclEditView): readonly string[] {
+  return fields.objects("Roles").map((link) => {
+    const role = linkedRole(look, readLink(link));
+    if (role === undefined) throw noSuch("role", link);
+    return role.id;
+  });
+}
+
+/** The only variable of a templated policy; empty: it is missing. @throws ConsulError */
+export function variableIn(variables: Fields | undefined): string {
+  variables?.rejectUnknown("Name");
+  return variables?.text("Name") ?? "";
+}
+
+function readLink(link: Fields): { readonly id: string; readonly name: string } {
   link.rejectUnknown("ID Name");
-  const [id, name] = [link.text("ID"), link.text("Name")];
-  const found = id === "" ? policyNamed(look, name) : policyWithId(acl, id, look);
-  if (found === undefined) throw serverError(`No such ACL policy with ${id === "" ? `name "${name}"` : `ID "${id}"`}`);
-  return found;
+  return { id: link.text("ID"), name: link.text("Name") };
+}
+
+function noSuch(kind: string, link: Fields): ConsulError {
+  const { id, name } = readLink(link);
+  return serverError(`No such ACL ${kind} with ${id === "" ? `name "${name}"` : `ID "${id}"`}`);
+}
+
+/** Consul's names for the fields that the shared validation names. */
+const FIELD_NAMES: ReadonlyMap<unknown, string> = new Map([
+  ["name", "Name"],
+  ["policies", "Policies"],
+  ["roles", "Roles"],
+  ["service_identities", "ServiceIdentities"],
+  ["service_identities.name", "ServiceIdentities.ServiceName"],
+  ["service_identities.datacenters", "ServiceIdentities.Datacenters"],
+  ["node_identities", "NodeIdentities"],
+  ["node_identities.name", "NodeIdentities.NodeName"],
+  ["node_identities.datacenter", "NodeIdentities.Datacenter"],
+  ["templated_policies", "TemplatedPolicies"],
+  ["templated_policies.template", "TemplatedPolicies.TemplateName"],
+  ["templated_policies.name", "TemplatedPolicies.TemplateVariables.Name"],
+  ["templated_policies.datacenters", "TemplatedPolicies.Datacenters"],
+]);
+
+/** Runs the shared validation, and reports its problem as Consul does. @throws ConsulError */
+export function validated<T>(kind: "Token" | "Role", validate: () => T): T {
+  try {
+    return validate();
+  } catch (cause) {
+    if (!(cause instanceof ApiError)) throw cause;
+    const { field } = cause.fields;
+    const message = cause.message.replace(/^\S+/, (word) => (word === field ? (FIELD_NAMES.get(word) ?? word) : word));
+    throw serverError(`Invalid ${kind}: ${message}`);
+  }
 }

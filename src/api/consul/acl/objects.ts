@@ -1,33 +1,36 @@
-import { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetail } from "../../../acl/index.ts";
+import {
+  grantsOfToken,
+  identitiesToConsul,
+  MANAGEMENT_RULES,
+  policyDetail,
+  policyId,
+  READ_ONLY_RULES,
+  tokenDetail,
+  type PolicyDetail,
+  type TokenDetail,
+} from "../../../acl/index.ts";
 import { hashSecret, type AclView } from "../../../app/index.ts";
 import {
   ANONYMOUS,
   MANAGEMENT_POLICY,
+  READ_ONLY_POLICY,
+  type AclGrants,
   type AclPolicyRow,
   type AclQueries,
+  type AclRole,
   type AclRows,
   type AclTokenRow,
 } from "../../../fsm/index.ts";
 import { policyNameOf } from "./policy-ids.ts";
 
-type Json = Readonly<Record<string, unknown>>;
+export type Json = Readonly<Record<string, unknown>>;
 
 export const MANAGEMENT_ID = "00000000-0000-0000-0000-000000000001";
 export const READ_ONLY_ID = "00000000-0000-0000-0000-000000000002";
 const ANONYMOUS_ID = "00000000-0000-0000-0000-000000000002";
-export const READ_ONLY = "builtin/global-read-only";
 
 /** Stands for a secret that the caller may not read, or that is stored only as a hash. */
 export const HIDDEN = "<hidden>";
-
-const RESOURCES = ["agent", "event", "key", "node", "query", "service", "session"];
-const everything = (level: string): string =>
-  [
-    ...RESOURCES.map((name) => `${name}_prefix "" {\n  policy = "${level}"\n}`),
-    ...["acl", "operator", "keyring", "mesh", "peering"].map((name) => `${name} = "${level}"`),
-  ].join("\n");
-
-export const READ_ONLY_RULES = everything("read");
 
 /** A content hash, like Consul's `Hash` field. */
 function hashOf(value: unknown): string {
@@ -41,10 +44,10 @@ export interface Policy {
 }
 
 const BUILT_IN: readonly Policy[] = [
-  [MANAGEMENT_ID, MANAGEMENT_POLICY, "Builtin Policy that grants unlimited access", everything("write")] as const,
+  [MANAGEMENT_ID, MANAGEMENT_POLICY, "Builtin Policy that grants unlimited access", MANAGEMENT_RULES] as const,
   [
     READ_ONLY_ID,
-    READ_ONLY,
+    READ_ONLY_POLICY,
     "Builtin Policy that grants unlimited read access to all components",
     READ_ONLY_RULES,
   ] as const,
@@ -73,6 +76,14 @@ export function policyWithId(acl: AclQueries, id: string, look: AclView = acl): 
 function policyOf(acl: AclView, name: string, row: AclPolicyRow): Policy {
   const detail = policyDetail(acl, name) ?? { id: policyId(acl, name), rules: "", datacenters: [] };
   return policy({ name, ...detail }, row);
+}
+
+/** The rules of an identity or templated policy, in the form of a policy. */
+export function syntheticPolicy(description: string, rules: readonly string[]): Json {
+  const text = rules.join("\n");
+  const id = Bun.CryptoHasher.hash("sha256", text, "hex").slice(0, 32);
+  const detail = { id, name: `synthetic-policy-${id}`, rules: text, datacenters: [] };
+  return policy(detail, { description, createIndex: 0, modifyIndex: 0 }).fields;
 }
 
 function policy(
@@ -124,7 +135,7 @@ export function tokenWith(acl: AclView, accessor: string): TokenEntry | undefine
 }
 
 /** Empty if only a hash is stored, as for native tokens. Release 0.2.0 stored a wrong secret with some tokens. */
-export function secretOf(row: AclTokenRow | undefined, detail: Pick<TokenDetail, "secret"> | undefined): string {
+function secretOf(row: AclTokenRow | undefined, detail: Pick<TokenDetail, "secret"> | undefined): string {
   const secret = detail?.secret ?? "";
   return hashSecret(secret) === row?.secretHash ? secret : "";
 }
@@ -132,23 +143,53 @@ export function secretOf(row: AclTokenRow | undefined, detail: Pick<TokenDetail,
 /** `showsSecret`: the caller has `acl:write`. */
 export function tokenFields(acl: AclRows, [accessor, row]: TokenEntry, showsSecret: boolean): Json {
   const detail = tokenDetail(acl, accessor);
-  const names = [...row.policies, ...(detail?.isReadOnly === true ? [READ_ONLY] : [])];
-  const links = names.toSorted().flatMap((name) => linkOf(acl, name) ?? []);
+  const grants = grantsOfToken(acl, accessor);
   const secret = accessor === ANONYMOUS ? ANONYMOUS : secretOf(row, detail);
   return {
     AccessorID: accessorId(accessor),
     SecretID: showsSecret && secret !== "" ? secret : HIDDEN,
     Description: row.description,
-    ...(links.length === 0 ? {} : { Policies: links }),
-    ...ifAny("ServiceIdentities", detail?.serviceIdentities),
-    ...ifAny("NodeIdentities", detail?.nodeIdentities),
-    ...ifAny("TemplatedPolicies", detail?.templatedPolicies),
+    ...grantFields(acl, grants),
+    ...ifAny(
+      "Roles",
+      acl.links(accessor).roles.map(({ id, name }) => ({ ID: id, Name: name })),
+    ),
+    ...(grants.login === undefined ? {} : { AuthMethod: grants.login.method }),
     Local: detail?.isLocal ?? false,
     ...(row.expiresAt === 0 ? {} : { ExpirationTime: new Date(row.expiresAt).toISOString() }),
     CreateTime: detail?.createTime ?? "0001-01-01T00:00:00Z",
-    Hash: hashOf([row.description, names]),
+    Hash: hashOf([row.description, grants.policies, ...grantsBesidePolicies(grants), ...grants.roles]),
     CreateIndex: row.createIndex,
     ModifyIndex: row.modifyIndex,
+  };
+}
+
+export function roleFields(acl: AclRows, role: AclRole): Json {
+  return {
+    ID: role.id,
+    Name: role.name,
+    Description: role.description,
+    ...grantFields(acl, role),
+    Hash: hashOf([role.name, role.description, role.policies, ...grantsBesidePolicies(role)]),
+    CreateIndex: role.createIndex,
+    ModifyIndex: role.modifyIndex,
+  };
+}
+
+function grantsBesidePolicies(grants: AclGrants): readonly unknown[] {
+  return [...grants.serviceIdentities, ...grants.nodeIdentities, ...grants.templatedPolicies];
+}
+
+function grantFields(acl: AclRows, grants: AclGrants): Json {
+  const { serviceIdentities, nodeIdentities, templatedPolicies } = identitiesToConsul(grants);
+  return {
+    ...ifAny(
+      "Policies",
+      grants.policies.toSorted().flatMap((name) => linkOf(acl, name) ?? []),
+    ),
+    ...ifAny("ServiceIdentities", serviceIdentities),
+    ...ifAny("NodeIdentities", nodeIdentities),
+    ...ifAny("TemplatedPolicies", templatedPolicies),
   };
 }
 
@@ -159,6 +200,6 @@ function linkOf(acl: AclRows, name: string): Json | undefined {
 }
 
 /** Clients expect an empty list to be omitted. */
-function ifAny(name: string, list: readonly unknown[] = []): Json {
+function ifAny(name: string, list: readonly unknown[]): Json {
   return list.length === 0 ? {} : { [name]: list };
 }

@@ -1,5 +1,5 @@
-import { CHOSEN_SECRET, isChosenSecretValid } from "../../../acl/index.ts";
-import { hashSecret } from "../../../app/index.ts";
+import { CHOSEN_SECRET, isChosenSecretValid, tokenDetail } from "../../../acl/index.ts";
+import { hashSecret, type AclEditView } from "../../../app/index.ts";
 import { formatGoDuration, NANOSECONDS_PER_MS } from "../../../base/index.ts";
 import { ANONYMOUS } from "../../../fsm/index.ts";
 import { badRequest, serverError } from "../consul-error.ts";
@@ -8,7 +8,8 @@ import { GRANT_FIELDS } from "./grants.ts";
 import { accessorOf, HIDDEN, type TokenEntry } from "./objects.ts";
 
 /** Fields of responses, which clients send back. Only the server sets them. */
-const RESPONSE_FIELDS = "CreateTime Hash ExpandedPolicies ExpandedRoles";
+const RESPONSE_FIELDS = `CreateTime Hash ExpandedPolicies ExpandedRoles AgentACLDefaultPolicy AgentACLDownPolicy
+  ResolvedByAgent`;
 const TOKEN_FIELDS = `AccessorID SecretID Description Local ExpirationTTL ExpirationTime Roles AuthMethod
   ${GRANT_FIELDS} ${RESPONSE_FIELDS}`;
 
@@ -32,7 +33,9 @@ export interface NewToken {
 
 /** Validates the body of a new token, except for its grants. @throws ConsulError */
 export function readNewToken(fields: Fields, now: number): NewToken {
-  rejectUnsupported(fields, TOKEN_FIELDS);
+  fields.rejectUnknown(TOKEN_FIELDS);
+  if (fields.isSet("AuthMethod") && !isCopy(fields))
+    throw serverError("AuthMethod field is disallowed outside of login");
   const accessor = fields.text("AccessorID") || crypto.randomUUID();
   if (!ACCESSOR.test(accessor) || accessor === "self" || accessor === ANONYMOUS)
     throw serverError("Invalid Token: AccessorID is not a valid UUID");
@@ -45,9 +48,12 @@ export function readNewToken(fields: Fields, now: number): NewToken {
 }
 
 /** Rejects a change of what a token keeps. Such a field may be missing, or be sent back. @throws ConsulError */
-export function checkTokenUpdate(fields: Fields, [accessor, row]: TokenEntry, isLocal: boolean): void {
+export function checkTokenUpdate(fields: Fields, look: AclEditView, [accessor, row]: TokenEntry): void {
   // The response of a bootstrap has `ID`.
-  rejectUnsupported(fields, `${TOKEN_FIELDS} ID`);
+  fields.rejectUnknown(`${TOKEN_FIELDS} ID`);
+  // A copy that was made without its auth method stays an ordinary token.
+  const method = look.links(accessor).login?.method ?? (isCopy(fields) ? fields.text("AuthMethod") : "");
+  if (![method, ""].includes(fields.text("AuthMethod"))) throw serverError(`Cannot change AuthMethod of ${accessor}`);
   if (fields.isSet("AccessorID") && accessorOf(fields.text("AccessorID")) !== accessor)
     throw badRequest("AccessorID in URL and payload do not match");
   for (const name of ["SecretID", "ID"]) {
@@ -55,6 +61,7 @@ export function checkTokenUpdate(fields: Fields, [accessor, row]: TokenEntry, is
     const isSame = accessor === ANONYMOUS ? secret === ANONYMOUS : hashSecret(secret) === row.secretHash;
     if (secret !== "" && secret !== HIDDEN && !isSame) throw serverError(`Changing a token's ${name} is not permitted`);
   }
+  const isLocal = tokenDetail(look, accessor)?.isLocal ?? false;
   if (fields.has("Local") && fields.boolean("Local") !== isLocal)
     throw serverError(`Cannot toggle local mode of ${accessor}: Local is ${isLocal}`);
   const time = expirationTimeOf(fields);
@@ -81,15 +88,6 @@ function isCopy(fields: Fields): boolean {
 function rejectReserved(name: string, id: string): void {
   if (id.startsWith(RESERVED_PREFIX))
     throw serverError(`Invalid Token: ${name}: UUIDs with the prefix "${RESERVED_PREFIX}" are reserved`);
-}
-
-function rejectUnsupported(fields: Fields, known: string): void {
-  fields.rejectUnknown(known);
-  const [role] = fields.objects("Roles");
-  if (role !== undefined) throw serverError(`No such ACL role with name "${role.text("Name") || role.text("ID")}"`);
-  // In a copy it only says where the token came from.
-  if (!isCopy(fields) && fields.isSet("AuthMethod"))
-    throw serverError("AuthMethod field is disallowed outside of login");
 }
 
 function expiryOf(fields: Fields, now: number): number {

@@ -1,12 +1,12 @@
 import { toNativeRules } from "../../../acl/index.ts";
 import { unexpectedResult, type AclView } from "../../../app/index.ts";
-import type { AclQueries, AclResult } from "../../../fsm/index.ts";
-import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID, type Policy } from "../acl/objects.ts";
+import type { AclResult } from "../../../fsm/index.ts";
+import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID } from "../acl/objects.ts";
 import { descriptionIn, readAclFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
-import { readAcl } from "../lists.ts";
+import { readAcl, readAclObject } from "../lists.ts";
 import { READ } from "../parameters.ts";
-import { read } from "../reads.ts";
+import { decodedAgain } from "../query.ts";
 import { json, type Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 import { writeAclEdit } from "../writes.ts";
@@ -36,7 +36,7 @@ export const POLICY_ROUTES: readonly Route[] = [
     needs: ["acl", "read"],
     summary: "A policy by its name",
     query: READ,
-    handle: (call) => onePolicy(call, (acl) => policyNamed(acl, decoded(call.name))),
+    handle: (call) => readAclObject(call, "policy", (acl) => policyNamed(acl, decodedAgain(call.name))?.fields),
   },
   {
     method: "GET",
@@ -44,7 +44,7 @@ export const POLICY_ROUTES: readonly Route[] = [
     needs: ["acl", "read"],
     summary: "A policy by its ID",
     query: READ,
-    handle: (call) => onePolicy(call, (acl) => policyWithId(acl, call.name)),
+    handle: (call) => readAclObject(call, "policy", (acl) => policyWithId(acl, call.name)?.fields),
   },
   {
     method: "PUT",
@@ -63,18 +63,8 @@ export const POLICY_ROUTES: readonly Route[] = [
   },
 ];
 
-const ALL = { all: "acl" } as const;
 const BUILT_IN = "Changes of built-in policies are not permitted";
 const NAME = /^[A-Za-z0-9_-]{1,128}$/;
-
-/** Go clients encode these names twice. */
-function decoded(name: string): string {
-  try {
-    return decodeURIComponent(name);
-  } catch {
-    return name;
-  }
-}
 
 async function listPolicies(call: Call): Promise<Reply> {
   return readAcl(call, function* (acl) {
@@ -82,17 +72,6 @@ async function listPolicies(call: Call): Promise<Reply> {
       const { Rules: _rules, ...shown } = fields;
       yield shown;
     }
-  });
-}
-
-function onePolicy(call: Call, find: (acl: AclQueries) => Policy | undefined): Reply | Promise<Reply> {
-  return read(call, {
-    scope: ALL,
-    handle: () => {
-      const found = find(call.context.replica.fsm.acl);
-      if (found === undefined) throw new ConsulError(404, "Requested policy does not exist: ACL not found");
-      return json(found.fields);
-    },
   });
 }
 

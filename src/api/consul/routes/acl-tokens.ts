@@ -1,37 +1,39 @@
-import { tokenDetail, type TokenDetail } from "../../../acl/index.ts";
+import { grantsOfToken, rulesOfGrants, tokenDetail, type TokenDetail } from "../../../acl/index.ts";
 import {
   hashSecret as hashOf,
   hasInitialToken,
+  LOGIN_TOKENS_MAX,
+  loginCommand,
   retryWithoutLeader,
   settledBootstrapIndex,
   TOKEN_SOURCE_HEADER,
+  tokenChanges,
   unexpectedResult,
-  type AclView,
+  type ComputeAclChanges,
 } from "../../../app/index.ts";
-import { ACL_LIMITS, ANONYMOUS, MANAGEMENT_POLICY, type AclCommand } from "../../../fsm/index.ts";
-import { readGrants } from "../acl/grants.ts";
+import { ANONYMOUS, MANAGEMENT_POLICY, type AclQueries } from "../../../fsm/index.ts";
+import { GRANTS, readGrants, readRoles, validated } from "../acl/grants.ts";
 import {
   accessorOf,
   policyNamed,
   policyWithId,
-  secretOf,
+  roleFields,
+  syntheticPolicy,
   tokenFields,
   tokens,
   tokenWith,
-  type TokenEntry,
+  type Json,
 } from "../acl/objects.ts";
 import { checkTokenUpdate, chosenSecret, readNewToken } from "../acl/token-body.ts";
 import { descriptionIn, readAclFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
-import { readAcl } from "../lists.ts";
+import { readAcl, readAclObject } from "../lists.ts";
 import { READ } from "../parameters.ts";
-import { read } from "../reads.ts";
 import { json, type Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 import { write, writeAclEdit } from "../writes.ts";
 
-const TOKEN =
-  "Description, Policies, ServiceIdentities, NodeIdentities, TemplatedPolicies and ExpirationTTL, all optional";
+const TOKEN = `Description, Roles, ${GRANTS}, and ExpirationTTL, all optional`;
 
 export const TOKEN_ROUTES: readonly Route[] = [
   {
@@ -50,6 +52,8 @@ export const TOKEN_ROUTES: readonly Route[] = [
     query: {
       ...READ,
       policy: "only tokens with the policy of this ID",
+      role: "only tokens with the role of this ID",
+      authmethod: "only tokens from logins with this auth method",
       servicename: "only tokens with the identity of this service",
     },
     handle: listTokens,
@@ -74,7 +78,7 @@ export const TOKEN_ROUTES: readonly Route[] = [
     path: "acl/token/{accessor}",
     needs: ["acl", "read"],
     summary: "A token by its accessor ID",
-    query: { ...READ, expanded: "includes the full policies" },
+    query: { ...READ, expanded: "includes its roles, and the rules of its policies and identities" },
     handle: oneToken,
   },
   {
@@ -113,11 +117,11 @@ async function bootstrap(call: Call): Promise<Reply> {
   if (hasInitialToken(context.access))
     throw alreadyBootstrapped(await retryWithoutLeader(context.clock, async () => settledBootstrapIndex(context)));
   const accessor = crypto.randomUUID();
-  const detail = { ...NEW_TOKEN, secret, createTime: now(call) };
+  const detail = JSON.stringify({ ...NEW_TOKEN, secret, createTime: new Date(context.clock.wall()).toISOString() });
   const token = { accessor, description: "Bootstrap Token (Global Management)", policies: [MANAGEMENT_POLICY] };
   const result = await writeAclEdit(call, () => [
     { kind: "acl-bootstrap", accessor, secretHash: hashOf(secret), resetIndex: 0 },
-    toCommand({ ...token, expiresAt: 0, detail }),
+    { kind: "acl-token-write", ...token, expiresAt: 0, detail },
   ]);
   if (result.kind === "acl-bootstrapped") throw alreadyBootstrapped(result.index);
   if (result.kind !== "acl-changed") throw unexpectedResult(result);
@@ -139,61 +143,69 @@ const NEW_TOKEN: TokenDetail = {
   isReadOnly: false,
 };
 
-function now({ context }: Call): string {
-  return new Date(context.clock.wall()).toISOString();
-}
-
-function rowOf({ context }: Call, accessor: string): TokenEntry | undefined {
-  return tokenWith(context.replica.fsm.acl, accessor);
-}
-
-function tokenResponse(call: Call, accessor: string, showsSecret = true): Readonly<Record<string, unknown>> {
-  const row = rowOf(call, accessor);
-  if (row === undefined) throw new ConsulError(404, "Requested token does not exist: ACL not found");
-  return tokenFields(call.context.replica.fsm.acl, row, showsSecret);
+function tokenResponse({ context }: Call, accessor: string, showsSecret = true): Json {
+  const { acl } = context.replica.fsm;
+  const token = tokenWith(acl, accessor);
+  if (token === undefined) throw new ConsulError(404, "Requested token does not exist: ACL not found");
+  return tokenFields(acl, token, showsSecret);
 }
 
 async function listTokens(call: Call): Promise<Reply> {
   const { query } = call;
-  const given = ["policy", "role", "authmethod", "servicename"].filter((name) => query.has(name));
-  if (given.length > 1) throw badRequest("can only filter by one of: policy, role, authmethod, servicename");
-  const policy = policyWithId(call.context.replica.fsm.acl, query.text("policy") ?? "")?.name;
-  const service = JSON.stringify(query.text("servicename") ?? "");
+  const [filter, other] = ["policy", "role", "authmethod", "servicename"].filter(
+    (name) => query.text(name) !== undefined,
+  );
+  if (other !== undefined) throw badRequest("can only filter by one of: policy, role, authmethod, servicename");
+  const wanted = query.text(filter ?? "") ?? "";
   return readAcl(call, function* (acl, allows) {
     const showsSecret = allows({ resource: "acl", level: "write", name: "" });
-    for (const token of tokens(acl)) {
-      const [accessor, row] = token;
-      const identities = JSON.stringify(tokenDetail(acl, accessor)?.serviceIdentities ?? []);
-      const isWanted =
-        given.length === 0 ||
-        (given[0] === "policy" && policy !== undefined && row.policies.includes(policy)) ||
-        (given[0] === "servicename" && identities.includes(service));
-      yield isWanted ? tokenFields(acl, token, showsSecret) : undefined;
-    }
+    const policy = policyWithId(call.context.replica.fsm.acl, wanted)?.name ?? "";
+    const isWanted = (accessor: string): boolean => {
+      const { policies, roles, login, serviceIdentities, templatedPolicies } = grantsOfToken(acl, accessor);
+      if (filter === "policy") return policies.includes(policy);
+      if (filter === "role") return roles.includes(wanted);
+      if (filter === "authmethod") return login?.method === wanted;
+      const services = [...serviceIdentities, ...templatedPolicies.filter((one) => one.template === "builtin/service")];
+      return services.some(({ name }) => name.toLowerCase() === wanted.toLowerCase());
+    };
+    for (const token of tokens(acl))
+      yield filter === undefined || isWanted(token[0]) ? tokenFields(acl, token, showsSecret) : undefined;
   });
 }
 
 function oneToken(call: Call): Reply | Promise<Reply> {
-  return read(call, {
-    scope: ALL,
-    handle: () => {
-      const accessor = accessorOf(call.name);
-      const showsSecret = call.access.allows({ resource: "acl", level: "write", name: "" });
-      const row = rowOf(call, accessor);
-      if (row === undefined) throw new ConsulError(404, "Requested token does not exist: ACL not found");
-      const { acl } = call.context.replica.fsm;
-      const fields = tokenFields(acl, row, showsSecret);
-      if (!call.query.has("expanded")) return json(fields);
-      const expanded = row[1].policies.flatMap((name) => policyNamed(acl, name) ?? []);
-      return json({ ...fields, ExpandedPolicies: expanded.map((one) => one.fields), ExpandedRoles: null });
-    },
+  return readAclObject(call, "token", (acl) => {
+    const token = tokenWith(acl, accessorOf(call.name));
+    if (token === undefined) return undefined;
+    const fields = tokenFields(acl, token, call.access.allows({ resource: "acl", level: "write", name: "" }));
+    return call.query.has("expanded") ? { ...fields, ...expansionOf(call, acl, token[0]) } : fields;
   });
+}
+
+/** All that grants something to a token, directly or through its roles. */
+function expansionOf({ context }: Call, acl: AclQueries, accessor: string): Json {
+  const { roles } = acl.links(accessor);
+  const all = [grantsOfToken(acl, accessor), ...roles];
+  const linked = all.flatMap(({ policies }) => policies).flatMap((name) => policyNamed(acl, name) ?? []);
+  const named = linked.map(({ fields }) => fields);
+  const implied = all
+    .flatMap((grants) => rulesOfGrants({ ...grants, policies: [] }, context.datacenter))
+    .map(({ kind, template = kind, name, rules }) =>
+      syntheticPolicy(`synthetic policy generated from ${template} ${name}`.trim(), rules),
+    );
+  return {
+    ExpandedPolicies: [...new Map([...named, ...implied].map((policy) => [policy["ID"], policy])).values()],
+    ExpandedRoles: roles.length === 0 ? null : roles.map((role) => roleFields(acl, role)),
+    AgentACLDefaultPolicy: context.access.isAllowedByDefault ? "allow" : "deny",
+    AgentACLDownPolicy: "extend-cache",
+    ResolvedByAgent: context.ownNodeName(),
+  };
 }
 
 function ownToken(call: Call): Reply {
   const accessor = call.caller.accessor;
   if (accessor === undefined) throw new ConsulError(403, "ACL not found");
-  // Native tokens store only a hash of the secret, but the caller has just presented it.
+  // Native tokens and those of logins store only a hash of the secret, but the caller has just presented it.
   const isOwn = !call.request.headers.has(TOKEN_SOURCE_HEADER);
   const secret = isOwn && call.caller.secret !== undefined ? { SecretID: call.caller.secret } : {};
   return json(
@@ -204,79 +216,71 @@ function ownToken(call: Call): Reply {
   );
 }
 
-interface Written {
-  readonly accessor: string;
-  readonly secretHash?: string;
-  readonly description: string;
-  readonly policies: readonly string[];
-  readonly expiresAt: number;
-  readonly detail: TokenDetail;
-}
-
-function toCommand({ detail, ...token }: Written): AclCommand<"acl-token-write"> {
-  const text = JSON.stringify(detail);
-  if (Buffer.byteLength(text) > ACL_LIMITS.detailBytesMax)
-    throw serverError("Invalid Token: too many ServiceIdentities, NodeIdentities and TemplatedPolicies: use a policy");
-  return { kind: "acl-token-write", ...token, detail: text };
-}
-
-async function editToken(call: Call, compute: (look: AclView) => Written): Promise<void> {
-  const result = await writeAclEdit(call, (look) => [toCommand(compute(look))]);
+async function editToken(call: Call, compute: ComputeAclChanges): Promise<void> {
+  const result = await writeAclEdit(call, (look) => validated("Token", () => compute(look)));
   if (result.kind === "acl-exists") throw serverError("Invalid Token: AccessorID is already in use");
+  if (result.kind === "acl-too-many")
+    throw serverError(`Invalid Token: an auth method may have at most ${result.countMax} tokens`);
   if (result.kind === "acl-not-found") throw new ConsulError(404, "Cannot find token to update: ACL not found");
   if (result.kind !== "acl-changed") throw unexpectedResult(result);
 }
 
+/** A migrated token of a login, which can log out here. Consul does not record who has logged in. */
+const COPIED_LOGIN = { subject: "(copied from Consul)", node: "", tokensMax: LOGIN_TOKENS_MAX };
+
 async function createToken(call: Call): Promise<Reply> {
-  const { replica, clock, datacenter } = call.context;
+  const { context } = call;
   const fields = await readAclFields(call.request, true);
-  const { accessor, secret, expiresAt, isLocal } = readNewToken(fields, clock.wall());
+  const { accessor, secret, ...kept } = readNewToken(fields, context.clock.wall());
+  const method = fields.text("AuthMethod");
   await editToken(call, (look) => {
-    const { acl } = replica.fsm;
+    const { acl } = context.replica.fsm;
     // An accessor ID is public, so it must not be any token's secret.
     for (const [name, id] of Object.entries({ AccessorID: accessor, SecretID: secret }))
       if (acl.token(id) !== undefined || acl.identify(hashOf(id)) !== undefined)
         throw serverError(`Invalid Token: ${name} is already in use`);
-    const { policies, ...grants } = readGrants(fields, { acl, look, datacenter, before: undefined });
-    const detail = { secret, createTime: now(call), isLocal, ...grants };
-    return { accessor, secretHash: hashOf(secret), description: descriptionIn(fields), policies, expiresAt, detail };
+    const grants = { ...readGrants(fields, acl, look), roles: readRoles(fields, look) };
+    const token = { accessor, description: descriptionIn(fields), ...grants };
+    const created = { ...kept, secretHash: hashOf(secret) };
+    if (acl.authMethod(method) === undefined)
+      return tokenChanges(context, look, { ...token, created: { ...created, secret } });
+    const login = { ...COPIED_LOGIN, method, revision: acl.methodRevision(method) };
+    return [loginCommand(context, look, { ...token, ...created, ...login })];
   });
-  return json(tokenResponse(call, accessor));
+  return json({ ...tokenResponse(call, accessor), SecretID: secret });
 }
 
 async function updateToken(call: Call): Promise<Reply> {
-  const { replica, datacenter } = call.context;
+  const { context } = call;
   const accessor = accessorOf(call.name);
   const fields = await readAclFields(call.request, true);
   await editToken(call, (look) => {
-    const [token, before] = [tokenWith(look, accessor), tokenDetail(look, accessor)];
+    const token = tokenWith(look, accessor);
     if (token === undefined) throw new ConsulError(404, "Cannot find token to update: ACL not found");
-    const [[, row], isLocal] = [token, before?.isLocal ?? false];
-    checkTokenUpdate(fields, token, isLocal);
-    const { policies, ...grants } = readGrants(fields, { acl: replica.fsm.acl, look, datacenter, before });
-    const detail = { secret: secretOf(row, before), createTime: before?.createTime ?? now(call), isLocal, ...grants };
-    return { accessor, description: descriptionIn(fields), policies, expiresAt: row.expiresAt, detail };
+    checkTokenUpdate(fields, look, token);
+    const grants = { ...readGrants(fields, context.replica.fsm.acl, look), roles: readRoles(fields, look) };
+    return tokenChanges(context, look, { accessor, description: descriptionIn(fields), ...grants });
   });
   return json(tokenResponse(call, accessor));
 }
 
 async function cloneToken(call: Call): Promise<Reply> {
+  const { context } = call;
   const source = accessorOf(call.name);
   const fields = await readAclFields(call.request, true);
   fields.rejectUnknown("Description");
-  const [accessor, secret] = [crypto.randomUUID(), crypto.randomUUID()];
+  const accessor = crypto.randomUUID();
+  const secret = crypto.randomUUID();
   await editToken(call, (look) => {
     const row = tokenWith(look, source)?.[1];
-    const isExpired = row !== undefined && row.expiresAt !== 0 && row.expiresAt <= call.context.clock.wall();
+    const isExpired = row !== undefined && row.expiresAt !== 0 && row.expiresAt <= context.clock.wall();
     if (row === undefined || isExpired) throw new ConsulError(404, "Cannot find token to clone: ACL not found");
-    return {
-      accessor,
-      secretHash: hashOf(secret),
-      description: descriptionIn(fields) || row.description,
-      policies: row.policies,
-      expiresAt: row.expiresAt,
-      detail: { ...(tokenDetail(look, source) ?? NEW_TOKEN), secret, createTime: now(call) },
-    };
+    const { login, ...grants } = grantsOfToken(look, source);
+    if (login !== undefined) throw serverError("Cannot clone a token created from an auth method");
+    const isLocal = tokenDetail(look, source)?.isLocal ?? false;
+    const created = { secret, secretHash: hashOf(secret), expiresAt: row.expiresAt, isLocal };
+    const description = descriptionIn(fields) || row.description;
+    return tokenChanges(context, look, { accessor, description, ...grants, created });
   });
   return json(tokenResponse(call, accessor));
 }

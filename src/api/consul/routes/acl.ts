@@ -3,39 +3,47 @@ import { ConsulError } from "../consul-error.ts";
 import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
 import type { Route, ServerCall } from "../route.ts";
+import { METHOD_ROUTES } from "./acl-auth-methods.ts";
+import { RULE_ROUTES } from "./acl-binding-rules.ts";
+import { LOGIN_ROUTES } from "./acl-login.ts";
 import { POLICY_ROUTES } from "./acl-policies.ts";
+import { ROLE_ROUTES } from "./acl-roles.ts";
+import { TEMPLATE_ROUTES } from "./acl-templated-policies.ts";
 import { TOKEN_ROUTES } from "./acl-tokens.ts";
 
 const NEVER = "0001-01-01T00:00:00Z";
 
-/** Responses for unsupported features. Clients query them incidentally, and continue if they are empty. */
-const UNSUPPORTED: Readonly<Record<string, unknown>> = {
-  "acl/roles": [],
-  "acl/auth-methods": [],
-  "acl/binding-rules": [],
-  "acl/templated-policies": {},
-  "acl/replication": {
-    Enabled: false,
-    Running: false,
-    SourceDatacenter: "",
-    ReplicationType: "",
-    ReplicatedIndex: 0,
-    LastSuccess: NEVER,
-    LastError: NEVER,
-  },
+/** There is one datacenter. Clients query this incidentally. */
+const REPLICATION = {
+  Enabled: false,
+  Running: false,
+  SourceDatacenter: "",
+  ReplicationType: "",
+  ReplicatedIndex: 0,
+  LastSuccess: NEVER,
+  LastError: NEVER,
 };
 
-const UNSUPPORTED_ROUTES = Object.entries(UNSUPPORTED).map(([path, none]): Route => ({
+const REPLICATION_ROUTE: Route = {
   method: "GET",
-  path,
+  path: "acl/replication",
   needs: ["acl", "read"],
-  summary: "Not supported: always empty",
+  summary: "Not supported: always disabled",
   query: READ,
-  handle: (call) => read(call, { scope: { all: "acl" }, handle: () => json(none) }),
-}));
+  handle: (call) => read(call, { scope: { all: "acl" }, handle: () => json(REPLICATION) }),
+};
 
 /** All of these are rejected while ACLs are disabled. */
-export const ACL_ROUTES: readonly Route[] = [...TOKEN_ROUTES, ...POLICY_ROUTES, ...UNSUPPORTED_ROUTES].map((route) => ({
+export const ACL_ROUTES: readonly Route[] = [
+  ...TOKEN_ROUTES,
+  ...POLICY_ROUTES,
+  ...ROLE_ROUTES,
+  ...TEMPLATE_ROUTES,
+  ...METHOD_ROUTES,
+  ...RULE_ROUTES,
+  ...LOGIN_ROUTES,
+  REPLICATION_ROUTE,
+].map((route) => ({
   ...route,
   atClient: undefined,
   handle: (call: ServerCall) => {
