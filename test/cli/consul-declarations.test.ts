@@ -9,7 +9,7 @@ import { HTTP_FLAGS } from "../../src/cli/consul/api-command.ts";
 import { CommandFailed } from "../../src/cli/errors.ts";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { CONSUL_FLAGS, LEFT_OUT } from "./consul-flags.ts";
-import { LINES, MONITOR } from "./consul-lines.ts";
+import { LINES, MONITOR, RULE_ID } from "./consul-lines.ts";
 import { captured } from "./in-process.ts";
 
 const folder = temporaryFolder();
@@ -60,7 +60,11 @@ test("each declared flag is asked for by the code of its command", async () => {
   const tried = new Map<string, Set<string>>();
   for (const [name = "", ...argv] of [[...MONITOR, atRefusing], ...LINES]) {
     const command = commandOf(name) ?? expect.unreachable(name);
-    const words = parseCommandLine(command, argv);
+    const ruleId = argv.includes(`-id=${RULE_ID}`) ? (await consul("acl", "binding-rule", "list"))[1].slice(0, 8) : "";
+    const words = parseCommandLine(
+      command,
+      argv.map((word) => word.replace(RULE_ID, ruleId)),
+    );
     await captured(async () =>
       Promise.resolve(command.run(words)).catch((cause: unknown) => {
         if (cause instanceof CommandFailed || cause instanceof SettingsError) return 1;

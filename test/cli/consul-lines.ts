@@ -1,6 +1,28 @@
+import { make } from "../../src/transport/testing/make-certificate.ts";
+import { createKey, pemOf, signJwt } from "../jwt-provider.ts";
+
 /** Of the policy that every cluster has. */
 const POLICY = "00000000-0000-0000-0000-000000000001";
 const [ACCESSOR, SECRET, SESSION] = [crypto.randomUUID(), crypto.randomUUID(), crypto.randomUUID()];
+
+const CONFIG = JSON.stringify({ JWTValidationPubKeys: [pemOf(createKey())], BoundAudiences: ["konsul"] });
+const SHOWN = ["-meta", "-format=pretty"];
+const IDENTITIES = ["-service-identity=web", "-node-identity=n:dc1"];
+const METHOD = ["-display-name=M", "-description=d", "-max-token-ttl=1h", "-token-locality=global"];
+const KUBERNETES = [
+  "-kubernetes-host=https://127.0.0.1:1",
+  `-kubernetes-ca-cert=${(await make("CA", undefined)).cert}`,
+  `-kubernetes-service-account-jwt=${signJwt(createKey("ES256"), {})}`,
+];
+const RULE = [
+  "-description=d",
+  "-selector=",
+  "-bind-type=templated-policy",
+  "-bind-name=builtin/node",
+  "-bind-vars=name=n",
+];
+/** Stands for the ID of the rule that an earlier line has created. */
+export const RULE_ID = "RULE_ID";
 
 /** It ends only with its agent. */
 export const MONITOR: readonly string[] = ["monitor", "-log-level=warn", "-log-json"];
@@ -22,7 +44,53 @@ export const LINES: readonly (readonly string[])[] = [
     "-format=pretty",
   ],
   [
+    "acl role create",
+    "-name=r",
+    "-description=d",
+    `-policy-id=${POLICY}`,
+    "-policy-name=p",
+    ...IDENTITIES,
+    "-templated-policy=builtin/service",
+    "-var=name:web",
+    ...SHOWN,
+  ],
+  ["acl role create", "-name=s", "-templated-policy-file=templates.hcl"],
+  ["acl role list", ...SHOWN],
+  ["acl role read", "-name=r", ...SHOWN],
+  [
+    "acl role update",
+    "-name=r",
+    "-description=e",
+    `-policy-id=${POLICY}`,
+    "-policy-name=p",
+    ...IDENTITIES,
+    "-replace-templated-policy=builtin/node",
+    "-var=name:n",
+    "-no-merge",
+    ...SHOWN,
+  ],
+  ["acl role update", "-name=r", "-append-templated-policy=builtin/dns", "-append-templated-policy-file=templates.hcl"],
+  ["acl role update", "-name=r", "-replace-templated-policy-file=templates.hcl"],
+  ["acl role delete", "-name=s"],
+  ["acl auth-method create", "-name=m", "-type=jwt", `-config=${CONFIG}`, ...METHOD, ...SHOWN],
+  ["acl auth-method create", "-name=k", "-type=kubernetes", ...KUBERNETES],
+  ["acl auth-method list", ...SHOWN],
+  ["acl auth-method read", "-name=m", ...SHOWN],
+  ["acl auth-method update", "-name=m", `-config=${CONFIG}`, ...METHOD, "-no-merge", ...SHOWN],
+  ["acl auth-method update", "-name=k", ...KUBERNETES],
+  ["acl binding-rule create", "-method=m", ...RULE, ...SHOWN],
+  ["acl binding-rule list", "-method=m", ...SHOWN],
+  ["acl binding-rule read", `-id=${RULE_ID}`, ...SHOWN],
+  ["acl binding-rule update", `-id=${RULE_ID}`, ...RULE, "-no-merge", ...SHOWN],
+  ["acl binding-rule delete", `-id=${RULE_ID}`],
+  ["acl auth-method delete", "-name=m"],
+  ["acl templated-policy list", "-format=pretty"],
+  ["acl templated-policy read", "-name=builtin/dns", ...SHOWN],
+  ["acl templated-policy preview", "-name=builtin/node", "-var=name:n", "-format=pretty"],
+  ["acl templated-policy preview", "-file=templates.hcl"],
+  [
     "acl token create",
+    "-role-name=r",
     "-policy-name=p",
     "-service-identity=web",
     "-node-identity=n:dc1",
@@ -36,7 +104,7 @@ export const LINES: readonly (readonly string[])[] = [
     "-meta",
     "-format=pretty",
   ],
-  ["acl token create", `-policy-id=${POLICY}`, "-templated-policy-file=templates.hcl"],
+  ["acl token create", `-policy-id=${POLICY}`, `-role-id=${POLICY}`, "-templated-policy-file=templates.hcl"],
   ["acl token list", "-meta", "-format=pretty"],
   ["acl token read", `-accessor-id=${ACCESSOR}`, "-expanded", "-meta", "-format=pretty"],
   ["acl token read", "-self"],
@@ -47,6 +115,8 @@ export const LINES: readonly (readonly string[])[] = [
     `-policy-id=${POLICY}`,
     "-policy-name=p",
     "-merge-policies",
+    "-role-name=r",
+    "-merge-roles",
     "-service-identity=db",
     "-merge-service-identities",
     "-node-identity=m:dc1",
@@ -61,6 +131,7 @@ export const LINES: readonly (readonly string[])[] = [
     `-accessor-id=${ACCESSOR}`,
     `-append-policy-id=${POLICY}`,
     "-append-policy-name=p",
+    "-append-role-name=r",
     "-append-service-identity=db",
     "-append-node-identity=m:dc1",
     "-append-templated-policy=builtin/service",
@@ -68,12 +139,26 @@ export const LINES: readonly (readonly string[])[] = [
   ],
   ["acl token update", `-accessor-id=${ACCESSOR}`, "-replace-templated-policy-file=templates.hcl"],
   ["acl token update", `-accessor-id=${ACCESSOR}`, "-append-templated-policy-file=templates.hcl"],
+  ...["-role-id", "-append-role-id"].map((flag) => [
+    "acl token update",
+    `-accessor-id=${ACCESSOR}`,
+    `${flag}=${POLICY}`,
+  ]),
   ["acl token clone", `-accessor-id=${ACCESSOR}`, "-description=d", "-meta", "-format=pretty"],
   ["acl token delete", `-accessor-id=${ACCESSOR}`],
   ["acl policy delete", "-name=p"],
-  ...["policy read", "policy update", "policy delete", "token read", "token update", "token clone", "token delete"].map(
-    (name) => [`acl ${name}`, `-id=${POLICY}`],
-  ),
+  ...[
+    "role read",
+    "role update",
+    "role delete",
+    "policy read",
+    "policy update",
+    "policy delete",
+    "token read",
+    "token update",
+    "token clone",
+    "token delete",
+  ].map((name) => [`acl ${name}`, `-id=${POLICY}`]),
   ["catalog nodes", "-service=consul", "-filter=Node != x", "-node-meta=a=b", "-detailed"],
   ["catalog services", "-node=x", "-node-meta=a=b", "-tags", "-filter=ID != x"],
   ["debug", "-capture=metrics", "-duration=1ms", "-interval=1s", "-output=d", "-archive=false"],

@@ -6,7 +6,7 @@ import type { Args } from "./args.ts";
 const ID_LENGTH = 36;
 
 /** Expands a unique ID prefix. @throws CommandFailed */
-async function expandId(client: ConsulClient, path: string, field: string, begin: string): Promise<string> {
+export async function expandId(client: ConsulClient, path: string, field: string, begin: string): Promise<string> {
   if (begin.length === ID_LENGTH) return begin;
   const rows = await client.json<readonly Fields[]>(path);
   const ids = rows.map((row) => String(row[field])).filter((id) => id.startsWith(begin));
@@ -25,17 +25,40 @@ export async function accessorFromFlags(args: Args, client: ConsulClient): Promi
   return accessor === "anonymous" ? accessor : expandId(client, "acl/tokens", "AccessorID", accessor);
 }
 
-/** Finds a policy by a prefix of its ID. @throws CommandFailed */
-export async function policyId(client: ConsulClient, id: string): Promise<string> {
-  return expandId(client, "acl/policies", "ID", id);
+/** The objects that have both an ID and a name, with the route that lists them. */
+const LISTS = { policy: "acl/policies", role: "acl/roles" } as const;
+
+export type Linked = keyof typeof LISTS;
+
+/** Finds a policy or role by a prefix of its ID. @throws CommandFailed */
+export async function fullId(client: ConsulClient, kind: Linked, id: string): Promise<string> {
+  return expandId(client, LISTS[kind], "ID", id);
 }
 
-/** The policy that the flags name. @throws UsageError, CommandFailed */
-export async function policyFromFlags(args: Args, client: ConsulClient): Promise<string> {
+/** The ID of the policy or role that the flags name. @throws UsageError, CommandFailed */
+export async function idFromFlags(args: Args, client: ConsulClient, kind: Linked): Promise<string> {
   const id = args.one("id") ?? "";
-  if (id !== "") return policyId(client, id);
+  if (id !== "") return fullId(client, kind, id);
   const name = args.one("name") ?? "";
   if (name === "") throw new UsageError("Must specify either the -id or -name parameters");
-  const { ID } = await client.json<{ readonly ID: string }>(`acl/policy/name/${encodeURIComponent(name)}`);
+  const { ID } = await client.json<{ readonly ID: string }>(`acl/${kind}/name/${encodeURIComponent(name)}`);
   return ID;
+}
+
+/** @throws UsageError if the flag is missing or empty */
+export function required(args: Args, flag: string): string {
+  const value = args.one(flag) ?? "";
+  if (value === "") throw new UsageError(`Missing required '-${flag}' flag`);
+  return value;
+}
+
+/** The fields whose flags were given. `flags` has the flag of each field. */
+export function givenFields(args: Args, flags: Readonly<Record<string, string>>): Fields {
+  const values = Object.entries(flags).map(([field, flag]) => [field, args.one(flag)] as const);
+  return Object.fromEntries(values.filter(([, value]) => value !== undefined));
+}
+
+/** Creates or updates an object, and returns it as it is stored. @throws CommandFailed */
+export async function put(client: ConsulClient, path: string, fields: Fields): Promise<Fields> {
+  return client.json<Fields>(path, { method: "PUT", body: JSON.stringify(fields) });
 }

@@ -1,13 +1,12 @@
 import { UsageError, type ConsulClient } from "../index.ts";
 import { accessorFromFlags } from "./acl-find.ts";
-import { META, printTextOrJson, tokenText, type Fields } from "./acl-format.ts";
+import { printTextOrJson, SHOWN, tokenText, type Fields } from "./acl-format.ts";
 import { CHANGE_FLAGS, changedLinks, LINK_FLAGS, newLinks, TEMPLATE_FLAGS } from "./acl-links.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
-import { boolean, duration, FORMAT, string, type Command } from "./declaration.ts";
+import { boolean, duration, string, type Command } from "./declaration.ts";
 import { out } from "./output.ts";
 
-const SHOWN = { meta: META, format: FORMAT };
 const NAMED = {
   "accessor-id": string("the accessor ID of the token, or a unique prefix"),
   id: string("deprecated: use -accessor-id"),
@@ -56,7 +55,7 @@ export const TOKEN_COMMANDS: readonly Command[] = [
     flags: {
       ...NAMED,
       self: boolean("the token of this request"),
-      expanded: boolean("with the rules of its policies"),
+      expanded: boolean("with its roles, and the rules of its policies and identities"),
       ...SHOWN,
     },
     run: async (client, args) => {
@@ -95,7 +94,7 @@ async function create(client: ConsulClient, args: Args): Promise<void> {
     Description: args.one("description") ?? "",
     Local: args.has("local"),
     ...Object.fromEntries(given),
-    ...(await newLinks(args, client)),
+    ...(await newLinks(args, client, "token")),
   };
   const made = await client.json<Fields>("acl/token", { method: "PUT", body: JSON.stringify(body) });
   return printTextOrJson(args, made, (hasMeta) => tokenText(made, hasMeta));

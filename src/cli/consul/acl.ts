@@ -1,9 +1,9 @@
 import { UsageError, type ConsulClient } from "../index.ts";
-import { META, printTextOrJson, tokenText, type Fields } from "./acl-format.ts";
+import { printTextOrJson, SHOWN, tokenText, type Fields } from "./acl-format.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
 import { argumentText } from "./argument-data.ts";
-import { FORMAT, type Command } from "./declaration.ts";
+import type { Command } from "./declaration.ts";
 import { out } from "./output.ts";
 
 export const ACL_COMMANDS: readonly Command[] = [
@@ -11,7 +11,7 @@ export const ACL_COMMANDS: readonly Command[] = [
     name: "acl bootstrap",
     summary: "Creates the bootstrap token, which has all permissions; SECRET may be a file, or - for standard input",
     usage: "[SECRET]",
-    flags: { meta: META, format: FORMAT },
+    flags: SHOWN,
     run: async (client, args) => {
       const [given] = args.positionals;
       const body = given === undefined ? {} : { body: JSON.stringify({ BootstrapSecret: secretIn(given) }) };

@@ -3,7 +3,11 @@ import { CommandFailed, UsageError } from "../index.ts";
 import { SettingsError } from "../../config/consul/index.ts";
 import { unsupportedCommand } from "./unsupported.ts";
 import { ACL_COMMANDS } from "./acl.ts";
+import { METHOD_COMMANDS } from "./acl-auth-method.ts";
+import { RULE_COMMANDS } from "./acl-binding-rule.ts";
 import { POLICY_COMMANDS } from "./acl-policy.ts";
+import { ROLE_COMMANDS } from "./acl-role.ts";
+import { TEMPLATE_COMMANDS } from "./acl-templated-policy.ts";
 import { TOKEN_COMMANDS } from "./acl-token.ts";
 import { AGENT_COMMAND } from "./agent.ts";
 import { AGENT_COMMANDS } from "./agent-actions.ts";
@@ -30,7 +34,11 @@ import { WATCH_COMMANDS } from "./watch.ts";
 /** All supported commands. */
 export const COMMANDS: readonly Command[] = [
   ...ACL_COMMANDS,
+  ...METHOD_COMMANDS,
+  ...RULE_COMMANDS,
   ...POLICY_COMMANDS,
+  ...ROLE_COMMANDS,
+  ...TEMPLATE_COMMANDS,
   ...TOKEN_COMMANDS,
   AGENT_COMMAND,
   ...AGENT_COMMANDS,

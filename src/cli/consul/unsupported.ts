@@ -5,11 +5,6 @@ const NO_PEERS = "Konsul does not connect clusters with each other";
 
 /** Consul commands that Konsul lacks, and their alternatives. */
 export const UNSUPPORTED: Readonly<Record<string, string>> = {
-  "acl auth-method": NO_LOGIN,
-  "acl binding-rule": NO_LOGIN,
-  "acl role": "Konsul has no roles: name the policies in consul acl token create -policy-name=NAME",
-  "acl templated-policy":
-    "Konsul lists no templated policies: name one in consul acl token create -templated-policy=builtin/service -var=name:web",
   "acl translate-rules": "Konsul supports only the current rule syntax",
   config: NO_MESH,
   connect: NO_MESH,
