@@ -12,6 +12,10 @@ import { method, type Method } from "./method.ts";
 import { SOME_KEYS } from "./screening.ts";
 import { txn } from "./txn.ts";
 
+const NO_USERS =
+  "Konsul has ACL tokens instead of etcd's users and roles. Set acl.enabled, grant keys with konsul acl policy and " +
+  "konsul acl role, and use the secret from konsul acl token create as the password of any user name";
+
 /** Calls that are not implemented. `how` names the replacement. */
 function unimplemented(how: string, calls: Readonly<Record<string, string>>): readonly Method[] {
   return Object.entries(calls).map(([name, path]) =>
@@ -202,7 +206,7 @@ export const METHODS: readonly Method[] = [
     needs: undefined,
     effect: "read",
   }),
-  ...unimplemented("Konsul has ACL tokens instead of users and roles, and a token is the password: use konsul acl", {
+  ...unimplemented(NO_USERS, {
     "Auth/AuthEnable": "auth/enable",
     "Auth/AuthDisable": "auth/disable",
     "Auth/UserAdd": "auth/user/add",
