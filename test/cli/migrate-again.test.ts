@@ -83,12 +83,12 @@ test("all that was deleted stays deleted and is listed in every run, until --ove
   for (let run = 0; run < 2; run += 1) {
     const { differences } = await migrate();
     expect(await contentOf(next)).toEqual(rest);
-    const deleted = differences.filter((line) => line.includes("stay deleted"));
-    expect(deleted.map((line) => line.replace(/ were.*:/, ""))).toEqual([
-      '1 policies "gone"',
-      `1 tokens "${ACCESSOR}"`,
-      '1 keys "gone"',
-      '1 nodes "box1"',
+    const deleted = differences.filter((line) => /stays? deleted/.test(line));
+    expect(deleted.map((line) => line.replace(/ (was|were).*:/, ""))).toEqual([
+      '1 policy "gone"',
+      `1 token "${ACCESSOR}"`,
+      '1 key "gone"',
+      '1 node "box1"',
       '3 services "db", "db", "gone"',
       '2 checks "disk", "kept-b"',
     ]);
@@ -106,7 +106,7 @@ test("a change in Konsul stays over many runs, while other things follow the sou
   for (const Port of [1, 2]) {
     await old.api("PUT kv/theirs", String(Port));
     await old.api("PUT agent/service/register", { Name: "web", Port });
-    expect((await migrate()).differences).toContainEqual(expect.stringContaining('and stay: "ours"'));
+    expect((await migrate()).differences).toContainEqual(expect.stringContaining('and stays: "ours"'));
     expect([await next.api("GET kv/ours?raw"), await next.api("GET kv/theirs?raw")]).toEqual(["here", Port]);
     expect(await next.api("GET catalog/service/web")).toMatchObject([{ ServicePort: Port }]);
   }

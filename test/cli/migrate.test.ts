@@ -58,7 +58,7 @@ afterAll(stopAgents);
 
 test("keys, services, policies and tokens come over, and old tokens work", async () => {
   const { code, out, problems } = await move();
-  expect([code, problems]).toEqual([0, expect.stringContaining('1 keys are only in Konsul: "own"')]);
+  expect([code, problems]).toEqual([0, expect.stringContaining('1 key is only in Konsul: "own"')]);
   expect(problems).toContain("The datacenter is home in Consul and dc1 in Konsul");
   // Each cluster has a first token, and an anonymous one.
   expect(JSON.parse(out)).toMatchObject({ written: 101, same: 0, services: 2, policies: 1, tokens: 3 });
@@ -90,9 +90,9 @@ test("what was changed here since the last copy stays, and is told", async () =>
   await put(old, "kv/app/3", "changed there");
   const { code, problems } = await move();
   expect(code).toBe(0);
-  expect(problems).toContain('1 keys were changed in Konsul since the last copy, and stay: "app/2"');
-  expect(problems).toContain('1 services were registered in Konsul since the last copy, and stay: "web1"');
-  expect(problems).toContain('1 policies were changed in Konsul since the last copy, and stay: "reader"');
+  expect(problems).toContain('1 key was changed in Konsul since the last copy, and stays: "app/2"');
+  expect(problems).toContain('1 service was registered in Konsul since the last copy, and stays: "web1"');
+  expect(problems).toContain('1 policy was changed in Konsul since the last copy, and stays: "reader"');
   expect(await ask(next, "kv/app/2", { token: tokens.next })).toMatchObject([{ Value: btoa("changed here") }]);
   expect(await ask(next, "kv/app/3", { token: tokens.next })).toMatchObject([{ Value: btoa("changed there") }]);
   expect(await ask(next, "catalog/service/web", { token: tokens.next })).toMatchObject([{ ServicePort: 8080 }]);
@@ -150,5 +150,5 @@ test("a Consul that wants a client's certificate is reached with the variables o
     url: next.url,
     environment,
   });
-  expect([code, problems]).toEqual([0, expect.stringContaining("Copied 1 keys")]);
+  expect([code, problems]).toEqual([0, expect.stringContaining("Copied 1 key,")]);
 });

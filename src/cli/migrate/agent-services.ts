@@ -193,19 +193,25 @@ export class AgentServices {
 
   report(): void {
     const note = (names: readonly string[], sentence: string): void => addDifference(this.#migration, names, sentence);
-    note(this.#renamed, "services have the ID of another one, so their copies have the node name appended");
-    note(this.#waiting, `services keep their copied status for ${STAND_IN_TTL}, until they are registered in Konsul`);
+    note(
+      this.#renamed,
+      "{service has|services have} the ID of another one, so {its copy has|their copies have} the node name appended",
+    );
+    note(
+      this.#waiting,
+      `{service keeps its|services keep their} copied status for ${STAND_IN_TTL}, until {it is|they are} registered in Konsul`,
+    );
     note(
       this.#unmarked,
-      "services could not be marked as copies, so their real registrations will not replace them (finalize the upgrade to cluster version 4, and run the command again)",
+      "service{|s} could not be marked as {a copy|copies}, so {its real registration|their real registrations} will not replace {it|them} (finalize the upgrade to cluster version 4, and run the command again)",
     );
     note(
       this.#removed,
-      "copies were removed, because the service was deregistered in Consul or is registered in Konsul",
+      "{copy was|copies were} removed, because the service was deregistered in Consul or is registered in Konsul",
     );
     note(
       this.#orphans,
-      "copies no longer have a live original in Consul (register them in Konsul, or deregister them)",
+      "{copy no longer has|copies no longer have} a live original in Consul (register {it|them} in Konsul, or deregister {it|them})",
     );
   }
 

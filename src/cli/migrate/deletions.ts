@@ -36,7 +36,11 @@ export class Deletions {
     const deleted = new Set<string>();
     if (revision < (record.indexOf([id]) ?? 0)) {
       const doubt = "its revision is lower than at the last run, so it may have lost data";
-      addDifference(this.#migration, copies, `keys are missing in the source and were not deleted, because ${doubt}`);
+      addDifference(
+        this.#migration,
+        copies,
+        `{key is|keys are} missing in the source and {was|were} not deleted, because ${doubt}`,
+      );
       return deleted;
     }
     record.noteSame([id], revision);

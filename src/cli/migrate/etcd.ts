@@ -79,7 +79,11 @@ class EtcdKeys implements Pick<KeysToCopy, "names" | "pairs"> {
       }
       hasMore = more === true;
     }
-    addDifference(this.#run, binary, "keys were not copied, because they are not UTF-8 text without NUL bytes");
+    addDifference(
+      this.#run,
+      binary,
+      "{key was|keys were} not copied, because {it is|they are} not UTF-8 text without NUL bytes",
+    );
     return names;
   }
 

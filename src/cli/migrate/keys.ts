@@ -4,7 +4,7 @@ import { hasNoDotSegments, keyPath, type ConsulClient } from "../consul-api/clie
 import { CommandFailed, Unreachable } from "../errors.ts";
 import type { OwnRow } from "./copy-record.ts";
 import { Deletions, type Source } from "./deletions.ts";
-import { attempt, addDifference, type Run } from "./run.ts";
+import { attempt, addDifference, counted, type Run } from "./run.ts";
 import { KeyReader, type Pair } from "./read-keys.ts";
 import { isRecordKey } from "./record-keys.ts";
 import { Skipped } from "./skipped.ts";
@@ -54,10 +54,13 @@ export async function copyKeys(migration: Run, from: KeysToCopy): Promise<Copied
   const names = all.filter(hasNoDotSegments);
   if (names.length < all.length)
     migration.differences.push(
-      `${all.length - names.length} keys were not copied: they have a "." or ".." segment, which a URL path cannot express`,
+      counted(
+        all.length - names.length,
+        '{key was|keys were} not copied: {it has|they have} a "." or ".." segment, which a URL path cannot express',
+      ),
     );
   const to = new KeyReader(migration.to);
-  const skipped = new Skipped(migration, "keys");
+  const skipped = new Skipped(migration, "key{|s}");
   const deletions = from.source && new Deletions(migration, from.source);
   const expiring: string[] = [];
   let [written, same] = [0, 0];
@@ -91,11 +94,11 @@ export async function copyKeys(migration: Run, from: KeysToCopy): Promise<Copied
   const lasting = known.difference(new Set(expiring));
   const deleted = (await deletions?.follow(owned.filter((name) => !lasting.has(name)))) ?? new Set();
   const others = owned.filter((name) => !known.has(name) && !deleted.has(name));
-  addDifference(migration, others, "keys are only in Konsul");
+  addDifference(migration, others, "{key is|keys are} only in Konsul");
   addDifference(
     migration,
     expiring,
-    "keys end with a TTL, lease or session and were not copied, as the copies would never expire",
+    "{key ends|keys end} with a TTL, lease or session and {was|were} not copied, as the {copy|copies} would never expire",
   );
   skipped.report();
   return { written, same, deleted: deleted.size };

@@ -6,16 +6,15 @@ test("what stays in Consul is named, and so is every kind that cannot be listed"
   const responses = {
     "/v1/catalog/datacenters": () => Response.json(["dc1", "dc2", "dc3", "dc4", "dc5"]),
     "/v1/query": () => Response.json([{ ID: "1", Name: "nearest" }]),
-    "/v1/acl/roles": () => new Response("Permission denied", { status: 403 }),
+    "/v1/config/jwt-provider": () => new Response("Permission denied", { status: 403 }),
     "/v1/peerings": () => Response.json([], { headers: { "X-Consul-Results-Filtered-By-ACLs": "true" } }),
     "/v1/namespaces": () => Response.json([{ Name: "default" }]),
     "/v1/config/service-defaults": () => Response.json([{ Name: "web" }]),
     "/v1/session/list": () => Response.json([{ ID: "1", Name: "" }]),
-    "/v1/acl/auth-methods": () => new Response("ACL support disabled", { status: 401 }),
     "/v1/connect/intentions": () =>
       new Response("Connect must be enabled in order to use this endpoint", { status: 500 }),
     "/v1/config/mesh": () => new Response("invalid config entry kind: mesh", { status: 500 }),
-    "/v1/acl/binding-rules": () => new Response("No cluster leader", { status: 500 }),
+    "/v1/config/tcp-route": () => new Response("No cluster leader", { status: 500 }),
     "/v1/partitions": () => new Response("Blocked by the proxy", { status: 400 }),
   };
   const fetch = ({ url }) => responses[new URL(url).pathname]?.() ?? new Response("", { status: 404 });
@@ -25,11 +24,11 @@ test("what stays in Consul is named, and so is every kind that cannot be listed"
   await nameLeftBehind({ from, differences });
   expect(differences).toEqual([
     expect.stringMatching(/other datacenters .*: "dc2", "dc3", "dc4", "dc5"$/),
-    '1 prepared queries were not copied: "nearest"',
-    '1 sessions were not copied: "1"',
-    '1 service-defaults config entries were not copied: "web"',
-    expect.stringMatching(/: ACL roles, cluster peerings\. .*--from-token/),
-    expect.stringMatching(/: binding rules\. .*No cluster leader/),
+    '1 prepared query was not copied: "nearest"',
+    '1 session was not copied: "1"',
+    '1 service-defaults config entry was not copied: "web"',
+    expect.stringMatching(/: cluster peerings, jwt-provider config entries\. .*--from-token/),
     expect.stringMatching(/: admin partitions\. .*Blocked by the proxy/),
+    expect.stringMatching(/: tcp-route config entries\. .*No cluster leader/),
   ]);
 });

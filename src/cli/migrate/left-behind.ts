@@ -9,43 +9,40 @@ const CONFIG_KINDS =
   mesh exported-services sameness-group jwt-provider control-plane-request-limit`.split(/\s+/);
 
 /** What Consul stores and the command does not copy, with the route that lists it. */
-const KINDS: readonly (readonly [plural: string, path: string])[] = [
-  ["prepared queries", "query"],
-  ["sessions", "session/list"],
-  ["ACL roles", "acl/roles"],
-  ["auth methods", "acl/auth-methods"],
-  ["binding rules", "acl/binding-rules"],
-  ["intentions", "connect/intentions"],
-  ["cluster peerings", "peerings"],
-  ["namespaces", "namespaces"],
-  ["admin partitions", "partitions"],
-  ...CONFIG_KINDS.map((kind) => [`${kind} config entries`, `config/${kind}`] as const),
+const KINDS: readonly (readonly [noun: string, path: string])[] = [
+  ["prepared quer{y|ies}", "query"],
+  ["session{|s}", "session/list"],
+  ["intention{|s}", "connect/intentions"],
+  ["cluster peering{|s}", "peerings"],
+  ["namespace{|s}", "namespaces"],
+  ["admin partition{|s}", "partitions"],
+  ...CONFIG_KINDS.map((kind) => [`${kind} config entr{y|ies}`, `config/${kind}`] as const),
 ];
 
 /** How Consul responds if its version or edition lacks a feature, or has it disabled. Some of these have status 500. */
-const ABSENT = /code: 404 |ACL support disabled|invalid config entry kind|(?:connect|peering) must be enabled/i;
+const ABSENT = /code: 404 |invalid config entry kind|(?:connect|peering) must be enabled/i;
 
 /** Names what stays in Consul, and the kinds that cannot be listed completely. @throws Unreachable, CommandFailed */
 export async function nameLeftBehind(migration: Migration): Promise<void> {
   const { from } = migration;
   const [, ...others] = await from.json<readonly string[]>("catalog/datacenters");
-  const sentence = "other datacenters were not copied (each needs its own Konsul cluster and run)";
+  const sentence = "other {datacenter was|datacenters were} not copied (each needs its own Konsul cluster and run)";
   addDifference(migration, others, sentence, Infinity);
   const unlisted = new Unlisted();
-  for (const [plural, path] of KINDS) {
+  for (const [noun, path] of KINDS) {
     try {
       const { status, headers, value } = await from.request(path, { expected: [403] });
       if (status === 403 || headers.has("x-consul-results-filtered-by-acls"))
-        unlisted.add(plural, "--from-token lacks a permission");
+        unlisted.add(noun, "--from-token lacks a permission");
       const names = (Array.isArray(value) ? value : []).map(nameOf);
       // Everything that is copied is in the default namespace and partition.
       const isScope = path === "namespaces" || path === "partitions";
       const left = isScope ? names.filter((name) => name !== "default") : names;
       // Nobody has to create sessions again by hand.
-      addDifference(migration, left, `${plural} were not copied`, plural === "sessions" ? undefined : Infinity);
+      addDifference(migration, left, `${noun} {was|were} not copied`, path === "session/list" ? undefined : Infinity);
     } catch (cause) {
       if (!(cause instanceof CommandFailed)) throw cause;
-      if (!ABSENT.test(cause.message)) unlisted.add(plural, cause.message);
+      if (!ABSENT.test(cause.message)) unlisted.add(noun, cause.message);
     }
   }
   unlisted.report(migration);

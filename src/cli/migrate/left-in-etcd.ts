@@ -6,8 +6,8 @@ import { Unlisted } from "./unlisted.ts";
 /** What etcd stores besides keys: the field of the response that lists it, the call, and what to do about it. */
 const KINDS = [
   ["users", "auth/user/list", "create ACL tokens instead"],
-  ["roles", "auth/role/list", "create ACL policies instead"],
-  ["leases", "lease/leases", "their clients grant new ones"],
+  ["roles", "auth/role/list", "create ACL policies and roles instead"],
+  ["leases", "lease/leases", "clients grant new ones"],
   ["alarms", "maintenance/alarm", "after CORRUPT, verify the copy"],
 ] as const;
 
@@ -15,13 +15,18 @@ const KINDS = [
 export async function nameLeftInEtcd(run: Run, etcd: EtcdConnection): Promise<void> {
   const unlisted = new Unlisted();
   for (const [plural, path, advice] of KINDS) {
+    const noun = `${plural.slice(0, -1)}{|s}`;
     const listed = await etcd.list(path, plural);
-    const sentence = `${plural} were not copied (${advice})`;
-    if (typeof listed === "string") unlisted.add(plural, listed);
+    const sentence = `${noun} {was|were} not copied (${advice})`;
+    if (typeof listed === "string") unlisted.add(noun, listed);
     else addDifference(run, listed.map(nameOf), sentence, plural === "leases" ? undefined : Infinity);
   }
   unlisted.report(run);
-  addDifference(run, await etcd.rootsOfV2(), "keys or directories of etcd's v2 API were not copied");
+  addDifference(
+    run,
+    await etcd.rootsOfV2(),
+    "{key or directory|keys or directories} of etcd's v2 API {was|were} not copied",
+  );
 }
 
 /** IDs are in hexadecimal, as etcdctl prints them. */

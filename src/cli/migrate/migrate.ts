@@ -5,17 +5,17 @@ import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { copyAcls } from "./acls.ts";
+import { copyAcls, NO_ACLS } from "./acls.ts";
 import { CopyRecord } from "./copy-record.ts";
 import { EtcdConnection } from "./etcd-connection.ts";
 import { copyFromEtcd } from "./etcd.ts";
 import { copyKeys, keysOfConsul } from "./keys.ts";
 import { nameLeftBehind } from "./left-behind.ts";
-import type { Run, Migration } from "./run.ts";
+import { counted, type Migration, type Run } from "./run.ts";
 import { copyServices } from "./services.ts";
 
 /**
- * Copies keys, services, policies and tokens from a running Consul, or keys from a running etcd, through its API. It can
+ * Copies keys, services and ACLs from a running Consul, or keys from a running etcd, through its API. It can
  * run several times before the clients switch over.
  */
 export async function migrate(args: ParsedArgs): Promise<number> {
@@ -44,9 +44,7 @@ export async function migrate(args: ParsedArgs): Promise<number> {
     await record.save("finished");
     for (const difference of differences) say.warn(difference);
     for (const failure of failures) say.error(failure);
-    const { written, same, deleted, services, policies, tokens } = copied;
-    const note = `Copied ${written} keys, ${services} services, ${policies} policies and ${tokens} tokens; ${same} keys were the same already${deleted === 0 ? "" : `; deleted ${deleted} keys that the source no longer has`}`;
-    printResult(args, { ...copied, differences, failures }, { note });
+    printResult(args, { ...copied, differences, failures }, { note: summaryOf(copied) });
     return failures.length === 0 ? 0 : 1;
   } catch (cause) {
     if (cause instanceof CommandFailed)
@@ -55,7 +53,27 @@ export async function migrate(args: ParsedArgs): Promise<number> {
   }
 }
 
-const NOTHING = { policies: 0, tokens: 0, services: 0 };
+const NOTHING = { ...NO_ACLS, services: 0 };
+
+function summaryOf(copied: Awaited<ReturnType<typeof copyFromConsul>>): string {
+  const kinds = [
+    counted(copied.written, "key{|s}"),
+    counted(copied.services, "service{|s}"),
+    counted(copied.policies, "polic{y|ies}"),
+    ...ifAny(copied.roles, "role{|s}"),
+    ...ifAny(copied.auth_methods, "auth method{|s}"),
+    ...ifAny(copied.binding_rules, "binding rule{|s}"),
+  ];
+  return [
+    `Copied ${kinds.join(", ")} and ${counted(copied.tokens, "token{|s}")}`,
+    counted(copied.same, "{key was|keys were} the same already"),
+    ...ifAny(copied.deleted, "key{|s} that the source no longer has").map((keys) => `deleted ${keys}`),
+  ].join("; ");
+}
+
+function ifAny(count: number, words: string): readonly string[] {
+  return count === 0 ? [] : [counted(count, words)];
+}
 
 async function copyFromConsul(migration: Migration) {
   await nameLeftBehind(migration);

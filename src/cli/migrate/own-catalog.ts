@@ -14,8 +14,8 @@ export class OwnCatalog {
 
   constructor(migration: Migration) {
     this.#migration = migration;
-    this.skippedServices = new Skipped(migration, "services");
-    this.#skippedChecks = new Skipped(migration, "checks");
+    this.skippedServices = new Skipped(migration, "service{|s}");
+    this.#skippedChecks = new Skipped(migration, "check{|s}");
   }
 
   async instancesOf(service: string): Promise<readonly Instance[]> {

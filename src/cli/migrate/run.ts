@@ -31,12 +31,21 @@ export async function attempt(migration: Run, what: string, copy: () => Promise<
   }
 }
 
-/** Records a difference that several items share, with the first few names. */
+/** The count and the words after it, in which `{one|many}` stands for the form that agrees with the count. */
+export function counted(count: number, words: string): string {
+  return `${count} ${inflected(count, words)}`;
+}
+
+export function inflected(count: number, words: string): string {
+  return words.replaceAll(/\{([^{|]*)\|([^}]*)\}/g, count === 1 ? "$1" : "$2");
+}
+
+/** Records a difference that several items share, with the first few names. `sentence` is as for `counted`. */
 export function addDifference({ differences }: Run, names: readonly string[], sentence: string, shownMax = 3): void {
   if (names.length === 0) return;
   const some = names
     .toSorted()
     .slice(0, shownMax)
     .map((name) => JSON.stringify(name));
-  differences.push(`${names.length} ${sentence}: ${some.join(", ")}${names.length > shownMax ? ", …" : ""}`);
+  differences.push(`${counted(names.length, sentence)}: ${some.join(", ")}${names.length > shownMax ? ", …" : ""}`);
 }

@@ -45,7 +45,11 @@ export async function copyServices(migration: Migration): Promise<number> {
   external.skipped.report();
   catalog.report();
   agents.report();
-  addDifference(migration, withoutServices, "nodes run a Consul agent without services, and were not copied");
+  addDifference(
+    migration,
+    withoutServices,
+    "{node runs|nodes run} a Consul agent without services, and {was|were} not copied",
+  );
   return count;
 }
 
@@ -57,7 +61,7 @@ class ExternalNodes {
 
   constructor(migration: Migration, catalog: OwnCatalog) {
     [this.#migration, this.#catalog] = [migration, catalog];
-    this.skipped = new Skipped(migration, "nodes");
+    this.skipped = new Skipped(migration, "node{|s}");
   }
 
   /** Returns the number of copied services. */

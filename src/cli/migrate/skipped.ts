@@ -17,12 +17,13 @@ export interface Candidate {
 /** Decides and reports, for one kind of item, what is not copied because it was changed or deleted in Konsul. */
 export class Skipped {
   readonly #migration: Run;
-  readonly #plural: string;
+  readonly #noun: string;
   readonly #names: Record<Reason, string[]> = { changed: [], deleted: [], unknown: [] };
 
-  constructor(migration: Run, plural: string) {
+  /** `noun` is as for `counted`. */
+  constructor(migration: Run, noun: string) {
     this.#migration = migration;
-    this.#plural = plural;
+    this.#noun = noun;
   }
 
   /** Undefined: it is to be copied. */
@@ -37,14 +38,14 @@ export class Skipped {
   }
 
   report(verb = "changed"): void {
-    const [migration, plural, { changed, deleted, unknown }] = [this.#migration, this.#plural, this.#names];
-    addDifference(migration, changed, `${plural} were ${verb} in Konsul since the last copy, and stay`);
+    const [migration, noun, { changed, deleted, unknown }] = [this.#migration, this.#noun, this.#names];
+    addDifference(migration, changed, `${noun} {was|were} ${verb} in Konsul since the last copy, and stay{s|}`);
     addDifference(
       migration,
       deleted,
-      `${plural} were deleted in Konsul, and stay deleted (--overwrite copies them again)`,
+      `${noun} {was|were} deleted in Konsul, and stay{s|} deleted (--overwrite copies {it|them} again)`,
     );
-    const doubt = "an earlier run may have copied them before they were deleted in Konsul";
-    addDifference(migration, unknown, `${plural} were not copied, because ${doubt} (--overwrite copies them)`);
+    const doubt = "an earlier run may have copied {it|them} before {it was|they were} deleted in Konsul";
+    addDifference(migration, unknown, `${noun} {was|were} not copied, because ${doubt} (--overwrite copies {it|them})`);
   }
 }

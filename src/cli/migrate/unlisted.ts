@@ -1,11 +1,12 @@
-import type { Run } from "./run.ts";
+import { inflected, type Run } from "./run.ts";
 
 /** The kinds of data that are not copied, and of which the source gave no complete list. */
 export class Unlisted {
   readonly #byReason = new Map<string, readonly string[]>();
 
-  add(plural: string, reason: string): void {
-    this.#byReason.set(reason, [...(this.#byReason.get(reason) ?? []), plural]);
+  /** `noun` is as for `counted`. */
+  add(noun: string, reason: string): void {
+    this.#byReason.set(reason, [...(this.#byReason.get(reason) ?? []), inflected(2, noun)]);
   }
 
   report({ differences }: Run): void {

@@ -1,9 +1,9 @@
 import { afterAll, expect, test } from "bun:test";
-import { existsSync } from "node:fs";
+import { existsSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import Consul from "consul";
 import { requires } from "../../requires.ts";
-import { cleanUp } from "../agent-process.ts";
+import { cleanUp, KONSUL, temporaryFolder } from "../agent-process.ts";
 import { startThreeNodes } from "../three-nodes.ts";
 import { until } from "../../until.ts";
 
@@ -11,6 +11,8 @@ afterAll(cleanUp);
 
 const PYTHON = "/usr/bin/python3";
 const GO = process.env["KONSUL_CONSUL_GO_CLIENT"] ?? "";
+
+const GO_TESTS = process.env["KONSUL_CONSUL_GO_TESTS"] ?? "";
 
 const hasPython = existsSync(PYTHON) && Bun.spawnSync([PYTHON, "-c", "import consul"]).exitCode === 0;
 
@@ -88,3 +90,13 @@ test.if(requires(["KONSUL_CONSUL_GO_CLIENT", GO !== ""]))(
     expect([client.stdout.toString(), client.stderr.toString()]).toEqual(["done\n", ""]);
   },
 );
+
+/** A build of the tests of that module: `go test -c` in a copy of it. They start their servers as `consul agent`. */
+test.if(requires(["KONSUL_CONSUL_GO_TESTS", GO_TESTS !== ""]))("the ACL tests of Consul's Go client pass", () => {
+  const folder = temporaryFolder();
+  symlinkSync(KONSUL, join(folder, "consul"));
+  const env = { ...process.env, PATH: `${folder}:${process.env["PATH"]}`, TMPDIR: folder };
+  const run = Bun.spawnSync([GO_TESTS, "-test.v", "-test.parallel=2", "-test.run=^TestAPI_(ACL|AuthMethod)"], { env });
+  const output = run.stdout.toString();
+  expect([run.exitCode, output]).toEqual([0, expect.stringContaining("--- PASS: TestAPI_AuthMethod_List")]);
+});
