@@ -1,4 +1,4 @@
-import { OutputGate, type AclNeed, type AclQueries } from "../fsm/index.ts";
+import { OutputGate, type AclIdentity, type AclNeed, type AclQueries } from "../fsm/index.ts";
 import type { ConsulPermission } from "./consul-permission.ts";
 import { tokenRulesOf } from "./token-rules.ts";
 
@@ -12,9 +12,11 @@ const KNOWN_MAX = 100_000;
 export class DnsAccess {
   readonly #acl: () => AclQueries;
   readonly #isAllowedByDefault: boolean;
-  /** Decisions, until the ACLs change. */
+  /** Decisions, until `version` changes. */
   readonly #known = new Map<string, boolean>();
-  #version = -1;
+  #knownAt = 0;
+  #anonymous: AclIdentity | undefined;
+  #version = 0;
   /** DNS shows services alone, which need `service:read`. */
   readonly gate = new OutputGate(
     ({ resource, scope }) =>
@@ -26,6 +28,15 @@ export class DnsAccess {
   constructor(acl: () => AclQueries, isAllowedByDefault: boolean) {
     this.#acl = acl;
     this.#isAllowedByDefault = isAllowedByDefault;
+  }
+
+  /** Rises when the anonymous token's permissions may have changed, and not with other tokens. */
+  get version(): number {
+    const anonymous = this.#acl().anonymous();
+    if (anonymous === this.#anonymous) return this.#version;
+    this.#anonymous = anonymous;
+    this.#version += 1;
+    return this.#version;
   }
 
   mayReadNode(node: string): boolean {
@@ -48,9 +59,8 @@ export class DnsAccess {
   }
 
   #recall(key: string, decide: () => boolean): boolean {
-    const { version } = this.#acl();
-    if (version !== this.#version || this.#known.size >= KNOWN_MAX) this.#known.clear();
-    this.#version = version;
+    if (this.version !== this.#knownAt || this.#known.size >= KNOWN_MAX) this.#known.clear();
+    this.#knownAt = this.#version;
     const known = this.#known.get(key) ?? decide();
     this.#known.set(key, known);
     return known;

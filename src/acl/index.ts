@@ -29,6 +29,13 @@ export {
   servicePermission,
 } from "./registry-permissions.ts";
 export { ruleSourcesOf, type RuleSource } from "./rule-sources.ts";
-export { MANAGEMENT_RULES, NAME as IDENTITY_NAME, READ_ONLY_RULES, TEMPLATES, type Template } from "./templates.ts";
+export {
+  DENY_RULES,
+  MANAGEMENT_RULES,
+  NAME as IDENTITY_NAME,
+  READ_ONLY_RULES,
+  TEMPLATES,
+  type Template,
+} from "./templates.ts";
 export { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";
 export { CHOSEN_SECRET, isChosenSecretValid } from "./token-secret.ts";

@@ -1,7 +1,7 @@
 import { unreachable } from "../base/index.ts";
 import { ACL_RESOURCES, type AclNeed, type AclQueries } from "../fsm/index.ts";
-import { tokenDetail } from "./consul-details.ts";
 import type { ConsulPermission } from "./consul-permission.ts";
+import { hasSecrets } from "./stored-secrets.ts";
 import { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";
 
 /**
@@ -43,11 +43,6 @@ export function tokenScopeOf(
     },
     may: (need) => rules.decide(toRight(need), need, isAllowedByDefault),
   };
-}
-
-/** Whether a backup contains secrets: only tokens that were created through Consul's API are stored with theirs. */
-function hasSecrets(acl: AclQueries): boolean {
-  return acl.tokens().some(([accessor]) => (tokenDetail(acl, accessor)?.secret ?? "") !== "");
 }
 
 function toRight({ resource, capability, scope }: AclNeed): ConsulPermission {

@@ -60,6 +60,7 @@ export const TEMPLATES: ReadonlyMap<string, Template> = new Map([
 /** The rules of the built-in policies. */
 export const MANAGEMENT_RULES = everything("write");
 export const READ_ONLY_RULES = everything("read");
+export const DENY_RULES = everything("deny");
 
 function template(
   name: string,
@@ -79,7 +80,7 @@ function rule(resource: string, name: string, level: "read" | "write"): string {
   return `${resource} ${JSON.stringify(name)} { policy = "${level}" }`;
 }
 
-function everything(level: "read" | "write"): string {
+function everything(level: "read" | "write" | "deny"): string {
   const named = ["agent", "event", "key", "node", "query", "service", "session"];
   return [
     ...named.map((name) => `${name}_prefix "" {\n  policy = "${level}"\n}`),

@@ -75,7 +75,7 @@ function readOptions({ config, replica, cluster, hasPermissions }: DnsParts) {
   const isRestricted = (): boolean => access.isEnabled && config.dns.permissions === "anonymous";
   return {
     // Responses are cached until this number changes.
-    aclVersion: () => 4 * replica.fsm.acl.version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),
+    aclVersion: () => 4 * current().version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),
     mayReadNode: (node: string) => !isRestricted() || current().mayReadNode(node),
     mayReadInstance: (service: string, node: string) => !isRestricted() || current().mayReadInstance(service, node),
     gate: () => (isRestricted() ? current().gate : OutputGate.OPEN),

@@ -50,7 +50,7 @@ export interface TokenEdit extends Grants {
   };
 }
 
-export interface NewLogin extends Grants, Omit<AclCommand<"acl-login">, "kind" | "detail"> {
+export interface NewLogin extends Grants, Omit<AclCommand<"acl-login">, "kind" | "detail" | "nodeId"> {
   readonly isLocal: boolean;
   /** Of a token that is copied from another cluster. */
   readonly copied?: Pick<TokenDetail, "secret" | "createTime">;
@@ -120,13 +120,18 @@ export function tokenChanges(
 }
 
 /** The one command of a login. It needs no `editAcl`: `look` may be the state itself. @throws ApiError */
-export function loginCommand(cluster: Cluster, look: AclEditView, login: NewLogin): AclCommand<"acl-login"> {
+export function loginCommand(
+  cluster: Cluster & Pick<Context, "replica">,
+  look: AclEditView,
+  login: NewLogin,
+): AclCommand<"acl-login"> {
   const { method, subject, node, revision, tokensMax, accessor, secretHash, description, expiresAt, isLocal } = login;
   const grants = checked(look, login, undefined);
   const token = { accessor, secretHash, description, expiresAt, policies: storedPolicies(grants) };
   const roles = checkedRoles(look, login.roles);
   const detail = detailOf(cluster, grants, { ...login.copied, isLocal });
-  return { kind: "acl-login", method, subject, node, revision, tokensMax, ...token, roles, detail };
+  const nodeId = cluster.replica.fsm.registry.node(node)?.id ?? "";
+  return { kind: "acl-login", method, subject, node, nodeId, revision, tokensMax, ...token, roles, detail };
 }
 
 /** Without duplicates. @throws ApiError */

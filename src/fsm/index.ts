@@ -1,6 +1,6 @@
 export { isOfFirstTables, type AccessEdit } from "./acl/access-edit.ts";
 export type * from "./acl/acl-command.ts";
-export { ACL_RESOURCES, type AclIdentity, type AclNotice, type AclQueries } from "./acl/acl-queries.ts";
+export { ACL_RESOURCES, mayRevoke, type AclIdentity, type AclNotice, type AclQueries } from "./acl/acl-queries.ts";
 export { ANONYMOUS, MANAGEMENT_POLICY, type AclPolicyRow, type AclTokenRow } from "./acl/acl-row.ts";
 export type { AclRows } from "./acl/acl-rows.ts";
 export * from "./acl/acl-rule.ts";

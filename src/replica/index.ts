@@ -26,6 +26,7 @@ export { NEW_LEADER_CONTACT_MS } from "./retry-membership-change.ts";
 export { HOSTS_SINCE, serverNodeNames, ServerNodes } from "./server-nodes.ts";
 export { cacheKeyOf, keysOf, SharedLists, type FoundList } from "./shared-lists.ts";
 export { StepQueue } from "./step-queue.ts";
+export { revokeLoginsOf } from "./sweep-tokens.ts";
 export { TimeKeeper } from "./time-keeper.ts";
 export { TokenKeeper } from "./token-keeper.ts";
 export type { WriteOptions } from "./own-write.ts";

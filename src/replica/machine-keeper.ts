@@ -18,6 +18,7 @@ import { LeaderLoop } from "./leader-loop.ts";
 import { Leases } from "./leases.ts";
 import type { MachineReportResponse, MachineReport, MachineTrouble } from "./machine-report.ts";
 import type { WriteOutcome } from "./outcome.ts";
+import { revokeLoginsOf } from "./sweep-tokens.ts";
 
 export interface FailureDetection {
   /** A machine turns critical after this time without a heartbeat. */
@@ -324,7 +325,8 @@ export class MachineKeeper {
     await Promise.all(
       over.map(async (node) => {
         await drainLargeNode(fsm, node, write);
-        return write({ kind: "registry-deregister", node });
+        await write({ kind: "registry-deregister", node });
+        await revokeLoginsOf(fsm, node, write);
       }),
     );
   }

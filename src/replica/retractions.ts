@@ -1,5 +1,14 @@
 import { compareBytes, repeat, type Clock, type KeyRange, type LogIndex } from "../base/index.ts";
-import { ERASURES_KEPT_MAX, isErasedKey, prefixEnd, type Erasure, type KonsulFsm, type KvPair } from "../fsm/index.ts";
+import {
+  ERASURES_KEPT_MAX,
+  isErasedKey,
+  mayRevoke,
+  prefixEnd,
+  type AclNotice,
+  type Erasure,
+  type KonsulFsm,
+  type KvPair,
+} from "../fsm/index.ts";
 import { StepQueue } from "./step-queue.ts";
 
 /** Tokens expire, and contact with the leader ends, without a change of the state. */
@@ -73,7 +82,8 @@ export class Retractions {
         this.#steps.run(this.#checkAll(), () => (this.#isDue = false)),
       );
     };
-    const stops = [this.#fsm.acl.onChange(schedule), repeat(this.#clock, RECHECK_MS, schedule)];
+    const onChange = (notice: AclNotice): void => (mayRevoke(notice) ? schedule() : undefined);
+    const stops = [this.#fsm.acl.onChange(onChange), repeat(this.#clock, RECHECK_MS, schedule)];
     return () => {
       for (const stop of stops) stop();
     };

@@ -29,6 +29,8 @@ test("the leader deletes a token a day after it expired, once the time is certai
       defer: () => undefined,
     },
     isTimeAgreed: () => isTimeAgreed,
+    clusterVersion: () => 4,
+    forgetAfterMs: () => HOUR_MS,
     leadingTerm: () => (isLeading ? 1 : undefined),
     write: async (command) => Promise.resolve(write(command)),
   });

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { AclCache } from "../../src/agent/client/acl-cache.ts";
-import { aclStateFor } from "../../src/agent/protocol/acl-state.ts";
+import { aclStateFor } from "../../src/agent/server/client-agents/token-rows.ts";
 import { utf8 } from "../../src/base/index.ts";
 import { ANONYMOUS, createKonsulFsm } from "../../src/fsm/index.ts";
 import { applyNext } from "../../src/fsm/testing/log.ts";

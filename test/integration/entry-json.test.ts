@@ -75,7 +75,7 @@ function samples() {
     roleSet("r"),
     { kind: "acl-role-delete", id: "r" },
     { kind: "acl-token-roles", accessor: "a", roles: ["r"] },
-    { kind: "acl-tokens-sweep", accessors: ["a"] },
+    { kind: "acl-tokens-sweep", accessors: ["a"], seenAt: 1 },
     methodSet("m"),
     { kind: "acl-method-delete", name: "m" },
     bindingSet("b", "m"),

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { aclStateFor } from "../protocol/acl-state.ts";
+import { encodeAclState } from "../protocol/acl-state.ts";
 import { AclCache } from "./acl-cache.ts";
 
 test.each([true, false])(
@@ -7,17 +7,16 @@ test.each([true, false])(
   async (exists) => {
     let isThere = !exists;
     let calls = 0;
-    const acl = { identify: () => (isThere ? { accessor: "a" } : undefined), rowsFor: () => [] };
     const server = {
-      call: async (_, secretHash) => {
+      call: async () => {
         calls += 1;
         cache.invalidate();
-        return { kind: "answer", body: aclStateFor(acl, secretHash) };
+        return { kind: "answer", body: encodeAclState({ isKnown: isThere, rows: [] }) };
       },
     };
     const link = { server };
     const cache = new AclCache({ states: [], link });
-    link.server = { call: async (_, secretHash) => ({ kind: "answer", body: aclStateFor(acl, secretHash) }) };
+    link.server = { call: async () => ({ kind: "answer", body: encodeAclState({ isKnown: isThere, rows: [] }) }) };
     expect(await cache.resolve("hash")).toBe(!exists);
     cache.invalidate();
     [isThere, link.server] = [exists, server];
@@ -33,8 +32,7 @@ test.each([true, false])(
     const pending = [];
     const link = { server: { call: async () => new Promise((resolve) => pending.push(resolve)) } };
     const respond = (at, isThere) => {
-      const acl = { identify: () => (isThere ? { accessor: "a" } : undefined), rowsFor: () => [] };
-      pending[at]({ kind: "answer", body: aclStateFor(acl, Buffer.from("hash")) });
+      pending[at]({ kind: "answer", body: encodeAclState({ isKnown: isThere, rows: [] }) });
     };
     const cache = new AclCache({ states: [], link });
     const older = cache.resolve("hash");

@@ -20,38 +20,48 @@ export interface AclCacheOptions {
   readonly file?: Pick<StateFile, "read" | "write">;
 }
 
+interface CachedToken {
+  readonly accessor: string | undefined;
+  /** It was fetched after its last change. */
+  isCurrent: boolean;
+}
+
+interface Fetch {
+  readonly secretHash: string;
+  isKnown?: Promise<boolean>;
+}
+
 /** Caches the permissions of the tokens that this agent's clients use. Each token is fetched once. */
 export class AclCache {
   readonly #options: AclCacheOptions;
-  /** By secret hash: whether the token was fetched after the last change of any token or policy. */
-  #known = new Map<string, boolean>();
+  /** By secret hash, least recently fetched first. */
+  readonly #known = new Map<string, CachedToken>();
   /** The servers' responses, oldest first. */
   readonly #responses = new Map<string, Uint8Array>();
   /** The requests in flight whose responses may still be used, oldest first. */
-  readonly #fetches = new Set<{ readonly secretHash: string }>();
-  /** Those that began after the last change, by secret hash. One change wakes many queries of the same token. */
-  #running = new Map<string, Promise<boolean>>();
+  readonly #fetches = new Set<Fetch>();
+  /** Those that began after the token's last change, by secret hash. One change wakes many queries of the same token. */
+  readonly #running = new Map<string, Fetch>();
 
   constructor(options: AclCacheOptions) {
     this.#options = options;
-    const kept = options.file?.read((fields) =>
-      Array.from(fields, ([secretHash, text]) => {
+    options.file?.read((fields) => {
+      for (const [secretHash, text] of fields) {
         const answer = Buffer.from(String(text), "base64");
         // Throws if another release wrote a format that this one cannot read.
-        this.#take(readAclState(answer).rows);
-        return [secretHash, answer] as const;
-      }),
-    );
-    for (const [secretHash, answer] of kept ?? []) {
-      this.#known.set(secretHash, false);
-      this.#responses.set(secretHash, answer);
-    }
+        this.#take(secretHash, readAclState(answer).rows, false);
+        this.#responses.set(secretHash, answer);
+      }
+    });
   }
 
-  /** Call this when tokens or policies have changed. Without a server, the cached permissions stay valid. */
-  invalidate(): void {
-    this.#running = new Map();
-    this.#known = new Map(Array.from(this.#known.keys(), (secretHash) => [secretHash, false]));
+  /** Call this when these tokens have changed, or any may have. Without a server, the cached permissions stay valid. */
+  invalidate(secretHashes?: readonly string[]): void {
+    for (const secretHash of secretHashes ?? [...this.#known.keys(), ...this.#running.keys()]) {
+      this.#running.delete(secretHash);
+      const known = this.#known.get(secretHash);
+      if (known !== undefined) known.isCurrent = false;
+    }
   }
 
   /** Whether the permissions of the anonymous token have ever been fetched. */
@@ -64,24 +74,27 @@ export class AclCache {
    * accepted again when the servers become unreachable.
    */
   refreshSome(): void {
-    const outdated = this.#known.keys().filter((secretHash) => this.#known.get(secretHash) === false);
+    const outdated = this.#known.keys().filter((secretHash) => this.#known.get(secretHash)?.isCurrent === false);
     for (const secretHash of outdated.take(REFRESHED_MAX).toArray()) void this.resolve(secretHash);
   }
 
   /** Fetches a token's permissions if necessary, and returns whether they are known. Empty: the anonymous token. */
   async resolve(secretHash: string): Promise<boolean> {
-    if (this.#known.get(secretHash) === true) return true;
-    const running = this.#running;
-    const fetched = running.get(secretHash) ?? this.#fetch(secretHash).finally(() => running.delete(secretHash));
-    running.set(secretHash, fetched);
-    return fetched;
+    if (this.#known.get(secretHash)?.isCurrent === true) return true;
+    const fetch = this.#running.get(secretHash) ?? { secretHash };
+    this.#running.set(secretHash, fetch);
+    fetch.isKnown ??= this.#fetch(fetch).finally(() => this.#isLatest(fetch) && this.#running.delete(secretHash));
+    return fetch.isKnown;
   }
 
-  async #fetch(secretHash: string): Promise<boolean> {
+  #isLatest(fetch: Fetch): boolean {
+    return this.#running.get(fetch.secretHash) === fetch;
+  }
+
+  async #fetch(fetch: Fetch): Promise<boolean> {
     const { link } = this.#options;
+    const { secretHash } = fetch;
     const body = secretHash === "" ? EMPTY_BYTES : utf8(secretHash);
-    const known = this.#known;
-    const fetch = { secretHash };
     this.#fetches.add(fetch);
     const outcome = await link.server?.call("rights", body, RESPONSE_MS_MAX);
     if (outcome?.kind !== "answer" || outcome.body.length === 0 || !this.#fetches.has(fetch)) {
@@ -94,12 +107,11 @@ export class AclCache {
       if (older === fetch) break;
     }
     const { isKnown, rows } = readAclState(outcome.body);
-    this.#take(rows);
-    if (!isKnown) this.#forget(secretHash);
+    // The secret may belong to another token now.
+    this.#forget(secretHash);
+    // If the token was invalidated meanwhile, the next request fetches again.
+    if (isKnown) this.#take(secretHash, rows, this.#isLatest(fetch));
     this.#persist(secretHash, isKnown ? outcome.body : undefined);
-    this.#known.delete(secretHash);
-    // If the cache was invalidated meanwhile, the next request fetches again.
-    if (isKnown) this.#known.set(secretHash, known === this.#known);
     this.#evict();
     return isKnown;
   }
@@ -108,14 +120,14 @@ export class AclCache {
     for (const oldest of this.#known.keys()) {
       if (this.#known.size <= CACHED_MAX) break;
       // DNS always needs the anonymous token's permissions.
-      if (oldest === "") continue;
-      this.#known.delete(oldest);
-      this.#forget(oldest);
+      if (oldest !== "") this.#forget(oldest);
     }
   }
 
-  #take(rows: readonly CopiedRow[]): void {
-    for (const fsm of this.#options.states) fsm.takeRows({ index: fsm.stateIndex, rows, isWhole: false });
+  #take(secretHash: string, rows: readonly CopiedRow[], isCurrent: boolean): void {
+    const { states } = this.#options;
+    for (const fsm of states) fsm.takeRows({ index: fsm.stateIndex, rows, isWhole: false });
+    this.#known.set(secretHash, { accessor: states[0]?.acl.identify(secretHash)?.accessor, isCurrent });
   }
 
   #persist(secretHash: string, answer: Uint8Array | undefined): void {
@@ -129,10 +141,13 @@ export class AclCache {
 
   /** Otherwise a deleted token would keep its permissions here. */
   #forget(secretHash: string): void {
+    const accessor = this.#known.get(secretHash)?.accessor;
+    this.#known.delete(secretHash);
+    if (accessor === undefined) return;
     for (const fsm of this.#options.states) {
-      const accessor = fsm.acl.identify(secretHash)?.accessor;
-      if (accessor !== undefined)
-        fsm.takeRows({ index: fsm.stateIndex, rows: fsm.acl.rowsWithout(accessor), isWhole: false });
+      // The accessor may belong to another token now.
+      const isOwn = (fsm.acl.token(accessor)?.secretHash ?? secretHash) === secretHash;
+      if (isOwn) fsm.takeRows({ index: fsm.stateIndex, rows: fsm.acl.rowsWithout(accessor), isWhole: false });
     }
   }
 }

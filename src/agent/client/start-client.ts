@@ -289,7 +289,7 @@ class ClientAgent implements Agent {
     if (message.kind === "welcome") this.#onWelcome(message);
     else if (message.kind === "members") this.#onMembers(message);
     else if (message.kind === "pong") this.#onPong(message);
-    else if (message.kind === "rights") this.#refreshAcl();
+    else if (message.kind === "rights") this.#refreshAcl(message.secretHashes);
     else if (message.kind === "listed") this.#onListed(message);
     else if (message.kind === "rows") this.#onRows(message);
   }
@@ -338,8 +338,8 @@ class ClientAgent implements Agent {
     this.#link.server?.send({ kind: "trouble", problem, text });
   }
 
-  #refreshAcl(): void {
-    this.#acl.invalidate();
+  #refreshAcl(secretHashes?: readonly string[]): void {
+    this.#acl.invalidate(secretHashes);
     this.#resolveAnonymous();
   }
 

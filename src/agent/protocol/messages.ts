@@ -9,7 +9,7 @@ export const STREAM_PROTOCOL = 1;
 const headers = list(pair(text(), text()), 1000);
 const numbered = record({ number: u53 });
 
-/** A last field that release 0.3.0 does not send. */
+/** A last field that earlier releases do not send. */
 function added<T>(field: format.Format<T>): format.Format<T | undefined> {
   const present = format.optional(field);
   return {
@@ -76,8 +76,11 @@ export const messageFormat = union({
    * `since` is the wall clock time of the first change.
    */
   rows: record({ from: u53, to: u53, since: u53, hasMore: flag, rows: bytes() }),
-  /** Server: tokens or policies have changed, so cached permissions are outdated. */
-  rights: record({}),
+  /** Server: cached permissions are outdated. */
+  rights: record({
+    /** Of the tokens that have changed; missing: any may have. Agents before release 0.5.0 ignore it. */
+    secretHashes: added(list(text(64))),
+  }),
 
   /** Agent: a forwarded request. `hasMore`: parts of the body follow. */
   request: record({ number: u53, method: text(32), path: text(0xff_ffff), headers, body: bytes(), hasMore: flag }),

@@ -63,12 +63,12 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     fsm: replica.fsm,
     clock: options.clock,
     leadingTerm: replica.leadingTerm.bind(replica),
+    clusterVersion: replica.clusterVersion.bind(replica),
     confirm: async () => replica.prepareRead({ isConsistent: true }),
     write: replica.write.bind(replica),
   };
   const registry = new RegistryKeeper({
     ...leading,
-    clusterVersion: replica.clusterVersion.bind(replica),
     onHeartbeat: () => metrics.increase("konsul_service_heartbeats_total"),
     onRenewed: (check) => servers.onRenewed(check),
     onExpired: (count) => metrics.increase("konsul_expired_services_total", {}, count),
@@ -76,7 +76,11 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
   const { sessions, leases } = keepLeases(replica.fsm, leading, () => replica.clusterVersion());
   replica.fsm.onRestored(() => leases.restart());
   const isTimeAgreed = (): boolean => parts.clocks.areAgreed;
-  const tokens = new TokenKeeper({ ...leading, isTimeAgreed });
+  const tokens = new TokenKeeper({
+    ...leading,
+    isTimeAgreed,
+    forgetAfterMs: () => options.config.agents.forgetAfterMs,
+  });
   const stopInitialToken = keepInitialToken(options, replica);
   const leader = recordLeader(options.clock, replica);
   const restores = new RestoreKeeper(leading);

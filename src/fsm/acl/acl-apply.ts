@@ -4,7 +4,7 @@ import type { AclTables } from "./acl-tables.ts";
 import { deleteBinding, deleteMethod, logIn, setBinding, setMethod } from "./login-apply.ts";
 import { deletePolicy, removePolicy, renamePolicy, setPolicy } from "./policy-apply.ts";
 import { setRole, setTokenRoles } from "./role-apply.ts";
-import { bootstrap, createToken, deleteToken, updateToken, writeToken } from "./token-apply.ts";
+import { bootstrap, createToken, deleteToken, sweepTokens, updateToken, writeToken } from "./token-apply.ts";
 
 /** Applies one command. */
 export function applyAcl(tables: AclTables, index: LogIndex, command: AclChange): AclResult {
@@ -32,8 +32,7 @@ function change(tables: AclTables, index: LogIndex, command: AclChange): AclResu
     case "acl-token-delete":
       return deleteToken(tables, command.accessor);
     case "acl-tokens-sweep":
-      for (const accessor of command.accessors) deleteToken(tables, accessor);
-      return undefined;
+      return sweepTokens(tables, command);
     case "acl-bootstrap":
       return bootstrap(tables, index, command);
     case "acl-role-set":

@@ -71,8 +71,8 @@ export const aclCommands = commandFormat({
   "acl-role-delete": [0x5d, { id: aclName }],
   /** Replaces the roles of a token. Every other change of a token keeps them. */
   "acl-token-roles": [0x5e, { accessor: aclName, roles: aclRoles }],
-  /** Deletes those of the tokens that exist. */
-  "acl-tokens-sweep": [0x5f, { accessors: list(aclName, ACL_LIMITS.sweptMax) }],
+  /** Deletes those of the tokens that existed at the index `seenAt`. A restore may have brought others since. */
+  "acl-tokens-sweep": [0x5f, { accessors: list(aclName, ACL_LIMITS.sweptMax), seenAt: u53 }],
   /** Makes or replaces an auth method. One that exists keeps its secret. */
   "acl-method-set": [0xf0, { name: aclName, ...methodFields, config: aclDetail, secret: text(256) }],
   /** Deletes its binding rules and its tokens, too. */

@@ -1,7 +1,7 @@
-import { fromUtf8, type LogIndex } from "../../base/index.ts";
+import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
 import type { KeyMarks } from "../kv/key-marks.ts";
 import type { CopiedRow } from "../state/copied-row.ts";
-import { aclRowsFor, aclRowsWithout } from "./acl-copy.ts";
+import { aclRowsFor, aclRowsWithout, flatAclRowsFor, type FlatToken } from "./acl-copy.ts";
 import { generationKey } from "./acl-lookups.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY, type AclPolicyRow, type AclTokenRow } from "./acl-row.ts";
 import { aclRowsOf, type AclRows } from "./acl-rows.ts";
@@ -29,8 +29,16 @@ export interface AclIdentity {
 /** A change that may affect any token. `all`: anything, as after a restore. */
 type SharedChange = { readonly policy: string } | { readonly role: string } | { readonly method: string } | "all";
 
-/** What an entry changed. */
-export type AclNotice = SharedChange | { readonly token: string } | { readonly bindingRule: string };
+/** What an entry changed. `isNew`: the token is as it was created. */
+export type AclNotice =
+  | SharedChange
+  | { readonly token: string; readonly isNew: boolean }
+  | { readonly bindingRule: string };
+
+/** Whether a client may have lost a permission by this change. */
+export function mayRevoke(notice: AclNotice): boolean {
+  return notice === "all" || ("token" in notice ? !notice.isNew : !("bindingRule" in notice));
+}
 
 /** Reads of access control at the applied index. */
 export interface AclQueries extends AclRows {
@@ -50,9 +58,11 @@ export interface AclQueries extends AclRows {
   identityOf(accessor: string): AclIdentity | undefined;
   /** The rows that decide the rights of this token, for a copy on another machine. */
   rowsFor(accessor: string): readonly CopiedRow[];
+  /** The same for a machine that does not know roles. */
+  flatRowsFor(accessor: string, token: FlatToken): readonly CopiedRow[];
   /** The rows that make a copy forget this token. */
   rowsWithout(accessor: string): readonly CopiedRow[];
-  /** The identity of requests without a token. It has no rules unless an operator has given it policies. */
+  /** The identity of requests without a token. It has no rules unless an operator has given it some. It is the same object until they may have changed. */
   anonymous(): AclIdentity;
   policies(): readonly (readonly [string, AclPolicyRow])[];
   policyNames(): Iterable<string>;
@@ -95,8 +105,8 @@ export class AclIndex implements AclQueries {
   readonly #marks: Pick<KeyMarks, "accessAt" | "onAccess">;
   #changedIndex: LogIndex = 0;
   #revokedIndex: LogIndex = 0;
-  /** The only token that the present entry has changed; false: it has changed more; undefined: no permission. */
-  #touched: string | false | undefined;
+  /** Whether the present entry may have taken a permission away. */
+  #isRevoking = false;
   readonly #listeners = new Set<(change: AclNotice) => void>();
   #known: KnownTokens | undefined;
   readonly #identities = new Map<string, AclIdentity>();
@@ -132,17 +142,13 @@ export class AclIndex implements AclQueries {
   onEntry(index: LogIndex): void {
     this.#changedIndex = index;
     this.#marks.onAccess(index);
-    const touched = this.#touched;
-    this.#touched = undefined;
-    if (touched === undefined) return;
-    if (touched === false || touched === ANONYMOUS || this.token(touched)?.createIndex !== index)
-      this.#revokedIndex = index;
+    if (this.#isRevoking) this.#revokedIndex = index;
+    this.#isRevoking = false;
   }
 
   /** Call this when the whole state was replaced by a snapshot of this index. */
   onRestored(index: LogIndex): void {
     this.#revokedIndex = index;
-    this.#touched = undefined;
     this.#changedIndex = index;
   }
 
@@ -161,13 +167,12 @@ export class AclIndex implements AclQueries {
 
   onTokenDetail(accessor: string): void {
     this.#identities.delete(accessor);
-    this.#touched = (this.#touched ?? accessor) === accessor && accessor;
-    this.#tell({ token: accessor });
+    const row = accessor === ANONYMOUS ? undefined : this.#tables().tokens.get(utf8(accessor));
+    this.#tell({ token: accessor, isNew: row !== undefined && row.createIndex === row.modifyIndex });
   }
 
   onShared(change: SharedChange): void {
     this.#identities.clear();
-    this.#touched = false;
     this.#tell(change);
   }
 
@@ -193,6 +198,10 @@ export class AclIndex implements AclQueries {
 
   rowsFor(accessor: string): readonly CopiedRow[] {
     return aclRowsFor(this.#tables(), accessor);
+  }
+
+  flatRowsFor(accessor: string, token: FlatToken): readonly CopiedRow[] {
+    return flatAclRowsFor(this.#tables(), accessor, token);
   }
 
   rowsWithout(accessor: string): readonly CopiedRow[] {
@@ -319,6 +328,7 @@ export class AclIndex implements AclQueries {
 
   #tell(change: AclNotice): void {
     this.#version += 1;
+    this.#isRevoking ||= mayRevoke(change);
     for (const listener of this.#listeners) listener(change);
   }
 

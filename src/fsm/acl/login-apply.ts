@@ -51,7 +51,7 @@ export function deleteBinding({ bindings }: AclTables, id: string): AclResult | 
 }
 
 export function logIn(tables: AclTables, index: LogIndex, command: AclCommand<"acl-login">): AclResult | undefined {
-  const { accessor, method, subject, node, tokensMax } = command;
+  const { accessor, method, subject, node, nodeId, tokensMax } = command;
   const generation = tables.methods.get(utf8(method))?.generation;
   const roles = roleLinks(tables, command.roles);
   const isSame =
@@ -59,7 +59,8 @@ export function logIn(tables: AclTables, index: LogIndex, command: AclCommand<"a
   if (generation === undefined || roles === undefined || !isSame) return { kind: "acl-moved" };
   if (loginCountOf(tables, method) >= tokensMax) return { kind: "acl-too-many", countMax: tokensMax };
   const refusal = writeToken(tables, index, command);
-  if (refusal === undefined) tables.links.set(utf8(accessor), { roles, login: { method, subject, node, generation } });
+  if (refusal === undefined)
+    tables.links.set(utf8(accessor), { roles, login: { method, subject, node, nodeId, generation } });
   return refusal;
 }
 

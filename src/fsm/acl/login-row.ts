@@ -34,6 +34,8 @@ export const loginFields = {
   subject: text(ACL_LIMITS.subjectBytesMax),
   /** The node of the client agent that forwarded the login; empty: there was none. */
   node: text(),
+  /** The ID of that node, which a rename keeps; empty: it is unknown. */
+  nodeId: text(),
 };
 
 const method = record({

@@ -55,7 +55,7 @@ test("a method has a limited number of tokens, and a logout frees a place", () =
 
 test("the tokens and rules of a deleted method are gone at once, and its namesake revives none", () => {
   const { fsm, acl, apply, loginOf } = start();
-  for (const accessor of ["a", "b"]) apply(loginOf(accessor));
+  const [, { modifyIndex }] = ["a", "b"].map((accessor) => apply(loginOf(accessor)));
   expect(acl.identify("a".repeat(64))).toBeDefined();
   apply({ kind: "acl-method-delete", name: "m" });
   expect(apply({ kind: "acl-method-delete", name: "m" }).kind).toBe("acl-not-found");
@@ -67,7 +67,10 @@ test("the tokens and rules of a deleted method are gone at once, and its namesak
   expect(apply({ kind: "acl-policy-delete", name: "p" }).kind).toBe("acl-changed");
   const bytes = fsm.stateBytes();
   expect([...acl.orphans()].toSorted()).toEqual(["a", "b"]);
-  apply({ kind: "acl-tokens-sweep", accessors: ["a", "b", "none"] });
+  const sweep = { kind: "acl-tokens-sweep", accessors: ["a", "b", "none"] };
+  apply({ ...sweep, seenAt: modifyIndex - 1 });
+  expect([...acl.orphans()]).toEqual(["b"]);
+  apply({ ...sweep, seenAt: modifyIndex });
   expect([...acl.orphans()]).toEqual([]);
   expect(fsm.stateBytes()).toBeLessThan(bytes);
 });
@@ -125,7 +128,7 @@ test("a new token revokes nothing, unlike a logout or a first rule of the anonym
 const TOKEN = { method: "m", accessor: "a", secretHash: "a".repeat(64), subject: "s", node: "n", tokensMax: 2 };
 
 test.each([
-  [{ kind: "acl-tokens-sweep", accessors: ["a"] }, "015f 0100 0100000061"],
+  [{ kind: "acl-tokens-sweep", accessors: ["a"], seenAt: 1 }, "015f 0100 0100000061 0100000000000000"],
   [
     methodSet("m", { maxTokenTtlMs: 1, secret: "s" }),
     "01f0 010000006d 030000006a7774 00000000 00000000 0100000000000000 00 020000007b7d 0100000073",
@@ -135,7 +138,7 @@ test.each([
   [{ kind: "acl-binding-delete", id: "b" }, "01f3 0100000062"],
   [
     login({ methodRevision: () => "1" }, { ...TOKEN, roles: ["r"] }),
-    `01f4 010000006d 0100000073 010000006e 0100000031 02000000 0100000061 40000000${"61".repeat(64)} 00000000 00000000 0100 0100000072 0000000000000000 020000007b7d`,
+    `01f4 010000006d 0100000073 010000006e 00000000 0100000031 02000000 0100000061 40000000${"61".repeat(64)} 00000000 00000000 0100 0100000072 0000000000000000 020000007b7d`,
   ],
 ])("the bytes of the command %# never change", (command, golden) => {
   expect(goldenProblems(command, golden)).toEqual([]);

@@ -72,7 +72,7 @@ export function ownRowsOf(accessor: string): readonly AclRowKey[] {
   ];
 }
 
-function rowsOfPolicy(name: string): readonly AclRowKey[] {
+export function rowsOfPolicy(name: string): readonly AclRowKey[] {
   return [
     { table: "policies", key: utf8(name) },
     { table: "details", key: detailKey("policy", name) },

@@ -66,6 +66,11 @@ export function deleteToken(tables: AclTables, accessor: string): AclResult | un
   return isKnown ? undefined : { kind: "acl-not-found" };
 }
 
+export function sweepTokens(tables: AclTables, { accessors, seenAt }: Fields<"acl-tokens-sweep">): undefined {
+  for (const accessor of accessors)
+    if ((tables.tokens.get(utf8(accessor))?.createIndex ?? Infinity) <= seenAt) deleteToken(tables, accessor);
+}
+
 /** Index of the entry that last made a first token; undefined: there was none. */
 export function bootstrapIndex(tables: AclTables): LogIndex | undefined {
   return tables.bootstrap.get(BOOTSTRAP_KEY)?.index;

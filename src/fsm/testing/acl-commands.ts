@@ -28,7 +28,7 @@ export function login(
 ): AclCommand<"acl-login"> {
   const token = { description: "", policies: [], roles: [], expiresAt: 0, detail: "{}" };
   const revision = acl.methodRevision(given.method);
-  return { kind: "acl-login", subject: "web", node: "", revision, tokensMax: 100_000, ...token, ...given };
+  return { kind: "acl-login", subject: "web", node: "", nodeId: "", revision, tokensMax: 100_000, ...token, ...given };
 }
 
 /** A command of cluster version 5, about a few objects. It may be refused. */
@@ -46,7 +46,7 @@ export function randomIdentityCommand(
   const others: readonly AclChange[] = [
     { kind: "acl-role-delete", id },
     { kind: "acl-token-roles", accessor, roles },
-    { kind: "acl-tokens-sweep", accessors: [accessor] },
+    { kind: "acl-tokens-sweep", accessors: [accessor], seenAt: appliedIndex },
     { kind: "acl-method-delete", name },
     bindingSet(rule, name),
     { kind: "acl-binding-delete", id: rule },

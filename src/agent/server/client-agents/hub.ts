@@ -1,19 +1,9 @@
-import {
-  ByteWriter,
-  EMPTY_BYTES,
-  format,
-  fromUtf8,
-  pause,
-  repeat,
-  type Clock,
-  type Timer,
-} from "../../../base/index.ts";
-import { asciiLower, SERF_HEALTH, type RegistryChange } from "../../../fsm/index.ts";
+import { ByteWriter, EMPTY_BYTES, format, fromUtf8, pause, repeat, type Clock } from "../../../base/index.ts";
+import { asciiLower, commandSince, SERF_HEALTH, type RegistryChange } from "../../../fsm/index.ts";
 import type { RaftNode } from "../../../node/index.ts";
 import { encodeMembership, FORMING_SINCE } from "../../../raft/index.ts";
 import { AwakeClock, type Replica } from "../../../replica/index.ts";
 import { Calls, machineId, type Connection, type Introduction, type TcpTransport } from "../../../transport/index.ts";
-import { aclStateFor, isKnownToken } from "../../protocol/acl-state.ts";
 import {
   datacenterMismatch,
   departureFormat,
@@ -24,6 +14,7 @@ import {
   type MessageOf,
   type StreamMessage,
 } from "../../protocol/messages.ts";
+import { AclFeed } from "./acl-feed.ts";
 import { HeartbeatReports, type HeartbeatReportsOptions } from "./heartbeat-reports.ts";
 import {
   mayTakeOver,
@@ -45,7 +36,6 @@ const SILENCE_MS_MAX = 9_000;
 const IDLE_MS_MAX = 90_000;
 const POLL_MS = 1_000;
 const TICK_MS = 200;
-const ACL_MS = 50;
 const SILENT_FOR_EVER_MS = 2 ** 40;
 /** So many client agents get a frame in one turn of the event loop, so that Raft's messages never wait long. */
 const SENDS_IN_TURN = 200;
@@ -79,15 +69,17 @@ export interface HubOptions {
 export class ClientAgentHub {
   readonly #options: HubOptions;
   readonly #sessions = new Map<Connection, Session>();
+  /** For calls, which name the peer of their connection. */
+  readonly #sessionOfPeer = new WeakMap<Introduction, Session>();
   readonly #calls: Calls;
   readonly #feed: RegistryFeed;
+  readonly #acl: AclFeed;
   /** A pause of this server must not count as missed heartbeats. */
   readonly #awake: AwakeClock;
   readonly #reports: HeartbeatReports;
   readonly #ends: readonly (() => void)[];
   #fetchFor: ((machine: string) => Fetch) | undefined;
   #authorize: Authorize | undefined;
-  #aclTimer: Timer | undefined;
   /** False: this server is stopping. */
   isAccepting = true;
 
@@ -106,13 +98,14 @@ export class ClientAgentHub {
       awakeNow: () => this.#awake.now(),
       mayTakeOver: async (session) => this.#mayTakeOver(session),
     });
+    this.#acl = new AclFeed({ clock, replica, broadcast: (message) => this.#broadcast(message) });
     this.#feed = new RegistryFeed({
       clock,
       fsm: replica.fsm,
       isPublic: !options.cluster.hasAccessControl,
       send: (frame, since) => {
         // A client agent must learn of a revocation before the changes that follow it.
-        if (this.#aclTimer !== undefined) this.#tellAclChange();
+        this.#acl.flush();
         this.#sendToAll(
           frame,
           ({ isLive }) => isLive,
@@ -140,13 +133,13 @@ export class ClientAgentHub {
         if (session === undefined) return;
         session.hello = undefined;
         session.requests.endAll();
+        this.#acl.remove(session);
         this.#sessions.delete(connection);
       },
     });
     this.#ends = [
       repeat(clock, TICK_MS, () => this.#awake.tick()),
       repeat(clock, POLL_MS, () => this.#closeSilent()),
-      replica.fsm.acl.onChange(() => this.#onAclChange()),
       replica.fsm.registry.onChange((change) => this.#closeRemoved(change)),
       this.#feed.stop,
       this.#reports.stop,
@@ -170,11 +163,12 @@ export class ClientAgentHub {
   /** Sends the client agents to other servers. Their requests are still served until the peer port closes. */
   stop(): void {
     for (const end of this.#ends) end();
-    this.#aclTimer?.cancel();
+    this.#acl.stop();
     this.#broadcast({ kind: "leave", to: "" });
   }
 
-  #onReady(connection: Connection, { name, id, boot, publicKey, commandVersion }: Introduction): void {
+  #onReady(connection: Connection, peer: Introduction): void {
+    const { name, id, boot, publicKey, commandVersion } = peer;
     // The handshake has proved the key.
     if (id !== machineId(publicKey)) return connection.close();
     const { clock, replica, limitsOf } = this.#options;
@@ -194,6 +188,7 @@ export class ClientAgentHub {
       id,
       boot,
       readsForming: commandVersion >= FORMING_SINCE,
+      readsRoles: commandVersion >= commandSince("acl-role-set"),
       requests,
       send: (message) => void sendMessage(connection, message),
       fetch: undefined,
@@ -207,11 +202,14 @@ export class ClientAgentHub {
       refusal: undefined,
     };
     this.#sessions.set(connection, session);
+    this.#sessionOfPeer.set(peer, session);
+    this.#acl.add(session);
   }
 
   async #handle(method: string, body: Uint8Array, agent: Introduction): Promise<Uint8Array> {
     const { fsm } = this.#options.replica;
-    if (method === "rights") return this.#aclState(body);
+    const session = this.#sessionOfPeer.get(agent);
+    if (method === "rights" && session !== undefined) return this.#acl.fetch(session, body);
     if (method === "depart") return confirmation(this.#depart(agent, format.decode(departureFormat, body).awayMs));
     // It would change the services of the machine whose data directory was copied.
     if (this.#reports.isDuplicate(agent)) return method === "write" ? NOT_WRITTEN : EMPTY_BYTES;
@@ -259,14 +257,6 @@ export class ClientAgentHub {
       [session.hello, session.isLive] = [undefined, false];
       clock.at(clock.now() + REMOVED_MS, () => connection.close());
     }
-  }
-
-  async #aclState(secretHash: Uint8Array): Promise<Uint8Array> {
-    const { replica } = this.#options;
-    const { acl } = replica.fsm;
-    // The token may have just been created. A server that cannot confirm its state must not report it as unknown.
-    const isSure = isKnownToken(acl, secretHash) || (await replica.prepareRead({ isConsistent: true })) === undefined;
-    return isSure ? aclStateFor(acl, secretHash) : EMPTY_BYTES;
   }
 
   #onMessage(connection: Connection, session: Session, message: StreamMessage): void {
@@ -331,18 +321,6 @@ export class ClientAgentHub {
   #resyncAll(): void {
     for (const [connection, session] of this.#sessions)
       if (session.hello !== undefined) this.#catchUp(connection, session, 0);
-  }
-
-  /** One entry may change many tokens. */
-  #onAclChange(): void {
-    const { clock } = this.#options;
-    this.#aclTimer ??= clock.at(clock.now() + ACL_MS, () => this.#tellAclChange());
-  }
-
-  #tellAclChange(): void {
-    this.#aclTimer?.cancel();
-    this.#aclTimer = undefined;
-    this.#broadcast({ kind: "rights" });
   }
 
   #broadcastMembers(): void {

@@ -14,6 +14,8 @@ export interface Session {
   readonly boot: string;
   /** Its release can read the membership of a cluster that is forming. */
   readonly readsForming: boolean;
+  /** Its release can resolve the roles of a token. */
+  readonly readsRoles: boolean;
   readonly requests: RequestReceiver;
   readonly send: (message: StreamMessage) => void;
   /** Handles the requests of the agent's clients. Created for the first one. */

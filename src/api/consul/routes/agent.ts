@@ -1,7 +1,7 @@
 import { arch, cpus, freemem, hostname, platform, totalmem, uptime } from "node:os";
-import { admitMember, isServer, leaveCluster, localNode, removeMember } from "../../../app/index.ts";
+import { admitMember, isServer, leaveCluster, localNode, removeMember, uncancellable } from "../../../app/index.ts";
 import { COMMIT, CONSUL_VERSION, utf8 } from "../../../base/index.ts";
-import { drainLargeNode } from "../../../replica/index.ts";
+import { drainLargeNode, revokeLoginsOf } from "../../../replica/index.ts";
 import { atLeader, operatorAction } from "../at-leader.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
@@ -240,6 +240,7 @@ async function forceLeave(call: ServerCall): Promise<Reply> {
   else {
     await drainLargeNode(call.context.replica.fsm, found.name, async (command) => write(call, command));
     await write(call, { kind: "registry-deregister", node: found.name });
+    await revokeLoginsOf(call.context.replica.fsm, found.name, async (command) => write(uncancellable(call), command));
   }
   return EMPTY;
 }

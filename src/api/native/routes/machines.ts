@@ -3,6 +3,7 @@ import {
   ApiError,
   conditionOf,
   MaintenanceImpact,
+  uncancellable,
   withoutIdempotency,
   write,
   type Context,
@@ -10,7 +11,7 @@ import {
 } from "../../../app/index.ts";
 import { addInSteps, isObject } from "../../../base/index.ts";
 import { isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
-import { drainLargeNode } from "../../../replica/index.ts";
+import { drainLargeNode, revokeLoginsOf } from "../../../replica/index.ts";
 import { lastInstanceOf, machineInstances, NODE_MAINTENANCE } from "../insight/machine-instances.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { withLeaderView } from "../leader-view.ts";
@@ -144,6 +145,9 @@ async function remove(context: Context, call: Call): Promise<Response> {
     write(context, call, command, withoutIdempotency(context, call)),
   );
   await write(context, call, { kind: "registry-deregister", node: name });
+  await revokeLoginsOf(context.replica.fsm, name, async (command) =>
+    write(context, call, command, withoutIdempotency(context, uncancellable(call))),
+  );
   context.logger.info("A machine was removed", { name, request_id: call.respond.requestId });
   return call.respond.json({ message: "Removed", name });
 }
