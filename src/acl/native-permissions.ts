@@ -45,7 +45,8 @@ export function tokenScopeOf(
   };
 }
 
-function toRight({ resource, capability, scope }: AclNeed): ConsulPermission {
+/** The same permission in the terms of Consul's rules. */
+export function toRight({ resource, capability, scope }: AclNeed): ConsulPermission {
   const named = "exact" in scope ? { name: scope.exact } : { name: scope.prefix, isPrefix: true };
   const everywhere = { name: "", isPrefix: true };
   const level = capability === "read" || capability === "list" ? "read" : "write";
