@@ -415,7 +415,13 @@ function denied(
         : ` on everything that begins with "${scope.prefix}"`;
   // Applications know the permission by its older name, which includes it.
   const missing = `${resource}:${capability === "backup" ? "admin" : capability}`;
-  const fields = { fields: { missing } };
+  const on =
+    scope === undefined || what === ""
+      ? {}
+      : "exact" in scope
+        ? { missing_name: scope.exact }
+        : { missing_prefix: scope.prefix };
+  const fields = { fields: { missing, ...on } };
   return isAnonymous
     ? new ApiError("unauthenticated", `This needs ${missing}${what}: send a token that has it`, fields)
     : new ApiError("permission_denied", `The token lacks ${missing}${what}`, fields);

@@ -46,7 +46,7 @@ export class ConsulAccess {
   /** @throws Failure */
   authorize(permission: ConsulPermission): void {
     const decide = (identity: AclIdentity): void => {
-      if (!this.#permissionsOf(identity).allows(permission)) throw new ConsulDenial(this.denial(permission));
+      if (!this.permissionsOf(identity).allows(permission)) throw new ConsulDenial(this.denial(permission));
     };
     this.#caller.grant({ decide, isOfCluster: isOfCluster(permission) });
   }
@@ -69,7 +69,7 @@ export class ConsulAccess {
   permissions(wanted?: ConsulPermission): Permissions {
     this.#caller.open();
     if (this.#caller.isOff) return ALL_PERMISSIONS;
-    return this.#permissionsOf(this.#caller.judged(wanted !== undefined && isOfCluster(wanted)));
+    return this.permissionsOf(this.#caller.judged(wanted !== undefined && isOfCluster(wanted)));
   }
 
   /** Records that ACLs filtered a list. */
@@ -107,7 +107,8 @@ export class ConsulAccess {
     return `Permission denied: token with AccessorID '${this.#caller.accessor ?? ""}' ${lacks}${on}`;
   }
 
-  #permissionsOf(identity: TokenPolicies): Permissions {
+  /** The permissions of any token. */
+  permissionsOf(identity: TokenPolicies): Permissions {
     const { access, replica } = this.#context;
     const rules = tokenRulesOf(replica.fsm.acl).of(identity);
     return {

@@ -160,6 +160,7 @@ export {
   text,
   unknownField,
   type ObjectSchema,
+  type Schema,
 } from "./schema.ts";
 export { isExcluded, replaysExcluded } from "./past/excluded.ts";
 export { erasedMeanwhile, rechecked, recheckOfList, recheckOfState, whileAllowed, type Recheck } from "./retracted.ts";

@@ -125,6 +125,99 @@ export interface AttentionItem {
   readonly changes_truncated?: boolean;
 }
 
+/** An auth method. */
+export interface AuthMethod {
+  /** The name of the auth method. */
+  readonly name: string;
+  /** Its type. */
+  readonly type: "jwt" | "kubernetes" | "oidc";
+  /** Its name on the sign-in page. */
+  readonly display_name: string;
+  /** Its description. */
+  readonly description: string;
+  /** Its tokens expire after this duration; null: never. */
+  readonly max_token_ttl: string | null;
+  /** What Consul's API reports for its tokens. */
+  readonly token_locality: "local" | "global";
+  /** The settings that were given. */
+  readonly config: {
+    /** Jwt: URL of the provider's signing keys. */
+    readonly jwks_url?: string;
+    /** Jwt: CA certificates (PEM) for that URL; default: the system's. */
+    readonly jwks_ca_cert?: string;
+    /** Jwt: public keys or certificates (PEM). */
+    readonly jwt_validation_pub_keys?: ReadonlyArray<string>;
+    /** Jwt, oidc: the provider's issuer URL, without /.well-known/openid-configuration. */
+    readonly oidc_discovery_url?: string;
+    /** Jwt, oidc: CA certificates (PEM) for that provider; default: the system's. */
+    readonly oidc_discovery_ca_cert?: string;
+    /** Jwt: the required iss claim. */
+    readonly bound_issuer?: string;
+    /** Jwt, kubernetes, oidc: the aud claim must have one of these. */
+    readonly bound_audiences?: ReadonlyArray<string>;
+    /** Jwt, oidc: accepted signature algorithms; default: RS256. */
+    readonly jwt_supported_algs?: ReadonlyArray<string>;
+    /** Jwt, oidc: tolerated clock difference; default: 1m; negative: none. */
+    readonly clock_skew_leeway?: string;
+    /** Jwt: lifetime of a JWT without exp; default: 2m30s. */
+    readonly expiration_leeway?: string;
+    /** Jwt: lifetime of a JWT without nbf and iat; default: 2m30s. */
+    readonly not_before_leeway?: string;
+    /** Jwt, oidc: maps a claim or JSON pointer to the NAME of value.NAME. */
+    readonly claim_mappings?: Readonly<Record<string, string>>;
+    /** Jwt, oidc: maps a claim or JSON pointer to the NAME of list.NAME. */
+    readonly list_claim_mappings?: Readonly<Record<string, string>>;
+    /** Jwt, oidc: the claim or JSON pointer that names the person or workload. */
+    readonly subject_claim?: string;
+    /** Oidc: the client ID at the provider. */
+    readonly oidc_client_id?: string;
+    /** Oidc: the client secret; empty for a public client. It reads as `<hidden>`, and stays if it is sent so or left out. */
+    readonly oidc_client_secret?: string;
+    /** Oidc: scopes to request besides openid. */
+    readonly oidc_scopes?: ReadonlyArray<string>;
+    /** Oidc: authentication context classes to request. */
+    readonly oidc_acr_values?: ReadonlyArray<string>;
+    /** Oidc: the exact URIs to which the provider may redirect. */
+    readonly allowed_redirect_uris?: ReadonlyArray<string>;
+    /** Oidc: must be false: tokens are never logged. */
+    readonly verbose_oidc_logging?: boolean;
+    /** Kubernetes: URL or HOST:PORT of the Kubernetes API server. */
+    readonly host?: string;
+    /** Kubernetes: CA certificates (PEM) for the API server; default: the system's. */
+    readonly ca_cert?: string;
+    /** Kubernetes: a token that may create TokenReviews and read service accounts. It reads as `<hidden>`, and stays if it is sent so or left out. */
+    readonly service_account_jwt?: string;
+  };
+  /** The index of the write that created it. */
+  readonly create_index: number;
+  /** The index of its last change. */
+  readonly modify_index: number;
+}
+
+/** The auth method was deleted. */
+export interface AuthMethodDeleted {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The name of the auth method. */
+  readonly name: string;
+}
+
+/** The auth methods. */
+export interface AuthMethodList {
+  /** All auth methods. */
+  readonly auth_methods: ReadonlyArray<AuthMethod>;
+}
+
+/** The auth method was stored. */
+export interface AuthMethodStored {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The name of the auth method. */
+  readonly name: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
 /** Autopilot's configuration. */
 export interface AutopilotConfiguration {
   /** Removes dead servers. */
@@ -255,6 +348,44 @@ export interface BackupStatus {
   }>;
   /** No leader could be reached: this is the local server's view. */
   readonly partial?: boolean;
+}
+
+/** A binding rule. */
+export interface BindingRule {
+  /** The ID of the binding rule. */
+  readonly id: string;
+  /** The name of the auth method. */
+  readonly auth_method: string;
+  /** Its description. */
+  readonly description: string;
+  /** The logins that it applies to; empty: all. */
+  readonly selector: string;
+  /** The kind of what it grants. */
+  readonly bind_type: "service" | "node" | "role" | "policy" | "templated-policy";
+  /** The name of what it grants. */
+  readonly bind_name: string;
+  /** The name to fill into a templated policy; empty: none. */
+  readonly bind_variable: string;
+  /** Why the rule may grant more than is meant. */
+  readonly warning: string | null;
+  /** The index of the write that created it. */
+  readonly create_index: number;
+  /** The index of its last change. */
+  readonly modify_index: number;
+}
+
+/** The binding rule was deleted. */
+export interface BindingRuleDeleted {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The ID of the binding rule. */
+  readonly id: string;
+}
+
+/** The binding rules. */
+export interface BindingRuleList {
+  /** The binding rules, by ID. */
+  readonly binding_rules: ReadonlyArray<BindingRule>;
 }
 
 /** The bootstrap token. */
@@ -689,6 +820,10 @@ export interface ErrorResponse {
   readonly field?: string;
   /** With status 401 or 403: the missing permission, such as `kv:write`. */
   readonly missing?: string;
+  /** The key or service on which that permission is missing. */
+  readonly missing_name?: string;
+  /** The prefix on which that permission is missing. */
+  readonly missing_prefix?: string;
   /** The leader. */
   readonly leader?: Leader;
   /** With `cas_conflict`: the current index; 0: it does not exist. */
@@ -699,7 +834,7 @@ export interface ErrorResponse {
   readonly retry_after_ms?: number;
   /** With `conflict`: the failed operations of a transaction. */
   readonly errors?: ReadonlyArray<OperationError>;
-  /** With status 409: a code for the cause, such as `cluster-version` or `last-voter`. */
+  /** With status 409, and for a login: a code for the cause, such as `cluster-version` or `last-voter`. */
   readonly reason?: string;
   /** With `too_large`: the number of keys under the prefix. */
   readonly count?: number;
@@ -715,6 +850,8 @@ export interface ErrorResponse {
   readonly node_id?: string;
   /** The address of the server that could not join, or of the instance that was not registered. */
   readonly address?: string;
+  /** A role that still has the policy. */
+  readonly role?: string;
   /** A token that still has the policy. */
   readonly accessor_id?: string;
   /** The sum of `created`, `changed` and `deleted`. */
@@ -727,6 +864,44 @@ export interface ErrorResponse {
   readonly deleted?: number;
   /** The parameters that undo this revert; absent if nothing was written. */
   readonly undo?: RevertUndo;
+}
+
+/** The decision, and its cause. */
+export interface Explanation {
+  /** False: ACLs are disabled. */
+  readonly enabled: boolean;
+  /** The token; null: ACLs are disabled. */
+  readonly token: {
+    /** The public ID of the token. */
+    readonly accessor_id: string;
+    /** Its description. */
+    readonly description: string;
+  } | null;
+  /** The permission. */
+  readonly permission: string;
+  /** The name or prefix; null: the resource has no names. */
+  readonly name: string | null;
+  /** The decision is about all names that begin with `name`. */
+  readonly prefix: boolean;
+  /** The token has the permission. */
+  readonly allowed: boolean;
+  /** What decides; `hidden`: the caller would have to read the ACLs to know. */
+  readonly reason: "rule" | "default-policy" | "no-rule" | "expired" | "disabled" | "hidden";
+  /** The cause as a sentence; the wording may change. */
+  readonly summary: string;
+  /** The deciding rule, in the language of its policy. */
+  readonly rule: string | null;
+  /** Where that rule comes from. */
+  readonly source: {
+    /** What has the rule. */
+    readonly kind: "policy" | "service-identity" | "node-identity" | "templated-policy";
+    /** Its name. */
+    readonly name: string;
+    /** The role that has it; null: the token itself. */
+    readonly role: string | null;
+  } | null;
+  /** If denied: what would grant the permission; the wording may change. */
+  readonly remedy: string | null;
 }
 
 /** A configuration that is less secure than it looks. */
@@ -1270,6 +1445,56 @@ export interface LockWritten {
   readonly lock_index: number;
 }
 
+/** The token was deleted. */
+export interface LoggedOut {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The public ID of the token. */
+  readonly accessor_id: string;
+}
+
+/** What a login would do. */
+export interface LoginDryRun {
+  /** It would get a token. */
+  readonly allowed: boolean;
+  /** Why it would not. */
+  readonly problem: string | null;
+  /** The person or workload. */
+  readonly subject: string | null;
+  /** The claims; not verified if the problem is about the JWT. */
+  readonly claims: Readonly<Record<string, unknown>>;
+  /** What selectors see, such as `value.NAME`. */
+  readonly fields: Readonly<Record<string, string | ReadonlyArray<string>>>;
+  /** Each binding rule of the method. */
+  readonly rules: ReadonlyArray<{
+    /** The ID of the binding rule. */
+    readonly id: string;
+    /** The logins that it applies to; empty: all. */
+    readonly selector: string;
+    /** The kind of what it grants. */
+    readonly bind_type: "service" | "node" | "role" | "policy" | "templated-policy";
+    /** Its selector matches. */
+    readonly matches: boolean;
+    /** The name that it binds, with the claims filled in. */
+    readonly binding: string | null;
+    /** Why it grants nothing, such as a missing role. */
+    readonly problem: string | null;
+  }>;
+  /** What the token would have. */
+  readonly grants: {
+    /** The names of its policies. */
+    readonly policies: ReadonlyArray<string>;
+    /** Its service identities. */
+    readonly service_identities: ReadonlyArray<ServiceIdentity>;
+    /** Its node identities. */
+    readonly node_identities: ReadonlyArray<NodeIdentity>;
+    /** Its templated policies. */
+    readonly templated_policies: ReadonlyArray<TemplatedPolicy>;
+    /** The names of its roles. */
+    readonly roles: ReadonlyArray<string>;
+  };
+}
+
 /** The machine. */
 export interface Machine {
   /** The node name. */
@@ -1444,6 +1669,14 @@ export interface MemberRemoved {
   readonly node_id: string;
 }
 
+/** May register a node. */
+export interface NodeIdentity {
+  /** The node. */
+  readonly name: string;
+  /** Where it counts. */
+  readonly datacenter: string;
+}
+
 /** An operation that failed a transaction. */
 export interface OperationError {
   /** Its position in the request, from 0. */
@@ -1561,7 +1794,7 @@ export interface Permissions {
   readonly may?: Readonly<Record<string, {
     /** The token has it. */
     readonly allowed: boolean;
-    /** The policy that decides; null: no rule matches. */
+    /** The policy that decides; null: none does, or the caller may not read the role that has it. */
     readonly policy: string | null;
     /** The rule that decides. */
     readonly rule: string | null;
@@ -1860,6 +2093,44 @@ export interface RevertUndo {
   readonly writes: number;
 }
 
+/** An ACL role. */
+export interface Role {
+  /** Its ID, by which Consul's API names it. */
+  readonly id: string;
+  /** The name of the role. */
+  readonly name: string;
+  /** Its description. */
+  readonly description: string;
+  /** The names of its policies. */
+  readonly policies: ReadonlyArray<string>;
+  /** Its service identities. */
+  readonly service_identities: ReadonlyArray<ServiceIdentity>;
+  /** Its node identities. */
+  readonly node_identities: ReadonlyArray<NodeIdentity>;
+  /** Its templated policies. */
+  readonly templated_policies: ReadonlyArray<TemplatedPolicy>;
+  /** The index of the write that created it. */
+  readonly create_index: number;
+  /** The index of its last change. */
+  readonly modify_index: number;
+}
+
+/** The role was stored or deleted. */
+export interface RoleChanged {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The name of the role. */
+  readonly name: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
+/** The roles. */
+export interface RoleList {
+  /** The roles, by name. */
+  readonly roles: ReadonlyArray<Role>;
+}
+
 /** The security of one agent's configuration. */
 export interface SecurityReport {
   /** By key, as they take effect: the ACL and TLS settings that must be the same on all servers. */
@@ -1978,6 +2249,14 @@ export interface ServiceHealth {
   readonly instances: ReadonlyArray<ServiceInstance>;
   /** The checks of these instances. */
   readonly checks: ReadonlyArray<Check>;
+}
+
+/** May register a service. */
+export interface ServiceIdentity {
+  /** The service. */
+  readonly name: string;
+  /** Where it counts; empty: everywhere. */
+  readonly datacenters: ReadonlyArray<string>;
 }
 
 /** An instance of a service. */
@@ -2130,6 +2409,31 @@ export interface StateCounts {
   readonly sessions: number;
 }
 
+/** A policy from a template. */
+export interface TemplatedPolicy {
+  /** The name of the template. */
+  readonly template: string;
+  /** The service, node or key prefix; empty if the template takes none. */
+  readonly name: string;
+  /** Where it counts; empty: everywhere. */
+  readonly datacenters: ReadonlyArray<string>;
+}
+
+/** The templates. */
+export interface TemplatedPolicyList {
+  /** The templates. */
+  readonly templated_policies: ReadonlyArray<{
+    /** Its name. */
+    readonly template: string;
+    /** What it allows. */
+    readonly description: string;
+    /** It needs the name of a service, node or key prefix. */
+    readonly takes_name: boolean;
+    /** Its rules in Consul's format. */
+    readonly rules: string;
+  }>;
+}
+
 /** The last 24 hours as intervals `[state, from, to]`, oldest first, in ms since 1970; `to` is null for the current one. */
 export type Timeline = ReadonlyArray<ReadonlyArray<string | number | null>>;
 
@@ -2141,6 +2445,22 @@ export interface Token {
   readonly description: string;
   /** The names of its policies. */
   readonly policies: ReadonlyArray<string>;
+  /** Its service identities. */
+  readonly service_identities: ReadonlyArray<ServiceIdentity>;
+  /** Its node identities. */
+  readonly node_identities: ReadonlyArray<NodeIdentity>;
+  /** Its templated policies. */
+  readonly templated_policies: ReadonlyArray<TemplatedPolicy>;
+  /** The names of its roles. */
+  readonly roles: ReadonlyArray<string>;
+  /** The auth method of its login; null: no login created it. */
+  readonly auth_method: string | null;
+  /** The person or workload that logged in. */
+  readonly subject: string | null;
+  /** The client agent that forwarded the login; the token is deleted with that node. */
+  readonly node: string | null;
+  /** The time of the login. */
+  readonly created_at: string | null;
   /** When it expires; null: never. */
   readonly expires_at: string | null;
   /** The index of the write that created it. */
@@ -2167,6 +2487,22 @@ export interface TokenCreated {
   readonly description: string;
   /** The names of its policies. */
   readonly policies: ReadonlyArray<string>;
+  /** Its service identities. */
+  readonly service_identities: ReadonlyArray<ServiceIdentity>;
+  /** Its node identities. */
+  readonly node_identities: ReadonlyArray<NodeIdentity>;
+  /** Its templated policies. */
+  readonly templated_policies: ReadonlyArray<TemplatedPolicy>;
+  /** The names of its roles. */
+  readonly roles: ReadonlyArray<string>;
+  /** The auth method of its login; null: no login created it. */
+  readonly auth_method: string | null;
+  /** The person or workload that logged in. */
+  readonly subject: string | null;
+  /** The client agent that forwarded the login; the token is deleted with that node. */
+  readonly node: string | null;
+  /** The time of the login. */
+  readonly created_at: string | null;
   /** When it expires; null: never. */
   readonly expires_at: string | null;
   /** The index of the write that created it. */
@@ -2179,8 +2515,10 @@ export interface TokenCreated {
 
 /** The tokens. */
 export interface TokenList {
-  /** All tokens. */
+  /** The tokens that match, by accessor ID. */
   readonly tokens: ReadonlyArray<Token>;
+  /** Their number, without `limit`. */
+  readonly total: number;
 }
 
 /** With `dry_run`: nothing was written. */

@@ -78,6 +78,24 @@ const NEEDS = {
   "PUT /acl/tokens/{id}": "acl:admin",
   "DELETE /acl/tokens/{id}": "acl:admin",
   "GET /acl/may": "any token",
+  "GET /acl/explain": "any token",
+  "GET /acl/roles": "acl:admin",
+  "GET /acl/roles/{name}": "acl:admin",
+  "PUT /acl/roles/{name}": "acl:admin",
+  "DELETE /acl/roles/{name}": "acl:admin",
+  "GET /acl/templated-policies": "acl:admin",
+  "GET /acl/auth-methods": "acl:admin",
+  "GET /acl/auth-methods/{name}": "acl:admin",
+  "PUT /acl/auth-methods/{name}": "acl:admin",
+  "DELETE /acl/auth-methods/{name}": "acl:admin",
+  "GET /acl/binding-rules": "acl:admin",
+  "POST /acl/binding-rules": "acl:admin",
+  "GET /acl/binding-rules/{id}": "acl:admin",
+  "PUT /acl/binding-rules/{id}": "acl:admin",
+  "DELETE /acl/binding-rules/{id}": "acl:admin",
+  "POST /acl/login": "open",
+  "POST /acl/login/dry-run": "acl:admin",
+  "POST /acl/logout": "a login",
   "POST /acl/preview": "acl:admin",
   "GET /acl/policies": "acl:admin",
   "GET /acl/policies/{name}": "acl:admin",
@@ -156,6 +174,10 @@ describe("rights of each operation", () => {
         const isOpen = need === "open" || (need === "any token" && name === "none");
         if (isOpen) expect([name, status === 401 || status === 403]).toEqual([name, false]);
         else expect([name, status]).toEqual([name, 401]);
+      }
+      if (need === "a login") {
+        for (const name of ["read-only", "admin"]) expect((await call(operation, tokens[name])).status).toBe(403);
+        return;
       }
       const isForAll = need === "open" || need === "any token" || need === "a token";
       const isReadable = need === "kv:read" || need === "kv:list" || isForAll;

@@ -28,6 +28,7 @@ const BODILESS = new Set([
   "PUT /heartbeat/{name}",
   "PUT /services/{name}/maintenance",
   "PUT /sessions/{id}/renew",
+  "POST /acl/logout",
   "POST /leave",
   "POST /cluster/snapshot",
   "POST /cluster/promote/{id}",
@@ -37,6 +38,9 @@ const BODILESS = new Set([
   "POST /cluster/advance-index",
   "POST /backup/skip-restore",
 ]);
+
+/** A token needs any one of its lists. */
+const ALWAYS = { "/acl/tokens": { policies: [] } };
 
 const PLACES = {
   "/kv": "/kv?key=a",
@@ -76,7 +80,7 @@ function objectsOf(body: Shown) {
 }
 
 async function send({ method, path }: (typeof OPERATIONS)[number], body) {
-  const sent = JSON.stringify(body);
+  const sent = JSON.stringify({ ...ALWAYS[path], ...body });
   const answer = await fetch(`${agent.url}${PLACES[path] ?? path.replace(/\{\w+\}/, "a")}`, {
     method,
     headers: { "Content-Type": "application/json", "X-Konsul-Token": token },

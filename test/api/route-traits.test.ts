@@ -109,7 +109,11 @@ test("the heartbeats", () => {
 
 test("the native and Consul routes that only read, although they have a body", () => {
   const reads = routesWith(({ effect }, method) => effect === "read" && method !== "GET");
-  expect([...reads].filter((route) => !route.includes(" /v3/"))).toEqual(["POST /acl/preview"]);
+  expect([...reads].filter((route) => !route.includes(" /v3/"))).toEqual([
+    "POST /acl/login/dry-run",
+    "POST /acl/preview",
+    "POST /v1/acl/templated-policy/preview/{name}",
+  ]);
 });
 
 test("the calls of etcd's API that write", () => {

@@ -11,6 +11,7 @@ import {
   type TestAgent,
 } from "../api/agent.ts";
 import { checkResponse, formsOf, validated } from "../api/check-response.ts";
+import { addLoginMethod } from "../api/login-method.ts";
 import { until } from "../until.ts";
 
 afterAll(stopAgents);
@@ -153,7 +154,25 @@ async function useAcls(send: Send, agent: TestAgent) {
   await agent.call("GET /acl/tokens/self");
   await send(`PUT /acl/tokens/${id}`, { description: "reads" });
   await send(`DELETE /acl/tokens/${id}`);
+  const grants = { service_identities: [{ name: "web" }], node_identities: [{ name: "app-1" }] };
+  await send("PUT /acl/roles/web", { ...grants, templated_policies: [{ template: "builtin/dns" }] });
+  for (const path of ["roles", "roles/web", "templated-policies", "explain?permission=kv:read"])
+    await send(`GET /acl/${path}`);
+  await useLogins(send, agent);
+  await send("DELETE /acl/roles/web");
   await send("DELETE /acl/policies/reader");
+}
+
+async function useLogins(send: Send, agent: TestAgent) {
+  const { login, rule } = await addLoginMethod(send, { bind_type: "role", bind_name: "web" });
+  const path = `/acl/binding-rules/${rule.id}`;
+  await send(`PUT ${path}`, await send(`GET ${path}`));
+  for (const list of ["auth-methods", `auth-methods/${login.auth_method}`, "binding-rules"])
+    await send(`GET /acl/${list}`);
+  await send("POST /acl/login/dry-run", login);
+  await agent.call("POST /acl/logout", undefined, { "x-konsul-token": (await send("POST /acl/login", login)).secret });
+  await send(`DELETE ${path}`);
+  await send(`DELETE /acl/auth-methods/${login.auth_method}`);
 }
 
 /** A watch ends, so that its body is complete, when its token is deleted. */

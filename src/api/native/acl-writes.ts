@@ -11,8 +11,16 @@ import {
 } from "../../app/index.ts";
 import { unreachable, type LogIndex } from "../../base/index.ts";
 import type { AclCommand, AclResult } from "../../fsm/index.ts";
+import { WRITE_FAILURES } from "./route.ts";
 
 export const ACLS_DISABLED = "ACLs are disabled";
+
+/** The errors of the writes of `app/login`, which a follower forwards instead of redirecting. */
+export const LOGIN_WRITE_FAILURES = {
+  409: "the cluster version is below 5, or ACLs are disabled",
+  503: WRITE_FAILURES[503],
+  504: WRITE_FAILURES[504],
+} as const;
 
 /** @throws ApiError if ACLs are disabled */
 export function requireEnabled({ access }: Context): void {

@@ -43,8 +43,8 @@ export async function claimsOf({ clock }: Context, method: AuthMethod, jwt: Jwt)
   return method.row.type === "kubernetes" ? reviewToken(clock, method.config, jwt) : verifyJwt(clock, method, jwt);
 }
 
-/** Deletes the caller's own token, if a login created it. @throws ApiError */
-export async function logout(context: Context, call: WriteCall): Promise<void> {
+/** Deletes the caller's own token, if a login created it, and returns its accessor. @throws ApiError */
+export async function logout(context: Context, call: WriteCall): Promise<string> {
   const { caller } = call;
   await untilCurrent(context);
   if (caller.isAnonymous) throw new ApiError("unauthenticated", "A logout needs the token that it deletes");
@@ -65,4 +65,5 @@ export async function logout(context: Context, call: WriteCall): Promise<void> {
     // A later refusal does not make the earlier outcome known.
     throw unknown ?? cause;
   });
+  return accessor;
 }

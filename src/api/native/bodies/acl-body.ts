@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { CHOSEN_SECRET, isChosenSecretValid, toNativeRules } from "../../../acl/index.ts";
-import { badRequest, durationOf, unknownField, type ObjectSchema, type ApiRequest } from "../../../app/index.ts";
+import { badRequest, unknownField, type ObjectSchema, type ApiRequest } from "../../../app/index.ts";
 import { fromUtf8, isObject, repetitionIn } from "../../../base/index.ts";
 import {
   ACL_CAPABILITIES,
@@ -11,7 +11,7 @@ import {
 } from "../../../fsm/index.ts";
 import { readBytes } from "../../http/index.ts";
 import { fieldsOf } from "./body.ts";
-import { BOOTSTRAP_BODY, POLICY_BODY, RULE_BODY, TOKEN_BODY, TOKEN_CHANGE_BODY } from "./request-schemas.ts";
+import { BOOTSTRAP_BODY, POLICY_BODY, RULE_BODY } from "./request-schemas.ts";
 
 const BODY_BYTES_MAX = 512 * 1024;
 const NAME = /^[\w.-]+$/;
@@ -23,16 +23,13 @@ export interface PolicyBody {
   readonly consulRules: string | undefined;
 }
 
-export interface TokenBody {
-  readonly description: string;
-  readonly policies: readonly string[];
-  /** Undefined: never expires. */
-  readonly ttlMs: number | undefined;
-}
-
 /** Reads a body, and rejects duplicate fields. @throws ApiError that names the field */
-async function readStrictly(request: ApiRequest, schema: ObjectSchema): Promise<Readonly<Record<string, unknown>>> {
-  const bytes = await readBytes(request, BODY_BYTES_MAX);
+export async function readStrictly(
+  request: ApiRequest,
+  schema: ObjectSchema,
+  bytesMax = BODY_BYTES_MAX,
+): Promise<Readonly<Record<string, unknown>>> {
+  const bytes = await readBytes(request, bytesMax);
   const fields = fieldsOf(bytes, schema);
   const problem = repetitionIn(fromUtf8(bytes));
   if (problem !== undefined) throw badRequest("body", `must name each field once: ${problem}`);
@@ -42,10 +39,8 @@ async function readStrictly(request: ApiRequest, schema: ObjectSchema): Promise<
 /** @throws ApiError that names the field */
 export async function readPolicy(request: ApiRequest): Promise<PolicyBody> {
   const body = await readStrictly(request, POLICY_BODY);
-  const { rules: given, consul_rules: consulRules, name = "" } = body;
-  if (typeof name !== "string") throw badRequest("name", "must be text");
-  for (const field of ["create_index", "modify_index"])
-    if (!Number.isSafeInteger(body[field] ?? 0)) throw badRequest(field, "must be an integer");
+  const { rules: given, consul_rules: consulRules } = body;
+  checkEchoedFields(body, ["name"]);
   const description = descriptionOf(body);
   if (consulRules === undefined) return { description, rules: rulesOf(given), consulRules };
   if (typeof consulRules !== "string") throw badRequest("consul_rules", "must be text");
@@ -72,28 +67,11 @@ function translated(consulRules: string): readonly AclRule[] {
   }
 }
 
-/** @throws ApiError that names the field */
-export async function readToken(request: ApiRequest): Promise<TokenBody> {
-  const body = await readStrictly(request, TOKEN_BODY);
-  const ttlMs = durationOf("ttl", body["ttl"]);
-  if (ttlMs === 0) throw badRequest("ttl", "must be greater than 0; without it the token never expires");
-  return { description: descriptionOf(body), policies: policiesOf(body), ttlMs };
-}
-
-/** `policies` undefined: they stay unchanged. @throws ApiError that names the field */
-export async function readTokenChange(
-  request: ApiRequest,
-): Promise<Pick<TokenBody, "description"> & { readonly policies: readonly string[] | undefined }> {
-  const body = await readStrictly(request, TOKEN_CHANGE_BODY);
-  const keepsPolicies = body["policies"] === undefined && body["description"] !== undefined;
-  return { description: descriptionOf(body), policies: keepsPolicies ? undefined : policiesOf(body) };
-}
-
-function policiesOf({ policies }: Readonly<Record<string, unknown>>): readonly string[] {
-  if (!Array.isArray(policies) || policies.length > ACL_LIMITS.policiesMax) {
-    throw badRequest("policies", `must be a list of at most ${ACL_LIMITS.policiesMax} names`);
-  }
-  return [...new Set(policies.map((name: unknown) => checkAclName("policies", name)))];
+/** The fields that a response has, and that have no effect when it is sent back. @throws ApiError */
+export function checkEchoedFields(body: Readonly<Record<string, unknown>>, texts: readonly string[]): void {
+  for (const field of texts) if (typeof (body[field] ?? "") !== "string") throw badRequest(field, "must be text");
+  for (const field of ["create_index", "modify_index"])
+    if (!Number.isSafeInteger(body[field] ?? 0)) throw badRequest(field, "must be an integer");
 }
 
 /**
@@ -117,7 +95,7 @@ export function checkAclName(field: string, name: unknown): string {
   throw badRequest(field, `must be 1 to ${ACL_LIMITS.nameBytesMax} letters, digits, dots and dashes`);
 }
 
-function descriptionOf({ description = "" }: Readonly<Record<string, unknown>>): string {
+export function descriptionOf({ description = "" }: Readonly<Record<string, unknown>>): string {
   const isText = typeof description === "string" && description.isWellFormed();
   if (isText && Buffer.byteLength(description) <= ACL_LIMITS.descriptionBytesMax) return description;
   throw badRequest("description", `must be text of at most ${ACL_LIMITS.descriptionBytesMax} bytes`);

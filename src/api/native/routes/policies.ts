@@ -41,13 +41,13 @@ export function policyRoutes(router: Router): void {
     })
     .delete("/acl/policies/:name", deletePolicy, {
       needs: ACL_ADMIN,
-      summary: "Deletes a policy that no token uses",
+      summary: "Deletes a policy that no token or role uses",
       name: NAME,
       responses: {
         200: POLICY_CHANGED,
         ...WRITE_FAILURES,
         404: "the policy does not exist",
-        409: "a token uses it, it is built in, or ACLs are disabled",
+        409: "a token or role uses it, it is built in, or ACLs are disabled",
       },
     });
 }

@@ -1,18 +1,13 @@
-import { ApiError, badRequest, type Context } from "../../../app/index.ts";
-import {
-  ACL_CAPABILITIES,
-  isAllowed,
-  type AclNeed,
-  type AclQueries,
-  type AclResource,
-  type AclRule,
-} from "../../../fsm/index.ts";
+import { questionFor, type SourcedRule } from "../../../acl/index.ts";
+import { badRequest, type Context } from "../../../app/index.ts";
+import { ACL_CAPABILITIES, type AclNeed, type AclResource } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
-import { ACL_ADMIN, ANY_TOKEN } from "../permissions.ts";
+import { ANY_TOKEN } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { PERMISSIONS } from "../schemas/acl.ts";
+import { explainedDecision, identityAskedAbout, OTHER_ACCESSOR } from "./explain.ts";
 
 export function permissionsRoute(router: Router): void {
   router.get("/acl/may", tokenPermissions, {
@@ -21,7 +16,7 @@ export function permissionsRoute(router: Router): void {
     query: [
       parameter("resource", "string", "`kv` (the default), `service`, `health`, `session`, `cluster` or `acl`"),
       parameter("name", "string", "a key, or the name of a service"),
-      parameter("accessor", "string", "the accessor ID of another token; needs `acl:admin`"),
+      OTHER_ACCESSOR,
     ],
     responses: { 200: PERMISSIONS, 404: "the token does not exist" },
   });
@@ -32,17 +27,16 @@ interface Reason {
   readonly rule: string | null;
 }
 
-async function tokenPermissions(context: Context, { caller, respond }: Call, query: Query): Promise<Response> {
+async function tokenPermissions(context: Context, call: Call, query: Query): Promise<Response> {
+  const { caller, respond } = call;
   const given = query.raw("resource") ?? "kv";
   const resource = Object.keys(ACL_CAPABILITIES).find((one): one is AclResource => one === given);
   if (resource === undefined)
     throw badRequest("resource", `must be one of ${Object.keys(ACL_CAPABILITIES).join(", ")}: it is "${given}"`);
   if (caller.isOff) return respond.json({ enabled: false });
-  const accessor = query.raw("accessor") ?? caller.actor;
-  if (accessor !== caller.actor) await caller.demand(ACL_ADMIN());
+  const identity = await identityAskedAbout(context, call, query);
+  const { accessor } = identity;
   const { acl } = context.replica.fsm;
-  const identity = acl.identityOf(accessor);
-  if (identity === undefined) throw new ApiError("not_found", "There is no such token");
   const name = query.raw("name") ?? "";
   const isNamed = resource === "kv" || resource === "service";
   const { beginnings } = isNamed ? caller.tokenScopeOf(identity, resource) : { beginnings: [] };
@@ -51,9 +45,9 @@ async function tokenPermissions(context: Context, { caller, respond }: Call, que
     if (capability === "deny") return [];
     const needOn = (exact: string): AclNeed => ({ resource, capability, scope: { exact } });
     const isPermitted = (exact: string): boolean => caller.allows(identity, needOn(exact));
-    const allowed = isPermitted(name);
+    const { isAllowed: allowed, explanation } = explainedDecision(context, call, identity, questionFor(needOn(name)));
     const below = allowed ? [] : longer.filter(isPermitted);
-    const reason = reasonOf(acl, identity.policies, needOn(name), allowed);
+    const reason = reasonOf(resource, explanation?.deciding);
     return [[capability, { allowed, ...reason, ...(below.length === 0 ? {} : { below }) }] as const];
   });
   return respond.json({
@@ -63,18 +57,12 @@ async function tokenPermissions(context: Context, { caller, respond }: Call, que
   });
 }
 
-/** The rule that decides: the first one that allows the request, or the one that denies it. */
-function reasonOf(acl: AclQueries, policies: readonly string[], need: AclNeed, isGranted: boolean): Reason {
-  const everything: AclRule = {
-    resource: need.resource,
-    match: { kind: "prefix", pattern: "" },
-    capabilities: [need.capability],
-  };
-  for (const policy of policies) {
-    for (const rule of acl.rulesOf([policy])) {
-      const decides = isGranted ? isAllowed([rule], need) : !isAllowed([everything, rule], need);
-      if (decides) return { policy, rule: `${rule.resource} ${rule.match.kind} ${JSON.stringify(rule.match.pattern)}` };
-    }
-  }
-  return { policy: null, rule: null };
+/** A rule in Consul's format is shown in native terms, as a policy's `rules` are. */
+function reasonOf(resource: AclResource, deciding: SourcedRule | undefined): Reason {
+  if (deciding?.source.kind !== "policy") return { policy: null, rule: null };
+  const { language, rule, source } = deciding;
+  const isExact = language === "consul" && !rule.isPrefix && rule.resource !== "acl" && rule.resource !== "operator";
+  const { kind, pattern } =
+    language === "native" ? rule.match : { kind: isExact ? "exact" : "prefix", pattern: rule.name };
+  return { policy: source.name, rule: `${resource} ${kind} ${JSON.stringify(pattern)}` };
 }

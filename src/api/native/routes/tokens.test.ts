@@ -25,7 +25,7 @@ test("a consistent read of tokens waits for the leader's state, so that an updat
   });
   const list = async (query: string): Promise<unknown> =>
     (await listTokens(context, callOf(""), new Query(new URL(`http://localhost/${query}`)))).json();
-  expect(await list("")).toEqual({ tokens: [] });
+  expect(await list("")).toEqual({ tokens: [], total: 0 });
   const response = await getToken(context, callOf("a"), new Query(new URL("http://localhost/?consistent")));
   expect(await response.json()).toMatchObject({ accessor_id: "a" });
   expect(await list("?consistent")).toMatchObject({ tokens: [{ accessor_id: "a" }] });

@@ -1,29 +1,35 @@
+import { grantsOfToken, NO_GRANTS } from "../../../acl/index.ts";
 import {
   ApiError,
   hashSecret,
   hasInitialToken,
   settledBootstrapIndex,
+  tokenChanges,
   write,
   writeFailure,
+  type AclEditView,
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
-import { ANONYMOUS, MANAGEMENT_POLICY, type AclTokenRow } from "../../../fsm/index.ts";
+import { ANONYMOUS, MANAGEMENT_POLICY } from "../../../fsm/index.ts";
 import { ACLS_DISABLED, changeAcl, changeAclFromState, failureOf, requireEnabled } from "../acl-writes.ts";
-import { checkAclName, readBootstrapSecret, readToken, readTokenChange } from "../bodies/acl-body.ts";
-import { BOOTSTRAP_BODY, jsonBody, TOKEN_BODY, TOKEN_CHANGE_BODY } from "../bodies/request-schemas.ts";
+import { checkAclName, readBootstrapSecret } from "../bodies/acl-body.ts";
+import { TOKEN_BODY, TOKEN_CHANGE_BODY } from "../bodies/grant-schemas.ts";
+import { readToken, readTokenChange } from "../bodies/grants-body.ts";
+import { BOOTSTRAP_BODY, jsonBody } from "../bodies/request-schemas.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { listResponse } from "../lists.ts";
 import { NON_BLOCKING_READ } from "../parameters.ts";
 import { ACL_ADMIN, ANY_TOKEN } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
-import type { Responder } from "../respond.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { ANONYMOUS_TOKEN, BOOTSTRAP_TOKEN, TOKEN, TOKEN_CHANGED, TOKEN_CREATED, TOKEN_LIST } from "../schemas/acl.ts";
 import { anyOf } from "../schemas/schema.ts";
+import { fieldsOfPlainToken, tokenFields } from "../token-fields.ts";
+import { TOKEN_FILTERS, tokenListOf } from "../token-list.ts";
 
 const ACCESSOR = "the accessor ID of the token, not its secret";
 const NO_TOKEN = "the token does not exist";
@@ -44,12 +50,12 @@ export function tokenRoutes(router: Router): void {
     .get("/acl/tokens", listTokens, {
       needs: ACL_ADMIN,
       summary: "Lists tokens, without their secrets",
-      query: NON_BLOCKING_READ,
+      query: [...TOKEN_FILTERS, ...NON_BLOCKING_READ],
       responses: { 200: TOKEN_LIST, 409: ACLS_DISABLED },
     })
     .post("/acl/tokens", createToken, {
       needs: ACL_ADMIN,
-      summary: "Creates a token",
+      summary: "Creates a token. The body needs at least one of the lists, which may be empty",
       body: jsonBody(TOKEN_BODY),
       responses: { 200: TOKEN_CREATED, ...WRITE_FAILURES, 409: ACLS_DISABLED },
     })
@@ -72,7 +78,8 @@ export function tokenRoutes(router: Router): void {
     })
     .put("/acl/tokens/:id", updateToken, {
       needs: ACL_ADMIN,
-      summary: "Updates a token's policies or description",
+      summary:
+        "Replaces the fields of a token that the body has. A body with only `policies` also clears the description",
       name: ACCESSOR,
       body: jsonBody(TOKEN_CHANGE_BODY),
       responses: { 200: TOKEN_CHANGED, ...WRITE_FAILURES, 404: NO_TOKEN, 409: ACLS_DISABLED },
@@ -149,33 +156,38 @@ function clearReset({ aclReset, logger }: ServerContext): void {
 
 export async function listTokens(context: Context, call: Call, query: Query): Promise<Response> {
   requireEnabled(context);
+  const fieldsOf = tokenListOf(query);
   await prepareRead(context, call, query);
   const { acl } = context.replica.fsm;
-  return listResponse(context, call, {
-    scopes: [{ all: "acl" }],
-    fields: () => [
-      ["tokens", Iterator.from(acl.moment().tokens()).map(([accessor, row]) => tokenFields(accessor, row))],
-    ],
-  });
+  return listResponse(context, call, { scopes: [{ all: "acl" }], fields: () => fieldsOf(acl.moment()) });
 }
 
 /** Only this response contains the secret. */
 async function createToken(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
-  const { description, policies, ttlMs } = await readToken(request);
+  const { description, grants: given, ttlMs } = await readToken(request, context.datacenter);
+  const grants = { ...NO_GRANTS, roles: [], ...given };
   const { accessor, secret, secretHash } = newCredentials();
   const expiresAt = ttlMs === undefined ? 0 : context.clock.wall() + ttlMs;
-  const command = { accessor, secretHash, description, policies, expiresAt } as const;
-  const modifyIndex = await changeAcl(context, call, { kind: "acl-token-create", ...command });
-  const row = { ...command, createIndex: modifyIndex, modifyIndex };
-  return respond.json({ ...tokenFields(accessor, row), secret });
+  const modifyIndex = await changeAclFromState(context, call, (look) =>
+    tokenChanges(context, look, {
+      accessor,
+      description,
+      ...grants,
+      roles: roleIdsOf(look, grants.roles),
+      created: { secretHash, expiresAt },
+    }),
+  );
+  // Not from the state: this server may not have applied the write yet.
+  const row = { description, expiresAt, createIndex: modifyIndex, modifyIndex };
+  return respond.json({ ...fieldsOfPlainToken(accessor, row, grants), secret });
 }
 
 export async function getToken(context: Context, call: Call, query: Query): Promise<Response> {
   requireEnabled(context);
   await prepareRead(context, call, query);
-  return tokenResponse(context, call.respond, nameOf(call));
+  return call.respond.json(tokenFields(context.replica.fsm.acl, nameOf(call)));
 }
 
 /** The caller's own token. */
@@ -184,21 +196,24 @@ async function ownToken(context: Context, call: Call, query: Query): Promise<Res
   requireEnabled(context);
   await prepareRead(context, call, query);
   if (caller.actor === ANONYMOUS) return respond.json({ accessor_id: ANONYMOUS, policies: [] });
-  return tokenResponse(context, respond, caller.actor);
+  return respond.json(tokenFields(context.replica.fsm.acl, caller.actor));
 }
 
 async function updateToken(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   const accessor = nameOf(call);
-  const { description, policies } = await readTokenChange(request);
-  const change = { kind: "acl-token-update", accessor, description } as const;
-  const modifyIndex =
-    policies === undefined
-      ? await changeAclFromState(context, call, (state) => [
-          { ...change, policies: state.token(accessor)?.policies ?? [] },
-        ])
-      : await changeAcl(context, call, { ...change, policies });
+  const { description, grants } = await readTokenChange(request, context.datacenter);
+  const modifyIndex = await changeAclFromState(context, call, (look) => {
+    const before = grantsOfToken(look, accessor);
+    return tokenChanges(context, look, {
+      accessor,
+      description: description ?? look.token(accessor)?.description ?? "",
+      ...before,
+      ...grants,
+      roles: grants.roles === undefined ? before.roles : roleIdsOf(look, grants.roles),
+    });
+  });
   return respond.json({ message: "Updated", accessor_id: accessor, modify_index: modifyIndex });
 }
 
@@ -220,21 +235,13 @@ function newCredentials(given?: string): {
   return { accessor: crypto.randomUUID(), secret, secretHash: hashSecret(secret) };
 }
 
-function tokenResponse({ replica }: Context, respond: Responder, accessor: string): Response {
-  const row = replica.fsm.acl.token(accessor);
-  if (row === undefined) throw new ApiError("not_found", "There is no such token");
-  return respond.json(tokenFields(accessor, row));
-}
-
-function tokenFields(accessor: string, row: AclTokenRow): Readonly<Record<string, unknown>> {
-  return {
-    accessor_id: accessor,
-    description: row.description,
-    policies: row.policies,
-    expires_at: row.expiresAt === 0 ? null : new Date(row.expiresAt).toISOString(),
-    create_index: row.createIndex,
-    modify_index: row.modifyIndex,
-  };
+/** @throws ApiError */
+function roleIdsOf(look: AclEditView, names: readonly string[]): readonly string[] {
+  return names.map((name) => {
+    const role = look.roleNamed(name);
+    if (role !== undefined) return role.id;
+    throw new ApiError("bad_request", `There is no role ${name}: create it first`, { fields: { field: "roles" } });
+  });
 }
 
 function nameOf({ rawName }: Call): string {

@@ -15,27 +15,59 @@ import {
   time,
 } from "./schema.ts";
 
-const ACCESSOR_ID = string("the public ID of the token");
+export const ACCESSOR_ID = string("the public ID of the token");
 const SECRET = string("the secret; no later response contains it");
 const POLICIES = array(STRING, "the names of its policies");
-const DESCRIPTION = string("its description");
+export const DESCRIPTION = string("its description");
 const POLICY_NAME = string("the name of the policy");
 
-const INDEX_FIELDS = {
+export const INDEX_FIELDS = {
   create_index: integer("the index of the write that created it"),
   modify_index: integer("the index of its last change"),
 };
 
+const DATACENTERS = array(STRING, "where it counts; empty: everywhere");
+
+export const GRANT_FIELDS = {
+  policies: POLICIES,
+  service_identities: array(
+    model("ServiceIdentity", "may register a service", { name: string("the service"), datacenters: DATACENTERS }),
+    "its service identities",
+  ),
+  node_identities: array(
+    model("NodeIdentity", "may register a node", { name: string("the node"), datacenter: string("where it counts") }),
+    "its node identities",
+  ),
+  templated_policies: array(
+    model("TemplatedPolicy", "a policy from a template", {
+      template: string("the name of the template"),
+      name: string("the service, node or key prefix; empty if the template takes none"),
+      datacenters: DATACENTERS,
+    }),
+    "its templated policies",
+  ),
+};
+
+export const ROLE_NAMES = array(STRING, "the names of its roles");
+
 const TOKEN_FIELDS = {
   accessor_id: ACCESSOR_ID,
   description: DESCRIPTION,
-  policies: POLICIES,
+  ...GRANT_FIELDS,
+  roles: ROLE_NAMES,
+  auth_method: nullable(string("the auth method of its login; null: no login created it")),
+  subject: nullable(string("the person or workload that logged in")),
+  node: nullable(string("the client agent that forwarded the login; the token is deleted with that node")),
+  created_at: nullable(time("the time of the login")),
   expires_at: nullable(time("when it expires; null: never")),
   ...INDEX_FIELDS,
 };
 
 export const TOKEN = model("Token", "an ACL token, without its secret", TOKEN_FIELDS);
-export const TOKEN_LIST = model("TokenList", "the tokens", { tokens: array(TOKEN, "all tokens") });
+export const TOKEN_LIST = model("TokenList", "the tokens", {
+  tokens: array(TOKEN, "the tokens that match, by accessor ID"),
+  total: integer("their number, without `limit`"),
+});
 export const TOKEN_CREATED = model("TokenCreated", "the new token", { ...TOKEN_FIELDS, secret: SECRET });
 
 export const BOOTSTRAP_TOKEN = model("BootstrapToken", "the bootstrap token", {
@@ -86,7 +118,9 @@ export const PERMISSIONS = model("Permissions", "the permissions of the token", 
   "may?": map(
     object("the decision for one capability", {
       allowed: boolean("the token has it"),
-      policy: nullable(string("the policy that decides; null: no rule matches")),
+      policy: nullable(
+        string("the policy that decides; null: none does, or the caller may not read the role that has it"),
+      ),
       rule: nullable(string("the rule that decides")),
       "below?": array(STRING, "if denied: longer names with this prefix for which it is allowed"),
     }),
