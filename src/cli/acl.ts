@@ -1,11 +1,11 @@
-import { isObject } from "../base/index.ts";
-import { looksLikeHcl, looksLikeJson, parseYaml } from "../config/index.ts";
+import { formatDuration } from "../base/index.ts";
+import { identityFields, identityTexts } from "./acl-grants.ts";
+import { listPath, nameOfInput, readDocument } from "./acl-input.ts";
 import { Client, failure } from "./agent-api/client.ts";
 import { toFields, toRecord } from "./agent-api/json-record.ts";
 import { NoResponse } from "./agent-api/unreachable.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
-import { parseJson, readText } from "./input.ts";
 import { say } from "./terminal/messages.ts";
 import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
 
@@ -44,16 +44,50 @@ export async function tokenCreate(args: ParsedArgs): Promise<number> {
   const description = args.one("description");
   const body = {
     policies: args.all("policy"),
+    ...grantFields(args),
     ...(ttl === undefined ? {} : { ttl }),
     ...(description === undefined ? {} : { description }),
   };
   return showSecret(args, await send(args, "POST", "/acl/tokens", body));
 }
 
+/** Only those that are given, as older servers reject these fields. */
+function grantFields(args: ParsedArgs): Body {
+  if (args.has("no-roles") && args.has("role")) throw new UsageError("Use either --role or --no-roles");
+  return { ...(args.has("role") || args.has("no-roles") ? { roles: args.all("role") } : {}), ...identityFields(args) };
+}
+
+/** The columns after the first four appear only if a token has something in them. */
 export async function tokenList(args: ParsedArgs): Promise<number> {
-  const body = await send(args, "GET", "/acl/tokens");
-  const rows = rowsOf(body["tokens"], ["accessor_id", "description", "policies", "expires_at"]);
-  return printResult(args, body, { text: table(["ACCESSOR", "DESCRIPTION", "POLICIES", "EXPIRES"], rows) });
+  const body = await send(args, "GET", listPath("/acl/tokens", args, { role: "role", method: "auth_method" }));
+  const tokens = (Array.isArray(body["tokens"]) ? body["tokens"].map(toFields) : []).map((token): Body => ({
+    ...token,
+    identities: identityTexts(token),
+    age: ageOfLogin(token),
+  }));
+  const more = Object.entries({
+    ROLES: "roles",
+    IDENTITIES: "identities",
+    METHOD: "auth_method",
+    SUBJECT: "subject",
+    AGE: "age",
+  }).filter(([, field]) => tokens.some((token) => [token[field] ?? []].flat().length > 0));
+  const columns = {
+    ACCESSOR: "accessor_id",
+    DESCRIPTION: "description",
+    POLICIES: "policies",
+    EXPIRES: "expires_at",
+    ...Object.fromEntries(more),
+  };
+  return printResult(args, body, { text: table(Object.keys(columns), rowsOf(tokens, Object.values(columns))) });
+}
+
+/** In its largest unit. */
+function ageOfLogin({ auth_method: method, created_at: createdAt }: Body): string | undefined {
+  if (typeof method !== "string" || typeof createdAt !== "string") return undefined;
+  const ageMs = Math.max(1000, Date.now() - Date.parse(createdAt));
+  const unitMs = [86_400_000, 3_600_000, 60_000].find((one) => ageMs >= one) ?? 1000;
+  return formatDuration(ageMs - (ageMs % unitMs), "d");
 }
 
 export async function tokenGet(args: ParsedArgs): Promise<number> {
@@ -61,7 +95,7 @@ export async function tokenGet(args: ParsedArgs): Promise<number> {
   return printResult(args, body, { text: fieldTable(body) });
 }
 
-/** Updates a token. Without --description, the given policies replace the current ones, even if there are none. */
+/** Updates a token. Without any other flag, the given policies replace the current ones, even if there are none. */
 export async function tokenUpdate(args: ParsedArgs): Promise<number> {
   const path = `/acl/tokens/${encodeURIComponent(args.positionals[0] ?? "")}`;
   if (args.has("no-policies") && args.has("policy")) throw new UsageError("Use either --policy or --no-policies");
@@ -69,6 +103,9 @@ export async function tokenUpdate(args: ParsedArgs): Promise<number> {
     throw new UsageError("--policy needs a name: --no-policies removes all policies");
   const [policies, description] = [args.has("no-policies") ? [] : args.flags.get("policy"), args.one("description")];
   const client = new Client(args);
+  const grants = grantFields(args);
+  if (Object.keys(grants).length > 0)
+    return printConfirmation(args, await client.json("PUT", path, { policies, description, ...grants }));
   if (description !== undefined) {
     // Only the server knows the token's policies when the update is applied. A 0.2.0 server requires them in the
     // request.
@@ -160,22 +197,12 @@ function keyword(written: string): string {
 
 /** The request body for a policy in JSON or YAML. What `policy get` adds is left out, as older servers reject it. */
 function readPolicy(file: string): Body {
-  const [written, name] = [readText(file), file === "-" ? "standard input" : file];
-  const isJson = looksLikeJson(written);
-  const content = isJson ? parseJson(written, name) : looksLikeHcl(written) ? undefined : policyInYaml(written, name);
-  if (isObject(content) && "rules" in content)
+  const content = readDocument(file);
+  if (content !== undefined && "rules" in content)
     return Object.fromEntries(Object.entries(content).filter(([field]) => !PRINTED_FIELDS.has(field)));
   throw new CommandFailed(
-    `${name} must be JSON or YAML with "rules". For rules in Consul's format, run consul acl policy create -name NAME -rules @FILE`,
+    `${nameOfInput(file)} must be JSON or YAML with "rules". For rules in Consul's format, run consul acl policy create -name NAME -rules @FILE`,
   );
 }
 
 const PRINTED_FIELDS: ReadonlySet<string> = new Set(["name", "create_index", "modify_index"]);
-
-function policyInYaml(written: string, name: string): unknown {
-  const parsed = parseYaml(written, true);
-  // A misread pattern would be stored, and match other names than its author meant.
-  const problem = parsed.ok ? parsed.value.suspicion() : parsed.error;
-  if (parsed.ok && problem === undefined) return parsed.value.value;
-  throw new CommandFailed(`Error parsing ${name}: ${problem}`);
-}

@@ -42,7 +42,11 @@ export const GROUPS: ReadonlyMap<string, string> = new Map([
   ["machine", "Manage client agents and node maintenance"],
   ["snapshot", "Save, inspect and restore backups"],
   ["backup", "Check, restore and prune continuous backups"],
-  ["acl", "Manage ACL tokens and policies"],
+  ["acl", "Manage ACL tokens, policies, roles and auth methods"],
   ["acl token", "Manage ACL tokens"],
   ["acl policy", "Manage ACL policies, which grant permissions to tokens"],
+  ["acl role", "Manage roles, which are named sets of policies and identities"],
+  ["acl templated-policy", "Show the built-in templates of policies"],
+  ["acl auth-method", "Manage auth methods, with which people and workloads log in"],
+  ["acl binding-rule", "Manage binding rules, which give a login its permissions"],
 ]);

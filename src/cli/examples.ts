@@ -146,6 +146,33 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "acl policy list": { lines: ["konsul acl policy list"] },
   "acl policy get": { lines: ["konsul acl policy get web"] },
   "acl policy delete": { lines: ["konsul acl policy delete web"] },
+  "acl role set": {
+    lines: ["konsul acl role set deploy --policy app --service-identity web --templated-policy konsul/key-prefix:web"],
+  },
+  "acl role list": { lines: ["konsul acl role list --policy app"] },
+  "acl role get": { lines: ["konsul acl role get deploy"] },
+  "acl role delete": { lines: ["konsul acl role delete deploy"] },
+  "acl templated-policy list": { lines: ["konsul acl templated-policy list"] },
+  "acl templated-policy get": { lines: ["konsul acl templated-policy get builtin/service web"] },
+  "acl auth-method set": {
+    lines: ["konsul acl auth-method set staging --type jwt --config ci.yaml --max-token-ttl 1h"],
+  },
+  "acl auth-method list": { lines: ["konsul acl auth-method list"] },
+  "acl auth-method get": { lines: ["konsul acl auth-method get staging"] },
+  "acl auth-method dry-run": { lines: [`echo '{"job": "deploy"}' | konsul acl auth-method dry-run ci --claims -`] },
+  "acl auth-method delete": { lines: ["konsul acl auth-method delete staging"] },
+  "acl binding-rule create": {
+    lines: [
+      "RULE=$(konsul acl binding-rule create --method ci --selector 'value.job == web' --bind-type service --bind-name '${value.job}')",
+    ],
+  },
+  "acl binding-rule list": { lines: ["konsul acl binding-rule list --method ci"] },
+  "acl binding-rule get": { lines: ["konsul acl binding-rule get $RULE"] },
+  "acl binding-rule update": { lines: ["konsul acl binding-rule update $RULE --selector 'value.job == shop'"] },
+  "acl binding-rule delete": { lines: ["konsul acl binding-rule delete $RULE"] },
+  "acl explain": {
+    lines: ["konsul acl explain kv:write app/port", "konsul acl explain key:read app/ --prefix --json"],
+  },
   init: {
     lines: [
       "konsul init --servers 10.0.1.10,10.0.1.11,10.0.1.12 --load-balancer konsul.example.com --out prod",

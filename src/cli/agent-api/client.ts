@@ -1,3 +1,4 @@
+import { shellWord } from "../../base/index.ts";
 import {
   ConnectionError,
   errorOf,
@@ -148,7 +149,15 @@ export function toCommandError(cause: unknown, method = "GET"): unknown {
   if (code === "invalid_response") return new CommandFailed(message);
   const wanted = code === "permission_denied" ? "a token that has the permission," : "a token";
   const hint = status === 401 || status === 403 ? `. Pass ${wanted} with --token or KONSUL_TOKEN` : "";
-  return new CommandFailed(`${message} (${code})${hint}`);
+  return new CommandFailed(`${message} (${code})${hint}${code === "permission_denied" ? explainHint(details) : ""}`);
+}
+
+/** Only for a key or a service: there the cause is often not a missing rule, but one that overrides it. */
+function explainHint({ missing, missing_name: name, missing_prefix: prefix }: Body): string {
+  const asked = name ?? prefix;
+  if (typeof missing !== "string" || typeof asked !== "string") return "";
+  const words = [missing, ...(name === undefined ? ["--prefix"] : []), ...(asked.startsWith("-") ? ["--"] : []), asked];
+  return `. To see why it is denied, run konsul acl explain ${words.map(shellWord).join(" ")}`;
 }
 
 /** The items of a generator of `src/client`, with its errors converted by `toCommandError`. */
