@@ -22,7 +22,8 @@ const RESULTS: Partial<Record<ErrorCode, string>> = {
   not_found: "unknown_method",
 };
 
-const PROVIDER_QUEUE = { runningMax: 32, waitingMax: 1000, waitMsMax: 10_000 };
+/** Of one method. The runtime runs 256 requests at once, for the whole process, so a provider that hangs must hold few. */
+const PROVIDER_QUEUE = { runningMax: 16, waitingMax: 1000, waitMsMax: 10_000 };
 /** An invalid token keeps its place so long. That paces a flood, and locks out no client that shares its address. */
 const REJECTED_MS = 200;
 

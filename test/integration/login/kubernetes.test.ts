@@ -90,15 +90,15 @@ test("a flood is paced, and another client's login passes its queue", async () =
   const { api, server } = await setUp();
   const release = Promise.withResolvers<undefined>();
   api.intercept = async () => release.promise;
-  const flood = Array.from({ length: 1033 }, async () => outcomeOf(server.login(FORGED, { address: "flooder" })));
+  const flood = Array.from({ length: 1017 }, async () => outcomeOf(server.login(FORGED, { address: "flooder" })));
   expect(await flood.at(-1)).toStartWith("rate_limited: Too many logins are waiting");
-  await until("32 reviews are in progress", () => api.reviewed.length === 32);
+  await until("16 reviews are in progress", () => api.reviewed.length === 16);
   const valid = outcomeOf(server.login(WEB));
   release.resolve(undefined);
   expect(await valid).toBe("ok");
   const outcomes = await Promise.all(flood);
-  // Each of the 32 places serves five rejected tokens a second, and nobody waits longer than 10 s.
-  expect(api.reviewed.length).toBeLessThanOrEqual(1 + 32 * (1 + server.clock.now() / 200));
+  // Each of the 16 places serves five rejected tokens a second, and nobody waits longer than 10 s.
+  expect(api.reviewed.length).toBeLessThanOrEqual(1 + 16 * (1 + server.clock.now() / 200));
   expect(new Set(outcomes.map((outcome) => outcome.split(":")[0]))).toEqual(
     new Set(["unauthenticated", "rate_limited"]),
   );
