@@ -121,7 +121,7 @@ async function complete(response: Response): Promise<Response> {
 /** The runtime's own messages have the whole URL, and advice for programmers. */
 function whyFailed(cause: unknown): string {
   if (!(cause instanceof Error && "code" in cause)) return reasonOf(cause);
-  if (cause.code === "ConnectionRefused" || cause.code === "FailedToOpenSocket") return "it accepts no connection";
+  if (cause.code === "EPROTO") return "the TLS handshake failed: it may have no TLS on this port";
   const reason = reasonOf(cause);
   if (reason !== cause.message) return reason;
   const code = String(cause.code);
