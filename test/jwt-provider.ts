@@ -50,7 +50,8 @@ export function signJwt({ alg, kid, privateKey }: SigningKey, claims: unknown, h
 
 /** Serves on 127.0.0.1; with `tls`, with a certificate of a private CA for that address and `localhost`. */
 export async function serveLocally(handle: Handler, { tls = false } = {}) {
-  const ca = tls ? await make("Test CA", undefined) : undefined;
+  // These certificates have no key identifiers, so two CAs in one bundle need different names.
+  const ca = tls ? await make(`CA ${crypto.randomUUID()}`, undefined) : undefined;
   const names = [
     { type: "ip", value: "127.0.0.1" },
     { type: "dns", value: "localhost" },
