@@ -15,12 +15,17 @@ export const ACCOUNTS = {
   guest: { email: "guest@example.com", preferred_username: "guest", groups: [] },
 };
 
+/** Shared by all providers, as a new one takes long. */
+const KEY = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ format: "jwk" });
+
 export interface ProviderOptions {
   /** Default: the command line's. The web UI's is ORIGIN/ui/oidc/callback. */
   redirectUris?: string[];
   hasDeviceFlow?: boolean;
   /** A client without a secret. */
   isPublicClient?: boolean;
+  /** Rejects a client secret in the body of a request. */
+  needsBasicAuthentication?: boolean;
   accounts?: Record<string, Record<string, unknown>>;
 }
 
@@ -75,8 +80,8 @@ export async function startProvider(options: ProviderOptions = {}) {
   return running;
 }
 
-function configurationOf({ redirectUris, hasDeviceFlow = true, isPublicClient, accounts = ACCOUNTS }: ProviderOptions) {
-  const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ format: "jwk" });
+function configurationOf(options: ProviderOptions) {
+  const { redirectUris, hasDeviceFlow = true, isPublicClient, needsBasicAuthentication, accounts = ACCOUNTS } = options;
   const client = {
     client_id: CLIENT_ID,
     ...(isPublicClient ? { token_endpoint_auth_method: "none" } : { client_secret: CLIENT_SECRET }),
@@ -86,7 +91,8 @@ function configurationOf({ redirectUris, hasDeviceFlow = true, isPublicClient, a
   const lifetimes = ["AccessToken", "AuthorizationCode", "DeviceCode", "Grant", "IdToken", "Interaction", "Session"];
   return {
     clients: [client],
-    jwks: { keys: [{ ...key, kid: randomUUID(), use: "sig" }] },
+    ...(needsBasicAuthentication ? { clientAuthMethods: ["client_secret_basic"] } : {}),
+    jwks: { keys: [{ ...KEY, kid: randomUUID(), use: "sig" }] },
     cookies: { keys: [randomUUID()] },
     claims: { openid: ["sub"], email: ["email"], profile: ["preferred_username"], groups: ["groups"] },
     features: { deviceFlow: { enabled: hasDeviceFlow } },

@@ -111,6 +111,7 @@ export {
 } from "./login/config-fields.ts";
 export type { AuthMethodInput, BindingRuleInput, DryRun, IssuedToken, RuleResult } from "./login/index.ts";
 export { BIND_TYPES, loadLogin, LOGIN_TOKENS_MAX } from "./login/load.ts";
+export { loadOidc, signInMethods } from "./login/oidc/load.ts";
 export { bindingRuleWarning } from "./login/rule-warning.ts";
 export { describeChange, permissionToSee, withoutLoginTokens } from "./past/change-description.ts";
 export { entriesNewestFirst } from "./past/entries-newest-first.ts";

@@ -43,6 +43,8 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
     "binding_rules",
     "id",
     "allowed",
+    "auth_url",
+    "device_code",
   ],
   security: ["findings"],
   debug: ["runtime"],

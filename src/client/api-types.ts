@@ -218,6 +218,12 @@ export interface AuthMethodStored {
   readonly modify_index: number;
 }
 
+/** The login has started. */
+export interface AuthUrl {
+  /** The provider's page for the browser; valid for 10 minutes. */
+  readonly auth_url: string;
+}
+
 /** Autopilot's configuration. */
 export interface AutopilotConfiguration {
   /** Removes dead servers. */
@@ -780,6 +786,28 @@ export interface Deregistered {
   readonly count: number;
   /** The Raft index of this write. */
   readonly modify_index: number;
+}
+
+/** The login has started. */
+export interface DeviceAuthorization {
+  /** For polling; keep it secret. */
+  readonly device_code: string;
+  /** What the person enters at the provider. */
+  readonly user_code: string;
+  /** Where the person enters it. */
+  readonly verification_uri: string;
+  /** The same page with the code filled in. */
+  readonly verification_uri_complete?: string;
+  /** The time between two polls. */
+  readonly interval_ms: number;
+  /** How long the codes are valid. */
+  readonly expires_in_ms: number;
+}
+
+/** The person has not confirmed the code yet. */
+export interface DevicePending {
+  /** `slow_down`: add 5 s to the interval. */
+  readonly status: "pending" | "slow_down";
 }
 
 /** The last event of a stream. */
@@ -2371,6 +2399,17 @@ export interface SetResult {
   readonly key: string;
   /** The Raft index of this write. */
   readonly modify_index: number;
+}
+
+/** The auth methods of type oidc. */
+export interface SignInMethods {
+  /** Empty while ACLs are disabled. */
+  readonly auth_methods: ReadonlyArray<{
+    /** Its name. */
+    readonly name: string;
+    /** Its name for people; may be empty. */
+    readonly display_name: string;
+  }>;
 }
 
 /** The cluster misses no voter any more. */

@@ -111,8 +111,11 @@ test("the native and Consul routes that only read, although they have a body", (
   const reads = routesWith(({ effect }, method) => effect === "read" && method !== "GET");
   expect([...reads].filter((route) => !route.includes(" /v3/"))).toEqual([
     "POST /acl/login/dry-run",
+    "POST /acl/oidc/auth-url",
+    "POST /acl/oidc/device",
     "POST /acl/preview",
     "POST /v1/acl/templated-policy/preview/{name}",
+    "POST /v1/acl/oidc/auth-url",
   ]);
 });
 

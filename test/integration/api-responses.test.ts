@@ -12,6 +12,8 @@ import {
 } from "../api/agent.ts";
 import { checkResponse, formsOf, validated } from "../api/check-response.ts";
 import { addLoginMethod } from "../api/login-method.ts";
+import { addMethod, addRoles, authUrl, finishLogin, type Admin } from "../api/sso.ts";
+import { startProvider } from "../oidc-provider.ts";
 import { until } from "../until.ts";
 
 afterAll(stopAgents);
@@ -35,6 +37,7 @@ test("every form of every operation's successful response is seen, and matches i
   await useKeys(send);
   await useServices(send, at(machine));
   await useAcls(send, leader);
+  await useSingleSignOn(send, { agent: leader, token });
   await watch(send, leader);
   for (const path of READS) await send(`GET ${path}`);
   await send("PUT /cluster/autopilot", { min_quorum: 3 });
@@ -173,6 +176,17 @@ async function useLogins(send: Send, agent: TestAgent) {
   await agent.call("POST /acl/logout", undefined, { "x-konsul-token": (await send("POST /acl/login", login)).secret });
   await send(`DELETE ${path}`);
   await send(`DELETE /acl/auth-methods/${login.auth_method}`);
+}
+
+async function useSingleSignOn(send: Send, admin: Admin) {
+  const provider = await startProvider();
+  await addRoles(admin);
+  await addMethod(admin, "company", provider);
+  await send("GET /acl/oidc/methods");
+  await finishLogin(admin.agent, "company", await provider.signIn(await authUrl(admin.agent, "company"), "operator"));
+  const started = await send("POST /acl/oidc/device", { auth_method: "company" });
+  await provider.confirmDevice(started.verification_uri_complete, "operator");
+  await send("POST /acl/oidc/device/token", { auth_method: "company", device_code: started.device_code });
 }
 
 /** A watch ends, so that its body is complete, when its token is deleted. */

@@ -18,6 +18,7 @@ import { loginRoutes } from "./routes/login.ts";
 import { machineRoutes } from "./routes/machines.ts";
 import { maintenanceRoute } from "./routes/maintenance.ts";
 import { membershipRoutes } from "./routes/membership.ts";
+import { oidcRoutes } from "./routes/oidc.ts";
 import { policyRoutes } from "./routes/policies.ts";
 import { policyPreviewRoute } from "./routes/policy-preview.ts";
 import { roleRoutes } from "./routes/roles.ts";
@@ -56,6 +57,7 @@ export function addRoutes(router: Router, { isMetricsPublic }: { readonly isMetr
   authMethodRoutes(router);
   bindingRuleRoutes(router);
   loginRoutes(router);
+  oidcRoutes(router);
   explainRoute(router);
   permissionsRoute(router);
   policyPreviewRoute(router);

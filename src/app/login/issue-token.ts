@@ -136,10 +136,13 @@ async function writeOrFindOut(
 /** False: the binding rules have changed, or a role or policy is gone. @throws ApiError */
 function isCreated(method: AuthMethod, result: AclResult): boolean {
   if (result.kind === "acl-too-many") throw tooManyTokens(method);
-  if (result.kind === "acl-exists")
-    throw new ApiError("conflict", "This login was already completed: log in again", { fields: { reason: "used" } });
+  if (result.kind === "acl-exists") throw alreadyCompleted();
   if (result.kind !== "acl-changed" && result.kind !== "acl-moved") throw unexpectedResult(result);
   return result.kind === "acl-changed";
+}
+
+export function alreadyCompleted(): ApiError {
+  return new ApiError("conflict", "This login was already completed: log in again", { fields: { reason: "used" } });
 }
 
 function tooManyTokens({ name }: AuthMethod): ApiError {

@@ -37,8 +37,13 @@ function decode(text: string): Jwt | undefined {
 }
 
 function objectIn(part: string): Claims | undefined {
+  return parseClaims(Buffer.from(part, "base64url"));
+}
+
+/** Undefined: the bytes are not a JSON object. */
+export function parseClaims(bytes: Uint8Array): Claims | undefined {
   try {
-    const text = new TextDecoder("utf-8", { fatal: true }).decode(Buffer.from(part, "base64url"));
+    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
     const parsed: unknown = JSON.parse(text, keepDigits);
     return isObject(parsed) ? parsed : undefined;
   } catch {

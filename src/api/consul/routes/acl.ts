@@ -6,6 +6,7 @@ import type { Route, ServerCall } from "../route.ts";
 import { METHOD_ROUTES } from "./acl-auth-methods.ts";
 import { RULE_ROUTES } from "./acl-binding-rules.ts";
 import { LOGIN_ROUTES } from "./acl-login.ts";
+import { OIDC_ROUTES } from "./acl-oidc.ts";
 import { POLICY_ROUTES } from "./acl-policies.ts";
 import { ROLE_ROUTES } from "./acl-roles.ts";
 import { TEMPLATE_ROUTES } from "./acl-templated-policies.ts";
@@ -42,6 +43,7 @@ export const ACL_ROUTES: readonly Route[] = [
   ...METHOD_ROUTES,
   ...RULE_ROUTES,
   ...LOGIN_ROUTES,
+  ...OIDC_ROUTES,
   REPLICATION_ROUTE,
 ].map((route) => ({
   ...route,

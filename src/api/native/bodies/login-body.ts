@@ -69,7 +69,8 @@ export async function readDryRun(
   return { method, claims };
 }
 
-function metaIn({ meta = {} }: Fields): Readonly<Record<string, string>> {
+/** @throws ApiError */
+export function metaIn({ meta = {} }: Fields): Readonly<Record<string, string>> {
   const pairs = isObject(meta) ? Object.entries(meta) : undefined;
   if (pairs?.every((pair): pair is [string, string] => typeof pair[1] === "string") === true)
     return Object.fromEntries(pairs);
@@ -77,7 +78,7 @@ function metaIn({ meta = {} }: Fields): Readonly<Record<string, string>> {
 }
 
 /** Without a `fallback`, the field is required. The message never has the value, which may be a JWT. */
-function textIn(body: Fields, field: string, fallback?: string): string {
+export function textIn(body: Fields, field: string, fallback?: string): string {
   const value = body[field] ?? fallback;
   if (typeof value !== "string") throw badRequest(field, value === undefined ? "must be given" : "must be text");
   return value;

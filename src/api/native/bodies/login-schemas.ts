@@ -69,11 +69,13 @@ export const BINDING_BODY = object(
   { required: ["auth_method", "bind_type", "bind_name"] },
 );
 
+export const META = { ...KINDS.mapping, example: { host: "app-1" }, description: "pairs for the token's description" };
+
 export const LOGIN_BODY = object(
   {
     auth_method: authMethod,
     bearer_token: bearerToken,
-    meta: { ...KINDS.mapping, example: { host: "app-1" }, description: "pairs for the token's description" },
+    meta: META,
   },
   { required: ["auth_method", "bearer_token"] },
 );

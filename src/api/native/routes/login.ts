@@ -1,4 +1,4 @@
-import { loadLogin, type Context } from "../../../app/index.ts";
+import { loadLogin, type Context, type IssuedToken } from "../../../app/index.ts";
 import { LOGIN_WRITE_FAILURES, requireEnabled } from "../acl-writes.ts";
 import { readDryRun, readLogin } from "../bodies/login-body.ts";
 import { DRY_RUN_BODY, LOGIN_BODY } from "../bodies/login-schemas.ts";
@@ -47,11 +47,15 @@ export function loginRoutes(router: Router): void {
     });
 }
 
+/** The only response with the token's secret. */
+export function loginResponse({ replica }: Context, { respond }: Call, { accessor, secret }: IssuedToken): Response {
+  return respond.json({ ...tokenFields(replica.fsm.acl, accessor), secret });
+}
+
 async function login(context: Context, call: Call): Promise<Response> {
   requireEnabled(context);
   const input = await readLogin(call.request);
-  const { accessor, secret } = await (await loadLogin()).login(context, call, input);
-  return call.respond.json({ ...tokenFields(context.replica.fsm.acl, accessor), secret });
+  return loginResponse(context, call, await (await loadLogin()).login(context, call, input));
 }
 
 async function dryRun(context: Context, call: Call): Promise<Response> {
