@@ -35,6 +35,16 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
   return new ParsedArgs(positionals, flags);
 }
 
+/** The pairs of `--meta NAME=VALUE`. @throws UsageError */
+export function metaOf(args: ParsedArgs): Readonly<Record<string, string>> {
+  const pairs = args.all("meta").map((pair) => {
+    const at = pair.indexOf("=");
+    if (at < 1) throw new UsageError(`--meta must be NAME=VALUE: it is "${pair}"`);
+    return [pair.slice(0, at), pair.slice(at + 1)] as const;
+  });
+  return Object.fromEntries(pairs);
+}
+
 function checkPositions(command: Command, positionals: readonly string[]): void {
   const name = `konsul ${command.path.join(" ")}`;
   const missing = command.positionals.slice(positionals.length).find(({ isOptional }) => isOptional !== true);

@@ -4,6 +4,7 @@ import { BACKUP_COMMANDS } from "./commands/backup.ts";
 import { CLUSTER_COMMANDS } from "./commands/cluster.ts";
 import { KV_COMMANDS } from "./commands/kv.ts";
 import { AGENT, LOCAL_COMMANDS } from "./commands/local.ts";
+import { LOGIN_COMMANDS } from "./commands/login.ts";
 import { OPERATIONS_COMMANDS } from "./commands/operations.ts";
 import { MACHINE_COMMANDS, SERVICE_COMMANDS } from "./commands/services.ts";
 import { SESSION_COMMANDS } from "./commands/sessions.ts";
@@ -19,6 +20,7 @@ export const COMMANDS: readonly Command[] = [
   ...OPERATIONS_COMMANDS,
   ...BACKUP_COMMANDS,
   ...ACL_COMMANDS,
+  ...LOGIN_COMMANDS,
   ...LOCAL_COMMANDS,
   // Defined here because its handler needs this list.
   command("completion", "Print a shell completion script", {

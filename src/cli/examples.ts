@@ -7,6 +7,7 @@ export interface Example {
 const CLUSTER = "needs several servers";
 const STOPPED = "needs the data directory of a stopped server";
 const STORE = "needs a continuous backup";
+const PROVIDER = "needs an identity provider";
 const SETUP = "part of the setup above";
 
 /**
@@ -173,6 +174,15 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "acl explain": {
     lines: ["konsul acl explain kv:write app/port", "konsul acl explain key:read app/ --prefix --json"],
   },
+  login: {
+    lines: [
+      "konsul login",
+      "konsul login --device",
+      "konsul login --method ci --bearer-token-file job.jwt --token-sink-file konsul.token",
+    ],
+    notRun: PROVIDER,
+  },
+  logout: { lines: ["konsul logout", "konsul logout --token-file konsul.token"], notRun: PROVIDER },
   init: {
     lines: [
       "konsul init --servers 10.0.1.10,10.0.1.11,10.0.1.12 --load-balancer konsul.example.com --out prod",

@@ -13,6 +13,8 @@ export { jsonObjects } from "./kv/json-values.ts";
 export { runUnderLock, type LockedCommand } from "./lock/locked-command.ts";
 export { RETRY_MS, retryUntilLeader, unlessUnreachable } from "./lock/retry.ts";
 export { stopTimes } from "./lock/stop-times.ts";
+export { signInByBrowser } from "./login/browser-flow.ts";
+export { writePrivateFile } from "./login/private-file.ts";
 export { writeNewFiles } from "./new-files.ts";
 export { fileTimestamp, writeBundle } from "./operations/support-bundle.ts";
 export { isStandardOutput, replaceFile, writeVerified } from "./verified-file.ts";

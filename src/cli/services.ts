@@ -1,6 +1,7 @@
 import { Client } from "./agent-api/client.ts";
 import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
 import { timeOf } from "./cluster/problems.ts";
+import { metaOf } from "./arguments.ts";
 import type { ParsedArgs } from "./command.ts";
 import { UsageError } from "./errors.ts";
 import { printConfirmation, printResult, rowsOf, table } from "./terminal/output.ts";
@@ -91,11 +92,6 @@ export async function register(args: ParsedArgs): Promise<number> {
     throw new UsageError("--port is missing: set it to the service's port, or to 0 if it has none");
   if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535)
     throw new UsageError(`--port must be a number from 0 to 65535: it is "${port}"`);
-  const meta = args.all("meta").map((pair) => {
-    const at = pair.indexOf("=");
-    if (at < 1) throw new UsageError(`--meta must be NAME=VALUE: it is "${pair}"`);
-    return [pair.slice(0, at), pair.slice(at + 1)] as const;
-  });
   const given = {
     address: args.one("address"),
     id: args.one("id"),
@@ -107,7 +103,7 @@ export async function register(args: ParsedArgs): Promise<number> {
     name,
     port: Number(port),
     tags: args.all("tag"),
-    meta: Object.fromEntries(meta),
+    meta: metaOf(args),
     checks: checksOf(args),
     ...Object.fromEntries(optional),
   };

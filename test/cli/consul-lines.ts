@@ -186,6 +186,8 @@ export const LINES: readonly (readonly string[])[] = [
     "true",
   ],
   ["lock", "-try=9s", "p", "true"],
+  ["login", "-method=none", "-type=jwt", "-bearer-token-file=secret", "-token-sink-file=sink", "-meta=a=b"],
+  ["login", "-method=none", "-type=oidc", "-token-sink-file=sink", "-oidc-callback-listen-addr=localhost:0"],
   ["maint", "-enable", "-service=web", "-reason=r"],
   ["maint", "-disable", "-service=web"],
   ["members", "-detailed", "-wan", "-status=alive", "-filter=Name != x"],

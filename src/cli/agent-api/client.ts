@@ -4,6 +4,7 @@ import {
   errorOf,
   ForeignResponseError,
   isTransient,
+  isTransientStatus,
   KonsulError,
   mayBeApplied,
   Transport,
@@ -15,7 +16,9 @@ import { CommandFailed, Unreachable } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { connectionOf, type Connection } from "./connection.ts";
 import { toRecord } from "./json-record.ts";
+import { CLUSTER_PROBE, LoginSender } from "./login-sender.ts";
 import { bypassProxyForLoopback } from "./proxy.ts";
+import { clusterOf, readLogins } from "./saved-logins.ts";
 import { noResponse } from "./unreachable.ts";
 
 /** The request was not applied, and another attempt or agent is likely to succeed. */
@@ -26,6 +29,13 @@ const SILENT_MS = 900;
 export type ApiResponse = Pick<Reply, "status" | "headers" | "bytes">;
 type Body = Readonly<Record<string, unknown>>;
 
+interface Credentials {
+  readonly address: string;
+  readonly secret: string | undefined;
+  /** The token is that of a saved login. */
+  readonly isSaved: boolean;
+}
+
 /**
  * The client of `src/client`, as commands use it: it is configured by the common flags, its errors are messages that
  * name a remedy, and it gives up at once if no agent is reachable. Bytes and text are sent unchanged, and any other
@@ -35,6 +45,7 @@ export class Client {
   /** For watches, lists and locks. Its errors go through `toCommandError`. */
   readonly transport: Transport;
   readonly #connection: Connection;
+  readonly #logins: LoginSender;
 
   constructor(args: ParsedArgs) {
     bypassProxyForLoopback();
@@ -42,7 +53,23 @@ export class Client {
     const { addresses, token, timeoutMs } = this.#connection;
     const send = async (url: string, init: RequestInit): Promise<Response> =>
       fetch(url, { ...init, keepalive: false, ...this.#tlsFor(url) });
-    this.transport = new Transport({ addresses, token, timeoutMs, attemptMs: timeoutMs, fetch: send });
+    this.#logins = new LoginSender(token === undefined ? readLogins() : [], send);
+    const withLogin = async (url: string, init: RequestInit): Promise<Response> =>
+      this.#logins.send(this.#addressOf(url), url, init);
+    this.transport = new Transport({ addresses, token, timeoutMs, attemptMs: timeoutMs, fetch: withLogin });
+  }
+
+  get addresses(): readonly string[] {
+    return this.#connection.addresses;
+  }
+
+  /** The first agent that is reachable, and the token that requests to it carry. */
+  async credentials(): Promise<Credentials> {
+    const reply = await this.#send({ path: CLUSTER_PROBE, shouldRetry: this.retryPolicy() });
+    if (isTransientStatus(reply.status)) throw failure(reply);
+    const address = this.#addressOf(reply.url) ?? "";
+    const login = this.#logins.loginAt(address, clusterOf(reply.headers));
+    return { address, secret: this.#connection.token ?? login?.secret, isSaved: login !== undefined };
   }
 
   /** Longest wait for a response. */
@@ -109,7 +136,7 @@ export class Client {
     };
   }
 
-  async #send(request: AgentRequest): Promise<ApiResponse> {
+  async #send(request: AgentRequest): Promise<Reply> {
     // An agent closes connections that have no request in flight when it renews its certificate.
     let resets = 0;
     const shouldRetry = (error: KonsulError): boolean =>
@@ -121,14 +148,15 @@ export class Client {
     }
   }
 
-  #isRedirected(url: string): boolean {
-    return !this.#connection.addresses.some((address) => url.startsWith(`${address}/`));
+  /** Undefined: the URL is the target of a redirect. */
+  #addressOf(url: string): string | undefined {
+    return this.#connection.addresses.find((address) => url.startsWith(`${address}/`));
   }
 
   /** After a redirect, the agent's name differs from the given one. */
   #tlsFor(url: string): { readonly tls?: Bun.TLSOptions } {
     const { tls, serverName } = this.#connection;
-    const all = serverName === undefined || this.#isRedirected(url) ? tls : { ...tls, serverName };
+    const all = serverName === undefined || this.#addressOf(url) === undefined ? tls : { ...tls, serverName };
     return Object.keys(all).length === 0 ? {} : { tls: all };
   }
 }
@@ -147,9 +175,9 @@ export function toCommandError(cause: unknown, method = "GET"): unknown {
   if ("text" in details && !(cause instanceof ForeignResponseError))
     return new CommandFailed(`The agent responded with status ${status}`);
   if (code === "invalid_response") return new CommandFailed(message);
-  const wanted = code === "permission_denied" ? "a token that has the permission," : "a token";
-  const hint = status === 401 || status === 403 ? `. Pass ${wanted} with --token or KONSUL_TOKEN` : "";
-  return new CommandFailed(`${message} (${code})${hint}${code === "permission_denied" ? explainHint(details) : ""}`);
+  return new CommandFailed(
+    `${message} (${code})${tokenHint(cause)}${code === "permission_denied" ? explainHint(details) : ""}`,
+  );
 }
 
 /** Only for a key or a service: there the cause is often not a missing rule, but one that overrides it. */
@@ -158,6 +186,13 @@ function explainHint({ missing, missing_name: name, missing_prefix: prefix }: Bo
   if (typeof missing !== "string" || typeof asked !== "string") return "";
   const words = [missing, ...(name === undefined ? ["--prefix"] : []), ...(asked.startsWith("-") ? ["--"] : []), asked];
   return `. To see why it is denied, run konsul acl explain ${words.map(shellWord).join(" ")}`;
+}
+
+function tokenHint({ status, details }: KonsulError): string {
+  // A rejected login has a reason, and no token would help it.
+  if ("reason" in details) return "";
+  if (status === 403) return ". Pass a token that has the permission, with --token or KONSUL_TOKEN";
+  return status === 401 ? ". Pass a token with --token or KONSUL_TOKEN, or run konsul login" : "";
 }
 
 /** The items of a generator of `src/client`, with its errors converted by `toCommandError`. */

@@ -20,6 +20,7 @@ import { helpOf, helpOfGroup } from "./help.ts";
 import { KV_COMMANDS } from "./kv.ts";
 import { KV_FILE_COMMANDS } from "./kv-import-export.ts";
 import { LOCK_COMMANDS } from "./lock.ts";
+import { LOGIN_COMMANDS } from "./login.ts";
 import { MAINT_COMMANDS } from "./maint.ts";
 import { MEMBER_COMMANDS } from "./members.ts";
 import { OPERATOR_COMMANDS } from "./operator.ts";
@@ -48,6 +49,7 @@ export const COMMANDS: readonly Command[] = [
   ...KV_COMMANDS,
   ...KV_FILE_COMMANDS,
   ...LOCK_COMMANDS,
+  ...LOGIN_COMMANDS,
   ...MAINT_COMMANDS,
   ...MEMBER_COMMANDS,
   ...OPERATOR_COMMANDS,

@@ -94,7 +94,7 @@ async function deregister(client: ConsulClient, args: Args): Promise<void> {
 }
 
 /** @throws UsageError */
-function mapOf(flag: string, pairs: readonly string[]): Readonly<Record<string, string>> {
+export function mapOf(flag: string, pairs: readonly string[]): Readonly<Record<string, string>> {
   const split = pairs.map((pair) => {
     const at = pair.indexOf("=");
     if (at === -1) throw new UsageError(`-${flag} must be KEY=VALUE, not ${pair}`);

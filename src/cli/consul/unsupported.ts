@@ -1,6 +1,5 @@
 const NO_MESH = "Konsul has no service mesh";
 const NO_ENTERPRISE = "Konsul has nothing like this part of Consul Enterprise";
-const NO_LOGIN = "Konsul has no auth methods: create a token with consul acl token create";
 const NO_PEERS = "Konsul does not connect clusters with each other";
 
 /** Consul commands that Konsul lacks, and their alternatives. */
@@ -13,8 +12,6 @@ export const UNSUPPORTED: Readonly<Record<string, string>> = {
   keyring:
     "Konsul has no gossip, and so no keys for it: certificates secure the traffic between servers, see konsul tls cert create",
   license: "Konsul needs no licence",
-  login: NO_LOGIN,
-  logout: "Konsul has no auth methods: delete a token with consul acl token delete",
   namespace: NO_ENTERPRISE,
   "operator area": NO_ENTERPRISE,
   "operator audit": "The agent's log names each denied request: see consul monitor",

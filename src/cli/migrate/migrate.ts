@@ -1,4 +1,6 @@
+import { Client } from "../agent-api/client.ts";
 import { connectionOf } from "../agent-api/connection.ts";
+import { readLogins } from "../agent-api/saved-logins.ts";
 import type { ParsedArgs } from "../command.ts";
 import { ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
@@ -106,8 +108,12 @@ function sourceOf(args: ParsedArgs, address: string): ConsulClient {
 
 /** The first of the configured agents that responds. */
 async function destinationOf(args: ParsedArgs): Promise<ConsulClient> {
-  const { addresses, token, tls, serverName, timeoutMs } = connectionOf(args);
-  const headers = token === undefined ? {} : { "X-Consul-Token": token };
+  const { addresses: given, token, tls, serverName, timeoutMs } = connectionOf(args);
+  const hasLogin = token === undefined && readLogins().some((one) => one.addresses.some((at) => given.includes(at)));
+  const login = hasLogin ? await new Client(args).credentials() : undefined;
+  const addresses = login === undefined ? given : [login.address];
+  const secret = token ?? login?.secret;
+  const headers = secret === undefined ? {} : { "X-Consul-Token": secret };
   const secure = { ...tls, ...(serverName === undefined ? {} : { serverName }) };
   const clientOf = (address: string) => new ConsulClient({ address, headers, tls: secure, query: {} });
   for (const address of addresses.slice(0, -1)) {
