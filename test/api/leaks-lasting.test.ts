@@ -91,6 +91,13 @@ async function newToken(more = {}) {
   return { secret, accessor, policy };
 }
 
+/** The same with the policy in a role. */
+async function newTokenWithRole() {
+  const { policy } = await newToken();
+  const { ID: role } = await ask("PUT /v1/acl/role", { Name: policy, Policies: [{ Name: policy }] });
+  return { secret: (await ask("PUT /v1/acl/token", { Roles: [{ ID: role }] })).SecretID, role, policy };
+}
+
 /** `isTotal`: the token is not valid any more, so every request must end without a change. */
 const REVOCATIONS = {
   "the token is deleted": { isTotal: true, revoke: async ({ accessor }) => ask(`DELETE /acl/tokens/${accessor}`) },
@@ -100,6 +107,11 @@ const REVOCATIONS = {
   "the policy is deleted": {
     revoke: async ({ policy }) => ask(`DELETE /v1/acl/policy/${(await ask(`GET /v1/acl/policy/name/${policy}`)).ID}`),
   },
+  "its role loses the policy": {
+    create: newTokenWithRole,
+    revoke: async ({ role, policy }) => ask(`PUT /v1/acl/role/${role}`, { Name: policy }),
+  },
+  "its role is deleted": { create: newTokenWithRole, revoke: async ({ role }) => ask(`DELETE /v1/acl/role/${role}`) },
   "the anonymous token loses its policy": {
     isAnonymous: true,
     revoke: async () => ask("PUT /acl/tokens/anonymous", { policies: [] }),
@@ -183,10 +195,10 @@ test("without a revocation, the waiting requests stay open and show the next cha
 });
 
 test.each(Object.keys(REVOCATIONS))("no open request shows a change after %s", async (kind) => {
-  const { isTotal, isAnonymous, token: options, revoke } = REVOCATIONS[kind];
+  const { isTotal, isAnonymous, token: options, create = newToken, revoke } = REVOCATIONS[kind];
   await settle();
   const backup = await (await fetch(`${cluster.leader.url}/snapshot`, { headers: bearer(cluster.token) })).bytes();
-  const token = await newToken(options);
+  const token = await create(options);
   if (isAnonymous) await ask("PUT /acl/tokens/anonymous", { policies: [token.policy] });
   const secret = isAnonymous ? "" : token.secret;
   for (const agent of options === undefined ? Object.values(agents) : [])

@@ -18,6 +18,7 @@ import { idle } from "./idle.ts";
 import { heartbeats } from "./heartbeats.ts";
 import { handedWrites } from "./handed-writes.ts";
 import { localReads } from "./local-reads.ts";
+import { logins } from "./logins.ts";
 import { machines } from "./machines.ts";
 import { mistakes, options } from "./options.ts";
 import { past } from "./past.ts";
@@ -57,6 +58,7 @@ const ALL: readonly Bench[] = [
   watchers,
   sharedLists,
   machines,
+  logins,
   tracing,
   dns,
 ];

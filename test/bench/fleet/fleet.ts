@@ -57,6 +57,10 @@ export class Fleet {
     this.#arrivals.clear();
   }
 
+  get machines(): readonly PlayedMachine[] {
+    return this.#machines;
+  }
+
   /** Has each machine wait for a change of so many keys, as its programs do. */
   watchKeys(each: number): void {
     this.#waiting += this.#machines.length * each;

@@ -1,3 +1,4 @@
+import { AclCache } from "../../../src/agent/client/acl-cache.ts";
 import { clientDialer } from "../../../src/agent/client/identity.ts";
 import { forwardToServer } from "../../../src/agent/client/forward.ts";
 import { Link } from "../../../src/agent/client/link.ts";
@@ -34,6 +35,8 @@ const CALL_MS = 30_000;
  */
 export class PlayedMachine {
   readonly name: string;
+  /** Fetches the permissions of tokens as an agent does, and keeps no rows. */
+  readonly acl: AclCache;
   readonly #options: PlayedMachineOptions;
   readonly #link: Link;
   readonly #listed = Promise.withResolvers<undefined>();
@@ -56,6 +59,7 @@ export class PlayedMachine {
       onServerLost: () => undefined,
       logger,
     });
+    this.acl = new AclCache({ states: [], link: this.#link });
   }
 
   /** Its node is in the registry. */
@@ -89,9 +93,11 @@ export class PlayedMachine {
   }
 
   /** A client's request, as an agent hands it on. */
-  async ask(path: string): ReturnType<typeof forwardToServer> {
+  async ask(path: string, init: RequestInit = {}): ReturnType<typeof forwardToServer> {
     const link = { clock: this.#options.clock, link: this.#link, leader: () => undefined };
-    return forwardToServer(link, new Request(`http://127.0.0.1${path}`), []);
+    const request = new Request(`http://127.0.0.1${path}`, init);
+    const effect = request.method === "GET" ? "read" : "write";
+    return forwardToServer(link, request, { headers: [...request.headers], effect });
   }
 
   stop(): void {
@@ -100,6 +106,8 @@ export class PlayedMachine {
 
   #onMessage(message: StreamMessage): void {
     if (message.kind === "listed" && message.refusal === "") this.#listed.resolve(undefined);
+    if (message.kind === "rights") this.acl.invalidate(message.secretHashes);
+    if (message.kind === "pong") this.acl.refreshSome();
     if (message.kind === "welcome") {
       const isSame = message.lineage === this.#standing.lineage;
       this.#standing = { lineage: message.lineage, index: isSame ? this.#standing.index : 0 };
