@@ -17,6 +17,10 @@ const LOGINS_A_SECOND = 50;
 const SETTLE_MS = 15_000;
 
 const clock = createSystemClock();
+let repeatedCount = 0;
+
+/** An election would be measured, too. */
+const PATIENT_FLAGS = ["--heartbeat-timeout=10s", "--election-timeout=10s", "--leader-lease-timeout=10s"];
 
 /** What a login costs the servers, with few client agents and with many. */
 export const logins: Bench = {
@@ -25,6 +29,7 @@ export const logins: Bench = {
   run: async () => {
     const [few, many] = [await costWith(FEW), await costWith(MACHINES)];
     say(`logins: ${MACHINES} client agents cost ${(many / few).toFixed(2)} times what ${FEW} do (aim: 2)`);
+    if (repeatedCount > 0) say(`logins: ${repeatedCount} requests were repeated, so this machine was too busy`);
     record("logins", { machines: MACHINES, few, many });
   },
 };
@@ -32,7 +37,7 @@ export const logins: Bench = {
 /** In ms of all servers, beyond what they need at rest. */
 async function costWith(count: number): Promise<number> {
   const flags = ["--join-token=agents", "--acl-enabled", "--acl-default-policy=allow"];
-  const servers = await startKonsul(3, flags);
+  const servers = await startKonsul(3, [...flags, ...PATIENT_FLAGS]);
   const fleet = new Fleet(clock);
   try {
     const jwt = await createMethod(await servers.leader());
@@ -95,15 +100,21 @@ async function logIn(machine: PlayedMachine, jwt: string): Promise<string> {
   const { SecretID: secret } = Object(
     await post(machine, "login", { body, headers: { "content-length": `${body.length}` } }),
   );
-  if (!(await machine.acl.resolve(hashSecret(secret)))) throw new Error(`${machine.name} cannot fetch its token`);
+  while (!(await machine.acl.resolve(hashSecret(secret)))) await pause(clock, 100);
   return secret;
 }
 
+/** On a busy machine, agents leave their servers, and leaders change. A repeated logout finds no token. */
 async function post(machine: PlayedMachine, path: string, init: RequestInit): Promise<unknown> {
-  const outcome = await machine.ask(`/v1/acl/${path}`, { method: "POST", ...init });
-  if (outcome.kind !== "answer") throw new Error(`${path}: ${outcome.kind}`);
-  if (!outcome.response.ok) throw new Error(`${path}: ${await outcome.response.text()}`);
-  return outcome.response.json();
+  for (let isRepeated = false; ; isRepeated = true) {
+    const outcome = await machine.ask(`/v1/acl/${path}`, { method: "POST", ...init });
+    const response = outcome.kind === "answer" ? outcome.response : undefined;
+    if (response?.ok === true) return response.json();
+    if (isRepeated && path === "logout" && response?.status === 403) return undefined;
+    if (response !== undefined && response.status < 503) throw new Error(`${path}: ${await response.text()}`);
+    repeatedCount += 1;
+    await pause(clock, 100);
+  }
 }
 
 async function coresDuring(servers: RunningKonsul, work: () => Promise<void>): Promise<number> {

@@ -2,9 +2,11 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inspectBackup } from "../../src/app/index.ts";
+import { call } from "../api/agent.ts";
 import { konsul } from "../cli/command.ts";
 import { cleanUp, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { createKey, pemOf, signJwt } from "../jwt-provider.ts";
 
 export const ARCHIVES = join(import.meta.dir, "archives");
 
@@ -51,6 +53,9 @@ export async function recordArchive(folder: string) {
   await run("service register web --port=80 --ttl=24h --tag=blue");
   await run("acl policy set app --rule=kv:prefix:app/:read,list,write");
   await run("acl token create --policy=app");
+  await run("acl role set deploy --policy=app --service-identity=web --templated-policy=konsul/key-prefix:web");
+  await run("acl token create --role=deploy");
+  await recordLogins(url, token);
   await run("kv put app/step everything");
   await mark("everything");
   await run("kv delete app/ --recurse");
@@ -67,6 +72,28 @@ export async function recordArchive(folder: string) {
   const packed = Bun.spawnSync(["tar", "-czf", join(folder, "store.tar.gz"), "-C", cwd, "store"]);
   if (!packed.success) throw new Error(packed.stderr.toString());
   writeFileSync(join(folder, "points.json"), `${JSON.stringify(points, undefined, 2)}\n`);
+}
+
+/** Leaves an auth method with a binding rule and a token, after deleting one of each. */
+async function recordLogins(url: string, token: string) {
+  const ask = async (request: string, body?: object) => {
+    const response = await call(url, request, body, { "x-konsul-token": token });
+    if (response.status !== 200) throw new Error(`${request}: ${response.text}`);
+    return response.body;
+  };
+  const key = createKey("ES256");
+  const Config = { JWTValidationPubKeys: [pemOf(key)], JWTSupportedAlgs: ["ES256"], BoundAudiences: ["konsul"] };
+  const iat = Math.floor(Date.now() / 1000);
+  const BearerToken = signJwt(key, { sub: "job", aud: "konsul", iat, exp: iat + 3600 });
+  for (const AuthMethod of ["kept", "deleted"]) {
+    await ask("PUT /v1/acl/auth-method", { Name: AuthMethod, Type: "jwt", Config });
+    const rule = { AuthMethod, BindType: "role", BindName: "deploy" };
+    await ask(`DELETE /v1/acl/binding-rule/${(await ask("PUT /v1/acl/binding-rule", rule)).ID}`);
+    await ask("PUT /v1/acl/binding-rule", rule);
+    await ask("POST /v1/acl/login", { AuthMethod, BearerToken });
+  }
+  await ask("DELETE /v1/acl/auth-method/deleted");
+  await ask(`DELETE /v1/acl/role/${(await ask("PUT /v1/acl/role", { Name: "deleted" })).ID}`);
 }
 
 /** Unpacks a recording into a new directory. */
