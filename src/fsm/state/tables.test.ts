@@ -106,6 +106,22 @@ test("each table has a number of its own, which leaves room for that of its stag
   expect(Math.max(...numbers)).toBeLessThan(100);
 });
 
+test("a restore that began at cluster version 1 refuses a backup with roles, which it would lose", () => {
+  const target = filled("b", 1);
+  const { bytes, claim } = backupOf(filled("a", 4));
+  const commit = (backup) => {
+    applyNext(target, { kind: "restore-begin", id: "r" });
+    applyNext(target, { kind: "restore-chunk", id: "r", number: 0, bytes: backup.bytes });
+    return applyNext(target, { kind: "restore-commit", id: "r", chunks: 1, ...backup.claim });
+  };
+  applyNext(target, { kind: "registry-convert" });
+  expect(commit(backupOf(filled("a", 5)))).toEqual({
+    kind: "restore-refused",
+    reason: expect.stringContaining("acl-roles"),
+  });
+  expect(commit({ bytes, claim }).kind).toBe("restore-done");
+});
+
 describe.each(TABLE_NAMES)("the table %s", (name) => {
   const { format, since, restore: effect, isRecorded } = TABLES[name];
   // Cluster version 2 moves the services into the registry.
