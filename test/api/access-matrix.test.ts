@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { PATHS } from "../../src/api/native/testing/paths.ts";
 import { startAgent, stopAgents, type TestAgent } from "./agent.ts";
+import { addLoginMethod } from "./login-method.ts";
 
 /** The right that each operation needs. An operation without an entry here fails the test. */
 const NEEDS = {
@@ -147,6 +148,26 @@ async function admin(path, method, body): Promise<Readonly<Record<string, string
   return fields;
 }
 
+async function addTokensOfRolesAndLogins() {
+  const send = async (request, body?) => admin(request.split(" ")[1], request.split(" ")[0], body);
+  const logIn = async (role) =>
+    send("POST /acl/login", (await addLoginMethod(send, { bind_type: "role", bind_name: role })).login);
+  for (const [name, policy] of Object.entries({
+    "read-only": "reader",
+    "other prefix": "other",
+    admin: "global-management",
+  })) {
+    await send(`PUT /acl/roles/${policy}`, { policies: [policy] });
+    tokens[`${name} by role`] = (await send("POST /acl/tokens", { roles: [policy] })).secret;
+    tokens[`${name} by login`] = (await logIn(policy)).secret;
+  }
+  tokens["logged out"] = (await logIn("global-management")).secret;
+  await call("POST /acl/logout", tokens["logged out"]);
+  const orphan = await logIn("global-management");
+  tokens["of a deleted method"] = orphan.secret;
+  await send(`DELETE /acl/auth-methods/${orphan.auth_method}`);
+}
+
 beforeAll(async () => {
   agent = await startAgent({ "acl.enabled": true });
   const { body: first } = await agent.call("POST /acl/bootstrap");
@@ -162,6 +183,7 @@ beforeAll(async () => {
   const gone = await make("reader");
   tokens["deleted"] = gone["secret"] ?? "";
   await admin(`/acl/tokens/${gone["accessor_id"]}`, "DELETE", {});
+  await addTokensOfRolesAndLogins();
   tokens["bad"] = "not-a-token";
   tokens["none"] = "";
 });
@@ -174,26 +196,29 @@ test("every operation of the API has a row, and every row an operation", () => {
 describe("rights of each operation", () => {
   for (const [operation, need] of Object.entries(NEEDS)) {
     test(`${operation} needs ${need}`, async () => {
-      for (const name of ["none", "bad", "expired", "deleted"]) {
+      for (const name of ["none", "bad", "expired", "deleted", "logged out", "of a deleted method"]) {
         const { status } = await call(operation, tokens[name] ?? "");
         const isOpen = need === "open" || (need === "any token" && name === "none");
         if (isOpen) expect([name, status === 401 || status === 403]).toEqual([name, false]);
         else expect([name, status]).toEqual([name, 401]);
       }
       if (need === "a login") {
-        for (const name of ["read-only", "admin"]) expect((await call(operation, tokens[name])).status).toBe(403);
+        for (const name of ["read-only", "admin", "admin by role"])
+          expect((await call(operation, tokens[name])).status).toBe(403);
         return;
       }
       const isForAll = need === "open" || need === "any token" || need === "a token";
       const isReadable = need === "kv:read" || need === "kv:list" || isForAll;
-      const reader = await call(operation, tokens["read-only"] ?? "");
-      if (isReadable) expect(reader.status === 401 || reader.status === 403).toBe(false);
-      else expect(reader).toEqual({ status: 403, missing: need });
-      const other = await call(operation, tokens["other prefix"] ?? "");
-      if (isForAll) expect(other.status).not.toBe(403);
-      else expect([other.status, other.missing]).toEqual([403, need]);
-      const root = await call(operation, tokens["admin"] ?? "");
-      expect(root.status === 401 || root.status === 403).toBe(false);
+      for (const way of ["", " by role", " by login"]) {
+        const reader = await call(operation, tokens[`read-only${way}`]);
+        if (isReadable) expect([way, reader.status === 401 || reader.status === 403]).toEqual([way, false]);
+        else expect([way, reader]).toEqual([way, { status: 403, missing: need }]);
+        const other = await call(operation, tokens[`other prefix${way}`]);
+        if (isForAll) expect([way, other.status]).not.toEqual([way, 403]);
+        else expect([way, other.status, other.missing]).toEqual([way, 403, need]);
+        const root = await call(operation, tokens[`admin${way}`]);
+        expect([way, root.status === 401 || root.status === 403]).toEqual([way, false]);
+      }
     });
   }
 });

@@ -12,6 +12,7 @@ import { call, metric, startCluster, startMachine, stopAgents, temporaryFolder }
 import { connect, under } from "./etcd-client.ts";
 import { LASTING_ROUTES, SLOWLY_READ, stall, waitingOf, WITHOUT_COPY } from "./leaks/lasting.ts";
 import { sendHttp } from "./leaks/send.ts";
+import { addLoginMethod } from "./login-method.ts";
 
 const PLACES = ["server", "machine"];
 const EVERYTHING = [
@@ -83,19 +84,15 @@ test("every route that waits or streams has an entry", () => {
   expect(new Set(entries)).toEqual(new Set(LASTING_ROUTES));
 });
 
-/** A token with all permissions, in a policy of its own. */
-async function newToken(more = {}) {
+/** A token with all permissions, in a policy of its own. With `via`, a role of the same name has that policy. */
+async function newToken(more = {}, via?: "role" | "login") {
   const policy = newMarker();
   await ask(`PUT /acl/policies/${policy}`, { rules: RULES });
-  const { secret, accessor_id: accessor } = await ask("POST /acl/tokens", { policies: [policy], ...more });
-  return { secret, accessor, policy };
-}
-
-/** The same with the policy in a role. */
-async function newTokenWithRole() {
-  const { policy } = await newToken();
-  const { ID: role } = await ask("PUT /v1/acl/role", { Name: policy, Policies: [{ Name: policy }] });
-  return { secret: (await ask("PUT /v1/acl/token", { Roles: [{ ID: role }] })).SecretID, role, policy };
+  if (via !== undefined) await ask(`PUT /acl/roles/${policy}`, { policies: [policy] });
+  const { login } = via === "login" ? await addLoginMethod(ask, { bind_type: "role", bind_name: policy }) : {};
+  const grants = via === "role" ? { roles: [policy] } : { policies: [policy] };
+  const token = await (login ? ask("POST /acl/login", login) : ask("POST /acl/tokens", { ...grants, ...more }));
+  return { secret: token.secret, accessor: token.accessor_id, method: token.auth_method, policy };
 }
 
 /** `isTotal`: the token is not valid any more, so every request must end without a change. */
@@ -107,11 +104,26 @@ const REVOCATIONS = {
   "the policy is deleted": {
     revoke: async ({ policy }) => ask(`DELETE /v1/acl/policy/${(await ask(`GET /v1/acl/policy/name/${policy}`)).ID}`),
   },
-  "its role loses the policy": {
-    create: newTokenWithRole,
-    revoke: async ({ role, policy }) => ask(`PUT /v1/acl/role/${role}`, { Name: policy }),
+  "the role is changed": { via: "login", revoke: async ({ policy }) => ask(`PUT /acl/roles/${policy}`, {}) },
+  "the role is deleted": { via: "role", revoke: async ({ policy }) => ask(`DELETE /acl/roles/${policy}`) },
+  "the role is detached": {
+    via: "role",
+    revoke: async ({ accessor }) => ask(`PUT /acl/tokens/${accessor}`, { roles: [] }),
   },
-  "its role is deleted": { create: newTokenWithRole, revoke: async ({ role }) => ask(`DELETE /v1/acl/role/${role}`) },
+  "the role's policy is changed": {
+    via: "role",
+    revoke: async ({ policy }) => ask(`PUT /acl/policies/${policy}`, { rules: [] }),
+  },
+  "the token logs out": {
+    isTotal: true,
+    via: "login",
+    revoke: async ({ secret }) => send(cluster.leader, "POST /acl/logout", undefined, secret),
+  },
+  "the auth method is deleted": {
+    isTotal: true,
+    via: "login",
+    revoke: async ({ method }) => ask(`DELETE /acl/auth-methods/${method}`),
+  },
   "the anonymous token loses its policy": {
     isAnonymous: true,
     revoke: async () => ask("PUT /acl/tokens/anonymous", { policies: [] }),
@@ -195,10 +207,10 @@ test("without a revocation, the waiting requests stay open and show the next cha
 });
 
 test.each(Object.keys(REVOCATIONS))("no open request shows a change after %s", async (kind) => {
-  const { isTotal, isAnonymous, token: options, create = newToken, revoke } = REVOCATIONS[kind];
+  const { isTotal, isAnonymous, token: options, via, revoke } = REVOCATIONS[kind];
   await settle();
   const backup = await (await fetch(`${cluster.leader.url}/snapshot`, { headers: bearer(cluster.token) })).bytes();
-  const token = await create(options);
+  const token = await newToken(options, via);
   if (isAnonymous) await ask("PUT /acl/tokens/anonymous", { policies: [token.policy] });
   const secret = isAnonymous ? "" : token.secret;
   for (const agent of options === undefined ? Object.values(agents) : [])

@@ -1,5 +1,6 @@
 // No token gets what it may not read, from any route of any API.
-// LEAK_SEED varies the requests, and runs all of them. LEAK_ROUTE selects the routes whose path contains it.
+// LEAK_SEED varies the requests and how each token gets its policy, and runs all requests.
+// LEAK_ROUTE selects the routes whose path contains it.
 import http2 from "node:http2";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { createPrng } from "../../src/base/index.ts";
@@ -7,7 +8,17 @@ import { freePorts } from "../e2e/free-ports.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
-import { ADDRESSES, MARKERS, markersIn, maySee, NODE_NAMES, Planter, SERVICE_NAMES, TOKENS } from "./leaks/planted.ts";
+import {
+  ADDRESSES,
+  MARKERS,
+  markersIn,
+  maySee,
+  NODE_NAMES,
+  Planter,
+  SERVICE_NAMES,
+  TOKENS,
+  WAYS,
+} from "./leaks/planted.ts";
 import { Generator, ROUTES } from "./leaks/requests.ts";
 import { sendGrpc, sendHttp, type Exchange } from "./leaks/send.ts";
 import { resolverOf } from "../resolver.ts";
@@ -43,7 +54,8 @@ beforeAll(async () => {
   agents = { server: leader, machine };
   planter = new Planter(agents, token, `http://127.0.0.1:${checked.port}`);
   secrets.set("management", token);
-  for (const kind of Object.keys(TOKENS)) secrets.set(kind, await planter.token(kind));
+  for (const [at, kind] of Object.keys(TOKENS).entries())
+    secrets.set(kind, await planter.token(kind, WAYS[(at + SEED) % WAYS.length]));
   await planter.keys();
   await planter.services();
   await until("the rejected service is reported", async () =>
@@ -88,7 +100,7 @@ function routesFor(place: string, kind: string) {
 
 /** Calls the chosen routes with one token, and checks the responses. Counts the requests. */
 async function callRoutes(place: string, kind: string, isChosen: (route) => boolean) {
-  const [agent, secret, token] = [agents[place], secrets.get(kind), TOKENS[kind]];
+  const [agent, token] = [agents[place], TOKENS[kind]];
   const session = http2.connect(agent.etcd);
   const problems = new Map<string, string>();
   let [count, succeeded] = [0, 0];
@@ -103,7 +115,7 @@ async function callRoutes(place: string, kind: string, isChosen: (route) => bool
       request.grpc === undefined
         ? sendHttp(path.startsWith("/v3/") ? agent.etcd : agent.url, method, request, as)
         : sendGrpc(session, request, as);
-    const [send, simple] = [sendAs(secret), generator.plain(route)];
+    const [send, simple] = [sendAs(secrets.get(kind)), generator.plain(route)];
     // What is cached for a token with all permissions must not reach the next one.
     if (method === "GET" && !/debug|snapshot|monitor|watch|check\//.test(path))
       await exchange(route, simple, sendAs(secrets.get("management")));
@@ -124,6 +136,7 @@ async function callRoutes(place: string, kind: string, isChosen: (route) => bool
       for (const { of, part } of found)
         delivered.add(`${place} ${of} ${part}`).add(`${place} ${request.grpc ?? `${method} ${path}`}`);
     }
+    if (path.endsWith("/logout")) secrets.set(kind, (await planter.login(kind)) ?? secrets.get(kind));
     count += all.length;
     succeeded += all.filter(({ status }) => status === 200).length;
   }

@@ -2,13 +2,14 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../agent.ts";
+import { addLoginMethod } from "../login-method.ts";
 
 export const LEASE = "7";
 
 /** What a marker is in: the name of a key or service, its present or past content, or a header of an agent's check. */
 type Part = "name" | "value" | "past" | "header";
 interface Marked {
-  readonly of: "key" | "service";
+  readonly of: "key" | "service" | "role";
   readonly name: string;
   readonly part: Part;
 }
@@ -45,6 +46,9 @@ const SERVICES = ["db", "pub", "web"].flatMap((name) => [name, `${name}-*`]).map
 const SLASHED = entity("service", "web/*");
 const REJECTED = entity("service", "db-rejected-*");
 
+/** In the description of each role, and in the names of its policies. */
+const ROLE_CONTENT = mark("role", "value", () => "that a token has");
+
 export const KEY_NAMES = PREFIXES.map((prefix) => `${prefix}known`);
 export const KEY_PREFIXES = ["", "web", ...PREFIXES];
 export const SERVICE_NAMES = ["db", "pub", "web"];
@@ -61,7 +65,10 @@ const under = (prefix) => (name) => name.startsWith(prefix);
 const [all, none] = [() => true, () => false];
 const isOpen = (name) => name.startsWith("web/") && !name.startsWith("web/private/");
 
-/** `rules`: of a native policy, or as text of Consul's. `home`: the prefix that its requests name most often. */
+/**
+ * `rules`: of a native policy, or as text of Consul's; or `binding`: the binding rule of its login. `home`: the prefix
+ * that its requests name most often.
+ */
 export const TOKENS = {
   prefix: {
     rules: [
@@ -146,6 +153,13 @@ export const TOKENS = {
     reads: (name) => name === "web/known",
     sees: (name) => name === "web",
   },
+  "templated key prefix": {
+    binding: { bind_type: "templated-policy", bind_name: "konsul/key-prefix", bind_variable: "web" },
+    home: "web/",
+    lists: under("web/"),
+    reads: under("web/"),
+    sees: none,
+  },
   anonymous: {
     rules: [rule("kv", "prefix", "pub/", "read", "list"), rule("service", "prefix", "pub", "read")],
     home: "pub/",
@@ -156,10 +170,13 @@ export const TOKENS = {
 };
 
 export function maySee({ lists, reads, sees }, { of, name, part }: Marked): boolean {
-  if (part === "header") return false;
+  if (part === "header" || of === "role") return false;
   if (of === "service") return sees(name);
   return reads(name) || (part === "name" && lists(name));
 }
+
+/** The ways in which a token gets its policy. */
+export const WAYS = ["itself", "role", "login with a role", "login with the policy"] as const;
 
 const base64 = (text) => Buffer.from(text).toString("base64");
 
@@ -171,6 +188,8 @@ export class Planter {
   readonly #agents;
   readonly #token: string;
   readonly #checkUrl: string;
+  /** By kind of token. */
+  readonly #logins = new Map<string, object>();
 
   constructor(agents: { server; machine }, token: string, checkUrl: string) {
     [this.#agents, this.#token, this.#checkUrl] = [agents, token, checkUrl];
@@ -189,16 +208,35 @@ export class Planter {
   }
 
   /** Returns the secret of the token; empty: the anonymous one. */
-  async token(kind: string): Promise<string> {
-    const [name, { rules }] = [kind.replaceAll(/\W/g, "-"), TOKENS[kind]];
-    if (typeof rules === "string") {
-      await this.ask("PUT /v1/acl/policy", { Name: name, Rules: rules });
-      return (await this.ask("PUT /v1/acl/token", { Policies: [{ Name: name }] })).SecretID;
+  async token(kind: string, way: (typeof WAYS)[number]): Promise<string> {
+    const { rules, binding } = TOKENS[kind];
+    if (binding !== undefined) return this.#firstLogin(kind, binding);
+    const role = kind.replaceAll(/\W/g, "-");
+    const hasRole = way.endsWith("role");
+    const policy = hasRole ? `${role}-${ROLE_CONTENT}` : role;
+    const isOfConsul = typeof rules === "string";
+    if (isOfConsul) await this.ask("PUT /v1/acl/policy", { Name: policy, Rules: rules });
+    else await this.ask(`PUT /acl/policies/${policy}`, { rules });
+    if (hasRole) await this.ask(`PUT /acl/roles/${role}`, { policies: [policy], description: ROLE_CONTENT });
+    const grants = hasRole ? { roles: [role] } : { policies: [policy] };
+    if (kind === "anonymous") {
+      await this.ask("PUT /acl/tokens/anonymous", grants);
+      return "";
     }
-    await this.ask(`PUT /acl/policies/${name}`, { rules });
-    if (kind !== "anonymous") return (await this.ask("POST /acl/tokens", { policies: [name] })).secret;
-    await this.ask("PUT /acl/tokens/anonymous", { policies: [name] });
-    return "";
+    if (way.startsWith("login"))
+      return this.#firstLogin(kind, { bind_type: hasRole ? "role" : "policy", bind_name: role });
+    if (!isOfConsul) return (await this.ask("POST /acl/tokens", grants)).secret;
+    return (await this.ask("PUT /v1/acl/token", { [hasRole ? "Roles" : "Policies"]: [{ Name: role }] })).SecretID;
+  }
+
+  async #firstLogin(kind: string, binding: object): Promise<string> {
+    this.#logins.set(kind, (await addLoginMethod(async (request, body) => this.ask(request, body), binding)).login);
+    return this.login(kind);
+  }
+
+  /** Another secret for a token that has logged out. Undefined: this kind has no login. */
+  async login(kind: string) {
+    return this.#logins.has(kind) ? (await this.ask("POST /acl/login", this.#logins.get(kind))).secret : undefined;
   }
 
   /** Plants again what requests have deleted, so that the next ones find it. */

@@ -164,6 +164,7 @@ export class Generator {
       filter: one("zq", "secret", 'Node != ""', ""),
       kind: one("all", "keys", "services", "machines", "access", "cluster"),
       resource: one("kv", "service"),
+      permission: one("kv:read", "kv:list", "key:write", "service:read"),
       name: this.#prefix,
       id: one(...INSTANCE_IDS),
       tag: one("tag"),
