@@ -329,7 +329,9 @@ export class CheckRunner {
     this.#changed = this.#changed.slice(UPDATES_MAX);
     try {
       const commands = checkUpdateCommands(this.#options.fsm, changes);
-      await Promise.all(commands.map(async (command) => this.#options.write(command, { forwards: true })));
+      await Promise.all(
+        commands.map(async (command) => this.#options.write(command, { forwards: true, needsNoToken: true })),
+      );
     } finally {
       this.#isWriting = false;
     }

@@ -1,4 +1,4 @@
-import { format } from "../base/index.ts";
+import { ByteReader, format } from "../base/index.ts";
 import { loginFields } from "./acl/login-row.ts";
 import { commandFormat, type CommandOf } from "./command-format.ts";
 
@@ -20,6 +20,12 @@ export type Authored = CommandOf<typeof authoredCommands>;
 
 /** The auth method, and the person or workload that logged in with it. */
 export type AclSubject = format.ValueOf<typeof subject>;
+
+/** The accessor in an encoded command, whose second byte is its type; undefined: it names none. @throws MalformedBytes */
+export function authorOf(encoded: Uint8Array): string | undefined {
+  const reader = new ByteReader(encoded.subarray(1));
+  return authoredCommands.read(reader.u8(), reader)?.by;
+}
 
 export function isAuthored(command: { readonly kind: string }): command is Authored {
   return command.kind === "authored" || command.kind === "authored-as";

@@ -8,7 +8,7 @@ export type { AclAuthMethodRow, AclBindingRuleRow, AclLogin } from "./acl/login-
 export type { TokenLinks } from "./acl/resolve-token.ts";
 export { READ_ONLY_POLICY, type AclGrants, type AclRole, type AclRoleRow } from "./acl/role-row.ts";
 export { OutputDenied, OutputGate } from "./acl/output-gate.ts";
-export type { AclSubject } from "./authored.ts";
+export { authorOf, type AclSubject } from "./authored.ts";
 export * from "./command-versions.ts";
 export * from "./commands.ts";
 export type * from "./etcd/etcd-txn-command.ts";

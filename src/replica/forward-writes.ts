@@ -11,6 +11,7 @@ import {
  * A follower waits this much longer than the request timeout, so that it gets the leader's response and not a timeout.
  */
 const GRACE_MS = 2000;
+const NEVER_OUTDATED = Number.MAX_SAFE_INTEGER;
 /** The most bytes in one call, unless a single command is larger. */
 const CALL_BYTES_MAX = 1024 * 1024;
 
@@ -44,7 +45,7 @@ export type ForwardedWriteOutcome =
   | { readonly kind: "not-taken" };
 
 interface Waiting {
-  readonly proposal: ForwardedProposal;
+  readonly proposal: ForwardedProposal & { readonly needsNoToken?: boolean };
   readonly done: (outcome: ForwardedWriteOutcome) => void;
 }
 
@@ -60,7 +61,7 @@ export class WriteForwarder {
   }
 
   /** `done` is called once, never inside the call. */
-  propose(proposal: ForwardedProposal, done: (outcome: ForwardedWriteOutcome) => void): void {
+  propose(proposal: Waiting["proposal"], done: (outcome: ForwardedWriteOutcome) => void): void {
     if (this.#waiting.length === 0) {
       this.#decidedAt = this.#options.appliedIndex();
       this.#options.clock.defer(() => this.#send());
@@ -77,7 +78,8 @@ export class WriteForwarder {
   }
 
   #call(leader: MemberKey, batch: readonly Waiting[]): void {
-    const forwarded: ForwardedBatch = { decidedAt: this.#decidedAt, proposals: batch.map(({ proposal }) => proposal) };
+    const decidedAt = batch.every(({ proposal }) => proposal.needsNoToken === true) ? NEVER_OUTDATED : this.#decidedAt;
+    const forwarded: ForwardedBatch = { decidedAt, proposals: batch.map(({ proposal }) => proposal) };
     const timeoutMs = this.#options.limits.requestTimeoutMs + GRACE_MS;
     this.#options.callMember(
       leader,

@@ -23,6 +23,8 @@ export interface WriteOptions {
   readonly awaitsLeader?: boolean;
   /** The accessor ID of the client's token, for the history; missing: there is none. */
   readonly by?: string | undefined;
+  /** No token has allowed this write, so no revocation needs to hold it up. */
+  readonly needsNoToken?: boolean;
   /** Of that token, if a login made it. */
   readonly subject?: AclSubject | undefined;
   /** The client's token. A client agent sends it along, and the server authorises the write again. */

@@ -46,8 +46,11 @@ export interface AclQueries extends AclRows {
   readonly version: number;
   /** No entry after this one has changed the ACLs. Where it is kept, it is the same on every server. */
   readonly changedIndex: LogIndex;
-  /** No entry after this one has taken a permission away. New tokens do not raise it. It differs between servers. */
-  readonly revokedIndex: LogIndex;
+  /**
+   * No entry after this one has taken a permission from this token; without one, from any token. A new token takes none.
+   * It differs between servers.
+   */
+  revokedIndex(accessor?: string): LogIndex;
   /** Whether `changedIndex` is in the state. Before, a server that starts from a snapshot takes the snapshot's index. */
   readonly isIndexKept: boolean;
   /** Index of the entry that last made a first token; undefined: there was none. */
@@ -104,9 +107,10 @@ export class AclIndex implements AclQueries {
   readonly #tables: () => AclTables;
   readonly #marks: Pick<KeyMarks, "accessAt" | "onAccess">;
   #changedIndex: LogIndex = 0;
-  #revokedIndex: LogIndex = 0;
-  /** Whether the present entry may have taken a permission away. */
-  #isRevoking = false;
+  /** The last entries that may have taken a permission from one token, and from many or from the anonymous one. */
+  #revokedAt = { one: 0, many: 0 };
+  /** What the present entry has done of these. */
+  readonly #revoking = new Set<"one" | "many">();
   readonly #listeners = new Set<(change: AclNotice) => void>();
   #known: KnownTokens | undefined;
   readonly #identities = new Map<string, AclIdentity>();
@@ -122,10 +126,6 @@ export class AclIndex implements AclQueries {
     return this.#marks.accessAt() ?? this.#changedIndex;
   }
 
-  get revokedIndex(): LogIndex {
-    return Math.min(this.#revokedIndex, this.changedIndex);
-  }
-
   get isIndexKept(): boolean {
     return this.#marks.accessAt() !== undefined;
   }
@@ -138,17 +138,23 @@ export class AclIndex implements AclQueries {
     return bootstrapIndex(this.#tables());
   }
 
+  revokedIndex(accessor?: string): LogIndex {
+    const { one, many } = this.#revokedAt;
+    const own = accessor === ANONYMOUS ? 0 : (this.token(accessor ?? "")?.modifyIndex ?? one);
+    return Math.min(Math.max(many, Math.min(own, one)), this.changedIndex);
+  }
+
   /** Call this once for an entry that changed the ACLs. */
   onEntry(index: LogIndex): void {
     this.#changedIndex = index;
     this.#marks.onAccess(index);
-    if (this.#isRevoking) this.#revokedIndex = index;
-    this.#isRevoking = false;
+    for (const whom of this.#revoking) this.#revokedAt[whom] = index;
+    this.#revoking.clear();
   }
 
   /** Call this when the whole state was replaced by a snapshot of this index. */
   onRestored(index: LogIndex): void {
-    this.#revokedIndex = index;
+    this.#revokedAt = { one: index, many: index };
     this.#changedIndex = index;
   }
 
@@ -328,7 +334,8 @@ export class AclIndex implements AclQueries {
 
   #tell(change: AclNotice): void {
     this.#version += 1;
-    this.#isRevoking ||= mayRevoke(change);
+    const isOfOne = change !== "all" && "token" in change && change.token !== ANONYMOUS;
+    if (mayRevoke(change)) this.#revoking.add(isOfOne ? "one" : "many");
     for (const listener of this.#listeners) listener(change);
   }
 

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { ACL_LIMITS, createKonsulFsm } from "../index.ts";
+import { ACL_LIMITS, authorOf, createKonsulFsm, encodeCommand } from "../index.ts";
 import { bindingSet, login, methodSet, roleSet } from "../testing/acl-commands.ts";
 import { goldenProblems } from "../testing/golden-bytes.ts";
 import { applyNext } from "../testing/log.ts";
@@ -117,12 +117,34 @@ test("neither the history nor a client agent gets the secrets of a method", () =
   }
 });
 
-test("a new token revokes nothing, unlike a logout or a first rule of the anonymous token", () => {
+test("a change counts as a revocation for the tokens that it may concern", () => {
   const { acl, apply, loginOf } = start();
-  const revokes = (command) => apply(command).modifyIndex === acl.revokedIndex;
-  const anonymous = { kind: "acl-token-update", accessor: "anonymous", description: "", policies: ["p"] };
-  const commands = [loginOf("a"), { kind: "acl-token-delete", accessor: "a" }, loginOf("b"), anonymous, roleSet("r")];
-  expect(commands.map(revokes)).toEqual([false, true, false, true, true]);
+  for (const accessor of ["a", "b"]) apply(loginOf(accessor));
+  const concernedBy = (command) => {
+    const { modifyIndex } = apply(command);
+    return ["a", "b", "anonymous", undefined].filter((accessor) => acl.revokedIndex(accessor) === modifyIndex);
+  };
+  const all = ["a", "b", "anonymous", undefined];
+  expect(concernedBy(loginOf("c"))).toStrictEqual([]);
+  expect(concernedBy(bindingSet("b3", "m"))).toStrictEqual([]);
+  expect(concernedBy({ kind: "acl-token-roles", accessor: "b", roles: [] })).toStrictEqual(["b", undefined]);
+  expect(concernedBy({ kind: "acl-token-delete", accessor: "a" })).toStrictEqual(["a", undefined]);
+  const deletedAt = acl.revokedIndex("a");
+  apply(loginOf("a"));
+  expect(acl.revokedIndex("a")).toBe(deletedAt);
+  expect(concernedBy({ kind: "acl-token-roles", accessor: "anonymous", roles: ["r"] })).toStrictEqual(all);
+  expect(concernedBy(roleSet("r"))).toStrictEqual(all);
+  expect(concernedBy({ kind: "acl-method-delete", name: "m" })).toStrictEqual(all);
+});
+
+test("the author of an encoded command is read without its inner command", () => {
+  const command = encodeCommand(roleSet("r"));
+  const subject = { method: "m", name: "web" };
+  const wrapped = [
+    { kind: "authored", by: "a", command },
+    { kind: "authored-as", by: "b", subject, command },
+  ];
+  expect([command, ...wrapped.map(encodeCommand)].map(authorOf)).toEqual([undefined, "a", "b"]);
 });
 
 const TOKEN = { method: "m", accessor: "a", secretHash: "a".repeat(64), subject: "s", node: "n", tokensMax: 2 };

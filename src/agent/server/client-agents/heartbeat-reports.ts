@@ -170,7 +170,8 @@ export class HeartbeatReports {
     const node = replica.fsm.registry.node(name);
     if (node === undefined || !isNodeOf(node, machine)) return true;
     if (!mayRemove(node)) return false;
-    const write = async (command: Command): Promise<WriteOutcome> => replica.write(command, { forwards: true });
+    const write = async (command: Command): Promise<WriteOutcome> =>
+      replica.write(command, { forwards: true, needsNoToken: true });
     await drainLargeNode(replica.fsm, name, write);
     return (await write({ kind: "registry-deregister", node: name })).kind === "done";
   }

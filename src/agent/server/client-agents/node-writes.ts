@@ -59,7 +59,12 @@ export async function writeForMachine(
     if (own !== undefined && reason === undefined) {
       for (const id of servicesIn(fsm, own)) ids.add(id);
       const author = isRegistration && token !== "" ? fsm.acl.identify(hashSecret(token) ?? "") : undefined;
-      const outcome = await replica.write(own, { forwards: true, by: author?.accessor, subject: author?.subject });
+      const outcome = await replica.write(own, {
+        forwards: true,
+        by: author?.accessor,
+        subject: author?.subject,
+        needsNoToken: !isRegistration,
+      });
       if (outcome.kind === "refused") obstacle ||= obstacleOf(outcome.refusal);
       return outcome.kind === "done";
     }
