@@ -59,12 +59,16 @@ async function start() {
   /** The status of a read with each of the source's tokens. */
   const reads = async () =>
     Promise.all([5, 6, 7, 8].map(async (n) => (await ask("GET kv/a", undefined, secretOf(n))).status));
-  return { provider, objects, ask, migrate, reads };
+  return { provider, objects, root, ask, migrate, reads };
 }
 
 test("objects keep their IDs, tokens keep their roles, and logins and logouts go on in Konsul", async () => {
-  const { provider, objects, ask, migrate, reads } = await start();
+  const { provider, objects, root, ask, migrate, reads } = await start();
+  objects.token.push(token("a", { SecretID: root }));
   const result = await migrate();
+  expect(result.differences).toContain(
+    `1 token was not copied, because Konsul has another token with its secret: "${id("a")}"`,
+  );
   expect(result).toMatchObject({ code: 0, policies: 1, roles: 1, auth_methods: 1, binding_rules: 1, tokens: 4 });
   expect(result.differences).toContainEqual(expect.stringMatching(/^1 auth method was not copied.*aws-iam.*: "aws"$/));
   expect(result.differences).toContain(`1 binding rule was not copied, because its auth method was not: "${id(4)}"`);

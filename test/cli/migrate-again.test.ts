@@ -276,7 +276,7 @@ test("where copies cannot be marked, the service is registered all the same, wit
   });
   const { code, problems } = await konsul(words(old.url, earlier.url.origin));
   await earlier.stop(true);
-  expect([code, problems]).toEqual([0, expect.stringContaining("could not be marked as copies")]);
+  expect([code, problems]).toEqual([0, expect.stringContaining("could not be marked as a copy")]);
   expect(await instances(next, "web")).toEqual([["next real", "a passing"]]);
   await konsul(words());
   expect(await instances(next, "web")).toEqual([["next copy", "a passing"]]);

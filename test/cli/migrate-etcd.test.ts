@@ -43,7 +43,7 @@ const move = async (...words: string[]) =>
 test("all keys are copied but those with a lease, and a second run writes what has changed", async () => {
   const first = await move();
   expect([first.code, JSON.parse(first.out)]).toMatchObject([0, { written: 1013, failures: [] }]);
-  expect(first.problems).toContain('were not copied, as the copies would never expire: "leased"');
+  expect(first.problems).toContain('was not copied, as the copy would never expire: "leased"');
   expect((await next.call("GET /kv/app/999")).body.value).toBe("app/999");
   expect((await next.call("GET /kv/leased")).status).toBe(404);
   await answersOf(old.url, [["kv/put", { key: "app/7", value: "new" }]]);
@@ -122,7 +122,7 @@ test.if(requires(["etcd", ETCD !== null])).each([
     const { code, problems } = await konsul(["migrate", "--from-etcd", etcd.url], { url });
     expect([code, problems]).toEqual([
       0,
-      expect.stringMatching(/users .*: "ada"\n.*roles .*: "reader"\n.*leases .*: "ff"\n/),
+      expect.stringMatching(/user .*: "ada"\n.*role .*: "reader"\n.*lease .*: "ff"\n/),
     ]);
   } finally {
     client.close();
@@ -155,7 +155,7 @@ test("alarms and keys of the v2 API are named, and so are the lists that etcd de
   const { url } = await startAgent();
   const { out } = await konsul(["migrate", "--from-etcd", etcd.url.origin, "--json"], { url });
   expect(JSON.parse(out).differences).toEqual([
-    expect.stringMatching(/alarms .*: "CORRUPT on member ab"$/),
+    expect.stringMatching(/alarm .*: "CORRUPT on member ab"$/),
     expect.stringMatching(/: users, roles\. .*permission denied$/),
     expect.stringMatching(/v2 API .*: "\/coreos.com"$/),
   ]);

@@ -11,6 +11,8 @@ export interface AclKind {
   readonly noun: string;
   /** The route that lists it. */
   readonly list: string;
+  /** A rejection that is no failure, by a part of its message, and the sentence that reports it. */
+  readonly tolerated?: { readonly message: string; readonly sentence: string };
 }
 
 /** An object of the source. */
@@ -82,26 +84,37 @@ export class AclPlan<Body extends object = object> {
   /** Returns how many were copied. `isWanted` decides what depends on earlier writes. @throws Unreachable */
   async write(isWanted: (object: AclObject<Body>) => boolean = () => true): Promise<number> {
     this.#skipped.report();
+    const tolerated: string[] = [];
     let copied = 0;
     for (const object of this.#writes.filter(isWanted)) {
       const what = `The ${this.#kind.name.replace("-", " ")} ${JSON.stringify(object.name)}`;
-      if (await attempt(this.#migration, what, async () => this.#put(object))) copied += 1;
+      await attempt(this.#migration, what, async () => {
+        if (await this.#put(object)) copied += 1;
+        else tolerated.push(object.name);
+      });
     }
+    addDifference(this.#migration, tolerated, this.#kind.tolerated?.sentence ?? "");
     return copied;
   }
 
-  async #put({ key, own, body }: AclObject<Body>): Promise<void> {
+  /** False: its rejection is tolerated. @throws Unreachable, CommandFailed */
+  async #put({ key, own, body }: AclObject<Body>): Promise<boolean> {
     const { to, record } = this.#migration;
-    const path = `acl/${this.#kind.name}${own === undefined ? "" : `/${own.id}`}`;
-    const written = await to
-      .json<OwnRow>(path, { method: "PUT", body: JSON.stringify(body) })
-      .catch((cause: unknown) => {
-        if (!(cause instanceof Unreachable)) throw cause;
-        if (REJECTED.test(cause.message)) throw new CommandFailed(cause.message);
-        record.noteUnknown(this.identityOf(key));
-        throw cause;
-      });
-    record.noteCopied(this.identityOf(key), written);
+    const { name, tolerated } = this.#kind;
+    const path = own === undefined ? `acl/${name}` : `acl/${name}/${own.id}`;
+    try {
+      record.noteCopied(
+        this.identityOf(key),
+        await to.json<OwnRow>(path, { method: "PUT", body: JSON.stringify(body) }),
+      );
+      return true;
+    } catch (cause) {
+      if (!(cause instanceof Unreachable)) throw cause;
+      if (tolerated !== undefined && cause.message.includes(tolerated.message)) return false;
+      if (REJECTED.test(cause.message)) throw new CommandFailed(cause.message);
+      record.noteUnknown(this.identityOf(key));
+      throw cause;
+    }
   }
 }
 

@@ -1,6 +1,6 @@
 import { grantsDiffer, grantsOf, namesOf, type Holder, type Link } from "./acl-grants.ts";
 import type { LoginPlan } from "./acl-logins.ts";
-import { AclPlan, pick } from "./acl-plan.ts";
+import { AclPlan, pick, type AclKind } from "./acl-plan.ts";
 import type { OwnRow } from "./copy-record.ts";
 import { addDifference, attempt, type Migration } from "./run.ts";
 
@@ -27,6 +27,18 @@ export interface Targets extends Omit<LoginPlan, "write"> {
   readonly roleIds: ReadonlyMap<string, string>;
 }
 
+const TOKENS: AclKind = {
+  name: "token",
+  noun: "token{|s}",
+  list: "acl/tokens",
+  // Both clusters often have the same initial management token.
+  tolerated: {
+    message: "SecretID is already in use",
+    sentence:
+      "{token was|tokens were} not copied, because Konsul has {another token with its secret|other tokens with their secrets}",
+  },
+};
+
 const HIDDEN = "<hidden>";
 /** A token that expires this soon could do so before it is written, which would be an error. */
 const EXPIRING_MS = 5000;
@@ -47,7 +59,7 @@ export async function planTokens(
   migration: Migration,
   targets: Targets,
 ): Promise<{ readonly write: (methodNames: ReadonlySet<unknown>) => Promise<number> }> {
-  const plan = new AclPlan<Body>(migration, { name: "token", noun: "token{|s}", list: "acl/tokens" });
+  const plan = new AclPlan<Body>(migration, TOKENS);
   const known = await plan.own<Token>("AccessorID");
   const onlyHere = new Map(known);
   const withRules: string[] = [];
