@@ -2,11 +2,17 @@ import type { Release } from "./releases.ts";
 
 const NEXT_VERSION = "null said that there is no later cluster version: now there is one";
 const AS_CONSUL = "scripts that are written for Consul read this text, and it is Consul's now";
+const EXPANDED = [
+  /\?expanded=true\.ExpandedPolicies\[1\].*(?:synthetic.policy|web-sidecar-proxy)/s,
+  "as in Consul, the rules of a token's identities follow its policies",
+] as const;
+const ROLES = [/^consul acl role list: /, "the command said that there are no roles: now it lists them"] as const;
 
 /** Promises that no longer hold, by release: what the reported difference looks like, and the reason. */
 const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   "0.1.0": [[/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
   "0.2.0": [
+    EXPANDED,
     [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
     [/^hcl GET \S+\.Services\.consul\.Meta: was =\{"konsul_version":"0\.2\.0"/, "it names the release that runs"],
     [/^v1 event .*"NodeFilter":"host".*, is undefined$/, "an agent lists the events that mean its node, and no others"],
@@ -18,13 +24,15 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     [/^consul members -status=failed: printed "Node Address .*", prints ""$/, AS_CONSUL],
   ],
   "0.3.0": [
+    EXPANDED,
+    ROLES,
     [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
     [
       /^past GET \/kv\/h\/port\?at=(?:2h|2000-)/,
       "404 said that the key did not exist before the history begins: 410 says unknown",
     ],
   ],
-  "0.4.0": [[/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
+  "0.4.0": [EXPANDED, ROLES, [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
 };
 
 /** The differences without a listed correction. */
