@@ -1,7 +1,9 @@
 // An OpenID provider that we did not write (npm's oidc-provider), on loopback and in the test's own process.
 import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { createServer } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import { Provider } from "oidc-provider";
+import { make } from "../src/transport/testing/make-certificate.ts";
 import { afterTests } from "./clean-up.ts";
 
 export const CLIENT_ID = "konsul";
@@ -26,6 +28,8 @@ export interface ProviderOptions {
   isPublicClient?: boolean;
   /** Rejects a client secret in the body of a request. */
   needsBasicAuthentication?: boolean;
+  /** HTTPS, with a certificate of a private CA. */
+  hasTls?: boolean;
   accounts?: Record<string, Record<string, unknown>>;
 }
 
@@ -37,10 +41,13 @@ export type TestProvider = Awaited<ReturnType<typeof startProvider>>;
  */
 export async function startProvider(options: ProviderOptions = {}) {
   const { redirectUris = [CLI_REDIRECT_URI], isPublicClient = false } = options;
-  const server = createServer();
+  const ca = options.hasTls ? await make("Test CA", undefined) : undefined;
+  const leaf = ca && (await make("provider", ca, [{ type: "ip", value: "127.0.0.1" }]));
+  const server = leaf ? createTlsServer({ cert: leaf.cert, key: leaf.key }) : createServer();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const issuer = `http://127.0.0.1:${(server.address() as { port: number }).port}`;
+  const issuer = `${ca ? "https" : "http"}://127.0.0.1:${(server.address() as { port: number }).port}`;
   const provider = new Provider(issuer, configurationOf({ ...options, redirectUris }));
+  const site = { issuer, tls: { ca: ca?.cert } };
   const running = {
     issuer,
     /** "METHOD /path" of each request so far. */
@@ -50,6 +57,7 @@ export async function startProvider(options: ProviderOptions = {}) {
     /** The `Config` of an auth method for this provider, with the field names of Consul's API. */
     config: {
       OIDCDiscoveryURL: issuer,
+      ...(ca && { OIDCDiscoveryCACert: ca.cert }),
       OIDCClientID: CLIENT_ID,
       ...(isPublicClient ? {} : { OIDCClientSecret: CLIENT_SECRET }),
       OIDCScopes: ["profile", "email", "groups"],
@@ -58,11 +66,11 @@ export async function startProvider(options: ProviderOptions = {}) {
       ListClaimMappings: { groups: "groups" },
     },
     /** Follows an authorization URL as a person would. Returns the URL that the provider redirects to, unvisited. */
-    signIn: async (url: string, login: string) => new URL((await browse(issuer, url, login)).url),
+    signIn: async (url: string, login: string) => new URL((await browse(site, url, login)).url),
     /** The same, but cancels at the provider. */
-    deny: async (url: string) => new URL((await browse(issuer, url, undefined)).url),
+    deny: async (url: string) => new URL((await browse(site, url, undefined)).url),
     /** Confirms a device's code at `verification_uri_complete`; without a login name, cancels. */
-    confirmDevice: async (url: string, login?: string) => void (await browse(issuer, url, login)),
+    confirmDevice: async (url: string, login?: string) => void (await browse(site, url, login)),
     stop: async () => {
       server.closeAllConnections();
       await new Promise((resolve) => server.close(resolve));
@@ -103,14 +111,14 @@ function configurationOf(options: ProviderOptions) {
 }
 
 /** A browser without scripts: follows redirects and submits each form, until it leaves the provider or no form is left. */
-async function browse(issuer: string, start: string, login: string | undefined): Promise<{ url: string }> {
+async function browse({ issuer, tls }, start: string, login: string | undefined): Promise<{ url: string }> {
   const cookies = new Map<string, string>();
   let url = start;
   let body: URLSearchParams | undefined;
   for (let step = 0; step < 20; step++) {
     if (new URL(url).origin !== issuer) return { url };
     const headers = { cookie: [...cookies.values()].join("; "), accept: "text/html" };
-    const response = await fetch(url, { method: body ? "POST" : "GET", body, headers, redirect: "manual" });
+    const response = await fetch(url, { method: body ? "POST" : "GET", body, headers, tls, redirect: "manual" });
     for (const line of response.headers.getSetCookie()) cookies.set(line.split("=")[0], line.split(";")[0]);
     const page = await response.text();
     if (response.status >= 400) throw new Error(`The provider responded ${response.status} at ${url}: ${page}`);

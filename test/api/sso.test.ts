@@ -198,6 +198,22 @@ describe("the provider", () => {
     );
   });
 
+  test("may have a private CA, and then gets no secret over plain HTTP", async () => {
+    expect((await (await setUp({ hasTls: true })).logIn()).body).toMatchObject({ roles: ["operators"] });
+    const plain = await startProvider();
+    for (const [endpoint, status, message] of [
+      ["token_endpoint", 503, "token_endpoint is missing, or is not an HTTPS URL"],
+      ["userinfo_endpoint", 403, "grants it no permissions"],
+    ] as const) {
+      const { provider, logIn } = await setUp({ hasTls: true });
+      provider.onResponse = ({ path, body }) => {
+        if (path.startsWith("/.well-known/")) body[endpoint] = `${plain.issuer}/token`;
+      };
+      expectRefused(await logIn(), status, message);
+    }
+    expect(plain.requests).toEqual([]);
+  });
+
   test("adds no claims if its userinfo fails, or is about somebody else", async () => {
     const { provider, method, logIn } = await setUp({}, { ClaimMappings: { sub: "sub" } });
     const rule = { AuthMethod: method, Selector: "value.sub == operator", BindType: "role", BindName: "developers" };

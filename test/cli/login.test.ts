@@ -2,8 +2,17 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
+import {
+  call,
+  startAgent,
+  startCluster,
+  startMachine,
+  stopAgents,
+  temporaryFolder,
+  type TestAgent,
+} from "../api/agent.ts";
 import { addMethod, addRoles, manage, type Admin } from "../api/sso.ts";
+import { cleanUp, startAgent as startProcess } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { startJwtProvider, type JwtProvider } from "../jwt-provider.ts";
 import { CLIENT_ID, CLIENT_SECRET, startProvider, type TestProvider } from "../oidc-provider.ts";
@@ -20,6 +29,7 @@ beforeAll(async () => {
   cluster = await startCluster({ "acl.enabled": true });
   admin = { agent: cluster.leader, token: cluster.token };
   provider = await startProvider({ redirectUris: [`http://${CALLBACK}/oidc/callback`] });
+  provider.onResponse = ({ path, body }) => void (path === "/device/auth" && Object.assign(body, { interval: 1 }));
   workloads = await startJwtProvider();
   await addRoles(admin);
   await addJwtMethod(admin);
@@ -41,6 +51,7 @@ list_claim_mappings:
   }
 });
 afterAll(stopAgents);
+afterAll(cleanUp);
 
 async function addJwtMethod(at: Admin) {
   await manage(at, "PUT /v1/acl/auth-method", {
@@ -154,7 +165,6 @@ describe("konsul login", () => {
     using balancer = forwardTo((path) =>
       path.endsWith("/device/token") && (polls += 1) === 1 ? new Response("Bad gateway", { status: 502 }) : machine,
     );
-    provider.onResponse = ({ path, body }) => void (path === "/device/auth" && Object.assign(body, { interval: 1 }));
     const user = newUser(balancer.url);
     const login = await user.start("konsul login --device --json");
     await until("the command polls again", () => polls >= 2);
@@ -179,6 +189,27 @@ describe("konsul login", () => {
     ]);
     expect(await login.ended).toMatchObject({ code: 1, problems: expect.stringContaining("End-User aborted") });
     expect([existsSync(user.file), existsSync(join(user.home, "sink"))]).toEqual([false, false]);
+  });
+
+  test("works with the executable as the server, whose audit log names the person", async () => {
+    const audit = join(temporaryFolder(), "audit.jsonl");
+    const { url } = await startProcess(["--dev"], { KONSUL_ACL_ENABLED: "true", KONSUL_AUDIT_FILE: audit });
+    const agent = { call: async (request, body, headers) => call(url, request, body, headers) };
+    const at = { agent, token: (await call(url, "POST /acl/bootstrap")).body.secret } as Admin;
+    await addRoles(at);
+    await addMethod(at, "company", provider);
+    const user = newUser(url);
+    const byBrowser = await user.start(`konsul login --callback-addr ${CALLBACK}`);
+    await fetch(await provider.signIn(byBrowser.url, "developer"));
+    expect([(await byBrowser.ended).code, (await user.run("konsul kv put a 1")).code]).toEqual([0, 1]);
+    const byDevice = await user.start("konsul login --device");
+    await provider.confirmDevice(byDevice.url, "operator");
+    expect([(await byDevice.ended).code, (await user.run("konsul kv put a 1")).code]).toEqual([0, 0]);
+    expect(JSON.parse(readFileSync(user.file, "utf8")).logins).toHaveLength(1);
+    const lines = await untilLines(audit, (all) => all.some((line) => /"\/kv.*"status":200/.test(line)));
+    expect(lines.map((line) => JSON.parse(line)).flatMap(({ login }) => login ?? [])).toEqual(
+      ["developer", "operator"].map((name) => ({ method: "company", name: `${name}@example.com`, result: "success" })),
+    );
   });
 
   test("opens nothing but a web page", async () => {
@@ -288,6 +319,18 @@ describe("a saved login", () => {
     expect([(await user.run("konsul kv put a 1")).code, leader.tokens]).toEqual([1, []]);
     headers = { "x-konsul-cluster": lineage };
     expect((await user.run("konsul kv put a 1")).code).toBe(0);
+  });
+
+  test("serves konsul migrate, which uses Consul's API", async () => {
+    const [source, next] = [await startAgent({ "raft.node_name": "old" }), await startAgent({ "acl.enabled": true })];
+    const at = { agent: next, token: (await next.call("POST /acl/bootstrap")).body.secret };
+    await manage(at, "PUT /acl/roles/operators", { policies: ["global-management"] });
+    await addJwtMethod(at);
+    await source.call("PUT /kv/migrated", "1");
+    const user = newUser(next.url);
+    await user.logIn();
+    await user.run(`konsul migrate --from ${source.url}`);
+    expect((await user.run("konsul kv get migrated")).out.trim()).toBe("1");
   });
 
   test("that has ended, or is damaged, says to log in again", async () => {
