@@ -10,7 +10,7 @@ import { ServicePage } from "./pages/service.tsx";
 import { Overview } from "./pages/overview.tsx";
 import { Services } from "./pages/services.tsx";
 import { resourcesOf, type PageName } from "./page-resources.ts";
-import { redirect, page, query, to } from "./router.ts";
+import { OIDC_CALLBACK, redirect, page, query, to } from "./router.ts";
 import { mayView } from "./state/permissions.ts";
 import { hasPolled, authError, pollError } from "./state/poll.ts";
 import { isLoginOpen } from "./state/token.ts";
@@ -22,6 +22,7 @@ const History = lazy(async () => (await import("./pages/history.tsx")).History);
 const Machines = lazy(async () => (await import("./pages/machines.tsx")).Machines);
 const MachinePage = lazy(async () => (await import("./pages/machine.tsx")).MachinePage);
 const NewKey = lazy(async () => (await import("./pages/new-key.tsx")).NewKey);
+const OidcCallback = lazy(async () => (await import("./pages/oidc-callback.tsx")).OidcCallback);
 const ReplaceServer = lazy(async () => (await import("./pages/replace-server.tsx")).ReplaceServer);
 const Sessions = lazy(async () => (await import("./pages/sessions.tsx")).Sessions);
 
@@ -61,13 +62,9 @@ export function redirectToPermittedPage(): void {
 }
 
 export function App(): JSX.Element {
-  if (authError.value !== undefined || isLoginOpen.value) {
-    return (
-      <Layout isLoggedIn={false}>
-        <Login />
-      </Layout>
-    );
-  }
+  const isCallback = page.value === OIDC_CALLBACK;
+  if (isCallback || authError.value !== undefined || isLoginOpen.value)
+    return <Layout isLoggedIn={false}>{isCallback ? <OidcCallback /> : <Login />}</Layout>;
   const isForbidden = page.value !== "access" && !mayView(resourcesOf(page.value).needs);
   const Component = isForbidden ? Forbidden : (VIEWS.get(page.value)?.Component ?? NotFound);
   // Until the first response it is unknown whether a token is needed: the view is hidden, but already loads its data.

@@ -54,9 +54,18 @@ const ACTIONS: readonly Hit[] = [
   {
     text: "New token…",
     note: "Access",
-    keywords: "acls tokens policy policies permissions log out logout",
+    keywords: "acls tokens log out logout",
     open: to("access"),
   },
+  { text: "Show roles", note: "Access", keywords: "acls identities", open: to("access", { view: "roles" }) },
+  { text: "Show policies", note: "Access", keywords: "acls policy rules", open: to("access", { view: "policies" }) },
+  {
+    text: "Show auth methods",
+    note: "Access",
+    keywords: "acls login sso oidc jwt kubernetes binding rules dry run",
+    open: to("access", { view: "methods" }),
+  },
+  { text: "Check permissions", note: "Access", keywords: "acls explain denied", open: to("access", { view: "check" }) },
   {
     text: "Keyboard shortcuts",
     note: "",

@@ -12,6 +12,7 @@ import { attention, lastResponseAt, serviceCounts, unreachableSince } from "./st
 import { toggleTimeZone, clock, isUtc, zone } from "./text/times.tsx";
 import { verdict } from "./state/cluster-status.ts";
 
+const Account = lazy(async () => (await import("./components/account.tsx")).Account, true);
 const CommandPalette = lazy(async () => (await import("./command-palette.tsx")).CommandPalette, true);
 const Omitted = lazy(async () => (await import("./components/omitted.tsx")).Omitted, true);
 const KeyboardHelp = lazy(async () => (await import("./keyboard-help.tsx")).KeyboardHelp, true);
@@ -154,6 +155,7 @@ export function Layout({
             Log in
           </button>
         )}
+        {isLoggedIn && hasAcls() && token.value !== "" && <Account />}
       </header>
       {impersonation.value !== undefined && (
         <aside class="banner as" aria-label="Viewing as another token">

@@ -1,6 +1,8 @@
 import { computed, signal } from "@preact/signals";
 
 export const BASE = "/ui/";
+/** The page to which an OIDC provider sends the browser back. */
+export const OIDC_CALLBACK = "oidc/callback";
 
 /** Redirects URLs of earlier releases. */
 function withoutLegacyPath(url: URL): URL {

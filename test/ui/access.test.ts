@@ -29,7 +29,7 @@ describe.if(requires(BROWSER))("ACLs in the browser", () => {
     await page.reload();
     await page.getByRole("button", { name: "Edit" }).waitFor();
     await page.getByRole("link", { name: "Access" }).click();
-    await sees(page, "global-management");
+    await sees(page, "your token");
     const other = await page.context().newPage();
     await other.goto(`${node.url}/ui/`);
     // Open tabs of one browser hand it on.
@@ -41,7 +41,7 @@ describe.if(requires(BROWSER))("ACLs in the browser", () => {
     await page.goto(`${node.url}/ui/access`);
     await page.getByLabel("Token").fill(root);
     await page.keyboard.press("Enter");
-    const open = page.getByRole("button", { name: "Token from a policy…" });
+    const open = page.getByRole("button", { name: "Token from roles or policies…" });
     await open.click();
     await page.getByRole("button", { name: "Cancel" }).click();
     await open.click();
@@ -80,7 +80,7 @@ describe.if(requires(BROWSER))("ACLs in the browser", () => {
     }
     await page.goto(`${node.url}/ui/key?name=c/d`);
     await page.getByRole("link", { name: "Why?" }).click();
-    await sees(page, "No policy of this token allows it.");
+    await sees(page, "write: denied");
   });
 
   test("a policy is created and edited, an invalid rule is named, and its tokens follow it", async () => {
@@ -88,6 +88,7 @@ describe.if(requires(BROWSER))("ACLs in the browser", () => {
     await page.goto(`${node.url}/ui/access`);
     await page.getByLabel("Token").fill(root);
     await page.keyboard.press("Enter");
+    await page.getByRole("link", { name: "Policies" }).click();
     await page.getByRole("button", { name: "New policy…" }).click();
     await page.getByLabel("Name", { exact: true }).fill("night");
     const rules = page.getByLabel("Rules");

@@ -1,8 +1,7 @@
-import { source, type AxeResults } from "axe-core";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
 import { requires } from "../requires.ts";
-import { closeBrowser, BROWSER, openTab, sees } from "./browser.ts";
+import { closeBrowser, BROWSER, faultsOf, openTab, sees } from "./browser.ts";
 
 /** Each page, with a text that is there once it has its data. */
 const PAGES = [
@@ -20,7 +19,8 @@ const PAGES = [
   ["key?name=gone", "This was its last value"],
   ["replace?id=nobody", "Server nobody not found"],
   ["sessions", "deploy"],
-  ["access", "Policies"],
+  ["access", "your token"],
+  ["access?view=policies", "reader"],
   ["backups", "Download backup"],
 ] as const;
 
@@ -55,31 +55,15 @@ describe.if(requires(BROWSER))("accessibility", () => {
       const page = await openTab(look);
       await page.goto(`${node.url}/ui/`);
       await sees(page, "Log in to");
-      const found = [["login", await faults()]];
+      const found = [["login", await faultsOf(page)]];
       await page.getByLabel("Token").fill(secret);
       await page.keyboard.press("Enter");
       for (const [path, text] of PAGES) {
         await page.goto(`${node.url}/ui/${path}`);
         await sees(page, text);
-        found.push([path, await faults()]);
+        found.push([path, await faultsOf(page)]);
       }
       expect(found.filter(([, all]) => all.length > 0)).toEqual([]);
-
-      async function faults() {
-        await page.evaluate(source);
-        const { violations } = await page.evaluate<AxeResults>('axe.run({ resultTypes: ["violations"] })');
-        const excess = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-        const texts = violations.map(
-          ({ id, nodes }) =>
-            `${id}: ${nodes
-              .map(({ html }) => html)
-              .join(" ")
-              .slice(0, 300)}`,
-        );
-        // Such a mark stands for an odd character, of which the page itself has none.
-        const marks = (await page.locator("body").innerText()).match(/.{0,9}<U\+.{9}/g) ?? [];
-        return [...texts, ...marks, ...(excess > 0 ? [`${excess} pixels too wide`] : [])];
-      }
     });
   }
 });

@@ -1,4 +1,5 @@
 // The page in a real browser, on real nodes.
+import { source, type AxeResults } from "axe-core";
 import { chromium, type Browser, type Page } from "playwright-core";
 
 /** The first one draws no window around each tab, and so takes a third of the CPU time. */
@@ -68,4 +69,21 @@ export async function closeBrowser(): Promise<void> {
 /** Waits until the text is visible. */
 export async function sees(page: Page, text: string | RegExp): Promise<void> {
   await page.getByText(text).filter({ visible: true }).first().waitFor();
+}
+
+/** What axe finds on the page, and whether the page is wider than its window. */
+export async function faultsOf(page: Page): Promise<string[]> {
+  await page.evaluate(source);
+  const { violations } = await page.evaluate<AxeResults>('axe.run({ resultTypes: ["violations"] })');
+  const excess = await page.evaluate<number>("document.documentElement.scrollWidth - innerWidth");
+  const texts = violations.map(
+    ({ id, nodes }) =>
+      `${id}: ${nodes
+        .map(({ html }) => html)
+        .join(" ")
+        .slice(0, 300)}`,
+  );
+  // Such a mark stands for an odd character, of which the page itself has none.
+  const marks = (await page.locator("body").innerText()).match(/.{0,9}<U\+.{9}/g) ?? [];
+  return [...texts, ...marks, ...(excess > 0 ? [`${excess} pixels too wide`] : [])];
 }

@@ -1,4 +1,4 @@
-import { CHANGE_TIME, flag, list, map, nullable, number, object, or, text, type Decoder } from "./decode.ts";
+import { authored, CHANGE_TIME, flag, list, map, nullable, number, object, or, text, type Decoder } from "./decode.ts";
 import { maxAge } from "../state/own-changes.ts";
 import { requestJson, withQuery } from "./request.ts";
 
@@ -19,14 +19,13 @@ const KEY_CHANGE_FIELDS = {
   lines: or(number, 1),
   erased: or(flag, false),
   binary: or(flag, false),
-  by_name: or(text, ""),
   by: or(nullable(text), null),
 };
-export const KEY_CHANGE = object(KEY_CHANGE_FIELDS);
+export const KEY_CHANGE = authored(KEY_CHANGE_FIELDS);
 export type KeyChange = ReturnType<typeof KEY_CHANGE>;
 
 /** A change of a key around an outage. */
-export const RECENT_CHANGE = object({
+export const RECENT_CHANGE = authored({
   ...KEY_CHANGE_FIELDS,
   /** An affected service whose name is in the key. Empty: none. */
   service: text,

@@ -55,7 +55,8 @@ export function object<S extends Shape>(shape: S): Decoder<Decoded<S>> {
   };
 }
 
-function record(value: unknown, at: string): Readonly<Record<string, unknown>> {
+/** An object whose fields are not validated. */
+export function record(value: unknown, at: string): Readonly<Record<string, unknown>> {
   if (!isRecord(value)) throw new DecodeError(`${at} is not an object`);
   return value;
 }
@@ -66,3 +67,14 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
 
 /** The fields that date a change. If its time is not known, `before` may bound it. */
 export const CHANGE_TIME = { time: nullable(text), before: or(nullable(text), null) };
+
+const SUBJECT = or(nullable(object({ name: text })), null);
+
+/** A change with its author: who logged in, or else the description of the token. Empty: unknown. */
+export function authored<S extends Shape>(shape: S): Decoder<Decoded<S> & { readonly author: string }> {
+  const decode = object(shape);
+  return (value, at) => {
+    const { by_subject: subject, by_name: name = "" } = record(value, at);
+    return Object.assign(decode(value, at), { author: SUBJECT(subject, at)?.name ?? text(name, at) });
+  };
+}

@@ -1,5 +1,5 @@
 import { KEY_CHANGE } from "./cluster.ts";
-import { CHANGE_TIME, flag, list, nullable, number, object, or, text, type Decoder } from "./decode.ts";
+import { authored, CHANGE_TIME, flag, list, nullable, number, object, or, text, type Decoder } from "./decode.ts";
 import { requestJson, withQuery } from "./request.ts";
 
 export interface TimeRange {
@@ -40,7 +40,7 @@ export async function readOtherDifferences(
 
 const EVERY = object({
   changes: list(
-    object({
+    authored({
       of: text,
       name: text,
       instance: or(text, ""),
@@ -52,7 +52,6 @@ const EVERY = object({
       binary: or(flag, false),
       erased: or(flag, false),
       ...CHANGE_TIME,
-      by_name: or(text, ""),
       modify_index: number,
     }),
   ),

@@ -1,4 +1,4 @@
-import { CHANGE_TIME, flag, list, nullable, number, object, or, text } from "./decode.ts";
+import { authored, CHANGE_TIME, flag, list, nullable, number, object, or, text } from "./decode.ts";
 import { maxAge } from "../state/own-changes.ts";
 import { requestJson, send, withQuery } from "./request.ts";
 
@@ -126,11 +126,10 @@ export async function readKey(name: string, signal?: AbortSignal, at?: number): 
   return { key, value, size, modify_index, flags, session, expires };
 }
 
-const VERSION = object({
+const VERSION = authored({
   modify_index: number,
   kind: text,
   ...CHANGE_TIME,
-  by_name: or(text, ""),
   was: or(nullable(text), null),
   now: or(nullable(text), null),
   lines: or(number, 1),

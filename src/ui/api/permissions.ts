@@ -1,18 +1,15 @@
 import { impersonation } from "../state/token.ts";
-import { flag, list, map, nullable, object, or, text } from "./decode.ts";
+import { flag, list, map, object, or, text } from "./decode.ts";
 import { requestJson, withQuery } from "./request.ts";
 
 const MAY = object({
   allowed: flag,
-  policy: nullable(text),
-  rule: nullable(text),
   /** Longer names with this prefix for which the token has the capability. */
   below: or(list(text), []),
 });
 const PERMISSIONS = object({
   /** Whether ACLs are enabled. If not, everything is allowed. */
   enabled: flag,
-  token: or(nullable(object({ accessor_id: text, description: text })), null),
   may: or(map(MAY), new Map<string, ReturnType<typeof MAY>>()),
 });
 export type Permissions = ReturnType<typeof PERMISSIONS>;
@@ -24,7 +21,7 @@ export interface PermissionQuery {
   readonly accessor?: string;
 }
 
-/** A token's permissions on one name, each with the deciding rule. */
+/** A token's permissions on one name. */
 export async function readPermissions(
   { resource, name, accessor }: PermissionQuery,
   signal?: AbortSignal,

@@ -46,7 +46,7 @@ export function InstanceTable(options: InstanceTableOptions): JSX.Element {
       <header>
         <h2>{title}</h2>
         {permissions !== undefined && !isMaintainable && (
-          <ReadOnly permissions={permissions} of={{ resource: "service", name: instances[0]?.service ?? "" }} />
+          <ReadOnly of={{ resource: "service", name: instances[0]?.service ?? "" }} />
         )}
       </header>
       <table aria-rowcount={instances.length + 1}>

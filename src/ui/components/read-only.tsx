@@ -1,29 +1,15 @@
 import type { JSX } from "preact";
-import type { Permissions, PermissionQuery } from "../api/permissions.ts";
+import type { PermissionQuery } from "../api/permissions.ts";
 import { to } from "../router.ts";
 import { impersonation } from "../state/token.ts";
 
 /** Shown instead of the buttons, with a link to the reason. */
-export function ReadOnly({
-  permissions,
-  of: { resource, name },
-}: {
-  readonly permissions: Permissions;
-  readonly of: PermissionQuery;
-}): JSX.Element | null {
+export function ReadOnly({ of: { resource, name } }: { readonly of: PermissionQuery }): JSX.Element | null {
   // The banner already says that the view is read-only.
   if (impersonation.value !== undefined) return null;
-  const token = permissions.token?.description ?? "";
   return (
     <span class="muted">
-      {token === "" ? (
-        "Your token"
-      ) : (
-        <>
-          Token <b>{token}</b>
-        </>
-      )}{" "}
-      has read-only access.{" "}
+      Your token has read-only access.{" "}
       <a class="link" href={to("access", { resource, name, may: "write" })}>
         Why?
       </a>

@@ -56,7 +56,7 @@ export function RecentChanges({ title, changes, since, isTruncated }: RecentChan
 }
 
 function ChangeRow({ change, since }: { readonly change: RecentChange; readonly since: string | null }): JSX.Element {
-  const { key, time, by_name: by, diff, is_latest: isLatest } = change;
+  const { key, time, author: by, diff, is_latest: isLatest } = change;
   const { button, dialog } = useRevert(change);
   const earlyMs = since === null || time === null ? -1 : Date.parse(since) - Date.parse(time);
   return (

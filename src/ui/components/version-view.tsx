@@ -55,7 +55,7 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
     <>
       <p class="description">
         {version === undefined ? `Version at index ${index}` : `Version from ${changeTime(version)}`}
-        {version !== undefined && version.by_name !== "" && `, saved by ${version.by_name}`}.
+        {version !== undefined && version.author !== "" && `, saved by ${version.author}`}.
       </p>
       {isChanged && <ConcurrentChange before={before} now={now} />}
       <div class="actions">

@@ -34,12 +34,12 @@ export function VersionList({
         <span class="muted">
           {isWide
             ? `${versions.length}${hasMore ? "+" : ""}`
-            : `since ${changeTime(last)}${last.by_name === "" ? "" : `, ${last.by_name}`}`}
+            : `since ${changeTime(last)}${last.author === "" ? "" : `, ${last.author}`}`}
         </span>
       </summary>
       <ol>
         {versions.map((version, position) => {
-          const { modify_index: index, by_name: by } = version;
+          const { modify_index: index, author: by } = version;
           const isShown = shown === undefined ? position === 0 : shown === index;
           const at = changeTime(version);
           return (

@@ -102,7 +102,7 @@ function Actions({ isBusy, onFile, onSave }: ActionsOptions): JSX.Element {
           Download backup
         </button>
       ) : (
-        permissions !== undefined && <ReadOnly permissions={permissions} of={CLUSTER} />
+        permissions !== undefined && <ReadOnly of={CLUSTER} />
       )}
     </div>
   );

@@ -69,7 +69,7 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
 }
 
 function ChangeRow({ change }: { readonly change: LoggedChange }): JSX.Element {
-  const { of, by_name: by } = change;
+  const { of, author: by } = change;
   const kind = change.kind === "back" ? "maintenance ended" : change.kind;
   const what = of === "keys" ? <ChangeSummary of={change} /> : <Text change={change} />;
   return (

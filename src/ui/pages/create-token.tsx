@@ -73,7 +73,7 @@ async function createWithPolicy(description: string, rules: readonly PrefixRule[
 }
 
 /** Creates a token with a policy of its own, and previews what it gives access to. */
-export function CreateToken({ reload }: { readonly reload: () => void }): JSX.Element {
+export function CreateToken(): JSX.Element {
   const [name, setName] = useState("");
   const [grants, setGrants] = useState<readonly Grant[]>([DEFAULT_GRANT]);
   const [expiry, setExpiry] = useState<(typeof TTLS)[number]>(TTLS[1]);
@@ -86,7 +86,6 @@ export function CreateToken({ reload }: { readonly reload: () => void }): JSX.El
     try {
       if (rules === undefined) throw new Error("Enter a prefix, or choose all keys or all services");
       setCreated(await createWithPolicy(name, rules, expiry.ttl));
-      reload();
     } catch (cause) {
       setError(errorMessage(cause));
     }

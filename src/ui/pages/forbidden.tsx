@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { isAllowed, type Permissions } from "../api/permissions.ts";
+import { useOwnToken } from "../components/account.tsx";
 import { page, to } from "../router.ts";
 import { mayView, usePermissions } from "../state/permissions.ts";
 
@@ -20,8 +21,9 @@ const NAMES: Readonly<Record<string, string>> = {
 export function Forbidden(): JSX.Element | null {
   const keys = usePermissions({ resource: "kv", name: "" });
   const services = usePermissions({ resource: "service", name: "" });
-  if (keys === undefined || services === undefined) return null;
-  const name = keys.token?.description ?? "";
+  const { data: own, error } = useOwnToken();
+  if (keys === undefined || services === undefined || (own ?? error) === undefined) return null;
+  const name = own?.subject ?? own?.description ?? "";
   const may = [permissionsText(keys, "keys", "write"), permissionsText(services, "services", "register")].filter(
     (one) => one !== "",
   );

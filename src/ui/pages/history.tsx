@@ -252,7 +252,7 @@ const COLUMNS = { wide: 5, medium: 4, narrow: 2 } as const;
 
 function DifferenceRow({ change, target }: { readonly change: KeyChange; readonly target: number }): JSX.Element {
   const { button, dialog } = useRevert(change, { to: target });
-  const { key, time, by_name: by } = change;
+  const { key, time, author: by } = change;
   return (
     <>
       <tr>

@@ -135,7 +135,7 @@ function Deletion({ found: { key: name, modify_index: cas }, onDone, onClose }: 
 }
 
 function Deleted({ last }: { readonly last: Version }): JSX.Element {
-  const { by_name: by } = last;
+  const { author: by } = last;
   return (
     <p class="description">
       Deleted {changeTime(last, timeText)}
@@ -205,7 +205,7 @@ function Actions({ found, permissions, onOpen }: ActionsOptions): JSX.Element {
           </button>
         )
       ) : (
-        <ReadOnly permissions={permissions} of={{ resource: "kv", name }} />
+        <ReadOnly of={{ resource: "kv", name }} />
       )}
       {value !== null && <Copy text={value} />}
       {mayWrite && found.expires !== undefined && (

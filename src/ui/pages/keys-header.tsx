@@ -40,7 +40,7 @@ export function KeysHeader({
                 New key
               </a>
             ) : (
-              <ReadOnly permissions={permissions} of={{ resource: "kv", name: prefix }} />
+              <ReadOnly of={{ resource: "kv", name: prefix }} />
             )}
           </div>
         )}

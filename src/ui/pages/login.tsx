@@ -1,17 +1,23 @@
 import type { JSX } from "preact";
-import { useRef } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { Command } from "../components/copy.tsx";
+import { lazy } from "../components/lazy.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { clearCache } from "../state/live.ts";
 import { attention, poll, authError } from "../state/poll.ts";
 import { impersonation, isLoginOpen, storeToken, token } from "../state/token.ts";
 
-/** Asks for a token. The URL is kept, so that a shared link opens its page after the login. */
+const SingleSignOn = lazy(async () => (await import("../components/single-sign-on.tsx")).SingleSignOn, true);
+
+/** Offers single sign-on, and asks for a token. The URL is kept, so that a shared link opens its page after the login. */
 export function Login(): JSX.Element {
   const field = useRef<HTMLInputElement>(null);
-  const isRejected = token.value !== "" && authError.value !== undefined;
+  const [isEntered, setEntered] = useState(false);
+  const isInvalid = token.value !== "" && authError.value !== undefined;
+  const isRejected = isInvalid && isEntered;
   const logIn = (event: Event): void => {
     event.preventDefault();
+    setEntered(true);
     clearCache();
     impersonation.value = undefined;
     storeToken(field.current?.value.trim() ?? "");
@@ -20,6 +26,8 @@ export function Login(): JSX.Element {
   return (
     <div class="login">
       <h1>Log in to {attention.value?.cluster ?? "Konsul"}</h1>
+      {isInvalid && !isEntered && <p role="status">Your token has expired or was deleted. Unsaved edits are kept.</p>}
+      <SingleSignOn />
       <p class="description">Enter an ACL token. The browser keeps it until you close the last tab of the UI.</p>
       <form onSubmit={logIn}>
         <label for="token">Token</label>

@@ -51,7 +51,7 @@ function useAttempt(): Attempt {
 
 export function NewKey(): JSX.Element {
   const prefix = query.value.get("prefix") ?? "";
-  const [name, setName] = useState(prefix);
+  const [name, setName] = useState(() => drafts.peek().get(DRAFT)?.name ?? prefix);
   const { outcome, taken, save } = useAttempt();
   const start = allowedSubprefix(usePermissions({ resource: "kv", name: prefix }), "write");
   // Prefill a prefix that the token may write.
@@ -60,6 +60,10 @@ export function NewKey(): JSX.Element {
   }, [start]);
   const field = useRef<HTMLInputElement>(null);
   const draft = drafts.value.get(DRAFT) ?? NOTHING;
+  const rename = (next: string): void => {
+    setName(next);
+    if (draft.text !== "") saveDraft(DRAFT, { ...draft, name: next });
+  };
   const syntax = syntaxOf(name, draft.text);
   const syntaxError = useSyntaxCheck(draft.text, syntax);
   // Runs after the value field has taken the focus on mount. A hidden field cannot be focused, so it waits for the
@@ -83,7 +87,7 @@ export function NewKey(): JSX.Element {
             spellcheck={false}
             autocomplete="off"
             autocapitalize="off"
-            onInput={(event) => setName(event.currentTarget.value)}
+            onInput={(event) => rename(event.currentTarget.value)}
           />
         </form>
         {taken !== "" && (
@@ -98,7 +102,7 @@ export function NewKey(): JSX.Element {
             syntax={syntax}
             changed={new Set()}
             errorLine={syntaxError?.line}
-            onInput={(text) => saveDraft(DRAFT, { ...NOTHING, text })}
+            onInput={(text) => saveDraft(DRAFT, { ...NOTHING, text, ...(text === "" ? {} : { name }) })}
           />
           <ChangePanel
             draft={draft}

@@ -1,7 +1,9 @@
 import type { JSX } from "preact";
-import type { Token } from "../api/acl.ts";
-import { readPermissions, type Permissions, type PermissionQuery } from "../api/permissions.ts";
+import { explainPermissions, nameOf, type Explanation } from "../api/acl.ts";
+import type { PermissionQuery } from "../api/permissions.ts";
 import { query, updateQuery } from "../router.ts";
+import { useTokens } from "../state/access.ts";
+import { useDebounced } from "../state/debounce.ts";
 import { useLive } from "../state/live.ts";
 
 const RESOURCES = ["kv", "service", "session", "cluster", "acl"] as const;
@@ -13,29 +15,29 @@ const LABELS: Readonly<Record<(typeof RESOURCES)[number], string>> = {
   acl: "ACLs",
 };
 
-/** Shows a token's permissions on a name, with the deciding rules. The query is in the URL. */
-export function PermissionCheck({ tokens }: { readonly tokens: readonly Token[] }): JSX.Element {
+/** Shows a token's permissions on a name, each with the deciding rule and its origin. The query is in the URL. */
+export function PermissionCheck({ isAdmin = true }: { readonly isAdmin?: boolean }): JSX.Element {
   const resource = RESOURCES.find((one) => one === query.value.get("resource")) ?? "kv";
-  const name = query.value.get("name") ?? "";
-  const accessor = query.value.get("token") ?? "";
-  const of: PermissionQuery = { resource, name, ...(accessor === "" ? {} : { accessor }) };
-  const { data, error } = useLive({
-    name: `permissions ${resource} ${accessor} ${name}`,
-    kind: "acl",
-    load: async (abort) => readPermissions(of, abort),
-  });
   const isNamed = resource === "kv" || resource === "service";
+  const name = isNamed ? (query.value.get("name") ?? "") : "";
+  const accessor = query.value.get("token") ?? "";
+  const settled = useDebounced(name);
+  const of: PermissionQuery = { resource, name: isNamed ? settled : "", ...(accessor === "" ? {} : { accessor }) };
+  const { data, error } = useLive({
+    name: `explanations ${resource} ${accessor} ${of.name}`,
+    kind: "acl",
+    load: async (abort) => explainPermissions(of, abort),
+  });
   return (
-    <>
+    <section>
+      <header>
+        <h2>Check permissions</h2>
+      </header>
       <form class="inline-form" onSubmit={(event) => event.preventDefault()}>
         <label for="who">Permissions of</label>
         <select id="who" value={accessor} onChange={(event) => updateQuery({ token: event.currentTarget.value })}>
           <option value="">your token</option>
-          {tokens.map(({ accessor_id: id, description }) => (
-            <option key={id} value={id}>
-              {description === "" ? id.slice(0, 8) : description}
-            </option>
-          ))}
+          {isAdmin && <TokenOptions chosen={accessor} />}
         </select>
         <label for="resource">on</label>
         <select
@@ -62,42 +64,62 @@ export function PermissionCheck({ tokens }: { readonly tokens: readonly Token[] 
         )}
       </form>
       <div class="answer" role="status">
-        {data === undefined ? (error?.message ?? "") : <Result permissions={data} />}
+        {data === undefined ? error?.message : <Decisions of={data} />}
       </div>
+    </section>
+  );
+}
+
+/** Logins may be thousands: one of them is chosen in the list of tokens. */
+function TokenOptions({ chosen }: { readonly chosen: string }): JSX.Element {
+  const { data: tokens = [] } = useTokens();
+  return (
+    <>
+      {tokens
+        .filter(({ accessor_id: id, auth_method: method }) => method === null || id === chosen)
+        .map((token) => (
+          <option key={token.accessor_id} value={token.accessor_id} selected={token.accessor_id === chosen}>
+            {nameOf(token)}
+          </option>
+        ))}
     </>
   );
 }
 
-/** A rule for all names, such as `kv prefix ""`. */
-function isEverywhere(rule: string | null): boolean {
-  return rule === null || rule.endsWith(' prefix ""');
+function Decisions({ of: all }: { readonly of: readonly Explanation[] }): JSX.Element {
+  // Its text is the same for each capability, so it is shown once.
+  const hidden = all.filter(({ reason }) => reason === "hidden");
+  const note = hidden.find(({ remedy }) => remedy !== null) ?? hidden[0];
+  return (
+    <>
+      <ul class="items">
+        {all.map((one) => (
+          <li key={one.capability}>
+            <b>
+              {one.capability}: {one.allowed ? "allowed" : "denied"}
+            </b>
+            {one.reason !== "hidden" && <Reason of={one} />}
+          </li>
+        ))}
+      </ul>
+      {note !== undefined && (
+        <div class="description">
+          <Reason of={note} />
+        </div>
+      )}
+    </>
+  );
 }
 
-function Result({ permissions: { enabled, may } }: { readonly permissions: Permissions }): JSX.Element {
-  if (!enabled) return <p>Full access: ACLs are disabled.</p>;
+function Reason({ of: { summary, rule, remedy } }: { readonly of: Explanation }): JSX.Element {
   return (
-    <ul>
-      {[...may].map(([capability, { allowed, policy, rule }]) => (
-        <li key={capability}>
-          <b>
-            {capability}: {allowed ? "allowed" : "denied"}.
-          </b>{" "}
-          <span class="muted">
-            {policy === null ? (
-              allowed ? (
-                "No rule matches, and the default policy is allow."
-              ) : (
-                "No policy of this token allows it."
-              )
-            ) : (
-              <>
-                Policy {policy} {allowed ? "allows" : "denies"} it{isEverywhere(rule) ? " everywhere." : ": "}
-                {!isEverywhere(rule) && <span class="code">{rule}</span>}
-              </>
-            )}
-          </span>
-        </li>
-      ))}
-    </ul>
+    <>
+      <p>
+        {summary}
+        {rule === null ? "." : ": "}
+        {rule !== null && <code>{rule}</code>}
+      </p>
+      {remedy !== null && <p>{remedy}</p>}
+    </>
   );
 }

@@ -1,38 +1,51 @@
 import { Fragment, type JSX } from "preact";
-import { useState } from "preact/hooks";
-import { writePolicy, type Policy, type Rule, type Token } from "../api/acl.ts";
+import { writePolicy, type Policy, type Rule } from "../api/acl.ts";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
+import { ActionsHeader } from "../components/editable-row.tsx";
+import { CodeField, FieldRow, TextField } from "../components/form-fields.tsx";
+import { TokenCount, useTokenCounts } from "../components/token-count.tsx";
 import { width } from "../components/virtual-list.ts";
+import { usePolicies } from "../state/access.ts";
+import { formDraft } from "../state/form-drafts.ts";
 import { isScoped } from "../text/rules.ts";
 
-export interface PoliciesOptions {
-  readonly policies: readonly Policy[];
-  readonly tokens: readonly Token[];
-  readonly reload: () => void;
+interface PolicyDraft {
+  readonly isNew: boolean;
+  readonly name: string;
+  readonly description: string;
+  /** In the API's JSON format, one per line. */
+  readonly rules: string;
 }
 
-export function Policies({ policies, tokens, reload }: PoliciesOptions): JSX.Element {
-  /** The name of the policy in the form; empty: a new one. */
-  const [edited, setEdited] = useState<string | undefined>(undefined);
-  const close = (): void => setEdited(undefined);
+const EXAMPLE = [{ resource: "kv", prefix: "config/", capabilities: ["read", "list"] }];
+const NEW_POLICY: PolicyDraft = { isNew: true, name: "", description: "", rules: linesOf(EXAMPLE) };
+
+function draftOf({ name, description, rules }: Policy): PolicyDraft {
+  return { isNew: false, name, description, rules: linesOf(rules) };
+}
+
+export function Policies(): JSX.Element {
+  const { data: policies = [] } = usePolicies();
+  const tokenCountOf = useTokenCounts("policy");
+  const [draft, setDraft] = formDraft<PolicyDraft>("policy");
+  const edited = draft?.isNew === false ? draft.name : undefined;
+  const form = draft !== undefined && <PolicyForm draft={draft} setDraft={setDraft} />;
   return (
     <section>
       <header>
         <h2>Policies</h2>
-        <button type="button" class="text-button" hidden={edited !== undefined} onClick={() => setEdited("")}>
+        <button type="button" class="text-button" hidden={draft?.isNew} onClick={() => setDraft(NEW_POLICY)}>
           New policy…
         </button>
       </header>
-      {edited === "" && <PolicyForm taken={policies.map(({ name }) => name)} reload={reload} onClose={close} />}
+      {draft?.isNew === true && form}
       <table>
         <thead>
           <tr>
             <th class="w-18">Policy</th>
             <th>Rules</th>
             <th class="w-5 right medium">Tokens</th>
-            <th class="w-5">
-              <span class="sr-only">Actions</span>
-            </th>
+            <ActionsHeader size="w-5" />
           </tr>
         </thead>
         <tbody>
@@ -48,14 +61,16 @@ export function Policies({ policies, tokens, reload }: PoliciesOptions): JSX.Ele
                     {policy.rules.length === 0 && <span class="muted">none</span>}
                   </div>
                 </td>
-                <td class="right medium">{tokens.filter((one) => one.policies.includes(policy.name)).length}</td>
+                <td class="right medium">
+                  <TokenCount link="policy" name={policy.name} count={tokenCountOf(policy.name)} />
+                </td>
                 <td class="right">
                   <button
                     type="button"
                     class="text-button"
-                    hidden={edited !== undefined}
+                    hidden={edited === policy.name}
                     aria-label={`Edit policy ${policy.name}`}
-                    onClick={() => setEdited(policy.name)}
+                    onClick={() => setDraft(draftOf(policy))}
                   >
                     Edit…
                   </button>
@@ -63,9 +78,7 @@ export function Policies({ policies, tokens, reload }: PoliciesOptions): JSX.Ele
               </tr>
               {edited === policy.name && (
                 <tr class="attached">
-                  <td colSpan={width.value === "narrow" ? 3 : 4}>
-                    <PolicyForm policy={policy} taken={[]} reload={reload} onClose={close} />
-                  </td>
+                  <td colSpan={width.value === "narrow" ? 3 : 4}>{form}</td>
                 </tr>
               )}
             </Fragment>
@@ -89,47 +102,38 @@ function RuleView({ rule: { resource, exact, prefix, glob, capabilities } }: { r
   );
 }
 
-const EXAMPLE = [{ resource: "kv", prefix: "config/", capabilities: ["read", "list"] }];
-
 interface PolicyFormOptions {
-  /** Missing: a new policy. */
-  readonly policy?: Policy;
-  /** Existing names, which a new policy must not overwrite. */
-  readonly taken: readonly string[];
-  readonly reload: () => void;
-  readonly onClose: () => void;
+  readonly draft: PolicyDraft;
+  readonly setDraft: (draft: PolicyDraft | undefined) => void;
 }
 
-/** Edits the rules in the API's JSON format, one per line. */
-function PolicyForm({ policy, taken, reload, onClose }: PolicyFormOptions): JSX.Element {
-  const [name, setName] = useState(policy?.name ?? "");
-  const [rules, setRules] = useState(() => linesOf(policy?.rules ?? EXAMPLE));
+function PolicyForm({ draft, setDraft }: PolicyFormOptions): JSX.Element {
+  const { isNew, name, description, rules } = draft;
+  const { data: policies = [] } = usePolicies();
   const write = async (): Promise<void> => {
-    if (taken.includes(name)) throw new Error(`The policy ${name} already exists`);
-    await writePolicy({ name, description: policy?.description ?? "", rules: rulesIn(rules) });
-    reload();
+    if (isNew && policies.some((policy) => policy.name === name)) throw new Error(`The policy ${name} already exists`);
+    await writePolicy({ name, description, rules: rulesIn(rules) });
   };
+  const hasConsulRules = !isNew && policies.some((policy) => policy.name === name && policy.consul_rules !== null);
   const fields = (
     <>
-      {policy === undefined && (
-        <span class="field">
-          <label for="policy-name">Name</label>
-          <input id="policy-name" required value={name} onInput={(event) => setName(event.currentTarget.value)} />
-        </span>
+      {isNew && (
+        <FieldRow>
+          <TextField label="Name" isRequired value={name} onChange={(next) => setDraft({ ...draft, name: next })} />
+        </FieldRow>
       )}
-      <textarea
-        class="code"
-        aria-label="Rules"
-        spellcheck={false}
-        rows={Math.max(3, rules.split("\n").length + 1)}
-        value={rules}
-        onInput={(event) => setRules(event.currentTarget.value)}
-      />
+      <CodeField label="Rules" value={rules} onChange={(next) => setDraft({ ...draft, rules: next })} />
     </>
   );
   return (
-    <ConfirmDialog confirmLabel="Save policy" fields={fields} onConfirm={write} onClose={onClose}>
+    <ConfirmDialog confirmLabel="Save policy" fields={fields} onConfirm={write} onClose={() => setDraft(undefined)}>
       One JSON rule per line. Changes apply to the policy's tokens immediately.
+      {hasConsulRules && (
+        <b class="block">
+          Saving replaces the policy's rules in Consul's format, which these only approximate. To keep that format, use{" "}
+          <code>consul acl policy update</code>.
+        </b>
+      )}
     </ConfirmDialog>
   );
 }

@@ -37,7 +37,7 @@ export function Sessions(): JSX.Element {
         </div>
         {permissions !== undefined && !mayDo(permissions, "write") && (
           <div class="actions">
-            <ReadOnly permissions={permissions} of={SESSION_PERMISSIONS} />
+            <ReadOnly of={SESSION_PERMISSIONS} />
           </div>
         )}
       </div>

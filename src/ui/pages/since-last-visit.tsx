@@ -31,7 +31,7 @@ export function SinceLastVisit(): JSX.Element | null {
   const outages = failed.incidents.filter(({ to: end }) => end !== null);
   if (keys.length === 0 && others.length === 0 && outages.length === 0) return null;
   const prefixes = Map.groupBy(keys, ({ key }) => key.slice(0, key.indexOf("/") + 1));
-  const authors = [...new Set(keys.flatMap(({ by_name: by }) => (by === "" ? [] : [by])))];
+  const authors = [...new Set(keys.flatMap(({ author: by }) => (by === "" ? [] : [by])))];
   return (
     <section>
       <header>

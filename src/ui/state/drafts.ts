@@ -3,10 +3,12 @@ import { signal } from "@preact/signals";
 /** An unsaved edit, and the version that it is based on. */
 export interface Draft {
   readonly text: string;
+  /** Of a key that does not exist yet. */
+  readonly name?: string | undefined;
   readonly base: { readonly value: string; readonly index: number; readonly flags: string };
 }
 
-/** By key. Drafts survive navigation, but not the tab. */
+/** By key. Drafts survive navigation and a new login, but not the tab. */
 export const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
 
 export function saveDraft(name: string, draft: Draft): void {

@@ -80,7 +80,7 @@ export function cached<T>({ name }: LiveSource<T>): T | undefined {
 /** Loads data when the component mounts, and again after each change of its kind. */
 export function useLive<T>({ name, kind, load }: LiveSource<T>): Live<T> {
   const entry = useMemo(() => entryOf(name), [name, identity.value]);
-  const reader = useMemo(() => new Reader(entry, kind, load), [entry]);
+  const reader = useMemo(() => new Reader(entry, kind, load), [entry, kind]);
   // A layout effect, so that the first request does not wait for a frame.
   useLayoutEffect(() => reader.follow(), [reader]);
   return {

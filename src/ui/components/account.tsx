@@ -1,0 +1,64 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { nameOf, readOwnToken, type Token } from "../api/acl.ts";
+import { deleteOwnToken } from "../api/login.ts";
+import { errorMessage, RequestError } from "../api/request.ts";
+import { page } from "../router.ts";
+import { useLive, type Live } from "../state/live.ts";
+import { impersonation, storeToken } from "../state/token.ts";
+import { Time } from "../text/times.tsx";
+
+export function useOwnToken(): Live<Token> {
+  return useLive({ name: "own token", kind: "acl", load: readOwnToken });
+}
+
+/** In the header: who has logged in through an auth method. A narrow header needs the room for the cluster status. */
+export function Account(): JSX.Element | null {
+  const { data: own } = useOwnToken();
+  if (own === undefined || own.auth_method === null || impersonation.value !== undefined) return null;
+  return (
+    <details class="account medium" key={page.value}>
+      <summary class="truncate">{nameOf(own)}</summary>
+      <p>
+        <LoginState own={own} />
+      </p>
+    </details>
+  );
+}
+
+/** Who is logged in and until when, with the button that logs out. */
+export function LoginState({ own }: { readonly own: Token }): JSX.Element {
+  const { auth_method: method, expires_at: expires } = own;
+  const [error, setError] = useState("");
+  const logOut = async (): Promise<void> => {
+    try {
+      // Only a token from a login can be logged out. Any other is in use elsewhere too.
+      if (method !== null) await deleteOwnToken();
+      storeToken("");
+    } catch (cause) {
+      const isGone = cause instanceof RequestError && cause.status === 401;
+      if (isGone) storeToken("");
+      else setError(errorMessage(cause));
+    }
+  };
+  return (
+    <>
+      Logged in {method === null ? "with the token" : "as"} <b>{nameOf(own)}</b>
+      {method !== null && ` through ${method}`}
+      {expires !== null && <Time of={Date.parse(expires)} before=", until " hasSeconds />}.{" "}
+      {impersonation.value === undefined && (
+        <button type="button" class="text-button" onClick={() => void logOut()}>
+          Log out
+        </button>
+      )}
+      {error !== "" && (
+        <span class="block red" role="alert">
+          The token may still be valid. {error}.{" "}
+          <button type="button" class="text-button" onClick={() => storeToken("")}>
+            Remove it from this tab
+          </button>
+        </span>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,67 @@
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import { ConfirmDialog } from "./confirm-dialog.tsx";
+import { width } from "./virtual-list.ts";
+
+export interface EditableRowOptions {
+  /** The cells before the actions. */
+  readonly children: ComponentChildren;
+  /** The number of columns on a narrow screen and on others, with that of the actions. */
+  readonly columns: readonly [narrow: number, other: number];
+  /** For the buttons' labels, such as `role ops`. */
+  readonly label: string;
+  readonly moreActions?: ComponentChildren;
+  /** The open form, if any. */
+  readonly form: JSX.Element | false;
+  readonly onEdit: () => void;
+  /** The consequences of a deletion. */
+  readonly warning: ComponentChildren;
+  readonly onDelete: () => Promise<void>;
+}
+
+/** A table row with Edit and Delete, whose dialogs open below it. */
+export function EditableRow(options: EditableRowOptions): JSX.Element {
+  const { children, columns, label, moreActions, form, onEdit, warning, onDelete } = options;
+  const [isDeleting, setDeleting] = useState(false);
+  const isOpen = isDeleting || form !== false;
+  return (
+    <>
+      <tr>
+        {children}
+        <td class="right">
+          <div class="row-actions" hidden={isOpen}>
+            {moreActions}
+            <button type="button" class="text-button" aria-label={`Edit ${label}`} onClick={onEdit}>
+              Edit…
+            </button>
+            <button type="button" class="text-button" aria-label={`Delete ${label}`} onClick={() => setDeleting(true)}>
+              Delete…
+            </button>
+          </div>
+        </td>
+      </tr>
+      {isOpen && (
+        <tr class="attached">
+          <td colSpan={columns[width.value === "narrow" ? 0 : 1]}>
+            {isDeleting ? (
+              <ConfirmDialog confirmLabel="Delete" onConfirm={onDelete} onClose={() => setDeleting(false)}>
+                {warning}
+              </ConfirmDialog>
+            ) : (
+              form
+            )}
+          </td>
+        </tr>
+      )}
+    </>
+  );
+}
+
+/** The header cell above the buttons of rows. */
+export function ActionsHeader({ size = "w-8" }: { readonly size?: string }): JSX.Element {
+  return (
+    <th class={size}>
+      <span class="sr-only">Actions</span>
+    </th>
+  );
+}

@@ -1,0 +1,36 @@
+import type { JSX } from "preact";
+import { useMemo } from "preact/hooks";
+import type { Token } from "../api/acl.ts";
+import { to } from "../router.ts";
+import { useTokens } from "../state/access.ts";
+
+export type TokenLink = "method" | "role" | "policy";
+
+const NAMES: Readonly<Record<TokenLink, (token: Token) => readonly string[]>> = {
+  method: ({ auth_method: method }) => (method === null ? [] : [method]),
+  role: ({ roles }) => roles,
+  policy: ({ policies }) => policies,
+};
+
+/** The number of tokens of each auth method, role or policy. Undefined while they load. */
+export function useTokenCounts(link: TokenLink): (name: string) => number | undefined {
+  const { data: tokens } = useTokens();
+  const groups = useMemo(() => Map.groupBy(tokens?.flatMap(NAMES[link]) ?? [], (name) => name), [tokens, link]);
+  return (name) => (tokens === undefined ? undefined : (groups.get(name)?.length ?? 0));
+}
+
+export interface TokenCountOptions {
+  readonly link: TokenLink;
+  readonly name: string;
+  readonly count: number | undefined;
+}
+
+/** A number of tokens, which links to their list. */
+export function TokenCount({ link, name, count }: TokenCountOptions): JSX.Element {
+  if (count === undefined || count === 0) return <>{count}</>;
+  return (
+    <a class="link" href={to("access", { q: `${link}:${name}` })}>
+      {count}
+    </a>
+  );
+}

@@ -1,0 +1,96 @@
+import { batch, signal } from "@preact/signals";
+import { list, number, object, or, record, text } from "../api/decode.ts";
+import { completeOidcLogin, readAuthUrl } from "../api/login.ts";
+import { errorMessage } from "../api/request.ts";
+import { BASE, OIDC_CALLBACK, redirect } from "../router.ts";
+import { drafts } from "./drafts.ts";
+import { formDrafts } from "./form-drafts.ts";
+import { attention, authError } from "./poll.ts";
+import { impersonation, isLoginOpen, storeToken } from "./token.ts";
+
+const STORAGE_KEY = "konsul-login";
+
+/** What the tab keeps in session storage while it is at the provider. */
+const PENDING = object({
+  method: text,
+  nonce: text,
+  returnTo: text,
+  drafts: list(
+    object({
+      key: text,
+      text,
+      name: or<string | undefined>(text, undefined),
+      base: object({ value: text, index: number, flags: text }),
+    }),
+  ),
+  forms: record,
+});
+type Pending = ReturnType<typeof PENDING>;
+
+/** Why the last attempt failed. Empty: it did not. */
+export const signOnError = signal("");
+
+/** Sends the browser to the provider of an `oidc` method. */
+export async function startSignOn(method: string): Promise<void> {
+  signOnError.value = "";
+  // Not `crypto.randomUUID`, which a page without HTTPS lacks.
+  const nonce = crypto.getRandomValues(new Uint32Array(8)).join("-");
+  try {
+    const url = await readAuthUrl({ method, nonce }, `${location.origin}${BASE}${OIDC_CALLBACK}`);
+    suspend({ method, nonce });
+    location.assign(url);
+  } catch (cause) {
+    signOnError.value = errorMessage(cause);
+  }
+}
+
+/** Handles the provider's redirect, and then shows the page at which the login began, or the login form. */
+export async function finishSignOn(): Promise<void> {
+  const response = location.search;
+  // The code and state must not stay in the address bar, nor be reached with Back.
+  redirect(location.pathname);
+  const pending = resume();
+  try {
+    if (pending === undefined) throw new Error("This tab did not start the login, or has already completed it");
+    const secret = await completeOidcLogin(pending, response);
+    batch(() => {
+      impersonation.value = undefined;
+      // Both are results for the previous token.
+      attention.value = undefined;
+      authError.value = undefined;
+      storeToken(secret);
+    });
+  } catch (cause) {
+    signOnError.value = errorMessage(cause);
+    isLoginOpen.value = true;
+  }
+  redirect(pending?.returnTo ?? BASE);
+}
+
+/** Moves the drafts to session storage: leaving the page would lose them. */
+function suspend(login: Pick<Pending, "method" | "nonce">): void {
+  const pending: Pending = {
+    ...login,
+    returnTo: `${location.pathname}${location.search}`,
+    drafts: Array.from(drafts.peek(), ([key, draft]) => ({ key, name: undefined, ...draft })),
+    forms: formDrafts.peek(),
+  };
+  try {
+    sessionStorage.setItem(STORAGE_KEY, JSON.stringify(pending));
+  } catch {
+    throw new Error("The browser cannot store your unsaved edits during the login. Log in from a new tab instead");
+  }
+  // Otherwise the browser would ask whether to discard them.
+  drafts.value = new Map();
+}
+
+/** Takes back what `suspend` stored, if anything. */
+export function resume(): Pending | undefined {
+  const stored = sessionStorage.getItem(STORAGE_KEY);
+  if (stored === null) return undefined;
+  sessionStorage.removeItem(STORAGE_KEY);
+  const pending = PENDING(JSON.parse(stored), "the login");
+  drafts.value = new Map(pending.drafts.map(({ key, ...draft }) => [key, draft]));
+  formDrafts.value = pending.forms;
+  return pending;
+}
