@@ -5,6 +5,7 @@ import { join, resolve } from "node:path";
 import { chromium, type Browser, type Page } from "playwright-core";
 import { EXECUTABLE, hasBrowser } from "../test/ui/browser.ts";
 import { fill, fillAccess, fillIncident } from "./screenshots/fill.ts";
+import { fillLogins } from "./screenshots/logins.ts";
 import { startNodes, type Nodes } from "./screenshots/nodes.ts";
 
 const [directory = "screenshots", only, onlyPicture] = process.argv.slice(2);
@@ -103,27 +104,32 @@ const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
     const root = crypto.randomUUID();
     const nodes = await startNodes(1, root);
     const reader = await fillAccess(nodes.url, root);
-    const views = {
+    const workload = await fillLogins(nodes.url, root);
+    const open = (query: string, button?: string): View => ({
+      path: `access${query}`,
+      token: root,
+      ...(button === undefined ? {} : { act: async (page) => page.getByRole("button", { name: button }).click() }),
+    });
+    const views: Views = {
       login: { path: "" },
-      tokens: { path: "access", token: root },
-      "create-token": {
-        path: "access",
-        token: root,
-        act: async (page: Page) => page.getByLabel("Scope").selectOption("all keys"),
+      tokens: open(""),
+      "create-token": { ...open(""), act: async (page) => page.getByLabel("Scope").selectOption("all keys") },
+      "new-token": open("", "Token from roles or policies…"),
+      policy: open("?view=policies", "Edit policy deploy"),
+      role: open("?view=roles", "Edit role web"),
+      "auth-methods": open("?view=methods", "New auth method…"),
+      "dry-run": {
+        ...open("?view=methods&method=ci"),
+        act: async (page) => {
+          await page.getByLabel("A JWT, or claims as JSON").fill('{"sub": "web", "app": "web", "ref": "main"}');
+          await page.getByRole("button", { name: "Test login" }).click();
+        },
       },
-      "new-token": {
-        path: "access",
-        token: root,
-        act: async (page: Page) => page.getByRole("button", { name: "Token from a policy…" }).click(),
-      },
-      policy: {
-        path: "access",
-        token: root,
-        act: async (page: Page) => page.getByRole("button", { name: "Edit policy deploy" }).click(),
-      },
+      explain: open("?resource=kv&name=config/web"),
+      check: { path: "access?resource=kv&name=tenants/a", token: workload },
       "read-only": { path: "key?name=routing/gateway.yaml", token: reader },
     };
-    return { nodes, views };
+    return { nodes, views, isFullPage: true };
   },
 };
 

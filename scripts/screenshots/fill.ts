@@ -176,7 +176,7 @@ export async function fillAccess(url: string, token: string): Promise<string> {
   return typeof made === "object" && made !== null && "secret" in made ? String(made.secret) : "";
 }
 
-async function send(url: string, request: string, body: unknown, token = ""): Promise<unknown> {
+export async function send(url: string, request: string, body: unknown, token = ""): Promise<unknown> {
   const [method = "", path = ""] = request.split(" ");
   const response = await fetch(`${url}${path}`, {
     method,
