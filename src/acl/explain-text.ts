@@ -1,7 +1,7 @@
 // An explanation in words, and what of it the holder of a token may see.
 import type { AclRule } from "../fsm/index.ts";
 import type { Question } from "./explain-question.ts";
-import { consulText, type AnyRule, type Explanation, type SourcedRule } from "./explain.ts";
+import { consulText, grantsFor, type AnyRule, type Explanation, type SourcedRule } from "./explain.ts";
 import type { RuleSource } from "./rule-sources.ts";
 
 /** The resources of Consul's rules that the native API shows of a token's own policies. */
@@ -38,12 +38,18 @@ export function summaryOf({ deciding }: Explanation, isAllowed: boolean): string
 /** For a denied request. */
 export function remedyOf({ deciding, grant }: Explanation): string {
   if (grant !== undefined) {
-    const format = grant.language === "consul" ? " in Consul's format" : "";
-    return `Add this rule to a policy${format} of the token or of one of its roles: ${ruleText(grant)}`;
+    const format = grant.language === "consul" ? ", in Consul's format," : "";
+    return `Add this rule${format} to a policy of the token or of one of its roles: ${ruleText(grant)}`;
   }
   return deciding !== undefined && isDeny(deciding)
     ? "Remove that rule or narrow it: adding a rule does not override it"
     : "Remove or narrow the rules that restrict names with this prefix, or ask for a longer prefix";
+}
+
+/** For a denied request whose explanation is hidden, so it follows from the question alone. */
+export function generalRemedyOf(question: Question, accessor: string): string {
+  const [grant] = grantsFor(question);
+  return `It needs a rule such as ${ruleText(grant)}, and none that denies it. An administrator sees more with --accessor ${accessor}`;
 }
 
 function isDeny({ language, rule }: SourcedRule): boolean {

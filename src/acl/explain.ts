@@ -83,7 +83,7 @@ function decide(rules: readonly AnyRule[], { right, need }: Question, isByDefaul
 }
 
 /** The narrowest rules for the permission. One in Consul's format may override a `deny` that a native one cannot. */
-function grantsFor({ language, need, right, scope }: Question): readonly AnyRule[] {
+export function grantsFor({ language, need, right, scope }: Question): readonly [AnyRule, ...AnyRule[]] {
   const { resource, name, level, isPrefix = false } = right;
   const consul = { language: "consul", rule: { resource, name, level, isPrefix } } as const;
   if (language === "consul") return [consul];

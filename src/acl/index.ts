@@ -2,7 +2,7 @@ export { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetai
 export { toNativePermission, type ConsulPermission, type Level, type Resource } from "./consul-permission.ts";
 export { DnsAccess } from "./dns-access.ts";
 export { questionFor, questionOf, type Question } from "./explain-question.ts";
-export { isShownToHolder, remedyOf, ruleText, sourceName, summaryOf } from "./explain-text.ts";
+export { generalRemedyOf, isShownToHolder, remedyOf, ruleText, sourceName, summaryOf } from "./explain-text.ts";
 export { explain, type Explanation, type SourcedRule } from "./explain.ts";
 export {
   grantsOfToken,

@@ -78,6 +78,8 @@ const SYNONYMS: ReadonlyMap<string, readonly string[]> = new Map([
   ["write", ["put"]],
   ["add", ["register", "create", "put"]],
   ["new", ["create"]],
+  ["create", ["set"]],
+  ["update", ["set"]],
   ["rm", REMOVALS],
   ["del", REMOVALS],
   ["remove", REMOVALS],

@@ -159,9 +159,11 @@ describe("an explanation", () => {
     const grants = { policies: ["own", "nodes"], roles: ["team"] };
     const { secret, accessor_id: accessor } = await admin("POST /acl/tokens", grants);
     expect((await explain({ permission: "kv:read", name: "a/x" }, secret)).rule).toBe("kv:prefix:a/:read,list");
-    const ask = async (permission, name) => ({ ...(await explain({ permission, name }, secret)), name: "" });
+    const ask = async (permission, name) => explain({ permission, name }, secret);
     // A rule that denies cannot be told from a missing one.
-    expect(await ask("kv:read", "c/x")).toEqual(await ask("kv:read", "d/x"));
+    expect(JSON.stringify(await ask("kv:read", "c/x")).replaceAll("c/x", "d/x")).toBe(
+      JSON.stringify(await ask("kv:read", "d/x")),
+    );
     const hidden = [ask("kv:read", "b/x"), ask("kv:read", "c/x"), ask("kv:list", "a/"), ask("node:read", "n1")];
     for (const body of await Promise.all(hidden))
       expect(body).toMatchObject({ reason: "hidden", rule: null, source: null });

@@ -1,5 +1,6 @@
 import {
   explain,
+  generalRemedyOf,
   isShownToHolder,
   questionOf,
   remedyOf,
@@ -111,7 +112,7 @@ function decisionFields(context: Context, call: Call, identity: AclIdentity, que
   const { isAllowed, explanation } = explainedDecision(context, call, identity, question);
   if (explanation === undefined) {
     const summary = "Only a token that may read the ACLs is shown which rule decides this";
-    const remedy = isAllowed ? null : `An administrator sees it with konsul acl explain --accessor ${accessor}`;
+    const remedy = isAllowed ? null : generalRemedyOf(question, accessor);
     return { allowed: isAllowed, reason: "hidden", summary, ...WITHOUT_RULE, remedy };
   }
   const { deciding } = explanation;
