@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from "bun:test";
 import { startAgent, stopAgents } from "../api/agent.ts";
+import { addLoginMethod } from "../api/login-method.ts";
 import { konsul } from "./command.ts";
 
 afterEach(stopAgents);
@@ -92,4 +93,66 @@ test("a denial in Consul's terms also names the capability that a native policy 
   const headers = { "x-consul-token": (await acl(["token", "create", "--policy", "own"])).out.trim() };
   const denied = await fetch(`${url}/v1/agent/service/register`, { method: "PUT", headers, body: '{"Name": "web"}' });
   expect(await denied.text()).toEndWith(`'service:write' on "web" (in a native policy: service:register)`);
+});
+
+async function startWithToken() {
+  const agent = await startAgent({ "acl.enabled": true });
+  const { secret } = (await agent.call("POST /acl/bootstrap")).body;
+  const run = async (line: string, { token = secret, input = "" } = {}) =>
+    konsul(line.split(" "), { url: agent.url, input, environment: { KONSUL_TOKEN: token } });
+  const send = async (request, body?) => (await agent.call(request, body, { "x-konsul-token": secret })).body;
+  return { run, send };
+}
+
+test("the flags of roles and identities replace only their own lists", async () => {
+  const { run, send } = await startWithToken();
+  await run(
+    "acl role set web --service-identity web:dc1,dc2 --node-identity n1 --templated-policy konsul/key-prefix:a:b",
+  );
+  const role = await send("GET /acl/roles/web");
+  expect(role).toMatchObject({
+    service_identities: [{ name: "web", datacenters: ["dc1", "dc2"] }],
+    node_identities: [{ name: "n1", datacenter: "dc1" }],
+    templated_policies: [{ template: "konsul/key-prefix", name: "a:b" }],
+  });
+  await run("acl role set copy --file -", { input: JSON.stringify(role) });
+  expect((await send("GET /acl/roles/copy")).templated_policies).toEqual(role.templated_policies);
+  expect((await run("acl token list")).out).toStartWith(
+    "ACCESSOR                              DESCRIPTION  POLICIES           EXPIRES\n",
+  );
+
+  const created = await run("acl token create --role web --service-identity db --description d --json");
+  const { accessor_id: accessor } = JSON.parse(created.out);
+  expect((await run("acl token list --role web")).out).toMatch(/EXPIRES +ROLES +IDENTITIES\n.* web +service:db\n$/);
+  await run(`acl token update ${accessor} --policy global-management`);
+  await run(`acl token update ${accessor} --no-identities`);
+  const expected = { description: "d", policies: ["global-management"], roles: ["web"], service_identities: [] };
+  expect(await send(`GET /acl/tokens/${accessor}`)).toMatchObject(expected);
+  expect((await run(`acl token update ${accessor} --role web --no-roles`)).code).toBe(2);
+  expect((await run("acl role create web")).problems).toContain("did you mean acl role set?");
+});
+
+test("a denial names the command that explains it", async () => {
+  const { run, send } = await startWithToken();
+  await run("acl policy set web --rule kv:prefix::write --rule kv:prefix:-private:deny");
+  const { secret: token } = await send("POST /acl/tokens", { policies: ["web"] });
+  const { problems } = await run("kv put -- -private/a 1", { token });
+  const explained = await run(/run konsul (.*)\n/.exec(problems)[1], { token });
+  expect([explained.code, explained.out]).toEqual([1, expect.stringContaining("Rule:   kv:prefix:-private:deny")]);
+  expect((await run("acl explain kv:write a", { token })).code).toBe(0);
+});
+
+test("a binding rule keeps what an update does not name, and a dry run's exit code is its verdict", async () => {
+  const { run, send } = await startWithToken();
+  const { login, rule } = await addLoginMethod(send, { bind_type: "service", bind_name: "web", description: "kept" });
+  await run(`acl binding-rule update ${rule.id} --bind-name db`);
+  expect(await send(`GET /acl/binding-rules/${rule.id}`)).toMatchObject({ bind_name: "db", description: "kept" });
+  const dryRun = async (input) => run(`acl auth-method dry-run ${login.auth_method} --bearer-token-file -`, { input });
+  const accepted = await dryRun(`\uFEFF${login.bearer_token}\r\n`);
+  expect([accepted.code, accepted.out]).toEqual([0, expect.stringContaining("Allowed: workload gets service:db")]);
+  expect((await dryRun("not a JWT")).code).toBe(1);
+  await send("POST /acl/login", login);
+  expect((await run(`acl token list --method ${login.auth_method}`)).out).toMatch(
+    /SUBJECT +AGE\n.* workload +\d+[sm]\n$/,
+  );
 });
