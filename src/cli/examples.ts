@@ -164,7 +164,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "acl auth-method delete": { lines: ["konsul acl auth-method delete staging"] },
   "acl binding-rule create": {
     lines: [
-      "RULE=$(konsul acl binding-rule create --method ci --selector 'value.job == web' --bind-type service --bind-name '${value.job}')",
+      "export RULE=$(konsul acl binding-rule create --method ci --selector 'value.job == web' --bind-type service --bind-name '${value.job}')",
     ],
   },
   "acl binding-rule list": { lines: ["konsul acl binding-rule list --method ci"] },

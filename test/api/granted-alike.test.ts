@@ -79,6 +79,8 @@ test.each(["server", "client agent"])("at a %s, each API writes only with the pe
         for (const [way, secret] of all.entries()) {
           const send = async () => call(urlOf(place, request), request, body, { authorization: `Bearer ${secret}` });
           const { status } = await until("it is available", send, { is: (response) => response.status < 500 });
-          expect([request, policy, way, isDenied(status)]).toEqual([request, policy, way, policy === "reader"]);
+          // An earlier token may have deleted the key.
+          const isAllowed = status === 200 || status === 404;
+          expect([request, policy, way, isAllowed]).toEqual([request, policy, way, policy === "writer"]);
         }
 });
