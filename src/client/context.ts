@@ -1,4 +1,5 @@
 import { KonsulError } from "./errors.ts";
+import { Login, type LoginOptions } from "./login.ts";
 import { bodyOf, notAnAgent } from "./reply.ts";
 import { holdRequest } from "./runtime.ts";
 import { Scope, sleep } from "./scope.ts";
@@ -15,10 +16,12 @@ export class Context {
   readonly #closing = new Scope();
   readonly #closed = new Scope();
   readonly #running = new Set<Promise<unknown>>();
+  readonly #login: Login | undefined;
   #close: Promise<void> | undefined;
 
-  constructor(options: TransportOptions, onError: (error: Error) => void) {
-    this.transport = new Transport({ ...options, signal: this.#closed.signal });
+  constructor(options: TransportOptions, onError: (error: Error) => void, login?: LoginOptions) {
+    this.#login = login && new Login(login, () => this.transport, onError);
+    this.transport = new Transport({ ...options, credentials: this.#login, signal: this.#closed.signal });
     this.onError = onError;
   }
 
@@ -74,6 +77,7 @@ export class Context {
     // Bounded, because work under a lock may ignore its signal, or be the caller of `close`.
     const limit = sleep(this.transport.options.timeoutMs, this.#closed.signal);
     await Promise.race([Promise.allSettled(this.#running), limit]);
+    await this.#login?.logOut(this.transport.options.attemptMs);
     this.#closed.abort(reason);
   }
 }

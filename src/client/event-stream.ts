@@ -29,12 +29,14 @@ export async function* followEvents(transport: Transport, query: EventQuery): As
   const failures = new Failures(onError);
   while (!isAborted(signal)) {
     let failure = new KonsulError("unreachable", "The agent ended the event stream");
+    let isTokenGone = false;
     try {
       const path = withQuery("/watch", { ...scope, last_event_id: last });
       for await (const event of parseEvents(transport.stream({ path, signal }, silenceMs))) {
         if (isAborted(signal)) return;
         if (event.name !== "") yield event;
         last = event.id;
+        isTokenGone = event.name === "end" && event.data["error"] === "unauthenticated";
         failures.reset();
       }
     } catch (error) {
@@ -42,7 +44,8 @@ export async function* followEvents(transport: Transport, query: EventQuery): As
       if (!isTransient(error)) throw error;
       failure = error;
     }
-    failures.add(failure);
+    // The next request has a new token, or throws.
+    if (!isTokenGone) failures.add(failure);
     await sleep(backoffMs(failures.count), signal);
   }
 }

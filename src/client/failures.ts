@@ -1,6 +1,6 @@
 import { ConnectionError, isTlsFailure } from "./connection-error.ts";
-import { ForeignResponseError, isTransient, isTransientStatus, OutcomeUnknownError } from "./errors.ts";
-import { TokenError } from "./token.ts";
+import { ForeignResponseError, isTransient, isTransientStatus, OutcomeUnknownError, toError } from "./errors.ts";
+import { LoginError, TokenError } from "./token.ts";
 
 /** The failures in a row of work that is retried. It reports the first, and the first that needs an operator. */
 export class Failures<Failure extends Error> {
@@ -31,6 +31,7 @@ export class Failures<Failure extends Error> {
 /** Whether a failure is unlikely to pass by itself, even if the client retries it. */
 export function isLasting(error: Error): boolean {
   if (error instanceof TokenError) return true;
+  if (error instanceof LoginError) return isLasting(toError(error.cause));
   if (error instanceof ConnectionError) return isTlsFailure(error.failure.cause);
   if (error instanceof ForeignResponseError) return !isTransientStatus(error.status ?? 0);
   return !(error instanceof OutcomeUnknownError) && !isTransient(error);

@@ -1,4 +1,5 @@
 import { toError } from "./errors.ts";
+import { msSince, now, type Instant } from "./instant.ts";
 import { backoffMs, Scope, sleep } from "./scope.ts";
 
 /** Timers stand still while the host is suspended, so the deadline is checked at least this often. */
@@ -14,11 +15,6 @@ export interface SessionCalls {
   readonly end: (id: string) => Promise<void>;
   /** Is called when a renewal is slow, before the next one is sent beside it. */
   readonly onSlow?: () => void;
-}
-
-interface Instant {
-  readonly monotonic: number;
-  readonly wall: number;
 }
 
 /**
@@ -116,13 +112,4 @@ export class KeptSession {
     while (!this.isLost && !this.signal.aborted)
       await sleep(Math.min(CHECK_MS, this.#lostAfterMs - msSince(this.#renewedAt)), this.signal);
   }
-}
-
-function now(): Instant {
-  return { monotonic: performance.now(), wall: Date.now() };
-}
-
-/** The monotonic clock may stand still while the host is suspended, and the wall clock may be set back. */
-function msSince({ monotonic, wall }: Instant): number {
-  return Math.max(performance.now() - monotonic, Date.now() - wall);
 }

@@ -12,6 +12,7 @@ import {
 import { Context } from "./context.ts";
 import { isLasting } from "./failures.ts";
 import { KeyValueStore } from "./kv.ts";
+import { checkLogin, type LoginOptions } from "./login.ts";
 import { variable } from "./runtime.ts";
 import { Services } from "./services.ts";
 import { toSecret, type TokenSource } from "./token.ts";
@@ -28,6 +29,11 @@ export interface KonsulOptions {
    * be fast. Default: `KONSUL_TOKEN`.
    */
   readonly token?: TokenSource | undefined;
+  /**
+   * Instead of `token`: logs in with a JWT at the first request, again before the token expires or when it is gone, and
+   * logs out in `close`.
+   */
+  readonly login?: LoginOptions | undefined;
   /**
    * How long a call is retried. One attempt may take half of it, and the last one may end after it: pass
    * `AbortSignal.timeout()` for a hard limit. Default: 10 s.
@@ -55,7 +61,7 @@ export class Konsul implements AsyncDisposable {
 
   /** Sends no request. */
   constructor(options: KonsulOptions = {}) {
-    checkOptions(options, ["addresses", "token", "timeout", "onError", "fetch"]);
+    checkOptions(options, ["addresses", "token", "login", "timeout", "onError", "fetch"]);
     const { timeout = "10s", onError = warnIfLasting } = options;
     const send = options.fetch ?? (async (url, init) => fetch(url, init));
     checkFunction("onError", onError);
@@ -64,7 +70,8 @@ export class Konsul implements AsyncDisposable {
     const connection = { addresses: addressesOf(options), token: tokenOf(options), fetch: send };
     // The handler's own exception surfaces as uncaught, and cannot end a heartbeat or a watch.
     const report = (error: Error): void => queueMicrotask(() => onError(error));
-    this.#context = new Context({ ...connection, timeoutMs, attemptMs: Math.ceil(timeoutMs / 2) }, report);
+    const login = options.login === undefined ? undefined : checkLogin(options.login);
+    this.#context = new Context({ ...connection, timeoutMs, attemptMs: Math.ceil(timeoutMs / 2) }, report, login);
     this.kv = new KeyValueStore(this.#context);
     this.services = new Services(this.#context);
   }
@@ -103,7 +110,7 @@ export class Konsul implements AsyncDisposable {
 
   /**
    * Ends all watches and elections, deregisters all instances, and aborts the work under each lock and then releases
-   * it. After at most `timeout`, it leaves the rest to the TTLs. Pending and later calls fail with the code `closed`,
+   * it. After at most `timeout`, it leaves the rest to the TTLs, and logs out for at most half of that. Pending and later calls fail with the code `closed`,
    * and nothing keeps the process alive.
    */
   async close(): Promise<void> {
@@ -128,7 +135,9 @@ function parse(list: string, source: string): readonly string[] {
   return parseAddresses(list, source);
 }
 
-function tokenOf({ token }: KonsulOptions): TokenSource | undefined {
+function tokenOf({ token, login }: KonsulOptions): TokenSource | undefined {
+  if (login !== undefined && token !== undefined) throw new TypeError("options must have either token or login");
+  if (login !== undefined) return undefined;
   if (typeof token === "function") return token;
   return toSecret(token === undefined ? "KONSUL_TOKEN" : "token", token ?? variable("KONSUL_TOKEN"));
 }

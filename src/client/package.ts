@@ -6,6 +6,7 @@ export { KonsulError, LockLostError, OutcomeUnknownError, type ErrorCode, type E
 export { Konsul, type KonsulOptions } from "./konsul.ts";
 export type * from "./kv-types.ts";
 export type { KeyValueStore } from "./kv.ts";
+export type { LoginOptions } from "./login.ts";
 export type { CheckDefinition, Registration, ServiceDefinition } from "./registration.ts";
 export type { Discovery, Instance, InstanceFilter, Services } from "./services.ts";
 export type { TokenSource } from "./token.ts";

@@ -1,15 +1,31 @@
 import { isValidToken } from "./addresses.ts";
 import { checkText } from "./arguments.ts";
-import { KonsulError, toError } from "./errors.ts";
+import { KonsulError, toError, type ErrorCode } from "./errors.ts";
 import { Scope, sleep } from "./scope.ts";
 
 /** A secret, or a function that returns the current one. */
 export type TokenSource = string | (() => string | undefined | Promise<string | undefined>);
 
-/** The function `token` failed, so no request was sent. It is retried, because the source of the token may recover. */
+/** A source of tokens that can replace one that is gone. */
+export interface Credentials {
+  /** @throws KonsulError, or the reason of the signal */
+  secret(signal: AbortSignal | undefined): Promise<string | undefined>;
+  /** An agent has said that this token was deleted or has expired. */
+  onUnknown(secret: string | undefined): void;
+}
+
+/** The function in an option failed, so no request was sent. It is retried, because the source of the token may recover. */
 export class TokenError extends KonsulError {
-  constructor(cause: unknown) {
-    super("unreachable", `The function token failed: ${toError(cause).message}`, { cause });
+  constructor(option: string, cause: unknown) {
+    super("unreachable", `The function ${option} failed: ${toError(cause).message}`, { cause });
+  }
+}
+
+/** The login failed, so the request that needed it was not sent. It has no status, which would count as that request's. */
+export class LoginError extends KonsulError {
+  constructor(code: ErrorCode, method: string, cause: Error) {
+    const fields = cause instanceof KonsulError && { requestId: cause.requestId, details: cause.details };
+    super(code, `Cannot log in with the auth method ${method}: ${cause.message}`, { ...fields, cause });
   }
 }
 
@@ -25,6 +41,7 @@ export async function secretOf(
   source: TokenSource | undefined,
   signal: AbortSignal | undefined,
   limitMs: number,
+  option = "token",
 ): Promise<string | undefined> {
   if (typeof source !== "function") return source;
   const patience = new Scope(signal);
@@ -33,7 +50,7 @@ export async function secretOf(
     return toSecret("Its result", await Promise.race([late, (async () => source())()]));
   } catch (cause) {
     signal?.throwIfAborted();
-    throw new TokenError(cause);
+    throw new TokenError(option, cause);
   } finally {
     patience.abort();
   }

@@ -13,7 +13,7 @@ import {
 import { bodyOf, errorOf, excerptOf, type Reply } from "./reply.ts";
 import { isResultOfWrite, mayBeApplied, mayPassSoon, type Retry } from "./retry.ts";
 import { backoffMs, Scope, sleep } from "./scope.ts";
-import { secretOf, type TokenSource } from "./token.ts";
+import { secretOf, type Credentials, type TokenSource } from "./token.ts";
 
 const REDIRECTS_MAX = 3;
 const BACKOFF_MS_MAX = 400;
@@ -21,6 +21,8 @@ const BACKOFF_MS_MAX = 400;
 export interface TransportOptions {
   readonly addresses: readonly string[];
   readonly token: TokenSource | undefined;
+  /** Replaces `token`. */
+  readonly credentials?: Credentials | undefined;
   /** How long a request is retried. */
   readonly timeoutMs: number;
   /** The time limit of one attempt. */
@@ -43,6 +45,8 @@ export interface AgentRequest {
   /** Override the transport's options. */
   readonly timeoutMs?: number;
   readonly attemptMs?: number;
+  /** Credentials of this request alone: a token, or without one, its body. */
+  readonly own?: { readonly secret?: string };
   /** Is called before each retry, and can veto it. */
   readonly shouldRetry?: ((error: KonsulError) => boolean) | undefined;
 }
@@ -164,7 +168,12 @@ export class Transport {
   async *#streamOnce(request: Prepared, silenceMs: number): AsyncGenerator<Uint8Array> {
     const scope = new Scope(request.signal, this.options.signal);
     try {
-      const opened = await this.#open(request, scope);
+      let opened = await this.#open(request, scope);
+      if (!opened.response.ok) {
+        const reply = await this.#read(request, opened, scope);
+        if (!(await this.#hasNewToken(request, reply.status, scope))) throw errorOf(reply);
+        opened = await this.#open(request, scope);
+      }
       const { ok, status, body } = opened.response;
       if (!ok || body === null) throw errorOf(await this.#read(request, opened, scope));
       if (!isOfAgent(opened.response, request.path)) throw this.#foreign(opened.address, { url: opened.url, status });
@@ -184,7 +193,8 @@ export class Transport {
 
   /** The current token. @throws KonsulError, or the reason of the signal */
   async secret(signal: AbortSignal | undefined): Promise<string | undefined> {
-    return secretOf(this.options.token, signal, this.options.attemptMs);
+    const { credentials, token, attemptMs } = this.options;
+    return credentials === undefined ? secretOf(token, signal, attemptMs) : credentials.secret(signal);
   }
 
   /** Leaves the agent of this URL, by default the current one: it responds, but too slowly or with old data. */
@@ -207,20 +217,28 @@ export class Transport {
     const scope = new Scope(request.signal, this.options.signal);
     try {
       const reply = await this.#read(request, await this.#open(request, scope), scope);
-      // A blocking query outlasts the token with which it was sent.
-      const isDenied = (reply.status === 401 || reply.status === 403) && request.isUnknown !== true;
-      if (!isDenied || (await this.secret(scope.signal)) === request.secret) return reply;
+      if (!(await this.#hasNewToken(request, reply.status, scope))) return reply;
       return await this.#read(request, await this.#open(request, scope), scope);
     } finally {
       scope.close();
     }
   }
 
+  /** Whether an agent has denied a request that may be repeated, and its token has been replaced. */
+  async #hasNewToken({ own, secret, isUnknown }: Prepared, status: number, scope: Scope): Promise<boolean> {
+    if ((status !== 401 && status !== 403) || own !== undefined) return false;
+    if (status === 401) this.options.credentials?.onUnknown(secret);
+    // A login has its own time limit.
+    return isUnknown !== true && (await this.secret(scope.limit(Infinity).signal)) !== secret;
+  }
+
   /** Follows redirects itself, so that the token goes along. */
   async #open(request: Prepared, scope: Scope): Promise<Opened> {
     const { fetch, attemptMs } = this.options;
-    if (request.isUnknown !== true) request.secret = await this.secret(scope.signal);
+    if (request.own !== undefined) request.secret = request.own.secret;
+    else if (request.isUnknown !== true) request.secret = await this.secret(scope.signal);
     const token = request.secret;
+    const isPublic = token === undefined && request.own === undefined;
     scope.signal.throwIfAborted();
     const address = await this.#agents.choose(scope.signal, attemptMs);
     scope.limit(request.attemptMs ?? attemptMs);
@@ -234,7 +252,7 @@ export class Transport {
       }
       const { ok, status, headers } = response;
       const target = status === 307 && redirects < REDIRECTS_MAX ? headers.get("location") : null;
-      const location = token === undefined || target === null || mayGetToken(target, url, headers) ? target : null;
+      const location = isPublic || target === null || mayGetToken(target, url, headers) ? target : null;
       // The page of a proxy has status 200, too. Only the body tells whose an error or other JSON is.
       if (location === null && (!ok || isJson(headers) || hasAgentHeaders(response))) {
         this.#hasReached ||= ok && hasAgentHeaders(response);
