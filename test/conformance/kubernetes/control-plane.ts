@@ -11,7 +11,7 @@ const TOKEN = "administrator";
 
 export type ControlPlane = Awaited<ReturnType<typeof startControlPlane>>;
 
-export async function startControlPlane(store: Store) {
+export async function startControlPlane(store: Store, moreFlags = "") {
   const { folder, endpoints } = store;
   const [port] = freePorts(1);
   const url = `https://127.0.0.1:${port}`;
@@ -40,7 +40,7 @@ export async function startControlPlane(store: Store) {
      --etcd-compaction-interval=10s --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port=${port}
      --endpoint-reconciler-type=none --tls-cert-file=server.pem --tls-private-key-file=server-key.pem
      --token-auth-file=tokens.csv --service-cluster-ip-range=10.0.0.0/24 --service-account-issuer=${url}
-     --service-account-key-file=accounts.pem --service-account-signing-key-file=accounts.pem`,
+     --service-account-key-file=accounts.pem --service-account-signing-key-file=accounts.pem ${moreFlags}`,
   );
   await until("kube-apiserver is ready", async () => (await send("GET", "/readyz").catch(() => undefined))?.ok);
   const config = {

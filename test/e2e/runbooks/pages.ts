@@ -77,3 +77,11 @@ export function unguarded({ place, language, tags, text }: Block): string | unde
   );
   return isWrong ? `${place}: this agent would refuse to start there: its API has no access control` : undefined;
 }
+
+/** The text of the block with the tag `tested=NAME`, for a page that a test of its own runs. */
+export function testedBlock(page: string, name: string): string {
+  const blocks = blocksOf(page, readFileSync(join(TOP, "docs", page), "utf8"));
+  const block = blocks.find(({ tags }) => tags.get("tested") === name);
+  if (block === undefined) throw new Error(`docs/${page} has no block with tested=${name}`);
+  return block.text;
+}
