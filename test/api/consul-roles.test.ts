@@ -1,8 +1,11 @@
 // Roles, templated policies, auth methods, binding rules and logins in Consul's API, through a client agent.
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { cleanUp } from "../e2e/agent-process.ts";
 import { startJwtProvider } from "../jwt-provider.ts";
+import { unpackFolders } from "../released/old-folders.ts";
 import { until } from "../until.ts";
-import { startCluster, startMachine, stopAgents } from "./agent.ts";
+import { startAgent, startCluster, startMachine, stopAgents } from "./agent.ts";
 
 let cluster, machine, provider;
 
@@ -32,7 +35,10 @@ beforeAll(async () => {
   machine = await startMachine(cluster.peers);
 });
 
-afterAll(stopAgents);
+afterAll(async () => {
+  await stopAgents();
+  await cleanUp();
+});
 
 describe("roles", () => {
   test("a role can be created, found, written back, renamed and deleted", async () => {
@@ -115,7 +121,7 @@ describe("roles", () => {
     expect(Object.keys(all)).toContain("builtin/service");
     for (const [name, template] of Object.entries(all)) {
       expect(await done(`GET acl/templated-policy/name/${encodeURIComponent(name)}`)).toEqual(template);
-      const [valid, invalid] = template.Schema === "" ? [{}, { Name: "web" }] : [{ name: "web" }, {}];
+      const [valid, invalid] = template.Schema === "" ? ["null", { Name: "web" }] : [{ name: "web" }, {}];
       const { Rules } = await done(`POST acl/templated-policy/preview/${name}`, valid);
       expect(Rules).toBe(template.Template.replaceAll("{{.Name}}", "web"));
       expect((await ask(`POST acl/templated-policy/preview/${name}`, invalid)).status).toBe(400);
@@ -277,4 +283,23 @@ describe("login", () => {
     expect(await outcome(`PUT ${path}/clone`)).toEqual([500, "Cannot clone a token created from an auth method"]);
     expect(await done("POST acl/logout", undefined, SecretID)).toBe(true);
   });
+});
+
+test("before an upgrade is finalized, the lists are empty, and a write names the command that is missing", async () => {
+  const old = await startAgent({ data_dir: join(unpackFolders(), "one-killed"), "acl.enabled": true });
+  const { secret } = (await old.call("POST /acl/bootstrap")).body;
+  const Config = { JWKSURL: provider.jwksUrl, BoundAudiences: ["konsul"] };
+  for (const path of ["roles", "auth-methods", "binding-rules"])
+    expect(await done(`GET acl/${path}`, undefined, secret, old)).toEqual([]);
+  for (const [request, body] of [
+    ["PUT acl/role", { Name: "r" }],
+    ["PUT acl/auth-method", { Name: "m", Type: "jwt", Config }],
+    ["PUT acl/binding-rule", { AuthMethod: "m", BindType: "role", BindName: "r" }],
+    ["POST acl/login", { AuthMethod: "m", BearerToken: provider.sign() }],
+  ])
+    expect([request, ...(await outcome(request, body, secret, old))]).toEqual([
+      request,
+      409,
+      expect.stringContaining("upgrade finalize"),
+    ]);
 });

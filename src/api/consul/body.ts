@@ -19,8 +19,8 @@ export async function readBytes(request: ApiRequest, bytesMax: number): Promise<
 }
 
 /**
- * Reads a JSON object from the body, whatever the content type is. `isOptional`: an empty body counts as an object
- * without fields. @throws ConsulError
+ * Reads a JSON object from the body, whatever the content type is. `isOptional`: an empty body or `null` counts as an
+ * object without fields. @throws ConsulError
  */
 export async function readFields(request: ApiRequest, isOptional = false): Promise<Fields> {
   return fieldsOf(await readBytes(request, JSON_BYTES_MAX), isOptional);
@@ -34,7 +34,8 @@ export async function readAclFields(
 ): Promise<Fields> {
   const bytes = await readBytes(request, bytesMax);
   const fields = fieldsOf(bytes, isOptional);
-  const problem = repetitionIn(fromUtf8(bytes));
+  const text = fromUtf8(bytes);
+  const problem = text.trim() === "null" ? undefined : repetitionIn(text);
   if (problem !== undefined) throw badRequest(`Request decode failed: ${problem}`);
   return fields;
 }
@@ -50,7 +51,8 @@ export function descriptionIn(fields: Fields): string {
 export function fieldsOf(bytes: Uint8Array, isOptional = false): Fields {
   const value = parseBody(bytes, "Request decode failed");
   if (value === undefined && !isOptional) throw badRequest("Request decode failed: EOF");
-  const fields = Fields.of(value === undefined ? {} : value);
+  // Go clients send a missing object as `null`.
+  const fields = Fields.of(isOptional ? (value ?? {}) : value);
   if (fields === undefined) throw badRequest("Request decode failed: the body must be a JSON object");
   return fields;
 }
