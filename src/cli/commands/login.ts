@@ -18,6 +18,8 @@ export const LOGIN_COMMANDS: readonly Command[] = [
         help: "write the token's secret to this file, instead of saving the login",
       },
       { name: "meta", value: "NAME=VALUE", help: "metadata for the token's description", isRepeatable: true },
+      { name: "token", value: "TOKEN", help: "rejected, as a login needs no token" },
+      { name: "token-file", value: "FILE", help: "rejected; for a JWT, use --bearer-token-file" },
     ],
     note: "Later commands use the login at the same --http-addr, unless a flag or KONSUL_TOKEN gives a token.",
     load: async () => (await import("../login/login.ts")).login,
