@@ -12,12 +12,12 @@ export function useOwnToken(): Live<Token> {
   return useLive({ name: "own token", kind: "acl", load: readOwnToken });
 }
 
-/** In the header: who has logged in through an auth method. A narrow header needs the room for the cluster status. */
+/** In the header: who has logged in through an auth method. */
 export function Account(): JSX.Element | null {
   const { data: own } = useOwnToken();
   if (own === undefined || own.auth_method === null || impersonation.value !== undefined) return null;
   return (
-    <details class="account medium" key={page.value}>
+    <details class="account" key={page.value}>
       <summary class="truncate">{nameOf(own)}</summary>
       <p>
         <LoginState own={own} />

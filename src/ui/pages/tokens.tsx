@@ -110,9 +110,9 @@ function TokenTable({ tokens, own }: { readonly tokens: readonly Token[]; readon
           <tr>
             <th>Token</th>
             <th class="w-6 wide">Accessor</th>
-            <th class="w-9 medium">Auth method</th>
+            <th class="w-8 medium">Auth method</th>
             <th>Permissions</th>
-            <th class="w-5 right medium">Age</th>
+            <th class="w-4 right medium">Age</th>
             <th class="w-6 right medium">Expires</th>
             <ActionsHeader size="w-15" />
           </tr>
