@@ -101,7 +101,6 @@ export async function readPolicies(signal: AbortSignal): Promise<readonly Policy
 
 const EXPLANATION = object({
   allowed: flag,
-  reason: text,
   summary: text,
   rule: nullable(text),
   remedy: nullable(text),

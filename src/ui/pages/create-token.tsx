@@ -5,6 +5,7 @@ import { errorMessage } from "../api/request.ts";
 import { Command } from "../components/copy.tsx";
 import { to } from "../router.ts";
 import { useDebounced } from "../state/debounce.ts";
+import { formDraft } from "../state/form-drafts.ts";
 import { useLive } from "../state/live.ts";
 import { plural } from "../text/numbers.tsx";
 import { describeRules } from "../text/rules.ts";
@@ -42,6 +43,14 @@ interface Grant {
 
 const DEFAULT_GRANT: Grant = { level: LEVELS[0], scope: SCOPES[0], prefix: "" };
 
+interface Draft {
+  readonly name: string;
+  readonly grants: readonly Grant[];
+  readonly expiry: (typeof TTLS)[number];
+}
+
+const EMPTY_DRAFT: Draft = { name: "", grants: [DEFAULT_GRANT], expiry: TTLS[1] };
+
 interface PrefixRule {
   readonly resource: string;
   readonly prefix: string;
@@ -59,6 +68,7 @@ function rulesOf(grants: readonly Grant[]): readonly PrefixRule[] | undefined {
 }
 
 interface Created {
+  readonly name: string;
   readonly secret: string;
   readonly url: string;
 }
@@ -69,14 +79,18 @@ async function createWithPolicy(description: string, rules: readonly PrefixRule[
   await writePolicy({ name, description: `For ${description}`, rules });
   const secret = await createToken({ description, policies: [name], ttl });
   const { resource, prefix } = rules[0] ?? {};
-  return { secret, url: location.origin + (resource === "kv" ? to("kv", { prefix }) : to("services", { q: prefix })) };
+  return {
+    name: description,
+    secret,
+    url: location.origin + (resource === "kv" ? to("kv", { prefix }) : to("services", { q: prefix })),
+  };
 }
 
 /** Creates a token with a policy of its own, and previews what it gives access to. */
 export function CreateToken(): JSX.Element {
-  const [name, setName] = useState("");
-  const [grants, setGrants] = useState<readonly Grant[]>([DEFAULT_GRANT]);
-  const [expiry, setExpiry] = useState<(typeof TTLS)[number]>(TTLS[1]);
+  const [draft = EMPTY_DRAFT, setDraft] = formDraft<Draft>("token for a prefix");
+  const { name, grants, expiry } = draft;
+  const setGrants = (next: readonly Grant[]): void => setDraft({ ...draft, grants: next });
   const [created, setCreated] = useState<Created | undefined>(undefined);
   const [error, setError] = useState("");
   const rules = rulesOf(grants);
@@ -86,19 +100,30 @@ export function CreateToken(): JSX.Element {
     try {
       if (rules === undefined) throw new Error("Enter a prefix, or choose all keys or all services");
       setCreated(await createWithPolicy(name, rules, expiry.ttl));
+      setDraft(undefined);
     } catch (cause) {
       setError(errorMessage(cause));
     }
   };
-  if (created !== undefined) return <CreatedToken name={name} {...created} onClose={() => setCreated(undefined)} />;
+  if (created !== undefined) return <CreatedToken {...created} onClose={() => setCreated(undefined)} />;
   return (
     <form onSubmit={(event) => void submit(event)}>
       <div class="inline-form token-rule">
         <label for="token-name">Token name</label>
-        <input id="token-name" required value={name} onInput={(event) => setName(event.currentTarget.value)} />
+        <input
+          id="token-name"
+          required
+          value={name}
+          onInput={(event) => setDraft({ ...draft, name: event.currentTarget.value })}
+        />
         <span class="field">
           <span class="muted">Expires</span>
-          <Select label="Expires" value={expiry} options={TTLS} onChange={setExpiry} />
+          <Select
+            label="Expires"
+            value={expiry}
+            options={TTLS}
+            onChange={(next) => setDraft({ ...draft, expiry: next })}
+          />
         </span>
       </div>
       {grants.map((grant, position) => (
@@ -219,7 +244,6 @@ function Select<Option extends { readonly label: string }>(props: SelectOptions<
 }
 
 interface CreatedTokenOptions extends Created {
-  readonly name: string;
   readonly onClose: () => void;
 }
 

@@ -87,39 +87,21 @@ function TokenOptions({ chosen }: { readonly chosen: string }): JSX.Element {
 }
 
 function Decisions({ of: all }: { readonly of: readonly Explanation[] }): JSX.Element {
-  // Its text is the same for each capability, so it is shown once.
-  const hidden = all.filter(({ reason }) => reason === "hidden");
-  const note = hidden.find(({ remedy }) => remedy !== null) ?? hidden[0];
   return (
-    <>
-      <ul class="items">
-        {all.map((one) => (
-          <li key={one.capability}>
-            <b>
-              {one.capability}: {one.allowed ? "allowed" : "denied"}
-            </b>
-            {one.reason !== "hidden" && <Reason of={one} />}
-          </li>
-        ))}
-      </ul>
-      {note !== undefined && (
-        <div class="description">
-          <Reason of={note} />
-        </div>
-      )}
-    </>
-  );
-}
-
-function Reason({ of: { summary, rule, remedy } }: { readonly of: Explanation }): JSX.Element {
-  return (
-    <>
-      <p>
-        {summary}
-        {rule === null ? "." : ": "}
-        {rule !== null && <code>{rule}</code>}
-      </p>
-      {remedy !== null && <p>{remedy}</p>}
-    </>
+    <ul class="items">
+      {all.map(({ capability, allowed, summary, rule, remedy }) => (
+        <li key={capability}>
+          <b>
+            {capability}: {allowed ? "allowed" : "denied"}
+          </b>
+          <p>
+            {summary}
+            {rule === null ? "." : ": "}
+            {rule !== null && <code>{rule}</code>}
+          </p>
+          {remedy !== null && <p>{remedy}</p>}
+        </li>
+      ))}
+    </ul>
   );
 }
