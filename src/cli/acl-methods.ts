@@ -100,7 +100,14 @@ export async function ruleUpdate(args: ParsedArgs): Promise<number> {
   if (Object.keys(changed).length === 0) throw new UsageError("Name what to change, such as --selector or --bind-name");
   const client = new Client(args);
   const path = pathOfNamed(RULES, args);
-  const body = await client.json("PUT", path, { ...(await client.json("GET", `${path}?consistent`)), ...changed });
+  const current = await client.json("GET", `${path}?consistent`);
+  // Only a templated policy takes a variable.
+  const keepsVariable = (changed["bind_type"] ?? current["bind_type"]) === "templated-policy";
+  const body = await client.json("PUT", path, {
+    ...current,
+    ...(keepsVariable ? {} : { bind_variable: "" }),
+    ...changed,
+  });
   warnAbout(body);
   return printResult(args, body, { note: `Updated ${text(body["id"])}` });
 }

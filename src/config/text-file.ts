@@ -2,12 +2,16 @@ import { accessSync, constants, readFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { err, messageOf, ok, type Result } from "../base/index.ts";
 
+const JWT = /^\s*eyJ[\w-]+\.[\w-]+\.[\w-]*\s*$/;
+
 /**
  * Reads a text file in UTF-8, with or without a byte order mark, or in UTF-16 with one. Line ends become line feeds.
  * The error is a sentence that names the file and its `source`, the flag or variable that referred to it.
  */
 export function readTextFile(path: string, source?: string): Result<string, string> {
   const bytes = readBytes(path);
+  // The usual message would put it in the log of a CI job.
+  if (!bytes.ok && JWT.test(path)) return err(`${source ?? "The argument"} must name a file: it holds the JWT itself`);
   const text = bytes.ok ? decodeText(bytes.value) : bytes;
   return text.ok ? text : err(`Cannot read ${named(path, source)}: ${text.error}`);
 }
@@ -63,10 +67,12 @@ const REASONS: ReadonlyMap<string, () => string> = new Map([
   ["EACCES", () => `permission denied for user ${userName()}`],
 ]);
 
-function readBytes(path: string): Result<Uint8Array, string> {
+function readBytes(file: string | number): Result<Uint8Array, string> {
   try {
-    return ok(readFileSync(path));
+    return ok(readFileSync(file));
   } catch (cause) {
+    // A socket cannot be opened by its path, and Node.js and Bun give one to a child process as standard input.
+    if (file === "/dev/stdin" && codeOf(cause) === "ENXIO") return readBytes(0);
     return err(readErrorReason(cause));
   }
 }
@@ -83,8 +89,11 @@ export function whyUnreadable(path: string): string | undefined {
 
 /** Why a file or directory could not be read, for an error message. */
 export function readErrorReason(cause: unknown): string {
-  const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
-  return REASONS.get(code)?.() ?? messageOf(cause);
+  return REASONS.get(codeOf(cause))?.() ?? messageOf(cause);
+}
+
+function codeOf(cause: unknown): string {
+  return cause instanceof Error && "code" in cause ? String(cause.code) : "";
 }
 
 /** The name of this process's user, or its number if the system has no name for it, as in containers. */

@@ -156,3 +156,24 @@ test("a binding rule keeps what an update does not name, and a dry run's exit co
     /SUBJECT +AGE\n.* workload +\d+[sm]\n$/,
   );
 });
+
+test("a binding rule loses its variable with its template, and an empty ID addresses no list", async () => {
+  const { run, send } = await startWithToken();
+  const binding = { bind_type: "templated-policy", bind_name: "konsul/key-prefix", bind_variable: "web" };
+  const { rule } = await addLoginMethod(send, binding);
+  const stored = async () => send(`GET /acl/binding-rules/${rule.id}`);
+  await run(`acl binding-rule update ${rule.id} --bind-name konsul/key-prefix-read`);
+  expect(await stored()).toMatchObject({ bind_name: "konsul/key-prefix-read", bind_variable: "web" });
+  await run(`acl binding-rule update ${rule.id} --bind-type service --bind-name db`);
+  expect(await stored()).toMatchObject({ bind_type: "service", bind_variable: "" });
+  for (const line of ["acl binding-rule get ", "acl role get .", "acl auth-method delete .."])
+    expect(await run(line)).toMatchObject({ code: 2, problems: expect.stringContaining("is not a name or an ID") });
+});
+
+test("a token on standard input, here a socket, serves a command that connects twice", async () => {
+  const agent = await startAgent({ "acl.enabled": true });
+  const input = (await agent.call("POST /acl/bootstrap")).body.secret;
+  const words = "acl token update anonymous --policy global-management --token-file -".split(" ");
+  expect(await konsul(words, { url: agent.url, input })).toMatchObject({ code: 0 });
+  expect((await agent.call("GET /acl/tokens")).status).toBe(200);
+});

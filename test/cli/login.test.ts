@@ -246,6 +246,41 @@ describe("konsul login", () => {
     expect(await count()).toBe(0);
   });
 
+  test("prints the secret for the sink -, which logout reads from standard input", async () => {
+    const user = newUser();
+    const { code, out } = await user.logIn(" --token-sink-file -");
+    expect([code, readdirSync(user.home)]).toEqual([0, ["a browser"]]);
+    const { problems } = await user.run("konsul logout --token-file -", {}, out);
+    expect(problems).toBe("Logged out\n");
+    expect((await user.logIn(" --token-sink-file - --json")).code).toBe(2);
+  });
+
+  test("logs a given token out at the given address, even if that redirects other requests", async () => {
+    using signIn = forwardTo(() => new Response("{}", { headers: { "content-type": "application/json" } }));
+    using port = forwardTo((path) =>
+      path.startsWith("/acl/oidc") ? Response.redirect(`${signIn.url}${path}`, 307) : cluster.leader,
+    );
+    const user = newUser(port.url);
+    const { out: secret } = await user.logIn(" --token-sink-file -");
+    expect((await user.run(`konsul logout --token=${secret}`)).code).toBe(0);
+    expect([new Set(port.tokens), signIn.tokens]).toEqual([new Set([secret]), []]);
+  });
+
+  test("does not repeat a JWT that is given in place of its file", async () => {
+    const given = jwt();
+    for (const line of [
+      "konsul login --method ci --bearer-token-file",
+      "consul login -method=ci -token-sink-file=t -bearer-token-file",
+    ]) {
+      const { code, problems } = await newUser().run(`${line} ${given}`);
+      expect([code, problems, problems.includes(given)]).toEqual([
+        1,
+        expect.stringContaining("must name a file"),
+        false,
+      ]);
+    }
+  });
+
   test("names what is wrong with its input", async () => {
     const single = await startAgent({ "acl.enabled": true });
     const at = { agent: single, token: (await single.call("POST /acl/bootstrap")).body.secret };
@@ -275,6 +310,7 @@ describe("konsul login", () => {
     await expectFailure("konsul login --method ci --bearer-token-file -", 1, "is not a JWT");
     await expectFailure("konsul login --method ci --bearer-token-file -", 1, "use --token-sink-file", { HOME: "" });
     await expectFailure(`konsul logout --token ${at.token}`, 1, "Only a token that a login created");
+    await expectFailure("konsul logout", 1, "To end a saved login, unset it", { KONSUL_TOKEN: at.token });
   });
 });
 

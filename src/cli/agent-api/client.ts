@@ -29,11 +29,9 @@ const SILENT_MS = 900;
 export type ApiResponse = Pick<Reply, "status" | "headers" | "bytes">;
 type Body = Readonly<Record<string, unknown>>;
 
-interface Credentials {
+interface LoginInUse {
   readonly address: string;
-  readonly secret: string | undefined;
-  /** The token is that of a saved login. */
-  readonly isSaved: boolean;
+  readonly secret: string;
 }
 
 /**
@@ -63,13 +61,20 @@ export class Client {
     return this.#connection.addresses;
   }
 
-  /** The first agent that is reachable, and the token that requests to it carry. */
-  async credentials(): Promise<Credentials> {
+  /** A flag or variable gives a token, or with an empty value says to send none. */
+  get givenToken(): string | undefined {
+    return this.#connection.token;
+  }
+
+  /** The saved login that requests to the first reachable agent carry. */
+  async savedLogin(): Promise<LoginInUse | undefined> {
+    if (!this.addresses.some((address) => this.#logins.knows(address))) return undefined;
     const reply = await this.#send({ path: CLUSTER_PROBE, shouldRetry: this.retryPolicy() });
     if (isTransientStatus(reply.status)) throw failure(reply);
-    const address = this.#addressOf(reply.url) ?? "";
+    const address = this.#addressOf(reply.url);
+    if (address === undefined) return undefined;
     const login = this.#logins.loginAt(address, clusterOf(reply.headers));
-    return { address, secret: this.#connection.token ?? login?.secret, isSaved: login !== undefined };
+    return login && { address, secret: login.secret };
   }
 
   /** Longest wait for a response. */

@@ -1,4 +1,5 @@
-import { messageOf } from "../../base/index.ts";
+import { statSync } from "node:fs";
+import { messageOf, type Result } from "../../base/index.ts";
 import { isValidToken, parseAddresses } from "../../client/index.ts";
 import {
   certificatesIn,
@@ -59,7 +60,23 @@ function tokenOf(args: ParsedArgs): string | undefined {
     const token = args.one("token") ?? process.env["KONSUL_TOKEN"]?.trim();
     return token === undefined ? undefined : checkToken(token, args.has("token") ? "--token" : "KONSUL_TOKEN");
   }
-  return valueOrFail(readSingleToken(inputPath(file), "--token-file"));
+  return readOnce(file, "--token-file", readSingleToken);
+}
+
+/** By source and path. A command may connect several times, but a pipe can be read only once. */
+const piped = new Map<string, string>();
+
+/** @throws CommandFailed */
+function readOnce(
+  given: string,
+  source: string,
+  read: (path: string, source: string) => Result<string, string>,
+): string {
+  const path = inputPath(given);
+  const key = `${source} ${path}`;
+  const content = piped.get(key) ?? valueOrFail(read(path, source));
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) piped.set(key, content);
+  return content;
 }
 
 /** @throws UsageError */
@@ -75,7 +92,7 @@ function tlsOf(args: ParsedArgs): Connection["tls"] {
     if (given === undefined || given === "") return [];
     const isText = given.includes("-----BEGIN");
     if (isText && option !== "ca") throw new UsageError(`${source} must name a file: it holds PEM text`);
-    return [[option, valueOrFail(isText ? certificatesIn(given, source) : read(inputPath(given), source))] as const];
+    return [[option, isText ? valueOrFail(certificatesIn(given, source)) : readOnce(given, source, read)] as const];
   });
   const tls: Connection["tls"] = Object.fromEntries(files);
   if ((tls.cert === undefined) !== (tls.key === undefined))

@@ -29,8 +29,7 @@ export class LoginSender {
   /** `address`: the one of `--http-addr` to which the URL belongs; undefined: it is the target of a redirect. */
   async send(address: string | undefined, url: string, init: RequestInit): Promise<Response> {
     if (address === undefined) return this.#sendWith(this.#redirects.get(url), url, init);
-    const isKnown = this.#logins.some(({ addresses }) => addresses.includes(address));
-    if (!isKnown || NEEDING_NO_TOKEN.includes(url.slice(address.length))) return this.#fetch(url, init);
+    if (!this.knows(address) || NEEDING_NO_TOKEN.includes(url.slice(address.length))) return this.#fetch(url, init);
     let cluster = this.#clusters.get(address);
     if (cluster === undefined) {
       const probe = await this.#fetch(`${address}${CLUSTER_PROBE}`, {
@@ -44,6 +43,10 @@ export class LoginSender {
       this.#clusters.set(address, cluster);
     }
     return this.#sendWith(this.loginAt(address, cluster), url, init);
+  }
+
+  knows(address: string): boolean {
+    return this.#logins.some(({ addresses }) => addresses.includes(address));
   }
 
   loginAt(address: string, cluster: string): SavedLogin | undefined {

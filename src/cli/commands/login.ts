@@ -15,7 +15,7 @@ export const LOGIN_COMMANDS: readonly Command[] = [
       {
         name: "token-sink-file",
         value: "FILE",
-        help: "write the token's secret to this file, instead of saving the login",
+        help: "write the token's secret to this file, instead of saving the login; - prints it",
       },
       { name: "meta", value: "NAME=VALUE", help: "metadata for the token's description", isRepeatable: true },
       { name: "token", value: "TOKEN", help: "rejected, as a login needs no token" },

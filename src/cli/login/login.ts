@@ -19,7 +19,7 @@ type Body = Readonly<Record<string, unknown>>;
 const EXCLUSIVE_FLAGS = ["bearer-token-file", "device"];
 const BROWSER_FLAGS = ["no-browser", "callback-addr"];
 
-/** Saves the token for later commands, or writes it to the sink file. It is never printed. */
+/** Saves the token for later commands, or writes it to the sink file. It is printed only if that is `-`. */
 export async function login(args: ParsedArgs): Promise<number> {
   checkFlags(args);
   const client = new Client(args.with("token", ""));
@@ -38,7 +38,7 @@ export async function login(args: ParsedArgs): Promise<number> {
     if (process.env["KONSUL_TOKEN"] !== undefined)
       say.warn("KONSUL_TOKEN is set, and takes precedence over this login: unset it");
   } else {
-    await writePrivateFile(sink, async () => (await issue()).secret);
+    await writePrivateFile(sink === "-" ? "/dev/stdout" : sink, async () => (await issue()).secret);
   }
   return printResult(args, token, { note: summaryOf(token) });
 }
@@ -52,6 +52,8 @@ function checkFlags(args: ParsedArgs): void {
   if (way !== undefined && other !== undefined) throw new UsageError(`Use either --${way} or --${other}`);
   const empty = ["method", "token-sink-file", "bearer-token-file"].find((flag) => args.one(flag) === "");
   if (empty !== undefined) throw new UsageError(`--${empty} is empty`);
+  if (args.one("token-sink-file") === "-" && args.has("json"))
+    throw new UsageError("Use either --token-sink-file - or --json: both write to standard output");
 }
 
 /** Reads the input and finds the auth method. Returns the step that creates the token. */

@@ -1,6 +1,5 @@
 import { Client } from "../agent-api/client.ts";
 import { connectionOf } from "../agent-api/connection.ts";
-import { readLogins } from "../agent-api/saved-logins.ts";
 import type { ParsedArgs } from "../command.ts";
 import { ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
@@ -109,8 +108,7 @@ function sourceOf(args: ParsedArgs, address: string): ConsulClient {
 /** The first of the configured agents that responds. */
 async function destinationOf(args: ParsedArgs): Promise<ConsulClient> {
   const { addresses: given, token, tls, serverName, timeoutMs } = connectionOf(args);
-  const hasLogin = token === undefined && readLogins().some((one) => one.addresses.some((at) => given.includes(at)));
-  const login = hasLogin ? await new Client(args).credentials() : undefined;
+  const login = await new Client(args).savedLogin();
   const addresses = login === undefined ? given : [login.address];
   const secret = token ?? login?.secret;
   const headers = secret === undefined ? {} : { "X-Consul-Token": secret };
