@@ -58,6 +58,7 @@ export {
 } from "./failures.ts";
 export { askServer } from "./forward/ask-server.ts";
 export { atLeader, canForward, forwardToLeader } from "./forward/at-leader.ts";
+export { ATTEMPT_HEADER, attemptHeader } from "./forward/attempts.ts";
 export { forwardedJsonOf, handleForwarded, isForwardable, toResponse } from "./forward/messages.ts";
 export { refuseIdempotencyKey } from "./idempotency.ts";
 export { backups, lastBackupAt } from "./insight/backup-records.ts";

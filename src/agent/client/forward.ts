@@ -1,5 +1,5 @@
 import { readDeclared, type RouteTraits } from "../../api/http/index.ts";
-import type { ApiRequest, Effect } from "../../app/index.ts";
+import { attemptHeader, type ApiRequest, type Effect } from "../../app/index.ts";
 import { EMPTY_BYTES, pause, type Clock } from "../../base/index.ts";
 import type { StreamHeaders } from "../protocol/messages.ts";
 import type { Link } from "./link.ts";
@@ -26,7 +26,7 @@ export interface ForwardOptions {
   readonly leader: () => string | undefined;
 }
 
-export interface Forwarded extends Pick<RouteTraits, "isStream" | "isMonotonic" | "isPolled"> {
+export interface Forwarded extends Pick<RouteTraits, "isStream" | "isMonotonic" | "isPolled" | "isRepeatable"> {
   /** It is a watch or a blocking query. */
   readonly waits?: boolean;
   readonly headers: StreamHeaders;
@@ -35,20 +35,21 @@ export interface Forwarded extends Pick<RouteTraits, "isStream" | "isMonotonic" 
 
 /**
  * Forwards a client's request to a server. If that server fails, a read or a heartbeat is retried on the next one. A
- * write is retried only if it was certainly never sent.
+ * write is retried only if it was certainly never sent, or its route is repeatable.
  */
 export async function forwardToServer(
   { clock, link, leader }: ForwardOptions,
   request: ApiRequest,
-  { headers, effect, isStream, isMonotonic, isPolled, waits }: Forwarded,
+  { headers, effect, isStream, isMonotonic, isPolled, isRepeatable, waits }: Forwarded,
 ): Promise<ForwardOutcome> {
   const buffered = await buffer(request, headers);
   // A streamed body can be read only once.
-  const isRetriable = effect !== "write" && buffered.rest === undefined;
+  const isRetriable = (effect !== "write" || isRepeatable === true) && buffered.rest === undefined;
   const outgoing = { ...buffered, isRetriable, isOpenEnded: isStream === true || waits === true };
   const waitMs = isPolled === true ? PROBE_WAIT_MS : WAIT_MS;
   let end = clock.now() + (link.isLongDisconnected ? waitMs.disconnected : waitMs.failover);
   if (outgoing.rest !== undefined && isStream !== true) return upload(link, outgoing, leader());
+  const id = isRepeatable === true ? crypto.randomUUID() : undefined;
   let unanswered: ForwardOutcome = { kind: "none" };
   for (let losses = 0; ;) {
     const server = await link.serverUntil(end);
@@ -60,7 +61,9 @@ export async function forwardToServer(
       continue;
     }
     const unwatch = link.watch(server);
-    const outcome = await server.requests.forward(outgoing);
+    const outcome = await server.requests.forward(
+      id === undefined ? outgoing : { ...outgoing, headers: [...headers, attemptHeader({ id, earlierCount: losses })] },
+    );
     unwatch();
     if (outcome.kind === "answer") return outcome;
     // A lost heartbeat may have been recorded, with the check status in it.

@@ -1,6 +1,7 @@
 import { hasBody, mayWait, needsMetering, readBytes, type AtClient, type Endpoint } from "../../api/http/index.ts";
 import {
   ApiError,
+  ATTEMPT_HEADER,
   AUDIT_HEADER,
   AuditTrail,
   Caller,
@@ -25,6 +26,8 @@ export interface RequestRouterOptions extends ForwardOptions {
   readonly clusterVersion: () => number;
 }
 
+/** A client's values of these do not reach a server. */
+const OWN_HEADERS: ReadonlySet<string> = new Set(["x-request-id", ATTEMPT_HEADER, AUDIT_HEADER]);
 /** Parameters that the cache cannot satisfy. */
 const FOR_SERVERS = ["consistent", "max_stale", "detail"];
 /** More than any route accepts that runs here or on a server. */
@@ -149,10 +152,10 @@ export class RequestRouter {
 
   /** @throws ApiError */
   async #forward(endpoint: Endpoint, { request, requestId, url, effect, caller }: RequestContext): Promise<Response> {
-    const { isStream, isMonotonic, isPolled } = endpoint;
+    const { isStream, isMonotonic, isPolled, isRepeatable } = endpoint;
     // The server authorises the request.
     caller.open();
-    const headers = [...request.headers].filter(([name]) => name !== "x-request-id" && name !== AUDIT_HEADER);
+    const headers = [...request.headers].filter(([name]) => !OWN_HEADERS.has(name));
     if (AuditTrail.of(request) !== undefined) headers.push([AUDIT_HEADER, "names"]);
     const outcome = await forwardToServer(this.#options, request, {
       headers: [...headers, ["x-request-id", requestId]],
@@ -160,6 +163,7 @@ export class RequestRouter {
       isStream,
       isMonotonic,
       isPolled,
+      isRepeatable,
       waits: mayWait(endpoint, url),
     });
     if (outcome.kind === "answer") {

@@ -24,9 +24,16 @@ export const CONSUL_API: Api = {
   prefix: PREFIX,
   addRoutes: (routes) => {
     for (const route of CONSUL_ROUTES) {
-      const { method, path, effect, takesLong, isServedBeforeRestore } = route;
+      const { method, path, effect, isRepeatable, takesLong, isServedBeforeRestore } = route;
       const waits = method === "GET" ? BLOCKING : undefined;
-      const endpoint = { ...placementOf(route), effect, waits, takesLong, isOperatorAction: isOperatorAction(route) };
+      const endpoint = {
+        ...placementOf(route),
+        effect,
+        isRepeatable,
+        waits,
+        takesLong,
+        isOperatorAction: isOperatorAction(route),
+      };
       const authorize: Endpoint["authorize"] = (context, incoming) => authorizeRoute(route, context, incoming);
       routes.add(method, PREFIX + path, { ...endpoint, isServedBeforeRestore, authorize }, describe(route));
     }

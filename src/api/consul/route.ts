@@ -20,7 +20,10 @@ export type Route = RouteOptions &
     | { readonly atClient?: undefined; readonly handle: (call: ServerCall) => Reply | Promise<Reply> }
   );
 
-export interface RouteOptions extends Pick<RouteTraits, "effect" | "takesLong" | "isServedBeforeRestore"> {
+export interface RouteOptions extends Pick<
+  RouteTraits,
+  "effect" | "isRepeatable" | "takesLong" | "isServedBeforeRestore"
+> {
   readonly method: Method;
   /**
    * The path below `/v1/`. A name in braces at the end matches the rest of the path, slashes included. If text follows,

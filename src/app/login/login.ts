@@ -10,6 +10,7 @@ import { parseJwt, type Claims, type Jwt } from "./jwt.ts";
 import { reviewToken } from "./kubernetes.ts";
 import { findMethod, untilCurrent, type AuthMethod } from "./method.ts";
 import { wrongMethodType } from "./refusals.ts";
+import { replaceEarlierAttempts } from "./repeated.ts";
 import { verifyJwt } from "./verify-jwt.ts";
 
 export interface LoginInput extends Pick<IssueOptions, "meta"> {
@@ -27,8 +28,9 @@ export async function login(context: Context, call: LoginCall, input: LoginInput
       // An ID token that leaks must not replace the flow that binds it to its user's client.
       if (method.row.type === "oidc") throw wrongMethodType(method, "jwt or kubernetes");
       const claims = await claimsOf(context, method, parseJwt(bearerToken));
+      const accessor = await replaceEarlierAttempts(context, call);
       try {
-        return await issueToken(context, call, method, claims, { meta });
+        return await issueToken(context, call, method, claims, { meta, accessor });
       } catch (cause) {
         if (!(cause instanceof ApiError && cause.fields["reason"] === "method-changed")) throw cause;
         method = await findMethod(context, method.name);

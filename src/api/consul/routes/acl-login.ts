@@ -13,6 +13,7 @@ export const LOGIN_ROUTES: readonly Route[] = [
     needs: "nothing",
     summary: "Exchanges a JWT for a token",
     body: { json: "AuthMethod and BearerToken, and optionally Meta" },
+    isRepeatable: true,
     handle: logIn,
   },
   {
@@ -20,6 +21,7 @@ export const LOGIN_ROUTES: readonly Route[] = [
     path: "acl/logout",
     needs: "nothing",
     summary: "Deletes the token of the request, if a login created it",
+    isRepeatable: true,
     handle: logOut,
   },
 ];

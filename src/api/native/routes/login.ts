@@ -15,6 +15,7 @@ export function loginRoutes(router: Router): void {
   router
     .post("/acl/login", login, {
       needs: "open",
+      isRepeatable: true,
       summary: "Exchanges a JWT for a token",
       body: jsonBody(LOGIN_BODY),
       responses: {
@@ -37,6 +38,7 @@ export function loginRoutes(router: Router): void {
     .post("/acl/logout", logout, {
       // The token is its own permission, and `logout` checks it.
       needs: "open",
+      isRepeatable: true,
       summary: "Deletes the token of the request, if a login created it",
       responses: {
         200: LOGGED_OUT,
