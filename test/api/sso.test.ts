@@ -214,12 +214,27 @@ describe("the provider", () => {
     expect(plain.requests).toEqual([]);
   });
 
-  test("adds no claims if its userinfo fails, or is about somebody else", async () => {
+  test("refuses a login during an outage of its userinfo, unless the ID token has all mapped claims", async () => {
+    const { provider, method, logIn } = await setUp();
+    const rule = { AuthMethod: method, Selector: "list.groups is empty", BindType: "role", BindName: "operators" };
+    await manage(admin, "PUT /v1/acl/binding-rule", rule);
+    const complete = await startProvider();
+    const Config = { ...complete.config, ClaimMappings: { sub: "sub" }, ListClaimMappings: {} };
+    await manage(admin, "PUT /v1/acl/auth-method", { Name: "sub", Type: "oidc", MaxTokenTTL: "1h", Config });
+    await manage(admin, "PUT /v1/acl/binding-rule", { AuthMethod: "sub", BindType: "role", BindName: "developers" });
+    for (const one of [provider, complete])
+      one.onResponse = (context) => void (context.path === "/me" && Object.assign(context, { status: 502 }));
+    expectRefused(await logIn("developer"), 503, "/me failed: it responded with status 502");
+    const callback = await complete.signIn(await authUrl(agent, "sub"), "developer");
+    expect((await finishLogin(agent, "sub", callback)).body).toMatchObject({ roles: ["developers"] });
+  });
+
+  test("adds no claims if its userinfo rejects the request, or is about somebody else", async () => {
     const { provider, method, logIn } = await setUp({}, { ClaimMappings: { sub: "sub" } });
     const rule = { AuthMethod: method, Selector: "value.sub == operator", BindType: "role", BindName: "developers" };
     await manage(admin, "PUT /v1/acl/binding-rule", rule);
     for (const [change, logged] of [
-      [{ status: 500 }, "it responded with status 500"],
+      [{ status: 401 }, "it responded with status 401"],
       [{ body: { sub: "other", groups: ["operators"] } }, "about another subject"],
     ] as const) {
       provider.onResponse = (context) => void (context.path === "/me" && Object.assign(context, change));

@@ -3,6 +3,7 @@ import { messageOf } from "../../../base/index.ts";
 import type { Context } from "../../context.ts";
 import type { ApiError } from "../../errors.ts";
 import type { LoginCall } from "../attempt.ts";
+import { fieldsOf } from "../fields.ts";
 import { alreadyCompleted, issueToken, type IssuedToken } from "../issue-token.ts";
 import { parseClaims, parseJwt, type Claims } from "../jwt.ts";
 import { failureAt, providerFetch } from "../provider-fetch.ts";
@@ -21,6 +22,15 @@ export interface Grant {
   readonly nonce: string | undefined;
 }
 
+/** A failure of the userinfo endpoint that the next login may not have. */
+class Outage extends Error {
+  override readonly name = "Outage";
+
+  constructor(cause: unknown) {
+    super(messageOf(cause), { cause });
+  }
+}
+
 /** The end of both flows: exchanges the grant for an ID token, and that for a token. @throws ProviderRefusal, ApiError */
 export async function redeem(context: Context, call: LoginCall, grant: Grant): Promise<IssuedToken> {
   const { provider, state, nonce } = grant;
@@ -35,8 +45,10 @@ export async function redeem(context: Context, call: LoginCall, grant: Grant): P
   const claims = await verifyJwt(context.clock, method, parseJwt(tokens.id_token));
   if (nonce !== undefined && claims["nonce"] !== nonce)
     throw invalidToken("The ID token belongs to another login, as its nonce differs: log in again");
-  // As in Consul, the ID token alone may suffice.
   const more = await userInfoOf(provider, tokens.access_token, claims).catch((cause: unknown) => {
+    // A missing claim may satisfy a selector, or lose a role that denies. An outage must not decide that.
+    if (cause instanceof Outage && fieldsOf(method.sources, claims).size < method.sources.size) throw cause.cause;
+    // As in Consul, the ID token alone may suffice: some providers always reject the request.
     const fields = { method: method.name, reason: messageOf(cause), request_id: call.requestId };
     context.logger.warn("A login continues without the claims of the provider's userinfo endpoint", fields);
     return {};
@@ -64,8 +76,15 @@ async function userInfoOf(provider: Provider, accessToken: string, { sub }: Clai
   // The runtime's error would quote it.
   if (!/^[\x21-\x7e]+$/.test(accessToken)) throw failureAt(url, "the access token does not fit into a header");
   const headers = { authorization: `Bearer ${accessToken}`, accept: "application/json" };
-  const response = await providerFetch(provider.method.config.OIDCDiscoveryCACert)(url, { headers });
-  if (!response.ok) throw failureAt(url, `it responded with status ${response.status}`);
+  const response = await providerFetch(provider.method.config.OIDCDiscoveryCACert)(url, { headers }).catch(
+    (cause: unknown) => {
+      throw new Outage(cause);
+    },
+  );
+  if (!response.ok) {
+    const failure = failureAt(url, `it responded with status ${response.status}`);
+    throw response.status >= 500 || response.status === 429 ? new Outage(failure) : failure;
+  }
   const claims = parseClaims(await response.bytes());
   if (claims === undefined) throw failureAt(url, "its response is not a JSON object");
   if (claims["sub"] !== sub) throw failureAt(url, "its response is about another subject than the ID token");
