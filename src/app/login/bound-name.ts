@@ -34,15 +34,18 @@ export function checkBoundName(rule: BindingRule, sources: FieldSources): void {
 
 /** Letter case is kept, so that two identities never get the same name. Empty: a templated policy without a name. */
 export function boundName(rule: BindingRule, fields: Fields): Result<string, NameProblem> {
+  const nameRule = nameRuleOf(rule);
   for (const field of variablesOf(rule)) {
     const value = fields.get(field);
     if (typeof value !== "string" || value === "")
       return err({ message: `${field} is missing or empty`, isMissing: true });
     // "web/admin" would reach into the keys of "web".
     if (value.includes("/")) return err({ message: `${field} is ${quoted(value)}, which has a /`, isMissing: false });
+    // The catalog takes the node "DB-1" for "db-1", and DNS does so with services. A selector tells them apart.
+    if (nameRule === IDENTITY_NAME && /[A-Z]/.test(value))
+      return err({ message: `${field} is ${quoted(value)}, which has upper-case letters`, isMissing: false });
   }
   const name = patternOf(rule).replaceAll(VARIABLE, (_, field: string) => String(fields.get(field.trim())));
-  const nameRule = nameRuleOf(rule);
   if (nameRule === undefined || nameRule[0].test(name)) return ok(name);
   return err({ message: `the name ${quoted(name)} is invalid: it must be ${nameRule[1]}`, isMissing: false });
 }

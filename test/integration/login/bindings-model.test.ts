@@ -63,6 +63,7 @@ function expectedGrants(rules, claims) {
     if (claim !== undefined && !claims[claim] && isLink) continue;
     if (claim !== undefined && !/^\w+$/.test(claims[claim] ?? "")) return [];
     const name = claim === undefined ? "x" : `x-${claims[claim]}`;
+    if ((bindType === "service" || bindType === "node") && name !== name.toLowerCase()) return [];
     if (!isLink || ROLES.includes(name)) grants.add(`${bindType} ${name}`);
   }
   return [...grants].toSorted();
