@@ -52,8 +52,6 @@ export interface TokenEdit extends Grants {
 
 export interface NewLogin extends Grants, Omit<AclCommand<"acl-login">, "kind" | "detail" | "nodeId"> {
   readonly isLocal: boolean;
-  /** Of a token that is copied from another cluster. */
-  readonly copied?: Pick<TokenDetail, "secret" | "createTime">;
 }
 
 const FIELD_LISTS = ["serviceIdentities", "nodeIdentities", "templatedPolicies"] as const;
@@ -129,7 +127,7 @@ export function loginCommand(
   const grants = checked(look, login, undefined);
   const token = { accessor, secretHash, description, expiresAt, policies: storedPolicies(grants) };
   const roles = checkedRoles(look, login.roles);
-  const detail = detailOf(cluster, grants, { ...login.copied, isLocal });
+  const detail = detailOf(cluster, grants, { isLocal });
   const nodeId = cluster.replica.fsm.registry.node(node)?.id ?? "";
   return { kind: "acl-login", method, subject, node, nodeId, revision, tokensMax, ...token, roles, detail };
 }

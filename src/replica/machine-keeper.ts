@@ -324,9 +324,10 @@ export class MachineKeeper {
       .map(({ node }) => node);
     await Promise.all(
       over.map(async (node) => {
+        const id = fsm.registry.node(node)?.id ?? "";
         await drainLargeNode(fsm, node, write);
         await write({ kind: "registry-deregister", node });
-        await revokeLoginsOf(fsm, node, write);
+        await revokeLoginsOf(fsm, { name: node, id }, write);
       }),
     );
   }

@@ -48,7 +48,7 @@ export class TokenKeeper {
       await Promise.all(
         due.slice(0, AT_ONCE_MAX).map(async (accessor) => write({ kind: "acl-token-delete", accessor })),
       );
-    for (const node of this.#longMissingNodes()) await revokeLoginsOf(fsm, node, write);
+    for (const name of this.#longMissingNodes()) await revokeLoginsOf(fsm, { name, id: "" }, write);
   }
 
   #expired(): readonly string[] {

@@ -44,6 +44,8 @@ async function machineNamed(name, more = {}) {
 const isValid = async (secret) =>
   (await cluster.leader.call("GET /v1/acl/token/self", undefined, as(secret))).status === 200;
 
+const isListed = async (name) => (await ask("GET /v1/catalog/nodes")).some(({ Node }) => Node === name);
+
 /** The agent decides this request itself. */
 async function untilDecided(machine, secret, status) {
   const read = async () => (await machine.call("GET /v1/agent/service/web", undefined, as(secret))).status;
@@ -118,13 +120,24 @@ test("a service whose token has logged out goes on reporting, is deregistered, a
 test("the tokens of a machine survive its leave, and go when it is removed", async () => {
   const first = await machineNamed("leaving", { data_dir: temporaryFolder(), "machine.leave": "yes" });
   const [own, other] = [await logIn(first), await logIn(cluster.leader)];
-  const isListed = async () => (await ask("GET /v1/catalog/nodes")).some(({ Node }) => Node === "leaving");
   await first.stop({ withinMs: 60_000 });
-  await until("the node has left", isListed, { equals: false });
+  await until("the node has left", async () => isListed("leaving"), { equals: false });
   await untilRegistered(await first.again(), cluster.token);
   expect(await isValid(own)).toBe(true);
   await ask("DELETE /machines/leaving");
   expect([await isValid(own), await isValid(other)]).toEqual([false, true]);
+});
+
+test("the tokens of a machine survive its rename, and go when it is removed under its new name", async () => {
+  const data_dir = temporaryFolder();
+  const first = await machineNamed("old-name", { data_dir, "machine.leave": "no" });
+  const secret = await logIn(first);
+  await first.stop({ withinMs: 60_000 });
+  await machineNamed("new-name", { data_dir });
+  await until("the old name is gone", async () => isListed("old-name"), { equals: false });
+  expect(await isValid(secret)).toBe(true);
+  await ask("DELETE /machines/new-name");
+  expect(await isValid(secret)).toBe(false);
 });
 
 test("a restore brings back roles, auth methods and their tokens, but none of a method that was deleted before", async () => {

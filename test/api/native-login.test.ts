@@ -60,6 +60,42 @@ test("a dry run names roles and missing ones, and creates no token", async () =>
   expect((await admin(`GET /acl/tokens?auth_method=${auth_method}`)).total).toBe(0);
 });
 
+test("a token of a deleted method leaves no trace, even before its rows are swept", async () => {
+  const { login } = await addLoginMethod(admin, { bind_type: "role", bind_name: "web" });
+  const [changed, sameAccessor, sameSecret] = await Promise.all([1, 2, 3].map(() => admin("POST /acl/login", login)));
+  await admin(`DELETE /acl/auth-methods/${login.auth_method}`);
+  const send = async (request, body, secret) => cluster.leader.call(request, body, { "x-konsul-token": secret });
+  expect((await send(`PUT /acl/tokens/${changed.accessor_id}`, { policies: [] }, cluster.token)).status).toBe(404);
+  // As a migration does that is run again. Of two tokens with one secret, the lower accessor would count.
+  for (const given of [{ AccessorID: sameAccessor.accessor_id }, { AccessorID: "z", SecretID: sameSecret.secret }]) {
+    const { SecretID } = await admin("PUT /v1/acl/token", given);
+    const { body } = await send("GET /acl/tokens/self", undefined, SecretID);
+    expect(body).toMatchObject({ accessor_id: given.AccessorID, roles: [], auth_method: null });
+  }
+});
+
+test("a claim in upper case names no service or node, as it would stand for the one in lower case", async () => {
+  const { login, rule } = await addLoginMethod(admin, { bind_type: "role", bind_name: "web" });
+  const { auth_method } = login;
+  const path = `/acl/auth-methods/${auth_method}`;
+  const { type, config } = await admin(`GET ${path}`);
+  await admin(`PUT ${path}`, { type, config: { ...config, claim_mappings: { host: "host" } } });
+  const template = (bind_name) => ({ bind_type: "templated-policy", bind_name, bind_variable: "${value.host}" });
+  for (const [binding, isUpperCaseAllowed] of [
+    [{ bind_type: "node", bind_name: "${value.host}" }, false],
+    [{ bind_type: "service", bind_name: "Team-${value.host}" }, false],
+    [template("builtin/node"), false],
+    [template("builtin/service"), false],
+    [template("konsul/key-prefix"), true],
+  ]) {
+    await admin(`PUT /acl/binding-rules/${rule.id}`, { auth_method, selector: 'value.host != "db-1"', ...binding });
+    const allowed = [];
+    for (const host of ["db-1", "DB-1", "db-2"])
+      allowed.push((await admin("POST /acl/login/dry-run", { auth_method, claims: { host } })).allowed);
+    expect([binding, allowed]).toEqual([binding, [false, isUpperCaseAllowed, true]]);
+  }
+});
+
 test("a rejected login repeats no JWT", async () => {
   const { login } = await addLoginMethod(admin, { bind_type: "role", bind_name: "web" });
   const jwt = login.bearer_token;

@@ -95,10 +95,10 @@ test("the removal of a node revokes its tokens at once, unless its machine has a
   const { fsm, write, join, leave, logIn } = startWithLogins();
   logIn("a", THROUGH_NODE);
   logIn("b", { ...THROUGH_NODE, nodeId: "id-2" });
-  await revokeLoginsOf(fsm, "web-1", write);
+  await revokeLoginsOf(fsm, { name: "web-1", id: "id-1" }, write);
   expect(fsm.acl.tokenCount).toBe(2);
   leave();
   join("renamed");
-  await revokeLoginsOf(fsm, "WEB-1", write);
+  await revokeLoginsOf(fsm, { name: "WEB-1", id: "id-1" }, write);
   expect(fsm.acl.tokens().map(([accessor]) => accessor)).toEqual(["a"]);
 });

@@ -4,6 +4,7 @@ import { applyAcl } from "./acl-apply.ts";
 import { aclCommands, type AclChange, type AclResult } from "./acl-command.ts";
 import type { AclTables } from "./acl-tables.ts";
 import { lastBindingIndex } from "./login-apply.ts";
+import { liveToken } from "./resolve-token.ts";
 
 const { list, oneOf, record, text, u53 } = format;
 
@@ -54,7 +55,7 @@ export function applyAccessEdit(tables: AclTables, index: LogIndex, { seen, chan
 }
 
 function indexOf(tables: AclTables, { table, name }: AccessEdit["seen"][number]): LogIndex {
-  return table === "bindingsOfMethod"
-    ? lastBindingIndex(tables, name)
-    : (tables[table].get(utf8(name))?.modifyIndex ?? 0);
+  if (table === "bindingsOfMethod") return lastBindingIndex(tables, name);
+  const row = table === "tokens" ? liveToken(tables, utf8(name)) : tables[table].get(utf8(name));
+  return row?.modifyIndex ?? 0;
 }

@@ -71,4 +71,5 @@ export interface AclLookups {
   readonly loginsByMethod: Grouping<TokenLinksRow>;
   /** By the node's name in lower case. */
   readonly loginsByNode: Grouping<TokenLinksRow>;
+  readonly loginsByNodeId: Grouping<TokenLinksRow>;
 }

@@ -84,6 +84,8 @@ export interface AclQueries extends AclRows {
   orphans(): Iterable<string>;
   /** The accessors of tokens by the node that forwarded their login, in lower case. */
   loginsByNode(): ReadonlyMap<string, ReadonlySet<string>>;
+  /** The accessors of the logins through the node with this ID, under any of its names. */
+  loginsOfNodeId(id: string): ReadonlySet<string>;
   /** As they are now, for reads that take several turns of the event loop. */
   moment(): AclRows;
   /** The rules of policies with these names. */
@@ -192,8 +194,11 @@ export class AclIndex implements AclQueries {
   }
 
   identify(secretHash: string): AclIdentity | undefined {
-    const accessor = this.#knownTokens().accessorOf(secretHash);
-    return accessor === undefined ? undefined : this.identityOf(accessor);
+    for (const accessor of this.#knownTokens().accessorsOf(secretHash)) {
+      const identity = this.identityOf(accessor);
+      if (identity !== undefined) return identity;
+    }
+    return undefined;
   }
 
   identityOf(accessor: string): AclIdentity | undefined {
@@ -298,6 +303,10 @@ export class AclIndex implements AclQueries {
 
   loginsByNode(): ReadonlyMap<string, ReadonlySet<string>> {
     return this.#tables().lookups.loginsByNode.all;
+  }
+
+  loginsOfNodeId(id: string): ReadonlySet<string> {
+    return this.#tables().lookups.loginsByNodeId.membersOf(id);
   }
 
   moment(): AclRows {

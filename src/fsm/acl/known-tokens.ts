@@ -16,8 +16,9 @@ export class KnownTokens {
     for (const [key, row] of tokens) this.set(fromUtf8(key), row);
   }
 
-  accessorOf(secretHash: string): string | undefined {
-    return this.#accessors.get(secretHash)?.[0];
+  /** Also those of deleted auth methods. */
+  accessorsOf(secretHash: string): readonly string[] {
+    return this.#accessors.get(secretHash) ?? [];
   }
 
   expiredBefore(moment: number): readonly string[] {

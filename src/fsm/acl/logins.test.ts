@@ -75,6 +75,19 @@ test("the tokens and rules of a deleted method are gone at once, and its namesak
   expect(fsm.stateBytes()).toBeLessThan(bytes);
 });
 
+test("a new token may take the accessor or the secret of one whose method is deleted", () => {
+  const { acl, apply, loginOf } = start();
+  for (const accessor of ["a", "b"]) apply(loginOf(accessor, { nodeId: "id-1" }));
+  expect(acl.loginsOfNodeId("id-1")).toEqual(new Set(["a", "b"]));
+  apply({ kind: "acl-method-delete", name: "m" });
+  for (const [accessor, secretHash] of Object.entries({ a: "c".repeat(64), z: "b".repeat(64) })) {
+    const create = { kind: "acl-token-create", accessor, secretHash, description: "", policies: [], expiresAt: 0 };
+    apply({ kind: "access-edit", seen: [{ table: "tokens", name: accessor, index: 0 }], changes: [create] });
+    expect(acl.identify(secretHash)).toEqual({ accessor, policies: [], expiresAt: 0 });
+  }
+  expect([[...acl.orphans()], [...acl.loginsOfNodeId("id-1")]]).toEqual([["b"], ["b"]]);
+});
+
 test("a changed method keeps its tokens and its secret", () => {
   const { acl, apply, loginOf } = start();
   apply(loginOf("a"));

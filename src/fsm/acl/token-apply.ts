@@ -16,9 +16,11 @@ export function createToken(
   { accessor, secretHash, description, policies, expiresAt }: Fields<"acl-token-create">,
 ): AclResult | undefined {
   if (accessor === ANONYMOUS) return { kind: "acl-built-in" };
-  if (tables.tokens.has(utf8(accessor))) return { kind: "acl-exists" };
+  if (liveToken(tables, utf8(accessor)) !== undefined) return { kind: "acl-exists" };
   const unknown = unknownPolicy(tables, policies);
   if (unknown !== undefined) return unknown;
+  // Its auth method was deleted, and its rows were not swept yet.
+  if (tables.tokens.has(utf8(accessor))) deleteToken(tables, accessor);
   const row = { secretHash, description, policies, expiresAt, createIndex: index, modifyIndex: index };
   tables.tokens.set(utf8(accessor), row);
   return undefined;

@@ -114,6 +114,8 @@ const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version" | "revoked
   loginCount: (acl) => acl.authMethods().map(([name]) => acl.loginCount(name)),
   orphans: (acl) => [...acl.orphans()].toSorted(),
   loginsByNode: (acl) => [...acl.loginsByNode()].flatMap(([node, all]) => [...all].map((one) => node + one)).toSorted(),
+  loginsOfNodeId: (acl) =>
+    acl.tokens().map(([accessor]) => [...acl.loginsOfNodeId(acl.links(accessor).login?.nodeId ?? "")].toSorted()),
   rulesOf: (acl) => acl.rulesOf(acl.policies().map(([name]) => name)),
   expiredBefore: (acl) => acl.expiredBefore(Number.MAX_SAFE_INTEGER),
 };

@@ -238,9 +238,11 @@ async function forceLeave(call: ServerCall): Promise<Reply> {
   if (found.isAlive) return EMPTY;
   if (found.server !== undefined) await removeMember(call.context, call, found.server.id);
   else {
-    await drainLargeNode(call.context.replica.fsm, found.name, async (command) => write(call, command));
+    const { fsm } = call.context.replica;
+    const node = { name: found.name, id: fsm.registry.node(found.name)?.id ?? "" };
+    await drainLargeNode(fsm, found.name, async (command) => write(call, command));
     await write(call, { kind: "registry-deregister", node: found.name });
-    await revokeLoginsOf(call.context.replica.fsm, found.name, async (command) => write(uncancellable(call), command));
+    await revokeLoginsOf(fsm, node, async (command) => write(uncancellable(call), command));
   }
   return EMPTY;
 }

@@ -139,13 +139,13 @@ async function oneMachine(context: ServerContext, { rawName, caller }: Call): Pr
 
 async function remove(context: Context, call: Call): Promise<Response> {
   const name = decodeName(call.rawName);
-  if (context.replica.fsm.registry.node(name)?.kind !== "machine")
-    throw new ApiError("not_found", `There is no machine ${name}`);
+  const node = context.replica.fsm.registry.node(name);
+  if (node?.kind !== "machine") throw new ApiError("not_found", `There is no machine ${name}`);
   await drainLargeNode(context.replica.fsm, name, async (command) =>
     write(context, call, command, withoutIdempotency(context, call)),
   );
   await write(context, call, { kind: "registry-deregister", node: name });
-  await revokeLoginsOf(context.replica.fsm, name, async (command) =>
+  await revokeLoginsOf(context.replica.fsm, node, async (command) =>
     write(context, call, command, withoutIdempotency(context, uncancellable(call))),
   );
   context.logger.info("A machine was removed", { name, request_id: call.respond.requestId });
