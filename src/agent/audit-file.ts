@@ -1,7 +1,7 @@
 import { appendFile, realpath, rename, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { AuditLine } from "../api/http/index.ts";
-import { messageOf } from "../base/index.ts";
+import { messageOf, printable } from "../base/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { StartOptions } from "./start-options.ts";
 
@@ -41,7 +41,7 @@ export class AuditFile {
   }
 
   write(line: AuditLine): void {
-    if (this.#waiting.length < WAITING_MAX) this.#waiting.push(`${JSON.stringify(line)}\n`);
+    if (this.#waiting.length < WAITING_MAX) this.#waiting.push(`${printable(JSON.stringify(line))}\n`);
     else this.#lost += 1;
     this.#writing ??= this.#append().finally(() => (this.#writing = undefined));
   }

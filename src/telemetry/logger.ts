@@ -89,7 +89,7 @@ function lineOf(
   const fields = withoutSecrets(given);
   // In JSON the first three fields are given twice: first for their order, last so that no other field replaces them.
   return format === "json"
-    ? JSON.stringify(Object.assign({ time, level, message }, fields, { time, level, message }))
+    ? printable(JSON.stringify(Object.assign({ time, level, message }, fields, { time, level, message })))
     : textLine({ time, level, message }, fields);
 }
 

@@ -20,8 +20,9 @@ async function audited(agent, request, body?, token?) {
   const response = await call(request.includes(" /v3/") ? agent.etcd : agent.url, request, body, headers);
   expect(response.headers.get("x-konsul-audit")).toBeNull();
   const find = (lines) => lines.find((line) => line.includes(id));
-  const line = JSON.parse(find(await untilLines(agent === machine ? files.machine : files.servers, find)));
-  return { ...response, line };
+  const text = find(await untilLines(agent === machine ? files.machine : files.servers, find));
+  expect(text).not.toMatch(/\p{Cc}/u);
+  return { ...response, line: JSON.parse(text) };
 }
 
 const admin = async (request, body?) => audited(cluster.leader, request, body, cluster.token);
@@ -48,7 +49,7 @@ const PLACES = { leader: () => cluster.leader, follower: () => cluster.followers
 
 for (const [place, agentOf] of Object.entries(PLACES)) {
   test(`at the ${place}, a login's writes, denials and logout name its subject, also when its token is gone`, async () => {
-    const subject = { method: "ci", name: `${place}\n"ü"` };
+    const subject = { method: "ci", name: `${place}\n"ü"\u009b` };
     const login = await logIn(agentOf(), { sub: subject.name });
     const { secret, accessor_id: actor } = login.body;
     expect(login.line).toMatchObject({ login: { ...subject, result: "success" }, tokens: [actor] });
