@@ -68,7 +68,9 @@ test(`the named rule decides, and the suggested one grants (seed ${SEED})`, () =
     holds("its source has it", ruleText(rules[Number(deciding.source.name)]) === ruleText(deciding));
     // Rules that alone give the same decision could hide that the named one is overridden.
     const opposing = rules.filter((rule) => decide([rule], question, !isAllowed) !== isAllowed);
-    holds("it wins against all other rules", decide([deciding, ...opposing], question, !isAllowed) === isAllowed);
+    // A native rule that allows overrides none: another rule may have lifted a `deny` for it.
+    const rivals = isAllowed && deciding.language === "native" ? [] : opposing;
+    holds("it wins against all other rules", decide([deciding, ...rivals], question, !isAllowed) === isAllowed);
   }
   expect(seen.size).toBeGreaterThanOrEqual(9);
 });
