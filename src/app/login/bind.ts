@@ -44,7 +44,11 @@ interface Outcome extends Pick<RuleResult, "isMatch" | "binding" | "problem"> {
   readonly isFatal?: boolean;
 }
 
-const MANAGEMENT: AclNeed = { resource: "acl", capability: "admin", scope: { exact: "" } };
+/** A backup has the secrets of tokens and auth methods, so it leads to the management of ACLs. */
+const MANAGEMENT: readonly AclNeed[] = [
+  { resource: "acl", capability: "admin", scope: { exact: "" } },
+  { resource: "cluster", capability: "backup", scope: { exact: "" } },
+];
 const LINKS_MAX = Math.min(ACL_LIMITS.rolesMax, ACL_LIMITS.policiesMax);
 /** With the longest names, their rules still fit into a token's detail. */
 const IDENTITIES_MAX = 32;
@@ -121,17 +125,20 @@ function linkOf(acl: AclQueries, rule: AclBindingRuleRow, name: string): Pick<Ou
     if (role !== undefined && role.name !== name)
       return { problem: `the role ${role.name} differs in case from ${name}` };
     if (managesAcls(acl, role ?? { ...NO_GRANTS, policies: [name] }))
-      return { problem: `the ${bindType} ${name} may change ACLs, so only a rule without variables can bind it` };
+      return {
+        problem: `the ${bindType} ${name} may change ACLs or take backups, so only a rule without variables can bind it`,
+      };
   }
   return { grants: role === undefined ? { policies: [name] } : { roles: [role.id] } };
 }
 
 function managesAcls(acl: AclQueries, grants: AclGrants): boolean {
   const ofTemplates = rulesOfGrants(grants, undefined).flatMap(({ rules }) => rules);
-  const asked = { need: MANAGEMENT, isAllowedByDefault: false };
   // Rules are cached by accessor, and no token has one with a space.
   const manages = (policy: string): boolean =>
-    hasPermission(acl, { accessor: `policy ${policy}`, policies: [policy] }, asked);
+    MANAGEMENT.some((need) =>
+      hasPermission(acl, { accessor: `policy ${policy}`, policies: [policy] }, { need, isAllowedByDefault: false }),
+    );
   return ofTemplates.includes('acl = "write"') || grants.policies.some(manages);
 }
 

@@ -132,11 +132,17 @@ test("no variable binds what may change ACLs, nor a role that differs in case", 
   server.apply({ kind: "acl-policy-set", name: "native-admin", description: "", rules });
   const detail = JSON.stringify({ id: "id", rules: 'acl = "write"', datacenters: [] });
   server.apply({ kind: "acl-policy-write", name: "consul-admin", description: "", rules: [], detail });
+  for (const capability of ["backup", "admin"]) {
+    const ofCluster = [{ ...rules[0], resource: "cluster", capabilities: [capability] }];
+    server.apply({ kind: "acl-policy-set", name: `cluster-${capability}`, description: "", rules: ofCluster });
+  }
   server.apply({ kind: "acl-policy-set", name: "plain", description: "", rules: [] });
   server.putRole("admin", { policies: ["global-management"] });
   server.putRole("nomad", { templatedPolicies: [{ template: "builtin/nomad-server", name: "", datacenters: [] }] });
   server.putRole("team", { policies: ["plain"] });
   for (const job of [
+    "cluster-backup",
+    "cluster-admin",
     "global-management",
     "builtin/global-read-only",
     "native-admin",
