@@ -14,7 +14,7 @@ import { chainAfter } from "../../src/raft/index.ts";
 import { writeOperations } from "../../src/storage/persist-codec.ts";
 import { readMessage, writeMessage } from "../../src/transport/message-codec.ts";
 import { say } from "./bench.ts";
-import { openApp } from "./in-memory-app.ts";
+import { addRole, addToken, openApp, WITH_ACLS } from "./in-memory-app.ts";
 
 const [only, count = "2000"] = process.argv.slice(2);
 const WARM_UP = only === undefined ? 4000 : 15_000;
@@ -55,24 +55,42 @@ function throughLog(commandOf) {
   };
 }
 
-/** A whole request to a single server in memory, from the request object to the response. */
-async function throughApi(send) {
-  const app = await openApp(join(import.meta.dir, "../.."), { KONSUL_ETCD_PORT: "2379", KONSUL_DNS_PORT: "0" });
-  const batch = async (one) => {
-    const responses = await Promise.all(NAMES.slice(0, BATCH).map((name) => one(app, name)));
+const SERVED = { KONSUL_ETCD_PORT: "2379", KONSUL_DNS_PORT: "0" };
+const AUDITED = { ...WITH_ACLS, KONSUL_AUDIT_FILE: "/dev/null" };
+
+/**
+ * A whole request to a single server in memory, from the request object to the response. With ACLs, its token has a
+ * role for the prefix of the keys.
+ */
+async function throughApi(sender, environment = {}) {
+  const app = await openApp(join(import.meta.dir, "../.."), { ...SERVED, ...environment });
+  const token = {};
+  if ("KONSUL_ACL_ENABLED" in environment) {
+    await addRole(app, "app");
+    token["authorization"] = `Bearer ${await addToken(app, "app")}`;
+  }
+  const batch = async (send) => {
+    const responses = await Promise.all(NAMES.slice(0, BATCH).map((name) => send(app, name)));
     if (responses.some(({ status }) => status !== 200)) throw new Error("A request failed");
   };
-  await batch(nativeWrite);
+  await batch(nativeWrite(token));
+  const send = sender(token);
   return async () => batch(send);
 }
 
-const WRITE = { method: "PUT", body: value, headers: { "content-length": String(value.length) } };
-const nativeWrite = (app, name: string) => app.fetch(new Request(`http://localhost/kv/${name}`, WRITE));
-const nativeRead = (query: string) => (app, name: string) =>
-  app.fetch(new Request(`http://localhost/kv/${name}${query}`));
-const PUT = frame(encode(PutRequest, { key: KEYS[0], value }));
-const grpcPut = (app) => {
-  const headers = { "content-type": GRPC, "content-length": String(PUT.length) };
+function nativeWrite(token) {
+  const init = { method: "PUT", body: value, headers: { ...token, "content-length": String(value.length) } };
+  return (app, name: string) => app.fetch(new Request(`http://localhost/kv/app/${name}`, init));
+}
+
+const nativeRead = (query: string) => (token) => {
+  const init = { headers: token };
+  return (app, name: string) => app.fetch(new Request(`http://localhost/kv/app/${name}${query}`, init));
+};
+
+const PUT = frame(encode(PutRequest, { key: utf8("app/k"), value }));
+const grpcPut = (token) => (app) => {
+  const headers = { ...token, "content-type": GRPC, "content-length": String(PUT.length) };
   return app.fetchLight(new LightRequest("http://localhost/v3/kv/put", headers, PUT), { requestIP: nothing });
 };
 
@@ -83,6 +101,11 @@ const OPERATIONS = {
   read: async () => throughApi(nativeRead("")),
   "consistent-read": async () => throughApi(nativeRead("?consistent")),
   "etcd-put": async () => throughApi(grpcPut),
+  "acl-write": async () => throughApi(nativeWrite, WITH_ACLS),
+  "acl-consistent-read": async () => throughApi(nativeRead("?consistent"), WITH_ACLS),
+  "acl-etcd-put": async () => throughApi(grpcPut, WITH_ACLS),
+  "audited-write": async () => throughApi(nativeWrite, AUDITED),
+  "audited-consistent-read": async () => throughApi(nativeRead("?consistent"), AUDITED),
 };
 
 /** Counting would spoil a count of instructions. */

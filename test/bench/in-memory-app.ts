@@ -8,6 +8,11 @@ import type * as telemetry from "../../src/telemetry/index.ts";
 
 export type { App };
 
+const MANAGEMENT_SECRET = "7c3f1b9e-52d4-4a86-9e0b-6f8a2d41c5e7";
+
+/** The environment of a node with ACLs. */
+export const WITH_ACLS = { KONSUL_ACL_ENABLED: "true", KONSUL_ACL_INITIAL_MANAGEMENT_TOKEN: MANAGEMENT_SECRET };
+
 /** A single node in memory from this source, ready, without a port. */
 export async function openApp(root: string, environment = {}): Promise<App> {
   const start: typeof startModule = await import(`${root}/src/agent/server/start-node.ts`);
@@ -38,6 +43,28 @@ export async function openApp(root: string, environment = {}): Promise<App> {
     onWaiting: () => undefined,
   });
   if (!started.ok || app === undefined) throw new Error(started.ok ? "nothing serves" : started.error);
-  while ((await app.fetch(new Request("http://localhost/kv/k", { method: "PUT" }))).status !== 200) await Bun.sleep(5);
+  const first = { method: "PUT", headers: { "x-konsul-token": MANAGEMENT_SECRET } };
+  while ((await app.fetch(new Request("http://localhost/kv/k", first))).status !== 200) await Bun.sleep(5);
   return app;
+}
+
+/** Sends a request with the management token, and returns the JSON of its response. */
+export async function manage(app: App, route: string, body?: object) {
+  const [method, path] = route.split(" ");
+  const headers = { "x-konsul-token": MANAGEMENT_SECRET, "content-type": "application/json" };
+  const response = await app.fetch(
+    new Request(`http://localhost${path}`, { method, headers, body: JSON.stringify(body) }),
+  );
+  if (response.status !== 200) throw new Error(`${route}: ${await response.text()}`);
+  return response.json();
+}
+
+/** Creates a role of this name that may read and write the keys below `NAME/`. */
+export async function addRole(app: App, name: string): Promise<void> {
+  await manage(app, `PUT /acl/roles/${name}`, { templated_policies: [{ template: "konsul/key-prefix", name }] });
+}
+
+/** Creates a token with this role, and returns its secret. */
+export async function addToken(app: App, role: string): Promise<string> {
+  return (await manage(app, "POST /acl/tokens", { roles: [role] })).secret;
 }

@@ -4,7 +4,19 @@ import { expect, test } from "bun:test";
 import { STEADY } from "../bench/environment.ts";
 
 /** Objects per operation, about 5 % above the count. `test/bench/allocations.ts` says what each operation includes. */
-const BUDGETS = { "log-write": 33, "log-etcd-put": 65, write: 106, read: 29, "consistent-read": 106, "etcd-put": 194 };
+const BUDGETS = {
+  "log-write": 33,
+  "log-etcd-put": 65,
+  write: 106,
+  read: 29,
+  "consistent-read": 106,
+  "etcd-put": 194,
+  "acl-write": 222,
+  "acl-consistent-read": 178,
+  "acl-etcd-put": 320,
+  "audited-write": 310,
+  "audited-consistent-read": 196,
+};
 
 test("a write, a read and an etcd put stay within their budgets of allocations", async () => {
   const script = join(import.meta.dir, "../bench/allocations.ts");
