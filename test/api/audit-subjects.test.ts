@@ -49,7 +49,7 @@ const PLACES = { leader: () => cluster.leader, follower: () => cluster.followers
 
 for (const [place, agentOf] of Object.entries(PLACES)) {
   test(`at the ${place}, a login's writes, denials and logout name its subject, also when its token is gone`, async () => {
-    const subject = { method: "ci", name: `${place}\n"ü"\u009b` };
+    const subject = { method: "ci", name: `job at ${place}\n"ü"\u009b` };
     const login = await logIn(agentOf(), { sub: subject.name });
     const { secret, accessor_id: actor } = login.body;
     expect(login.line).toMatchObject({ login: { ...subject, result: "success" }, tokens: [actor] });
@@ -71,7 +71,7 @@ for (const [place, agentOf] of Object.entries(PLACES)) {
     const { versions } = await read(`/kv/${key}?versions`);
     expect(versions).toMatchObject([author, author, author]);
     expect((await read(`/changes?since=0&differences&brief&prefix=${key}`)).differences).toMatchObject([author]);
-    const { changes } = await read(`/changes?kind=all&filter=${encodeURIComponent(place)}`);
+    const { changes } = await read(`/changes?kind=all&filter=${encodeURIComponent(`JOB at ${place}`)}`);
     expect(changes.map(({ of, kind }) => `${of} ${kind}`)).toEqual([
       "access delete",
       "services register",

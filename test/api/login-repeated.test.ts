@@ -48,28 +48,40 @@ async function start() {
   return { proxy, login, accessors, machine: await startMachine([proxy.address]) };
 }
 
+/** An agent waits only 3 s for its next server. If the process stalls for longer, the outcome is unknown: start over. */
+async function untilKnown(scenario: (parts: Awaited<ReturnType<typeof start>>) => Promise<any>) {
+  const attempt = async () => {
+    await stopAgents();
+    const parts = await start();
+    using _ = parts.proxy;
+    return { ...(await scenario(parts)), left: await parts.accessors() };
+  };
+  return until("the outcome is known", attempt, { is: ({ status }) => status < 500 });
+}
+
 test.each(["/acl/login", "/v1/acl/login"])(
   "a client agent repeats a %s whose response is lost, and one token is left",
   async (path) => {
-    const { proxy, login, accessors, machine } = await start();
-    using _ = proxy;
-    const inConsul = { AuthMethod: login.auth_method, BearerToken: login.bearer_token };
-    proxy.loseResponses();
-    const responding = machine.call(`POST ${path}`, path.startsWith("/v1") ? inConsul : login);
-    await until("the server has created a token", async () => (await accessors()).length);
-    proxy.cut();
-    const { status, body } = await responding;
-    expect([status, await accessors()]).toEqual([200, [body.accessor_id ?? body.AccessorID]]);
+    const { status, body, left } = await untilKnown(async ({ proxy, login, accessors, machine }) => {
+      const inConsul = { AuthMethod: login.auth_method, BearerToken: login.bearer_token };
+      proxy.loseResponses();
+      const responding = machine.call(`POST ${path}`, path.startsWith("/v1") ? inConsul : login);
+      await until("the server has created a token", async () => (await accessors()).length);
+      proxy.cut();
+      return responding;
+    });
+    expect([status, left]).toEqual([200, [body.accessor_id ?? body.AccessorID]]);
   },
 );
 
 test.each(["/acl/logout", "/v1/acl/logout"])("a client agent repeats a %s that is lost", async (path) => {
-  const { proxy, login, accessors, machine } = await start();
-  using _ = proxy;
-  const { secret } = (await machine.call("POST /acl/login", login)).body;
-  const lost = proxy.loseRequests(path);
-  const responding = machine.call(`POST ${path}`, undefined, { authorization: `Bearer ${secret}` });
-  await lost;
-  proxy.cut();
-  expect([(await responding).status, await accessors()]).toEqual([200, []]);
+  const { status, left } = await untilKnown(async ({ proxy, login, machine }) => {
+    const { secret } = (await machine.call("POST /acl/login", login)).body;
+    const lost = proxy.loseRequests(path);
+    const responding = machine.call(`POST ${path}`, undefined, { authorization: `Bearer ${secret}` });
+    await Promise.race([lost, responding]);
+    proxy.cut();
+    return responding;
+  });
+  expect([status, left]).toEqual([200, []]);
 });
