@@ -1,16 +1,16 @@
 import { say, type Bench } from "./bench.ts";
+import { httpContender, type HttpLoad } from "./cluster.ts";
 import { compare, inTurn, warm, type Contender } from "./contest.ts";
 import { record } from "./history.ts";
 import { rounds, seconds } from "./options.ts";
+import { announce, hasEtcd, startOwn, startRival } from "./rivals.ts";
 import type { Running } from "./running.ts";
-import { etcdSystem, konsulSystem, seed, type System } from "./systems.ts";
+import { seed, type System } from "./systems.ts";
 import { missingTools } from "./tools.ts";
 import { wrk } from "./wrk.ts";
 
-export interface Figure {
+export interface Figure extends HttpLoad {
   readonly name: string;
-  readonly kind: "write" | "consistentRead";
-  readonly at: "leader" | "follower";
   readonly clients: number;
   /** The lowest acceptable ratio to the other system's figure. */
   readonly aim: number;
@@ -31,22 +31,15 @@ export const againstEtcd: Bench = {
   name: "etcd",
   summary: "writes and linearizable reads beside etcd's HTTP interface, three nodes each",
   run: async () => {
-    const missing = missingTools(["etcd", "wrk"]);
-    if (missing.length > 0) return say(`etcd: SKIPPED, there is no ${missing.join(" and no ")}`);
-    const [konsul, etcd] = [await konsulSystem.start(), await etcdSystem.start()];
-    const line: Record<string, unknown> = { rounds: rounds(), seconds: seconds() };
-    try {
-      await seed(konsulSystem, konsul);
-      await seed(etcdSystem, etcd);
-      for (const [place, figure] of FIGURES.entries()) {
-        const pair = [contender(konsulSystem, konsul, figure), contender(etcdSystem, etcd, figure)] as const;
-        if (place === 0 || figure.kind !== "write") await warm(pair);
-        const shape = { clients: figure.clients, seconds: seconds(), rounds: rounds() };
-        line[figure.name] = compare(figure.name, { pair, samples: await inTurn(pair, shape), aim: figure.aim }).line;
-      }
-    } finally {
-      await konsul.stop();
-      await etcd.stop();
+    if (!hasEtcd() || missingTools(["wrk"]).length > 0) return say("etcd: SKIPPED, it needs etcd and wrk");
+    const line: Record<string, unknown> = { ...announce("etcd"), rounds: rounds(), seconds: seconds() };
+    const [konsul, etcd] = [await startOwn(), await startRival()];
+    for (const cluster of [konsul, etcd]) await seed(cluster.calls, cluster);
+    for (const [place, figure] of FIGURES.entries()) {
+      const pair = [httpContender(konsul, figure), httpContender(etcd, figure)] as const;
+      if (place === 0 || figure.kind !== "write") await warm(pair);
+      const shape = { clients: figure.clients, seconds: seconds(), rounds: rounds() };
+      line[figure.name] = compare(figure.name, { pair, samples: await inTurn(pair, shape), aim: figure.aim }).line;
     }
     record("etcd", line);
   },

@@ -21,6 +21,8 @@ export interface Contender {
 const TRIES = 10;
 const CLIENTS = 64;
 const WARM_REQUESTS = 40_000;
+/** Keeps a short trial run short. */
+const WARM_REQUESTS_A_SECOND = 1000;
 const WARM_SLICE_SECONDS = 5;
 
 /** One load on one system, with its cost. On a shared machine, CPU time says more than throughput. */
@@ -57,10 +59,10 @@ export async function sampled({ name, pids, term, load }: Contender, shape: Shap
 export async function warm(contenders: readonly Contender[], clients = CLIENTS): Promise<void> {
   const slices = Math.ceil(warmUp() / WARM_SLICE_SECONDS);
   const seconds = Math.ceil(warmUp() / slices);
+  const wanted = Math.min(WARM_REQUESTS, warmUp() * WARM_REQUESTS_A_SECOND);
   const requests = contenders.map(() => 0);
-  for (let tries = 0; tries < TRIES && Math.min(...requests) < WARM_REQUESTS; tries += 1)
-    for (let slice = 0; slice < slices; slice += 1)
-      for (const [at, { load }] of contenders.entries()) requests[at] += (await load({ clients, seconds })).requests;
+  for (let slice = 0; slice < slices || (slice < TRIES * slices && Math.min(...requests) < wanted); slice += 1)
+    for (const [at, { load }] of contenders.entries()) requests[at] += (await load({ clients, seconds })).requests;
 }
 
 /**

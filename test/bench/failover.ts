@@ -1,12 +1,15 @@
 import { createNamespaces } from "../e2e/three-namespaces.ts";
 import { whyNoNamespaces } from "../e2e/network.ts";
+import { until } from "../until.ts";
 import { median, percentile, say, type Bench } from "./bench.ts";
+import type { Cluster } from "./cluster.ts";
 import { whenCutShort } from "./cut.ts";
 import { firstSuccess } from "./first-success.ts";
 import { record } from "./history.ts";
+import { setUp } from "./konsul-cluster.ts";
 import { setting } from "./options.ts";
-import { etcdSystem, konsulSystem, leaderSeenBy, type System } from "./systems.ts";
-import { missingTools } from "./tools.ts";
+import { announce, FEATURES, hasEtcd, startOwn, startRival } from "./rivals.ts";
+import { leaderSeenBy, type Access } from "./systems.ts";
 
 const KILLS = setting("KILLS", 30);
 const VANISHINGS = setting("VANISHINGS", 15, 0);
@@ -19,16 +22,18 @@ export const failover: Bench = {
     "time without successful writes after SIGKILL of the leader of three, etcd's beside it, and after its host vanished " +
     "without a reset; KILLS=30 VANISHINGS=15",
   run: async () => {
-    const own = await gapsOf(konsulSystem);
+    const isCompared = hasEtcd();
+    const configuration = announce("failover");
+    const own = await gapsOf(await startOwn());
     say(`failover: konsul ${figures(own)} (aims: median 300 ms, p99 1000 ms)`);
-    const hasEtcd = missingTools(["etcd"]).length === 0;
-    const other = hasEtcd ? await gapsOf(etcdSystem) : [];
-    say(hasEtcd ? `failover: etcd ${figures(other)}` : "failover: the comparison is SKIPPED, there is no etcd");
+    const other = isCompared ? await gapsOf(await startRival()) : [];
+    say(isCompared ? `failover: etcd ${figures(other)}` : "failover: the comparison is SKIPPED, there is no etcd");
     const missing = whyNoNamespaces();
     const vanished = missing === undefined && VANISHINGS > 0 ? await gapsOfVanishings() : [];
     if (vanished.length > 0) say(`failover: its host vanished: ${figures(vanished)} (aim: median 2500 ms)`);
     else if (missing !== undefined) say(`failover: hosts that vanish are SKIPPED: ${missing}`);
     record("failover", {
+      ...configuration,
       kills: KILLS,
       konsul: median(own),
       etcd: median(other),
@@ -47,8 +52,7 @@ function figures(gaps: readonly number[]): string {
   return `median ${median(gaps).toFixed(0)}, ${shares.join(", ")}, worst ${Math.max(...gaps).toFixed(0)} ms, of ${gaps.length}`;
 }
 
-async function gapsOf(system: System): Promise<readonly number[]> {
-  const cluster = await system.start();
+async function gapsOf(cluster: Cluster): Promise<readonly number[]> {
   const gaps: number[] = [];
   try {
     for (let kill = 0; kill < KILLS; kill += 1) {
@@ -56,7 +60,7 @@ async function gapsOf(system: System): Promise<readonly number[]> {
       await Bun.sleep(CALM_MS);
       const alive = cluster.urls.filter((_, at) => at !== leader);
       const killed = cluster.kill(leader);
-      gaps.push(await firstSuccess(async (tries) => system.put(alive[tries % 2] ?? "")));
+      gaps.push(await firstSuccess(async (tries) => cluster.calls.put(alive[tries % 2] ?? "")));
       await killed;
       await cluster.restart(leader);
     }
@@ -68,20 +72,23 @@ async function gapsOf(system: System): Promise<readonly number[]> {
 
 /** Each node is a host of its own. The leader's host loses its network cable. */
 async function gapsOfVanishings(): Promise<readonly number[]> {
-  const network = createNamespaces([]);
+  const { flags, admin, createClient } = await setUp(FEATURES);
+  const network = createNamespaces(flags);
+  const urls = network.urls.map((url) => (admin.tls === undefined ? url : url.replace("http:", "https:")));
+  const agreedLeader = async (): Promise<number> =>
+    until("the servers agree on a leader", async () => leaderSeenBy(urls, 3, admin).catch(() => undefined), {
+      is: (at) => at !== undefined,
+    });
   const wasRemoved = whenCutShort(async () => network.remove());
   const gaps: number[] = [];
   try {
+    const client = await createClient(urls[await agreedLeader()]);
     for (let round = 0; round < VANISHINGS; round += 1) {
-      let leader: number | undefined;
-      while (leader === undefined) {
-        await Bun.sleep(50);
-        leader = await leaderSeenBy(network.urls).catch(() => undefined);
-      }
+      const leader = await agreedLeader();
       await Bun.sleep(CALM_MS);
-      const alive = network.urls.filter((_, at) => at !== leader);
+      const alive = urls.filter((_, at) => at !== leader);
       network.unplug(leader);
-      gaps.push(await firstSuccess(async (tries) => isTaken(alive[tries % 2] ?? "")));
+      gaps.push(await firstSuccess(async (tries) => isTaken(alive[tries % 2] ?? "", client)));
       network.heal();
     }
   } finally {
@@ -92,9 +99,9 @@ async function gapsOfVanishings(): Promise<readonly number[]> {
 }
 
 /** Whether the asked node took the write itself. A redirect may lead to the lost host. */
-async function isTaken(url: string): Promise<boolean> {
+async function isTaken(url: string, client: Access): Promise<boolean> {
   const signal = AbortSignal.timeout(1000);
-  const answer = await fetch(`${url}/kv/k`, { method: "PUT", body: "v", redirect: "manual", signal }).catch(
+  const answer = await fetch(`${url}/kv/k`, { ...client, method: "PUT", body: "v", redirect: "manual", signal }).catch(
     () => undefined,
   );
   return answer?.status === 200;

@@ -1,15 +1,17 @@
 import { median, say, spread, type Bench } from "./bench.ts";
-import { sampled, warm, type Contender } from "./contest.ts";
+import { httpContender } from "./cluster.ts";
+import { sampled, warm } from "./contest.ts";
 import { bareRoundTrip, peerRoundTrip, syncBesideTwo } from "./floor-parts.ts";
 import { record } from "./history.ts";
 import { rounds, seconds } from "./options.ts";
-import type { Running } from "./running.ts";
-import { etcdSystem, konsulSystem, type System } from "./systems.ts";
+import { announce, hasEtcd, startOwn, startRival } from "./rivals.ts";
 import { missingTools } from "./tools.ts";
-import { wrk, type Load } from "./wrk.ts";
+import type { Load } from "./wrk.ts";
 
 const OF_ETCD = 0.5;
+/** The floor has no TLS, so this aim is for `--open`. */
 const OF_FLOOR = 1.5;
+const WRITES = { kind: "write", at: "leader" } as const;
 
 /** A single client's writes, compared with etcd and with the sum of the unavoidable steps. */
 export const floor: Bench = {
@@ -17,11 +19,11 @@ export const floor: Bench = {
   summary:
     "one client's writes, p50 and p99, beside etcd's and beside a bare round trip + a sync + a peer's round trip",
   run: async () => {
-    const missing = missingTools(["etcd", "wrk"]);
-    if (missing.length > 0) return say(`floor: SKIPPED, there is no ${missing.join(" and no ")}`);
-    const [konsul, etcd] = [await konsulSystem.start(), await etcdSystem.start()];
+    if (!hasEtcd() || missingTools(["wrk"]).length > 0) return say("floor: SKIPPED, it needs etcd and wrk");
+    const { configuration } = announce("floor");
+    const [konsul, etcd] = [await startOwn(), await startRival()];
     const [http, sync, peer, own, other]: [number[], number[], number[], Load[], Load[]] = [[], [], [], [], []];
-    const pair = [contender(konsulSystem, konsul), contender(etcdSystem, etcd)] as const;
+    const pair = [httpContender(konsul, WRITES), httpContender(etcd, WRITES)] as const;
     const shape = { clients: 1, seconds: seconds() };
     try {
       await warm(pair);
@@ -38,18 +40,9 @@ export const floor: Bench = {
       await konsul.stop();
       await etcd.stop();
     }
-    report({ http, sync, peer, own, other });
+    report({ http, sync, peer, own, other }, configuration);
   },
 };
-
-function contender({ name, write }: System, running: Running): Contender {
-  return {
-    name,
-    pids: () => running.pids(),
-    term: async () => running.term(),
-    load: async (shape) => wrk(await running.leader(), write, shape),
-  };
-}
 
 interface Measured {
   readonly http: readonly number[];
@@ -59,7 +52,7 @@ interface Measured {
   readonly other: readonly Load[];
 }
 
-function report({ http, sync, peer, own, other }: Measured): void {
+function report({ http, sync, peer, own, other }: Measured, configuration: string): void {
   const sums = http.map((ms, round) => ms + (sync[round] ?? NaN) + (peer[round] ?? NaN));
   const [p50, p99] = [own.map(({ p50Ms }) => p50Ms), own.map(({ p99Ms }) => p99Ms)];
   const [etcd50, etcd99] = [other.map(({ p50Ms }) => p50Ms), other.map(({ p99Ms }) => p99Ms)];
@@ -78,6 +71,7 @@ function report({ http, sync, peer, own, other }: Measured): void {
   const over = (values: readonly number[], base: readonly number[]): readonly number[] =>
     values.map((value, round) => value / (base[round] ?? NaN));
   record("floor", {
+    configuration,
     rounds: own.length,
     seconds: seconds(),
     http: median(http),

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { median, say, spread, type Bench } from "./bench.ts";
+import type { Cluster } from "./cluster.ts";
 import { cpuOf } from "./cpu.ts";
 import { record } from "./history.ts";
 import { loadKeys } from "./load-keys.ts";
 import { rounds, seconds, setting } from "./options.ts";
-import type { Running } from "./running.ts";
-import { etcdSystem, konsulSystem, type System } from "./systems.ts";
+import { announce, hasEtcd, startOwn, startRival } from "./rivals.ts";
 import { missingTools } from "./tools.ts";
 import { wrk } from "./wrk.ts";
 
@@ -34,18 +34,19 @@ export const footprint: Bench = {
   summary: "memory per million keys, disk written per acknowledged byte, restart time, beside etcd's; KEYS=1000000",
   run: async () => {
     if (missingTools(["wrk"]).length > 0) return say("footprint: SKIPPED, there is no wrk");
-    const own = await measure(konsulSystem);
-    const hasEtcd = missingTools(["etcd"]).length === 0;
-    if (!hasEtcd) say("footprint: the comparison is SKIPPED, there is no etcd");
-    const other = hasEtcd ? await measure(etcdSystem) : undefined;
+    const isCompared = hasEtcd();
+    const configuration = announce("footprint");
+    const own = await measure(startOwn);
+    if (!isCompared) say("footprint: the comparison is SKIPPED, there is no etcd");
+    const other = isCompared ? await measure(startRival) : undefined;
     say(`footprint: three nodes, ${KEYS} keys of 20 bytes, values of 100`);
-    const line: Record<string, unknown> = { keys: KEYS, rounds: rounds(), seconds: seconds() };
+    const line: Record<string, unknown> = { ...configuration, keys: KEYS, rounds: rounds(), seconds: seconds() };
     for (const [name, hasAim] of Object.entries(FIGURES)) {
       const [mine, theirs] = [valuesOf(own, name), valuesOf(other, name)];
       const ratio = median(mine) / median(theirs);
       line[name] = { konsul: median(mine), etcd: median(theirs), ratio };
-      const verdict = hasAim && hasEtcd ? ` (aim < 1: ${ratio < 1 ? "met" : "NOT met"})` : "";
-      const beside = hasEtcd ? `, etcd ${spread(theirs)}, ratio ${ratio.toFixed(2)}${verdict}` : "";
+      const verdict = hasAim && isCompared ? ` (aim < 1: ${ratio < 1 ? "met" : "NOT met"})` : "";
+      const beside = isCompared ? `, etcd ${spread(theirs)}, ratio ${ratio.toFixed(2)}${verdict}` : "";
       say(`${name.padEnd(56)} konsul ${spread(mine)}${beside}`);
     }
     record("footprint", line);
@@ -56,25 +57,25 @@ function valuesOf(found: Footprint | undefined, name: string): readonly number[]
   return new Map<string, readonly number[]>(Object.entries(found ?? {})).get(name) ?? [];
 }
 
-async function measure(system: System): Promise<Footprint> {
-  return { ...(await onCluster(system, diskOf)), ...(await onCluster(system, memoryAndRestartsOf)) };
+async function measure(start: () => Promise<Cluster>): Promise<Footprint> {
+  return { ...(await onCluster(start, diskOf)), ...(await onCluster(start, memoryAndRestartsOf)) };
 }
 
 /** Runs on new nodes. */
-async function onCluster<T>(system: System, run: (system: System, cluster: Running) => Promise<T>): Promise<T> {
-  const cluster = await system.start();
+async function onCluster<T>(start: () => Promise<Cluster>, run: (cluster: Cluster) => Promise<T>): Promise<T> {
+  const cluster = await start();
   try {
-    return await run(system, cluster);
+    return await run(cluster);
   } finally {
     await cluster.stop();
   }
 }
 
-async function diskOf(system: System, cluster: Running): Promise<Pick<Footprint, DiskFigure>> {
+async function diskOf(cluster: Cluster): Promise<Pick<Footprint, DiskFigure>> {
   const [of64, of1]: [number[], number[]] = [[], []];
   for (let round = 0; round < rounds(); round += 1) {
-    of64.push(await writtenPerByte(system, cluster, 64));
-    of1.push(await writtenPerByte(system, cluster, 1));
+    of64.push(await writtenPerByte(cluster, 64));
+    of1.push(await writtenPerByte(cluster, 1));
   }
   return {
     "disk written per acknowledged byte, 64 clients": of64,
@@ -82,12 +83,13 @@ async function diskOf(system: System, cluster: Running): Promise<Pick<Footprint,
   };
 }
 
-async function memoryAndRestartsOf(system: System, cluster: Running): Promise<Omit<Footprint, DiskFigure>> {
+async function memoryAndRestartsOf(cluster: Cluster): Promise<Omit<Footprint, DiskFigure>> {
   // Memory that a busy process needs without these keys is subtracted.
-  await wrk(await cluster.leader(), system.write, { clients: 64, seconds: seconds() });
+  await wrk(await cluster.leader(), cluster.calls.write, { clients: 64, seconds: seconds() });
   const leader = await cluster.leaderAt();
   const before = memoryOf(cluster.pidOf(leader));
-  await loadKeys(system, cluster.urls[leader] ?? "", KEYS);
+  await loadKeys(cluster.calls, cluster.urls[leader] ?? "", KEYS);
+  await cluster.settle();
   // Gives the processes time to collect the garbage of the load.
   await Bun.sleep(3000);
   const after = memoryOf(cluster.pidOf(leader));
@@ -100,7 +102,7 @@ async function memoryAndRestartsOf(system: System, cluster: Running): Promise<Om
   };
 }
 
-async function restartsOf(cluster: Running): Promise<readonly { readonly ms: number; readonly cpuMs: number }[]> {
+async function restartsOf(cluster: Cluster): Promise<readonly { readonly ms: number; readonly cpuMs: number }[]> {
   const restarts: { readonly ms: number; readonly cpuMs: number }[] = [];
   for (let round = 0; round < rounds(); round += 1) {
     const follower = ((await cluster.leaderAt()) + 1) % 3;
@@ -113,13 +115,17 @@ async function restartsOf(cluster: Running): Promise<readonly { readonly ms: num
 }
 
 /** Bytes written to disk by all three nodes, per byte of the clients. */
-async function writtenPerByte(system: System, cluster: Running, clients: number): Promise<number> {
+async function writtenPerByte(cluster: Cluster, clients: number): Promise<number> {
   const before = diskWritten(cluster);
-  const { requests, failures } = await wrk(await cluster.leader(), system.write, { clients, seconds: seconds() });
+  const { requests, failures } = await wrk(await cluster.leader(), cluster.calls.write, {
+    clients,
+    seconds: seconds(),
+  });
+  await cluster.settle();
   return (diskWritten(cluster) - before) / ((requests - failures) * WRITE_BYTES);
 }
 
-function diskWritten(cluster: Running): number {
+function diskWritten(cluster: Cluster): number {
   return [0, 1, 2].reduce((sum, at) => {
     const text = readFileSync(`/proc/${cluster.pidOf(at)}/io`, "utf8");
     return sum + Number(/^write_bytes: (\d+)$/m.exec(text)?.[1] ?? NaN);

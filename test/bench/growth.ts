@@ -166,7 +166,7 @@ async function ofKeys(): Promise<Growth> {
 
 /** Writes to the loaded keys. */
 function toLoaded(keys: number): Requests {
-  return { ...konsulSystem.write, path: `string.format("/kv/m%019d", math.random(0, ${keys - 1}))` };
+  return { ...konsulSystem.write, path: `string.format("/kv/km%018d", math.random(0, ${keys - 1}))` };
 }
 
 async function ofValues(): Promise<Growth> {

@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import type { GoFlags } from "../conformance/etcd/go-client.ts";
 import { tracked } from "../e2e/agent-process.ts";
 import { say } from "./bench.ts";
 import type { Load } from "./wrk.ts";
@@ -33,7 +34,7 @@ export function buildGrpcClient(): string | undefined {
 /** A load on etcd over gRPC. Eight clients share the connections, which suits etcd best. */
 export async function grpcLoad(
   executable: string,
-  url: string,
+  target: GoFlags,
   {
     clients,
     seconds,
@@ -45,7 +46,7 @@ export async function grpcLoad(
     Bun.spawn(
       [
         executable,
-        `-endpoint=${new URL(url).host}`,
+        ...Object.entries(target).map(([flag, value]) => `-${flag}=${value}`),
         `-clients=${clients}`,
         `-connections=${Math.max(1, clients / 8)}`,
         `-seconds=${seconds}`,
@@ -56,7 +57,7 @@ export async function grpcLoad(
     ),
   );
   const text = await new Response(child.stdout).text();
-  if ((await child.exited) !== 0) throw new Error(`The gRPC load on ${url} failed`);
+  if ((await child.exited) !== 0) throw new Error(`The gRPC load on ${target["endpoints"]} failed`);
   const load: Omit<Load, "cpuMicros"> = JSON.parse(text);
   return { ...load, cpuMicros: Number(child.resourceUsage()?.cpuTime.total ?? NaN) };
 }

@@ -1,6 +1,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { dirname, join } from "node:path";
+import { ETCD } from "../conformance/etcd/server.ts";
 import { KONSUL } from "../e2e/agent-process.ts";
 import { say } from "./bench.ts";
 
@@ -15,7 +16,7 @@ export function record(bench: string, figures: Line): void {
     at: new Date().toISOString(),
     bench,
     build: firstLine([KONSUL, "version"]),
-    beside: Bun.which("etcd") === null ? undefined : firstLine(["etcd", "--version"]),
+    beside: ETCD === null ? undefined : firstLine([ETCD, "--version"]),
     machine: `${cores} × ${cpu?.model ?? "unknown"}`,
     ...figures,
   };
@@ -31,11 +32,11 @@ export function record(bench: string, figures: Line): void {
   appendFileSync(HISTORY, `${JSON.stringify(line)}\n`);
 }
 
-/** The newest line of the same benchmark with as many keys. An incomplete line does not count. */
-export function lastLike({ bench, keys }: Line, history: string): Line | undefined {
+/** The newest line of the same benchmark with as many keys, in the same configuration. An incomplete line does not count. */
+export function lastLike({ bench, keys, configuration }: Line, history: string): Line | undefined {
   for (const text of history.split("\n").toReversed()) {
     const line = parsed(text);
-    if (line !== undefined && line["bench"] === bench && line["keys"] === keys) return line;
+    if (line?.["bench"] === bench && line["keys"] === keys && line["configuration"] === configuration) return line;
   }
   return undefined;
 }

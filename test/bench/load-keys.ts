@@ -1,10 +1,10 @@
-import type { System } from "./systems.ts";
+import type { Calls } from "./systems.ts";
 
 const TRANSACTION = 128;
 const LOADERS = 4;
 
 /** Writes this many keys of 20 bytes with values of 100. */
-export async function loadKeys(system: System, url: string, keys: number): Promise<void> {
+export async function loadKeys(system: Calls, url: string, keys: number): Promise<void> {
   let next = 0;
   const loader = async (): Promise<void> => {
     while (next < keys) {
@@ -13,7 +13,7 @@ export async function loadKeys(system: System, url: string, keys: number): Promi
       const count = Math.min(TRANSACTION, keys - from);
       await system.load(
         url,
-        Array.from({ length: count }, (_, at) => `m${String(from + at).padStart(19, "0")}`),
+        Array.from({ length: count }, (_, at) => `km${String(from + at).padStart(18, "0")}`),
       );
     }
   };

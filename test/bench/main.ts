@@ -24,6 +24,7 @@ import { mistakes, options } from "./options.ts";
 import { past } from "./past.ts";
 import { revert } from "./revert.ts";
 import { prototype } from "./prototype.ts";
+import { security } from "./security.ts";
 import { sharedLists } from "./shared-lists.ts";
 import { restore } from "./restore.ts";
 import { snapshot } from "./snapshot.ts";
@@ -38,6 +39,7 @@ const ALL: readonly Bench[] = [
   failover,
   againstEtcd,
   againstReleases,
+  security,
   grpc,
   etcdApi,
   etcdCalls,
@@ -63,8 +65,9 @@ const ALL: readonly Bench[] = [
   dns,
 ];
 
-const USAGE = `bun run bench [NAME...] [--rounds N] [--seconds S] [--warm-up S]
+const USAGE = `bun run bench [NAME...] [--open] [--rounds N] [--seconds S] [--warm-up S]
 
+--open     compare with etcd without TLS, authentication, audit log and backup
 --rounds   how often each figure is taken (5); the figure is the median
 --seconds  of one load (3)
 --warm-up  seconds of load before the first figure (45)

@@ -4,6 +4,8 @@ export interface Options {
   /** The selected parts of the benchmark; empty: all. */
   readonly wanted: readonly string[];
   readonly isHelpWanted: boolean;
+  /** Comparisons with etcd use TLS and authentication, unless `--open` is given. */
+  readonly isSecured: boolean;
   readonly rounds: number | undefined;
   readonly seconds: number | undefined;
   readonly warmUp: number | undefined;
@@ -15,6 +17,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const FLAGS = {
   help: { type: "boolean", short: "h" },
+  open: { type: "boolean" },
   rounds: { type: "string" },
   seconds: { type: "string" },
   "warm-up": { type: "string" },
@@ -31,6 +34,7 @@ export function parseOptions(words: readonly string[], environment: Environment)
   return {
     wanted: positionals,
     isHelpWanted: values.help === true,
+    isSecured: values.open !== true,
     rounds: count("rounds", "ROUNDS"),
     seconds: count("seconds", "SECONDS"),
     warmUp: count("warm-up", "WARM_UP"),
@@ -41,6 +45,7 @@ export function parseOptions(words: readonly string[], environment: Environment)
 interface Flags {
   readonly values: {
     readonly help?: boolean;
+    readonly open?: boolean;
     readonly rounds?: string;
     readonly seconds?: string;
     readonly "warm-up"?: string;

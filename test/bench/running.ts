@@ -31,6 +31,8 @@ export interface Plan {
   /** Undefined: there is no leader yet, or the nodes do not agree. */
   readonly leaderAt: () => Promise<number | undefined>;
   readonly term: () => Promise<number>;
+  /** For HTTPS: the CA's certificate. */
+  readonly tls?: { readonly ca: string };
 }
 
 /** No start and no election takes longer, not even on an overloaded machine. */
@@ -38,7 +40,7 @@ const PATIENCE_MS = 300_000;
 const SAID_BYTES_MAX = 2000;
 
 /** Starts the nodes. @throws Error with the output of a node that ended by itself, or if they find no leader */
-export async function runNodes({ folder, commands, urls, readyPath, leaderAt, term }: Plan): Promise<Running> {
+export async function runNodes({ folder, commands, urls, readyPath, leaderAt, term, tls }: Plan): Promise<Running> {
   const logOf = (at: number): string => join(folder, `node-${at}.log`);
   const spawn = (command: readonly string[], at: number): Bun.Subprocess =>
     tracked(
@@ -90,7 +92,7 @@ export async function runNodes({ folder, commands, urls, readyPath, leaderAt, te
       children[at] = spawn(commands[at] ?? [], at);
       killed.delete(at);
       await untilTrue("a node that was started again has not become ready", async () => {
-        return (await fetch(`${urlOf(at)}${readyPath}`)).ok;
+        return (await fetch(`${urlOf(at)}${readyPath}`, { tls })).ok;
       });
     },
     stop: async () => {

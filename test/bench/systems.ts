@@ -10,9 +10,17 @@ export interface Requests {
   readonly path: string;
   readonly body?: string;
   readonly json?: boolean;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
-export interface System {
+/** What a client needs for a cluster with authentication or TLS. */
+export interface Access {
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly tls?: { readonly ca: string };
+}
+
+/** How a client calls a system over HTTP. All keys begin with `k`. */
+export interface Calls {
   readonly name: string;
   readonly write: Requests;
   readonly consistentRead: Requests;
@@ -20,6 +28,9 @@ export interface System {
   put(url: string): Promise<boolean>;
   /** Up to 128 keys of 20 bytes with values of 100, in one transaction. */
   load(url: string, keys: readonly string[]): Promise<void>;
+}
+
+export interface System extends Calls {
   start(): Promise<Running>;
 }
 
@@ -37,27 +48,32 @@ async function isOk(url: string, request: RequestInit): Promise<boolean> {
   return answer?.ok === true;
 }
 
-async function sent(url: string, body: unknown): Promise<void> {
-  const headers = { "Content-Type": "application/json" };
+/** Sends JSON, again after a server's error, and returns the response's JSON. */
+export async function sent(url: string, body: unknown, access: Access, method = "POST") {
+  const headers = { "Content-Type": "application/json", ...access.headers };
   for (let tries = 1; ; tries += 1) {
-    const answer = await fetch(url, { method: "POST", body: JSON.stringify(body), headers });
+    const answer = await fetch(url, { ...access, method, body: JSON.stringify(body), headers });
     const text = await answer.text();
-    if (answer.ok) return;
+    if (answer.ok) return JSON.parse(text);
     // A busy machine may hold elections. Writing the same keys again does no harm.
     if (answer.status < 500 || tries === TRIES) throw new Error(`${url} answered ${answer.status}: ${text}`);
     await Bun.sleep(100);
   }
 }
 
-function base64(text: string): string {
+export function base64(text: string): string {
   return Buffer.from(text).toString("base64");
 }
 
 /** Number of the leader, if it has this many voters; undefined: a node is not well, or they do not agree. */
-export async function leaderSeenBy(urls: readonly string[], votersWanted = 3): Promise<number | undefined> {
+export async function leaderSeenBy(
+  urls: readonly string[],
+  votersWanted = 3,
+  access: Access = {},
+): Promise<number | undefined> {
   const seen = new Set<string>();
   for (const url of urls) {
-    const answer = await fetch(`${url}/cluster/status`, { signal: AbortSignal.timeout(1000) });
+    const answer = await fetch(`${url}/cluster/status`, { ...access, signal: AbortSignal.timeout(1000) });
     const { state, voters, leader } = Object(await answer.json());
     if (state !== "healthy" || voters !== votersWanted) return undefined;
     seen.add(String(Object(leader).id));
@@ -67,7 +83,7 @@ export async function leaderSeenBy(urls: readonly string[], votersWanted = 3): P
 }
 
 /** Writes every key that the loads use, so that each read finds a value. */
-export async function seed(system: System, running: Running): Promise<void> {
+export async function seed(system: Calls, running: Running): Promise<void> {
   const url = await running.leader();
   const keys = Array.from({ length: KEYS }, (_, at) => `k${String(at).padStart(5, "0")}`);
   for (let from = 0; from < KEYS; from += 128) await system.load(url, keys.slice(from, from + 128));
@@ -78,15 +94,20 @@ export function konsulWrite({ valueBytes, keys }: { readonly valueBytes: number;
   return { method: "PUT", path: `"/kv/" .. ${luaKey(keys)}`, body: `string.rep("v", ${valueBytes})` };
 }
 
-export const konsulSystem: System = {
-  name: "konsul",
-  write: konsulWrite({ valueBytes: VALUE.length, keys: KEYS }),
-  consistentRead: { method: "GET", path: `"/kv/" .. ${LUA_KEY} .. "?consistent"` },
-  put: async (url) => isOk(`${url}/kv/k`, { method: "PUT", body: "v" }),
-  load: async (url, keys) =>
-    sent(`${url}/kv/txn`, { operations: keys.map((key) => ({ op: "set", key, value: VALUE })) }),
-  start: async () => startKonsul(3),
-};
+export function konsulCalls(access: Access): Calls {
+  const { headers } = access;
+  return {
+    name: "konsul",
+    write: { ...konsulWrite({ valueBytes: VALUE.length, keys: KEYS }), headers },
+    consistentRead: { method: "GET", path: `"/kv/" .. ${LUA_KEY} .. "?consistent"`, headers },
+    put: async (url) => isOk(`${url}/kv/k`, { ...access, method: "PUT", body: "v" }),
+    load: async (url, keys) =>
+      sent(`${url}/kv/txn`, { operations: keys.map((key) => ({ op: "set", key, value: VALUE })) }, access),
+  };
+}
+
+/** Three servers without TLS, ACLs, audit log and backup. */
+export const konsulSystem: System = { ...konsulCalls({}), start: async () => startKonsul(3) };
 
 export interface RunningKonsul extends Running {
   /** The nodes' peer addresses, in the form of `--join`. */
@@ -123,52 +144,18 @@ export async function startKonsul(
   return { ...(await runNodes({ folder, commands, urls, readyPath: "/health/ready", leaderAt, term })), joinAddresses };
 }
 
-export const etcdSystem: System = {
-  name: "etcd",
-  write: {
-    method: "POST",
-    path: `"/v3/kv/put"`,
-    body: `'{"key":"' .. b64(${LUA_KEY}) .. '","value":"${Buffer.from(VALUE).toString("base64")}"}'`,
-    json: true,
-  },
-  consistentRead: { method: "POST", path: `"/v3/kv/range"`, body: `'{"key":"' .. b64(${LUA_KEY}) .. '"}'`, json: true },
-  put: async (url) =>
-    isOk(`${url}/v3/kv/put`, { method: "POST", body: JSON.stringify({ key: base64("k"), value: base64("v") }) }),
-  load: async (url, keys) =>
-    sent(`${url}/v3/kv/txn`, {
-      success: keys.map((key) => ({ requestPut: { key: base64(key), value: base64(VALUE) } })),
-    }),
-  start: async () => {
-    const folder = temporaryFolder("etcd-bench");
-    const ports = freePorts(6);
-    const url = (at: number): string => `http://127.0.0.1:${ports[at]}`;
-    const cluster = [0, 1, 2].map((at) => `n${at}=${url(3 + at)}`).join(",");
-    const commands = [0, 1, 2].map((at) => [
-      "etcd",
-      `--name=n${at}`,
-      `--data-dir=${join(folder, `n${at}`)}`,
-      `--listen-client-urls=${url(at)}`,
-      `--advertise-client-urls=${url(at)}`,
-      `--listen-peer-urls=${url(3 + at)}`,
-      `--initial-advertise-peer-urls=${url(3 + at)}`,
-      `--initial-cluster=${cluster}`,
-      "--logger=zap",
-      "--log-level=error",
-    ]);
-    const leaderAt = async (): Promise<number | undefined> => {
-      let found: number | undefined;
-      for (const at of [0, 1, 2]) {
-        const answer = await fetch(`${url(at)}/v3/maintenance/status`, { method: "POST", body: "{}" });
-        const { header, leader } = Object(await answer.json());
-        if (leader === undefined) return undefined;
-        if (Object(header).member_id === leader) found = at;
-      }
-      return found;
-    };
-    const term = async (): Promise<number> => {
-      const answer = await fetch(`${url(0)}/v3/maintenance/status`, { method: "POST", body: "{}" });
-      return Number(Object(await answer.json()).raftTerm);
-    };
-    return runNodes({ folder, commands, urls: [0, 1, 2].map(url), readyPath: "/health", leaderAt, term });
-  },
-};
+/** Through etcd's JSON gateway. */
+export function etcdCallsOverHttp(access: Access): Calls {
+  const post = { method: "POST", json: true, headers: access.headers } as const;
+  const put = JSON.stringify({ key: base64("k"), value: base64("v") });
+  return {
+    name: "etcd",
+    write: { ...post, path: `"/v3/kv/put"`, body: `'{"key":"' .. b64(${LUA_KEY}) .. '","value":"${base64(VALUE)}"}'` },
+    consistentRead: { ...post, path: `"/v3/kv/range"`, body: `'{"key":"' .. b64(${LUA_KEY}) .. '"}'` },
+    put: async (url) => isOk(`${url}/v3/kv/put`, { ...access, method: "POST", body: put }),
+    load: async (url, keys) => {
+      const success = keys.map((key) => ({ requestPut: { key: base64(key), value: base64(VALUE) } }));
+      await sent(`${url}/v3/kv/txn`, { success }, access);
+    },
+  };
+}

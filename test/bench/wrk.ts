@@ -66,13 +66,27 @@ function done()
 end
 `;
 
+/** wrk itself takes a redirect for a success. Reading each response costs it a little CPU time. */
+const ONLY_200 = `
+local ffi = require("ffi")
+ffi.cdef[[ void _exit(int); ]]
+function response(status, _, body)
+  if status == 200 then return end
+  io.stderr:write("a response has the status ", status, ": ", body or "", "\\n")
+  ffi.C._exit(1)
+end
+`;
+
+export interface WrkOptions {
+  readonly clients: number;
+  readonly seconds: number;
+  /** The load throws at the first response that is not 200. */
+  readonly isStrict?: boolean;
+}
+
 /** The same external load generator for every system: HTTP keep-alive, one thread, this many connections. */
-export async function wrk(
-  url: string,
-  requests: Requests,
-  { clients, seconds }: { readonly clients: number; readonly seconds: number },
-): Promise<Load> {
-  return startWrk(url, requests, { clients, seconds }).ended;
+export async function wrk(url: string, requests: Requests, options: WrkOptions): Promise<Load> {
+  return startWrk(url, requests, options).ended;
 }
 
 export interface RunningLoad {
@@ -82,14 +96,11 @@ export interface RunningLoad {
 }
 
 /** A load that runs in the background. */
-export function startWrk(
-  url: string,
-  requests: Requests,
-  { clients, seconds }: { readonly clients: number; readonly seconds: number },
-): RunningLoad {
+export function startWrk(url: string, requests: Requests, options: WrkOptions): RunningLoad {
+  const { clients, seconds } = options;
   const folder = temporaryFolder("konsul-wrk");
   const script = join(folder, "load.lua");
-  writeFileSync(script, scriptOf(requests, clients));
+  writeFileSync(script, scriptOf(requests, options));
   const child = tracked(
     Bun.spawn(
       ["wrk", "-t1", `-c${clients}`, `-d${seconds}s`, "--latency", `--timeout=${TIMEOUT_SECONDS}s`, "-s", script, url],
@@ -107,11 +118,16 @@ export function startWrk(
 }
 
 /** The seed differs for each load. Otherwise every load would write the same few of many keys. */
-function scriptOf({ method, path, body = "nil", json = false }: Requests, clients: number): string {
+function scriptOf(
+  { method, path, body = "nil", json = false, headers = {} }: Requests,
+  { clients, isStrict = false }: WrkOptions,
+): string {
   return [
     `math.randomseed(${Math.floor(Math.random() * 2 ** 31)})`,
     BASE64,
     json ? 'wrk.headers["Content-Type"] = "application/json"' : "",
+    ...Object.entries(headers).map(([name, value]) => `wrk.headers["${name}"] = "${value}"`),
+    isStrict ? ONLY_200 : "",
     `function request() return wrk.format("${method}", ${path}, nil, ${body}) end`,
     clients === 1 ? ONE_CLIENT : "",
   ].join("\n");

@@ -4,6 +4,8 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -44,7 +46,7 @@ func (w *worker) run(client *etcdClient, until time.Time, read bool, value strin
 func watch(pool []*etcdClient, watches int, until time.Time, value string) []time.Duration {
 	heard := make(chan struct{}, watches)
 	for at := 0; at < watches; at++ {
-		changes := pool[at%len(pool)].Watch(context.Background(), "watched")
+		changes := pool[at%len(pool)].Watch(context.Background(), "k-watched")
 		go func() {
 			for answer := range changes {
 				for range answer.Events {
@@ -58,7 +60,7 @@ func watch(pool []*etcdClient, watches int, until time.Time, value string) []tim
 	time.Sleep(time.Second)
 	for time.Now().Before(until) {
 		at := time.Now()
-		if _, err := pool[0].Put(context.Background(), "watched", value); err != nil {
+		if _, err := pool[0].Put(context.Background(), "k-watched", value); err != nil {
 			fmt.Fprintf(os.Stderr, "Cannot write: %v\n", err)
 			os.Exit(1)
 		}
@@ -71,7 +73,9 @@ func watch(pool []*etcdClient, watches int, until time.Time, value string) []tim
 }
 
 func main() {
-	endpoint := flag.String("endpoint", "", "host:port")
+	endpoint := flag.String("endpoints", "", "the URL of one server")
+	ca := flag.String("ca", "", "the CA's certificate, for TLS")
+	user := flag.String("user", "", "name:password")
 	clients := flag.Int("clients", 64, "requests in flight")
 	connections := flag.Int("connections", 8, "TCP connections that the clients share")
 	seconds := flag.Float64("seconds", 3, "duration")
@@ -81,9 +85,18 @@ func main() {
 	watches := flag.Int("watches", 0, "watches that hear of each write, in place of the clients")
 	flag.Parse()
 
+	config := etcdConfig{Endpoints: []string{*endpoint}, DialTimeout: 5 * time.Second}
+	config.Username, config.Password, _ = strings.Cut(*user, ":")
+	if *ca != "" {
+		config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		if pem, err := os.ReadFile(*ca); err != nil || !config.TLS.RootCAs.AppendCertsFromPEM(pem) {
+			fmt.Fprintf(os.Stderr, "Cannot read a certificate from %s\n", *ca)
+			os.Exit(1)
+		}
+	}
 	pool := make([]*etcdClient, *connections)
 	for at := range pool {
-		client, err := newClient(etcdConfig{Endpoints: []string{*endpoint}, DialTimeout: 5 * time.Second})
+		client, err := newClient(config)
 		if err != nil {
 			fmt.Fprintf(os.Stderr, "Cannot connect to %s: %v\n", *endpoint, err)
 			os.Exit(1)

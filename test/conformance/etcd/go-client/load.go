@@ -18,19 +18,7 @@ var (
 	duration = flag.Duration("duration", 2*time.Second, "load: its length")
 )
 
-// enableAuth gives etcd the user "app", who may read and write the keys that begin with "k".
-func enableAuth(c *clientv3.Client) any {
-	for _, name := range []string{"root", "app"} {
-		must(c.UserAdd(ctx, name, "secret"))
-		must(c.RoleAdd(ctx, name))
-		must(c.UserGrantRole(ctx, name, name))
-	}
-	must(c.RoleGrantPermission(ctx, "app", "k", "l", clientv3.PermissionType(clientv3.PermReadWrite)))
-	return must(c.AuthEnable(ctx))
-}
-
 func init() {
-	cases["enable-auth"] = enableAuth
 	value := strings.Repeat("v", 100)
 	cases["load-put"] = load(func(within context.Context, c *clientv3.Client, key string) (any, error) {
 		return c.Put(within, key, value)
