@@ -1,4 +1,5 @@
 import type { ApiRequest } from "./api-request.ts";
+import type { AuditTrail } from "./audit/trail.ts";
 import type { Caller } from "./caller.ts";
 import type { Context } from "./context.ts";
 
@@ -32,6 +33,8 @@ export interface RequestContext {
   /** The name in the path, still percent-encoded; empty: the route has none. */
   readonly rawName: string;
   readonly caller: Caller;
+  /** Undefined: nobody audits this request. */
+  readonly trail: AuditTrail | undefined;
   /** Finds the client's address, which is slow. Missing: another node forwarded the request. */
   readonly listener?: { requestIP(request: ApiRequest): { readonly address: string } | null } | undefined;
 }

@@ -1,6 +1,5 @@
 import type { Command, FsmResult, ResultOf } from "../fsm/index.ts";
 import type { WriteOptions, WriteOutcome } from "../replica/index.ts";
-import { AuditTrail } from "./audit/trail.ts";
 import type { Context } from "./context.ts";
 import { ApiError } from "./errors.ts";
 import { refuseIfCancelled, writeFailure } from "./failures.ts";
@@ -8,7 +7,7 @@ import { checkIdempotentReplay, idempotencyKeyOf } from "./idempotency.ts";
 import type { RequestContext } from "./request-context.ts";
 
 /** The parts of a request that every write needs. */
-export interface WriteCall extends Pick<RequestContext, "request" | "caller" | "origin"> {
+export interface WriteCall extends Pick<RequestContext, "request" | "caller" | "origin" | "trail"> {
   /** The write completes or cleans up earlier ones, so it is proposed even if the client has disconnected. */
   readonly isUncancellable?: true;
 }
@@ -80,6 +79,6 @@ export function withoutIdempotency(context: Context, call: WriteCall): WriteOpti
       if (call.isUncancellable !== true) refuseIfCancelled(request);
       caller.confirm();
     },
-    onWrite: AuditTrail.of(request)?.noteFor(context.replica.fsm, caller),
+    onWrite: call.trail?.noteFor(context.replica.fsm, caller),
   };
 }

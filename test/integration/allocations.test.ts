@@ -14,7 +14,7 @@ const BUDGETS = {
   "acl-write": 222,
   "acl-consistent-read": 178,
   "acl-etcd-put": 320,
-  "audited-write": 310,
+  "audited-write": 257,
   "audited-consistent-read": 196,
 };
 

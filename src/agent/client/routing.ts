@@ -3,7 +3,6 @@ import {
   ApiError,
   ATTEMPT_HEADER,
   AUDIT_HEADER,
-  AuditTrail,
   Caller,
   Failure,
   hashSecret,
@@ -117,7 +116,6 @@ export class RequestRouter {
     const again = (signal: AbortSignal | null = null): RequestContext => {
       const given = body.length === 0 ? {} : { body };
       const repeated = new Request(request.url, { method, headers: [...headers], signal, ...given });
-      AuditTrail.of(request)?.follow(repeated);
       return { ...incoming, request: repeated };
     };
     // Without an ID, the request means all instances of the name, here and elsewhere. The servers come first, since a
@@ -151,12 +149,13 @@ export class RequestRouter {
   }
 
   /** @throws ApiError */
-  async #forward(endpoint: Endpoint, { request, requestId, url, effect, caller }: RequestContext): Promise<Response> {
+  async #forward(endpoint: Endpoint, incoming: RequestContext): Promise<Response> {
+    const { request, requestId, url, effect, caller, trail } = incoming;
     const { isStream, isMonotonic, isPolled, isRepeatable } = endpoint;
     // The server authorises the request.
     caller.open();
     const headers = [...request.headers].filter(([name]) => !OWN_HEADERS.has(name));
-    if (AuditTrail.of(request) !== undefined) headers.push([AUDIT_HEADER, "names"]);
+    if (trail !== undefined) headers.push(trail.askForFacts());
     const outcome = await forwardToServer(this.#options, request, {
       headers: [...headers, ["x-request-id", requestId]],
       effect,

@@ -1,6 +1,6 @@
 import { FROM_CLIENT, isServer, type ApiRequest, type Context, type Origin } from "../../app/index.ts";
 import { endpointOf, type PathRoutes, type Routed, type Stage } from "./api.ts";
-import { audited, type AuditLine } from "./audit.ts";
+import { Audit, type AuditLine } from "./audit.ts";
 import { createDispatch, type Execute } from "./dispatch.ts";
 import { effectOf, isAlwaysLong, mayTakeLong } from "./endpoint.ts";
 import { guarded, type Guards } from "./guard/guard.ts";
@@ -25,9 +25,9 @@ export interface AppOptions {
   readonly audit?: ((line: AuditLine) => void) | undefined;
 }
 
-/** The request pipeline of all APIs: find the route, then guards, audit log and dispatch. */
+/** The request pipeline of all APIs: find the route, then guards and dispatch. */
 export function createApp(context: Context, options: AppOptions): NodeApp {
-  const { table, guards, audit } = options;
+  const { table, guards } = options;
   const urls = new RequestUrls();
   const unknown = table.target("/*");
   const route = (request: ApiRequest, origin: Origin, listener: Listener | undefined): Routed => {
@@ -38,7 +38,7 @@ export function createApp(context: Context, options: AppOptions): NodeApp {
     const endpoint = endpointOf(target, method);
     return { request, method, url, target, endpoint, effect: effectOf(endpoint, method), origin, listener };
   };
-  const inner = audited(withShortcuts(context, options), context, audit);
+  const inner = withShortcuts(context, options);
   const outer = guards === undefined ? inner : guarded(inner, guards);
   return {
     fetch: (request, listener) => {
@@ -61,14 +61,17 @@ function ofFullRequest(response: ReturnType<Stage>): Response | Promise<Response
 }
 
 /** Dispatch, and before it the shortcuts for single keys, which only a server has. */
-function withShortcuts(context: Context, { table, requests, execute }: AppOptions): Stage {
-  const dispatch = createDispatch(context, requests, execute);
+function withShortcuts(context: Context, { table, requests, execute, audit }: AppOptions): Stage {
+  const dispatch = createDispatch(context, requests, execute, new Audit(context.clock, audit));
   const shortcuts = new Map<PathRoutes, Stage>();
   for (const { keys } of table.apis) {
     if (keys === undefined || !isServer(context)) continue;
     const target = table.target(keys.path);
-    const [reads, write] = [new ReadFastPath(context, target, keys.show), keys.writes?.(context, requests)];
-    const shortcut: Stage = (routed) => reads.handle(routed) ?? write?.(routed) ?? dispatch(routed);
+    const reads = new ReadFastPath(context, target, keys.show);
+    // Only dispatch audits, also for a node that has forwarded the write.
+    const write = audit === undefined ? keys.writes?.(context, requests) : undefined;
+    const shortcut: Stage = (routed) =>
+      reads.handle(routed) ?? (routed.origin === FROM_CLIENT ? write?.(routed) : undefined) ?? dispatch(routed);
     shortcuts.set(target, (routed) => (context.replica.mayAwaitRestore() ? dispatch(routed) : shortcut(routed)));
   }
   return (routed) => {

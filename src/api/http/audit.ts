@@ -1,12 +1,21 @@
-import { addressOf, AUDIT_HEADER, AuditTrail, Caller, type AuditFacts, type CallerContext } from "../../app/index.ts";
-import type { Routed, Stage } from "./api.ts";
+import {
+  addressOf,
+  AUDIT_HEADER,
+  AuditTrail,
+  type AuditFacts,
+  type Caller,
+  type Effect,
+  type RequestContext,
+  type RequestUrl,
+} from "../../app/index.ts";
+import type { Clock } from "../../base/index.ts";
+import type { Routed } from "./api.ts";
 import { fullResponse, type ApiResponse } from "./light.ts";
-import { INVALID_URL } from "./request-url.ts";
 
 /** A request that may have changed something, with the names of what it asked to change; or one that was denied. */
 export interface AuditLine extends AuditFacts {
   readonly time: string;
-  readonly actor: string;
+  actor: string;
   readonly address: string;
   readonly request_id: string;
   readonly method: string;
@@ -25,51 +34,82 @@ const PATH_CHARACTERS_MAX = 4096;
  * forwarding node that keeps an audit log gets the facts for its line in a response header: a client agent may not know
  * the token.
  */
-export function audited(next: Stage, context: CallerContext, write: ((line: AuditLine) => void) | undefined): Stage {
-  return (routed) => {
-    const { request, effect, origin, target, url } = routed;
-    const log = origin.kind === "peer" ? undefined : write;
-    const isReported = origin.kind !== "client" && request.headers.has(AUDIT_HEADER);
-    if (log === undefined && !isReported) return next(routed);
+export class Audit {
+  readonly #clock: Clock;
+  readonly #write: ((line: AuditLine) => void) | undefined;
+  /** The writes of a batch end in the same millisecond, and formatting a time is slow. */
+  #timeMs = NaN;
+  #time = "";
+
+  /** `write` undefined: this node keeps no audit log, but still reports to those that do. */
+  constructor(clock: Clock, write: ((line: AuditLine) => void) | undefined) {
+    this.#clock = clock;
+    this.#write = write;
+  }
+
+  /** Undefined: nobody audits this request. */
+  begin(routed: Routed, caller: Caller): AuditTrail | undefined {
+    if ((this.#write === undefined || routed.origin.kind === "peer") && !isReported(routed)) return undefined;
     const trail = new AuditTrail();
-    trail.follow(request);
-    const noteCaller = (): void => trail.noteCaller(new Caller(context, target.api.secretOf(request, url)));
-    if (effect === "write" && url !== INVALID_URL) noteCaller();
-    const finish = (given: ApiResponse): Response => {
-      const response = fullResponse(given);
-      const { headers } = response;
-      const forwardedFacts = headers.get(AUDIT_HEADER);
-      if (forwardedFacts !== null) {
-        headers.delete(AUDIT_HEADER);
-        trail.merge(forwardedFacts);
-      }
-      if (!isLogged(routed, response)) return response;
-      noteCaller();
-      log?.({ ...lineOf(context, routed, response), ...trail.facts() });
-      if (isReported) headers.set(AUDIT_HEADER, trail.header());
-      return response;
+    if (routed.effect === "write") trail.noteCaller(caller);
+    return trail;
+  }
+
+  /** Call it once for each request, with its final response. */
+  end(routed: Routed, { trail, caller, requestId }: RequestContext, response: ApiResponse): ApiResponse {
+    if (trail === undefined) return response;
+    if (trail.isForwarded && response instanceof Response) takeForwardedFacts(trail, response.headers);
+    const { status } = response;
+    if (!isLogged(routed.effect, status)) return response;
+    trail.noteCaller(caller);
+    if (this.#write !== undefined && routed.origin.kind !== "peer") {
+      const line = this.#lineOf(routed, requestId, status);
+      trail.complete(line);
+      this.#write(line);
+    }
+    if (!isReported(routed)) return response;
+    const reported = fullResponse(response);
+    reported.headers.set(AUDIT_HEADER, trail.header());
+    return reported;
+  }
+
+  #lineOf(routed: Routed, requestId: string, status: number): AuditLine {
+    const timeMs = Math.trunc(this.#clock.wall());
+    if (timeMs !== this.#timeMs) this.#time = new Date(timeMs).toISOString();
+    this.#timeMs = timeMs;
+    return {
+      time: this.#time,
+      actor: "unknown",
+      request_id: requestId,
+      method: routed.method,
+      path: withoutSecrets(routed.url).slice(0, PATH_CHARACTERS_MAX),
+      status,
+      address: addressOf(routed),
     };
-    const response = next(routed);
-    return response instanceof Promise ? response.then(finish) : finish(response);
-  };
+  }
 }
 
-function isLogged({ effect, url }: Routed, { status }: Response): boolean {
-  if (url === INVALID_URL) return false;
+/** Whether the node that forwarded the request has asked for the facts. */
+function isReported({ origin, request }: Routed): boolean {
+  return origin.kind !== "client" && request.headers.has(AUDIT_HEADER);
+}
+
+function takeForwardedFacts(trail: AuditTrail, headers: Headers): void {
+  const facts = headers.get(AUDIT_HEADER);
+  if (facts === null) return;
+  headers.delete(AUDIT_HEADER);
+  trail.merge(facts);
+}
+
+function isLogged(effect: Effect, status: number): boolean {
   return effect === "write" || (effect === "heartbeat" ? status >= 400 : status === 401 || status === 403);
 }
 
-function lineOf(context: CallerContext, routed: Routed, { status, headers }: Response): AuditLine {
-  const { method } = routed;
-  const url = new URL(routed.url.href);
+/** The path with its query. */
+function withoutSecrets({ href, pathname, search }: RequestUrl): string {
+  if (search === "") return pathname;
+  // A copy, as requests may share a URL.
+  const url = new URL(href);
   for (const name of SECRETS) if (url.searchParams.has(name)) url.searchParams.set(name, "-");
-  return {
-    time: new Date(context.clock.wall()).toISOString(),
-    actor: "unknown",
-    request_id: headers.get("x-request-id") ?? "",
-    method,
-    path: `${url.pathname}${url.search}`.slice(0, PATH_CHARACTERS_MAX),
-    status,
-    address: addressOf(routed),
-  };
+  return `${url.pathname}${url.search}`;
 }

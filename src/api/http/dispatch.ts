@@ -11,6 +11,7 @@ import {
 import { assert } from "../../base/index.ts";
 import type { Tracing } from "../../telemetry/index.ts";
 import type { Routed, Stage } from "./api.ts";
+import type { Audit } from "./audit.ts";
 import { rejectContentEncoding } from "./body.ts";
 import { sizeOfResponse } from "./budget/response-size.ts";
 import { DenialLog, type Denial } from "./denial-log.ts";
@@ -29,10 +30,10 @@ const LOGGED_KEY_LENGTH_MAX = 1024;
 export type Execute = (endpoint: Endpoint, incoming: RequestContext) => ApiResponse | Promise<ApiResponse>;
 
 /**
- * The last stage, for all APIs: identifies the caller, runs the route, and records metrics, traces, denials and operator
- * actions.
+ * The last stage, for all APIs: identifies the caller, runs the route, and records metrics, traces, denials, operator
+ * actions and the audit log.
  */
-export function createDispatch(context: Context, metrics: RequestMetrics, execute: Execute): Stage {
+export function createDispatch(context: Context, metrics: RequestMetrics, execute: Execute, audit: Audit): Stage {
   const denials = new DenialLog(context);
   const finish = (routed: Routed, incoming: RequestContext, made: ApiResponse): ApiResponse => {
     metrics.inFlight -= 1;
@@ -44,7 +45,7 @@ export function createDispatch(context: Context, metrics: RequestMetrics, execut
     } else if (effect !== "read" && endpoint?.isOperatorAction === true)
       context.logger.info("Operator action", logFields(incoming, status));
     recordResponse(context, routed, incoming, status);
-    return response;
+    return audit.end(routed, incoming, response);
   };
   const work = (routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> => {
     const { endpoint } = routed;
@@ -69,7 +70,7 @@ export function createDispatch(context: Context, metrics: RequestMetrics, execut
     });
   };
   return (routed) => {
-    const incoming = requestContextOf(context, routed);
+    const incoming = requestContextOf(context, routed, audit);
     let response: ApiResponse | Promise<ApiResponse>;
     // From here on, `finish` must be called exactly once.
     metrics.inFlight += 1;
@@ -87,10 +88,11 @@ export function createDispatch(context: Context, metrics: RequestMetrics, execut
   };
 }
 
-function requestContextOf(context: Context, routed: Routed): RequestContext {
+function requestContextOf(context: Context, routed: Routed, audit: Audit): RequestContext {
   const { request, method, url, target, effect, origin, listener } = routed;
   const { api, nameAt } = target;
   const { pathname } = url;
+  const caller = new Caller(context, context.access.isEnabled ? api.secretOf(request, url) : undefined);
   return {
     startedAt: context.clock.now(),
     request,
@@ -101,7 +103,8 @@ function requestContextOf(context: Context, routed: Routed): RequestContext {
     listener,
     requestId: requestId(request),
     rawName: nameAt === undefined ? "" : pathname.slice(nameAt.from, pathname.length - nameAt.rest),
-    caller: new Caller(context, context.access.isEnabled ? api.secretOf(request, url) : undefined),
+    caller,
+    trail: audit.begin(routed, caller),
   };
 }
 

@@ -7,7 +7,7 @@ export interface AuditActor {
   /** The accessor ID of the token; `anybody`: ACLs are disabled; `unknown`: there is no such token. */
   readonly actor: string;
   /** Of a token from a login. */
-  readonly subject?: AclSubject;
+  readonly subject?: AclSubject | undefined;
 }
 
 /** A login, or a step of one that failed. */
@@ -24,7 +24,7 @@ export interface AuditLogin {
 export function actorOf(caller: Pick<Caller, "isOff" | "identity">): AuditActor | undefined {
   if (caller.isOff) return { actor: "anybody" };
   const { identity } = caller;
-  return identity && { actor: identity.accessor, ...(identity.subject && { subject: identity.subject }) };
+  return identity && { actor: identity.accessor, subject: identity.subject };
 }
 
 /** The actor in the report of another node. One of an earlier release reports none. */

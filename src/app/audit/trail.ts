@@ -1,6 +1,5 @@
 import { isObject } from "../../base/index.ts";
-import type { Command, KonsulFsm } from "../../fsm/index.ts";
-import type { ApiRequest } from "../api-request.ts";
+import type { AclSubject, Command, KonsulFsm } from "../../fsm/index.ts";
 import type { Caller } from "../caller.ts";
 import { actorOf, readActor, readLogin, type AuditActor, type AuditLogin } from "./actor.ts";
 import { SUBJECT_FIELDS, subjectsOf, type Subject, type SubjectField } from "./subjects.ts";
@@ -14,30 +13,37 @@ export const AUDIT_HEADER = "x-konsul-audit";
 /** Of all names in one line, as JSON. In base64 they fit into a header between nodes. */
 const NAMES_BYTES_MAX = 32 * 1024;
 
-/** `omitted`: so many names did not fit into the line. */
-type AuditNames = Partial<Record<SubjectField, readonly string[]>> & { readonly omitted?: number };
+export interface AuditFacts extends Partial<Record<SubjectField, string[]>> {
+  actor?: AuditActor["actor"];
+  subject?: AclSubject;
+  login?: AuditLogin;
+  /** So many names did not fit into the line. */
+  omitted?: number;
+}
 
-export type AuditFacts = Partial<AuditActor> & { readonly login?: AuditLogin } & AuditNames;
-
-const TRAILS = new WeakMap<ApiRequest, AuditTrail>();
+const NO_SUBJECTS: readonly Subject[] = [];
 
 /** Collects who made one request, and the names of what it changes, from the commands that it writes. */
 export class AuditTrail {
-  /** By field and name: whether the client may know the name. */
-  readonly #names = new Map<SubjectField, Map<string, boolean>>();
+  /** Without repetitions. `isImplied` stays only with a name that the client may not know. */
+  #subjects: Subject[] | undefined;
+  /** The keys of `#subjects`. Most requests have one name or none, and need no set. */
+  #seen: Set<string> | undefined;
   #bytes = 0;
   #omitted = 0;
   #actor: AuditActor | undefined;
   #login: AuditLogin | undefined;
+  #isForwarded = false;
 
-  /** Undefined: nobody audits this request. */
-  static of(request: ApiRequest): AuditTrail | undefined {
-    return TRAILS.get(request);
+  /** Whether the response may have `AUDIT_HEADER`. */
+  get isForwarded(): boolean {
+    return this.#isForwarded;
   }
 
-  /** From now on, the writes of this request are noted here. */
-  follow(request: ApiRequest): void {
-    TRAILS.set(request, this);
+  /** The header that asks the node to which the request is forwarded for its facts. */
+  askForFacts(): [string, string] {
+    this.#isForwarded = true;
+    return [AUDIT_HEADER, "names"];
   }
 
   /** Keeps the first identity that is known. The request itself may delete its token, as a logout does. */
@@ -50,14 +56,12 @@ export class AuditTrail {
     this.#login = { ...this.#login, ...login };
   }
 
-  /** For `WriteOptions.onWrite`. Without a caller, ACLs are disabled. */
-  noteFor(state: KonsulFsm, caller?: Pick<Caller, "may" | "isOff" | "identity">): (command: Command) => void {
-    if (caller !== undefined) this.noteCaller(caller);
-    const mayKnow = ([field, exact, isImplied]: Subject): boolean =>
-      isImplied !== true ||
-      caller?.may({ resource: field === "keys" ? "kv" : "service", capability: "read", scope: { exact } }) !== false;
+  /** For `WriteOptions.onWrite`. */
+  noteFor(state: KonsulFsm, caller: Pick<Caller, "may" | "isOff" | "identity">): (command: Command) => void {
+    this.noteCaller(caller);
     return (command) => {
-      for (const subject of subjectsOf(command, state)) this.#add(subject, mayKnow(subject));
+      for (const subject of subjectsOf(command, state))
+        this.#add(subject[2] === true && mayRead(caller, subject) ? [subject[0], subject[1]] : subject);
     };
   }
 
@@ -71,39 +75,55 @@ export class AuditTrail {
     this.#omitted = typeof given["omitted"] === "number" ? given["omitted"] : 0;
     for (const field of SUBJECT_FIELDS) {
       const names: readonly unknown[] = Array.isArray(given[field]) ? given[field] : [];
-      for (const name of names) this.#add([field, String(name)], true);
+      for (const name of names) this.#add([field, String(name)]);
     }
   }
 
-  facts(): AuditFacts {
-    return this.#select(() => true);
+  /** Adds the facts to a line, after its own fields. */
+  complete(line: AuditFacts): void {
+    this.#fill(line, this.#subjects ?? NO_SUBJECTS);
   }
 
   /** The value of `AUDIT_HEADER`. A client agent has proved no more than its client, so it learns no more. */
   header(): string {
-    return Buffer.from(JSON.stringify(this.#select((mayKnow) => mayKnow))).toString("base64");
+    const facts: AuditFacts = {};
+    this.#fill(facts, this.#subjects?.filter(([, , isImplied]) => isImplied !== true) ?? NO_SUBJECTS);
+    return Buffer.from(JSON.stringify(facts)).toString("base64");
   }
 
-  #select(isWanted: (mayKnow: boolean) => boolean): AuditFacts {
-    const fields = [...this.#names].map(
-      ([field, names]) => [field, [...names].flatMap(([name, mayKnow]) => (isWanted(mayKnow) ? [name] : []))] as const,
-    );
-    return {
-      ...this.#actor,
-      ...(this.#login && { login: this.#login }),
-      ...Object.fromEntries(fields.filter(([, names]) => names.length > 0)),
-      ...(this.#omitted === 0 ? {} : { omitted: this.#omitted }),
-    };
-  }
-
-  #add([field, name]: Subject, mayKnow: boolean): void {
-    const names = this.#names.get(field) ?? new Map<string, boolean>();
-    if (names.has(name)) return;
-    const bytes = this.#bytes + Buffer.byteLength(JSON.stringify(name)) + 1;
-    if (bytes > NAMES_BYTES_MAX) this.#omitted += 1;
-    else {
-      this.#bytes = bytes;
-      this.#names.set(field, names.set(name, mayKnow));
+  #fill(facts: AuditFacts, subjects: readonly Subject[]): void {
+    if (this.#actor !== undefined) facts.actor = this.#actor.actor;
+    if (this.#actor?.subject !== undefined) facts.subject = this.#actor.subject;
+    if (this.#login !== undefined) facts.login = this.#login;
+    for (const [field, name] of subjects) {
+      const names = facts[field];
+      if (names === undefined) facts[field] = [name];
+      else names.push(name);
     }
+    if (this.#omitted > 0) facts.omitted = this.#omitted;
   }
+
+  #add(subject: Subject): void {
+    if (this.#subjects !== undefined) {
+      this.#seen ??= new Set(this.#subjects.map(keyOf));
+      if (this.#seen.has(keyOf(subject))) return;
+    }
+    const bytes = this.#bytes + Buffer.byteLength(JSON.stringify(subject[1])) + 1;
+    if (bytes > NAMES_BYTES_MAX) {
+      this.#omitted += 1;
+      return;
+    }
+    this.#bytes = bytes;
+    this.#seen?.add(keyOf(subject));
+    if (this.#subjects === undefined) this.#subjects = [subject];
+    else this.#subjects.push(subject);
+  }
+}
+
+function keyOf([field, name]: Subject): string {
+  return `${field} ${name}`;
+}
+
+function mayRead(caller: Pick<Caller, "may">, [field, exact]: Subject): boolean {
+  return caller.may({ resource: field === "keys" ? "kv" : "service", capability: "read", scope: { exact } });
 }

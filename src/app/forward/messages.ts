@@ -1,7 +1,6 @@
 import { EMPTY_BYTES, isObject } from "../../base/index.ts";
 import type { ForwardedRequest, ForwardedResponse } from "../../cluster/index.ts";
 import type { ApiRequest } from "../api-request.ts";
-import { AUDIT_HEADER, AuditTrail } from "../audit/trail.ts";
 import { ApiError, isErrorCode } from "../errors.ts";
 import type { RequestContext } from "../request-context.ts";
 
@@ -35,18 +34,21 @@ export interface RequestOverrides {
 }
 
 /** The parts of a client's request that forwarding needs. */
-export type Forwardable = Pick<RequestContext, "request" | "method" | "url" | "requestId" | "effect" | "origin">;
+export type Forwardable = Pick<
+  RequestContext,
+  "request" | "method" | "url" | "requestId" | "effect" | "origin" | "trail"
+>;
 
 /** A request for another server on behalf of this client, whose permissions that server checks itself. */
 export function toForwarded(incoming: Forwardable, outgoing: RequestOverrides): ForwardedRequest {
-  const { request, url } = incoming;
+  const { request, url, trail } = incoming;
   const { method = incoming.method, path = `${url.pathname}${url.search}`, body = EMPTY_BYTES } = outgoing;
   const own: RequestOverrides["headers"] = { "x-request-id": incoming.requestId, ...outgoing.headers };
   const headers = FORWARDED_HEADERS.flatMap((name): [string, string][] => {
     const value = own[name] ?? request.headers.get(name);
     return value === null ? [] : [[name, value]];
   });
-  if (AuditTrail.of(request) !== undefined) headers.push([AUDIT_HEADER, "names"]);
+  if (trail !== undefined) headers.push(trail.askForFacts());
   return { method, path, headers, body };
 }
 

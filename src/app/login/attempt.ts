@@ -1,7 +1,6 @@
 // What surrounds every step of a login: limits, the log of refusals, and metrics.
 import type { Clock } from "../../base/index.ts";
 import type { Replica } from "../../replica/index.ts";
-import { AuditTrail } from "../audit/trail.ts";
 import type { Context } from "../context.ts";
 import { ApiError, type ErrorCode } from "../errors.ts";
 import { refuseIfCancelled } from "../failures.ts";
@@ -11,7 +10,7 @@ import { FairQueue } from "./fair-queue.ts";
 import { findMethod, type AuthMethod } from "./method.ts";
 import { NoBinding, tooManyLogins } from "./refusals.ts";
 
-export type LoginCall = Pick<RequestContext, "request" | "caller" | "origin" | "requestId" | "listener">;
+export type LoginCall = Pick<RequestContext, "request" | "caller" | "origin" | "trail" | "requestId" | "listener">;
 
 const RESULTS: Partial<Record<ErrorCode, string>> = {
   unauthenticated: "invalid_token",
@@ -68,7 +67,7 @@ export async function attemptLogin<T>(
   } catch (cause) {
     const result = (cause instanceof ApiError ? RESULTS[cause.code] : undefined) ?? "error";
     context.metrics.increase("konsul_acl_logins_total", { method: known, result });
-    AuditTrail.of(call.request)?.noteLogin({ method: known, result });
+    call.trail?.noteLogin({ method: known, result });
     if (cause instanceof ApiError) logRefusal(context, cause, { method: known, client, request_id: call.requestId });
     throw cause;
   }

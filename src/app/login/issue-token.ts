@@ -1,5 +1,4 @@
 import { ACL_LIMITS, type AclCommand, type AclResult } from "../../fsm/index.ts";
-import { AuditTrail } from "../audit/trail.ts";
 import type { Context } from "../context.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import { retryOnConflict, retryWithoutLeader } from "../retry.ts";
@@ -49,7 +48,7 @@ export async function issueToken(
 ): Promise<IssuedToken> {
   const subject = subjectOf(method.row.type, method.config, claims);
   // If the rest fails, `attemptLogin` corrects the result.
-  AuditTrail.of(call.request)?.noteLogin({ method: method.name, name: subject, result: "success" });
+  call.trail?.noteLogin({ method: method.name, name: subject, result: "success" });
   const login = {
     method,
     subject,

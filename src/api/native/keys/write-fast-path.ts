@@ -1,11 +1,4 @@
-import {
-  asciiKey,
-  AuditTrail,
-  forwardsWrites,
-  resultOf,
-  type ApiRequest,
-  type ServerContext,
-} from "../../../app/index.ts";
+import { asciiKey, forwardsWrites, resultOf, type ApiRequest, type ServerContext } from "../../../app/index.ts";
 import {
   errorResponse,
   isJson,
@@ -63,7 +56,6 @@ export class WriteFastPath {
           {
             forwards: () => forwardsWrites(this.#context, routed),
             awaitsLeader: true,
-            onWrite: AuditTrail.of(request)?.noteFor(replica.fsm),
           },
         );
       })

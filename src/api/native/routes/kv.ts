@@ -170,9 +170,9 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
   const withKey =
     (handle: HandleKey): Handle =>
     (context, call, query) => {
-      const { request, respond, caller, origin } = call;
+      const { request, respond, caller, origin, trail } = call;
       const { key, keyText } = keyOf(call);
-      return handle(context, { request, respond, caller, origin, key, keyText }, query);
+      return handle(context, { request, respond, caller, origin, trail, key, keyText }, query);
     };
   const name = "1 to 1024 bytes of UTF-8, percent-encoded; slashes need no encoding";
   router
