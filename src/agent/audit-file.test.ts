@@ -1,5 +1,6 @@
-import { afterEach, beforeEach, expect, test } from "bun:test";
+import { afterEach, beforeEach, expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
+import * as promises from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadConfig } from "../config/index.ts";
@@ -59,6 +60,22 @@ test("a file that cannot be rotated does not grow, and the lost lines are counte
   fs.rmdirSync(at("log.1"));
   await write(file, "6");
   expect([linesOf("log.1"), linesOf("log")]).toEqual(["123", "6"]);
+});
+
+test("the lines of one turn share an append, and those that come while it fails get their own", async () => {
+  const file = new AuditFile(at("log"), 0, logger);
+  const append = spyOn(promises, "appendFile").mockImplementationOnce(async () => {
+    file.write({ id: "4" });
+    throw new Error("The disk is full");
+  });
+  try {
+    for (const id of "123") await Promise.resolve(file.write({ id }));
+    await file.settle();
+    expect(append.mock.calls.map(([, text]) => text.replaceAll(/\D/g, ""))).toEqual(["123", "4"]);
+    expect([linesOf("log"), errors]).toMatchObject(["4", [{ lost_lines: 3 }]]);
+  } finally {
+    append.mockRestore();
+  }
 });
 
 test("only the default file has a limit by default", () => {

@@ -43,7 +43,7 @@ export class AuditFile {
   write(line: AuditLine): void {
     if (this.#waiting.length < WAITING_MAX) this.#waiting.push(`${printable(JSON.stringify(line))}\n`);
     else this.#lost += 1;
-    this.#writing ??= this.#append().finally(() => (this.#writing = undefined));
+    this.#writing ??= this.#drain();
   }
 
   /** Resolves when all lines so far have been written or dropped. */
@@ -51,22 +51,28 @@ export class AuditFile {
     await this.#writing;
   }
 
-  async #append(): Promise<void> {
+  async #drain(): Promise<void> {
+    // The writes of a Raft batch end in one turn of the event loop. One append for all of them wakes a thread once.
+    await new Promise((resolve) => setImmediate(resolve));
     while (this.#waiting.length > 0) {
       const lines = this.#waiting;
       this.#waiting = [];
-      try {
-        while (lines.length > 0) {
-          const count = this.#bytesMax === 0 ? lines.length : await this.#reserve(lines);
-          await appendFile(this.#path, lines.slice(0, count).join(""), { mode: 0o600 });
-          lines.splice(0, count);
-        }
-      } catch (cause) {
-        this.#lost += lines.length;
-        const reason = messageOf(cause);
-        this.#logger.error("Cannot write the audit log", { file: this.#path, lost_lines: this.#lost, reason });
-        return;
+      await this.#append(lines);
+    }
+    this.#writing = undefined;
+  }
+
+  async #append(lines: string[]): Promise<void> {
+    try {
+      while (lines.length > 0) {
+        const count = this.#bytesMax === 0 ? lines.length : await this.#reserve(lines);
+        await appendFile(this.#path, lines.slice(0, count).join(""), { mode: 0o600 });
+        lines.splice(0, count);
       }
+    } catch (cause) {
+      this.#lost += lines.length;
+      const reason = messageOf(cause);
+      this.#logger.error("Cannot write the audit log", { file: this.#path, lost_lines: this.#lost, reason });
     }
   }
 
