@@ -43,6 +43,8 @@ export function byteText(bytes: Uint8Array): string {
 
 /** Up to this size a loop costs less than a call out of the engine. */
 const SHORT_BYTES = 24;
+/** The same for the encoder and the decoder, which also need an array of their own. An ID or a hash is short. */
+const SHORT_TEXT_BYTES = 64;
 
 /** Order by bytes, as memcmp; a prefix comes first. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
@@ -214,7 +216,7 @@ export class ByteWriter {
   /** UTF-8 behind its length as u32. */
   text(value: string): this {
     const size = value.length;
-    if (size > SHORT_BYTES) return this.bytes(encoder.encode(value));
+    if (size > SHORT_TEXT_BYTES) return this.bytes(encoder.encode(value));
     const at = this.#reserve(4 + size);
     writeU32(this.#bytes, at, size);
     for (let i = 0; i < size; i += 1) {
@@ -266,14 +268,15 @@ export class ByteWriter {
   }
 }
 
+/** Each joined character allocates an object. */
+const JOINED_CHARACTERS_MAX = 4;
+
 /** Undefined: it is not all ASCII. */
 function asciiText(bytes: Uint8Array, from: number, to: number): string | undefined {
+  for (let at = from; at < to; at += 1) if ((bytes[at] ?? 0) > 0x7f) return undefined;
+  if (to - from > JOINED_CHARACTERS_MAX) return anyBuffer.toString.call(bytes, "latin1", from, to);
   let text = "";
-  for (let at = from; at < to; at += 1) {
-    const code = bytes[at] ?? 0;
-    if (code > 0x7f) return undefined;
-    text += String.fromCharCode(code);
-  }
+  for (let at = from; at < to; at += 1) text += String.fromCharCode(bytes[at] ?? 0);
   return text;
 }
 
@@ -361,7 +364,7 @@ export class ByteReader {
     const size = this.u32();
     if (size > sizeMax) throw new MalformedBytes(`Cannot read ${size} bytes as the limit is ${sizeMax}`);
     const at = this.skip(size);
-    const short = size > SHORT_BYTES ? undefined : asciiText(this.#bytes, at, at + size);
+    const short = size > SHORT_TEXT_BYTES ? undefined : asciiText(this.#bytes, at, at + size);
     if (short !== undefined) return short;
     try {
       return decoder.decode(copyBytes(this.#bytes, at, at + size));

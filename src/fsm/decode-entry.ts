@@ -1,12 +1,22 @@
 import { assert, violated, type LogIndex } from "../base/index.ts";
-import { decodeCommand, UndecodableCommand, type Command } from "./commands.ts";
+import { isAuthored, type Authored } from "./authored.ts";
+import { decodeInner, decodeOuter, UndecodableCommand, type BareCommand } from "./commands.ts";
 import type { FsmResult } from "./fsm-result.ts";
 import type { FsmEntry } from "./state-machine.ts";
 
+/** The command of an entry, and the wrapper that names its author, if it has one. */
+export interface DecodedEntry {
+  readonly command: BareCommand;
+  readonly author: Authored | undefined;
+}
+
 /** @throws UndecodableCommand that names the entry */
-export function decodeEntry(entry: FsmEntry): Command {
+export function decodeEntry(entry: FsmEntry): DecodedEntry {
   try {
-    return decodeCommand(entry.data);
+    const command = decodeOuter(entry.data);
+    if (isAuthored(command)) return { command: decodeInner(command), author: command };
+    if (command.kind === "once") decodeInner(command);
+    return { command, author: undefined };
   } catch (cause) {
     if (!(cause instanceof UndecodableCommand)) throw cause;
     throw new UndecodableCommand(`Cannot apply entry ${entry.index}: ${cause.message}`, { cause });

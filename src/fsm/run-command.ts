@@ -1,9 +1,8 @@
 import type { LogIndex } from "../base/index.ts";
 import { applyAccessEdit } from "./acl/access-edit.ts";
 import { applyAcl } from "./acl/acl-apply.ts";
-import { isAuthored } from "./authored.ts";
 import {
-  decodeCommand,
+  decodeInner,
   isAclCommand,
   isKvCommand,
   isLeaseCommand,
@@ -11,7 +10,7 @@ import {
   isRestoreCommand,
   isServiceCommand,
   isSessionCommand,
-  type Command,
+  type BareCommand,
 } from "./commands.ts";
 import { commandSince } from "./command-versions.ts";
 import { toResult } from "./decode-entry.ts";
@@ -57,11 +56,10 @@ export class Commands {
   }
 
   /** `entry` is the place in the log. A new domain is added here. */
-  run(entry: Moment, command: Command): FsmResult {
+  run(entry: Moment, command: BareCommand): FsmResult {
     const state = this.#state;
     const { time } = entry;
     const index = entry.index + state.indexOffset;
-    if (isAuthored(command)) return this.run(entry, decodeCommand(command.command));
     if (isKvCommand(command)) return applyKv(state.keys, index, command);
     const since = commandSince(command.kind);
     const instances = since > 1 ? leaveFirstVersion(state, { index, time }) : 0;
@@ -89,7 +87,7 @@ export class Commands {
     if (command.kind === "access-edit") return applyAccessEdit(state.acl, index, command);
     if (isRestoreCommand(command)) return this.#restore(entry, command);
     if (command.kind === "once") {
-      const result = state.once.apply(command, time, (inner) => this.run(entry, decodeCommand(inner)));
+      const result = state.once.apply(command, time, () => this.run(entry, decodeInner(command)));
       return toResult(result);
     }
     if (command.kind === "history-erase" || command.kind === "history-purge") return this.#erase(index, command);

@@ -64,12 +64,12 @@ export class OnceResults {
   }
 
   /** Runs the inner command, unless its key has a result. */
-  apply({ key, command }: Once, time: number, run: (command: Uint8Array) => unknown): unknown {
+  apply({ key, command }: Once, time: number, run: () => unknown): unknown {
     const digest = digestOf(command);
     const known = this.#rows.get(utf8(key));
     if (known !== undefined && time - known.time < KEPT_MS)
       return known.digest === digest ? firstResult(known) : { kind: "once-mismatch" };
-    const result = run(command);
+    const result = run();
     const text = valueBytes(result) > KEPT_BYTES_MAX ? NOT_KEPT : resultToText(result);
     this.#rows.set(utf8(key), { time, digest, result: text });
     if (text.includes(ROW_FIELD)) this.#withValues.add(key);
