@@ -149,6 +149,8 @@ export interface RaftNode {
   status(): NodeStatus;
   /** The term that this node leads in; undefined: it does not lead. Costs nothing, unlike the status. */
   leadingTerm(): Term | undefined;
+  /** As in the status, without its cost. */
+  isDiskFull(): boolean;
   appliedLog(): AppliedLog;
   /** Size of the log on disk. Asks the file system. */
   logSizeBytes(): number;

@@ -203,6 +203,10 @@ class Node implements RaftNode {
     return this.#turn.core.leadingTerm;
   }
 
+  isDiskFull(): boolean {
+    return this.#turn.disk.isFull;
+  }
+
   appliedLog(): AppliedLog {
     return appliedLogOf(this.#turn, this.#options.log, () => this.#condition.kind === "running");
   }

@@ -22,7 +22,7 @@ test("a blocking query on a lagging node is woken only by a change after its ind
   // No time passes: the wait ends by a change alone.
   const clock = { now: () => 0, at: () => ({ cancel: () => undefined }), defer: () => undefined };
   const readPoint = (_: number, done: (outcome: ReadOutcome) => void): void => done({ kind: "no-leader" });
-  const node = { readPoint, status: () => ({ isDiskFull: false }) };
+  const node = { readPoint, isDiskFull: () => false };
   const options = { fsm, clock, limits, node };
   const freshness = { condition: { kind: "running" }, hasCaughtUp: () => true };
   const reads = new Reads(options, freshness);
@@ -54,7 +54,7 @@ test("a blocking query that times out on a lagging node never returns a state ol
   };
   const clock = { now: () => 0, at: timer, defer: setImmediate };
   const limits = { requestTimeoutMs: 10_000, waitMsMax: 600_000, watchersMax: 10 };
-  const node = { readPoint, status: () => ({ core: { term: 1 } }) };
+  const node = { readPoint, isDiskFull: () => false, status: () => ({ core: { term: 1 } }) };
   const freshness = { condition: { kind: "running" }, hasCaughtUp: () => true };
   const reads = new Reads({ fsm, limits, node, clock }, freshness);
   const blocking = { scope: { key: utf8("k") }, index: 3, waitMs: 1 };
@@ -76,7 +76,7 @@ test("a pause after startup does not count as time without a leader", async () =
     await Bun.sleep(0);
   };
   const readPoint = (_: number, done: (outcome: ReadOutcome) => void): void => done({ kind: "no-leader" });
-  const node = { readPoint, status: () => ({ isDiskFull: false }) };
+  const node = { readPoint, isDiskFull: () => false };
   let hasLeader = false;
   const freshness = { condition: { kind: "running" }, hasCaughtUp: () => false, now: () => ({ hasLeader }) };
   const limits = { requestTimeoutMs: 10_000, waitMsMax: 600_000, watchersMax: 10 };
@@ -104,7 +104,7 @@ test("a read that is blocked by a full disk fails after a second, and others are
   };
   const clock = { now: () => 0, at: timer, defer: setImmediate };
   const limits = { requestTimeoutMs: 10_000, waitMsMax: 600_000, watchersMax: 10 };
-  const node = { readPoint, status: () => ({ isDiskFull: true, core: { term: 1 } }) };
+  const node = { readPoint, isDiskFull: () => true, status: () => ({ core: { term: 1 } }) };
   const reads = new Reads({ fsm, limits, node, clock }, { condition: { kind: "running" }, hasCaughtUp: () => false });
 
   expect(await reads.prepare({ isConsistent: false })).toEqual({ kind: "disk-full" });

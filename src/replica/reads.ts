@@ -175,7 +175,7 @@ export class Reads {
   #readPoint(): Promise<ReadFailure | undefined> {
     const { node, clock, limits, tracing } = this.#options;
     const span = startChildSpan(tracing, "raft.read");
-    const isFull = node.status().isDiskFull;
+    const isFull = node.isDiskFull();
     const waitMs = isFull ? Math.min(FULL_DISK_MS, limits.requestTimeoutMs) : limits.requestTimeoutMs;
     return new Promise((resolve) => {
       node.readPoint(clock.now() + waitMs, (outcome) => {

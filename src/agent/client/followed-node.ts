@@ -104,6 +104,10 @@ export class FollowedNode implements RaftNode {
     return { pointAt: () => undefined, read: (_, done) => this.#options.clock.defer(() => done([])), bytes: () => 0 };
   }
 
+  isDiskFull(): boolean {
+    return false;
+  }
+
   logSizeBytes(): number {
     return 0;
   }

@@ -78,10 +78,10 @@ export class Query {
     const minIndex = this.index("min_index");
     const staleMsMax = this.durationMs("max_stale");
     const isConsistent = this.flag("consistent");
-    const mayWait = isConsistent || index !== undefined || minIndex !== undefined;
+    const mayWait = index !== undefined || minIndex !== undefined;
     return {
       isConsistent,
-      // The runtime creates the signal at the first access, so access it only if the read may wait.
+      // The runtime creates the signal at the first access, so access it only if the read waits for an index.
       ...(mayWait ? { signal: request.signal } : {}),
       ...(minIndex === undefined ? {} : { minIndex }),
       ...(staleMsMax === undefined ? {} : { staleMsMax }),

@@ -78,6 +78,7 @@ function guard(gate: Gate, node: RaftNode): RaftNode {
     tellCommit: (to) => gate.enter(() => node.tellCommit(to)),
     status: () => node.status(),
     leadingTerm: () => node.leadingTerm(),
+    isDiskFull: () => node.isDiskFull(),
     appliedLog: () => node.appliedLog(),
     logSizeBytes: () => node.logSizeBytes(),
     distrust: (reason) => node.distrust(reason),
