@@ -15,25 +15,24 @@ interface Rule {
   readonly level: RuleLevel;
 }
 
+/** The rules for one resource. */
+interface ResourceRules {
+  readonly exact: Map<string, RuleLevel>;
+  readonly prefixes: Map<string, RuleLevel>;
+  /** The distinct lengths of the prefixes, the longest first. A name is looked up at these alone. */
+  readonly prefixLengths: number[];
+}
+
 /** The rules of all policies of a token. The order of the policies does not matter. */
 export class Rules {
-  readonly #exact = new Map<string, RuleLevel>();
-  readonly #prefixes = new Map<string, RuleLevel>();
-  readonly #resources = new Set<string>();
-  /** The length of the longest prefix. */
-  readonly #prefixLengthMax: number = 0;
+  readonly #byResource = new Map<string, ResourceRules>();
 
   /** `texts`: rules in HCL or JSON. @throws SyntaxError */
   constructor(texts: Iterable<string>) {
-    for (const text of texts) {
-      for (const { resource, name, isPrefix, level } of parseRules(text)) {
-        const rules = isPrefix ? this.#prefixes : this.#exact;
-        this.#resources.add(resource);
-        if (isPrefix) this.#prefixLengthMax = Math.max(this.#prefixLengthMax, name.length);
-        const key = `${resource}\0${name}`;
-        const known = rules.get(key);
-        if (known === undefined || LEVELS.indexOf(level) > LEVELS.indexOf(known)) rules.set(key, level);
-      }
+    for (const text of texts) for (const rule of parseRules(text)) this.#add(rule);
+    for (const { prefixes, prefixLengths } of this.#byResource.values()) {
+      const lengths = new Set(Array.from(prefixes.keys(), ({ length }) => length));
+      prefixLengths.push(...[...lengths].toSorted((a, b) => b - a));
     }
   }
 
@@ -42,14 +41,19 @@ export class Rules {
    * shorter one.
    */
   levelOf(resource: string, name: string): RuleLevel | undefined {
-    return this.#exact.get(`${resource}\0${name}`) ?? this.levelOfPrefix(resource, name);
+    const exact = this.#byResource.get(resource)?.exact;
+    // A lookup in an empty map would still hash the name.
+    const level = exact !== undefined && exact.size > 0 ? exact.get(name) : undefined;
+    return level ?? this.levelOfPrefix(resource, name);
   }
 
   /** The level of the longest prefix rule that covers all names with this prefix. An exact rule covers only one. */
   levelOfPrefix(resource: string, name: string): RuleLevel | undefined {
-    if (NAMELESS.has(resource)) return this.#exact.get(`${resource}\0`);
-    for (let length = Math.min(name.length, this.#prefixLengthMax); length >= 0; length -= 1) {
-      const level = this.#prefixes.get(`${resource}\0${name.slice(0, length)}`);
+    const rules = this.#byResource.get(resource);
+    if (rules === undefined) return undefined;
+    if (NAMELESS.has(resource)) return rules.exact.get("");
+    for (const length of rules.prefixLengths) {
+      const level = length > name.length ? undefined : rules.prefixes.get(name.slice(0, length));
       if (level !== undefined) return level;
     }
     return undefined;
@@ -57,21 +61,35 @@ export class Rules {
 
   /** Whether any rule is about the resource. */
   mentions(resource: string): boolean {
-    return this.#resources.has(resource);
+    return this.#byResource.has(resource);
   }
 
   /** The names and prefixes for which a rule allows anything. */
   *beginningsOf(resource: string): IterableIterator<string> {
-    const start = `${resource}\0`;
-    for (const rules of [this.#exact, this.#prefixes])
-      for (const [key, level] of rules) if (level !== "deny" && key.startsWith(start)) yield key.slice(start.length);
+    for (const rules of this.#mapsOf(resource)) for (const [name, level] of rules) if (level !== "deny") yield name;
   }
 
   /** The levels of all rules for names that begin with the prefix. */
   *levelsBelow(resource: string, prefix: string): IterableIterator<RuleLevel> {
-    const start = `${resource}\0${prefix}`;
-    for (const rules of [this.#exact, this.#prefixes])
-      for (const [key, level] of rules) if (key.startsWith(start)) yield level;
+    for (const rules of this.#mapsOf(resource))
+      for (const [name, level] of rules) if (name.startsWith(prefix)) yield level;
+  }
+
+  #mapsOf(resource: string): readonly ReadonlyMap<string, RuleLevel>[] {
+    const rules = this.#byResource.get(resource);
+    return rules === undefined ? [] : [rules.exact, rules.prefixes];
+  }
+
+  #add({ resource, name, isPrefix, level }: Rule): void {
+    const rules: ResourceRules = this.#byResource.get(resource) ?? {
+      exact: new Map(),
+      prefixes: new Map(),
+      prefixLengths: [],
+    };
+    this.#byResource.set(resource, rules);
+    const levels = isPrefix ? rules.prefixes : rules.exact;
+    const known = levels.get(name);
+    if (known === undefined || LEVELS.indexOf(level) > LEVELS.indexOf(known)) levels.set(name, level);
   }
 }
 

@@ -18,6 +18,7 @@ export {
   clusterWidePermission,
   hasPermission,
   hasRuleFor,
+  isAllowedBy,
   tokenScopeOf,
   type Capability,
   type TokenScope,
@@ -40,5 +41,5 @@ export {
   TEMPLATES,
   type Template,
 } from "./templates.ts";
-export { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";
+export { tokenRulesOf, type HeldRules, type TokenPolicies } from "./token-rules.ts";
 export { CHOSEN_SECRET, isChosenSecretValid } from "./token-secret.ts";

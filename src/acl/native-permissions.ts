@@ -2,7 +2,7 @@ import { unreachable } from "../base/index.ts";
 import { ACL_RESOURCES, type AclNeed, type AclQueries } from "../fsm/index.ts";
 import type { ConsulPermission } from "./consul-permission.ts";
 import { hasSecrets } from "./stored-secrets.ts";
-import { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";
+import { tokenRulesOf, type HeldRules, type TokenPolicies } from "./token-rules.ts";
 
 /**
  * Whether a token has a permission of the native API. Consul's rules decide it as they do for Consul's API: the native
@@ -15,7 +15,12 @@ export function hasPermission(
 ): boolean {
   const isByDefault =
     isAllowedByDefault && need.resource !== "acl" && !(need.capability === "backup" && hasSecrets(acl));
-  return tokenRulesOf(acl).of(token).decide(toRight(need), need, isByDefault);
+  return isAllowedBy(tokenRulesOf(acl).of(token), need, isByDefault);
+}
+
+/** The same by rules that a token has or had, for keys and services. */
+export function isAllowedBy(rules: HeldRules, need: AclNeed, isByDefault: boolean): boolean {
+  return rules.decide(toRight(need), need, isByDefault);
 }
 
 /** Whether a token has a rule for a resource, or for any. Without one, only the default policy can allow a request. */
@@ -34,35 +39,35 @@ export function tokenScopeOf(
 ): TokenScope {
   const rules = tokenRulesOf(acl).of(token);
   return {
-    // Most requests need `may` alone.
+    // Not every list needs these two.
     get rules() {
       return rules.name;
     },
     get beginnings() {
       return isAllowedByDefault ? [""] : [...rules.beginningsOf(resource === "kv" ? "key" : resource, resource)];
     },
-    may: (need) => rules.decide(toRight(need), need, isAllowedByDefault),
+    may: (need) => isAllowedBy(rules, need, isAllowedByDefault),
   };
 }
 
 /** The same permission in the terms of Consul's rules. */
 export function toRight({ resource, capability, scope }: AclNeed): ConsulPermission {
-  const named = "exact" in scope ? { name: scope.exact } : { name: scope.prefix, isPrefix: true };
-  const everywhere = { name: "", isPrefix: true };
+  const isPrefix = !("exact" in scope);
+  const name = isPrefix ? scope.prefix : scope.exact;
   const level = capability === "read" || capability === "list" ? "read" : "write";
   switch (resource) {
     case "kv":
-      return { resource: "key", level, ...named };
+      return { resource: "key", level, name, isPrefix };
     case "service":
     case "health":
-      return { resource: "service", level, ...named };
+      return { resource: "service", level, name, isPrefix };
     case "session":
-      return { resource: "session", level, ...everywhere };
+      return { resource: "session", level, name: "", isPrefix: true };
     case "cluster":
       // A backup contains the secrets of tokens.
-      return { resource: capability === "backup" ? "acl" : "operator", level, ...everywhere };
+      return { resource: capability === "backup" ? "acl" : "operator", level, name: "", isPrefix: true };
     case "acl":
-      return { resource: "acl", level, ...everywhere };
+      return { resource: "acl", level, name: "", isPrefix: true };
     default:
       return unreachable(resource);
   }

@@ -1,7 +1,6 @@
 // Token resolution: turns a token's policies into its authorizer.
 import {
   beginningsIn,
-  grantOf,
   isAllowed,
   type AclIdentity,
   type AclNeed,
@@ -12,12 +11,15 @@ import type { ConsulPermission } from "./consul-permission.ts";
 import { Rules, type RuleLevel } from "./consul-rules.ts";
 import { ruleSourcesOf } from "./rule-sources.ts";
 
-const KNOWN_MAX = 10_000;
+/** The limit of the cache: characters of all distinct rules. Tokens with equal rules count once. */
+const CACHED_SIZE_MAX = 32 * 1024 * 1024;
+/** What a set of rules counts besides its text. */
+const SIZE_OF_SET = 512;
 
 /** What decides the permissions of a token. */
 export type TokenPolicies = Pick<AclIdentity, "accessor" | "policies">;
 
-/** The rules of one token, which never change: a change of the ACLs makes new ones. */
+/** The rules of the tokens with equal grants. They never change: a change of the ACLs makes new ones. */
 export class HeldRules {
   readonly #rules: Rules;
   readonly #texts: readonly string[];
@@ -33,7 +35,7 @@ export class HeldRules {
 
   /** The same for equal rules alone. */
   get name(): string {
-    this.#name ??= new Bun.CryptoHasher("sha256").update(JSON.stringify([this.#texts, this.#native])).digest("base64");
+    this.#name ??= Bun.SHA256.hash(contentOf(this.#texts, this.#native), "base64");
     return this.#name;
   }
 
@@ -57,11 +59,15 @@ export class HeldRules {
   decide(right: ConsulPermission, need: AclNeed, isByDefault: boolean): boolean {
     const { resource, name, isPrefix = false } = right;
     const level = isPrefix ? this.#rules.levelOfPrefix(resource, name) : this.#rules.levelOf(resource, name);
-    const levels = isPrefix ? [...this.#rules.levelsBelow(resource, name)] : [];
-    if (level !== undefined) levels.push(level);
-    if (levels.includes("deny")) return false;
-    const isGranted = (level !== undefined || isByDefault) && levels.every((one) => suffices(one, right.level));
-    return isAllowed(isGranted ? [...this.#native, grantOf(need)] : this.#native, need);
+    if (level === "deny") return false;
+    let isGranted = level === undefined ? isByDefault : suffices(level, right.level);
+    if (isPrefix) {
+      for (const below of this.#rules.levelsBelow(resource, name)) {
+        if (below === "deny") return false;
+        isGranted &&= suffices(below, right.level);
+      }
+    }
+    return isAllowed(this.#native, need, isGranted);
   }
 }
 
@@ -76,31 +82,71 @@ export function tokenRulesOf(acl: AclQueries): TokenRules {
   return made;
 }
 
-/** The permissions of tokens by Consul's rules. The rules of each token are parsed once, until they may have changed. */
-class TokenRules {
-  readonly #acl: AclQueries;
-  readonly #known = new Map<string, HeldRules>();
+/** Parsed rules, and the number of cached tokens that have them. */
+interface SharedRules {
+  readonly content: string;
+  readonly rules: HeldRules;
+  tokenCount: number;
+}
 
-  constructor(acl: AclQueries) {
+/** Caches the rules of each token until they may have changed. Equal rules are parsed and kept once. */
+export class TokenRules {
+  readonly #acl: AclQueries;
+  readonly #sizeMax: number;
+  readonly #byAccessor = new Map<string, SharedRules>();
+  readonly #byContent = new Map<string, SharedRules>();
+  #size = 0;
+
+  constructor(acl: AclQueries, sizeMax = CACHED_SIZE_MAX) {
     this.#acl = acl;
+    this.#sizeMax = sizeMax;
     acl.onChange((change) => {
-      if (change !== "all" && "token" in change) this.#known.delete(change.token);
-      else this.#known.clear();
+      if (change !== "all" && "token" in change) this.#forget(change.token);
+      else if (change === "all" || !("bindingRule" in change)) this.#clear();
     });
   }
 
-  of(identity: TokenPolicies): HeldRules {
-    if (this.#known.size > KNOWN_MAX) this.#known.clear();
-    const known = this.#known.get(identity.accessor);
-    if (known !== undefined) return known;
-    const sources = ruleSourcesOf(this.#acl, identity);
-    const made = new HeldRules(
-      [...new Set(sources.flatMap(({ texts }) => texts))],
-      sources.flatMap(({ native }) => native),
-    );
-    this.#known.set(identity.accessor, made);
-    return made;
+  of(token: TokenPolicies): HeldRules {
+    return this.#byAccessor.get(token.accessor)?.rules ?? this.#resolve(token);
   }
+
+  #resolve(token: TokenPolicies): HeldRules {
+    const sources = ruleSourcesOf(this.#acl, token);
+    const texts = [...new Set(sources.flatMap((source) => source.texts))];
+    const native = sources.flatMap((source) => source.native);
+    const content = contentOf(texts, native);
+    if (this.#size > this.#sizeMax) this.#clear();
+    const shared = this.#byContent.get(content) ?? { content, rules: new HeldRules(texts, native), tokenCount: 0 };
+    // Only for a token as it is now does a notice come when it changes or is deleted.
+    if (this.#acl.identityOf(token.accessor) !== token) return shared.rules;
+    if (shared.tokenCount === 0) {
+      this.#byContent.set(content, shared);
+      this.#size += SIZE_OF_SET + content.length;
+    }
+    shared.tokenCount += 1;
+    this.#byAccessor.set(token.accessor, shared);
+    return shared.rules;
+  }
+
+  #forget(accessor: string): void {
+    const shared = this.#byAccessor.get(accessor);
+    if (shared === undefined) return;
+    this.#byAccessor.delete(accessor);
+    shared.tokenCount -= 1;
+    if (shared.tokenCount > 0) return;
+    this.#byContent.delete(shared.content);
+    this.#size -= SIZE_OF_SET + shared.content.length;
+  }
+
+  #clear(): void {
+    this.#byAccessor.clear();
+    this.#byContent.clear();
+    this.#size = 0;
+  }
+}
+
+function contentOf(texts: readonly string[], native: readonly AclRule[]): string {
+  return JSON.stringify([texts, native]);
 }
 
 /** As in Consul, a client that may read keys may also list them. */

@@ -20,6 +20,7 @@ test("a follower that has no state yet, as a snapshot takes its place, denies no
     replica: {
       fsm,
       leadingTerm: () => undefined,
+      pendingRestore: () => undefined,
       hasCaughtUp: () => true,
       freshness: () => ({ hasLeader: true, lastContactMs: 0 }),
       prepareRead: async () => {
@@ -87,4 +88,29 @@ test("a new leader that has not applied all entries of the last one denies no to
   expect(asked).toBe(1);
   expect(() => new Caller(context, "another").demand([])).toThrow("not known");
   expect(asked).toBe(1);
+});
+
+test.each([
+  ["its deletion", { kind: "acl-token-delete", accessor: "a" }, "not known"],
+  ["the loss of a policy", { kind: "acl-token-update", accessor: "a", description: "", policies: [] }, "lacks kv:read"],
+  ["its expiry", undefined, "has expired"],
+])("a token that a request has identified is rejected after %s", async (_, change, message) => {
+  const fsm = createKonsulFsm();
+  const apply = (command) =>
+    fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data: encodeCommand(command) });
+  const token = { accessor: "a", secretHash: hashSecret("s"), description: "", expiresAt: 1000 };
+  apply({ kind: "acl-token-create", ...token, policies: ["global-management"] });
+  let wall = 0;
+  const replica = {
+    fsm,
+    pendingRestore: () => undefined,
+    hasCaughtUp: () => true,
+    freshness: () => ({ hasLeader: true, lastContactMs: 0 }),
+  };
+  const caller = new Caller({ replica, clock: { wall: () => wall }, access: { isEnabled: true } }, "s");
+  await caller.demand([{ resource: "kv", capability: "read", scope: { exact: "k" } }]);
+  caller.confirm();
+  if (change === undefined) wall = 1000;
+  else apply(change);
+  expect(() => caller.confirm()).toThrow(message);
 });

@@ -4,10 +4,12 @@ import {
   tokenRulesOf,
   toNativePermission,
   type ConsulPermission,
+  type HeldRules,
   type TokenPolicies,
 } from "../acl/index.ts";
 import type { AclIdentity, RegistryRegister } from "../fsm/index.ts";
-import { Caller, type CallerContext } from "./caller.ts";
+import type { CallerContext } from "./caller-token.ts";
+import { Caller } from "./caller.ts";
 import type { Context } from "./context.ts";
 import { Failure, isDenial } from "./errors.ts";
 
@@ -15,7 +17,7 @@ import { Failure, isDenial } from "./errors.ts";
 export interface Permissions {
   /** Equal only for equal permissions, so it can be a cache key. */
   readonly name: string;
-  readonly allows: (permission: ConsulPermission) => boolean;
+  allows(permission: ConsulPermission): boolean;
 }
 
 const ALL_PERMISSIONS: Permissions = { name: "", allows: () => true };
@@ -110,18 +112,27 @@ export class ConsulAccess {
   /** The permissions of any token. */
   permissionsOf(identity: TokenPolicies): Permissions {
     const { access, replica } = this.#context;
-    const rules = tokenRulesOf(replica.fsm.acl).of(identity);
-    return {
-      get name() {
-        return rules.name;
-      },
-      allows: (permission) =>
-        rules.decide(
-          permission,
-          toNativePermission(permission),
-          access.isAllowedByDefault && permission.resource !== "acl",
-        ),
-    };
+    return new RulePermissions(tokenRulesOf(replica.fsm.acl).of(identity), access.isAllowedByDefault);
+  }
+}
+
+/** A class, because an object literal with a getter costs more than the decision. */
+class RulePermissions implements Permissions {
+  readonly #rules: HeldRules;
+  readonly #isAllowedByDefault: boolean;
+
+  constructor(rules: HeldRules, isAllowedByDefault: boolean) {
+    this.#rules = rules;
+    this.#isAllowedByDefault = isAllowedByDefault;
+  }
+
+  get name(): string {
+    return this.#rules.name;
+  }
+
+  allows(permission: ConsulPermission): boolean {
+    const isByDefault = this.#isAllowedByDefault && permission.resource !== "acl";
+    return this.#rules.decide(permission, toNativePermission(permission), isByDefault);
   }
 }
 

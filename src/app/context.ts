@@ -14,7 +14,7 @@ import type { History } from "../history/index.ts";
 import type { LeaseKeeper, MachineKeeper, RegistryKeeper, Replica } from "../replica/index.ts";
 import type { Logger, Metrics, Tracing } from "../telemetry/index.ts";
 import type { ContinuousBackup } from "./backup/backup-status.ts";
-import type { AclOptions } from "./caller.ts";
+import type { AclOptions } from "./caller-token.ts";
 import type { SizeKeeper } from "./cluster/size-keeper.ts";
 import type { Insight } from "./insight/insight.ts";
 import type { KvCounters } from "./keys/kv-counters.ts";

@@ -2,5 +2,5 @@
 export function hashSecret(secret: string): string;
 export function hashSecret(secret: string | undefined): string | undefined;
 export function hashSecret(secret: string | undefined): string | undefined {
-  return secret === undefined ? undefined : Bun.CryptoHasher.hash("sha256", secret, "hex");
+  return secret === undefined ? undefined : Bun.SHA256.hash(secret, "hex");
 }

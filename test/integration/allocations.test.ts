@@ -5,17 +5,17 @@ import { STEADY } from "../bench/environment.ts";
 
 /** Objects per operation, about 5 % above the count. `test/bench/allocations.ts` says what each operation includes. */
 const BUDGETS = {
-  "log-write": 33,
-  "log-etcd-put": 65,
+  "log-write": 36,
+  "log-etcd-put": 68,
   write: 106,
   read: 29,
-  "consistent-read": 106,
+  "consistent-read": 97,
   "etcd-put": 194,
-  "acl-write": 222,
-  "acl-consistent-read": 178,
-  "acl-etcd-put": 320,
-  "audited-write": 257,
-  "audited-consistent-read": 196,
+  "acl-write": 181,
+  "acl-consistent-read": 127,
+  "acl-etcd-put": 250,
+  "audited-write": 211,
+  "audited-consistent-read": 132,
 };
 
 test("a write, a read and an etcd put stay within their budgets of allocations", async () => {

@@ -134,7 +134,7 @@ function linkOf(acl: AclQueries, rule: AclBindingRuleRow, name: string): Pick<Ou
 
 function managesAcls(acl: AclQueries, grants: AclGrants): boolean {
   const ofTemplates = rulesOfGrants(grants, undefined).flatMap(({ rules }) => rules);
-  // Rules are cached by accessor, and no token has one with a space.
+  // No token has an accessor with a space.
   const manages = (policy: string): boolean =>
     MANAGEMENT.some((need) =>
       hasPermission(acl, { accessor: `policy ${policy}`, policies: [policy] }, { need, isAllowedByDefault: false }),

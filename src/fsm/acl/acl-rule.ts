@@ -58,9 +58,16 @@ export interface AclNeed {
   readonly scope: { readonly exact: string } | { readonly prefix: string };
 }
 
-/** Whether the rules together allow the request. A rule that denies any part of it denies all of it. */
-export function isAllowed(rules: readonly AclRule[], { resource, capability, scope }: AclNeed): boolean {
-  let isGranted = false;
+/**
+ * Whether the rules together allow the request. A rule that denies any part of it denies all of it, also if
+ * `isGrantedElsewhere`.
+ */
+export function isAllowed(
+  rules: readonly AclRule[],
+  { resource, capability, scope }: AclNeed,
+  isGrantedElsewhere = false,
+): boolean {
+  let isGranted = isGrantedElsewhere;
   for (const rule of rules) {
     if (rule.resource !== resource) continue;
     if (rule.capabilities.includes("deny") && touches(rule.match, scope)) return false;
