@@ -29,6 +29,7 @@ func init() {
 	cases["idle-streams"] = idleStreams
 	cases["stalled-watchers"] = stalledWatchers
 	cases["resume-watches"] = resumeWatches
+	cases["mutex-waiters"] = mutexWaiters
 }
 
 // untilEOF tells the test that the case has started, and waits until the test closes stdin.
@@ -173,11 +174,11 @@ func stalledWatchers(c *clientv3.Client) any {
 	return events.Load()
 }
 
-// resumeWatches replays what "puts" wrote to 50 keys, with previous values, in 300 watches of one key each.
+// resumeWatches replays what "puts" wrote to 50 keys, with previous values, in many watches of one key each.
 func resumeWatches(c *clientv3.Client) any {
 	first := must(c.Get(ctx, *name+"/0")).Kvs[0]
 	var events atomic.Int64
-	inParallel(300, func(at int) {
+	inParallel(*many, func(at int) {
 		key := fmt.Sprint(*name, "/", at%50)
 		for response := range c.Watch(ctx, key, clientv3.WithRev(first.CreateRevision+50), clientv3.WithPrevKV()) {
 			check(response.Err())
@@ -188,4 +189,16 @@ func resumeWatches(c *clientv3.Client) any {
 		}
 	})
 	return events.Load()
+}
+
+// mutexWaiters has many sessions take and release one mutex, by the recipe of the client.
+func mutexWaiters(c *clientv3.Client) any {
+	inParallel(*many, func(int) {
+		session := must(concurrency.NewSession(c, concurrency.WithContext(ctx)))
+		mutex := concurrency.NewMutex(session, "mutex")
+		check(mutex.Lock(ctx))
+		check(mutex.Unlock(ctx))
+		check(session.Close())
+	})
+	return nil
 }
