@@ -180,3 +180,19 @@ describe("Changes.onChange()", () => {
     expect(copy.size).toBeGreaterThan(3);
   });
 });
+
+test("the previous change of a key is found within the searched ones, across segments (seed 7)", () => {
+  const random = createPrng(7);
+  const fsm = createKonsulFsm({ watchWindow: 200 });
+  const names = ["a", "ab", "b", "ba", "c/1", "d/1"];
+  const written: { name: string; index: number }[] = [];
+  for (let count = 0; count < 600; count += 1) {
+    const name = random.pick(names);
+    put(fsm, name, random.between(0, 10_000));
+    written.push({ name, index: fsm.stateIndex });
+    const [asked, index, searchedMax] = [random.pick(names), fsm.stateIndex + 1 - random.between(0, 220), count % 9];
+    const earlier = written.slice(-200).filter((one) => one.index < index);
+    const expected = earlier.slice(Math.max(0, earlier.length - searchedMax)).findLast((one) => one.name === asked);
+    expect(fsm.changes.changeBefore(utf8(asked), index, searchedMax)?.index).toBe(expected?.index);
+  }
+});

@@ -36,6 +36,8 @@ export interface Changes {
    * keys.
    */
   changesSince(position: FeedPosition, limit: number, covered?: CoveredKeys): ChangesSince;
+  /** The last change of the key before this entry. Undefined: it is not among the `searchedMax` changes before it. */
+  changeBefore(key: Uint8Array, index: LogIndex, searchedMax: number): RowChange | undefined;
   /**
    * Calls the listener for each change, synchronously, once the whole entry is applied. It must not throw and must not
    * change the state. The answer ends it. `wantsBefore`: the changes hold the replaced rows, too.
@@ -127,9 +129,7 @@ export class ChangeFeed implements Changes {
 
   /** Drops the changes up to the last one of these keys, so that no watch can replay their values. */
   forget(covered: CoveredKeys): void {
-    let last = this.size - 1;
-    while (last >= 0 && !this.#changes.isCovered(last, covered)) last -= 1;
-    for (; last >= 0; last -= 1) this.#dropOldest();
+    for (let last = this.#changes.findCovered(covered, this.size - 1, -1); last >= 0; last -= 1) this.#dropOldest();
   }
 
   changesSince(position: FeedPosition, limit: number, covered?: CoveredKeys): ChangesSince {
@@ -142,11 +142,19 @@ export class ChangeFeed implements Changes {
     let bytes = 0;
     let at = this.#firstAfter(place);
     for (; at < this.size && changes.length < limit && bytes < READ_BYTES_MAX; at += 1) {
-      if (covered !== undefined && !this.#changes.isCovered(at, covered)) continue;
+      if (covered !== undefined) at = this.#changes.findCovered(covered, at, this.size);
+      if (at === this.size) break;
       changes.push(this.#changes.read(at, this.#placeOf(at)));
       bytes += this.#sizes.at(at) ?? 0;
     }
     return { kind: "changes", changes, isComplete: at === this.size };
+  }
+
+  changeBefore(key: Uint8Array, index: LogIndex, searchedMax: number): RowChange | undefined {
+    const from = this.#firstAfter({ index: index - 1, sub: Infinity }) - 1;
+    const end = Math.max(from - searchedMax, -1);
+    const at = this.#changes.findCovered({ table: "kv", prefix: key, isWhole: true }, from, end);
+    return at === end ? undefined : this.#changes.read(at, this.#placeOf(at));
   }
 
   onChange(listener: ChangeListener, wantsBefore = false): () => void {
@@ -162,9 +170,8 @@ export class ChangeFeed implements Changes {
   hasChangedSince(covered: CoveredKeys, index: LogIndex): boolean {
     const place = { index, sub: Infinity };
     if (isBefore(place, this.#floor)) return true;
-    const from = this.#firstAfter(place);
-    for (let at = this.size - 1; at >= from; at--) if (this.#changes.isCovered(at, covered)) return true;
-    return false;
+    const end = this.#firstAfter(place) - 1;
+    return this.#changes.findCovered(covered, this.size - 1, end) !== end;
   }
 
   #emit(change: Change): void {

@@ -1,4 +1,4 @@
-import { assert, ByteWriter, Ring, type ByteReader } from "../../base/index.ts";
+import { assert, ByteWriter, EMPTY_BYTES, readU32, Ring, type ByteReader } from "../../base/index.ts";
 import { kvRowFormat } from "../kv/kv-row.ts";
 import type { ChangePlace, CoveredKeys, RowChange } from "./change.ts";
 
@@ -8,6 +8,8 @@ const SHARED_BYTES_MAX = SEGMENT_BYTES / 8;
 
 /** First byte of a change. */
 const TAGS = { put: 0, delete: 1 } as const;
+/** The tag and the length of the key come before it. */
+const KEY_OFFSET = 5;
 
 /**
  * Changes in the order they came, as bytes in segments that are used again. As objects, of which each has its key, its
@@ -44,15 +46,29 @@ export class PackedChanges {
       : Object.freeze({ index, sub, kind: "delete", table: "kv", key });
   }
 
-  /** Compares the key without copying it, because the copy would cost more than the rest of the search. */
-  isCovered(place: number, { prefix, isWhole = false }: CoveredKeys): boolean {
-    const reader = this.#readerAt(place);
-    reader.skip(1);
-    const size = reader.u32();
-    if (size < prefix.length || (isWhole && size > prefix.length)) return false;
-    const { source, at } = reader;
-    for (let i = 0; i < prefix.length; i += 1) if (source[at + i] !== prefix[i]) return false;
-    return true;
+  /**
+   * The first place from `from` towards `end`, in either direction, whose key is covered; `end`, which is not searched:
+   * there is none. It compares the keys in place, because a copy would cost more than the rest of the search.
+   */
+  findCovered({ prefix, isWhole = false }: CoveredKeys, from: number, end: number): number {
+    const step = end < from ? -1 : 1;
+    let bytes: Uint8Array = EMPTY_BYTES;
+    let segmentStart = -SEGMENT_BYTES;
+    for (let place = from; place !== end; place += step) {
+      const start = this.#starts.at(place) ?? 0;
+      if (start < segmentStart || start >= segmentStart + SEGMENT_BYTES) {
+        bytes = this.#readerAt(place).source;
+        segmentStart = segmentOf(start) * SEGMENT_BYTES;
+      }
+      const keyAt = (start - segmentStart + KEY_OFFSET) | 0;
+      const size = readU32(bytes, keyAt - 4);
+      if (size < prefix.length || (isWhole && size > prefix.length)) continue;
+      // Keys tend to differ at their end.
+      let at = prefix.length - 1;
+      while (at >= 0 && bytes[keyAt + at] === prefix[at]) at -= 1;
+      if (at < 0) return place;
+    }
+    return end;
   }
 
   dropOldest(): void {
