@@ -78,6 +78,10 @@ export class LeaseKeeper {
   /** The same for many, with one quorum round. */
   async renewAll(ids: readonly string[]): Promise<readonly RenewOutcome[]> {
     const round = this.#beginRound();
+    const isConfirmed = round !== undefined && (await round.confirmed) === undefined;
+    // Promises would cost more than the renewals, and few leases are about to expire.
+    if (isConfirmed && !ids.some((id) => this.#leases.isEnding(id)))
+      return ids.map((id) => this.#renew(round, id, true));
     return Promise.all(ids.map(async (id) => this.#renewAfter(round, id)));
   }
 
@@ -89,11 +93,13 @@ export class LeaseKeeper {
 
   async #renewAfter(round: Round | undefined, id: string): Promise<RenewOutcome> {
     if (round === undefined) return { kind: "not-leading" };
-    const { rows, leadingTerm } = this.#options;
-    const { term, at, confirmed } = round;
-    const failure = await confirmed;
+    const failure = await round.confirmed;
     if (failure !== undefined) return { kind: "failed", failure };
-    const isDecided = await this.#leases.isDecided(id);
+    return this.#renew(round, id, await this.#leases.isDecided(id));
+  }
+
+  #renew({ term, at }: Round, id: string, isDecided: boolean): RenewOutcome {
+    const { rows, leadingTerm } = this.#options;
     if (leadingTerm() !== term) return { kind: "not-leading" };
     const row = rows.get(id);
     if (row === undefined) return { kind: "not-found" };

@@ -31,6 +31,22 @@ describe("a lease", () => {
     expect(leases.expired(9)).toEqual([]);
   });
 
+  test("expires in time after a search has found only later ones, and stays expired until it is deleted", () => {
+    const { leases, pass } = world();
+    leases.set("long", 9000, "");
+    leases.set("shortened", 9000, "");
+    expect(leases.expired(9)).toEqual([]);
+    leases.set("shortened", 1000, "");
+    leases.learn("learned", 2000, "");
+    pass(1000);
+    expect(leases.expired(9).map(([key]) => key)).toEqual(["shortened"]);
+    expect(leases.expired(1).map(([key]) => key)).toEqual(["shortened"]);
+    leases.delete("shortened");
+    expect(leases.expired(9)).toEqual([]);
+    pass(1000);
+    expect(leases.expired(9).map(([key]) => key)).toEqual(["learned"]);
+  });
+
   test("gets its full TTL in each term, also if an earlier renewal arrives late", () => {
     const { leases, pass } = world();
     leases.set("a", 1000, "");

@@ -23,6 +23,8 @@ export class Leases<T> {
   #doubtful = new Set<string>();
   /** When this node became the leader. It counts as the last renewal of every existing lease. */
   #beganAt = 0;
+  /** Saves most searches for expired leases. A renewal only postpones an expiry, so it need not update this. */
+  #noneExpiresBefore = 0;
 
   constructor(awake: AwakeClock) {
     this.#awake = awake;
@@ -47,12 +49,12 @@ export class Leases<T> {
 
   /** Adds a lease that existed before this node became the leader, unless it is known already. */
   learn(key: string, ttlMs: number, of: T): void {
-    if (!this.#leases.has(key)) this.#leases.set(key, { ttlMs, of, at: this.#beganAt });
+    if (!this.#leases.has(key)) this.#put(key, { ttlMs, of, at: this.#beganAt });
   }
 
   /** Adds a new lease, or updates a known one without renewing it. */
   set(key: string, ttlMs: number, of: T): void {
-    this.#leases.set(key, { ttlMs, of, at: this.#leases.get(key)?.at ?? this.#awake.now() });
+    this.#put(key, { ttlMs, of, at: this.#leases.get(key)?.at ?? this.#awake.now() });
   }
 
   /** Renews a known lease as of this time. */
@@ -88,10 +90,15 @@ export class Leases<T> {
   expired(max: number, isOpen: (of: T) => boolean = () => true): readonly (readonly [key: string, of: T])[] {
     const now = this.#awake.now();
     const expired: (readonly [string, T])[] = [];
+    if (now < this.#noneExpiresBefore) return expired;
+    let first = Infinity;
     for (const [key, { ttlMs, of, at }] of this.#leases) {
-      if (ttlMs > 0 && now - at >= ttlMs && !this.#ending.has(key) && isOpen(of)) expired.push([key, of]);
+      if (ttlMs === 0) continue;
+      first = Math.min(first, at + ttlMs);
+      if (now >= at + ttlMs && !this.#ending.has(key) && isOpen(of)) expired.push([key, of]);
       if (expired.length === max) break;
     }
+    this.#noneExpiresBefore = expired.length === max ? 0 : first;
     return expired;
   }
 
@@ -124,5 +131,10 @@ export class Leases<T> {
   /** A later write has superseded the expiry whose outcome was unknown. */
   supersede(key: string): void {
     this.#doubtful.delete(key);
+  }
+
+  #put(key: string, lease: Lease<T>): void {
+    this.#leases.set(key, lease);
+    if (lease.ttlMs > 0) this.#noneExpiresBefore = Math.min(this.#noneExpiresBefore, lease.at + lease.ttlMs);
   }
 }
