@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
-import { WatchRequest, WatchResponse } from "../../src/api/etcd/messages.ts";
+import { PutRequest, PutResponse, WatchRequest, WatchResponse } from "../../src/api/etcd/messages.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { startAgent, stopAgents, temporaryFolder } from "./agent.ts";
@@ -182,4 +182,20 @@ test("watches continue across an index advance, and resume after it from the his
   const old = watchFrom(restarted, first);
   await until("the watch is cancelled", () => old.length === 2);
   expect(old[1]).toMatchObject({ canceled: true, compact_revision: to });
+});
+
+test("a watch that resumes gets the previous value, unless history.exclude covers the key", async () => {
+  const agent = await start({ "history.exclude": ["secret/"] });
+  const resume = async (name: string) => {
+    const key = Buffer.from(name);
+    await agent.call(`PUT /kv/${name}`, "old");
+    const value = Buffer.from("new");
+    const { header } = await agent.client.ask("KV/Put", [PutRequest, PutResponse], { key, value });
+    const responses = [];
+    const watch = agent.client.stream("Watch/Watch", WATCH, (response) => responses.push(response));
+    watch.send({ create_request: { key, start_revision: header.revision, prev_kv: true } });
+    return until("the watch has a result", () => responses.find(({ created }) => !created));
+  };
+  expect(Buffer.from((await resume("plain/a")).events[0].prev_kv.value).toString()).toBe("old");
+  expect(await resume("secret/a")).toMatchObject({ canceled: true, events: [] });
 });

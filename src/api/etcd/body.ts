@@ -4,7 +4,7 @@ import { CODE, EtcdError, invalid, type Code } from "./errors.ts";
 import { fromJson, toJson } from "./json.ts";
 import { parseJsonBody } from "./json-body.ts";
 import type { AnyMessage, GivenOf, Message, ValueOf } from "./message.ts";
-import { decode, encode, MalformedMessage } from "./protobuf.ts";
+import { decode, encodeFramed, MalformedMessage } from "./protobuf.ts";
 import { REQUEST_LIMITS } from "./request-limits.ts";
 
 /** etcd's own limits: for a request, and for what the transport takes. */
@@ -89,9 +89,7 @@ export function writeMessage<Value, Given>(
   value: GivenOf<Message<Value, Given>>,
 ): Uint8Array<ArrayBuffer> {
   if (!isGrpc(request)) return new TextEncoder().encode(JSON.stringify(toJson(type, value)));
-  const framed = encode(type, value, HEAD_BYTES);
-  for (let at = 1; at < HEAD_BYTES; at += 1) framed[at] = (framed.length - HEAD_BYTES) >>> (32 - 8 * at);
-  return framed;
+  return encodeFramed(type, [value]);
 }
 
 /** A message with its head, as gRPC sends it. */

@@ -1,11 +1,12 @@
 // Requests on etcd's port that are not gRPC: JSON, probes and metrics, by either version of HTTP.
+import { EMPTY_BYTES } from "../../base/index.ts";
 import type { Http2Stream } from "../../http2/index.ts";
-import { PROBES } from "../http/index.ts";
+import { LightRequest, PROBES, type ApiResponse } from "../http/index.ts";
 import { BODY_BYTES_MAX } from "./body.ts";
 import { certificateHeaders, followToken, hasOwnToken } from "./certificate.ts";
 import type { Client } from "./client.ts";
 import { bodyTooLarge, EtcdError } from "./errors.ts";
-import { JSON_ROUTES } from "./grpc-routes.ts";
+import { JSON_ROUTES, type GrpcRoute } from "./grpc-routes.ts";
 
 /** Where the application serves etcd's paths outside of `/v3/`. */
 const PATHS: ReadonlyMap<string, string> = new Map([
@@ -29,7 +30,7 @@ export interface Exchange {
   readBody(bytesMax: number): Promise<Uint8Array<ArrayBuffer>>;
   /** Called when the whole request has arrived. */
   setKind(kind: Http2Stream["kind"]): void;
-  send(response: Response): Promise<void>;
+  send(response: ApiResponse): Promise<void>;
 }
 
 export async function serve(exchange: Exchange, client: Client): Promise<void> {
@@ -51,13 +52,13 @@ export async function serve(exchange: Exchange, client: Client): Promise<void> {
   try {
     const request = await requestOf(exchange, url, client);
     if (isByCertificate) followToken(request, client);
-    const response = await client.fetch(request);
+    const response = await (request instanceof LightRequest ? client.fetchLight(request) : client.fetch(request));
     if (abort.signal.aborted) {
-      await response.body?.cancel();
+      if (response instanceof Response) await response.body?.cancel();
       // The server stops, or the client has gone.
       return await exchange.send(new Response(null, { status: 503 }));
     }
-    await exchange.send(isProbe && response.ok ? plainText(200, "ok") : response);
+    await exchange.send(isProbe && response.status === 200 ? plainText(200, "ok") : response);
   } catch (cause) {
     if (!(cause instanceof EtcdError)) throw cause;
     await exchange.send(plainText(cause.status, cause.message));
@@ -67,28 +68,50 @@ export async function serve(exchange: Exchange, client: Client): Promise<void> {
 }
 
 /** @throws EtcdError */
-async function requestOf(exchange: Exchange, url: URL, { isForwarding }: Client): Promise<Request> {
+async function requestOf(exchange: Exchange, url: URL, { isForwarding }: Client): Promise<Request | JsonCall> {
   const { method, headers, abort } = exchange;
   const init = { method, headers, signal: abort.signal };
   const route = JSON_ROUTES.get(url.pathname);
   if (Number(headers.get("content-length")) > BODY_BYTES_MAX) throw bodyTooLarge(BODY_BYTES_MAX);
-  const read = async (): Promise<Uint8Array<ArrayBuffer>> => {
-    const body = await exchange.readBody(BODY_BYTES_MAX);
-    exchange.setKind(route?.kind ?? "call");
-    return body;
-  };
+  if (route !== undefined && !route.isStream && !isForwarding && method === "POST")
+    return new JsonCall(url, exchange, route);
+  const body = await exchange.readBody(BODY_BYTES_MAX);
+  exchange.setKind(route?.kind ?? "call");
   const isBodiless = method === "GET" || method === "HEAD";
-  if (route !== undefined && !route.isStream && !isForwarding && !isBodiless) {
-    const pull = async (out: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
-      out.enqueue(await read());
-      out.close();
-    };
-    return new Request(url.href, { ...init, body: new ReadableStream({ pull }, { highWaterMark: 0 }) });
-  }
-  const body = await read();
   headers.delete("transfer-encoding");
   headers.set("content-length", String(body.length));
   return new Request(url.href, isBodiless ? init : { ...init, body });
+}
+
+/** A unary call, whose body is read only when the application asks for it, after it has screened the caller. */
+class JsonCall extends LightRequest {
+  override readonly headers: Headers;
+  readonly #exchange: Exchange;
+  readonly #route: GrpcRoute;
+  #body: Promise<Uint8Array<ArrayBuffer>> | undefined;
+
+  constructor(url: URL, exchange: Exchange, route: GrpcRoute) {
+    super(url.href, {}, EMPTY_BYTES);
+    this.headers = exchange.headers;
+    this.#exchange = exchange;
+    this.#route = route;
+    const { signal } = exchange.abort;
+    if (signal.aborted) this.abort();
+    else signal.addEventListener("abort", () => this.abort());
+  }
+
+  override bytes(): Promise<Uint8Array<ArrayBuffer>> {
+    return (this.#body ??= this.#read());
+  }
+
+  async #read(): Promise<Uint8Array<ArrayBuffer>> {
+    // Base64 and JSON make a message larger.
+    const bytesMax = 2 * this.#route.messageBytesMax;
+    if (Number(this.headers.get("content-length")) > bytesMax) throw bodyTooLarge(bytesMax);
+    const body = await this.#exchange.readBody(bytesMax);
+    this.#exchange.setKind(this.#route.kind);
+    return body;
+  }
 }
 
 function plainText(status: number, text: string): Response {

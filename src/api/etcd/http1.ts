@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { PROGRESS_BYTES, STALL_MS, type Claim, type Rejection } from "../../base/index.ts";
 import { FOLLOWER_STALL_MS, type Http2Stream } from "../../http2/index.ts";
+import { LightResponse, type ApiResponse } from "../http/index.ts";
 import type { Client } from "./client.ts";
 import { bodyTooLarge, overLimit, toRefusal } from "./errors.ts";
 import { serve, type Exchange } from "./exchange.ts";
@@ -27,6 +28,7 @@ class Http1Exchange implements Exchange {
   readonly #client: Client;
   readonly #bytes: Claim;
   #kind: Http2Stream["kind"] = "call";
+  #isReleased = false;
   /** Set while the body is read. */
   #failRead: ((cause: Error) => void) | undefined;
 
@@ -40,7 +42,9 @@ class Http1Exchange implements Exchange {
     this.#outgoing = outgoing;
     this.#client = client;
     this.#bytes = client.budget.buffered_bytes.open({ address: client.address, evict: (why) => this.#evict(why) });
-    outgoing.on("close", () => this.abort.abort()).on("error", () => this.abort.abort());
+    // To abort costs an exception with its stack, and nothing listens after the response.
+    const onGone = (): void => (this.#isReleased ? undefined : this.abort.abort());
+    outgoing.on("close", onGone).on("error", onGone);
   }
 
   /** After a failure, the rest is discarded, so that the client reads the response. */
@@ -66,7 +70,7 @@ class Http1Exchange implements Exchange {
       await promise;
       return new Uint8Array(Buffer.concat(parts));
     } finally {
-      this.#incoming.off("data", onData);
+      this.#incoming.off("data", onData).off("close", onClose);
       this.#failRead = undefined;
       parts.length = 0;
       this.#resume();
@@ -78,16 +82,23 @@ class Http1Exchange implements Exchange {
     this.#resume();
   }
 
-  async send(response: Response): Promise<void> {
+  async send(response: ApiResponse): Promise<void> {
     const outgoing = this.#outgoing;
+    const isLight = response instanceof LightResponse;
+    const headers = isLight ? response.headerFields() : Object.fromEntries(response.headers);
+    // Without it, the last chunk would be another write.
+    if (isLight) headers["content-length"] = String(response.body.length);
     // Not after a 413: closing during the upload would reset the connection before the client has read the response.
-    if (response.status === 408 || this.#client.isLeaving) response.headers.set("connection", "close");
-    outgoing.writeHead(response.status, Object.fromEntries(response.headers));
-    if (response.body !== null) await forEachChunk(response.body, this.abort.signal, (chunk) => this.#write(chunk));
+    if (response.status === 408 || this.#client.isLeaving) headers["connection"] = "close";
+    outgoing.writeHead(response.status, headers);
+    if (isLight) await this.#write(response.body);
+    else if (response.body !== null)
+      await forEachChunk(response.body, this.abort.signal, (chunk) => this.#write(chunk));
     if (!outgoing.destroyed) outgoing.end();
   }
 
   release(): void {
+    this.#isReleased = true;
     this.#bytes.release();
   }
 

@@ -5,6 +5,7 @@ import { HOLD_LEASES } from "./leases.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import * as M from "./messages.ts";
 import type { Output } from "./output.ts";
+import { encode } from "./protobuf.ts";
 
 type Renewal = ValueOf<typeof M.LeaseIdMessage>;
 type Response = GivenOf<typeof M.LeaseKeepAliveResponse>;
@@ -28,10 +29,10 @@ export class KeepAliveStream {
     this.#out = out;
   }
 
-  async take(renewal: Renewal): Promise<void> {
+  take(renewal: Renewal): Promise<void> | undefined {
     this.#waiting.push(renewal);
     this.#running ??= this.#run().catch((cause: unknown) => this.#out.fail(cause));
-    if (this.#waiting.length >= BATCH_MAX) await this.#running;
+    return this.#waiting.length >= BATCH_MAX ? this.#running : undefined;
   }
 
   /** Resolves when all renewals have their responses. */
@@ -52,8 +53,8 @@ export class KeepAliveStream {
         : (
             await Promise.all(this.#waiting.splice(0, SINGLE_REQUESTS_MAX).map(async (one) => renew(call, [one])))
           ).flat();
-      const header = call.header();
-      for (const { ID = 0n, TTL = 0 } of renewed) this.#out.send({ header, ID, TTL });
+      const header = encode(M.Header, call.header());
+      this.#out.sendAll(renewed.map(({ ID = 0n, TTL = 0 }) => ({ header, ID, TTL })));
     }
     this.#running = undefined;
   }

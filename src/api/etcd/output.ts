@@ -5,7 +5,7 @@ import { CODE, EtcdError, toEtcdError } from "./errors.ts";
 import { toJson } from "./json.ts";
 import type { GivenOf, Message } from "./message.ts";
 import type { OpenStreams } from "./open-streams.ts";
-import { decode, encode } from "./protobuf.ts";
+import { decode, encode, encodeFramed } from "./protobuf.ts";
 
 /** What the transport gets at a time, and so all that it holds for a stalled client. */
 const CHUNK_BYTES = 64 * 1024;
@@ -72,10 +72,15 @@ export class Output<Value, Given> {
     this.sendParts([encode(this.#type, response)]);
   }
 
+  /** The same as `send` for each, but cheaper for many small responses. */
+  sendAll(responses: readonly GivenOf<Message<Value, Given>>[]): void {
+    if (!this.#isGrpc) for (const response of responses) this.send(response);
+    else if (this.#mayQueue()) this.#push(encodeFramed(this.#type, responses));
+  }
+
   /** Sends one response whose fields are already encoded. They are not copied until the client reads them. */
   sendParts(parts: readonly Uint8Array[]): void {
-    if (this.isEnded) return;
-    if (this.#queuedBytes === 0) this.#recheck = this.#listener.onQueue?.();
+    if (!this.#mayQueue()) return;
     if (!this.#isGrpc) return this.#pushLine({ result: toJson(this.#type, decode(this.#type, Buffer.concat(parts))) });
     this.#push(headOf(parts.reduce((sum, { length }) => sum + length, 0)));
     for (const part of parts) this.#push(part);
@@ -138,6 +143,13 @@ export class Output<Value, Given> {
     } catch (cause) {
       this.fail(cause);
     }
+  }
+
+  /** False: the stream has ended. */
+  #mayQueue(): boolean {
+    if (this.isEnded) return false;
+    if (this.#queuedBytes === 0) this.#recheck = this.#listener.onQueue?.();
+    return true;
   }
 
   #pushLine(json: object): void {

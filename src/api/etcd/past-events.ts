@@ -8,7 +8,7 @@ import {
   whileKnown,
   type ServerContext,
 } from "../../app/index.ts";
-import { byteText, type LogIndex } from "../../base/index.ts";
+import { byteText, compareBytes, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE, type CoveredKeys, type KvRow } from "../../fsm/index.ts";
 import type { RowChange } from "../../history/index.ts";
 import { perServer } from "./per-server.ts";
@@ -43,6 +43,8 @@ export interface EventPage {
 /** A page ends with the revision that reaches one of these limits. */
 export const PAGE = 1000;
 export const PAGE_BYTES = 1024 * 1024;
+/** To search so many changes of the feed for a previous value costs less than to ask the history's thread. */
+const SEARCHED_MAX = 8192;
 
 /** Pages of the history are read one at a time, so that many watches that resume together need little memory. */
 const historyQueueOf = perServer((): { last: Promise<unknown> } => ({ last: Promise.resolve() }));
@@ -54,12 +56,16 @@ export async function pastEvents(context: ServerContext, query: EventQuery): Pro
   // Most watches that resume have missed nothing, and need no history.
   if (from > (isOneKey(bounds) ? fsm.indexOf({ key: bounds.from }) : fsm.keysChangedAt)) return { events: [], until };
   const recent = fromFeed(context, query);
-  const page = recent !== undefined && wantsBefore ? await withRowsBefore(context, recent) : recent;
+  const page = recent !== undefined && wantsBefore ? await withRowsBefore(context, recent, query.begunAt) : recent;
   if (page !== undefined) return page;
   const queue = historyQueueOf(context);
   const read = queue.last.then(async () => fromHistory(context, query));
   queue.last = read.then(Boolean, Boolean);
   return read;
+}
+
+export function hasSameKey({ key }: KeyEvent, other: KeyEvent | undefined): boolean {
+  return other !== undefined && compareBytes(key, other.key) === 0;
 }
 
 export function sizeOf({ key, row, before }: KeyEvent): number {
@@ -89,23 +95,34 @@ function fromFeed(context: ServerContext, { bounds, from, until, begunAt }: Even
  * The feed lacks replaced rows, but each is the row of the key's previous event. Undefined: more than one is older than
  * the page, so reading the page from the history is cheaper.
  */
-async function withRowsBefore(context: ServerContext, page: EventPage): Promise<EventPage | undefined> {
+async function withRowsBefore(
+  context: ServerContext,
+  page: EventPage,
+  begunAt: LogIndex,
+): Promise<EventPage | undefined> {
   const latest = new Map<string, KvRow | undefined>();
   const missing: (readonly [place: number, event: KeyEvent])[] = [];
+  let name = "";
   const events = page.events.map((event, place): KeyEvent => {
     const { index, key, row } = event;
-    const name = byteText(key);
+    if (!hasSameKey(event, place === 0 ? undefined : page.events[place - 1])) name = byteText(key);
     if (!latest.has(name) && row?.createIndex !== index) missing.push([place, event]);
     const before = latest.get(name);
     latest.set(name, row);
     return { index, key, row, before };
   });
   if (missing.length > 1) return undefined;
-  for (const [place, event] of missing) events[place] = { ...event, before: await rowBefore(context, event) };
+  for (const [place, event] of missing) events[place] = { ...event, before: await rowBefore(context, event, begunAt) };
   return { events, until: page.until };
 }
 
-async function rowBefore(context: ServerContext, { key, index }: KeyEvent): Promise<KvRow | undefined> {
+async function rowBefore(
+  context: ServerContext,
+  { key, index }: KeyEvent,
+  begunAt: LogIndex,
+): Promise<KvRow | undefined> {
+  const recent = context.replica.fsm.changes.changeBefore(key, index, SEARCHED_MAX);
+  if (recent?.kind === "put" && !replaysExcluded(context, [recent], begunAt)) return recent.row;
   const query = { table: KEYS_TABLE, key, afterIndex: index - 1, until: index, limit: 1 };
   const [change] = (await historyOf(context).changes(query)).changes;
   if (change === undefined) throw new ApiError("forgotten", "This server no longer has the previous value");

@@ -1,4 +1,4 @@
-import { copyBytes, isObject } from "../../base/index.ts";
+import { copyBytes, copyInto, isObject } from "../../base/index.ts";
 import {
   fromInt64,
   type AnyField,
@@ -34,6 +34,8 @@ const OF_RESPONSE: DecodeLimits = {
 const VARINT_BYTES_MAX = 10;
 const WIRE = { varint: 0, fixed64: 1, sized: 2, fixed32: 5 } as const;
 const NO_BYTES = new Uint8Array();
+/** Converts between a bigint and two 32-bit halves, which is much faster than arithmetic on it. */
+const HALVES = new DataView(new ArrayBuffer(8));
 
 /** A field in the form that the codec's loops need. All have one shape, which keeps those loops fast. */
 interface PlannedField {
@@ -42,7 +44,8 @@ interface PlannedField {
   readonly isList: boolean;
   readonly kind: Extract<Kind, string> | "message";
   readonly isNumeric: boolean;
-  readonly inner: (() => AnyMessage) | undefined;
+  /** Set once, after the plan is known, because messages may contain each other. */
+  inner: Plan | undefined;
 }
 
 interface Plan {
@@ -57,23 +60,36 @@ const plans = new WeakMap<AnyMessage, Plan>();
 /** Reads a message. Bytes in it are views of the source. Unknown fields are skipped. @throws MalformedMessage */
 export function decode<M extends AnyMessage>(type: M, source: Uint8Array, limits = OF_RESPONSE): ValueOf<M> {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the declaration of the message gives these fields
-  return new Reader(source, limits).message(type, source.length, 0) as ValueOf<M>;
+  return new Reader(source, limits).message(planOf(type), source.length, 0) as ValueOf<M>;
 }
 
-/** The bytes of a message, after `prefixBytes` zeros for the caller. Zero values are omitted. */
+/** The bytes of a message. Zero values are omitted. */
 export function encode<Value, Given>(
   type: Message<Value, Given>,
   value: GivenOf<Message<Value, Given>>,
-  prefixBytes = 0,
 ): Uint8Array<ArrayBuffer> {
   const writer = new Writer();
-  writer.message(type, value);
-  return writer.finish(prefixBytes);
+  writer.message(planOf(type), value);
+  return writer.finish();
+}
+
+/** A sequence of messages, each after the prefix that gRPC gives it. */
+export function encodeFramed<Value, Given>(
+  type: Message<Value, Given>,
+  values: readonly GivenOf<Message<Value, Given>>[],
+): Uint8Array<ArrayBuffer> {
+  const plan = planOf(type);
+  const writer = new Writer();
+  for (let at = values.length - 1; at >= 0; at -= 1) writer.framed(plan, values[at]);
+  return writer.finish();
 }
 
 /** A message in which every field has its zero value. */
 export function emptyOf(type: AnyMessage): Record<string, unknown> {
-  const { empty, listNames } = planOf(type);
+  return emptyBy(planOf(type));
+}
+
+function emptyBy({ empty, listNames }: Plan): Record<string, unknown> {
   const value = { ...empty };
   for (const name of listNames) value[name] = [];
   return value;
@@ -89,15 +105,19 @@ function planOf(type: AnyMessage): Plan {
   const empty = Object.fromEntries(fields.map(({ name, kind }) => [name, ZERO_VALUES[kind]]));
   const plan = { lastFirst: fields.toReversed(), byNumber, listNames, empty };
   plans.set(type, plan);
+  for (const field of fields) {
+    const kind = type.fields[field.name]?.kind;
+    if (typeof kind === "object" && "message" in kind) field.inner = planOf(kind.message());
+  }
   return plan;
 }
 
 const ZERO_VALUES = { number: 0, id: 0, long: 0n, flag: false, bytes: NO_BYTES, text: "", message: undefined };
 
 function planField(name: string, { number, isList, kind: declared }: AnyField): PlannedField {
-  const inner = typeof declared === "object" && "message" in declared ? declared.message : undefined;
-  const kind = typeof declared === "string" ? declared : inner === undefined ? "number" : "message";
-  return { name, number, isList, kind, isNumeric: kind !== "bytes" && kind !== "text" && kind !== "message", inner };
+  const kind = typeof declared === "string" ? declared : "message" in declared ? "message" : "number";
+  const isNumeric = kind !== "bytes" && kind !== "text" && kind !== "message";
+  return { name, number, isList, kind, isNumeric, inner: undefined };
 }
 
 class Reader {
@@ -111,11 +131,11 @@ class Reader {
     this.#limits = limits;
   }
 
-  message(type: AnyMessage, end: number, depth: number): Readonly<Record<string, unknown>> {
+  message(plan: Plan, end: number, depth: number): Readonly<Record<string, unknown>> {
     const limits = this.#limits;
     if (depth > limits.depthMax) throw limits.exceeded("depth", "");
-    const value = emptyOf(type);
-    const { byNumber } = planOf(type);
+    const value = emptyBy(plan);
+    const { byNumber } = plan;
     while (this.#at < end) {
       if ((this.#fieldCount += 1) > limits.fieldsMax) throw limits.exceeded("fields", "");
       const tag = this.#unsigned(end);
@@ -144,7 +164,7 @@ class Reader {
   }
 
   #value({ kind, inner }: PlannedField, end: number, depth: number): unknown {
-    if (inner !== undefined) return this.message(inner(), end, depth + 1);
+    if (inner !== undefined) return this.message(inner, end, depth + 1);
     const start = this.#at;
     if (kind === "bytes" || kind === "text") {
       this.#at = end;
@@ -154,9 +174,15 @@ class Reader {
     const number = this.#unsigned(end);
     if (kind === "flag") return number !== 0;
     if (number <= Number.MAX_SAFE_INTEGER) return kind === "long" ? BigInt(number) : number;
-    let exact = 0n;
-    for (let at = this.#at - 1; at >= start; at -= 1) exact = (exact << 7n) | BigInt((this.#source[at] ?? 0) & 0x7f);
-    return fromInt64(kind, BigInt.asIntN(64, exact));
+    let high = 0;
+    let low = 0;
+    for (let at = this.#at - 1; at >= start; at -= 1) {
+      high = (high << 7) | (low >>> 25);
+      low = (low << 7) | ((this.#source[at] ?? 0) & 0x7f);
+    }
+    HALVES.setInt32(0, high);
+    HALVES.setInt32(4, low);
+    return fromInt64(kind, HALVES.getBigInt64(0));
   }
 
   /** Reads the length of a field, and returns where the field ends. */
@@ -192,8 +218,6 @@ class Reader {
 
 /** Shared by all writers, as each finishes before the next begins. */
 const SCRATCH = new Uint8Array(64 * 1024);
-/** Splits a bigint into two 32-bit halves, which is much faster than arithmetic on it. */
-const HALVES = new DataView(new ArrayBuffer(8));
 const VARINT = new Uint8Array(VARINT_BYTES_MAX);
 
 /** Writes from back to front, so that the length of a field is known when it must be written. */
@@ -201,17 +225,26 @@ class Writer {
   #buffer = SCRATCH;
   #at = SCRATCH.length;
 
-  finish(prefixBytes: number): Uint8Array<ArrayBuffer> {
-    this.#reserve(prefixBytes);
-    this.#buffer.fill(0, this.#at, this.#at + prefixBytes);
+  finish(): Uint8Array<ArrayBuffer> {
     const isWorthKeeping = this.#buffer !== SCRATCH && this.#at < this.#buffer.length / 2;
     return isWorthKeeping ? this.#buffer.subarray(this.#at) : copyBytes(this.#buffer, this.#at);
   }
 
-  message(type: AnyMessage, value: unknown): void {
+  /** After a zero for "not compressed", and the length in four bytes. */
+  framed(plan: Plan, value: unknown): void {
+    const written = this.#buffer.length - this.#at;
+    this.message(plan, value);
+    const size = this.#buffer.length - this.#at - written;
+    this.#reserve(5);
+    this.#buffer[this.#at] = 0;
+    for (let at = 1; at <= 4; at += 1) this.#buffer[this.#at + at] = size >>> (32 - 8 * at);
+  }
+
+  message({ lastFirst }: Plan, value: unknown): void {
     if (!isObject(value)) return;
-    for (const field of planOf(type).lastFirst) {
+    for (const field of lastFirst) {
       const one = value[field.name];
+      if (one === undefined) continue;
       if (field.isList && Array.isArray(one)) this.#list(field, one);
       else if (!isZero(one)) this.#field(field, one);
     }
@@ -234,14 +267,14 @@ class Writer {
     const written = this.#buffer.length - this.#at;
     if (value instanceof Uint8Array) this.#raw(value);
     else if (typeof value === "string") this.#raw(Buffer.from(value));
-    else if (inner !== undefined) this.message(inner(), value);
+    else if (inner !== undefined) this.message(inner, value);
     this.#integer(this.#buffer.length - this.#at - written);
     this.#integer(number * 8 + WIRE.sized);
   }
 
   #raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
-    this.#buffer.set(bytes, this.#at);
+    copyInto(this.#buffer, this.#at, { bytes, from: 0, to: bytes.length });
   }
 
   #integer(value: number | bigint): void {
@@ -283,5 +316,5 @@ class Writer {
 }
 
 function isZero(value: unknown): boolean {
-  return value === undefined || value === 0 || value === false || value === "" || value === 0n;
+  return typeof value !== "object" && !value;
 }

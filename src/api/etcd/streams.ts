@@ -37,7 +37,7 @@ const DENIED_REQUESTS_MAX = 100;
 
 interface Running<Request> {
   /** Called for each request in turn, when the client has room for a response. */
-  take(request: Request): Promise<void>;
+  take(request: Request): Promise<void> | undefined;
   /** Called after the last request. */
   finish?(): Promise<void>;
   /** Called every second. */
@@ -96,14 +96,19 @@ function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclar
       let denial = await denialOf(call, traits.needs);
       let deniedCount = 0;
       if (denial !== undefined && answersDenial !== true) return out.fail(denial);
-      for await (const one of requestsOf(call, request)) {
-        await out.untilRoom();
-        if (out.isEnded) return;
-        await running.take(one);
-        if (denial === undefined) continue;
-        if (!isGrpc(call.request)) return out.end();
-        denial = await denialOf(call, traits.needs);
-        if (denial !== undefined && (deniedCount += 1) >= DENIED_REQUESTS_MAX) return out.fail(denial);
+      for await (const arrived of requestsOf(call, request)) {
+        // Thousands of renewals may arrive together, so nothing is awaited without need.
+        for (const decoded of arrived) {
+          const one = decoded instanceof Promise ? await decoded : decoded;
+          if (!out.hasRoom()) await out.untilRoom();
+          if (out.isEnded) return;
+          const taken = running.take(one);
+          if (taken !== undefined) await taken;
+          if (denial === undefined) continue;
+          if (!isGrpc(call.request)) return out.end();
+          denial = await denialOf(call, traits.needs);
+          if (denial !== undefined && (deniedCount += 1) >= DENIED_REQUESTS_MAX) return out.fail(denial);
+        }
       }
       await running.finish?.();
       if (endsWithRequests) out.end();
@@ -132,22 +137,25 @@ async function denialOf({ context, caller }: Call, need: MethodNeed | undefined)
   }
 }
 
-/** @throws Failure */
-async function* requestsOf<Q, QG>(call: Call, type: Message<Q, QG>): AsyncGenerator<ValueOf<Message<Q, QG>>> {
+/** The requests that have arrived together, each decoded when it is due. @throws Failure */
+async function* requestsOf<Q, QG>(
+  call: Call,
+  type: Message<Q, QG>,
+): AsyncGenerator<Iterable<ValueOf<Message<Q, QG>> | Promise<ValueOf<Message<Q, QG>>>>> {
   const { request } = call;
   const pacer = pacerOf(call.context);
   if (!isGrpc(request)) {
-    for (const json of splitJsonSequence(await readBytes(request, MESSAGE_BYTES_MAX))) {
+    yield splitJsonSequence(await readBytes(request, MESSAGE_BYTES_MAX)).map((json) => {
       if (json.length > 2 * SMALL_MESSAGE_BYTES_MAX) throw invalid("request is too large");
-      yield pacer.run(() => fromJson(type, parseJsonValue(json)), json.length);
-    }
+      return pacer.run(() => fromJson(type, parseJsonValue(json)), json.length);
+    });
     return;
   }
   let kept: Uint8Array = new Uint8Array();
   const parts: ReadableStream<Uint8Array> | null = request.body;
   for await (const part of parts ?? []) {
     const { messages, rest } = takeMessages(kept.length === 0 ? part : Buffer.concat([kept, part]));
-    for (const message of messages) yield pacer.run(() => decodeRequest(type, message), message.length);
+    yield messages.values().map((message) => pacer.run(() => decodeRequest(type, message), message.length));
     kept = rest;
   }
 }

@@ -199,6 +199,7 @@ export class WatchStream {
   /** Live events for which the client has no room are read again later. */
   #send(watcher: Watcher, events: readonly KeyEvent[], { header, gate }: Turn): void {
     let [parts, size, revision]: [Uint8Array[], number, LogIndex] = [[], 0, 0];
+    let passed: KeyEvent | undefined;
     for (const event of events) {
       const isNewRevision = event.index !== revision;
       if (size >= PAGE_BYTES && (isNewRevision || watcher.wantsFragments)) {
@@ -212,7 +213,8 @@ export class WatchStream {
       }
       if (size === 0 && isNewRevision && !watcher.isBehind && !this.#out.hasRoom())
         return this.#fallBehind(watcher, event.index);
-      const part = watcher.encode(event, gate);
+      const part = watcher.encode(event, gate, passed);
+      passed = event;
       parts.push(part);
       size += part.length;
       revision = event.index;

@@ -4,7 +4,7 @@ import { toKeyValue } from "./responses.ts";
 import type { Subscriber } from "./live-events.ts";
 import type { ValueOf } from "./message.ts";
 import { WatchResponse, type WatchCreate } from "./messages.ts";
-import { PAGE, PAGE_BYTES, sizeOf, type KeyEvent } from "./past-events.ts";
+import { hasSameKey, PAGE, PAGE_BYTES, sizeOf, type KeyEvent } from "./past-events.ts";
 import { encode } from "./protobuf.ts";
 import { boundsOf, type Bounds } from "./requests.ts";
 
@@ -87,9 +87,11 @@ export class Watcher implements Subscriber {
     return pending;
   }
 
-  /** The field with this event, as a part of a response. @throws OutputDenied */
-  encode(event: KeyEvent, gate: OutputGate): Uint8Array {
-    gate.key(event.key);
+  /** The field with this event, as a part of a response. `passed`: the last event of this gate. @throws OutputDenied */
+  encode(event: KeyEvent, gate: OutputGate, passed: KeyEvent | undefined): Uint8Array {
+    if (!hasSameKey(event, passed)) gate.key(event.key);
+    // No other watch has the events of its page.
+    if (this.isBehind) return encodeEvent(event, this.wantsBefore);
     const cache = this.wantsBefore ? ENCODED.withBefore : ENCODED.plain;
     let encoded = cache.get(event);
     if (encoded === undefined) {
@@ -102,12 +104,10 @@ export class Watcher implements Subscriber {
 
 function encodeEvent({ key, index, row, before }: KeyEvent, wantsBefore: boolean): Uint8Array {
   const { OPEN } = OutputGate;
-  const previous = wantsBefore && before !== undefined ? { prev_kv: toKeyValue({ key, row: before }, OPEN) } : {};
-  const event =
-    row === undefined
-      ? { type: EVENT_TYPES.delete, kv: { key, mod_revision: index }, ...previous }
-      : { kv: toKeyValue({ key, row }, OPEN), ...previous };
-  return encode(WatchResponse, { events: [event] });
+  const type = row === undefined ? EVENT_TYPES.delete : EVENT_TYPES.put;
+  const kv = row === undefined ? { key, mod_revision: index } : toKeyValue({ key, row }, OPEN);
+  if (!wantsBefore || before === undefined) return encode(WatchResponse, { events: [{ type, kv }] });
+  return encode(WatchResponse, { events: [{ type, kv, prev_kv: toKeyValue({ key, row: before }, OPEN) }] });
 }
 
 /** Without a key, the watch is on the key of one zero byte. */

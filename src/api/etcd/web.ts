@@ -1,5 +1,6 @@
 // One request by HTTP/2 on etcd's port that is not gRPC.
 import { encodeHeaders, type Http2Stream } from "../../http2/index.ts";
+import { fullResponse, type ApiResponse } from "../http/index.ts";
 import type { Client } from "./client.ts";
 import { bodyTooLarge, overLimit, toRefusal, type EtcdError } from "./errors.ts";
 import { serve } from "./exchange.ts";
@@ -33,8 +34,9 @@ export async function serveHttp2(stream: Http2Stream, client: Client): Promise<v
     stream.keep(body.length);
     return body;
   };
-  const send = async (response: Response): Promise<void> => {
+  const send = async (given: ApiResponse): Promise<void> => {
     if (state === "refused") return;
+    const response = fullResponse(given);
     stream.keep(0);
     const sent = [...response.headers].filter(([name]) => !CONNECTION_HEADERS.has(name));
     stream.respond(encodeHeaders([[":status", String(response.status)], ...sent]));

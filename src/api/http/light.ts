@@ -79,8 +79,12 @@ export class LightResponse {
     this.#requestId = requestId;
   }
 
+  headerFields(): Record<string, string> {
+    return { "X-Request-Id": this.#requestId, ...this.#headers };
+  }
+
   toResponse(): Response {
-    return new Response(this.body, { headers: { "X-Request-Id": this.#requestId, ...this.#headers } });
+    return new Response(this.body, { headers: this.headerFields() });
   }
 }
 

@@ -1,4 +1,4 @@
-import { ApiError } from "../../../app/index.ts";
+import { ApiError, type ApiRequest } from "../../../app/index.ts";
 import { rejectBeforeRouting, type Api } from "../api.ts";
 import type { App } from "../listener.ts";
 
@@ -13,21 +13,21 @@ export function rejectUnknownHosts(
   { apis, names }: { readonly apis: readonly Api[]; readonly names: readonly string[] },
 ): App {
   const known = new Set(names.map((name) => name.toLowerCase()));
-  /** With the slash at its end. Most requests have the same host as the last one. */
-  let allowed = "";
-  return {
-    // The URL of a light request does not come from its client.
-    ...app,
-    fetch: (request, listener) => {
+  const guard = <R extends ApiRequest, L, A>(fetch: (request: R, listener: L) => A) => {
+    /** With the slash at its end. Most requests have the same host as the last one. */
+    let allowed = "";
+    return (request: R, listener: L): A | Response => {
       const { url } = request;
-      if (allowed !== "" && url.startsWith(allowed)) return app.fetch(request, listener);
+      if (allowed !== "" && url.startsWith(allowed)) return fetch(request, listener);
       const { origin, hostname, pathname } = URL.canParse(url) ? new URL(url) : NO_URL;
       if (isForeign(hostname, known))
         return rejectBeforeRouting(apis, { request, url: { pathname } }, foreign(hostname));
       allowed = origin === "" ? "" : `${origin}/`;
-      return app.fetch(request, listener);
-    },
+      return fetch(request, listener);
+    };
   };
+  const { fetch, fetchLight } = app;
+  return { ...app, fetch: guard(fetch), ...(fetchLight && { fetchLight: guard(fetchLight) }) };
 }
 
 function isForeign(hostname: string, known: ReadonlySet<string>): boolean {
