@@ -8,7 +8,6 @@ import {
   frame,
   OK,
   open,
-  ping,
   request,
   reset,
   settings,
@@ -172,16 +171,20 @@ test("a withheld preface is sent with the first response, or when the server is 
   expect(waiting.frames[0].type).toBe(FRAME.settings);
 });
 
-test("a ping is acknowledged with the next response, or soon without one", async () => {
+test("a ping is acknowledged at once, but one after a response only later or before the next", async () => {
   const server = new TestServer(testHandler);
   const peer = server.connect();
-  await server.clock.settle();
-  peer.send(windowUpdate(0, 9), ping(), open(1, "/echo"));
-  await server.clock.settle();
-  peer.send(data(1, Buffer.from("x"), true));
-  await server.clock.settle();
-  expect([peer.writeCount, peer.of(FRAME.ping).length]).toEqual([2, 1]);
-  peer.send(ping());
-  await server.clock.pass(10);
-  expect(peer.of(FRAME.ping)).toHaveLength(2);
+  const ackedAfter = async (...frames) => {
+    peer.send(...frames);
+    await server.clock.settle();
+    return peer.of(FRAME.ping).map(({ payload }) => payload[0]);
+  };
+  const numbered = (number: number) => frame(FRAME.ping, 0, 0, Buffer.alloc(8, number));
+  expect(await ackedAfter(numbered(1), request(1, "/echo"))).toEqual([1]);
+  expect(await ackedAfter(numbered(2), request(3, "/echo"))).toEqual([1]);
+  await server.clock.pass(50);
+  expect(await ackedAfter(numbered(3))).toEqual([1, 2]);
+  expect(await ackedAfter(numbered(4))).toEqual([1, 2, 3, 4]);
+  await server.clock.pass(50);
+  expect(await ackedAfter()).toEqual([1, 2, 3, 4]);
 });

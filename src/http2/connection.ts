@@ -1,4 +1,4 @@
-import { GREETING_MS, type Claim, type Holder, type Rejection, type Timer } from "../base/index.ts";
+import { copyBytes, GREETING_MS, type Claim, type Holder, type Rejection, type Timer } from "../base/index.ts";
 import { FloodGuard } from "./flood-guard.ts";
 import { FrameReader, type Settings } from "./frame-reader.ts";
 import { FrameWriter } from "./frame-writer.ts";
@@ -32,8 +32,8 @@ export interface ConnectionOptions extends StreamParts {
   readonly isPrefaceWithheld: () => boolean;
   /** Asks for a call of `flush` at the end of this turn of the event loop. */
   readonly requestFlush: (connection: Connection) => void;
-  /** The same within a few milliseconds. */
-  readonly requestLateFlush: (connection: Connection) => void;
+  /** Asks for a later call of `acknowledgePing`. */
+  readonly requestPingAck: (connection: Connection) => void;
   /** Asks for a call of `account` at the end of this turn. */
   readonly requestAccounting: (connection: Connection) => void;
   /** Must call `receive` with them. */
@@ -64,6 +64,7 @@ export class Connection implements Holder {
   /** The size of the write that has filled the socket; 0: it has room. */
   #blockedBytes = 0;
   #isPaused = false;
+  #waitingPing: Uint8Array | undefined;
 
   constructor(socket: Http2Socket, options: ConnectionOptions) {
     const { clock, limits } = options;
@@ -151,6 +152,11 @@ export class Connection implements Holder {
     else if (this.#blockedBytes === 0 && outflow.canSendQueued) this.#scheduleFlush();
   }
 
+  acknowledgePing(): void {
+    if (this.#waitingPing !== undefined && !this.isClosed) this.#writer.pingAck(this.#waitingPing);
+    this.#waitingPing = undefined;
+  }
+
   /** Tells the budget what the connection and its streams hold, and what they wait for. */
   account(): void {
     this.streams.account();
@@ -212,10 +218,15 @@ export class Connection implements Holder {
 
   #onPing(payload: Uint8Array, isAck: boolean): void {
     if (isAck) return this.#state === "leaving" && GOAWAY_PING.equals(payload) ? this.#sendFinalGoAway() : undefined;
-    this.#pings.permit(this.#writer.takeResponseFrameCount());
+    const responseCount = this.#writer.takeResponseFrameCount();
+    this.#pings.permit(responseCount);
     this.#pings.count();
-    this.#writer.pingAck(payload);
-    this.#options.requestLateFlush(this);
+    // Only a ping that a response has caused waits, and only one, as gRPC's clients have no more in flight.
+    const mayWait = responseCount > 0 && this.#waitingPing === undefined;
+    this.acknowledgePing();
+    if (!mayWait) return this.#writer.pingAck(payload);
+    this.#waitingPing = copyBytes(payload);
+    this.#options.requestPingAck(this);
   }
 
   #keepAlive(): void {

@@ -86,9 +86,8 @@ export class FrameWriter {
     this.#frame(FRAME.ping, 0, 0, payload);
   }
 
-  /** Unlike other frames, it asks for no flush. */
   pingAck(payload: Uint8Array): void {
-    this.#append(FRAME.ping, FLAG.ack, 0, payload);
+    this.#frame(FRAME.ping, FLAG.ack, 0, payload);
   }
 
   goAway(lastId: number, code: ErrorCode, reason: string): void {
@@ -97,10 +96,6 @@ export class FrameWriter {
 
   #frame(type: number, flags: number, id: number, payload: Uint8Array): void {
     this.#onFrame();
-    this.#append(type, flags, id, payload);
-  }
-
-  #append(type: number, flags: number, id: number, payload: Uint8Array): void {
     const size = FRAME_HEADER_BYTES + payload.length;
     if (this.#end + size > this.#buffer.length) this.#grow(size);
     const buffer = this.#buffer;

@@ -42,7 +42,8 @@ export function areValidTrailers(fields: readonly Field[]): boolean {
 
 /** Of the first field with this name. */
 export function valueOf(fields: readonly Field[], name: string): string | undefined {
-  for (const field of fields) if (field.name === name) return field.value;
+  // Decoded names are not interned, so to compare them is a call into the runtime.
+  for (const field of fields) if (field.name.length === name.length && field.name === name) return field.value;
   return undefined;
 }
 

@@ -4,10 +4,10 @@ import { FairReader } from "./fair-reader.ts";
 import { HTTP2_LIMITS, type Http2Limits } from "./limits.ts";
 
 /**
- * How long the acknowledgement of a ping may wait for other frames. gRPC clients send a ping after most responses, so
- * immediate acknowledgements would double the writes.
+ * How long the acknowledgement of a ping waits. gRPC clients send a ping and a WINDOW_UPDATE after a response whenever
+ * their last ping is acknowledged, so a prompt acknowledgement costs both sides a system call for most responses.
  */
-const LATE_FLUSH_MS = 10;
+const PING_DELAY_MS = 50;
 
 export type AcceptOptions = Pick<ConnectionOptions, "address" | "claim" | "handler" | "onRefused" | "onError">;
 export type Http2Connection = Pick<Connection, "isClosed" | "shutDown" | "evict">;
@@ -24,8 +24,8 @@ export class Http2Server {
   #isTurnEndScheduled = false;
   /** Found at most once in a turn. */
   #busiest: Connection | undefined;
-  readonly #late = new Set<Connection>();
-  #isLateFlushScheduled = false;
+  readonly #pinged = new Set<Connection>();
+  #arePingsScheduled = false;
   #isPrefaceWithheld = false;
 
   constructor(clock: Clock, budget: PortBudget, limits = HTTP2_LIMITS) {
@@ -44,7 +44,7 @@ export class Http2Server {
       limits: this.#limits,
       isPrefaceWithheld: () => this.#isPrefaceWithheld,
       requestFlush: this.#requestFlush,
-      requestLateFlush: this.#requestLateFlush,
+      requestPingAck: this.#requestPingAck,
       requestAccounting: this.#requestAccounting,
       evictFromBusiest: this.#evictFromBusiest,
       onBytes: this.#reader.onBytes,
@@ -73,14 +73,14 @@ export class Http2Server {
     this.#scheduleTurnEnd();
   };
 
-  readonly #requestLateFlush = (connection: Connection): void => {
-    this.#late.add(connection);
-    if (this.#isLateFlushScheduled) return;
-    this.#isLateFlushScheduled = true;
-    this.#clock.at(this.#clock.now() + LATE_FLUSH_MS, () => {
-      this.#isLateFlushScheduled = false;
-      for (const late of this.#late) late.flush();
-      this.#late.clear();
+  readonly #requestPingAck = (connection: Connection): void => {
+    this.#pinged.add(connection);
+    if (this.#arePingsScheduled) return;
+    this.#arePingsScheduled = true;
+    this.#clock.at(this.#clock.now() + PING_DELAY_MS, () => {
+      this.#arePingsScheduled = false;
+      for (const pinged of this.#pinged) pinged.acknowledgePing();
+      this.#pinged.clear();
     });
   };
 
@@ -96,10 +96,7 @@ export class Http2Server {
     this.#reader.endTurn();
     const connections = this.#unflushed;
     this.#unflushed = [];
-    for (const connection of connections) {
-      this.#late.delete(connection);
-      connection.flush();
-    }
+    for (const connection of connections) connection.flush();
     for (const connection of this.#unaccounted) {
       this.#unaccounted.delete(connection);
       connection.account();
