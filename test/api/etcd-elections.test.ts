@@ -106,3 +106,19 @@ test("RangeStream gives in parts what Range gives at once, and refuses what etcd
   }
   expect((await ask({ sort_order: 2 })).outcome["grpc-status"]).toBe("12");
 });
+
+test("candidates that one transaction has created get the lock in the order of their keys", async () => {
+  const { client } = await start([1n, 2n, 3n]);
+  const success = [3n, 1n, 2n].map((lease) => ({ request_put: { key: utf8(`l/${lease}`), lease } }));
+  await client.ask("KV/Txn", [M.TxnRequest, M.TxnResponse], { success });
+  const steps: string[] = [];
+  const hold = async (lease: bigint) => {
+    const { key } = await client.ask("Lock/Lock", LOCK, { name: utf8("l"), lease });
+    steps.push(`${lease} holds`);
+    const { kv } = await client.ask("Election/Leader", LEADER, { name: utf8("l") });
+    steps.push(`${Buffer.from(kv.key).toString()} leads`);
+    await client.ask("Lock/Unlock", UNLOCK, { key });
+  };
+  await Promise.all([3n, 2n, 1n].map(hold));
+  expect(steps).toEqual(["1 holds", "l/1 leads", "2 holds", "l/2 leads", "3 holds", "l/3 leads"]);
+});

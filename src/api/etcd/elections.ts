@@ -1,7 +1,7 @@
 // The Lock and Election services. They use the same keys as the recipes of client libraries: each candidate has a key
 // under the name, and the oldest one is the leader.
 import { untilReadableBy } from "../../app/index.ts";
-import { compareBytes, utf8, type LogIndex } from "../../base/index.ts";
+import { utf8, type LogIndex } from "../../base/index.ts";
 import { prefixEnd, type EtcdBranches, type KvPair, type StateScope } from "../../fsm/index.ts";
 import { toKeyValue } from "./responses.ts";
 import type { Call } from "./call.ts";
@@ -18,7 +18,7 @@ import type * as M from "./messages.ts";
 /** In seconds, of the lease that is granted if the request has none. */
 const TTL = 60;
 const WAIT_MS = 60_000;
-const READ_IN_STEP = 100;
+const READ_IN_STEP = 500;
 const NONE = new Uint8Array();
 
 export async function lock(
@@ -74,7 +74,7 @@ export async function leaderOf(
   const candidates = candidatesOf(name);
   await call.demand(...neededToRead(candidates));
   await call.readable(true);
-  const { first: found } = await findCandidates(call, candidates);
+  const found = await findCandidate(call, candidates);
   if (found === undefined) throw new EtcdError(CODE.unknown, "election: no leader");
   return { header: call.header(), kv: toKeyValue(found, call.caller.gate) };
 }
@@ -90,7 +90,7 @@ export async function observe(
   for (let sent: LogIndex = 0; !out.isEnded; await out.untilRoom()) {
     await call.readable(true);
     const index = call.context.replica.fsm.stateIndex;
-    const { first } = await findCandidates(call, candidates);
+    const first = await findCandidate(call, candidates);
     if (first !== undefined && first.row.modifyIndex !== sent) {
       sent = first.row.modifyIndex;
       out.send({ header: call.header(), kv: toKeyValue(first, call.caller.gate) });
@@ -140,7 +140,7 @@ async function awaitTurn(call: Call, candidates: Bounds, key: Uint8Array): Promi
   const own = { bounds: boundsOf(key, NONE), wantsBefore: false, onEvent: wake, onReset: wake };
   const unsubscribe = liveEventsOf(call.context).subscribe(own);
   try {
-    const { last } = await findCandidates(call, candidates, { key, row });
+    const last = await findCandidate(call, candidates, { key, row });
     if (last === undefined) return changed.signal.aborted ? undefined : { key, row };
     const signal = AbortSignal.any([call.request.signal, changed.signal]);
     await untilChanged(call, { scope: { key: last.key }, index }, signal);
@@ -156,31 +156,34 @@ function candidatesOf(name: Uint8Array): Bounds {
   return { from, ...(to === undefined ? {} : { to }) };
 }
 
-interface Candidates {
-  first: KvPair | undefined;
-  last: KvPair | undefined;
-}
-
-/** The oldest and the newest candidate; with `before`, of those that are older than it. */
-async function findCandidates({ context: { replica } }: Call, bounds: Bounds, before?: KvPair): Promise<Candidates> {
-  const rows = replica.fsm.kv.moment().range(bounds);
-  function* find(): Generator<undefined, Candidates> {
-    const found: Candidates = { first: undefined, last: undefined };
-    let count = 0;
-    for (const [key, row] of rows) {
-      if (++count % READ_IN_STEP === 0) yield;
-      const pair = { key, row };
-      if (before !== undefined && !isOlder(pair, before)) continue;
-      if (found.first === undefined || isOlder(pair, found.first)) found.first = pair;
-      if (found.last === undefined || isOlder(found.last, pair)) found.last = pair;
+/** The oldest candidate, or with `before` the one that precedes it. Those of one revision are in the order of their keys. */
+async function findCandidate(
+  { context: { replica } }: Call,
+  bounds: Bounds,
+  before?: KvPair,
+): Promise<KvPair | undefined> {
+  const moment = replica.fsm.kv.moment();
+  const [first] = moment.placesUnder(bounds.from);
+  const ownPlace = before === undefined ? 0 : moment.placesUnder(before.key)[0];
+  const ownIndex = before?.row.createIndex;
+  // Each waiter searches all of them, so only the row that is found is decoded.
+  function* find(): Generator<undefined, KvPair | undefined> {
+    let place = first;
+    let found: { readonly place: number; readonly index: LogIndex } | undefined;
+    for (const index of moment.createIndexes(bounds)) {
+      const isBetter =
+        ownIndex === undefined
+          ? index < (found?.index ?? Infinity)
+          : (index - ownIndex || place - ownPlace) < 0 && index >= (found?.index ?? 0);
+      if (isBetter) found = { place, index };
+      place += 1;
+      if ((place - first) % READ_IN_STEP === 0) yield;
     }
-    return found;
+    const key = found && moment.keyAt(found.place);
+    const row = key && moment.get(key);
+    return key && row && { key, row };
   }
   return replica.lists.run(find());
-}
-
-function isOlder(a: KvPair, b: KvPair): boolean {
-  return (a.row.createIndex - b.row.createIndex || compareBytes(a.key, b.key)) < 0;
 }
 
 async function untilChanged(

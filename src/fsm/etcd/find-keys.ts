@@ -55,6 +55,8 @@ export function rowsRead({ limit, order, isCount, modified, created }: KeyRead):
 /** Reads in small steps. The source must not change meanwhile. */
 export function* findKeys(source: KeySource, read: KeyRead): Generator<undefined, FoundKeys> {
   const { limit } = read;
+  const ages = asksForOneByAge(read) ? source.createIndexes?.(rangeOf(read)) : undefined;
+  if (ages !== undefined) return yield* findOneByAge(source, read, ages);
   const enough = rowsRead(read);
   const pairs: KvPair[] = [];
   let [count, last]: [number, Uint8Array | undefined] = [0, undefined];
@@ -79,6 +81,45 @@ export function* findKeys(source: KeySource, read: KeyRead): Generator<undefined
   const hasMore = limit > 0 && sorted.length > limit;
   const found = hasMore ? sorted.slice(0, limit) : sorted;
   return { pairs: read.isNames ? found.map(withoutValue) : found, count, hasMore };
+}
+
+/** The oldest or the newest key: each waiter of a lock or an election asks for it among all the others. */
+function asksForOneByAge({ limit, by, order, isCount, modified }: KeyRead): boolean {
+  return limit === 1 && by === "created" && order !== "none" && !isCount && modified.min + modified.max === 0;
+}
+
+/** Decodes only the row that it returns. */
+function* findOneByAge(source: KeySource, read: KeyRead, ages: Iterable<LogIndex>): Generator<undefined, FoundKeys> {
+  const sign = read.order === "descending" ? -1 : 1;
+  let count = 0;
+  let matchCount = 0;
+  let best = Infinity;
+  let bestPlace = -1;
+  for (const index of ages) {
+    if (isWithin(read.created, index)) {
+      matchCount += 1;
+      if (sign * index < best) bestPlace = count;
+      best = Math.min(best, sign * index);
+    }
+    count += 1;
+    if (count % COUNTED_IN_STEP === 0) yield;
+  }
+  const pair = bestPlace < 0 ? undefined : yield* pairAt(source, rangeOf(read), bestPlace);
+  return {
+    pairs: pair === undefined ? [] : [read.isNames ? withoutValue(pair) : pair],
+    count,
+    hasMore: matchCount > 1,
+  };
+}
+
+function* pairAt(source: KeySource, range: KeyRange, place: number): Generator<undefined, KvPair | undefined> {
+  let count = 0;
+  for (const from of source.keys(range)) {
+    if (count === place) for (const [key, row] of source.range({ ...range, from })) return { key, row };
+    count += 1;
+    if (count % COUNTED_IN_STEP === 0) yield;
+  }
+  return undefined;
 }
 
 /** They come in the order of their keys. */

@@ -4,7 +4,7 @@ import type { TableMoment } from "../state/state-table.ts";
 import { keyAfter, prefixEnd } from "../table/byte-keys.ts";
 import type { KeyMarks } from "./key-marks.ts";
 import type { KvTable } from "./kv-apply.ts";
-import { readKvHead, readValueBytes, type KvRow } from "./kv-row.ts";
+import { readCreateIndex, readKvHead, readValueBytes, type KvRow } from "./kv-row.ts";
 
 export interface KvPair {
   readonly key: Uint8Array;
@@ -28,10 +28,12 @@ export type KvPage<Item> = Generator<Item, Uint8Array | undefined>;
 export interface KeySource {
   range(range: KeyRange): Iterable<readonly [Uint8Array, KvRow]>;
   keys(range: KeyRange): Iterable<Uint8Array>;
+  /** Of the same rows. Missing: the source has no cheaper way to them than `range`. */
+  createIndexes?(range: KeyRange): Iterable<LogIndex>;
 }
 
 /** Keys and pairs in byte order. They are shared: never write to them. */
-export interface KvRows extends KeySource {
+export interface KvRows extends Required<KeySource> {
   pairs(range: KvRange): KvPage<KvPair>;
   names(range: KvRange): KvPage<Uint8Array>;
 }
@@ -102,12 +104,13 @@ function momentOf(moment: TableMoment<KvRow>): KvMoment {
   };
 }
 
-type Rows = Pick<KvTable, "range" | "keys">;
+type Rows = Pick<KvTable, "range" | "keys" | "parts">;
 
-function rowsOf(table: Rows): KvRows {
+export function rowsOf(table: Rows): KvRows {
   return {
     range: (range) => table.range(range),
     keys: (range) => table.keys(range),
+    createIndexes: (range) => table.parts(range, readCreateIndex),
     pairs: (range) =>
       page(table, range, {
         rows: pairs(table, rangeOf(range)),
