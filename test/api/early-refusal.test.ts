@@ -5,8 +5,15 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { tarEntry } from "../../src/api/consul/archive/tar.ts";
 import { startCluster, startMachine, stopAgents } from "./agent.ts";
 
-/** They need no token, and so read at most 4 KiB or nothing. */
-const OPEN = new Set(["POST /acl/bootstrap", "PUT /v1/acl/bootstrap", "PUT /v1/coordinate/update"]);
+const LOGINS = ["login", "oidc/auth-url", "oidc/callback"].flatMap((path) => [
+  `POST /acl/${path}`,
+  `POST /v1/acl/${path}`,
+]);
+/** They need no token, and so read no larger body than this. */
+const OPEN = new Map([
+  ...["POST /acl/bootstrap", "PUT /v1/acl/bootstrap", "PUT /v1/coordinate/update"].map((request) => [request, 4096]),
+  ...[...LOGINS, "POST /acl/oidc/device", "POST /acl/oidc/device/token"].map((request) => [request, 65_536]),
+]);
 
 let agents, root;
 beforeAll(async () => {
@@ -20,7 +27,8 @@ afterAll(stopAgents);
 /** The status of a request whose body never comes. */
 async function statusWithoutBody({ url }, request, token) {
   const socket = connect(Number(new URL(url).port), "127.0.0.1");
-  const headers = `Host: a\r\nX-Konsul-Token: ${token}\r\nContent-Type: application/json\r\nContent-Length: 20000`;
+  const length = (OPEN.get(request) ?? 20_000) + 1;
+  const headers = `Host: a\r\nX-Konsul-Token: ${token}\r\nContent-Type: application/json\r\nContent-Length: ${length}`;
   socket.write(`${request} HTTP/1.1\r\n${headers}\r\n\r\n`);
   const [response] = await once(socket, "data");
   socket.destroy();

@@ -51,5 +51,6 @@ test("a service without a check passes only while its server is there, and leave
   await until("the instance is dropped", async () => (await leader.call("GET /v1/catalog/service/web")).body.length, {
     is: (latest) => latest !== 2,
   });
-  expect((await leader.call("GET /v1/catalog/nodes")).body).toHaveLength(2);
+  const nodeCount = async () => (await leader.call("GET /v1/catalog/nodes")).body.length;
+  expect(await until("the node is dropped", nodeCount, { is: (count) => count !== 3 })).toBe(2);
 });

@@ -259,6 +259,7 @@ export const PLAIN_LINES: readonly (readonly string[])[] = [
   ["kv put", "k", "v"],
   ["kv delete", "k"],
   ["leave"],
+  ["logout", `-token=${SECRET}`],
   ["maint", "-enable"],
   ["maint"],
   ["operator autopilot get-config"],
