@@ -81,12 +81,12 @@ class ConnectionWatch {
     const kernel = kernelSockets();
     if (kernel === undefined) return;
     // The closed ones go first, or a new connection would evict another in vain.
-    const end = kernel.descriptorsEnd();
-    yield* inTurns(end, (fd) => {
-      const known = this.#known.get(fd);
-      if (known !== undefined && kernel.idOf(fd) !== known.id) this.#forget(fd);
+    const fds = [...this.#known.keys()];
+    yield* inTurns(fds.length, (at) => {
+      const fd = fds[at] ?? -1;
+      if (kernel.idOf(fd) !== this.#known.get(fd)?.id) this.#forget(fd);
     });
-    yield* inTurns(end, (fd) => this.#examine(kernel, fd));
+    yield* inTurns(kernel.descriptorsEnd(), (fd) => this.#examine(kernel, fd));
   }
 
   #examine(kernel: KernelSockets, fd: number): void {

@@ -1,6 +1,6 @@
 // The runtime's HTTP server neither reports its connections nor lets one be closed. Linux does both, by descriptor.
 import { dlopen, FFIType, ptr as pointerOf } from "bun:ffi";
-import { openSync, readSync } from "node:fs";
+import { openSync, readdirSync, readSync } from "node:fs";
 
 const [SOL_SOCKET, SO_LINGER, SO_COOKIE, SOL_TCP, TCP_INFO] = [1, 13, 57, 6, 11];
 const [AF_INET, AF_INET6, SHUT_RDWR, TCP_LISTEN] = [2, 10, 2, 10];
@@ -12,6 +12,11 @@ const [SO_REUSEPORT, SO_ATTACH_REUSEPORT_CBPF, BPF_RETURN] = [15, 51, 0x06];
 const DROP_SYN = Uint32Array.of(0x30, 13, 0x0100_0045, 0x02, 0x06, 0, 0x06, 0xffff_ffff);
 /** Offsets in `struct tcp_info`, and the size that includes them. */
 const INFO = { acked: 120, received: 128, unsent: 144, size: 148 };
+/**
+ * The runtime starts with a table of this many descriptors, of which an idle agent uses about 20. Examining them all
+ * would keep the optimizing compiler resident. A larger table takes too long to list in one turn.
+ */
+const LISTED_TABLE_SIZE_MAX = 1024;
 
 export interface Address {
   readonly address: string;
@@ -66,7 +71,14 @@ export class KernelSockets {
   /** All descriptors are below this number. */
   descriptorsEnd(): number {
     const text = this.#out.toString("latin1", 0, readSync(this.#status, this.#out, 0, this.#out.length, 0));
-    return Number(/^FDSize:\s*(\d+)/m.exec(text)?.[1] ?? 0);
+    const tableSize = Number(/^FDSize:\s*(\d+)/m.exec(text)?.[1] ?? 0);
+    if (tableSize > LISTED_TABLE_SIZE_MAX) return tableSize;
+    try {
+      return Math.max(...readdirSync("/proc/self/fd").map(Number)) + 1;
+    } catch {
+      // No descriptor is left for the listing.
+      return tableSize;
+    }
   }
 
   /** Unlike a descriptor, it is never reused. Undefined: this is no socket. */
