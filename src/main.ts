@@ -1,9 +1,10 @@
 import { basename } from "node:path";
 import { stdout } from "./cli/terminal/standard-output.ts";
 
-// The executable starts with a reluctant JIT compiler, as compiling costs a short command more than it saves.
-const SHORT_COMMAND_MS = 100;
-setTimeout(() => Bun.unsafe.setJITPolicy(1), SHORT_COMMAND_MS).unref();
+// The executable starts with a reluctant JIT compiler, as compiling costs a short command, or an agent's start,
+// more than it saves.
+const START_MS = 1000;
+setTimeout(() => Bun.unsafe.setJITPolicy(1), START_MS).unref();
 
 const words = process.argv.slice(2);
 // Scripts and units that start Consul go on when this executable has its name. Only the called command line is loaded.

@@ -4,7 +4,6 @@ import type { ForeignCluster } from "../cluster/index.ts";
 import { setOwnAddress } from "../config/index.ts";
 import { createBudget } from "./agent-budget.ts";
 import { openTlsFiles, reloadCertificates, type CertificateFiles } from "./certificates.ts";
-import { startClientAgent } from "./client/start-client.ts";
 import { composeStarting } from "./compose-http.ts";
 import { dataDirectoryProblem } from "./data-directory.ts";
 import { JoinAddresses } from "./join-addresses.ts";
@@ -14,9 +13,12 @@ import { startSecurityReport } from "./security-report.ts";
 import { ROLLED_BACK } from "./server/directory-marks.ts";
 import { readKnownPeers } from "./server/known-peers.ts";
 import type { NodeAgent } from "./server/start-application.ts";
-import { startNode } from "./server/start-node.ts";
 import type { StartOptions } from "./start-options.ts";
 import { StickyEvent } from "./sticky-event.ts";
+
+/** Each role loads only its own code. */
+declare function require(name: "./client/start-client.ts"): typeof import("./client/start-client.ts");
+declare function require(name: "./server/start-node.ts"): typeof import("./server/start-node.ts");
 
 /** How long running requests may delay the transfer of leadership. */
 const TRANSFER_MS = 250;
@@ -52,7 +54,7 @@ async function startParts(given: Omit<StartOptions, "budget" | "security">): Pro
   const options = { ...given, security: startSecurityReport(given), budget: createBudget(given, files.value.metrics) };
   const server = listen(options, files.value);
   if (!server.ok) return server;
-  if (isClient) return startClientAgent(options, server.value, files.value);
+  if (isClient) return require("./client/start-client.ts").startClientAgent(options, server.value, files.value);
   const agent = new RestartingAgent(options, server.value, files.value);
   const started = await agent.start({});
   if (started.ok) return ok(agent);
@@ -96,7 +98,7 @@ class RestartingAgent implements Agent {
   async start({ distrust, foreign }: Reason): Promise<Result<undefined, string>> {
     let waiting = STARTING;
     this.#server.serve(composeStarting(() => waiting, this.#options.config));
-    const started = await startNode({
+    const started = await require("./server/start-node.ts").startNode({
       ...this.#options,
       server: this.#server,
       files: this.#files,

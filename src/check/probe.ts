@@ -3,13 +3,12 @@ import { devNull } from "node:os";
 import { firstBytes } from "../base/index.ts";
 import type { CheckDefinition } from "../fsm/index.ts";
 import type { AllowedNetworks } from "./allowed-networks.ts";
-import { NotAllowed, reasonOf, resolveForCheck, type DialOptions, type Resolve } from "./dial.ts";
-import { probeHttp } from "./http-probe.ts";
-import { probeGrpc, probeH2Ping } from "./http2-probes.ts";
+import { NotAllowed, reasonOf, resolveForCheck, type Resolve } from "./dial.ts";
 import type { ProbeResult } from "./probe-result.ts";
-import { probeScript } from "./script-probe.ts";
-import { probeTcp, probeUdp } from "./socket-probes.ts";
 import { mayRunScript, type ScriptRules } from "./target.ts";
+
+/** Loaded for the first check, as Node's HTTP clients take several MiB. */
+declare function require(name: "./probe-kinds.ts"): typeof import("./probe-kinds.ts");
 
 /** The check was not run, as this server is not allowed to, or not able to. This says nothing about the service. */
 export interface NotRun {
@@ -28,6 +27,8 @@ export interface ProbeOptions extends ScriptRules {
 export function createProbe({ networks, resolve = resolveForCheck, ...scripts }: ProbeOptions): Probe {
   return async (check) => {
     const { timeoutMs, outputBytesMax } = check;
+    // Before the timeout begins.
+    const { probeByKind } = require("./probe-kinds.ts");
     const signal = AbortSignal.timeout(timeoutMs);
     const late = new Promise<ProbeResult>((done) => {
       const end = (): void => done({ status: "critical", output: `no answer within ${timeoutMs} ms` });
@@ -40,7 +41,7 @@ export function createProbe({ networks, resolve = resolveForCheck, ...scripts }:
           throw new NotAllowed("checks.scripts is off on this server");
         if (check.kind !== "script" && !networks.isAny)
           throw new NotAllowed("checks.allow names no network on this server");
-        return probe(check, { resolve, networks, signal, timeoutMs });
+        return probeByKind(check, { resolve, networks, signal, timeoutMs });
       };
       const { status, output } = await Promise.race([run(), late]);
       return { status, output: bounded(output, outputBytesMax) };
@@ -74,29 +75,6 @@ function canOpenFiles(): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-async function probe(check: CheckDefinition, dialOptions: DialOptions): Promise<ProbeResult> {
-  switch (check.kind) {
-    case "http":
-      return probeHttp(check, dialOptions);
-    case "tcp":
-      return probeTcp(check, dialOptions);
-    case "udp":
-      return probeUdp(check, dialOptions);
-    case "grpc":
-      return probeGrpc(check, dialOptions);
-    case "h2ping":
-      return probeH2Ping(check, dialOptions);
-    case "script":
-      return probeScript(check, dialOptions.signal);
-    case "none":
-    case "ttl":
-    case "alias":
-    case "session":
-    default:
-      throw new Error(`a check of kind ${check.kind} is not run`);
   }
 }
 

@@ -1,5 +1,3 @@
-import { pipeline } from "node:stream/promises";
-import { createGzip } from "node:zlib";
 import { retaining, type LogIndex } from "../base/index.ts";
 import type { StepQueue } from "./step-queue.ts";
 
@@ -72,6 +70,8 @@ export class SerializedList {
 async function zip(pieces: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
   const [only] = pieces;
   if (only !== undefined && pieces.length === 1) return [Bun.gzipSync(new Uint8Array(only), { level: 1 })];
+  // Loaded on first use, to save memory.
+  const [{ pipeline }, { createGzip }] = await Promise.all([import("node:stream/promises"), import("node:zlib")]);
   const zipped: Uint8Array[] = [];
   await pipeline(pieces, createGzip({ level: 1 }), async (source: AsyncIterable<Uint8Array>) => {
     for await (const piece of source) zipped.push(piece);

@@ -1,7 +1,7 @@
-import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import { assert } from "../base/index.ts";
 import { BoundHistogram } from "./bound-histogram.ts";
 import { CATALOGUE, type MetricEntry, type MetricName } from "./catalogue.ts";
+import { Counter, Gauge, Histogram, Registry } from "./prom-client.ts";
 
 /** From 50 µs to 10 s, to cover both a fast fsync and a stalled disk. */
 const BUCKETS_SECONDS = [

@@ -1,28 +1,29 @@
-import { Elysia } from "elysia";
 import type { ApiRequest } from "../../app/index.ts";
-import { assert, defined } from "../../base/index.ts";
+import { assert } from "../../base/index.ts";
 import { apiOf, type Api, type DescribedRoute, type KeyRoute, type PathRoutes, type Routes } from "./api.ts";
 import type { RouteDescription } from "./describe-route.ts";
 import type { Endpoint, Method } from "./endpoint.ts";
+import type { PatternRouter } from "./pattern-router.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 
-/** Any response will do: the router only finds the target. */
-const FOUND = new Response(null);
+/** Loaded at first use, to save memory and start time: keys, probes, metrics and DNS need no router. */
+declare function require(name: "./pattern-router.ts"): typeof import("./pattern-router.ts");
 
 /**
- * The routes of all APIs, in Elysia's router. A path may have one name in it: `:name` is one segment, and `{name}` at
+ * The routes of all APIs. A path may have one name in it: `:name` is one segment, and `{name}` at
  * the end all that is left of the path, slashes included, or nothing.
  */
 export class RouteTable implements Routes {
   readonly apis: readonly Api[];
   readonly described: DescribedRoute[] = [];
-  readonly #elysia = new Elysia({ strictPath: true });
   readonly #requests: RequestMetrics;
   readonly #targets = new Map<string, PathRoutes>();
   /** The paths without a name in them. */
   readonly #literals = new Map<string, PathRoutes>();
   readonly #keyRoutes: readonly (readonly [KeyRoute["matches"], PathRoutes])[];
-  #found: PathRoutes | undefined;
+  /** All paths, in the router's syntax. */
+  readonly #patterns = new Map<string, PathRoutes>();
+  #router: PatternRouter | undefined;
 
   constructor(apis: readonly Api[], requests: RequestMetrics) {
     this.apis = apis;
@@ -45,11 +46,8 @@ export class RouteTable implements Routes {
     const literal = this.#literals.get(pathname);
     // `/kv/#a` names a key that was not percent-encoded, and must not be taken for `/kv/`.
     if (literal !== undefined && !request.url.includes("#")) return literal;
-    // Elysia calls the function of the path before this returns.
-    void this.#elysia.fetch(withLongHost(request));
-    const found = this.#found;
-    this.#found = undefined;
-    return defined(found, "The target of a path");
+    this.#router ??= new (require("./pattern-router.ts").PatternRouter)(this.#patterns);
+    return this.#router.find(request);
   }
 
   add(method: Method, path: string, endpoint: Endpoint, described?: RouteDescription): void {
@@ -75,18 +73,10 @@ export class RouteTable implements Routes {
     return target;
   }
 
-  /**
-   * Elysia gets bound functions only. It reads the text of a function to find out whether it is asynchronous, and takes
-   * nearly every unbound one for asynchronous.
-   */
   #route(path: string, target: PathRoutes): void {
     if (!/[:*]/.test(path)) this.#literals.set(path, target);
-    this.#elysia.all(path, this.#note.bind(this, target));
-  }
-
-  #note(target: PathRoutes): Response {
-    this.#found = target;
-    return FOUND;
+    this.#patterns.set(path, target);
+    this.#router = undefined;
   }
 }
 
@@ -95,12 +85,4 @@ function twinOf(path: string, { api, nameAt }: PathRoutes): string | undefined {
   if (path.endsWith("}")) return path.slice(0, path.lastIndexOf("/"));
   if (api.forgivesSlashes !== true || nameAt !== undefined || path.includes("*") || path === "/") return undefined;
   return path.endsWith("/") ? path.slice(0, -1) : `${path}/`;
-}
-
-/** Elysia looks for the path from the 11th character of the URL on: a host of one or two letters would hide it. */
-function withLongHost(request: ApiRequest): Request {
-  const { url } = request;
-  const slash = url.indexOf("/", 8);
-  const isUsable = request instanceof Request && (slash === -1 || slash >= 11);
-  return isUsable ? request : new Request(`http://localhost${url.slice(slash)}`, { method: request.method });
 }

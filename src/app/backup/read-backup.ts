@@ -1,5 +1,4 @@
 import { promisify } from "node:util";
-import { zstdDecompress } from "node:zlib";
 import { isServerInstance, readState, RestoreFailed } from "../../fsm/index.ts";
 import {
   BackupDamaged,
@@ -12,7 +11,8 @@ import {
   type BackupTrailer,
 } from "./backup-format.ts";
 
-const inflate = promisify(zstdDecompress);
+/** Loaded on first use, to save memory. */
+declare function require(name: "node:zlib"): typeof import("node:zlib");
 
 /** The most bytes of the state in one record. */
 const PART_BYTES_MAX = 16 * 1024 * 1024;
@@ -84,6 +84,7 @@ function checkMagic(found: string): void {
 async function decompress(payload: Uint8Array): Promise<Uint8Array> {
   try {
     // Stops at the limit, because a few compressed kilobytes can stand for gigabytes.
+    const inflate = promisify(require("node:zlib").zstdDecompress);
     return new Uint8Array(await inflate(payload, { maxOutputLength: PART_BYTES_MAX }));
   } catch {
     throw new BackupDamaged(`a part cannot be decompressed, or has more than ${PART_BYTES_MAX} bytes`);
