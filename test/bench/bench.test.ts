@@ -32,6 +32,10 @@ describe("parseOptions()", () => {
     expect(found.warmUp).toBeUndefined();
   });
 
+  test("the configuration is secured without --open", () => {
+    expect([[], ["--open"]].map((words) => parseOptions(words, {}).isSecured)).toEqual([true, false]);
+  });
+
   test("reports wrong numbers, unknown flags and missing values", () => {
     expect(parseOptions(["--rounds", "many", "--seconds=0.5"], { WARM_UP: "" }).problems).toHaveLength(3);
     expect(parseOptions(["--round", "3"], {}).problems).toHaveLength(1);
