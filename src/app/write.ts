@@ -57,7 +57,7 @@ export function forwardsWrites(
  * The options with which the replica writes a command of this request. @throws ApiError for a malformed `Idempotency-Key`
  */
 export function writeOptionsOf(context: Context, call: WriteCall): WriteOptions {
-  return { ...withoutIdempotency(context, call), onceKey: idempotencyKeyOf(call) };
+  return optionsOf(context, call, idempotencyKeyOf(call));
 }
 
 /** What the history records about the caller of a write. */
@@ -67,9 +67,14 @@ export function authorOptionsOf(caller: WriteCall["caller"]): Pick<WriteOptions,
 }
 
 export function withoutIdempotency(context: Context, call: WriteCall): WriteOptions {
+  return optionsOf(context, call, undefined);
+}
+
+function optionsOf(context: Context, call: WriteCall, onceKey: string | undefined): WriteOptions {
   const { request, caller } = call;
   const { by, subject } = authorOptionsOf(caller);
   return {
+    onceKey,
     forwards: () => forwardsWrites(context, call),
     awaitsLeader: true,
     by,

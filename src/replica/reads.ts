@@ -13,9 +13,9 @@ export interface ReadOptions {
   /** A linearizable read: it must reflect every write that was acknowledged before it. */
   readonly isConsistent: boolean;
   /** This node must have applied this index. */
-  readonly minIndex?: LogIndex;
+  readonly minIndex?: LogIndex | undefined;
   /** This node must have heard from the leader within this time. */
-  readonly staleMsMax?: number;
+  readonly staleMsMax?: number | undefined;
   /** A blocking query: waits until data in the scope changes after `index`, for at most `waitMs`. */
   readonly blocking?: {
     readonly scope: StateScope;
@@ -23,9 +23,9 @@ export interface ReadOptions {
     readonly waitMs: number;
     /** Called at the end of the wait: the scope has not changed after `index`, up to and including `upTo`. */
     readonly onUnchanged?: (upTo: LogIndex) => void;
-  };
+  } | undefined;
   /** Aborted when the client disconnects. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 const STALE_READ: ReadOptions = { isConsistent: false };

@@ -54,6 +54,9 @@ export class RequestUrls {
   }
 }
 
+/** Requests for different keys mostly have the same query. No route changes its parameters. */
+let lastQuery = { search: "", parameters: new URLSearchParams() };
+
 class NormalisedUrl implements RequestUrl {
   readonly href: string;
   readonly pathname: string;
@@ -72,6 +75,9 @@ class NormalisedUrl implements RequestUrl {
   }
 
   get searchParams(): URLSearchParams {
-    return (this.#parameters ??= new URLSearchParams(this.search));
+    if (this.#parameters !== undefined) return this.#parameters;
+    if (this.search !== lastQuery.search) lastQuery = { search: this.search, parameters: new URLSearchParams(this.search) };
+    this.#parameters = lastQuery.parameters;
+    return this.#parameters;
   }
 }

@@ -78,14 +78,13 @@ export class Query {
     const minIndex = this.index("min_index");
     const staleMsMax = this.durationMs("max_stale");
     const isConsistent = this.flag("consistent");
-    const mayWait = index !== undefined || minIndex !== undefined;
     return {
       isConsistent,
       // The runtime creates the signal at the first access, so access it only if the read waits for an index.
-      ...(mayWait ? { signal: request.signal } : {}),
-      ...(minIndex === undefined ? {} : { minIndex }),
-      ...(staleMsMax === undefined ? {} : { staleMsMax }),
-      ...(index === undefined ? {} : { blocking: { scope, index, waitMs } }),
+      signal: index === undefined && minIndex === undefined ? undefined : request.signal,
+      minIndex,
+      staleMsMax,
+      blocking: index === undefined ? undefined : { scope, index, waitMs },
     };
   }
 }

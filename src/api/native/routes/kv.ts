@@ -309,7 +309,8 @@ function rowResponse({ replica }: Context, call: KvCall, row: KvRow | undefined,
     const headers = { "X-Konsul-Modify-Index": String(row.modifyIndex), "X-Konsul-Flags": String(row.flags) };
     return respond.bytes(row.value, { type: "application/octet-stream", headers });
   }
-  return respond.json({ ...keyFields(keyText, row, gate), ...expiryFields(replica.fsm, row) });
+  const fields = keyFields(keyText, row, gate);
+  return respond.json(row.lease === undefined ? fields : { ...fields, ...expiryFields(replica.fsm, row) });
 }
 
 export async function deleteKey(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
