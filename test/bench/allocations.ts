@@ -1,7 +1,6 @@
 // Counts the objects that one operation allocates. Unlike time, the count repeats on a busy machine.
 // Usage: bun test/bench/allocations.ts [NAME [COUNT]], with `STEADY` of environment.ts in the environment.
 // For instructions, run one NAME under `valgrind --tool=cachegrind --cache-sim=no` with COUNT 0 and 10000, and subtract.
-import { heapStats } from "bun:jsc";
 import { join } from "node:path";
 import { frame, GRPC } from "../../src/api/etcd/body.ts";
 import { PutRequest } from "../../src/api/etcd/messages.ts";
@@ -15,6 +14,7 @@ import { writeOperations } from "../../src/storage/persist-codec.ts";
 import { readMessage, writeMessage } from "../../src/transport/message-codec.ts";
 import { say } from "./bench.ts";
 import { addRole, addToken, openApp, WITH_ACLS } from "./in-memory-app.ts";
+import { objectCount } from "./object-count.ts";
 
 const [only, count = "2000"] = process.argv.slice(2);
 const WARM_UP = only === undefined ? 4000 : 15_000;
@@ -112,7 +112,7 @@ const OPERATIONS = {
 const objects = () =>
   process.env["LD_PRELOAD"]?.includes("valgrind")
     ? 0
-    : Object.values(heapStats().objectTypeCounts).reduce((sum, one) => sum + one, 0);
+    : objectCount();
 
 const counts = {};
 for (const name of only === undefined ? Object.keys(OPERATIONS) : [only]) {
