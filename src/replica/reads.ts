@@ -17,13 +17,15 @@ export interface ReadOptions {
   /** This node must have heard from the leader within this time. */
   readonly staleMsMax?: number | undefined;
   /** A blocking query: waits until data in the scope changes after `index`, for at most `waitMs`. */
-  readonly blocking?: {
-    readonly scope: StateScope;
-    readonly index: LogIndex;
-    readonly waitMs: number;
-    /** Called at the end of the wait: the scope has not changed after `index`, up to and including `upTo`. */
-    readonly onUnchanged?: (upTo: LogIndex) => void;
-  } | undefined;
+  readonly blocking?:
+    | {
+        readonly scope: StateScope;
+        readonly index: LogIndex;
+        readonly waitMs: number;
+        /** Called at the end of the wait: the scope has not changed after `index`, up to and including `upTo`. */
+        readonly onUnchanged?: (upTo: LogIndex) => void;
+      }
+    | undefined;
   /** Aborted when the client disconnects. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -133,7 +133,7 @@ test("a client agent is not told the keys that its client may not read", async (
   expect(await namesIn(files.servers)).toEqual({ sessions: [session], keys: ["hidden"] });
 });
 
-test("without ACLs the shortcut for single keys names its key, and a long path is cut", async () => {
+test("without ACLs a write names its key, and a long path is cut", async () => {
   const file = join(temporaryFolder(), "audit");
   const agent = await startAgent({ "audit.file": file });
   await agent.call("PUT /kv/plain", "1");

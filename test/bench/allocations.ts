@@ -109,10 +109,7 @@ const OPERATIONS = {
 };
 
 /** Counting would spoil a count of instructions. */
-const objects = () =>
-  process.env["LD_PRELOAD"]?.includes("valgrind")
-    ? 0
-    : objectCount();
+const objects = () => (process.env["LD_PRELOAD"]?.includes("valgrind") ? 0 : objectCount());
 
 const counts = {};
 for (const name of only === undefined ? Object.keys(OPERATIONS) : [only]) {

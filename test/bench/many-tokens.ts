@@ -43,7 +43,11 @@ const { acl } = replica.fsm;
 const login = { kind: "acl-login", method: "jobs", revision: acl.methodRevision("jobs"), tokensMax: tokenCount };
 const plain = { subject: "job", node: "", nodeId: "", description: "", policies: [], expiresAt: 0, detail: "{}" };
 await inBatches(tokenCount, async (at) => {
-  const own = { accessor: crypto.randomUUID(), secretHash: hashSecret(tokens[at]), roles: [acl.roleNamed(roleOf(at)).id] };
+  const own = {
+    accessor: crypto.randomUUID(),
+    secretHash: hashSecret(tokens[at]),
+    roles: [acl.roleNamed(roleOf(at)).id],
+  };
   await replica.write({ ...login, ...plain, ...own });
 });
 let loginCount = 0;
@@ -60,7 +64,9 @@ async function request(at: number): Promise<void> {
   const url = `http://localhost/kv/${roleOf(at % tokenCount)}/k`;
   const headers = { "x-konsul-token": tokens[at % tokenCount], "content-length": String(VALUE.length) };
   const { status } = await app.fetch(
-    at % 2 === 0 ? new Request(url, { method: "PUT", headers, body: VALUE }) : new Request(`${url}?consistent`, { headers }),
+    at % 2 === 0
+      ? new Request(url, { method: "PUT", headers, body: VALUE })
+      : new Request(`${url}?consistent`, { headers }),
   );
   if (status !== 200) throw new Error(`A request failed with ${status}`);
   if (at % REQUESTS_PER_LOGIN === 0) await logIn();

@@ -7,15 +7,15 @@ import { STEADY } from "../bench/environment.ts";
 const BUDGETS = {
   "log-write": 36,
   "log-etcd-put": 68,
-  write: 106,
+  write: 146,
   read: 29,
-  "consistent-read": 97,
+  "consistent-read": 87,
   "etcd-put": 194,
-  "acl-write": 181,
-  "acl-consistent-read": 127,
+  "acl-write": 176,
+  "acl-consistent-read": 113,
   "acl-etcd-put": 250,
   "audited-write": 211,
-  "audited-consistent-read": 132,
+  "audited-consistent-read": 120,
 };
 
 test("a write, a read and an etcd put stay within their budgets of allocations", async () => {

@@ -1,13 +1,4 @@
-import type {
-  ApiRequest,
-  Context,
-  Effect,
-  Failure,
-  Origin,
-  RequestHeaders,
-  RequestUrl,
-  ServerContext,
-} from "../../app/index.ts";
+import type { ApiRequest, Context, Effect, Failure, Origin, RequestHeaders, RequestUrl } from "../../app/index.ts";
 import { defined } from "../../base/index.ts";
 import type { KvRow } from "../../fsm/index.ts";
 import type { RouteDescription } from "./describe-route.ts";
@@ -15,7 +6,7 @@ import type { Endpoint, Method } from "./endpoint.ts";
 import type { ApiResponse } from "./light.ts";
 import type { Listener } from "./listener.ts";
 import { requestId } from "./request-id.ts";
-import type { RequestMetrics, RouteMetrics } from "./request-metrics.ts";
+import type { RouteMetrics } from "./request-metrics.ts";
 
 /** A server that waits for a cluster, and can be told where a member is. */
 export interface Joining {
@@ -86,12 +77,7 @@ export interface KeyRoute {
   readonly matches: (pathname: string) => boolean;
   /** With ACLs disabled, serves a read of a key by its path alone, as the route would. Undefined: the route must. */
   readonly show: (name: string, row: KvRow, asked: FastReadContext) => Response | undefined;
-  /** Handles the simplest writes, as the route would. */
-  readonly writes?: (context: ServerContext, requests: RequestMetrics) => FastPath;
 }
-
-/** Undefined: the route must handle the request. Nothing was done yet. */
-export type FastPath = (routed: Routed) => Promise<Response> | undefined;
 
 /** A read of a key. */
 export interface FastReadContext {

@@ -68,10 +68,7 @@ function withShortcuts(context: Context, { table, requests, execute, audit }: Ap
     if (keys === undefined || !isServer(context)) continue;
     const target = table.target(keys.path);
     const reads = new ReadFastPath(context, target, keys.show);
-    // Only dispatch audits, also for a node that has forwarded the write.
-    const write = audit === undefined ? keys.writes?.(context, requests) : undefined;
-    const shortcut: Stage = (routed) =>
-      reads.handle(routed) ?? (routed.origin === FROM_CLIENT ? write?.(routed) : undefined) ?? dispatch(routed);
+    const shortcut: Stage = (routed) => reads.handle(routed) ?? dispatch(routed);
     shortcuts.set(target, (routed) => (context.replica.mayAwaitRestore() ? dispatch(routed) : shortcut(routed)));
   }
   return (routed) => {

@@ -141,12 +141,7 @@ async function seenAs(incoming: RequestContext, accessor: string): Promise<Reque
 }
 
 /** Turns an exception into a response in the format of the route's API. */
-export function errorResponse(
-  context: Context,
-  { request, url, target }: Routed,
-  id: string,
-  cause: unknown,
-): Response {
+function errorResponse(context: Context, { request, url, target }: Routed, id: string, cause: unknown): Response {
   const given = cause instanceof Failure ? cause : unexpected(context, id, cause);
   // The backup may have this token.
   const failure = isDenial(given) && context.replica.mayAwaitRestore() ? awaitedRestoreError(context.replica) : given;

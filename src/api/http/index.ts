@@ -23,7 +23,7 @@ export {
   type RequestBody,
   type RouteDescription,
 } from "./describe-route.ts";
-export { errorResponse, type Execute } from "./dispatch.ts";
+export type { Execute } from "./dispatch.ts";
 export {
   hasBody,
   mayWait,
@@ -40,8 +40,6 @@ export { allowOrigins, type Guards } from "./guard/guard.ts";
 export { rejectUnknownHosts } from "./guard/known-hosts.ts";
 export { fullResponse, LightRequest, LightResponse, type ApiResponse } from "./light.ts";
 export type { App } from "./listener.ts";
-export { recordResponse } from "./record-response.ts";
-export { requestId } from "./request-id.ts";
 export { RequestMetrics } from "./request-metrics.ts";
 export { RouteTable } from "./route-table.ts";
 export { isCaRemoved } from "./ca-bundle.ts";

@@ -76,7 +76,8 @@ class NormalisedUrl implements RequestUrl {
 
   get searchParams(): URLSearchParams {
     if (this.#parameters !== undefined) return this.#parameters;
-    if (this.search !== lastQuery.search) lastQuery = { search: this.search, parameters: new URLSearchParams(this.search) };
+    if (this.search !== lastQuery.search)
+      lastQuery = { search: this.search, parameters: new URLSearchParams(this.search) };
     this.#parameters = lastQuery.parameters;
     return this.#parameters;
   }

@@ -5,7 +5,6 @@ import { addRoutes } from "./all-routes.ts";
 import { errorAsEvent, EVENT_HEADERS, EVENTS } from "./event-stream.ts";
 import { keyFields } from "./keys/key-fields.ts";
 import { isKeyPath } from "./keys/key-path.ts";
-import { WriteFastPath } from "./keys/write-fast-path.ts";
 import { Responder } from "./respond.ts";
 import { Router } from "./router.ts";
 import { homeRoutes } from "./routes/home.ts";
@@ -38,10 +37,6 @@ export function nativeApi(options: NativeApiOptions): Api {
       matches: isKeyPath,
       show: (name, row, { context, requestId }) =>
         new Responder(context.replica, requestId).json(keyFields(name, row, OutputGate.OPEN)),
-      writes: (context, requests) => {
-        const writes = new WriteFastPath(context, requests);
-        return (routed) => writes.handle(routed);
-      },
     },
   };
 }

@@ -8,11 +8,6 @@ export function isKeyPath(path: string): boolean {
   return path.startsWith(KEYS) && path.length > KEYS.length && path !== "/kv/txn";
 }
 
-/** The key in the path, still percent-encoded. */
-export function rawKeyOf(path: string): string {
-  return path.slice(KEYS.length);
-}
-
 /** Undoes percent-encoding byte by byte; `+` stays a plus. */
 export function percentDecode(raw: string): Uint8Array {
   if (!raw.includes("%")) return utf8(raw);

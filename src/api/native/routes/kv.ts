@@ -264,7 +264,7 @@ async function putKey(context: ServerContext, call: KvCall, query: Query): Promi
 }
 
 /** The response to a write of a value. @throws ApiError if it was not applied */
-export function storedResponse(
+function storedResponse(
   context: ServerContext,
   { respond, keyText, hint }: Pick<KvCall, "respond" | "keyText"> & { readonly hint: string | undefined },
   result: KvResult,
