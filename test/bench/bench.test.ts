@@ -65,6 +65,10 @@ ${more}Requests/sec:    500.00
     expect(counted?.p99Ms).toBeCloseTo(0.031);
   });
 
+  test("prefers the rate without TLS handshakes to wrk's own", () => {
+    expect(countedIn(`${summary("")}once connected: 625.50\n`)).toMatchObject({ perSecond: 625.5, requests: 1000 });
+  });
+
   test("counts successes, and failures of every kind", () => {
     const more = "  Socket errors: connect 1, read 2, write 3, timeout 4\n  Non-2xx or 3xx responses: 500\n";
     expect(countedIn(summary(more))).toMatchObject({ perSecond: 250, requests: 1000, failures: 510 });

@@ -8,6 +8,8 @@ import type { Requests } from "./systems.ts";
  * seconds.
  */
 const TIMEOUT_SECONDS = 30;
+/** wrk needs several ms for a TLS handshake, so a load with many connections lasts longer. */
+const HANDSHAKES_A_SECOND = 256;
 
 export interface Load {
   /** Counts only successes. */
@@ -35,6 +37,16 @@ function b64(s)
 end
 `;
 
+/** Defines `micros()`, and `worker`, through which `done` reads the variables of the load. */
+const TIMING = `
+local ffi = require("ffi")
+ffi.cdef[[ struct bench_time { long seconds; long nanos; }; int clock_gettime(int, struct bench_time *); ]]
+local clock = ffi.new("struct bench_time")
+local function micros() ffi.C.clock_gettime(1, clock) return tonumber(clock.seconds) * 1e6 + tonumber(clock.nanos) / 1e3 end
+local worker
+function setup(thread) worker = thread end
+`;
+
 /**
  * Records the time of each request of a single client. wrk's own percentiles would add requests that never happened:
  * for each slow request, those that could have been sent meanwhile. That puts a fast system at a disadvantage. A single
@@ -42,10 +54,6 @@ end
  * The first call only tests the script.
  */
 const ONE_CLIENT = `
-local ffi = require("ffi")
-ffi.cdef[[ struct bench_time { long seconds; long nanos; }; int clock_gettime(int, struct bench_time *); ]]
-local clock = ffi.new("struct bench_time")
-local function micros() ffi.C.clock_gettime(1, clock) return tonumber(clock.seconds) * 1e6 + tonumber(clock.nanos) / 1e3 end
 took = {}
 local make, calls, sent = request, 0, 0
 function request()
@@ -55,8 +63,6 @@ function request()
   sent = micros()
   return made
 end
-local worker
-function setup(thread) worker = thread end
 function done()
   local all = worker:get("took")
   table.sort(all)
@@ -68,12 +74,34 @@ end
 
 /** wrk itself takes a redirect for a success. Reading each response costs it a little CPU time. */
 const ONLY_200 = `
-local ffi = require("ffi")
 ffi.cdef[[ void _exit(int); ]]
 function response(status, _, body)
   if status == 200 then return end
   io.stderr:write("a response has the status ", status, ": ", body or "", "\\n")
   ffi.C._exit(1)
+end
+`;
+
+/**
+ * wrk's own rate includes the TLS handshakes, which take a good part of a short load. This one counts from the moment
+ * when every connection has a request in flight. The first call only tests the script.
+ */
+const onceConnected = (clients: number): string => `
+answered, began, ended = 0, 0, 0
+local make, check, inFlight = request, response, -1
+function request()
+  inFlight = inFlight + 1
+  if began == 0 and inFlight == ${clients} then began = micros() end
+  return make()
+end
+function response(status, headers, body)
+  if check then check(status, headers, body) end
+  inFlight = inFlight - 1
+  if began > 0 then answered, ended = answered + 1, micros() end
+end
+function done()
+  local count, took = worker:get("answered"), worker:get("ended") - worker:get("began")
+  if count > ${clients} then print(string.format("once connected: %.2f", count * 1e6 / took)) end
 end
 `;
 
@@ -97,10 +125,11 @@ export interface RunningLoad {
 
 /** A load that runs in the background. */
 export function startWrk(url: string, requests: Requests, options: WrkOptions): RunningLoad {
-  const { clients, seconds } = options;
+  const { clients } = options;
+  const seconds = options.seconds + (url.startsWith("https:") ? Math.floor(clients / HANDSHAKES_A_SECOND) : 0);
   const folder = temporaryFolder("konsul-wrk");
   const script = join(folder, "load.lua");
-  writeFileSync(script, scriptOf(requests, options));
+  writeFileSync(script, scriptOf(url, requests, options));
   const child = tracked(
     Bun.spawn(
       ["wrk", "-t1", `-c${clients}`, `-d${seconds}s`, "--latency", `--timeout=${TIMEOUT_SECONDS}s`, "-s", script, url],
@@ -119,17 +148,20 @@ export function startWrk(url: string, requests: Requests, options: WrkOptions): 
 
 /** The seed differs for each load. Otherwise every load would write the same few of many keys. */
 function scriptOf(
+  url: string,
   { method, path, body = "nil", json = false, headers = {} }: Requests,
   { clients, isStrict = false }: WrkOptions,
 ): string {
   return [
     `math.randomseed(${Math.floor(Math.random() * 2 ** 31)})`,
     BASE64,
+    TIMING,
     json ? 'wrk.headers["Content-Type"] = "application/json"' : "",
     ...Object.entries(headers).map(([name, value]) => `wrk.headers["${name}"] = "${value}"`),
     isStrict ? ONLY_200 : "",
     `function request() return wrk.format("${method}", ${path}, nil, ${body}) end`,
     clients === 1 ? ONE_CLIENT : "",
+    clients > 1 && url.startsWith("https:") ? onceConnected(clients) : "",
   ].join("\n");
 }
 
@@ -146,7 +178,7 @@ export function countedIn(text: string): Omit<Load, "cpuMicros"> | undefined {
   const failed = Number(/Non-2xx or 3xx responses: (\d+)/.exec(text)?.[1] ?? 0);
   const errors = /Socket errors: connect (\d+), read (\d+), write (\d+), timeout (\d+)/.exec(text)?.slice(1) ?? [];
   const requests = Number(/(\d+) requests in/.exec(text)?.[1] ?? NaN);
-  const answers = Number(/Requests\/sec:\s+([\d.]+)/.exec(text)?.[1] ?? NaN);
+  const answers = Number((/once connected: ([\d.]+)/.exec(text) ?? /Requests\/sec:\s+([\d.]+)/.exec(text))?.[1] ?? NaN);
   if (Number.isNaN(requests) || Number.isNaN(answers)) return undefined;
   return {
     perSecond: requests === 0 ? 0 : answers * (1 - failed / requests),
