@@ -125,7 +125,7 @@ export class CheckRunner {
     const term = this.#options.leadingTerm() ?? "none";
     const node = this.#options.ownNode();
     this.#servers = this.#options.servers();
-    const host = this.#hostWithoutLeader(node);
+    const host = term === "none" ? this.#hostWithoutLeader(node) : undefined;
     if (term !== this.#term || node !== this.#node || host !== this.#host) {
       this.#host = host;
       this.#term = term;
