@@ -30,7 +30,8 @@ async function untilClosed(
 }
 
 test("a connection on which nothing is asked ends by itself, and one that waits for its answer does not", async () => {
-  const idleSeconds = 2;
+  // The runtime counts in ticks of four seconds. With a single tick, it may close a connection at once.
+  const idleSeconds = 5;
   // Longer than the server's idle timeout, which is exact to four seconds.
   const slowly = async () => Bun.sleep(idleSeconds * 1000 + 5000).then(() => "slow");
   const app: App = {
