@@ -16,10 +16,14 @@ import { say } from "./bench.ts";
 import { addRole, addToken, openApp, WITH_ACLS } from "./in-memory-app.ts";
 import { objectCount } from "./object-count.ts";
 
-const [only, count = "2000"] = process.argv.slice(2);
-const WARM_UP = only === undefined ? 4000 : 15_000;
+const [only, givenCount] = process.argv.slice(2);
+const COUNT = Number(givenCount ?? 2000);
+const WARM_UP = givenCount === undefined ? 4000 : 15_000;
 const BATCH = 50;
-const NAMES = Array.from({ length: only === undefined ? 1000 : 10_000 }, (_, at) => `k${String(at).padStart(5, "0")}`);
+const NAMES = Array.from(
+  { length: givenCount === undefined ? 1000 : 10_000 },
+  (_, at) => `k${String(at).padStart(5, "0")}`,
+);
 const KEYS = NAMES.map(utf8);
 const value = new Uint8Array(100).fill(118);
 const nothing = () => undefined;
@@ -111,13 +115,17 @@ const OPERATIONS = {
 /** Counting would spoil a count of instructions. */
 const objects = () => (process.env["LD_PRELOAD"]?.includes("valgrind") ? 0 : objectCount());
 
-const counts = {};
-for (const name of only === undefined ? Object.keys(OPERATIONS) : [only]) {
+async function countHere(name: string) {
   const runBatch = await OPERATIONS[name]();
   for (let done = 0; done < WARM_UP; done += BATCH) await runBatch();
   const before = objects();
-  for (let done = 0; done < Number(count); done += BATCH) await runBatch();
-  counts[name] = Math.round(((objects() - before) / Number(count)) * 10) / 10;
+  for (let done = 0; done < COUNT; done += BATCH) await runBatch();
+  return { [name]: Math.round(((objects() - before) / COUNT) * 10) / 10 };
 }
+
+// Each has its own process, or the timers of one operation's server would count for the next.
+const counts = only === undefined ? {} : await countHere(only);
+for (const name of only === undefined ? Object.keys(OPERATIONS) : [])
+  Object.assign(counts, await Bun.$`${process.execPath} ${import.meta.path} ${name}`.json());
 say(JSON.stringify(counts));
 process.exit(0);

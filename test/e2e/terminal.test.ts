@@ -148,6 +148,7 @@ test("every command that needs an agent fails without one, and names the address
         );
         if (path.at(-1) === "wait") given.push("--timeout=0s");
         if (path.at(-1) === "skip-restore") given.push("--yes");
+        if (path[0] === "logout") given.push("--token=any");
         const { code, out, problems } = await konsul([...path, "--http-addr=http://127.0.0.1:9", ...given]);
         expect([path, out, problems]).toEqual([path, "", expect.stringMatching(/^konsul: [^\n]+\n$/)]);
         // The remaining commands need a flag as well.

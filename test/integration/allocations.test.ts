@@ -10,15 +10,15 @@ import { STEADY } from "../bench/environment.ts";
 const BUDGETS = {
   "log-write": 36,
   "log-etcd-put": 68,
-  write: 153,
+  write: 150,
   read: 29,
-  "consistent-read": 92,
-  "etcd-put": 204,
-  "acl-write": 190,
-  "acl-consistent-read": 126,
-  "acl-etcd-put": 272,
-  "audited-write": 220,
-  "audited-consistent-read": 132,
+  "consistent-read": 88,
+  "etcd-put": 197,
+  "acl-write": 178,
+  "acl-consistent-read": 116,
+  "acl-etcd-put": 252,
+  "audited-write": 204,
+  "audited-consistent-read": 118,
 };
 
 test("a write, a read and an etcd put stay within their budgets of allocations", async () => {
