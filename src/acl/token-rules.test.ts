@@ -78,3 +78,18 @@ test("the rules of an outdated identity are not kept for its token", () => {
   cache.of(outdated);
   expect(mayWrite("a", "db/k")).toBe(false);
 });
+
+test("the rules of a policy are parsed once, until it changes", () => {
+  const { cache, apply } = start();
+  const setPolicy = (capability: string) => {
+    const rules = [{ resource: "acl", match: { kind: "prefix", pattern: "" }, capabilities: [capability] }];
+    apply({ kind: "acl-policy-set", name: "ops", description: "", rules });
+  };
+  const manages = () =>
+    isAllowedBy(cache.ofPolicy("ops"), { resource: "acl", capability: "admin", scope: { exact: "" } }, false);
+  setPolicy("deny");
+  expect(cache.ofPolicy("ops")).toBe(cache.ofPolicy("ops"));
+  expect(manages()).toBe(false);
+  setPolicy("admin");
+  expect(manages()).toBe(true);
+});

@@ -107,18 +107,26 @@ export class TokenRules {
   }
 
   of(token: TokenPolicies): HeldRules {
-    return this.#byAccessor.get(token.accessor)?.rules ?? this.#resolve(token);
+    const known = this.#byAccessor.get(token.accessor);
+    // Only for a token as it is now does a notice come when it changes or is deleted.
+    return known?.rules ?? this.#resolve(token, this.#acl.identityOf(token.accessor) === token);
   }
 
-  #resolve(token: TokenPolicies): HeldRules {
+  /** The rules that a token with this policy alone would have. */
+  ofPolicy(name: string): HeldRules {
+    // No token has an accessor with a space.
+    const accessor = `policy ${name}`;
+    return this.#byAccessor.get(accessor)?.rules ?? this.#resolve({ accessor, policies: [name] }, true);
+  }
+
+  #resolve(token: TokenPolicies, mayCache: boolean): HeldRules {
     const sources = ruleSourcesOf(this.#acl, token);
     const texts = [...new Set(sources.flatMap((source) => source.texts))];
     const native = sources.flatMap((source) => source.native);
     const content = contentOf(texts, native);
     if (this.#size > this.#sizeMax) this.#clear();
     const shared = this.#byContent.get(content) ?? { content, rules: new HeldRules(texts, native), tokenCount: 0 };
-    // Only for a token as it is now does a notice come when it changes or is deleted.
-    if (this.#acl.identityOf(token.accessor) !== token) return shared.rules;
+    if (!mayCache) return shared.rules;
     if (shared.tokenCount === 0) {
       this.#byContent.set(content, shared);
       this.#size += SIZE_OF_SET + content.length;

@@ -1,4 +1,4 @@
-import { hasPermission, NO_GRANTS, rulesOfGrants } from "../../acl/index.ts";
+import { isAllowedBy, NO_GRANTS, rulesOfGrants, tokenRulesOf } from "../../acl/index.ts";
 import {
   ACL_LIMITS,
   MANAGEMENT_POLICY,
@@ -134,11 +134,8 @@ function linkOf(acl: AclQueries, rule: AclBindingRuleRow, name: string): Pick<Ou
 
 function managesAcls(acl: AclQueries, grants: AclGrants): boolean {
   const ofTemplates = rulesOfGrants(grants, undefined).flatMap(({ rules }) => rules);
-  // No token has an accessor with a space.
   const manages = (policy: string): boolean =>
-    MANAGEMENT.some((need) =>
-      hasPermission(acl, { accessor: `policy ${policy}`, policies: [policy] }, { need, isAllowedByDefault: false }),
-    );
+    MANAGEMENT.some((need) => isAllowedBy(tokenRulesOf(acl).ofPolicy(policy), need, false));
   return ofTemplates.includes('acl = "write"') || grants.policies.some(manages);
 }
 
