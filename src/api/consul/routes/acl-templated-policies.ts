@@ -40,7 +40,7 @@ export const TEMPLATE_ROUTES: readonly Route[] = [
   },
 ];
 
-/** The JSON schema of the variables of every template that has any. */
+/** The JSON schema of a template that takes a name, which is the only variable. */
 const SCHEMA = { type: "object", properties: { name: { type: "string", minLength: 1 } }, required: ["name"] };
 
 function templateFields(name: string, { description, variable, rules }: Template): Json {
