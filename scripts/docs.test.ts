@@ -20,6 +20,8 @@ import { MODULES } from "./lint/modules.js";
 
 const TOP = join(import.meta.dir, "..");
 const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...path), "utf8");
+const filesOf = (pattern: string): string[] => [...new Bun.Glob(pattern).scanSync({ cwd: TOP, dot: true })];
+const OTHER_PAGES = ["docs/internals/adr/*.md", ".github/*.md", "{src,test,deploy,monitoring}/**/*.md"];
 
 /** The texts that a page lacks. */
 function missingIn(name: string, wanted: readonly string[]): readonly string[] {
@@ -153,9 +155,7 @@ describe("alerts and dashboard", () => {
 });
 
 describe("pages link only to what is there:", () => {
-  const pages = ["README.md", ...readdirSync(join(TOP, "docs")).map((name) => `docs/${name}`)].filter((name) =>
-    name.endsWith(".md"),
-  );
+  const pages = ["README.md", ...filesOf("docs/*.md"), ...filesOf("docs/internals/*.md")];
   /** A repeated heading gets a number, as on GitHub. */
   const headings = (text: string): readonly string[] => {
     const all = headingsOf(text).map(anchorOf);
@@ -175,7 +175,7 @@ describe("pages link only to what is there:", () => {
   });
 
   test("pages and their headings", () => {
-    for (const page of [...pages, "CHANGELOG.md"]) {
+    for (const page of [...pages, "CHANGELOG.md", ...OTHER_PAGES.flatMap(filesOf)]) {
       for (const [, path = "", heading] of read(page).matchAll(/\]\(([\w./-]*)(?:#([^)]*))?\)/g)) {
         const target = path === "" ? join(TOP, page) : join(TOP, dirname(page), path);
         expect([page, path, existsSync(target)]).toEqual([page, path, true]);
@@ -260,21 +260,24 @@ describe("required content:", () => {
     ];
     const text = sources.map((name) => read(`src/${name}.ts`)).join("");
     const codes = [...text.matchAll(/(?:code: |withoutEffect\(\s*)"(\w+)"/g)].map(([, code]) => code);
-    const table = section("docs/security.md", "Insecure configurations");
+    const table = read("docs/insecure-configurations.md");
     expect(codes).toContain("old_credentials");
     expect(codes.filter((code) => !table.includes(`\`${code}\``))).toEqual([]);
+  });
+
+  test("the entry page for contributors links their pages, and the index only that one", () => {
+    const pages = ["docs/dependencies.md", ...filesOf("docs/internals/*.md")];
+    const links = pages.map((page) => `](${page.slice("docs/".length)})`);
+    expect(links.filter((link) => !read("docs/architecture.md").includes(link))).toEqual([]);
+    expect(links.filter((link) => read("docs/index.md").includes(link))).toEqual([]);
   });
 
   test("the index and the README's table link every page", () => {
     const pages = readdirSync(join(TOP, "docs")).filter((name) => name.endsWith(".md") && name !== "index.md");
     const links = [...pages, "../CHANGELOG.md"];
     const table = section("README.md", "Documentation");
-    expect(
-      missingIn(
-        "index.md",
-        links.map((name) => `](${name})`),
-      ),
-    ).toEqual([]);
+    const forUsers = links.filter((name) => name !== "dependencies.md").map((name) => `](${name})`);
+    expect(missingIn("index.md", forUsers)).toEqual([]);
     expect(links.filter((name) => !table.includes(`](${join("docs", name)})`))).toEqual([]);
   });
 });

@@ -9,7 +9,11 @@ const filesOf = (pattern: string) => [...new Bun.Glob(pattern).scanSync(TOP)];
 test("every source file that a page names exists", () => {
   const files = filesOf("{src,test,scripts}/**/*").map((path) => `/${path}`);
   // An ADR describes the code of its time.
-  const missing = [...filesOf("{src,test}/**/README.md"), ...filesOf("docs/*.md"), ...filesOf("docs/internals/*.md")].flatMap((page) => {
+  const missing = [
+    ...filesOf("{src,test}/**/README.md"),
+    ...filesOf("docs/*.md"),
+    ...filesOf("docs/internals/*.md"),
+  ].flatMap((page) => {
     const named = readFileSync(join(TOP, page), "utf8").matchAll(/`(?:\.\.?\/)*([\w/-]+(?:\.\w+)*\.tsx?)`/g);
     const isOfSource = (name: string) => !page.startsWith("docs/") || name.includes("/");
     return Array.from(named, ([, name]) => name)
