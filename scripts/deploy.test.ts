@@ -41,7 +41,7 @@ test("the image's own settings are ones that there are", () => {
   expect(named.filter((name) => !known.has(name))).toEqual([]);
 });
 
-test("unit and image have the allocator keep freed memory, as the benchmark does", () => {
+test("unit and image have the same allocator settings as the benchmarks", () => {
   const allocator = Object.entries(ALLOCATOR)
     .map(([name, value]) => `${name}=${value}`)
     .join(" ");

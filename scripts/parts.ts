@@ -142,7 +142,7 @@ const IN_OTHER_PARTS = [
 
 /**
  * Short-lived processes end before the last stage of the JIT compiler pays off: without it they take a fifth less CPU time.
- * An allocator that keeps freed memory, as in the image, saves a little more. Agents inherit these settings.
+ * An allocator that keeps freed memory saves a little more. Agents inherit these settings.
  */
 const NO_FTL = ["env", "BUN_JSC_useFTLJIT=0"];
 const KEEP_MEMORY = ["env", "MIMALLOC_PURGE_DELAY=-1", "MIMALLOC_PURGE_HOLES=0"];

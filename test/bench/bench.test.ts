@@ -126,5 +126,5 @@ test("servers that are measured get the environment of those that are deployed",
   const running = await runNodes({ folder, commands, urls: [""], readyPath: "", leaderAt, term: async () => 0 });
   const delay = await Bun.file(seen).text();
   await running.stop();
-  expect(delay).toBe("-1");
+  expect(delay).toBe("10000");
 });

@@ -1,5 +1,8 @@
-/** Makes the runtime's allocator keep freed memory, like the settings of the systemd unit and the image. */
-export const ALLOCATOR: Readonly<Record<string, string>> = { MIMALLOC_PURGE_DELAY: "-1", MIMALLOC_PURGE_HOLES: "0" };
+/** Makes the runtime's allocator keep freed memory for 10 s, like the settings of the systemd unit and the image. */
+export const ALLOCATOR: Readonly<Record<string, string>> = {
+  MIMALLOC_PURGE_DELAY: "10000",
+  MIMALLOC_PURGE_HOLES: "0",
+};
 
 /**
  * The environment of every measured server. Each start must pass it on explicitly: otherwise a child gets the

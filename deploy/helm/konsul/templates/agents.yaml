@@ -62,7 +62,7 @@ spec:
               value: "8888"
             - name: KONSUL_DNS_PORT
               value: "8600"
-            # The image retains freed memory to speed up writes. A client agent stores nothing, so it uses the allocator's defaults.
+            # The image retains freed memory for 10 s to speed up writes. A client agent stores nothing, so it uses the allocator's defaults.
             - name: MIMALLOC_PURGE_DELAY
               value: "100"
             - name: MIMALLOC_PURGE_HOLES
