@@ -5,6 +5,7 @@ import { gzipSync } from "node:zlib";
 import { COMMANDS } from "../src/cli/commands.ts";
 import { completionScript } from "../src/cli/completion.ts";
 import { manPage, upgradeManPage } from "./man-page.ts";
+import { openApiDocument } from "./openapi.ts";
 
 /** An executable for one target, and where its packages go. */
 export interface Built {
@@ -83,6 +84,7 @@ function extras(root: string, version: string): readonly Extra[] {
       debian: `usr/share/${path}`,
       content: `${completionScript(shell, COMMANDS)}\n`,
     })),
+    { archive: "openapi.json", debian: "usr/share/konsul/openapi.json", content: openApiDocument(version) },
     ...copied("usr/share/konsul", ["monitoring/prometheus/raft-alerts.yaml", "monitoring/grafana/*.json"]),
     ...copied("usr/share/doc/konsul", ["README.md", "CHANGELOG.md", "docs/**/*"]),
   ];

@@ -3,8 +3,8 @@ import { READ } from "../../src/api/native/parameters.ts";
 import { WRITE_FAILURES, type Call } from "../../src/api/native/route.ts";
 import { ERROR } from "../../src/api/native/schemas/errors.ts";
 import type { Schema } from "../../src/api/native/schemas/schema.ts";
-import { declaredRoutes, namedSchemas, type DeclaredResponse, type DeclaredRoute } from "../../src/api/native/testing/declared-routes.ts";
-import { anchorOf, blocks, code, plain, sentence, table } from "./markdown.ts";
+import { declaredRoutes, type DeclaredResponse, type DeclaredRoute } from "../../src/api/native/testing/declared-routes.ts";
+import { blocks, code, plain, sentence, table } from "./markdown.ts";
 
 /** Request bodies also have lists of alternatives. */
 interface AnySchema extends Schema {
@@ -23,20 +23,6 @@ export function routesReference(): string {
     if (route.path !== "/kv") return sectionOf(route);
     const same = code(`${route.method} /kv/{key}`);
     return blocks(`### ${route.method} /kv`, `As ${same}, with the key in the parameter \`key\`.`);
-  });
-  return blocks(...sections);
-}
-
-/** The fields of all response bodies. */
-export function responsesReference(): string {
-  const sections = namedSchemas().map(({ title = "", ...schema }) => {
-    const rows = fieldsOf(schema, "").map((field) => [
-      code(field.name),
-      `${typeOf(field.schema)}${field.isRequired ? "" : ", optional"}`,
-      descriptionOf(field.schema),
-    ]);
-    const details = rows.length === 0 ? `Type: ${typeOf(schema)}.` : table(["Field", "Type", "Description"], rows);
-    return blocks(`### ${title}`, sentence(descriptionOf(schema)), details);
   });
   return blocks(...sections);
 }
@@ -116,7 +102,7 @@ function descriptionOf({ title, description, enum: values }: Schema): string {
 }
 
 function typeOf({ title, type, format, anyOf, items, additionalProperties: values, oneOf, nullable }: AnySchema): string {
-  if (title !== undefined) return `[${title}](#${anchorOf(title)})`;
+  if (title !== undefined) return code(title);
   const name =
     anyOf?.map(typeOf).join(" or ") ??
     (items === undefined ? undefined : `array of ${typeOf(items)}`) ??
