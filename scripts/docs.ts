@@ -21,7 +21,7 @@ const PART = /(<!-- made by scripts\/docs\.ts -->).*?(<!-- end -->)/gs;
 export const GENERATED: Readonly<Record<string, readonly (() => string)[]>> = {
   "api.md": [errorsReference, routesReference],
   "cli.md": [commonFlagsReference, commandsReference],
-  "consul.md": [consulCommands],
+  "consul-compatibility.md": [consulCommands],
   "helm-values.md": [helmValuesReference],
   "metrics.md": [metricsReference, alertsReference],
   "settings.md": [settingsReference],

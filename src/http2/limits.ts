@@ -6,7 +6,7 @@ export interface Rate {
   readonly perSecond: number;
 }
 
-/** The limits of one connection. docs/limits.md says what happens beyond each. */
+/** The limits of one connection. docs/internals/budget.md says what happens beyond each. */
 export interface Http2Limits {
   /** Includes cancelled streams whose handlers still run. */
   readonly streamsMax: number;

@@ -195,7 +195,7 @@ export const CATALOGUE = [
   {
     name: "konsul_agent_connections",
     kind: "gauge",
-    help: "Connections from client agents to this server, including standby connections",
+    help: "Connections from client agents to this server, including spare connections",
   },
   {
     name: "konsul_agent_stream_bytes_total",

@@ -17,7 +17,7 @@ const TCP = { tcp: target, interval };
 const GRPC = { grpc: target, interval };
 const H2PING = { h2ping: target, interval };
 
-/** `used`: it changes the registration. `accepted`: it need not. `rejected`: docs/consul.md lists it. */
+/** `used`: it changes the registration. `accepted`: it need not. `rejected`: docs/consul-compatibility.md lists it. */
 type Outcome = "used" | "accepted" | "rejected";
 /** A field as files and as the API spell it, a value, and the other fields that it needs. */
 type Field = readonly [snake: string, camel: string, value: unknown, others?: object, outcome?: Outcome];
@@ -103,8 +103,8 @@ const PLACES = [
   ["the checks of a service", { ...OF_CHECK, kind: "service", around: (check) => ({ name: "web", checks: [check] }) }],
 ] as const;
 
-const DIFFERENCES = /^### Differences$[^]*?^#/m.exec(
-  readFileSync(`${import.meta.dir}/../../docs/consul.md`, "utf8"),
+const DIFFERENCES = /^## Differences$[^]*?^#/m.exec(
+  readFileSync(`${import.meta.dir}/../../docs/consul-compatibility.md`, "utf8"),
 )[0];
 let agent: TestAgent;
 
