@@ -2,7 +2,10 @@ import { OutputGate, type AclIdentity, type AclNeed, type AclQueries } from "../
 import type { ConsulPermission } from "./consul-permission.ts";
 import { tokenRulesOf } from "./token-rules.ts";
 
-const KNOWN_MAX = 100_000;
+/** Above this size the decisions are forgotten, as names come and go. */
+const KNOWN_BYTES_MAX = 8 * 1024 * 1024;
+/** The memory of a decision besides its key. */
+const OVERHEAD_BYTES = 80;
 
 /**
  * What DNS shows. It has no tokens, so the anonymous one decides, as it does for Consul's API: an instance needs the
@@ -14,6 +17,7 @@ export class DnsAccess {
   readonly #isAllowedByDefault: boolean;
   /** Decisions, until `version` changes. */
   readonly #known = new Map<string, boolean>();
+  #knownBytes = 0;
   #knownAt = 0;
   #anonymous: AclIdentity | undefined;
   #version = 0;
@@ -59,10 +63,16 @@ export class DnsAccess {
   }
 
   #recall(key: string, decide: () => boolean): boolean {
-    if (this.version !== this.#knownAt || this.#known.size >= KNOWN_MAX) this.#known.clear();
+    if (this.version !== this.#knownAt || this.#knownBytes >= KNOWN_BYTES_MAX) {
+      this.#known.clear();
+      this.#knownBytes = 0;
+    }
     this.#knownAt = this.#version;
-    const known = this.#known.get(key) ?? decide();
-    this.#known.set(key, known);
-    return known;
+    const known = this.#known.get(key);
+    if (known !== undefined) return known;
+    const decision = decide();
+    this.#known.set(key, decision);
+    this.#knownBytes += key.length + OVERHEAD_BYTES;
+    return decision;
   }
 }

@@ -56,7 +56,7 @@ test("rules stay while other tokens come and go, and leave with their last token
 });
 
 test("the limit counts distinct rules, not tokens", () => {
-  const { setRole, addToken, rulesOf, mayWrite } = start(2000);
+  const { setRole, addToken, rulesOf, mayWrite } = start(8000);
   const accessors = Array.from({ length: 20 }, (_, at) => `t${at}`);
   for (const accessor of accessors) setRole(accessor, accessor);
   for (const accessor of accessors) addToken(accessor, "web");

@@ -11,10 +11,8 @@ import type { ConsulPermission } from "./consul-permission.ts";
 import { Rules, type RuleLevel } from "./consul-rules.ts";
 import { ruleSourcesOf } from "./rule-sources.ts";
 
-/** The limit of the cache: characters of all distinct rules. Tokens with equal rules count once. */
-const CACHED_SIZE_MAX = 32 * 1024 * 1024;
-/** What a set of rules counts besides its text. */
-const SIZE_OF_SET = 512;
+/** The limit of the cache. Tokens with equal rules count once. */
+const CACHED_BYTES_MAX = 32 * 1024 * 1024;
 
 /** What decides the permissions of a token. */
 export type TokenPolicies = Pick<AclIdentity, "accessor" | "policies">;
@@ -99,7 +97,7 @@ export class TokenRules {
   readonly #byContent = new Map<string, SharedRules>();
   #size = 0;
 
-  constructor(acl: AclQueries, sizeMax = CACHED_SIZE_MAX) {
+  constructor(acl: AclQueries, sizeMax = CACHED_BYTES_MAX) {
     this.#acl = acl;
     this.#sizeMax = sizeMax;
     acl.onChange((change) => {
@@ -131,7 +129,7 @@ export class TokenRules {
     if (!mayCache) return shared.rules;
     if (shared.tokenCount === 0) {
       this.#byContent.set(content, shared);
-      this.#size += SIZE_OF_SET + content.length;
+      this.#size += bytesOf(content);
     }
     shared.tokenCount += 1;
     this.#byAccessor.set(token.accessor, shared);
@@ -145,7 +143,7 @@ export class TokenRules {
     shared.tokenCount -= 1;
     if (shared.tokenCount > 0) return;
     this.#byContent.delete(shared.content);
-    this.#size -= SIZE_OF_SET + shared.content.length;
+    this.#size -= bytesOf(shared.content);
   }
 
   #clear(): void {
@@ -157,6 +155,11 @@ export class TokenRules {
 
 function contentOf(texts: readonly string[], native: readonly AclRule[]): string {
   return JSON.stringify([texts, native]);
+}
+
+/** The memory of a set of rules, as measured: it is kept as content, as texts, and parsed into maps. */
+function bytesOf(content: string): number {
+  return 1536 + 4 * content.length;
 }
 
 /** As in Consul, a client that may read keys may also list them. */

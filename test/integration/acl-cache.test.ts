@@ -42,6 +42,46 @@ test("a machine forgets tokens that were used long ago, and never what everybody
   expect(copy.acl.anonymous().policies).toEqual(["all"]);
 });
 
+test("policies and roles leave a machine with their last token, and not before", async () => {
+  const [servers, copy] = [createKonsulFsm(), createKonsulFsm({ watchWindow: 1 })];
+  const server = { call: async (_, body) => ({ kind: "answer", body: aclStateFor(servers.acl, body) }) };
+  const rights = new AclCache({ states: [copy], link: { server } });
+  const setRole = (id, policy) => {
+    applyNext(servers, { kind: "acl-policy-set", name: policy, description: "", rules: [] });
+    const grants = { policies: [policy], serviceIdentities: [], nodeIdentities: [], templatedPolicies: [] };
+    applyNext(servers, { kind: "acl-role-set", id, name: id, description: "", datacenter: "dc1", ...grants });
+  };
+  const use = async (accessor, role) => {
+    const secretHash = accessor.padStart(64, "0");
+    applyNext(servers, { kind: "acl-token-create", accessor, secretHash, ...TOKEN });
+    applyNext(servers, { kind: "acl-token-roles", accessor, roles: [role] });
+    expect(await rights.resolve(secretHash)).toBe(true);
+    return secretHash;
+  };
+  const useOnce = async (accessor, role) => {
+    const secretHash = await use(accessor, role);
+    applyNext(servers, { kind: "acl-token-delete", accessor });
+    rights.invalidate([secretHash]);
+    expect(await rights.resolve(secretHash)).toBe(false);
+  };
+  applyNext(servers, { kind: "acl-policy-set", name: "all", description: "", rules: [] });
+  applyNext(servers, { kind: "acl-token-update", accessor: ANONYMOUS, description: "", policies: ["all"] });
+  await rights.resolve("");
+  setRole("shared", "old");
+  await use("a", "shared");
+  // Token `a` gets this policy through the rows of another token.
+  setRole("shared", "new");
+  await useOnce("b", "shared");
+  for (let job = 100; job < 200; job += 1) {
+    setRole(`job-${job}`, `job-${job}`);
+    await useOnce(String(job), `job-${job}`);
+  }
+  expect([...copy.acl.policyNames()].length).toBeLessThan(10);
+  expect(copy.acl.roles().length).toBeLessThan(10);
+  expect([...copy.acl.policyNames()]).toEqual(expect.arrayContaining(["all", "new"]));
+  expect([copy.acl.anonymous().policies, copy.acl.identityOf("a").policies]).toEqual([["all"], ["new"]]);
+});
+
 test("a server that answers late does not bring back permissions that were taken away", async () => {
   const [servers, copy] = [createKonsulFsm(), createKonsulFsm({ watchWindow: 1 })];
   applyNext(servers, { kind: "acl-policy-set", name: "all", description: "", rules: [] });

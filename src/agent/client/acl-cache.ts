@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, utf8 } from "../../base/index.ts";
-import type { CopiedRow, KonsulFsm } from "../../fsm/index.ts";
+import { byteText, EMPTY_BYTES, utf8 } from "../../base/index.ts";
+import { ANONYMOUS, type CopiedRow, type KonsulFsm } from "../../fsm/index.ts";
 import { readAclState } from "../protocol/acl-state.ts";
 import type { Link } from "./link.ts";
 import type { StateFile } from "./state-file.ts";
@@ -11,6 +11,8 @@ const CACHED_MAX = 1_000;
 const PERSISTED_MAX = 100;
 /** How many are fetched at a time without a request that needs them. Thousands of agents do that. */
 const REFRESHED_MAX = 4;
+/** Unneeded rows are dropped when the number of rows has doubled, and is above this. */
+const SWEPT_ROWS_MIN = 32;
 
 export interface AclCacheOptions {
   /** Every state machine that authorises requests. */
@@ -42,6 +44,10 @@ export class AclCache {
   readonly #fetches = new Set<Fetch>();
   /** Those that began after the token's last change, by secret hash. One change wakes many queries of the same token. */
   readonly #running = new Map<string, Fetch>();
+  /** For each row that the states have taken, the one that deletes it. */
+  readonly #deletions = new Map<string, CopiedRow>();
+  /** The number of rows after the last sweep. */
+  #neededCount = 0;
 
   constructor(options: AclCacheOptions) {
     this.#options = options;
@@ -135,11 +141,30 @@ export class AclCache {
       // DNS always needs the anonymous token's permissions.
       if (oldest !== "") this.#forget(oldest);
     }
+    if (this.#deletions.size > Math.max(SWEPT_ROWS_MIN, 2 * this.#neededCount)) this.#sweep();
+  }
+
+  /**
+   * Drops the policies, roles and auth methods that no cached token has. It follows the rows as they are now: a role that
+   * came with one token may have given another a policy, and that may deny something.
+   */
+  #sweep(): void {
+    const { states } = this.#options;
+    const accessors = [
+      ANONYMOUS,
+      ...this.#known.values().flatMap(({ accessor }) => (accessor === undefined ? [] : [accessor])),
+    ];
+    const needed = new Set(accessors.flatMap((accessor) => states[0]?.acl.rowsFor(accessor).map(nameOf) ?? []));
+    const rows = [...this.#deletions].flatMap(([name, deletion]) => (needed.has(name) ? [] : [deletion]));
+    for (const row of rows) this.#deletions.delete(nameOf(row));
+    this.#neededCount = this.#deletions.size;
+    for (const fsm of states) fsm.takeRows({ index: fsm.stateIndex, rows, isWhole: false });
   }
 
   #take(secretHash: string, rows: readonly CopiedRow[], isCurrent: boolean): void {
     const { states } = this.#options;
     for (const fsm of states) fsm.takeRows({ index: fsm.stateIndex, rows, isWhole: false });
+    for (const row of rows) this.#deletions.set(nameOf(row), { ...row, row: undefined });
     this.#known.set(secretHash, { accessor: states[0]?.acl.identify(secretHash)?.accessor, isCurrent });
   }
 
@@ -163,4 +188,8 @@ export class AclCache {
       if (isOwn) fsm.takeRows({ index: fsm.stateIndex, rows: fsm.acl.rowsWithout(accessor), isWhole: false });
     }
   }
+}
+
+function nameOf({ section, key }: CopiedRow): string {
+  return `${section} ${byteText(key)}`;
 }

@@ -25,8 +25,6 @@ interface Known {
   readonly lists: Map<string, Endpoint[]>;
 }
 
-/** The number of cached services. Above it the cache is cleared. */
-const CACHED_MAX = 100_000;
 const SERVICE_MARK = registryScope.service("").registry;
 const NODE_MARK = registryScope.node("").registry;
 
@@ -34,6 +32,7 @@ const NODE_MARK = registryScope.node("").registry;
 export class Endpoints {
   readonly #registry: RegistryQueries;
   readonly #isWanted: (instance: PlacedInstance) => boolean;
+  /** Only services that are in the catalog. */
   readonly #known = new Map<string, Known>();
 
   constructor(registry: RegistryQueries, isWanted: (instance: PlacedInstance) => boolean) {
@@ -42,7 +41,7 @@ export class Endpoints {
     registry.onChange((change) => this.#onChange(change));
   }
 
-  /** All instances, or those with the tag, which must be in lower case. */
+  /** All instances of a service in the catalog, or those with the tag, which must be in lower case. */
   of(service: string, tag = ""): Endpoint[] {
     const { byId, lists } = this.#known.get(service) ?? this.#read(service);
     let list = lists.get(tag);
@@ -56,7 +55,6 @@ export class Endpoints {
   }
 
   #read(service: string): Known {
-    if (this.#known.size >= CACHED_MAX) this.#known.clear();
     const wanted = this.#registry.instancesOf(service).filter(this.#isWanted);
     const known = { byId: new Map(wanted.map((one) => [one.instance.instance, endpointOf(one)])), lists: new Map() };
     this.#known.set(service, known);
@@ -75,7 +73,8 @@ export class Endpoints {
     // A check of a node counts for instances that this change does not name.
     const isOfNode = places.some(([service]) => service === "");
     for (const [service, changed] of ids) {
-      if (isOfNode || changed.size === 0) this.#known.delete(service);
+      const isGone = !this.#registry.serviceNamesLike(service).includes(service);
+      if (isGone || isOfNode || changed.size === 0) this.#known.delete(service);
       else this.#renew(service, changed);
     }
   }

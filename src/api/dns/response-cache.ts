@@ -1,13 +1,14 @@
 import { copyBytes } from "../../base/index.ts";
 
-/**
- * The number of cached responses. Above it the cache is cleared, so that a flood of random names cannot exhaust memory.
- */
-const ANSWERS_MAX = 50_000;
+/** Above this size the cache is cleared. Cookies, padding and mixed case make every query a new one, of up to 64 KiB. */
+const CACHED_BYTES_MAX = 8 * 1024 * 1024;
+/** The memory of an entry besides its query and response. */
+const OVERHEAD_BYTES = 200;
 
 /** Caches UDP responses by the query's bytes, until the catalog or the permissions change. */
 export class ResponseCache {
   readonly #answers = new Map<string, Uint8Array>();
+  #sizeBytes = 0;
   #version = -1;
   #datacenter = "";
 
@@ -23,12 +24,14 @@ export class ResponseCache {
   }
 
   keep(question: Uint8Array, answer: Uint8Array): void {
-    if (this.#answers.size >= ANSWERS_MAX) this.forget();
+    if (this.#sizeBytes >= CACHED_BYTES_MAX) this.forget();
+    this.#sizeBytes += question.length + answer.length + OVERHEAD_BYTES;
     this.#answers.set(keyOf(question), copyBytes(answer));
   }
 
   forget(): void {
     this.#answers.clear();
+    this.#sizeBytes = 0;
   }
 }
 

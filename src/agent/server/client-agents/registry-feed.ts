@@ -11,6 +11,8 @@ const GATHER_BUSY_MS = 400;
 const BUSY_MS = 1_000;
 /** This many bytes of batches are retained for client agents that switch from another server. */
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
+/** The memory of a retained batch besides its frame, which is often smaller. */
+const BATCH_OVERHEAD_BYTES = 160;
 const ROWS_IN_FRAME = 2_000;
 /** Before compression. With one more row it still fits into a frame. */
 const ROW_BYTES_IN_FRAME = FRAME_BYTES_MAX / 2;
@@ -124,8 +126,9 @@ export class RegistryFeed {
 
   #keep(batch: Batch): void {
     this.#kept.push(batch);
-    this.#keptBytes += batch.frame.length;
-    while (this.#keptBytes > KEPT_BYTES_MAX) this.#keptBytes -= this.#kept.shift()?.frame.length ?? 0;
+    this.#keptBytes += batch.frame.length + BATCH_OVERHEAD_BYTES;
+    while (this.#keptBytes > KEPT_BYTES_MAX)
+      this.#keptBytes -= (this.#kept.shift()?.frame.length ?? 0) + BATCH_OVERHEAD_BYTES;
   }
 
   /** Whether the retained batches cover everything after this index. */

@@ -23,6 +23,8 @@ class PolicyIds {
     acl.onChange((change) => {
       if (change === "all") this.#changed = "all";
       else if ("policy" in change && this.#changed !== "all") this.#changed.add(change.policy);
+      // Policies may come and go for a long time before the next lookup.
+      if (this.#changed !== "all" && this.#changed.size > this.#idOf.size) this.#changed = "all";
     });
   }
 
