@@ -11,7 +11,7 @@ import { wrk, type Load } from "./wrk.ts";
 export const NODES = [0, 1, 2];
 
 export interface Cluster extends Running {
-  /** With authentication, their client has a role that may read and write the keys that begin with `k`. */
+  /** With authentication, their client has a role that may list, read and write the keys that begin with `k`. */
   readonly calls: Calls;
   /** For the same client over gRPC, at the leader. */
   clientFlags(): Promise<GoFlags>;

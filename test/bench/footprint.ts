@@ -3,115 +3,126 @@ import { median, say, spread, type Bench } from "./bench.ts";
 import type { Cluster } from "./cluster.ts";
 import { cpuOf } from "./cpu.ts";
 import { record } from "./history.ts";
-import { loadKeys } from "./load-keys.ts";
+import { loadKeys, overwriteKeys } from "./load-keys.ts";
 import { rounds, seconds, setting } from "./options.ts";
 import { announce, hasEtcd, startOwn, startRival } from "./rivals.ts";
 import { missingTools } from "./tools.ts";
 import { wrk } from "./wrk.ts";
 
-const KEYS = setting("KEYS", 1_000_000);
+const KEYS = setting("KEYS", 0);
+const SIZES = KEYS === 0 ? [100_000, 1_000_000] : [KEYS];
+const REST_SECONDS = setting("REST_SECONDS", 90);
 /** Key and value of each write of the load. */
 const WRITE_BYTES = 106;
+const MIB = 1024 * 1024;
 
-/** The figures, and whether each must be lower than etcd's. */
-const FIGURES = {
-  "memory of the leader per million keys, MB": true,
-  "memory of the leader's process with these keys, MB": false,
-  "disk written per acknowledged byte, 64 clients": true,
-  "disk written per acknowledged byte, one client": false,
-  "restart of a follower right after it got these keys, ms": true,
-  "CPU of that restart, ms": false,
-} as const;
-type Figure = keyof typeof FIGURES;
-type DiskFigure = Extract<Figure, `disk ${string}`>;
-
-/** The results of all rounds, by figure. Memory has one result, as the keys are loaded once. */
-type Footprint = Readonly<Record<Figure, readonly number[]>>;
+/** The results of all rounds, by the figure's name. Memory has one result, as the keys are loaded once. */
+type Figures = Readonly<Record<string, readonly number[]>>;
 
 /** Memory and disk use of a cluster, and the restart time of a node with many keys. */
 export const footprint: Bench = {
   name: "footprint",
-  summary: "memory per million keys, disk written per acknowledged byte, restart time, beside etcd's; KEYS=1000000",
+  summary:
+    "memory with 100,000 and 1,000,000 keys, loaded and overwritten, restart time, and disk written per acknowledged " +
+    "byte, beside etcd's; KEYS=another number, REST_SECONDS=90",
   run: async () => {
     if (missingTools(["wrk"]).length > 0) return say("footprint: SKIPPED, there is no wrk");
-    const isCompared = hasEtcd();
-    const configuration = announce("footprint");
-    const own = await measure(startOwn);
-    if (!isCompared) say("footprint: the comparison is SKIPPED, there is no etcd");
-    const other = isCompared ? await measure(startRival) : undefined;
-    say(`footprint: three nodes, ${KEYS} keys of 20 bytes, values of 100`);
-    const line: Record<string, unknown> = { ...configuration, keys: KEYS, rounds: rounds(), seconds: seconds() };
-    for (const [name, hasAim] of Object.entries(FIGURES)) {
-      const [mine, theirs] = [valuesOf(own, name), valuesOf(other, name)];
-      const ratio = median(mine) / median(theirs);
-      line[name] = { konsul: median(mine), etcd: median(theirs), ratio };
-      const verdict = hasAim && isCompared ? ` (aim < 1: ${ratio < 1 ? "met" : "NOT met"})` : "";
-      const beside = isCompared ? `, etcd ${spread(theirs)}, ratio ${ratio.toFixed(2)}${verdict}` : "";
-      say(`${name.padEnd(56)} konsul ${spread(mine)}${beside}`);
+    const starts = hasEtcd() ? [startOwn, startRival] : [startOwn];
+    const line = { ...announce("footprint"), rounds: rounds(), seconds: seconds() };
+    if (starts.length === 1) say("footprint: the comparison is SKIPPED, there is no etcd");
+    for (const keys of SIZES) {
+      // One system rests while the next is loaded.
+      const found: Figures[] = [];
+      const rests: Promise<Figures>[] = [];
+      for (const start of starts) {
+        const cluster = await start();
+        const leader = await cluster.leaderAt();
+        found.push(await withKeys(cluster, leader, keys));
+        rests.push(restAndStop(cluster, leader));
+      }
+      const all = (await Promise.all(rests)).map((rested, at) => ({ ...found[at], ...rested }));
+      say(`footprint: three nodes, ${keys} keys of 20 bytes, values of 100; memory is the leader's`);
+      record("footprint", { ...line, keys, ...compare(all) });
     }
-    record("footprint", line);
+    const written: Figures[] = [];
+    for (const start of starts) written.push(await diskOf(await start()));
+    record("footprint", { ...line, ...compare(written) });
   },
 };
 
-function valuesOf(found: Footprint | undefined, name: string): readonly number[] {
-  return new Map<string, readonly number[]>(Object.entries(found ?? {})).get(name) ?? [];
-}
-
-async function measure(start: () => Promise<Cluster>): Promise<Footprint> {
-  return { ...(await onCluster(start, diskOf)), ...(await onCluster(start, memoryAndRestartsOf)) };
-}
-
-/** Runs on new nodes. */
-async function onCluster<T>(start: () => Promise<Cluster>, run: (cluster: Cluster) => Promise<T>): Promise<T> {
-  const cluster = await start();
-  try {
-    return await run(cluster);
-  } finally {
-    await cluster.stop();
+/** Prints Konsul's figures beside etcd's, if there are any, and returns them for the history. */
+function compare([own, other]: readonly Figures[]): Record<string, unknown> {
+  const line: Record<string, unknown> = {};
+  for (const [name, mine] of Object.entries(own)) {
+    const theirs = other?.[name] ?? [];
+    const ratio = median(mine) / median(theirs);
+    line[name] = { konsul: median(mine), etcd: median(theirs), ratio };
+    const beside = theirs.length > 0 ? `, etcd ${shown(theirs)}, ratio ${ratio.toFixed(2)}` : "";
+    say(`${name.padEnd(56)} konsul ${shown(mine)}${beside}`);
   }
+  return line;
 }
 
-async function diskOf(cluster: Cluster): Promise<Pick<Footprint, DiskFigure>> {
-  const [of64, of1]: [number[], number[]] = [[], []];
-  for (let round = 0; round < rounds(); round += 1) {
-    of64.push(await writtenPerByte(cluster, 64));
-    of1.push(await writtenPerByte(cluster, 1));
-  }
-  return {
-    "disk written per acknowledged byte, 64 clients": of64,
-    "disk written per acknowledged byte, one client": of1,
-  };
+function shown(values: readonly number[]): string {
+  return values.length === 1 ? values[0].toFixed(0) : spread(values);
 }
 
-async function memoryAndRestartsOf(cluster: Cluster): Promise<Omit<Footprint, DiskFigure>> {
-  // Memory that a busy process needs without these keys is subtracted.
-  await wrk(await cluster.leader(), cluster.calls.write, { clients: 64, seconds: seconds() });
-  const leader = await cluster.leaderAt();
-  const before = memoryOf(cluster.pidOf(leader));
-  await loadKeys(cluster.calls, cluster.urls[leader] ?? "", KEYS);
+/** Loads the keys in order, and overwrites each once. */
+async function withKeys(cluster: Cluster, leader: number, keys: number): Promise<Figures> {
+  const [url, pid] = [cluster.urls[leader], cluster.pidOf(leader)];
+  await loadKeys(cluster.calls, url, keys);
   await cluster.settle();
   // Gives the processes time to collect the garbage of the load.
   await Bun.sleep(3000);
-  const after = memoryOf(cluster.pidOf(leader));
+  const loaded = residentOf(pid, "loaded");
   const restarts = await restartsOf(cluster);
+  if ((await cluster.leaderAt()) !== leader) say(`footprint: the leader of ${cluster.calls.name} has changed`);
+  await overwriteKeys(cluster.calls, url, keys);
+  await cluster.settle();
+  return { ...restarts, ...loaded, ...residentOf(pid, "overwritten") };
+}
+
+/** The peak is read last, as a snapshot may outlast the overwrites. */
+async function restAndStop(cluster: Cluster, leader: number): Promise<Figures> {
+  const pid = cluster.pidOf(leader);
+  await Bun.sleep(REST_SECONDS * 1000);
+  const figures = { ...residentOf(pid, `${REST_SECONDS} s later`), "peak, MiB": [memoryOf(pid, "VmHWM") / MIB] };
+  await cluster.stop();
+  return figures;
+}
+
+function residentOf(pid: number, when: string): Figures {
   return {
-    "memory of the leader per million keys, MB": [(after - before) / KEYS],
-    "memory of the leader's process with these keys, MB": [after / 1e6],
-    "restart of a follower right after it got these keys, ms": restarts.map(({ ms }) => ms),
-    "CPU of that restart, ms": restarts.map(({ cpuMs }) => cpuMs),
+    [`${when}, MiB`]: [memoryOf(pid) / MIB],
+    [`${when}, anonymous MiB`]: [memoryOf(pid, "RssAnon") / MIB],
   };
 }
 
-async function restartsOf(cluster: Cluster): Promise<readonly { readonly ms: number; readonly cpuMs: number }[]> {
-  const restarts: { readonly ms: number; readonly cpuMs: number }[] = [];
+async function restartsOf(cluster: Cluster): Promise<Figures> {
+  const [ms, cpuMs]: number[][] = [[], []];
   for (let round = 0; round < rounds(); round += 1) {
     const follower = ((await cluster.leaderAt()) + 1) % 3;
     await cluster.kill(follower);
     const at = performance.now();
     await cluster.restart(follower);
-    restarts.push({ ms: performance.now() - at, cpuMs: cpuOf(cluster.pidOf(follower)) * 1000 });
+    ms.push(performance.now() - at);
+    cpuMs.push(cpuOf(cluster.pidOf(follower)) * 1000);
   }
-  return restarts;
+  return { "restart of a follower right after it got these keys, ms": ms, "CPU of that restart, ms": cpuMs };
+}
+
+/** Stops the cluster at the end. */
+async function diskOf(cluster: Cluster): Promise<Figures> {
+  const [of64, of1]: number[][] = [[], []];
+  for (let round = 0; round < rounds(); round += 1) {
+    of64.push(await writtenPerByte(cluster, 64));
+    of1.push(await writtenPerByte(cluster, 1));
+  }
+  await cluster.stop();
+  return {
+    "disk written per acknowledged byte, 64 clients": of64,
+    "disk written per acknowledged byte, one client": of1,
+  };
 }
 
 /** Bytes written to disk by all three nodes, per byte of the clients. */
@@ -132,8 +143,8 @@ function diskWritten(cluster: Cluster): number {
   }, 0);
 }
 
-/** Resident bytes. */
-export function memoryOf(pid: number): number {
+/** Resident bytes: now, at the peak, or those that no file backs. */
+export function memoryOf(pid: number, field: "VmRSS" | "VmHWM" | "RssAnon" = "VmRSS"): number {
   const text = readFileSync(`/proc/${pid}/status`, "utf8");
-  return Number(/^VmRSS:\s+(\d+) kB$/m.exec(text)?.[1] ?? NaN) * 1024;
+  return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(text)?.[1] ?? NaN) * 1024;
 }

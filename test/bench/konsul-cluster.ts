@@ -19,7 +19,7 @@ export interface Setup {
   readonly flags: readonly string[];
   readonly caFile: string | undefined;
   readonly admin: Access;
-  /** Creates a token whose role may read and write the keys that begin with `k`. */
+  /** Creates a token whose role may list, read and write the keys that begin with `k`. */
   readonly createClient: (url: string) => Promise<Access>;
 }
 
@@ -36,7 +36,7 @@ export async function setUp(features: readonly Feature[]): Promise<Setup> {
   const admin = features.includes("acls") ? accessWith(ROOT_TOKEN) : { tls };
   const createClient = async (url: string): Promise<Access> => {
     if (!features.includes("acls")) return admin;
-    const rules = [{ resource: "kv", prefix: "k", capabilities: ["read", "write"] }];
+    const rules = [{ resource: "kv", prefix: "k", capabilities: ["list", "read", "write"] }];
     await sent(`${url}/acl/policies/app`, { rules }, admin, "PUT");
     await sent(`${url}/acl/roles/app`, { policies: ["app"] }, admin, "PUT");
     return accessWith((await sent(`${url}/acl/tokens`, { roles: ["app"] }, admin)).secret);

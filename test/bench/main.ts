@@ -29,6 +29,7 @@ import { sharedLists } from "./shared-lists.ts";
 import { restore } from "./restore.ts";
 import { snapshot } from "./snapshot.ts";
 import { startup } from "./startup.ts";
+import { steady } from "./steady.ts";
 import { buildKonsul, warnOfMemoryDisk } from "./tools.ts";
 import { tracing } from "./tracing.ts";
 import { watchers } from "./watchers.ts";
@@ -43,6 +44,7 @@ const ALL: readonly Bench[] = [
   grpc,
   etcdApi,
   etcdCalls,
+  steady,
   prototype,
   floor,
   handedWrites,

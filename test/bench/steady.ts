@@ -1,0 +1,72 @@
+import { startGoCase, type GoFlags } from "../conformance/etcd/go-client.ts";
+import { until } from "../until.ts";
+import { median, say, spread, type Bench } from "./bench.ts";
+import type { Cluster } from "./cluster.ts";
+import { cpuOf } from "./cpu.ts";
+import { record } from "./history.ts";
+import { rounds, seconds, setting, warmUp } from "./options.ts";
+import { announce, canUseGrpc, startOwn, startRival } from "./rivals.ts";
+import { seed } from "./systems.ts";
+
+const RATES = { writes: setting("WRITES", 100, 0), reads: setting("READS", 500, 0) };
+
+/**
+ * The load of most clusters, at which few requests share a batch. Both systems get it at the same time, so that a busy
+ * machine slows them alike.
+ */
+export const steady: Bench = {
+  name: "steady",
+  summary:
+    "CPU time of three servers at a paced load with 100 watches, beside etcd over gRPC; needs Go; WRITES=100, READS=500",
+  run: async () => {
+    if (!canUseGrpc("steady")) return;
+    const configuration = announce("steady");
+    const clusters = [await startOwn(), await startRival()];
+    for (const cluster of clusters) await seed(cluster.calls, cluster);
+    const [konsul, etcd] = clusters;
+    const loads = [
+      await startLoad(konsul, "steady-native", await nativeFlags(konsul)),
+      await startLoad(etcd, "steady-grpc", await etcd.clientFlags()),
+    ];
+    await Bun.sleep(warmUp(90) * 1000);
+    const [own, other]: number[][] = [[], []];
+    for (let round = 0; round < rounds(); round += 1) {
+      const shares = await Promise.all(clusters.map(percentOfCore));
+      own.push(shares[0]);
+      other.push(shares[1]);
+    }
+    await Promise.all(loads.map(async (finish) => finish()));
+    const ratios = own.map((percent, round) => percent / other[round]);
+    say(`CPU time of three servers, % of a core: konsul ${spread(own)}, etcd ${spread(other)}`);
+    say(`ratio ${spread(ratios)} (aim ≤ 1)`);
+    record("steady", { ...configuration, ...RATES, konsul: median(own), etcd: median(other), ratio: median(ratios) });
+  },
+};
+
+async function nativeFlags(cluster: Cluster): Promise<GoFlags> {
+  const { ca, user } = await cluster.clientFlags();
+  return { endpoints: await cluster.leader(), ca, token: String(user).replace("app:", "") };
+}
+
+/** Returns a function that ends the load, prints what it was, and throws if its figures do not count. */
+async function startLoad(cluster: Cluster, name: string, flags: GoFlags): Promise<() => Promise<void>> {
+  const term = await cluster.term();
+  const client = await startGoCase(name, { ...flags, ...RATES, timeout: "24h" });
+  await until("the watches are established, or the load has failed", client.log);
+  if (!client.log().startsWith("watching")) throw new Error(`The load on ${cluster.calls.name}: ${client.log()}`);
+  return async () => {
+    const done = await client.finish();
+    const [writes, reads] = [done.writes, done.reads].map((count) => (count / done.seconds).toFixed(0));
+    say(`${cluster.calls.name}: ${writes} writes and ${reads} linearizable reads a second, ${done.events} events`);
+    if (done.events !== done.writes) throw new Error(`The watches got ${done.events} events of ${done.writes} writes`);
+    if ((await cluster.term()) !== term) throw new Error(`The leader of ${cluster.calls.name} has changed`);
+  };
+}
+
+/** Of all servers, during one round. */
+async function percentOfCore(cluster: Cluster): Promise<number> {
+  const used = (): number => cluster.pids().reduce((sum, pid) => sum + cpuOf(pid), 0);
+  const [before, from] = [used(), performance.now()];
+  await Bun.sleep(seconds(10) * 1000);
+  return (100 * (used() - before)) / ((performance.now() - from) / 1000);
+}
