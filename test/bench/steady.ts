@@ -9,6 +9,8 @@ import { announce, canUseGrpc, startOwn, startRival } from "./rivals.ts";
 import { seed } from "./systems.ts";
 
 const RATES = { writes: setting("WRITES", 100, 0), reads: setting("READS", 500, 0) };
+/** Slower requests overlap and share their work, so the CPU time is lower than on a machine that keeps up. */
+const MEAN_MS_MAX = 10;
 
 /**
  * The load of most clusters, at which few requests share a batch. Both systems get it at the same time, so that a busy
@@ -28,7 +30,8 @@ export const steady: Bench = {
       await startLoad(konsul, "steady-native", await nativeFlags(konsul)),
       await startLoad(etcd, "steady-grpc", await etcd.clientFlags()),
     ];
-    await Bun.sleep(warmUp(90) * 1000);
+    // At this pace, code becomes hot slowly, and the runtime compiles for minutes.
+    await Bun.sleep(warmUp(180) * 1000);
     const [own, other]: number[][] = [[], []];
     for (let round = 0; round < rounds(); round += 1) {
       const shares = await Promise.all(clusters.map(percentOfCore));
@@ -58,6 +61,9 @@ async function startLoad(cluster: Cluster, name: string, flags: GoFlags): Promis
     const done = await client.finish();
     const [writes, reads] = [done.writes, done.reads].map((count) => (count / done.seconds).toFixed(0));
     say(`${cluster.calls.name}: ${writes} writes and ${reads} linearizable reads a second, ${done.events} events`);
+    const meanMs = done.waitedMicros / 1000 / (done.writes + done.reads);
+    const caveat = meanMs > MEAN_MS_MAX ? ": the machine is too busy, so requests shared batches" : "";
+    say(`${cluster.calls.name}: ${meanMs.toFixed(1)} ms a request on average${caveat}`);
     if (done.events !== done.writes) throw new Error(`The watches got ${done.events} events of ${done.writes} writes`);
     if ((await cluster.term()) !== term) throw new Error(`The leader of ${cluster.calls.name} has changed`);
   };

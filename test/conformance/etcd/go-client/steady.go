@@ -43,7 +43,7 @@ func init() {
 
 // steady runs until stdin ends, and then waits for the event of each write.
 func steady(s store) any {
-	var writes, reads, events atomic.Int64
+	var writes, reads, events, waited atomic.Int64
 	for at := range watchCount {
 		s.watch(fmt.Sprintf("k%03d", at), func() { events.Add(1) })
 	}
@@ -57,7 +57,12 @@ func steady(s store) any {
 			due = due.Add(time.Duration(random.ExpFloat64() / rate * float64(time.Second)))
 			time.Sleep(time.Until(due))
 			key := fmt.Sprintf("k%05d", random.Intn(watchCount*keysOfWatch))
-			all.Go(func() { call(key); count.Add(1) })
+			all.Go(func() {
+				from := time.Now()
+				call(key)
+				count.Add(1)
+				waited.Add(time.Since(from).Microseconds())
+			})
 		}
 	}
 	value := strings.Repeat("v", 100)
@@ -71,7 +76,9 @@ func steady(s store) any {
 	for until := time.Now().Add(10 * time.Second); events.Load() < writes.Load() && time.Now().Before(until); {
 		time.Sleep(10 * time.Millisecond)
 	}
-	return map[string]any{"seconds": seconds, "writes": writes.Load(), "reads": reads.Load(), "events": events.Load()}
+	return map[string]any{
+		"seconds": seconds, "writes": writes.Load(), "reads": reads.Load(), "events": events.Load(), "waitedMicros": waited.Load(),
+	}
 }
 
 // overGrpc has all calls and watches on one connection, which costs a server least.
