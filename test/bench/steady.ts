@@ -13,8 +13,8 @@ const RATES = { writes: setting("WRITES", 100, 0), reads: setting("READS", 500, 
 const MEAN_MS_MAX = 10;
 
 /**
- * The load of most clusters, at which few requests share a batch. Both systems get it at the same time, so that a busy
- * machine slows them alike.
+ * The load of most clusters, at which few requests share a batch. Both systems get it at the same time, so that a
+ * drift of the machine's speed affects them alike.
  */
 export const steady: Bench = {
   name: "steady",
@@ -62,7 +62,7 @@ async function startLoad(cluster: Cluster, name: string, flags: GoFlags): Promis
     const [writes, reads] = [done.writes, done.reads].map((count) => (count / done.seconds).toFixed(0));
     say(`${cluster.calls.name}: ${writes} writes and ${reads} linearizable reads a second, ${done.events} events`);
     const meanMs = done.waitedMicros / 1000 / (done.writes + done.reads);
-    const caveat = meanMs > MEAN_MS_MAX ? ": the machine is too busy, so requests shared batches" : "";
+    const caveat = meanMs > MEAN_MS_MAX ? ": the machine is too busy, so the figures do not count" : "";
     say(`${cluster.calls.name}: ${meanMs.toFixed(1)} ms a request on average${caveat}`);
     if (done.events !== done.writes) throw new Error(`The watches got ${done.events} events of ${done.writes} writes`);
     if ((await cluster.term()) !== term) throw new Error(`The leader of ${cluster.calls.name} has changed`);
