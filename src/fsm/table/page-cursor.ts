@@ -29,7 +29,7 @@ export class PageCursor implements IterableIterator<TableEntry> {
     return this;
   }
 
-  next(): IteratorResult<TableEntry> {
+  next(): IteratorResult<TableEntry, undefined> {
     while (this.#leaf !== undefined) {
       const leaf = this.#leaf;
       const place = this.#at;

@@ -8,9 +8,12 @@ import {
   type Prng,
   type Table,
   type TableEntry,
+  type TableScan,
 } from "../../base/index.ts";
 import { keyAfter, prefixEnd } from "./byte-keys.ts";
 import { checkPageTree } from "../testing/page-check.ts";
+import { PAGE_BYTES } from "./page.ts";
+import { Inner, type Node } from "./page-nodes.ts";
 import { createPageTable } from "./page-table.ts";
 import { PageTree } from "./page-tree.ts";
 import { createSortedArrayTable } from "../testing/sorted-array-table.ts";
@@ -68,6 +71,17 @@ function taken(view: IterableIterator<TableEntry>, count: number): readonly Tabl
   return entries;
 }
 
+/** Each entry is read at once, as it is valid only until the next change. */
+function scanned(scan: TableScan, count = Infinity): readonly string[] {
+  const lines: string[] = [];
+  while (lines.length < count) {
+    const entry = scan.next();
+    if (entry === undefined) break;
+    lines.push(...listed([entry]));
+  }
+  return lines;
+}
+
 class Run {
   readonly prng: Prng;
   readonly shape: Shape;
@@ -81,6 +95,7 @@ class Run {
     readonly wanted: readonly string[];
     seen: string[];
   }[] = [];
+  readonly #scans: { readonly scan: TableScan; readonly wanted: readonly string[]; seen: string[] }[] = [];
 
   constructor(shape: Shape, seed: number) {
     this.shape = shape;
@@ -109,6 +124,8 @@ class Run {
     if (prng.chance(0.01)) this.freeze();
     for (const { view, seen } of this.#views)
       if (prng.chance(0.2)) seen.push(...listed(taken(view, prng.between(1, 9))));
+    if (prng.chance(0.01)) this.#scans.push({ scan: pages.scan(), wanted: listed(array.range({})), seen: [] });
+    for (const { scan, seen } of this.#scans) if (prng.chance(0.1)) seen.push(...scanned(scan, prng.between(1, 9)));
   }
 
   compare(): void {
@@ -137,6 +154,10 @@ class Run {
 
   end(): void {
     for (const { view, wanted, seen } of this.#views) expect([...seen, ...listed(view)]).toEqual([...wanted]);
+    for (const { scan, wanted, seen } of this.#scans) {
+      expect([scan.size, ...seen, ...scanned(scan)]).toEqual([wanted.length, ...wanted]);
+      scan.release();
+    }
     for (const reverse of [false, true]) {
       expect(listed(this.pages.range({ reverse }))).toEqual(listed(this.array.range({ reverse })));
     }
@@ -170,7 +191,7 @@ describe("createPageTable()", () => {
   for (const shape of SHAPES) {
     // Each run splits, joins and overflows pages many times over.
     for (const seed of seedsOf(process.env["KONSUL_LONG"] === "1" ? 4 : 1).map((each) => each + 30)) {
-      test(`behaves as the sorted array, frozen views included: ${shape.name} (seed ${seed})`, () => {
+      test(`behaves as the sorted array, frozen views and scans included: ${shape.name} (seed ${seed})`, () => {
         const run = new Run(shape, seed);
         for (let step = 0; step < shape.steps; step++) {
           // Mostly growing, then mostly shrinking, then both.
@@ -194,6 +215,7 @@ describe("createPageTable()", () => {
     const tree = new PageTree();
     const [pages, array] = [createPageTable(tree), createSortedArrayTable()];
     const frozen: [IterableIterator<TableEntry>, readonly string[]][] = [];
+    const scans: [TableScan, readonly string[]][] = [];
     for (let i = 0; i < 3000; i++) {
       const key = utf8(String(i * 10).padStart(7, "0"));
       const row = new Uint8Array(prng.chance(0.02) ? 5000 : prng.between(0, 200)).fill(i);
@@ -207,6 +229,7 @@ describe("createPageTable()", () => {
       // Its place was found before another row came.
       if (i % 7 === 0) for (const table of [pages, array]) table.set(after, row);
       if (i % 500 === 0) frozen.push([pages.freeze().rows(), listed(array.range({}))]);
+      if (i % 700 === 0) scans.push([pages.scan(), listed(array.range({}))]);
     }
     checkPageTree(tree);
     expect(listed(pages.range({}))).toEqual(listed(array.range({})));
@@ -218,17 +241,39 @@ describe("createPageTable()", () => {
     checkPageTree(tree);
     expect(listed(pages.range({}))).toEqual(listed(array.range({})));
     for (const [view, wanted] of frozen) expect(listed(view)).toEqual(wanted);
+    for (const [scan, wanted] of scans) expect(scanned(scan)).toEqual(wanted);
   });
 
-  test("clear() leaves frozen views alone", () => {
+  test("clear() leaves frozen views and scans alone", () => {
     const pages = createPageTable();
     for (let i = 0; i < 500; i++) pages.set(utf8(`key/${i}`), utf8("row"));
-    const frozen = pages.freeze();
+    const [frozen, scan, wanted] = [pages.freeze(), pages.scan(), listed(pages.range({}))];
+    const seen = scanned(scan, 100);
+    pages.delete(utf8("key/99"));
     pages.clear();
     expect([pages.size, pages.get(utf8("key/1")), [...pages.range({})].length]).toEqual([0, undefined, 0]);
     pages.set(utf8("key/1"), utf8("other"));
     expect(listed(frozen.rows())).toHaveLength(500);
+    expect([...seen, ...scanned(scan)]).toEqual([...wanted]);
   });
+
+  // A row of a key with 100 bytes has 129, and 137 once it was overwritten.
+  for (const [order, numberAt] of [
+    ["in order", (at: number) => at],
+    ["below 100 prefixes", (at: number) => (at % 100) * 200 + Math.floor(at / 100)],
+    ["in scattered order", (at: number) => (at * 7919) % 20_000],
+  ] as const)
+    test(`takes at most 245 bytes for a small key that was written ${order}, and overwritten`, () => {
+      const tree = new PageTree();
+      const keyOf = (number: number): Uint8Array => utf8(String(number).padStart(20, "0"));
+      for (let at = 0; at < 20_000; at++) tree.set(keyOf(numberAt(at)), new Uint8Array(129));
+      for (let at = 0; at < 20_000; at++) tree.set(keyOf((at * 611_953) % 20_000), new Uint8Array(137));
+      const pagesOf = (node: Node): number =>
+        node instanceof Inner
+          ? Array.from({ length: node.count }, (_, place) => pagesOf(node.child(place))).reduce((a, b) => a + b, 1)
+          : 1;
+      expect((pagesOf(tree.root) * PAGE_BYTES) / tree.size).toBeLessThanOrEqual(245);
+    });
 
   test("shuffled insertion gives the same order (seed 35)", () => {
     const prng = createPrng(35);
@@ -255,6 +300,9 @@ for (const [name, create] of [
     expect(keysOf({ reverse: true, from: Uint8Array.of(0x7f), to: Uint8Array.of(0x80) })).toEqual(["7f00", "7f"]);
     const frozen = table.freeze();
     expect(frozen.size).toBe(5);
+    const scan = table.scan();
+    scan.release();
+    expect(scan.next()).toBeUndefined();
     frozen.release();
     expect([...frozen.rows()]).toEqual([]);
     expect([frozen.size, frozen.placeOf(Uint8Array.of(0xff)), frozen.keyAt(0)]).toEqual([0, 0, undefined]);

@@ -56,6 +56,10 @@ export function createSortedArrayTable(): Table {
         },
       };
     },
+    scan: () => {
+      let rows = pairs.toReversed().map(entry);
+      return { size: rows.length, next: () => rows.pop(), release: () => void (rows = []) };
+    },
     clear: () => {
       pairs = [];
     },
