@@ -9,6 +9,8 @@ import type { FrozenState, Identity, SnapshotDraft, SnapshotStore, SnapshotWrite
 
 /** Encoded state produced in one go; small enough that a slice does not delay heartbeats. */
 const PART_BYTES = 128 * 1024;
+/** While it falls behind the writes. Encoding a row takes a fraction of the time of applying one. */
+const PART_BYTES_MAX = 2 * 1024 * 1024;
 /** Approximate number of bytes of log that one transaction removes. */
 const TRIM_STEP_BYTES = 1024 * 1024;
 
@@ -179,7 +181,9 @@ export class SnapshotTaker {
     let bytes = 0;
     const step = (): void => {
       if (this.#isStopped) return fail("this node is stopping");
-      const part = frozen.next(PART_BYTES);
+      // A row that changes before it is read is in memory twice, so the snapshot must be faster than the writes.
+      const behindBytes = 2 * this.#growth.sinceMark - bytes;
+      const part = frozen.next(Math.min(Math.max(PART_BYTES, behindBytes), PART_BYTES_MAX));
       if (part !== undefined) {
         bytes += part.length;
         writer.write(part, (failure) => {

@@ -92,6 +92,25 @@ test("writes during a snapshot trigger the next one at its end, without another 
   ]);
 });
 
+test("a snapshot on a slow disk keeps ahead of the writes, whose old rows it would have to keep", () => {
+  const one = given({ thresholdBytes: 1e9 });
+  const value = new Uint8Array(200_000);
+  const set = (at: number): void => {
+    const command = encodeCommand({ kind: "kv-set", key: utf8(`k${at}`), value, flags: 0n });
+    one.node.propose(command, one.clock.now() + 2000, () => undefined);
+    one.clock.advance(20);
+  };
+  for (let at = 0; at < 100; at++) set(at);
+  one.disk.isHeld = true;
+  one.node.takeSnapshot(() => undefined);
+  let written = 0;
+  while (one.snapshots.list().length === 0 && written < 1000) {
+    for (let count = 0; count < 4; count++) set(written++ % 100);
+    for (const answer of one.disk.waiting.splice(0)) answer();
+  }
+  expect(written).toBeLessThan(70);
+});
+
 test("snapshots are in proportion to the state: a small log beside a large state makes none", () => {
   for (const value of [crypto.getRandomValues(new Uint8Array(60_000)), new Uint8Array(60_000)]) {
     const one = given({});
