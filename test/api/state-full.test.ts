@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
-import { startAgent, stopAgents } from "./agent.ts";
+import { startAgent, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -60,3 +60,19 @@ test("a backup is restored beside a state of its size, but none that is larger t
   expect((await small.call("GET /kv/k0")).status).toBe(200);
   expect((await small.call("DELETE /kv/k0")).status).toBe(200);
 });
+
+test.each(["POST /acl/bootstrap", "PUT /v1/acl/bootstrap"])(
+  "a full cluster accepts %s, so that it can be emptied",
+  async (request) => {
+    const settings = { "limits.max_state_bytes": "1MiB", data_dir: temporaryFolder() };
+    const open = await startAgent(settings);
+    for (let at = 0; at < 12; at += 1) await open.call(`PUT /kv/k${at}`, "v".repeat(100_000));
+    await open.stop();
+    const agent = await startAgent({ ...settings, "acl.enabled": true });
+    const { secret, SecretID = secret } = (await agent.call(request)).body ?? {};
+    const headers = { "x-konsul-token": SecretID };
+    expect((await agent.call("PUT /kv/more", "1", headers)).body.error).toBe("state_full");
+    expect((await agent.call("DELETE /kv/?recurse", undefined, headers)).status).toBe(200);
+    expect((await agent.call("PUT /kv/more", "1", headers)).status).toBe(200);
+  },
+);

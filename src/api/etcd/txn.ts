@@ -1,3 +1,4 @@
+import { ApiError } from "../../app/index.ts";
 import { EMPTY_BYTES, type LogIndex } from "../../base/index.ts";
 import {
   COMMAND_LIMITS,
@@ -10,6 +11,7 @@ import {
   type KeyRead,
   type KeySource,
 } from "../../fsm/index.ts";
+import { onlyIfDeleting } from "../../replica/index.ts";
 import { doneOrThrow, tooManyKeys, type Call } from "./call.ts";
 import type * as M from "./messages.ts";
 import { keysAt } from "./past-keys.ts";
@@ -57,11 +59,28 @@ async function read(call: Call, branches: EtcdBranches, revisions: Revisions): P
  * or future revision must prevent.
  */
 async function write(call: Call, branches: EtcdBranches, revisions: Revisions): Promise<Outcome> {
-  if (revisions.size === 0) return call.write(branches);
+  if (revisions.size === 0) return writeOrDelete(call, branches);
   const reads = new Reads(call);
   for (const [one, revision] of revisions) await reads.run(one, await keysAt(call.context, revision, one));
-  const chosen = await call.write(withoutReads(branches, (one) => revisions.has(one)));
+  const chosen = await writeOrDelete(
+    call,
+    withoutReads(branches, (one) => revisions.has(one)),
+  );
   return { ...chosen, found: reads.mergeInto(branches, chosen) };
+}
+
+/** A full cluster rejects a transaction with a put. It is still done if its comparisons choose no put. */
+async function writeOrDelete(call: Call, branches: EtcdBranches): Promise<Outcome> {
+  try {
+    return await call.write(branches);
+  } catch (cause) {
+    const isFull = cause instanceof ApiError && (cause.code === "state_full" || cause.code === "disk_full");
+    const deleting = isFull ? onlyIfDeleting(branches) : undefined;
+    if (deleting === undefined) throw cause;
+    const result = await call.command({ kind: "etcd-txn", ...deleting });
+    if (result.kind === "etcd-refused" && result.reason === "no-lease") throw cause;
+    return doneOrThrow(result);
+  }
 }
 
 /** The ranges of a transaction that are read outside the state machine. */
