@@ -262,6 +262,26 @@ tests:
       - alertname: KonsulStateNearlyFull
         eval_time: 10m
         exp_alerts: []
+  - name: KonsulShortOfMemory fires
+    interval: 30s
+    input_series:
+      - { series: 'konsul_memory_short{job="konsul",instance="a"}', values: '0x15 1 0x44' }
+    alert_rule_test:
+      - alertname: KonsulShortOfMemory
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: konsul, instance: a }
+            exp_annotations:
+              action: "Delete data, or give all servers more memory. A leader that is short of memory rejects writes that add data"
+              summary: "a is short of memory"
+  - name: KonsulShortOfMemory is silent
+    interval: 30s
+    input_series:
+      - { series: 'konsul_memory_short{job="konsul",instance="a"}', values: '0x60' }
+    alert_rule_test:
+      - alertname: KonsulShortOfMemory
+        eval_time: 10m
+        exp_alerts: []
   - name: KonsulDiskNearlyFull fires
     interval: 30s
     input_series:

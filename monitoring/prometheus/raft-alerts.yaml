@@ -80,6 +80,12 @@ groups:
         annotations:
           summary: "The state of {{ $labels.instance }} takes {{ $value | humanizePercentage }} of its size limit"
           action: "Delete data, or add memory and raise limits.max_state_bytes. At the limit, writes are rejected"
+      - alert: KonsulShortOfMemory
+        expr: max by (job, instance) (max_over_time(konsul_memory_short[5m])) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is short of memory"
+          action: "Delete data, or give all servers more memory. A leader that is short of memory rejects writes that add data"
       - alert: KonsulDiskNearlyFull
         expr: min by (job, instance) (konsul_disk_free_bytes) < 2e9
         for: 5m

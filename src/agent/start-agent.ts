@@ -1,7 +1,7 @@
 import { STARTING, type HttpServer } from "../api/http/index.ts";
 import { err, ok, pause, type Result } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
-import { setOwnAddress } from "../config/index.ts";
+import { availableMemoryBytes, setOwnAddress } from "../config/index.ts";
 import type { AddressKeeper } from "./address-keeper.ts";
 import { createBudget } from "./agent-budget.ts";
 import { openTlsFiles, reloadCertificates, type CertificateFiles } from "./certificates.ts";
@@ -13,6 +13,7 @@ import type { Agent } from "./running-agent.ts";
 import { startSecurityReport } from "./security-report.ts";
 import { ROLLED_BACK } from "./server/directory-marks.ts";
 import { readKnownPeers } from "./server/known-peers.ts";
+import type { MemoryGuard } from "./server/memory-guard.ts";
 import type { NodeAgent } from "./server/start-application.ts";
 import type { StartOptions } from "./start-options.ts";
 import { StickyEvent } from "./sticky-event.ts";
@@ -20,6 +21,7 @@ import { StickyEvent } from "./sticky-event.ts";
 /** Each role loads only its own code. */
 declare function require(name: "./address-keeper.ts"): typeof import("./address-keeper.ts");
 declare function require(name: "./client/start-client.ts"): typeof import("./client/start-client.ts");
+declare function require(name: "./server/memory-guard.ts"): typeof import("./server/memory-guard.ts");
 declare function require(name: "./server/start-node.ts"): typeof import("./server/start-node.ts");
 
 /** How long running requests may delay the transfer of leadership. */
@@ -61,6 +63,7 @@ async function startParts(given: Omit<StartOptions, "budget" | "security">): Pro
   const started = await agent.start({});
   if (started.ok) return ok(agent);
   agent.address.stop();
+  agent.memory.stop();
   await server.value.stop(true);
   return started;
 }
@@ -76,6 +79,7 @@ interface Reason {
 /** Keeps one HTTP port open while the node behind it may be started again. */
 class RestartingAgent implements Agent {
   readonly address: AddressKeeper;
+  readonly memory: MemoryGuard;
   readonly #options: StartOptions;
   readonly #server: HttpServer;
   readonly #files: CertificateFiles;
@@ -90,6 +94,7 @@ class RestartingAgent implements Agent {
     this.#server = server;
     this.#files = files;
     this.address = new (require("./address-keeper.ts").AddressKeeper)({ ...options, peerTls: files.peer });
+    this.memory = new (require("./server/memory-guard.ts").MemoryGuard)(options.clock, availableMemoryBytes());
   }
 
   get port(): number {
@@ -107,6 +112,7 @@ class RestartingAgent implements Agent {
       ...this.#options,
       server: this.#server,
       files: this.#files,
+      memory: this.memory,
       hasLostAddress: () => this.address.isLost,
       distrust,
       mayBeWhole: distrust !== undefined && distrust !== ROLLED_BACK,
@@ -128,6 +134,7 @@ class RestartingAgent implements Agent {
     const { clock, joins } = this.#options;
     joins.stop();
     this.address.stop();
+    this.memory.stop();
     this.#files.auto?.stop();
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
     const late = async (): Promise<void> => pause(clock, deadline - clock.now());

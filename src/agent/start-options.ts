@@ -7,6 +7,7 @@ import type { Logger } from "../telemetry/index.ts";
 import type { CertificateFiles } from "./certificates.ts";
 import type { ConsulServices } from "./declared-services.ts";
 import type { JoinAddresses } from "./join-addresses.ts";
+import type { MemoryGuard } from "./server/memory-guard.ts";
 
 export interface StartOptions {
   readonly config: Config;
@@ -29,6 +30,7 @@ export interface StartOptions {
 export interface NodeStart extends StartOptions {
   readonly server: HttpServer;
   readonly files: CertificateFiles;
+  readonly memory: MemoryGuard;
   /** The host no longer has the address that this server advertises. */
   readonly hasLostAddress: () => boolean;
   /** Why this process does not trust its own folder. Opening the folder again would not show the fault. */

@@ -56,9 +56,13 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
         { headers: RETRY_SOON },
       );
     case "overloaded":
-      return new ApiError("overloaded", "Too many writes are queued: this write did not happen, try again later", {
-        headers: RETRY_SOON,
-      });
+      return new ApiError(
+        "overloaded",
+        refusal.isShortOfMemory === true
+          ? "The leader is short of memory: this write did not happen, try again later. If it stays so, delete data, or give all servers more memory"
+          : "Too many writes are queued: this write did not happen, try again later",
+        { headers: RETRY_SOON },
+      );
     case "shutting-down":
       return new ApiError("shutting_down", "This node is stopping: this write did not happen, use another node", {
         headers: RETRY_SOON,

@@ -1,6 +1,6 @@
 import { retainedBy, retaining, type KeyRange, type LogIndex } from "../base/index.ts";
 import { keysOf, type Replica } from "../replica/index.ts";
-import type { StateScope } from "../fsm/index.ts";
+import { BackupCancelled, type StateScope } from "../fsm/index.ts";
 import type { Caller } from "./caller.ts";
 import { ApiError, Failure } from "./errors.ts";
 
@@ -70,17 +70,17 @@ export function rechecked(body: Uint8Array | ReadableStream<Uint8Array>, recheck
   const stream = new ReadableStream<Uint8Array>(
     {
       pull: async (controller) => {
-        const { value } = await reader.read();
-        if (value === undefined) return controller.close();
         try {
+          const { value } = await reader.read();
+          if (value === undefined) return controller.close();
           recheck();
+          controller.enqueue(value);
         } catch (cause) {
-          await reader.cancel();
-          if (!(cause instanceof Failure)) throw cause;
+          await reader.cancel().catch(() => undefined);
+          if (!(cause instanceof Failure || cause instanceof BackupCancelled)) throw cause;
           // The runtime would print a reason to stderr.
-          return controller.error();
+          controller.error();
         }
-        controller.enqueue(value);
       },
       cancel: async () => reader.cancel(),
     },

@@ -1,11 +1,10 @@
 import { totalmem } from "node:os";
 
-/** For the agent itself, and for its peak while it saves or restores a backup, or starts after a restore. */
+// The manual's sizing rule. `test/e2e/memory` holds it.
+
+/** For the agent itself, its Workers, buffers and garbage. */
 const OWN_BYTES = 256 * 2 ** 20;
-/**
- * Fraction of the remaining memory for the state. Snapshots, the log and freed memory that the allocator keeps need about
- * as much again, and a restarting node holds the state in two forms for a while.
- */
+/** Fraction of the remaining memory for the state. A restore holds two states, and pages are not full. */
 const STATE_SHARE = 0.4;
 const STATE_BYTES_MIN = 16 * 2 ** 20;
 /** Above this, snapshots and elections take too long, however much memory there is. */

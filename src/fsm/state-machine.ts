@@ -71,6 +71,10 @@ export interface KonsulFsm {
   /** The index of the write to a key that had this idempotency key; undefined: there was none. */
   writeIndexOf(onceKey: string): LogIndex | undefined;
   freeze(): FrozenState;
+  /** The same for a reader who may stall. */
+  freezeForBackup(): FrozenState;
+  /** Frees what those states hold: their `next` throws `BackupCancelled`. Returns how many were being read. */
+  cancelBackups(): number;
   /**
    * Forgets everything: an empty state at index 0. From the first part until `restoreEnd` returned, nothing may be
    * applied, frozen or read.

@@ -10,7 +10,7 @@ export type WriteRefusal =
   | { readonly kind: "leader-unreachable"; readonly reason: string }
   /** The cluster does not have its expected voters yet. */
   | { readonly kind: "forming" }
-  | { readonly kind: "overloaded" }
+  | { readonly kind: "overloaded"; readonly isShortOfMemory?: boolean }
   | { readonly kind: "shutting-down" }
   /** `takesDeletes`: the remaining space is reserved for deletes. */
   | { readonly kind: "disk-full"; readonly takesDeletes?: boolean }

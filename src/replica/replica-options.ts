@@ -13,6 +13,13 @@ export interface ReplicaLimits {
   readonly stateBytesMax: number;
 }
 
+export interface ReplicaMemory {
+  /** Live data nearly fills this process's limit, so it takes no more. */
+  readonly isShort: boolean;
+  /** The process is near its limit, if only for a moment. */
+  readonly isNearlyFull: boolean;
+}
+
 export interface ReplicaOptions {
   readonly node: RaftNode;
   readonly fsm: KonsulFsm;
@@ -31,6 +38,8 @@ export interface ReplicaOptions {
     /** No majority of the voters has space for more data. */
     readonly isQuorumFull: () => boolean;
   };
+  /** Missing: there is always enough. */
+  readonly memory?: ReplicaMemory;
   /** Missing if this node runs alone, without a peer port. */
   readonly callMember?: CallMember;
   /** Missing while tracing is off. */

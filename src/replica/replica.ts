@@ -4,7 +4,7 @@ import type { ChangeOutcome, Member, MembershipChange, NodeStatus, SnapshotOutco
 import { FreshnessTracker, type Freshness } from "./freshness.ts";
 import type { MembershipOutcome, ReadFailure, WriteOutcome, WriteRefusal } from "./outcome.ts";
 import { Reads, type ReadOptions } from "./reads.ts";
-import type { ReplicaOptions } from "./replica-options.ts";
+import type { ReplicaMemory, ReplicaOptions } from "./replica-options.ts";
 import { Retractions } from "./retractions.ts";
 import { retryMembershipChange } from "./retry-membership-change.ts";
 import { SharedLists } from "./shared-lists.ts";
@@ -67,6 +67,10 @@ export class Replica {
   /** Whether this node has no space for more data. */
   isDiskFull(): boolean {
     return this.#options.disk?.isFull() ?? this.status().isDiskFull;
+  }
+
+  get memory(): ReplicaMemory {
+    return this.#options.memory ?? { isShort: false, isNearlyFull: false };
   }
 
   /** Whether the cluster accepts only deletes, for lack of disk space. */

@@ -1,3 +1,4 @@
+export { collectEverywhere, collectOnRequest } from "./collect-garbage.ts";
 export { lockFolder } from "./dir-lock.ts";
 export { collectDiskThreads } from "./disk-client.ts";
 export { readEntries, writeEntries } from "./entry-codec.ts";

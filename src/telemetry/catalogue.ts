@@ -187,6 +187,11 @@ export const CATALOGUE = [
     help: "limits.max_state_bytes: above this state size, the node rejects writes that add data",
   },
   {
+    name: "konsul_memory_short",
+    kind: "gauge",
+    help: "1 while live data nearly fills the server's memory limit. A leader then rejects writes that add data",
+  },
+  {
     name: "konsul_machines",
     kind: "gauge",
     help: "Client agents by state, as in `konsul machine list`; reported by the leader",

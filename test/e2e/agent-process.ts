@@ -33,8 +33,8 @@ const reportedLogs: (() => void)[] = [];
 afterTests(cleanUp);
 
 /** A folder that `cleanUp` removes. */
-export function temporaryFolder(name = "konsul-e2e"): string {
-  const folder = mkdtempSync(join(tmpdir(), `${name}-`));
+export function temporaryFolder(name = "konsul-e2e", parent = tmpdir()): string {
+  const folder = mkdtempSync(join(parent, `${name}-`));
   folders.add(folder);
   return folder;
 }

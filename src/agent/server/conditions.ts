@@ -4,6 +4,7 @@ import { distrustedIds, formingProgress, needsRecovery, type ServerClocks } from
 import type { NodeStatus } from "../../node/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import type { Condition } from "./log-condition.ts";
+import type { MemoryGuard } from "./memory-guard.ts";
 
 /** After a start or a broken connection, a node needs some time to find the other members. */
 const SILENT_MS = 3000;
@@ -117,6 +118,15 @@ export function fullDiskCondition(
   return {
     isActive,
     log: () => logger.error("The disk is full: this node rejects writes", { data_dir: dataDir, advice }),
+  };
+}
+
+export function shortMemoryCondition({ logger }: Pick<Around, "logger">, memory: MemoryGuard): Condition {
+  const fields = { limit_bytes: memory.limitBytes, advice: "delete data, or give all servers more memory" };
+  return {
+    isActive: () => memory.isShort,
+    log: () => logger.error("This server is short of memory: as the leader, it rejects writes that add data", fields),
+    logEnd: () => logger.info("This server has enough memory again"),
   };
 }
 

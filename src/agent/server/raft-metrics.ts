@@ -62,6 +62,7 @@ export function observeRaft(metrics: Metrics, observed: Observed): () => void {
     metrics.set("konsul_sessions", replica.fsm.sessions.count);
     metrics.set("konsul_state_bytes", replica.fsm.stateBytes());
     metrics.set("konsul_state_limit_bytes", config.limits.stateBytesMax);
+    metrics.set("konsul_memory_short", Number(replica.memory.isShort));
     metrics.set("konsul_watchers", replica.watcherCount + replica.watchSlots.count);
     metrics.set("konsul_watch_window_bytes", replica.fsm.changes.sizeBytes);
     metrics.set("konsul_raft_last_contact_seconds", Math.min(replica.freshness().lastContactMs, 1e9) / 1000);

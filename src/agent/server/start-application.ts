@@ -37,6 +37,7 @@ import {
   fullDiskCondition,
   lostQuorumCondition,
   recoveryCondition,
+  shortMemoryCondition,
   unreachableByLeaderCondition,
   wrongClockConditions,
 } from "./conditions.ts";
@@ -52,6 +53,7 @@ import { logNode } from "./log-node.ts";
 import type { Peers } from "./peers.ts";
 import { observeRaft } from "./raft-metrics.ts";
 import { recordRemoval } from "./record-removal.ts";
+import { relieveMemory } from "./relieve-memory.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
 import { shrinkHistoryOnFullDisk } from "./shrink-history.ts";
 import { startHistory } from "./start-history.ts";
@@ -122,6 +124,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const endInsight = observeInsight(metrics, { insight, replica, backup });
   const stopNode = (): void => stopRequest.emit(undefined);
   const remembered = rememberForClients(parts, machines);
+  stops.push(relieveMemory(options, replica.fsm, remembered.pagingSnapshots));
   const lasting = { ...remembered, startedAtMs, insight, stopNode, clocks, fullDisks, links, backup };
   const file = auditFileOf(options);
   const audit = file?.write.bind(file);
@@ -251,6 +254,7 @@ function warnOfConditions(
     unreachableByLeaderCondition(around, config.raft.advertiseAddress),
     fullDiskCondition(around, () => replica.isDiskFull() && bytesToFree() === 0, config.dataDir),
     exhaustedDiskCondition(around, bytesToFree, config.dataDir),
+    shortMemoryCondition(around, options.memory),
     ...wrongClockConditions(around, clocks),
   ];
   return [

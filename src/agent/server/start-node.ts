@@ -2,7 +2,7 @@ import { WAITING_FOR_CLUSTER } from "../../api/http/index.ts";
 import { CLUSTER_VERSION_MAX, err, memberKey, ok, pause, type Clock, type Result } from "../../base/index.ts";
 import { keepOwnRecord, type BootstrapOutcome, type FullDisks } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
-import { createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
+import { createKonsulFsm, WATCH_WINDOW, type KonsulFsm } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import {
   openRaftNode,
@@ -37,6 +37,9 @@ import { openStores, untrustedDataFailure, type Stores } from "./stores.ts";
 
 /** With a quorum, a new leader is elected much sooner. */
 const [POLLS_MAX, POLL_MS] = [6, 5_000];
+
+/** Of the memory, for a server with less than 2 GiB. */
+const WATCH_WINDOW_SHARE = 1 / 32;
 
 /**
  * Starts the parts of a node in this order: stores, identity, state machine, Raft node, application. An untrusted
@@ -132,7 +135,7 @@ async function serve(options: NodeStart, opened: OpenedNode): Promise<NodeAgent>
   const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers?.transport });
   const traced = await startTracing({ config, clock, logger, node, nodeId: identity.nodeId, peers });
   const expectsRestore = restoresOnBootstrap(config);
-  const terms = { node, fsm, clock, limits: config.limits, expectsRestore, ...traced };
+  const terms = { node, fsm, clock, limits: config.limits, memory: options.memory, expectsRestore, ...traced };
   const own = { ...traced, ...createReplica(terms, { identity, peers, space }), history };
   return startApplication({ options, node, identity, peers, forgetRecord, ...own });
 }
@@ -141,7 +144,8 @@ async function openState(
   options: NodeStart,
   terms: Parameters<typeof openHistory>[2],
 ): Promise<{ readonly fsm: KonsulFsm; readonly history: History | undefined }> {
-  const fsm = createKonsulFsm({ watchWindow: options.config.limits.watchWindow });
+  const watchWindowBytes = Math.min(WATCH_WINDOW.bytes, options.memory.limitBytes * WATCH_WINDOW_SHARE);
+  const fsm = createKonsulFsm({ watchWindow: options.config.limits.watchWindow, watchWindowBytes });
   return { fsm, history: await openHistory(options, fsm, terms) };
 }
 

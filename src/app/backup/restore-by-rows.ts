@@ -22,6 +22,10 @@ const PATIENCE_MS = 60_000;
 /** Until the first part is written, nothing is lost by giving up. */
 const PATIENCE_AT_FIRST_MS = 5000;
 const ASK_AGAIN_MS = 100;
+/** Other writes are rejected meanwhile. */
+const MEMORY_PATIENCE_MS = 10_000;
+const NO_ROOM =
+  "The servers have too little memory for the backup's state beside the present one. Nothing was changed. Give them more memory, or delete the present keys first";
 
 /** A write of the restore was rejected, or its outcome is unknown. */
 export class RestoreWriteFailed extends Error {
@@ -115,8 +119,16 @@ export class RestoreByRows {
 
   async #add(batches: Iterable<RowBatch>): Promise<void> {
     for (const batch of batches) {
+      await this.#untilMemoryHasRoom();
       await this.#addPart((number) => ({ id: this.#id, number, ...batch }));
     }
+  }
+
+  /** The other servers hold the same rows, so this one's memory stands for theirs. */
+  async #untilMemoryHasRoom(): Promise<void> {
+    const { replica, clock } = this.#context;
+    for (const deadline = clock.now() + MEMORY_PATIENCE_MS; replica.memory.isShort; await pause(clock, ASK_AGAIN_MS))
+      if (clock.now() > deadline) throw new ApiError("state_full", NO_ROOM);
   }
 
   async #addPart(commandOf: (number: number) => RestoreCommand): Promise<void> {

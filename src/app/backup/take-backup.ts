@@ -22,7 +22,7 @@ export function takeBackup(
   const takenAt = new Date(clock.wall()).toISOString();
   const source = { clusterId, version, takenAt, stateIndex: index, hasCopies: fsm.registry.hasCopies() };
   const stream = writeBackup(
-    fsm.freeze(),
+    fsm.freezeForBackup(),
     source,
     clock,
     (sizeBytes) => void recordBackup(context, { at: clock.wall(), index, sizeBytes, actor }, author),

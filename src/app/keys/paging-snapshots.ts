@@ -28,15 +28,22 @@ export class PagingSnapshots {
     if (this.#use(index) !== undefined) return;
     const [oldest] = this.#kept.keys();
     if (this.#kept.size >= KEPT_MAX && oldest !== undefined) this.#kept.delete(oldest);
-    const kept: Kept = { moment, usedAt: this.#clock.now() };
-    this.#kept.set(index, kept);
-    const look = (): void => {
-      if (this.#kept.get(index) !== kept) return;
-      const end = kept.usedAt + KEPT_MS;
-      if (this.#clock.now() >= end) this.#kept.delete(index);
-      else this.#clock.at(end, look);
-    };
-    this.#clock.at(kept.usedAt + KEPT_MS, look);
+    this.#kept.set(index, { moment, usedAt: this.#clock.now() });
+    this.#expire(index);
+  }
+
+  /** The timer must not refer to the snapshot, which would keep one that was dropped in memory. */
+  #expire(index: LogIndex): void {
+    const end = (this.#kept.get(index)?.usedAt ?? -Infinity) + KEPT_MS;
+    if (this.#clock.now() >= end) this.#kept.delete(index);
+    else this.#clock.at(end, () => this.#expire(index));
+  }
+
+  /** Returns how many there were. */
+  clear(): number {
+    const { size } = this.#kept;
+    this.#kept.clear();
+    return size;
   }
 
   /** Whether this server knows these keys. Then it knows them for a further minute. */
@@ -48,7 +55,7 @@ export class PagingSnapshots {
   at(index: LogIndex): KvRows {
     const kept = this.#use(index);
     if (kept === undefined) {
-      const why = `No server knows the keys of index ${index} any more: the server of the first page keeps them for a minute after each page, and for at most ${KEPT_MAX} readers. Begin again with at=0`;
+      const why = `No server knows the keys of index ${index} any more: the server of the first page keeps them for a minute after each page, for at most ${KEPT_MAX} readers, and only while it has enough memory. Begin again with at=0`;
       throw new ApiError("conflict", why);
     }
     return kept.moment;

@@ -1,6 +1,6 @@
 import { BACKUP_PROBLEM_KINDS, type ContinuousBackup } from "../../app/index.ts";
 import { isObject, repeat, utf8, type Clock, type MemberKey } from "../../base/index.ts";
-import { readBackupKeys, type Config } from "../../config/index.ts";
+import { availableMemoryBytes, readBackupKeys, type Config } from "../../config/index.ts";
 import type { KonsulFsm } from "../../fsm/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
 import type { Logger, Metrics } from "../../telemetry/index.ts";
@@ -18,6 +18,8 @@ const CONFIRM_MS = 5000;
 const KEYS_POLL_MS = 1000;
 /** A store that does not respond must leave time for the rest of a graceful stop. */
 const FINISH_MS_MAX = 5000;
+/** A segment is copied about ten times on its way to the store and back. This shrinks it below 2 GiB. */
+const MEMORY_PER_SEGMENT_BYTE = 256;
 
 export interface StartShipperOptions {
   /** A reload changes them in place. */
@@ -62,7 +64,10 @@ export function startShipper(options: StartShipperOptions): RunningShipper {
     random: Math.random,
     settings: () => settings,
     keyIds: keys.ids,
-    policy: SHIPPER_POLICY,
+    policy: {
+      ...SHIPPER_POLICY,
+      segmentBytes: Math.min(SHIPPER_POLICY.segmentBytes, Math.ceil(availableMemoryBytes() / MEMORY_PER_SEGMENT_BYTE)),
+    },
     events,
   });
   node.observe({ onObservation: ({ kind }) => void (kind === "role" && clock.defer(() => shipper.poll())) });

@@ -66,7 +66,7 @@ export class TimelineWriter {
     const time = Math.max(Math.floor(askedAt), dateOfEntry(source.fsm, lastEntryAt, clock.wall()));
     return {
       name: { kind: "snapshot", timeline: this.name, index, chain, stateIndex, time, parent },
-      state: source.fsm.freeze(),
+      state: source.fsm.freezeForBackup(),
       hasCopies: source.fsm.registry.hasCopies(),
     };
   }

@@ -15,6 +15,20 @@ export interface FrozenState {
   release(): void;
 }
 
+export interface CancellableState extends FrozenState {
+  readonly isHeld: boolean;
+  /** Releases it behind its reader's back. */
+  cancel(): void;
+}
+
+export class BackupCancelled extends Error {
+  override readonly name = "BackupCancelled";
+
+  constructor() {
+    super("The server ran short of memory, as the state changed faster than its backup was read");
+  }
+}
+
 /** Tables of the first release are always written. */
 const FIRST_SECTIONS = 10;
 
@@ -22,16 +36,16 @@ const FIRST_SECTIONS = 10;
  * Freezes all tables at one moment, in constant time. `next` encodes them slice by slice. Empty tables of later
  * releases are left out, so that during an upgrade members of the old release can restore the snapshot.
  */
-export function freezeState(sections: readonly Section[], moment: Moment): FrozenState {
+export function freezeState(sections: readonly Section[], moment: Moment): CancellableState {
   return new Frozen(
     sections.filter(({ number, size }) => number <= FIRST_SECTIONS || size > 0),
     moment,
   );
 }
 
-type Phase = "start" | "sections" | "done" | "released";
+type Phase = "start" | "sections" | "done" | "released" | "cancelled";
 
-class Frozen implements FrozenState {
+class Frozen implements CancellableState {
   readonly hashVersion = HASH_VERSION;
   readonly format = SNAPSHOT_FORMAT;
   readonly moment: Moment;
@@ -54,7 +68,12 @@ class Frozen implements FrozenState {
     return HashSum.hex(this.#sections.map((section) => section.hashSum));
   }
 
+  get isHeld(): boolean {
+    return this.#phase === "start" || this.#phase === "sections";
+  }
+
   next(bytesMax: number): Uint8Array | undefined {
+    if (this.#phase === "cancelled") throw new BackupCancelled();
     assert(bytesMax > 0, "A part of a state must have room for a byte");
     assert(this.#phase !== "released", "A released state must not be read");
     if (this.#phase === "done") return undefined;
@@ -67,6 +86,11 @@ class Frozen implements FrozenState {
   release(): void {
     this.#phase = "released";
     for (const section of this.#sections) section.release();
+  }
+
+  cancel(): void {
+    this.release();
+    this.#phase = "cancelled";
   }
 
   #writeHeader(writer: ByteWriter): void {

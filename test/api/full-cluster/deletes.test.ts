@@ -177,7 +177,9 @@ test("an operator logs in and deletes with idempotency keys, but these cannot st
     { op: "delete", key: "absent" },
   ];
   expect((await ask(follower, "POST /kv/txn", { operations })).status).toBe(200);
-  expect((await ask(follower, "POST /kv/txn", { operations }, { "idempotency-key": "r" })).body.error).toBe("state_full");
+  expect((await ask(follower, "POST /kv/txn", { operations }, { "idempotency-key": "r" })).body.error).toBe(
+    "state_full",
+  );
 
   const { secret: token } = await senderAt(follower)("POST /acl/login", login);
   const konsul = new Konsul({ addresses: [follower.url], token });

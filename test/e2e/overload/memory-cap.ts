@@ -5,6 +5,8 @@ import { KONSUL, temporaryFolder } from "../agent-process.ts";
 export interface MemoryCap {
   /** Runs the agent in one of the control groups, the next one at each start. */
   readonly executable: string;
+  /** Runs the agent in this one. */
+  readonly executableIn: (group: number) => string;
   /** After the agents have ended. */
   readonly remove: () => void;
 }
@@ -32,6 +34,12 @@ export function createMemoryCap(bytes: number, count: number): MemoryCap | undef
     remove();
     return undefined;
   }
+  const executableIn = (at: number): string => launcher([groups[at]]);
+  return { executable: launcher(groups), executableIn, remove };
+}
+
+/** A script that runs the agent in the first of these groups that is empty. */
+function launcher(groups: readonly string[]): string {
   const executable = join(temporaryFolder(), "konsul");
   const script = `#!/bin/sh
 for group in ${groups.map((group) => `'${group}'`).join(" ")}; do
@@ -40,5 +48,5 @@ done
 exit 1
 `;
   writeFileSync(executable, script, { mode: 0o755 });
-  return { executable, remove };
+  return executable;
 }

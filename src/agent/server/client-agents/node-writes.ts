@@ -93,11 +93,12 @@ function obstacleOf(refusal: WriteRefusal): string {
       return refusal.reason;
     case "cluster-version":
       return `This needs cluster version ${refusal.needs}, and the cluster has ${refusal.has}: run konsul cluster upgrade finalize`;
+    case "overloaded":
+      return refusal.isShortOfMemory === true ? "The leader is short of memory" : "";
     case "not-leader":
     case "no-leader":
     case "leader-unreachable":
     case "forming":
-    case "overloaded":
     case "shutting-down":
     case "denied":
       return "";

@@ -97,6 +97,17 @@ function* spaceItems({ replica, insight, limits, hasFullDisk }: ServerContext): 
       command: "df -h",
     };
   }
+  if (replica.memory.isShort) {
+    yield {
+      kind: "state_full",
+      level: "critical",
+      subject: { server },
+      since: undefined,
+      title: `${serverLabel(core.membership, server)} is short of memory`,
+      text: "Delete data, or give all servers more memory. A leader that is short of memory rejects writes that add data.",
+      command: null,
+    };
+  }
   const share = replica.fsm.stateBytes() / limits.stateBytesMax;
   if (share < FULL_SHARE) return;
   yield {

@@ -1,0 +1,80 @@
+import { expect, test } from "bun:test";
+import { createManualClock } from "../../node/testing/manual-clock.ts";
+import { MemoryGuard } from "./memory-guard.ts";
+
+const MIB = 1024 * 1024;
+
+/** A process, in MiB. `views` is the live data that the listener drops, and `holes` what the allocator keeps. */
+function given(limit: number, state: number) {
+  const clock = createManualClock();
+  const now = { state, views: 0, garbage: 0, holes: 0, polls: 0, collections: 0, drops: 0, peak: 0 };
+  const used = (): number => 100 + now.state + now.views + now.garbage + now.holes;
+  const guard = new MemoryGuard(clock, limit * MIB, {
+    used: () => {
+      now.polls += 1;
+      return used() * MIB;
+    },
+    collect: () => {
+      [now.garbage, now.collections] = [0, now.collections + 1];
+      return (now.state + now.views) * MIB;
+    },
+  });
+  guard.onPressure(() => void ([now.views, now.drops] = [0, now.drops + 1]));
+  const run = (ms: number, eachMs = (): unknown => undefined): void => {
+    for (let at = 0; at < ms; at++) {
+      eachMs();
+      now.peak = Math.max(now.peak, used());
+      clock.advance(1);
+    }
+  };
+  return { guard, now, run };
+}
+
+test("a server with much room is hardly ever polled, and its garbage is left to the runtime", () => {
+  const { now, run } = given(16_384, 1000);
+  run(60_000, () => (now.garbage = (now.garbage + 0.5) % 2000));
+  expect(now.collections).toBe(0);
+  expect(now.polls).toBeLessThan(8);
+});
+
+for (const [limit, state] of [
+  [512, 140],
+  [2048, 800],
+]) {
+  test(`garbage and stalled readers stay below a limit of ${limit} MiB, and cost no write`, () => {
+    const { guard, now, run } = given(limit, state);
+    let wasShort = false;
+    run(30_000, () => {
+      now.garbage += 0.8;
+      now.views += 0.1;
+      wasShort ||= guard.isShort;
+    });
+    expect([now.peak < limit, now.drops > 0, wasShort]).toEqual([true, true, false]);
+  });
+}
+
+test("a state that fills the memory makes it short, until data is deleted", () => {
+  const { guard, now, run } = given(512, 100);
+  run(20_000, () => (now.state += guard.isShort ? 0 : 0.05));
+  expect([guard.isShort, now.peak < 512]).toEqual([true, true]);
+  // The allocator keeps what is deleted.
+  [now.state, now.holes] = [now.state - 150, 150];
+  run(3000);
+  expect(guard.isShort).toBe(false);
+});
+
+test("a large state that does not grow lets backups finish", () => {
+  const { now, run } = given(512, 300);
+  run(1000, () => (now.garbage += 0.5));
+  const { drops, collections } = now;
+  run(10_000, () => (now.garbage += 0.5));
+  expect(now.collections).toBeGreaterThan(collections);
+  expect(now.drops).toBe(drops);
+});
+
+test("it ends with stop()", () => {
+  const { guard, now, run } = given(512, 100);
+  guard.stop();
+  run(10_000);
+  expect(now.polls).toBe(1);
+});

@@ -1,0 +1,132 @@
+// The manual's sizing rule: servers under a memory limit survive the state that they accept by default.
+// MEMORY_CASES=512:100,2048:8000:6000 chooses the cases: the limit in MiB, the size of a value, and its random bytes.
+import { afterEach, expect, test } from "bun:test";
+import { join } from "node:path";
+import { generateKey } from "../../../src/backup/index.ts";
+import { S3_SERVER, startS3Server } from "../../contracts/s3-server.ts";
+import { requires } from "../../requires.ts";
+import { until } from "../../until.ts";
+import { cleanUp, temporaryFolder } from "../agent-process.ts";
+import { createMemoryCap, type MemoryCap } from "../overload/memory-cap.ts";
+import { CappedCluster, ON_DISK, PATIENCE, SERVERS } from "./capped-cluster.ts";
+import { keyOf, Keys } from "./keys.ts";
+import { startStallingProxy } from "./stalling-proxy.ts";
+
+const MIB = 2 ** 20;
+const IS_LONG = process.env["KONSUL_LONG"] === "1";
+const SHORT = "512:8000";
+/** Values of 1,000 bytes fill their pages worst. */
+const LONG = "512:100,512:1000,512:8000:6000,512:400000,2048:100,2048:1000,2048:8000";
+const CASES = process.env["MEMORY_CASES"] ?? (IS_LONG ? LONG : SHORT);
+
+let cap: MemoryCap | undefined;
+
+afterEach(async () => {
+  await cleanUp();
+  cap?.remove();
+});
+
+function canCap(): boolean {
+  const trial = process.platform === "linux" ? createMemoryCap(512 * MIB, 1) : undefined;
+  trial?.remove();
+  return trial !== undefined;
+}
+
+for (const [limitMib, valueBytes, random = 24] of CASES.split(",").map((one) => one.split(":").map(Number)))
+  test.if(requires(S3_SERVER, ["a writable control group", canCap()]))(
+    `three secured servers with ${limitMib} MiB survive a full state with values of ${valueBytes} bytes`,
+    async () => survive(limitMib, valueBytes, random),
+    3_600_000,
+  );
+
+async function survive(limitMib: number, valueBytes: number, random: number): Promise<void> {
+  cap = createMemoryCap(limitMib * MIB, 3);
+  const s3 = await startS3Server();
+  const store = await startStallingProxy(s3.endpoint);
+  const folder = temporaryFolder("konsul-memory", ON_DISK);
+  await Bun.write(join(folder, "backup.key"), await generateKey());
+  const cluster = await CappedCluster.start(cap, [
+    ...s3.newFlags().filter((flag) => !flag.startsWith("--backup-s3-endpoint")),
+    `--backup-s3-endpoint=${store.endpoint}`,
+    `--backup-key-file=${join(folder, "backup.key")}`,
+    "--backup-restore-on-bootstrap",
+  ]);
+  const keys = new Keys(cluster, valueBytes, random);
+  const step = async (name: string, work: () => Promise<unknown>): Promise<void> => {
+    const startedAt = performance.now();
+    await work();
+    cluster.requireAlive();
+    const seconds = Math.round((performance.now() - startedAt) / 1000);
+    const peaks = `peaks of ${cluster.takePeaksMib().join(", ")} MiB`;
+    console.log(
+      `figure: ${limitMib} MiB, ${keys.count} values of ${valueBytes} bytes, ${name}: ${peaks} in ${seconds} s`,
+    );
+  };
+  const untilBackedUp = async (): Promise<void> => {
+    const status = async () => cluster.json(await cluster.leader(), "/backup/status");
+    await until("all is backed up", status, { is: (now) => now?.state === "ok" && now.lag_ms === 0, ...PATIENCE });
+  };
+
+  await step("filled", async () => {
+    await keys.fill();
+    const { state_bytes: size } = await keys.sizes();
+    // The rule, from the manual: 256 MiB plus 2.5 times the state.
+    expect(256 * MIB + 2.5 * size).toBeWithin(limitMib * MIB, 1.05 * limitMib * MIB);
+    await keys.makeRoom();
+    await untilBackedUp();
+  });
+
+  const late = ((await cluster.leader()) + 1) % 3;
+  await step("overwritten beside snapshots, a stalled store and stalled readers", async () => {
+    await cluster.kill(late);
+    const leader = await cluster.leader();
+    store.stall();
+    // An erasure makes the leader upload a snapshot.
+    await cluster.call(leader, "DELETE", "/kv/erased?history");
+    await until("the store holds up a snapshot", store.hasStalled, PATIENCE);
+    const running = SERVERS.filter((at) => at !== late);
+    const downloads = await Promise.all(running.map(async (at) => cluster.download(at, "/snapshot?stale")));
+    for (const at of running) expect((await cluster.call(at, "GET", "/kv/?prefix=k&at=0&limit=1"))?.status).toBe(200);
+    await keys.overwrite();
+    for (const download of downloads) download.destroy();
+    store.resume();
+    await untilBackedUp();
+  });
+
+  if (!requires(["--long, for installs, restores and restarts under a memory limit", IS_LONG])) return s3.stop();
+
+  await step("a follower installs a snapshot", async () => {
+    await cluster.start(late);
+    await cluster.untilReady();
+    await keys.expectEverywhere();
+    expect(cluster.logOf(late)).toContain("Installed a snapshot");
+  });
+
+  await step("restored over the full state", async () => {
+    const [leader, file] = [await cluster.leader(), Bun.file(join(folder, "backup"))];
+    await Bun.write(file, await cluster.call(leader, "GET", "/snapshot"));
+    expect((await cluster.call(leader, "DELETE", `/kv/${keyOf(0)}`))?.status).toBe(200);
+    const response = await cluster.call(await cluster.leader(), "PUT", "/snapshot", file);
+    cluster.requireAlive();
+    expect(await response?.json()).toMatchObject({ message: "Restored", keys: keys.count });
+    await keys.expectEverywhere();
+    await untilBackedUp();
+  });
+
+  await step("restarted", async () => {
+    for (const at of SERVERS) await cluster.kill(at);
+    for (const at of SERVERS) await cluster.start(at);
+    await cluster.untilReady();
+    await keys.expectEverywhere();
+  });
+
+  await step("restored after the loss of all servers", async () => {
+    for (const at of SERVERS) await cluster.kill(at);
+    for (const at of SERVERS) cluster.wipe(at);
+    for (const at of SERVERS) await cluster.start(at);
+    await cluster.untilReady();
+    await keys.expectEverywhere();
+    await untilBackedUp();
+  });
+  await s3.stop();
+}
