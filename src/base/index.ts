@@ -1,5 +1,6 @@
 export * from "./any-anchor.ts";
 export * from "./assert.ts";
+export * from "./backoff.ts";
 export * from "./base64.ts";
 export * from "./batches.ts";
 export * from "./budget.ts";
@@ -34,6 +35,7 @@ export * from "./steady-time.ts";
 export * from "./steps.ts";
 export * from "./syntax-problem.ts";
 export * from "./table.ts";
+export * from "./thread.ts";
 export * from "./truth.ts";
 export * from "./user-text.ts";
 export * from "./uuid.ts";

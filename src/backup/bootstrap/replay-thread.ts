@@ -1,18 +1,18 @@
-import { assert, workerUrl } from "../../base/index.ts";
+import { assert, workerUrl, type Thread } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import type { Writer } from "../archive/other-writers.ts";
 import { StoreWorkers } from "../store/worker/store-workers.ts";
 import type { LatestPoint, ReplayRequest, ReplayResponse } from "./replay-protocol.ts";
 
-const WORKERS = new StoreWorkers(workerUrl("backup/bootstrap/replay.worker", import.meta.url));
-const CANCELLED = "the replay was cancelled";
+const WORKERS = new StoreWorkers<ReplayRequest, ReplayResponse>(
+  workerUrl("backup/bootstrap/replay.worker", import.meta.url),
+  "the replay",
+);
 
 /** One replay, in a Worker of its own: ending the thread cancels it, and frees its copy of the state. */
 export class ReplayThread {
   readonly #ended = new AbortController();
-  #worker: Worker | undefined;
-  #respond: ((response: ReplayResponse) => void) | undefined;
-  #failure: string | undefined;
+  #thread: Thread<ReplayRequest, ReplayResponse> | undefined;
 
   /** Undefined: the store is empty. @throws Error with a message for the operator */
   async writers(settings: Config["backup"]): Promise<readonly Writer[] | undefined> {
@@ -39,37 +39,16 @@ export class ReplayThread {
   }
 
   end(): void {
-    this.#fail(CANCELLED);
-    this.#ended.abort(new Error(CANCELLED));
-    if (this.#worker !== undefined) WORKERS.end(this.#worker);
-  }
-
-  async #start(): Promise<Worker> {
-    const worker = await WORKERS.start(this.#ended.signal);
-    this.#worker = worker;
-    worker.addEventListener("message", ({ data }: MessageEvent<ReplayResponse>) => this.#respond?.(data));
-    worker.addEventListener("error", (event) => {
-      event.preventDefault();
-      this.#fail(`the replay failed: ${event.message}`);
-    });
-    worker.addEventListener("close", () => this.#fail("the thread of the replay ended"));
-    if (this.#ended.signal.aborted) WORKERS.end(worker);
-    return worker;
+    this.#ended.abort(new Error("The replay was cancelled"));
+    if (this.#thread !== undefined) WORKERS.end(this.#thread);
   }
 
   async #ask(request: ReplayRequest): Promise<ReplayResponse> {
-    const worker = this.#worker ?? (await this.#start());
-    if (this.#failure !== undefined) throw new Error(this.#failure);
-    const response = await new Promise<ReplayResponse>((resolve) => {
-      this.#respond = resolve;
-      worker.postMessage(request);
-    });
-    if (response.kind === "failed") throw new Error(response.message);
-    return response;
-  }
-
-  #fail(message: string): void {
-    this.#failure ??= message;
-    this.#respond?.({ kind: "failed", message: this.#failure });
+    this.#thread ??= await WORKERS.start(this.#ended.signal);
+    if (this.#ended.signal.aborted) WORKERS.end(this.#thread);
+    const reply = await this.#thread.call(request);
+    if (!reply.ok) throw new Error(reply.error);
+    if (reply.value.kind === "failed") throw new Error(reply.value.message);
+    return reply.value;
   }
 }

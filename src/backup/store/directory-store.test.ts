@@ -135,11 +135,11 @@ test.if(requires("mkfifo"))("no Worker starts while an earlier one is stuck in t
     `import { DirectoryStore } from ${JSON.stringify(join(import.meta.dir, "directory-store.ts"))};
     const store = new DirectoryStore(${JSON.stringify(root)}, 1000);
     while (!(await store.list("").catch(() => false)));
-    postMessage(await store.get("hangs").next().catch(({ kind }) => kind));`,
+    postMessage(await store.get("hangs").next().catch(({ kind }) => ({ kind })));`,
   );
-  const workers = new StoreWorkers(Bun.pathToFileURL(script), 200);
+  const workers = new StoreWorkers(Bun.pathToFileURL(script), "a job", 200);
   const stuck = await workers.start();
-  const { data } = await new Promise<MessageEvent>((resolve) => stuck.addEventListener("message", resolve));
+  const { value: reply } = await stuck.call({});
   workers.end(stuck);
   const start = async () =>
     workers.start().then(
@@ -150,7 +150,7 @@ test.if(requires("mkfifo"))("no Worker starts while an earlier one is stuck in t
   const writer = openSync(join(root, "hangs"), "r+");
   await until("a Worker starts", start, { equals: undefined });
   closeSync(writer);
-  expect([data, ...whileStuck]).toEqual([
+  expect([reply.kind, ...whileStuck]).toEqual([
     "timeout",
     ...whileStuck.map(() => expect.stringContaining("did not respond")),
   ]);

@@ -1,4 +1,4 @@
-import { assert, workerUrl } from "../../../base/index.ts";
+import { assert, Thread, workerUrl } from "../../../base/index.ts";
 import type { Config } from "../../../config/index.ts";
 import { abortable, partsOf } from "../chunks.ts";
 import { Deadline } from "../deadline.ts";
@@ -15,6 +15,7 @@ import type { Opening, Reply, Step, WorkerReply, WorkerRequest } from "./worker-
 const PART_BYTES = 256 * 1024;
 /** For cancelled uploads to remove their parts. */
 const CLOSE_MS = 2500;
+const CLOSED = "The backup store is closed";
 
 /**
  * `openStore` behind a Worker, which starts with the first call, and again after a crash. Each call takes the keys
@@ -32,7 +33,10 @@ interface Call extends Disposable {
 
 class WorkerStore implements ObjectStore {
   readonly #settings: Config["backup"];
-  #thread: StoreThread | undefined;
+  /** Each cancels a call that is open. */
+  readonly #cancels = new Set<() => void>();
+  #thread: Thread<WorkerRequest, WorkerReply> | undefined;
+  #lastId = 0;
   #isClosed = false;
 
   constructor(settings: Config["backup"]) {
@@ -76,88 +80,44 @@ class WorkerStore implements ObjectStore {
   }
 
   async close(): Promise<void> {
+    if (this.#isClosed) return;
     this.#isClosed = true;
-    await this.#thread?.close();
+    for (const cancel of this.#cancels) cancel();
+    if (this.#thread === undefined) return;
+    using soon = new Deadline(CLOSE_MS, undefined);
+    await abortable(this.#thread.call({ id: this.#lastId + 1, kind: "close" }), soon.signal).catch(() => undefined);
+    this.#thread.end(CLOSED);
   }
 
   #open(operation: StoreOperation, opening: Opening, signal: AbortSignal | undefined): Call {
-    signal?.throwIfAborted();
-    if (this.#isClosed) throw new StoreError(operation, "other", CLOSED);
-    if (this.#thread === undefined || this.#thread.hasEnded) this.#thread = new StoreThread();
+    const requireOpen = (): void => {
+      signal?.throwIfAborted();
+      if (this.#isClosed) throw new StoreError(operation, "other", CLOSED);
+    };
+    requireOpen();
+    if (this.#thread === undefined || this.#thread.hasEnded)
+      this.#thread = new Thread(workerUrl("backup/store/worker/store.worker", import.meta.url), "the backup store");
     const thread = this.#thread;
-    const id = thread.begin();
+    const id = (this.#lastId += 1);
+    const cancel = (): void => {
+      if (this.#cancels.delete(cancel)) thread.cancel({ id, kind: "cancel" }, CLOSED);
+    };
+    this.#cancels.add(cancel);
     const ask = async (request: WorkerRequest): Promise<Reply> => {
-      const reply = await abortable(thread.ask(request), signal);
-      if (reply.error !== undefined) throw new StoreError(operation, reply.error.kind, reply.error.message);
-      return reply;
+      requireOpen();
+      const reply = await abortable(
+        thread.call(request, request.kind === "write" ? [request.bytes.buffer] : []),
+        signal,
+      );
+      if (!reply.ok) throw new StoreError(operation, "other", reply.error);
+      const { error } = reply.value;
+      if (error !== undefined) throw new StoreError(operation, error.kind, error.message);
+      return reply.value;
     };
     return {
       first: ask({ id, ...opening, settings: this.#settings }),
-      ask: async (step) => {
-        signal?.throwIfAborted();
-        return ask({ id, ...step });
-      },
-      [Symbol.dispose]: () => thread.cancel(id),
+      ask: async (step) => ask({ id, ...step }),
+      [Symbol.dispose]: cancel,
     };
-  }
-}
-
-const CLOSED = "The backup store is closed";
-
-class StoreThread {
-  readonly #worker = new Worker(workerUrl("backup/store/worker/store.worker", import.meta.url));
-  /** The open calls, and who waits for their next reply. */
-  readonly #calls = new Map<number, ((reply: Reply) => void) | undefined>();
-  #lastId = 0;
-  #failure: Reply | undefined;
-
-  constructor() {
-    this.#worker.addEventListener("message", ({ data }: MessageEvent<WorkerReply>) => this.#calls.get(data.id)?.(data));
-    this.#worker.addEventListener("error", (event) => {
-      event.preventDefault();
-      this.#fail(`The thread of the backup store failed: ${event.message}`);
-      this.#worker.terminate();
-    });
-    this.#worker.addEventListener("close", () => this.#fail("The thread of the backup store ended"));
-  }
-
-  get hasEnded(): boolean {
-    return this.#failure !== undefined;
-  }
-
-  begin(): number {
-    this.#lastId += 1;
-    return this.#lastId;
-  }
-
-  async ask(request: WorkerRequest): Promise<Reply> {
-    if (this.#failure !== undefined) return this.#failure;
-    return new Promise((resolve) => {
-      this.#calls.set(request.id, resolve);
-      this.#worker.postMessage(request, request.kind === "write" ? [request.bytes.buffer] : []);
-    });
-  }
-
-  cancel(id: number): void {
-    this.#calls.delete(id);
-    if (!this.hasEnded) this.#worker.postMessage({ id, kind: "cancel" } satisfies WorkerRequest);
-  }
-
-  async close(): Promise<void> {
-    if (this.hasEnded) return;
-    for (const id of this.#calls.keys()) this.#worker.postMessage({ id, kind: "cancel" } satisfies WorkerRequest);
-    const id = this.begin();
-    this.#fail(CLOSED);
-    using soon = new Deadline(CLOSE_MS, undefined);
-    const cleanedUp = new Promise((resolve) => this.#calls.set(id, resolve));
-    this.#worker.postMessage({ id, kind: "close" } satisfies WorkerRequest);
-    await abortable(cleanedUp, soon.signal).catch(() => undefined);
-    this.#worker.terminate();
-  }
-
-  #fail(message: string): void {
-    this.#failure ??= { error: { kind: "other", message } };
-    for (const reply of this.#calls.values()) reply?.(this.#failure);
-    this.#calls.clear();
   }
 }
