@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
-import type { Name } from "../pki/index.ts";
-import { createCa, issueCertificate } from "./certificates.ts";
+import { createCa, type Name } from "../pki/index.ts";
+import { issueCertificate } from "./certificates.ts";
 import type { ParsedArgs } from "./command.ts";
 import { UsageError } from "./errors.ts";
 import { writeNewFiles } from "./new-files.ts";

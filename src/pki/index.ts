@@ -2,4 +2,5 @@ export { certificatesIn, createAuthority, readAuthority, rootsIn, type Authority
 export { BACKDATE_MS, issueForMachine, issueForServer, renewalDelay } from "./issue.ts";
 export { newKey, readPublicKey } from "./keys.ts";
 export { machineNameIn, type MachineName } from "./machine-name.ts";
-export { authorityIdentifier, newSerial, P256, x509Of, type Name, type X509 } from "./x509.ts";
+export { createCa, issueManually, type KeyPair, type ManualSubject } from "./manual.ts";
+export type { Name } from "./x509.ts";

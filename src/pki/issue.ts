@@ -1,8 +1,9 @@
+import type { Extension } from "@peculiar/x509";
 import { isIP } from "node:net";
 import type { Authority } from "./authority.ts";
 import { signingKeyOf } from "./keys.ts";
 import { machineUri, type MachineName } from "./machine-name.ts";
-import { authorityIdentifier, newSerial, P256, x509Of, type Name } from "./x509.ts";
+import { authorityIdentifier, newSerial, P256, x509Of, type Name, type X509 } from "./x509.ts";
 
 /** Covers a clock that is set to the wrong time zone. */
 export const BACKDATE_MS = 86_400_000;
@@ -37,13 +38,22 @@ interface Subject {
   readonly uses: readonly ("serverAuth" | "clientAuth")[];
 }
 
-async function issue(authority: Authority, { commonName, names, uses }: Subject, terms: Terms): Promise<string> {
+export function leafExtensions(x509: X509, { names, uses }: Omit<Subject, "commonName">): Extension[] {
+  return [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+    new x509.ExtendedKeyUsageExtension(uses.map((use) => x509.ExtendedKeyUsage[use])),
+    new x509.SubjectAlternativeNameExtension([...names]),
+  ];
+}
+
+async function issue(authority: Authority, subject: Subject, terms: Terms): Promise<string> {
   const x509 = await x509Of();
   const issuer = new x509.X509Certificate(authority.root.toString());
   const publicKey = new x509.PublicKey(new Uint8Array(terms.publicKey));
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: newSerial(),
-    subject: [{ CN: [commonName] }],
+    subject: [{ CN: [subject.commonName] }],
     issuer: issuer.subjectName,
     notBefore: new Date(terms.now - BACKDATE_MS),
     notAfter: new Date(terms.now + terms.lifetimeMs),
@@ -51,10 +61,7 @@ async function issue(authority: Authority, { commonName, names, uses }: Subject,
     signingAlgorithm: P256,
     signingKey: await signingKeyOf(authority.key),
     extensions: [
-      new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-      new x509.ExtendedKeyUsageExtension(uses.map((use) => x509.ExtendedKeyUsage[use])),
-      new x509.SubjectAlternativeNameExtension([...names]),
+      ...leafExtensions(x509, subject),
       await x509.SubjectKeyIdentifierExtension.create(publicKey),
       ...authorityIdentifier(x509, issuer),
     ],

@@ -30,7 +30,7 @@ export function readPublicKey(der: Uint8Array): Uint8Array | undefined {
   }
 }
 
-export async function signingKeyOf(pem: string): Promise<CryptoKey> {
+export async function signingKeyOf(pem: string, algorithm: { readonly name: string } = P256): Promise<CryptoKey> {
   const der = new Uint8Array(createPrivateKey(pem).export({ type: "pkcs8", format: "der" }));
-  return crypto.subtle.importKey("pkcs8", der, P256, false, ["sign"]);
+  return crypto.subtle.importKey("pkcs8", der, algorithm, false, ["sign"]);
 }
