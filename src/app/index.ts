@@ -34,7 +34,7 @@ export {
   throwUnlessDone,
   transferLeadership,
 } from "./cluster/members.ts";
-export { FORMING_ADVICE, QUORUM_LOSS_ADVICE, RECOVERY_ADVICE } from "./cluster/advice.ts";
+export { FORMING_ADVICE, QUORUM_LOSS_ADVICE, RECOVER_STEPS, RECOVERY_ADVICE } from "./cluster/advice.ts";
 export { serverLabel, serverNamed } from "./cluster/server-names.ts";
 export { SizeKeeper } from "./cluster/size-keeper.ts";
 export { isUnreachable, quorumHealth } from "./cluster/reachability.ts";

@@ -15,7 +15,7 @@ const KINDS: readonly OpenFailure["kind"][] = ["locked", "newer-format", "untrus
 /** Advice for the operator of a folder that cannot be trusted. */
 export const UNTRUSTED_ADVICE =
   "In a cluster, move the data directory away and let this node join the others empty. On a cluster of one, restore a backup " +
-  "or run `konsul recover`. Keep the directory: its data can still be read";
+  "or run `konsul recover --from DIR`. Keep the directory: its data can still be read";
 
 export function writeOpenFailure(writer: ByteWriter, failure: OpenFailure): void {
   const isLogOnly = failure.kind === "untrusted" && failure.isLogOnly;

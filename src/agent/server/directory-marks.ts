@@ -1,3 +1,4 @@
+import { RECOVER_STEPS } from "../../app/index.ts";
 import { messageOf } from "../../base/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 import { markFolder, type FolderMark } from "../../storage/index.ts";
@@ -7,8 +8,7 @@ import type { StartOptions } from "../start-options.ts";
 export const ROLLED_BACK =
   "the other members have seen a later state of this data directory: it was rolled back to an older one";
 
-export const ROLLED_BACK_ADVICE =
-  "if the other servers have no quorum without this one, stop all servers and run `konsul recover` on the newest data directory";
+export const ROLLED_BACK_ADVICE = `if the other servers have no quorum without this one, ${RECOVER_STEPS}`;
 
 export const DIVERGED_RUNBOOK = '"Diverged histories" in docs/recovery.md';
 

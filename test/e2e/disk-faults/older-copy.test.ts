@@ -97,9 +97,9 @@ test.concurrent("a recognised copy stays untrusted across restarts, and two vote
   await servers.down(1);
   servers.putBack(1);
   servers.up(1);
-  await servers.untilNotReady(1, "run `konsul recover` on the newest data directory");
+  await servers.untilNotReady(1, "run konsul recover --from DIR on the newest data directory");
   const { child, log } = servers.process(1);
-  expect(log()).toContain("run `konsul recover` on the newest data directory");
+  expect(log()).toContain("run konsul recover --from DIR on the newest data directory");
   expect(await Promise.race([child.exited, Bun.sleep(BEYOND_EXIT_MS)])).toBeUndefined();
   expect((await servers.call(0, "PUT /kv/x", "lost")).status).toBe(503);
 
