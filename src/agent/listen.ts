@@ -8,6 +8,9 @@ import type { StartOptions } from "./start-options.ts";
 /** Loaded at first use, to save memory and start time. */
 declare function require(name: "../api/etcd/index.ts"): typeof import("../api/etcd/index.ts");
 
+const UNWATCHED =
+  "Cannot watch the connections of the HTTP port: their limit and deadlines are off, and a certificate renewal or a shutdown may fail requests";
+
 /** Serves the HTTP API on every address of `host`. The error is a sentence for the operator. */
 export function listen(options: StartOptions, files: CertificateFiles): Result<HttpServer, string> {
   const { hosts, port, consul, etcd, tls } = options.config;
@@ -22,6 +25,7 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
   };
   const startEtcd: typeof startHttpServer = (app, listening) =>
     require("../api/etcd/index.ts").startEtcdServer(app, listening, etcdOptions);
+  const onUnwatched = (reason: string): void => options.logger.warn(UNWATCHED, { reason });
   const addresses = [
     ...hosts.flatMap((host) => [
       { host, port, secure: httpTls(options, files.http), start: startHttpServer },
@@ -39,7 +43,7 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
       // Respond from the start: a node that waits for a cluster is alive, and can say what it is waiting for.
       const waiting = composeStarting(() => STARTING, options.config);
       const budget = options.budget.ports[start === startEtcd ? "etcd" : "http"];
-      const listening = { host, port: at, budget, ...secure };
+      const listening = { host, port: at, budget, ...secure, ...(servers.length === 0 ? { onUnwatched } : {}) };
       servers.push(start(waiting, listening));
     } catch (cause) {
       for (const server of servers) void server.stop(true);

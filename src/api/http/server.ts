@@ -1,6 +1,6 @@
 import type { PortBudget } from "../../base/index.ts";
 import { watchConnections } from "./budget/connection-watch.ts";
-import { kernelSockets, type Address } from "./budget/kernel-sockets.ts";
+import { kernelSockets, socketProblemAt, type Address } from "./budget/kernel-sockets.ts";
 import { OpenRequests } from "./budget/open-requests.ts";
 import { isCaRemoved } from "./ca-bundle.ts";
 import type { App } from "./listener.ts";
@@ -54,6 +54,8 @@ export interface ListenOptions {
   readonly tls?: () => ServerTls;
   /** Missing: callers have no limits. */
   readonly budget?: PortBudget;
+  /** Called at the start, if this Linux does not let the connections be watched. */
+  readonly onUnwatched?: (reason: string) => void;
   /** The idle timeout of connections; at most 255. */
   readonly idleSeconds?: number;
 }
@@ -83,6 +85,8 @@ export function startHttpServer(first: App, listening: ListenOptions): HttpServe
   const servers = new RenewableServer(listen, port, idleSeconds * 1000);
   const { at } = servers;
   const unwatch = budgeted && watchConnections({ ...budgeted, at, isPlain: tls === undefined });
+  const problem = listening.onUnwatched !== undefined && process.platform === "linux" ? socketProblemAt(at) : undefined;
+  if (problem !== undefined) listening.onUnwatched?.(problem);
   return {
     port: at.port,
     renewCertificates: () => {

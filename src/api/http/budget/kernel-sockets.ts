@@ -1,6 +1,8 @@
 // The runtime's HTTP server neither reports its connections nor lets one be closed. Linux does both, by descriptor.
+// ADR 10 has the assumptions.
 import { dlopen, FFIType, ptr as pointerOf } from "bun:ffi";
 import { openSync, readdirSync, readSync } from "node:fs";
+import { err, messageOf, ok, type Result } from "../../../base/index.ts";
 
 const [SOL_SOCKET, SO_LINGER, SO_COOKIE, SOL_TCP, TCP_INFO] = [1, 13, 57, 6, 11];
 const [AF_INET, AF_INET6, SHUT_RDWR, TCP_LISTEN] = [2, 10, 2, 10];
@@ -38,20 +40,31 @@ export interface Traffic {
   readonly unsent: number;
 }
 
-let opened: { readonly sockets: KernelSockets | undefined } | undefined;
+let opened: Result<KernelSockets, string> | undefined;
 
-/** Undefined: this is not Linux. */
+/** Undefined: this is not Linux, or see `socketProblemAt`. */
 export function kernelSockets(): KernelSockets | undefined {
-  const open = (name: string): KernelSockets | undefined => {
+  opened ??= open();
+  return opened.ok ? opened.value : undefined;
+}
+
+/** Why the sockets of a listener of this process are out of reach. Undefined: they are not. */
+export function socketProblemAt(at: Address): string | undefined {
+  opened ??= open();
+  if (!opened.ok) return opened.error;
+  return opened.value.listenersAt(at).length > 0 ? undefined : "the kernel does not report SO_COOKIE and TCP_INFO";
+}
+
+function open(): Result<KernelSockets, string> {
+  const causes = new Set<string>();
+  for (const name of ["libc.so.6", `libc.musl-${process.arch === "x64" ? "x86_64" : "aarch64"}.so.1`]) {
     try {
-      return new KernelSockets(openLibc(name));
-    } catch {
-      // The other C library, or another system.
-      return undefined;
+      return ok(new KernelSockets(openLibc(name)));
+    } catch (cause) {
+      causes.add(messageOf(cause));
     }
-  };
-  opened ??= { sockets: open("libc.so.6") ?? open(`libc.musl-${process.arch === "x64" ? "x86_64" : "aarch64"}.so.1`) };
-  return opened.sockets;
+  }
+  return err([...causes].join("; "));
 }
 
 /** The sockets of this process. A descriptor stays with its owner, which closes it. */
