@@ -1,4 +1,4 @@
-import { err, messageOf, type Clock, type Result, type Timer } from "../base/index.ts";
+import { backoffMs, err, messageOf, type Clock, type Result, type Timer } from "../base/index.ts";
 import { parseJoinSource, withoutArguments, type Config, type JoinSource } from "../config/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { Lookup } from "./join-lookup.ts";
@@ -124,7 +124,7 @@ class ResolvedSource {
   #running: Promise<void> | undefined;
   #abort: AbortController | undefined;
   #retry: Timer | undefined;
-  #backoffMs = BACKOFF_MS.min;
+  #doublings = 0;
   #dueAt = -Infinity;
   #warnedAt = -Infinity;
   /** A failure was logged, and no success since. */
@@ -168,10 +168,10 @@ class ResolvedSource {
     this.#running = undefined;
     if (this.#isStopped) return;
     const isChanged = found.ok && found.value.join() !== this.addresses.join();
-    if (isChanged) this.#backoffMs = BACKOFF_MS.min;
+    if (isChanged) this.#doublings = 0;
     // With jitter, as all agents lose their servers at the same moment.
-    this.#dueAt = clock.now() + this.#backoffMs * (0.5 + Math.random() / 2);
-    this.#backoffMs = Math.min(BACKOFF_MS.max, 2 * this.#backoffMs);
+    this.#dueAt = clock.now() + backoffMs(BACKOFF_MS, this.#doublings) * (0.5 + Math.random() / 2);
+    this.#doublings += 1;
     if (!found.ok) return this.#onFailure(found.error);
     if (isChanged || this.#isReported)
       logger.info("Resolved the join addresses", { source: name, addresses: found.value.join(", ") });

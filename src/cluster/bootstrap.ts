@@ -1,4 +1,4 @@
-import { format, memberKey, pause } from "../base/index.ts";
+import { backoffMs, format, memberKey, pause } from "../base/index.ts";
 import { bootstrapExpected } from "./bootstrap-expect.ts";
 import { WAITING_FOR_LIST, type BootstrapOptions, type BootstrapOutcome } from "./bootstrap-options.ts";
 import { findFormerCluster, formerAddresses } from "./former-cluster.ts";
@@ -6,8 +6,7 @@ import { joinRequestFormat, joinResponseFormat, WAS_REMOVED, type JoinResponse }
 import { ask, askJoinState, failureOf, tryDecode, withCauses } from "./peer-calls.ts";
 
 const ADMIT_MS_MAX = 6_000;
-const BACKOFF_MS_MIN = 1_000;
-const BACKOFF_MS_MAX = 30_000;
+const BACKOFF_MS = { min: 1_000, max: 30_000 };
 const SILENCE_NOTE_EVERY_MS = 10_000;
 const INVITATION_POLL_MS = 500;
 /** Number of attempts between two equal log lines. */
@@ -78,7 +77,7 @@ async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | 
           : `Waiting to start a cluster: ${withCauses(silent)} did not respond yet. If one of them is permanently lost, start this node without join addresses`,
       );
     }
-    await pause(clock, BACKOFF_MS_MIN);
+    await pause(clock, BACKOFF_MS.min);
   }
 }
 
@@ -108,7 +107,7 @@ async function join(options: BootstrapOptions, attemptsMax: number): Promise<Boo
     if (attempt % FAILURE_NOTE_EVERY === 0 || why !== before)
       note(`Cannot join the cluster yet (${why}); trying again`);
     before = why;
-    await pause(clock, Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** Math.min(attempt, 5)) * (0.5 + random() / 2));
+    await pause(clock, backoffMs(BACKOFF_MS, attempt) * (0.5 + random() / 2));
   }
   return undefined;
 }

@@ -1,11 +1,10 @@
-import type { Clock, MemberKey, Timer } from "../base/index.ts";
+import { backoffMs, type Clock, type MemberKey, type Timer } from "../base/index.ts";
 import type { Member } from "../raft/index.ts";
 import type { Connection } from "./connection.ts";
 import { parseHostPort, type HostPort } from "./host-port.ts";
 import type { DialFailure } from "./sockets.ts";
 
-const BACKOFF_MS_MIN = 25;
-const BACKOFF_MS_MAX = 2_000;
+const BACKOFF_MS = { min: 25, max: 2_000 };
 /** A dial into silence: the kernel would wait for minutes. */
 const DIAL_MS_MAX = 2_000;
 
@@ -65,8 +64,7 @@ export class Dialer {
     if (connection !== this.#connection || this.#isStopped) return;
     this.#connection = undefined;
     this.#timer?.cancel();
-    const wait =
-      this.#failures === 0 ? 0 : Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** Math.min(10, this.#failures));
+    const wait = this.#failures === 0 ? 0 : backoffMs(BACKOFF_MS, this.#failures);
     this.#failures += 1;
     const { clock, random } = this.#options;
     this.#timer = clock.at(clock.now() + wait * (0.5 + random() / 2), () => this.dial());

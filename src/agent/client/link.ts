@@ -1,4 +1,4 @@
-import { repeat, type Clock, type LogIndex, type Timer } from "../../base/index.ts";
+import { backoffMs, repeat, type Clock, type LogIndex, type Timer } from "../../base/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import { parseHostPort } from "../../transport/index.ts";
 import { datacenterMismatch, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
@@ -204,7 +204,7 @@ export class Link {
     const { clock, random, onAlone } = this.#options;
     onAlone();
     const steps = this.#state === "departing" ? 0 : Math.max(0, this.failures - 1);
-    const waitMs = Math.min(BACKOFF_MS.max, BACKOFF_MS.min * 2 ** steps);
+    const waitMs = backoffMs(BACKOFF_MS, steps);
     this.#timer?.cancel();
     this.#timer = clock.at(clock.now() + random() * waitMs, () => this.#connect());
   }

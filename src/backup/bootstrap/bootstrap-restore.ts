@@ -1,5 +1,5 @@
 import { RestoreByRows, RestoreWriteFailed, leftOutCounts, writeFailure } from "../../app/index.ts";
-import { messageOf, repeat, type Clock, type Term } from "../../base/index.ts";
+import { backoffMs, messageOf, repeat, type Clock, type Term } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import { BackupRows, readState, RESTORE_PENDING } from "../../fsm/index.ts";
 import { LeaderLoop, type Replica } from "../../replica/index.ts";
@@ -76,8 +76,8 @@ export class BootstrapRestore {
     } catch (cause) {
       const why = messageOf(cause instanceof RestoreWriteFailed ? writeFailure(cause.outcome) : cause);
       await this.#note(term, `${why.slice(0, REASON_LENGTH_MAX).replace(/\.$/, "")}. ${WAYS_OUT}`);
-      const backoffMs = Math.max(RETRY_MS.min * 2 ** this.#failures, clock.now() - startedAt);
-      this.#retryAt = clock.now() + Math.min(RETRY_MS.max, backoffMs);
+      const pauseMs = Math.max(backoffMs(RETRY_MS, this.#failures), clock.now() - startedAt);
+      this.#retryAt = clock.now() + Math.min(RETRY_MS.max, pauseMs);
       this.#failures += 1;
     } finally {
       thread.end();

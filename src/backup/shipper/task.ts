@@ -1,14 +1,14 @@
-import { InvariantViolation, messageOf, type Clock } from "../../base/index.ts";
+import { backoffMs, InvariantViolation, messageOf, type Backoff, type Clock } from "../../base/index.ts";
 import type { BackupOperation, ShipperEvents } from "./options.ts";
 import type { Problems } from "./problems.ts";
 
 /** The first and the longest pause after a failure. */
-const BACKOFF_MS: Readonly<Record<BackupOperation, readonly [number, number]>> = {
-  upload: [500, 10_000],
-  snapshot: [1000, 120_000],
-  probe: [5000, 300_000],
-  check: [10_000, 600_000],
-  retention: [60_000, 3_600_000],
+const BACKOFF_MS: Readonly<Record<BackupOperation, Backoff>> = {
+  upload: { min: 500, max: 10_000 },
+  snapshot: { min: 1000, max: 120_000 },
+  probe: { min: 5000, max: 300_000 },
+  check: { min: 10_000, max: 600_000 },
+  retention: { min: 60_000, max: 3_600_000 },
 };
 
 export interface TaskOptions {
@@ -56,8 +56,7 @@ export class Task {
     } catch (cause) {
       if (cause instanceof InvariantViolation) throw cause;
       if (signal.aborted) return;
-      const [firstMs, longestMs] = BACKOFF_MS[this.#operation];
-      this.#retryAt = clock.now() + Math.min(longestMs, firstMs * 2 ** this.#failureCount);
+      this.#retryAt = clock.now() + backoffMs(BACKOFF_MS[this.#operation], this.#failureCount);
       this.#failureCount += 1;
       problems.set(this.#operation, messageOf(cause));
       events.onError(this.#operation);

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path";
 import { messageOf } from "../../base/index.ts";
 import { say } from "../terminal/messages.ts";
-import { backoffMs, type RunCommand } from "./run-on-change.ts";
+import { retryPauseMs, type RunCommand } from "./run-on-change.ts";
 
 /** A command, and the new files for which it has not succeeded yet. */
 interface PendingReload {
@@ -48,7 +48,7 @@ export class Reloads {
         for (const output of pending.outputs) unmark(output);
       } else {
         pending.failures += 1;
-        pending.dueAt = performance.now() + backoffMs(pending.failures);
+        pending.dueAt = performance.now() + retryPauseMs(pending.failures);
       }
     }
     return [...this.#pending.values()].at(-1)?.code ?? 0;

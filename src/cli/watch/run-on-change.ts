@@ -1,12 +1,12 @@
 import { constants } from "node:os";
-import { messageOf } from "../../base/index.ts";
+import { backoffMs, messageOf } from "../../base/index.ts";
 import { say } from "../terminal/messages.ts";
 
 const NOT_FOUND_CODE = 127;
 
 /** The pause before a command that failed runs again: a second, then twice as long each time, up to a minute. */
-export function backoffMs(failures: number): number {
-  return Math.min(1000 * 2 ** (failures - 1), 60_000);
+export function retryPauseMs(failures: number): number {
+  return backoffMs({ min: 1000, max: 60_000 }, failures - 1);
 }
 
 /** Runs a command with the data on its standard input, and returns its exit code. */

@@ -5,7 +5,7 @@ import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { write } from "../terminal/standard-output.ts";
 import { renderFiles, targetOf } from "./render-files.ts";
-import { backoffMs, commandRunner } from "./run-on-change.ts";
+import { commandRunner, retryPauseMs } from "./run-on-change.ts";
 import { SourceCache, type Debounce } from "./source-cache.ts";
 import { nameOf, type Source, type State } from "./source.ts";
 
@@ -70,7 +70,7 @@ async function watchSource(args: ParsedArgs, client: Client, source: Source): Pr
       failures = code === 0 ? 0 : failures + 1;
     }
     seen = state;
-    await known.changed(NO_DEBOUNCE, failures === 0 ? undefined : backoffMs(failures));
+    await known.changed(NO_DEBOUNCE, failures === 0 ? undefined : retryPauseMs(failures));
   }
 }
 

@@ -1,5 +1,5 @@
 import { AwsV4Signer } from "aws4fetch";
-import { ANY_ANCHOR, err, formatDuration, messageOf, ok, type Result } from "../../../base/index.ts";
+import { ANY_ANCHOR, backoffMs, err, formatDuration, messageOf, ok, type Result } from "../../../base/index.ts";
 import { readCertificates, type Config, type S3Credentials } from "../../../config/index.ts";
 import { abortable, joined } from "../chunks.ts";
 import { Deadline } from "../deadline.ts";
@@ -64,7 +64,8 @@ export class S3Client {
       const mayRetry = this.#learnFrom(result.error) || isTransient;
       if (!mayRetry || attempt === ATTEMPTS_MAX || timeouts === TIMEOUTS_MAX)
         throw storeError({ operation, target: `s3://${this.#bucket}/${key}` }, kind, why);
-      await abortable(Bun.sleep(this.#timing.backoffMs * 2 ** (attempt - 1) * (0.5 + Math.random())), signal);
+      const pauseMs = backoffMs({ min: this.#timing.backoffMs, max: Infinity }, attempt - 1);
+      await abortable(Bun.sleep(pauseMs * (0.5 + Math.random())), signal);
     }
   }
 
