@@ -49,6 +49,14 @@ test("a failure is labelled by a second run alone, and fails the run even if tha
   expect((await runJobs(failed, environment, false)).counts).toEqual({ passed: 1, failed: 2, skipped: 0 });
 });
 
+test("of a part that passes, only what it skipped, notes and figures are repeated", async () => {
+  const { lines, environment } = project();
+  const repeated = ["SKIP: a test requires root", "Skipped 2×: a rotation", "note: a", "figure: 1"];
+  const command = ["printf", "  %s\\n", "Seed 5 passed", ...repeated];
+  await runJobs([{ part: { name: "life", command, levels: ["all"], counts: "check" } }], environment, false);
+  expect(lines.slice(1)).toEqual(repeated);
+});
+
 test("the reason is printed while the part still runs", async () => {
   const { environment } = project((line, root) => {
     if (line.includes("Expected: 2")) writeFileSync(join(root, "reported"), "");

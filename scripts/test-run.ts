@@ -79,7 +79,7 @@ async function runAndReport(job: Job, environment: Environment): Promise<Outcome
   const counted = `${passed} passed, ${failed} failed, ${skipped} skipped, in ${outcome.time}`;
   say(`${job.part.name.padEnd(16)} ${(failed === 0 ? "ok" : "FAILED").padEnd(7)} ${counted}`);
   for (const line of new Set(outcome.output.split("\n")))
-    if (/^ *(?:skip|note|figure):/i.test(line)) say(`    ${line.trim()}`);
+    if (/^[ #]*(?:skip|skipped \d+×|note|figure):/i.test(line)) say(`    ${line.trim()}`);
   return outcome;
 }
 
