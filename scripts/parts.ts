@@ -123,6 +123,7 @@ const SLOW_INTEGRATION = [
   "test/integration/local-services.test.ts",
   "test/integration/machine-life-model.test.ts",
   "test/integration/many-tokens.test.ts",
+  "test/integration/unwatched-port.test.ts",
   "test/sim/guards.test.ts",
   "test/sim/known-seeds.test.ts",
   "test/storage/crash.test.ts",
@@ -255,13 +256,14 @@ export const PARTS: readonly Part[] = [
     counts: "check",
     stage: "builds",
   },
+  // It has one process, so at the end of the stage it would leave a core idle.
+  later("slow", "released", [...IN_MEMORY, ...LATE_JIT, ...SHORT_TEST], { processes: 1, paths: ["test/released"] }),
   later("slow", "slow-integration", [...NO_FTL, ...SHARED_TEST], {
     processes: 2,
     paths: SLOW_INTEGRATION,
     except: TIMEOUTS,
   }),
   later("slow", "slow", SHORT_TEST, { processes: 3, paths: [...LEAKS, ...SLOW] }),
-  later("slow", "released", [...IN_MEMORY, ...LATE_JIT, ...SHORT_TEST], { processes: 1, paths: ["test/released"] }),
   {
     name: "simulator",
     command: [...KEEP_MEMORY, bun, "test/sim/main.ts", "--ci"],

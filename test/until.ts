@@ -3,7 +3,8 @@ import { existsSync, readFileSync } from "node:fs";
 
 /** Generous, for a busy machine, and well below the time limit of a test, which could only say "timed out". */
 const DEADLINE_MS = 120_000;
-const PAUSE_MS_MAX = 50;
+/** The limit of the growing pause. Within these bounds it is a multiple of the time of a probe, which may start a process. */
+const PAUSE_LIMIT = { minMs: 50, maxMs: 200, probes: 3 };
 const LOG_LINES = 30;
 const VALUE_CHARACTERS = 4000;
 
@@ -50,12 +51,12 @@ export async function until<T>(
   let seen: { readonly value: T } | undefined;
   try {
     while (performance.now() - startedAt < withinMs) {
+      const probedAt = performance.now();
       const probed = await Promise.race([(async () => ({ value: await probe() }))(), deadline.promise]);
       if (probed === undefined) break;
       if (is(probed.value)) return probed.value as NonNullable<T>;
       seen = probed;
-      // A short wait ends promptly, and a long one costs little CPU time.
-      await Bun.sleep(everyMs ?? Math.min(PAUSE_MS_MAX, 1 + (performance.now() - startedAt) / 10));
+      await Bun.sleep(everyMs ?? pauseMs(performance.now() - startedAt, performance.now() - probedAt));
     }
   } finally {
     clearTimeout(timer);
@@ -65,6 +66,12 @@ export async function until<T>(
     "\n",
   );
   throw failure;
+}
+
+/** A short wait ends promptly, and a long one costs little CPU time. */
+function pauseMs(waitedMs: number, probeMs: number): number {
+  const { minMs, maxMs, probes } = PAUSE_LIMIT;
+  return Math.min(1 + waitedMs / 10, Math.max(minMs, probes * probeMs), maxMs);
 }
 
 export async function untilLogged(agent: { readonly log: () => string }, text: string | RegExp): Promise<void> {

@@ -283,7 +283,7 @@ test("TLS between peers is turned on node by node, under clients that write all 
     return seen.every((isSpared) => isSpared);
   };
   await until("the cluster is complete", isWhole);
-  const stop = startWriters(urls, 4);
+  const stop = startWriters(urls, 4, { pauseMs: 20 });
   for (const more of [["--raft-tls-accept-plain"], []]) {
     for (const at of [0, 1, 2]) {
       expect(await agents[at]?.end("SIGTERM")).toBe(0);
@@ -318,7 +318,7 @@ test("HTTPS and access control come to a running cluster, and no client that wri
     return seen.every((isSpared) => isSpared);
   };
   await until("the cluster is complete", isWhole);
-  const stop = startWriters(urls, 4);
+  const stop = startWriters(urls, 4, { pauseMs: 20 });
   const flagsOf = (at: number, policy: string): string[] => [
     "--tls-enabled",
     `--tls-cert-file=${authority.file(`node-${at}.pem`)}`,
