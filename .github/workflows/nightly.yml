@@ -1,4 +1,4 @@
-# Runs all tests, with seeds that no earlier run is likely to have used. A release calls it too.
+# Runs all tests with their long repetitions, and with seeds that no earlier run is likely to have used. A release calls it too.
 name: Nightly
 on:
   schedule:
@@ -14,7 +14,7 @@ permissions:
 jobs:
   all:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 360
     # The tests install Debian's packages, and need root for network namespaces, loop devices and Docker.
     container:
       image: node:22-bookworm
@@ -37,4 +37,4 @@ jobs:
         run: echo "FUZZ_FROM=${FROM:-$(shuf -i 1000000-100000000 -n 1)}" | tee -a "$GITHUB_ENV"
         env:
           FROM: ${{ inputs.from }}
-      - run: scripts/test --all --system --keep-going
+      - run: scripts/test --all --long --system --keep-going

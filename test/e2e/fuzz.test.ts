@@ -5,7 +5,7 @@ import { createPrng, type Prng } from "../../src/base/index.ts";
 import { SEED } from "../fuzz.ts";
 import { cleanUp, startAgent, type AgentProcess } from "./agent-process.ts";
 
-const CASES = Number(process.env["KONSUL_FUZZ_CASES"] ?? 1000);
+const CASES = Number(process.env["KONSUL_FUZZ_CASES"] ?? (process.env["KONSUL_LONG"] === "1" ? 1000 : 160));
 const AT_ONCE = 16;
 const HANG_MS = 10_000;
 

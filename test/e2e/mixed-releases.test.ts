@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from "bun:test";
 import { Konsul } from "../../src/client/package.ts";
 import { call } from "../api/agent.ts";
-import { requires } from "../requires.ts";
+import { requires, unmet } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, KONSUL } from "./agent-process.ts";
 import { buildReleased, nextVersionAfter, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
@@ -86,15 +86,23 @@ async function namesTheUpgrade(url: string) {
   });
 }
 
+/** The leaders after each of the three restarts: one of each release that still runs. */
+const LEADERS = unmet("--long").length === 0 ? [0, 1, 2].map(() => [0, 1, 2]) : [[0, 2], [1, 2], [2]];
+
 test.if(requires(RELEASE_HISTORY)).each(RELEASES)(
-  "nodes of $version and of this build work in one cluster, whichever of them leads",
+  "nodes of $version and of this build work in one cluster, whichever of them leads, and after a rollback",
   async (release) => {
-    const { nodes, urls, restart } = await startThreeNodes([], undefined, buildReleased(release));
+    const older = buildReleased(release);
+    const { nodes, urls, restart } = await startThreeNodes([], undefined, older);
     const names: string[] = [];
+    const expectOneState = async () => {
+      const [one, ...others] = await Promise.all(urls.map(async (url) => stateAt(url, names)));
+      for (const other of others) expect(other).toEqual(one);
+    };
     for (const [at, node] of nodes.entries()) {
       await node.end("SIGTERM");
-      await restart(at, KONSUL);
-      for (const leader of [0, 1, 2]) {
+      const upgraded = await restart(at, KONSUL);
+      for (const leader of LEADERS[at]) {
         await until("the chosen server leads", async () => {
           if ((await call(urls[0], "GET /cluster/leader")).body?.id === `node-${leader}`) return true;
           await call(urls[leader], "POST /cluster/transfer", { to: `node-${leader}` });
@@ -106,9 +114,16 @@ test.if(requires(RELEASE_HISTORY)).each(RELEASES)(
           await writeAt(url, names.at(-1));
           await retrySessionAt(url, names.at(-1));
         }
-        const [one, ...others] = await Promise.all(urls.map(async (url) => stateAt(url, names)));
-        for (const other of others) expect(other).toEqual(one);
+        await expectOneState();
       }
+      if (at > 0) continue;
+      await upgraded.end("SIGTERM");
+      const rolledBack = await restart(at, older);
+      names.push("rolled-back");
+      await writeAt(urls[at], "rolled-back");
+      await expectOneState();
+      await rolledBack.end("SIGTERM");
+      await restart(at, KONSUL);
     }
     expect((await call(urls[0], "GET /cluster/upgrade")).body).toMatchObject({
       cluster_version: release.understands,

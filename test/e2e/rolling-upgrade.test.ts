@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
-import { requires } from "../requires.ts";
+import { firstAndLast, requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import {
   cleanUp,
@@ -142,7 +142,8 @@ async function refusesOlderReleases(
 }
 
 describe("scripts/rolling-upgrade.sh", () => {
-  test.if(requires(RELEASE_HISTORY)).each(RELEASES)(
+  // `mixed-releases.test.ts` upgrades from every release, and rolls back to it.
+  test.if(requires(RELEASE_HISTORY)).each(firstAndLast(RELEASES))(
     "under load: from $version to this build, back, here again, finalize; a raised cluster version leaves no way back",
     async (release) => {
       const older = buildReleased(release);

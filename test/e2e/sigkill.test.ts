@@ -6,7 +6,7 @@ import { SEED } from "../fuzz.ts";
 import { until } from "../until.ts";
 import { cleanUp, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 
-const KILLS = process.env["KONSUL_LONG"] === "1" ? 300 : 50;
+const KILLS = process.env["KONSUL_LONG"] === "1" ? 300 : 15;
 /** Each kill is followed by a start and a check of all keys. */
 const TEST_MS_MAX = KILLS * 12_000;
 const CLIENTS = 16;

@@ -6,7 +6,7 @@ import { drawSchedule, parseSchedule, scheduleText } from "./schedule.ts";
 import { shrink } from "./shrink.ts";
 
 /** CI runs the same seeds everywhere, however long they take. */
-const CI_SEEDS = process.env["KONSUL_LONG"] === "1" ? 200_000 : 20_000;
+const CI_SEEDS = process.env["KONSUL_LONG"] === "1" ? 200_000 : 5000;
 
 const USAGE = `bun test/raft-search/main.ts
   --seeds N [--from S]      N schedules

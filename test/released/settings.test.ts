@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cleanUp, KONSUL, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { firstAndLast } from "../requires.ts";
 import { until } from "../until.ts";
 import { CLEAN } from "./answers.ts";
 import { recorded, RELEASES } from "./releases.ts";
@@ -100,6 +101,9 @@ async function taken(settings, from: "file" | "flags" | "variables" | "nothing")
   );
 }
 
+/** The recording of the last release has all settings of the earlier ones. */
+const STARTED = firstAndLast(RELEASES);
+
 describe.each(RELEASES)("the settings of $version", (release) => {
   const settings = recorded(release, "settings.json");
 
@@ -126,7 +130,7 @@ describe.each(RELEASES)("the settings of $version", (release) => {
     expect(run(["config", "validate", fileOf("good.json", rows, "good")])).toMatchObject({ code: 0 });
   });
 
-  test("take effect from a file, as flags and as variables", async () => {
+  test.if(STARTED.includes(release))("take effect from a file, as flags and as variables", async () => {
     const [file, flags, variables, nothing] = [
       await taken(settings, "file"),
       await taken(settings, "flags"),

@@ -10,7 +10,7 @@ import { parseShare, runShare, type Share } from "./sweep-worker.ts";
 import { sweep, type SweepResult } from "./sweep.ts";
 
 /** CI runs the same seeds everywhere, however long they take. */
-const CI_SEEDS = process.env["KONSUL_LONG"] === "1" ? 1200 : 600;
+const CI_SEEDS = process.env["KONSUL_LONG"] === "1" ? 1200 : 150;
 const CI_WORKERS = 2;
 
 const { values } = parseArgs({

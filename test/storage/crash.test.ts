@@ -11,8 +11,8 @@ import { bootstrapModel, differenceToHead, nextStep, type LogModel } from "./log
 
 const IS_LONG = process.env["KONSUL_LONG"] === "1";
 const SEQ_MAX = 150;
-const TIMED_ROUNDS = IS_LONG ? 500 : 70;
-const SYSCALL_POINTS = IS_LONG ? 400 : 35;
+const TIMED_ROUNDS = IS_LONG ? 500 : 20;
+const SYSCALL_POINTS = IS_LONG ? 400 : 28;
 /** Each round starts a process, and checks a log that may have grown. */
 const ROUND_MS_MAX = 25_000;
 

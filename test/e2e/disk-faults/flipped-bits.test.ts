@@ -9,7 +9,8 @@ import { until } from "../../until.ts";
 import { startFaultyCluster, type FaultyCluster } from "./faulty-cluster.ts";
 import { FILES, flip, pickFlip, refusalOf, tryFlip } from "./flipped-bits.ts";
 
-const SAMPLES = process.env["KONSUL_LONG"] === "1" ? 60 : 12;
+/** Six end each of the three nodes with each of the two signals. */
+const SAMPLES = process.env["KONSUL_LONG"] === "1" ? 60 : 6;
 /** A sample can need an election, a restart and the replacement of a member. */
 const TEST_MS_MAX = SAMPLES * 45_000;
 const BITS_SEED = SEED + 20_261_126;

@@ -154,7 +154,9 @@ async function views(world, services) {
   return { actual, expected };
 }
 
-test.each(seedsOf(8))("the catalog and the agent's caches converge after any faults (seed %d)", async (seed) => {
+const SEEDS = seedsOf(process.env["KONSUL_LONG"] === "1" ? 8 : 4);
+
+test.each(SEEDS)("the catalog and the agent's caches converge after any faults (seed %d)", async (seed) => {
   const random = createPrng(seed);
   using world = new World(random, { size: random.pick([1, 2, 3]), isEarlier: seed % 2 === 0 });
   for (const name of POLICIES) world.cluster.commit(policyChange(random, name));

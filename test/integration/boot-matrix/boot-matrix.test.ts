@@ -5,7 +5,7 @@ import type { Fate, Orders } from "./boot-stage.ts";
 
 const isLong = process.env["KONSUL_LONG"] === "1";
 /** Runs one in this many combinations. */
-const STRIDE = Number(process.env["KONSUL_BOOT_STRIDE"] ?? (isLong ? 1 : 10));
+const STRIDE = Number(process.env["KONSUL_BOOT_STRIDE"] ?? (isLong ? 1 : 20));
 const FROM = Number(process.env["KONSUL_BOOT_FROM"] ?? 0);
 
 const VALUE = 4711;
