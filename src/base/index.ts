@@ -35,7 +35,6 @@ export * from "./steady-time.ts";
 export * from "./steps.ts";
 export * from "./syntax-problem.ts";
 export * from "./table.ts";
-export * from "./thread.ts";
 export * from "./truth.ts";
 export * from "./user-text.ts";
 export * from "./uuid.ts";

@@ -1,9 +1,10 @@
-import { Thread, workerUrl } from "../base/index.ts";
+import { workerUrl } from "../base/index.ts";
+import { Thread } from "../thread/index.ts";
 import type { Op, WorkerCalls, WorkerRequest, WorkerResponse } from "./worker-protocol.ts";
 
 /** The main thread's end of the Worker that owns the file. */
 export class HistoryThread {
-  readonly #thread = new Thread<WorkerRequest<Op>, WorkerResponse>(
+  readonly #thread = new Thread<WorkerRequest, WorkerResponse>(
     workerUrl("history/history.worker", import.meta.url),
     "the history",
   );

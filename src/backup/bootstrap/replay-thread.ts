@@ -1,5 +1,6 @@
-import { assert, workerUrl, type Thread } from "../../base/index.ts";
+import { assert, workerUrl } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
+import type { Thread } from "../../thread/index.ts";
 import type { Writer } from "../archive/other-writers.ts";
 import { StoreWorkers } from "../store/worker/store-workers.ts";
 import type { LatestPoint, ReplayRequest, ReplayResponse } from "./replay-protocol.ts";

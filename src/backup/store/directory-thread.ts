@@ -1,4 +1,5 @@
-import { Thread, workerUrl } from "../../base/index.ts";
+import { workerUrl } from "../../base/index.ts";
+import { Thread } from "../../thread/index.ts";
 import { abortable } from "./chunks.ts";
 import type * as steps from "./directory-files.ts";
 

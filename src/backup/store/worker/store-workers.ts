@@ -1,4 +1,5 @@
-import { formatDuration, Thread } from "../../../base/index.ts";
+import { formatDuration } from "../../../base/index.ts";
+import { Thread } from "../../../thread/index.ts";
 import { abortable } from "../chunks.ts";
 import { Deadline } from "../deadline.ts";
 

@@ -1,5 +1,6 @@
-import { assert, Thread, workerUrl } from "../../../base/index.ts";
+import { assert, workerUrl } from "../../../base/index.ts";
 import type { Config } from "../../../config/index.ts";
+import { Thread } from "../../../thread/index.ts";
 import { abortable, partsOf } from "../chunks.ts";
 import { Deadline } from "../deadline.ts";
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { err, ok } from "./result.ts";
+import { err, ok } from "../base/index.ts";
 import { Thread } from "./thread.ts";
 
 const SCRIPT = `onmessage = ({ data }) => {

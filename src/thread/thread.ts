@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "./result.ts";
+import { err, ok, type Result } from "../base/index.ts";
 
 /**
  * The caller's end of a Worker, whose end fails all calls. A reply belongs to the call with the same `id`. Messages
