@@ -12,7 +12,7 @@ import { missingTools } from "./tools.ts";
 import { konsulWrites } from "./writes-beside.ts";
 
 const CLIENTS = 64;
-const PICTURE = join(import.meta.dir, "..", "..", "docs", "internals", "growth.svg");
+const PICTURE = join(import.meta.dir, "..", "..", ".cache", "growth.svg");
 const NODES = [1, 3, 5, 7];
 const KEYS_MAX = setting("KEYS", 1_000_000, 1000);
 const KEYS = [1e3, 1e4, 1e5, 1e6].filter((keys) => keys <= KEYS_MAX);
@@ -45,7 +45,7 @@ interface Growth {
 export const growth: Bench = {
   name: "growth",
   summary:
-    "writes/s at 1 to 7 nodes, 10^3 to 10^6 keys, 100 B to 256 KiB, 0 to 10,000 watchers; draws docs/internals/growth.svg; KEYS=1000000 GROW=nodes,keys,values,watchers",
+    "writes/s at 1 to 7 nodes, 10^3 to 10^6 keys, 100 B to 256 KiB, 0 to 10,000 watchers; draws .cache/growth.svg; KEYS=1000000 GROW=nodes,keys,values,watchers",
   run: async () => {
     if (missingTools(["wrk"]).length > 0) return say("growth: SKIPPED, there is no wrk");
     const drawn: Series[] = [];
