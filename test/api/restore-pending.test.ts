@@ -1,5 +1,5 @@
 // A new cluster that waits for its backup. Its store is a directory that does not exist.
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { freePorts } from "../e2e/free-ports.ts";
@@ -7,6 +7,7 @@ import { resolverOf } from "../resolver.ts";
 import { until, untilLogged } from "../until.ts";
 import { openAgent, startAgent, stopAgents, temporaryFolder, untilBody, type Settings } from "./agent.ts";
 import { ROUTES } from "./leaks/requests.ts";
+import { causeOfWait, storeAt, untilBackedUp } from "./shared-store.ts";
 
 afterEach(stopAgents);
 
@@ -172,6 +173,23 @@ test("the setting does nothing to a cluster that exists", async () => {
   const backup = { "backup.url": `file://${dataDir}-unmounted`, "backup.encrypt": false };
   const after = await startAgent({ data_dir: dataDir, ...backup, "backup.restore_on_bootstrap": true });
   expect((await after.call("GET /kv/a?raw")).text).toBe("1");
+});
+
+test("a server that ran unconfigured and has stored nothing restores, once", async () => {
+  const store = storeAt();
+  const lost = await startAgent(store.settings);
+  await lost.call("PUT /kv/a", "1");
+  await untilBackedUp(lost);
+  await lost.stop();
+  const dataDir = temporaryFolder();
+  await (await startAgent({ data_dir: dataDir })).stop();
+  const unmounted = { "backup.url": `file://${dataDir}-unmounted` };
+  const waiting = await openAgent({ data_dir: dataDir, ...store.settings, ...unmounted });
+  expect(await causeOfWait(waiting)).toContain("keeps trying");
+  await waiting.stop();
+  const restored = await startAgent({ data_dir: dataDir, ...store.settings });
+  expect((await restored.call("GET /kv/a?raw")).text).toBe("1");
+  expect(readdirSync(dataDir).filter((name) => name.startsWith("raft.unused-"))).toHaveLength(1);
 });
 
 test.each([

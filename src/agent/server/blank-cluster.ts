@@ -18,6 +18,12 @@ const WITHOUT_CONTENT: ReadonlySet<Command["kind"]> = new Set([
   "acl-index-keep",
 ]);
 
+/** Whether this log's cluster was created to restore a backup. */
+export function beganWithRestore({ entries }: StoredState): boolean {
+  const commands = entries.filter(({ kind }) => kind === "command").map(({ data }) => decodeCommand(data));
+  return commands.some((command) => command.kind === "settings-set" && command.name === RESTORE_PENDING);
+}
+
 /** Whether a server writes such an entry by itself while it is alone. */
 function isOfServer({ kind, data }: Entry): boolean {
   if (kind === "membership") return decodeMembership(data).members.size === 1;

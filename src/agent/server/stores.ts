@@ -1,7 +1,7 @@
 import { err, ok, type BootId, type Result } from "../../base/index.ts";
 import type { ForeignCluster } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
-import type { LogStore, SnapshotStore, StorageFailure } from "../../node/index.ts";
+import type { LogStore, SnapshotStore, StorageFailure, StoredState } from "../../node/index.ts";
 import {
   createMemoryLogStore,
   createMemorySnapshotStore,
@@ -12,7 +12,8 @@ import {
   type MembershipRecord,
   type OpenFailure,
 } from "../../storage/index.ts";
-import { isBlankCluster, moveLogAside } from "./blank-cluster.ts";
+import { restoresOnBootstrap } from "../identity.ts";
+import { beganWithRestore, isBlankCluster, moveLogAside } from "./blank-cluster.ts";
 import { DIVERGED_ADVICE, ROLLED_BACK } from "./directory-marks.ts";
 
 const SECOND_CLUSTER = "This node bootstrapped a second cluster: move its data directory away, and start it again";
@@ -93,18 +94,24 @@ function markedFailure(dataDir: string, { kind, reason }: FolderMark): StoresFai
 async function withinCluster(options: StoresOptions, stores: Stores): Promise<Result<Stores, StoresFailure>> {
   const { config, boot, foreign } = options;
   const { initial } = stores.log;
-  // With `bootstrap_expect` 1 there is nothing to join, and the node would create a new cluster at each start.
-  const mayGiveWay = config.raft.bootstrapExpect > 1 || foreign !== undefined;
-  if (initial.identity === undefined || !mayGiveWay) return ok(stores);
+  if (initial.identity === undefined) return ok(stores);
   const isBlank = isBlankCluster(initial);
-  if (!isBlank && foreign === undefined) return ok(stores);
+  if (foreign === undefined && !(isBlank && wantsAnotherCluster(config, initial))) return ok(stores);
   await new Promise<void>((resolve) => stores.snapshots.close(resolve));
   await new Promise<void>((resolve) => stores.log.close(resolve));
   if (!isBlank) return err({ message: foreign?.reason ?? "", distrust: undefined });
   const aside = moveLogAside({ dataDir: config.dataDir, raftDir: config.raft.dataDir }, boot);
   const anew = await openStores({ ...options, foreign: undefined });
-  const note = `This node was a cluster of one that never had data. It joins the others now; its old log is in ${aside}`;
+  const note = `This node was a cluster of one that never had data. It starts anew; its old log is in ${aside}`;
   return anew.ok ? ok({ ...anew.value, notes: [...anew.value.notes, note] }) : anew;
+}
+
+/** A single server has nothing to join. It starts anew only to restore a backup, and not again at each start. */
+function wantsAnotherCluster(config: Config, blank: StoredState): boolean {
+  const { isEnabled, isBootstrap, bootstrapExpect } = config.raft;
+  if (bootstrapExpect > 1) return true;
+  const createsCluster = !isEnabled || isBootstrap || bootstrapExpect === 1;
+  return createsCluster && restoresOnBootstrap(config) && !beganWithRestore(blank);
 }
 
 function explain(dataDir: string, failure: OpenFailure): string {
