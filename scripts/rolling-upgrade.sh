@@ -5,13 +5,13 @@ set -euo pipefail
 
 usage() {
   cat <<'TEXT'
-Usage: konsul-rolling-upgrade --node ID=URL [--node ID=URL ...] --upgrade-cmd COMMAND [options]
+Usage: konsul-rolling-upgrade --upgrade-cmd COMMAND [options]
 
-  --node ID=URL           a voter and its HTTP API; repeat for every voter
-  --upgrade-cmd COMMAND   installs the new release on one server and restarts it; {id} and {url} are replaced
+  --upgrade-cmd COMMAND   installs the new release on one server and restarts it; {host}, {id} and {url} are replaced
   --rollback-cmd COMMAND  reinstalls the old release; runs for a server that does not recover, or for all with --rollback
   --rollback              roll back: run the rollback command on every server
   --rollback-build FILE   a copy of the old executable, to check that it supports the cluster version
+  --node ID=URL           a voter and its HTTP API; repeat for every voter (default: the voters of the cluster at KONSUL_HTTP_ADDR)
   --dry-run               check the cluster and print the plan
   --timeout SECONDS       time for a server to restart and catch up (default: 120)
   --help                  print this help
@@ -20,7 +20,7 @@ Usage: konsul-rolling-upgrade --node ID=URL [--node ID=URL ...] --upgrade-cmd CO
 Exit codes: 0 all servers are done, 1 stopped at a problem, 2 usage error.
 
 Examples for --upgrade-cmd:
-  systemd     ssh {id} 'install -m 755 /tmp/konsul-new /usr/local/bin/konsul && systemctl restart konsul'
+  systemd     ssh {host} 'install -m 755 /tmp/konsul-new /usr/local/bin/konsul && systemctl restart konsul'
   compose     docker-compose -f docker-compose-cluster.yml up -d --no-deps --build {id}
   Kubernetes  kubectl delete pod {id}   (with updateStrategy OnDelete and the new image set)
 TEXT
@@ -70,7 +70,7 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-[ ${#ids[@]} -gt 0 ] || usage_error "--node is missing"
+[ ${#ids[@]} -gt 0 ] || [ -n "${KONSUL_HTTP_ADDR:-}" ] || usage_error "--node is missing, and KONSUL_HTTP_ADDR is not set"
 if $is_rollback; then
   [ -n "$rollback" ] || usage_error "--rollback needs --rollback-cmd"
   command=$rollback
@@ -86,6 +86,21 @@ status_of() { "$konsul" cluster status --json --http-addr "$1" 2>/dev/null | tr 
 health_of() { "$konsul" health --json --http-addr "$1" 2>/dev/null | tr -d '\n' | sed 's/": */":/g'; }
 field() { sed -n "s/.*\"$1\":\"\\{0,1\\}\\([^\",}]*\\).*/\\1/p" <<<"$2"; }
 leader_in() { sed -n 's/.*"leader":{ *"id":"\([^"]*\)".*/\1/p' <<<"$1"; }
+
+# Takes the voters from the cluster, at their advertised addresses, which have a scheme only with HTTPS.
+find_voters() {
+  local peers voter id address
+  peers=$("$konsul" cluster peers --json | tr -d ' \n') || stop "nothing was changed: cannot list the servers"
+  while read -r voter; do
+    id=$(field id "$voter") address=$(field http_address "$voter")
+    [[ $address == *://* ]] || address=http://$address
+    # Both become part of a shell command.
+    [[ $id =~ ^[[:alnum:]][[:alnum:]._-]*$ && $address =~ ^https?://[[:alnum:][][][:alnum:]._:-]*$ ]] ||
+      stop "nothing was changed: $id has no usable ID or HTTP address. Name every voter with --node"
+    ids+=("$id") urls+=("$address")
+  done < <(grep -o '{[^{}]*"voter":true[^{}]*}' <<<"$peers")
+  [ ${#ids[@]} -gt 0 ] || stop "nothing was changed: the cluster lists no voters"
+}
 
 # Prints why it is unsafe to restart a server now, or nothing.
 cluster_problem() {
@@ -166,11 +181,15 @@ transfer_leadership() { # id url
   done
 }
 
-run_for() { # id url command
-  local text=${3//\{id\}/$1}
-  text=${text//\{url\}/$2}
-  sh -c "$text"
+command_for() { # id url command
+  local text=${3//\{id\}/$1} host
+  host=$(sed -E 's|^[a-z]+://||; s|/.*||; s|:[0-9]+$||; s|^\[(.*)\]$|\1|' <<<"$2")
+  text=${text//\{host\}/$host}
+  printf '%s\n' "${text//\{url\}/$2}"
 }
+run_for() { sh -c "$(command_for "$@")"; }
+
+[ ${#ids[@]} -gt 0 ] || find_voters
 
 # Wait out a brief election or a late heartbeat.
 reason=$(wait_until_healthy $((timeout < 10 ? timeout : 10)))
@@ -190,7 +209,7 @@ say "${#ids[@]} voters, all ready; $first leads"
 if $dry; then
   for at in "${order[@]}"; do
     [ "${ids[$at]}" != "$first" ] || echo "  ${ids[$at]}: transfers leadership first"
-    echo "  ${ids[$at]}: $(sed "s|{id}|${ids[$at]}|g; s|{url}|${urls[$at]}|g" <<<"$command")"
+    echo "  ${ids[$at]}: $(command_for "${ids[$at]}" "${urls[$at]}" "$command")"
   done
   say "nothing was done"
   exit 0
@@ -204,7 +223,7 @@ for at in "${order[@]}"; do
   fi
   before=$(health_of "$url") || true
   [ -n "$before" ] || stop "$id does not respond to konsul health, and was not changed. The servers before it are done"
-  say "$id: $command"
+  say "$id: $(command_for "$id" "$url" "$command")"
   reason=''
   run_for "$id" "$url" "$command" || reason="the command exited with $?"
   [ -n "$reason" ] || reason=$(wait_until_healthy "$timeout" "$url" "$before")

@@ -32,7 +32,7 @@ async function upgrade(words: readonly string[], environment: Readonly<Record<st
   const child = Bun.spawn([SCRIPT, ...words], {
     stdout: "pipe",
     stderr: "pipe",
-    env: { ...process.env, KONSUL, ...environment },
+    env: { ...process.env, KONSUL, KONSUL_HTTP_ADDR: "", ...environment },
   });
   const [out, problems] = await Promise.all([new Response(child.stdout).text(), new Response(child.stderr).text()]);
   return { code: await child.exited, out, problems };
@@ -158,7 +158,9 @@ describe("scripts/rolling-upgrade.sh", () => {
       const back = [...named, "--rollback", "--rollback-cmd", nodes.with(older)];
       const stopWriters = startWriters(cluster.urls, 4, { pauseMs: 40 });
 
-      const dry = await upgrade([...up, "--dry-run"]);
+      // Every release lists its voters.
+      const dry = await upgrade(["--upgrade-cmd", "{host} {url}", "--dry-run"], { KONSUL_HTTP_ADDR: url });
+      for (const [at, one] of cluster.urls.entries()) expect(dry.out).toContain(`node-${at}: 127.0.0.1 ${one}\n`);
       expect([dry.code, dry.problems, done.length]).toEqual([0, "", 0]);
       expect(dry.out).toMatch(/(node-\d) leads[^]*\1: transfers leadership first/);
       const first = await upgrade(up);
