@@ -3,14 +3,20 @@ import { join } from "node:path";
 import { KONSUL, temporaryFolder } from "../agent-process.ts";
 
 const TOP = join(import.meta.dir, "..", "..", "..");
-/** Replace the commands that need root or other hosts: systemctl, ssh, scp, chown and install. */
+/** Replace the commands that need root or other hosts: systemctl, journalctl, ssh, scp, chown and install. */
 const STAND_INS = join(import.meta.dir, "stand-ins");
 const OWN_DIRECTORIES = ["/etc/konsul", "/var/lib/konsul", "/usr/local/bin"];
+const SHARED_DIRECTORY = "/mnt/backup/konsul";
+/** A script instead of a link, so that steps which copy the executable to another machine copy a few bytes. */
+const EXECUTABLE = `#!/bin/sh
+[ "$1 $2" != 'agent --config' ] || [ ! -s "$MACHINE/addresses" ] || exec "${STAND_INS}/as-machine" "${KONSUL}" "$@"
+exec "${KONSUL}" "$@"
+`;
 
 /**
  * The machines of a runbook, all of them this one. `10.0.1.N` and `127.0.0.N` become addresses of the loopback network.
  * A machine is named by its address, or by "" for the reader's own. Each has its own 127.0.0.1, exported variables and
- * `OWN_DIRECTORIES`; they share the working directory.
+ * `OWN_DIRECTORIES`; they share the working directory and `SHARED_DIRECTORY`.
  */
 export class Machines {
   readonly folder = temporaryFolder();
@@ -24,11 +30,14 @@ export class Machines {
     this.#net = `127.${64 + (process.pid % 128)}.${third}.`;
     this.#localNet = `127.${192 + (process.pid % 63)}.${third}.`;
     mkdirSync(join(this.folder, "scripts"));
+    mkdirSync(join(this.folder, "store"));
     symlinkSync(KONSUL, join(this.folder, "scripts", "konsul"));
     for (const on of new Set(["", ...addresses])) {
       for (const directory of ["etc/konsul", "var/lib", "usr/local/bin"])
         mkdirSync(join(this.#root(on), directory), { recursive: true });
-      writeFileSync(join(this.#root(on), "usr/local/bin/konsul"), this.#executable(on), { mode: 0o755 });
+      writeFileSync(join(this.#root(on), "usr/local/bin/konsul"), EXECUTABLE, { mode: 0o755 });
+      symlinkSync(KONSUL, join(this.#root(on), "usr/local/bin/consul"));
+      writeFileSync(join(this.#root(on), "addresses"), on === "" ? "" : this.text(`${on} 127.0.0.1\n`, on));
       writeFileSync(join(this.#root(on), "api"), this.apiOf(on));
       symlinkSync(
         join(TOP, "scripts/rolling-upgrade.sh"),
@@ -47,9 +56,19 @@ export class Machines {
       (_, host: string) =>
         `--host ${host} --host ${this.#localNet}${host === "$host" ? "${host##*.}" : lastNumberOf(host)}`,
     );
-    const own = OWN_DIRECTORIES.reduce((all, path) => all.replaceAll(path, join(this.#root(on), path)), named);
+    const shared = named.replaceAll(SHARED_DIRECTORY, join(this.folder, "store"));
+    const own = OWN_DIRECTORIES.reduce((all, path) => all.replaceAll(path, join(this.#root(on), path)), shared);
     const local = on === "" ? own : own.replaceAll(/127\.0\.0\.1\b/g, this.#localNet + lastNumberOf(on));
     return local.replaceAll("10.0.1.", this.#net).replaceAll("127.0.0.", this.#net);
+  }
+
+  /** Commands for the machine `from`, which stop its agent, and start it with its files and name at the address `to`. */
+  renumbering(from: string, to: string): string {
+    const target = this.#root(to);
+    return `systemctl stop konsul
+      mv "$MACHINE/etc/konsul/konsul.yaml" "${target}/etc/konsul/" && mv "$MACHINE/var/lib/konsul" "${target}/var/lib/"
+      echo KONSUL_RAFT_NODE_NAME=host-${lastNumberOf(from)} > "${target}/etc/konsul/environment"
+      MACHINE="${target}" systemctl start konsul`;
   }
 
   variablesFile(on: string): string {
@@ -92,13 +111,6 @@ export class Machines {
       KONSUL_HTTP_ADDR: this.apiOf(on),
       KONSUL_LIMITS_DISK_RESERVE_BYTES: "0",
     };
-  }
-
-  /** A script instead of a link, so that steps which copy the executable copy a few bytes. */
-  #executable(on: string): string {
-    const machine = [join(STAND_INS, "as-machine"), this.#root(on), this.text(on, ""), this.text("127.0.0.1", on)];
-    const words = [...(on === "" ? [] : machine), KONSUL];
-    return `#!/bin/sh\nexec ${words.map((word) => JSON.stringify(word)).join(" ")} "$@"\n`;
   }
 
   #root(on: string): string {

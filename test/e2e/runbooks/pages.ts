@@ -13,13 +13,13 @@ export interface Block {
 
 const TAG = /([\w-]+)(?:=(?:"([^"]*)"|(\S+)))?/g;
 
-/** Other pages continue with its cluster. */
-const FIRST_PAGE = "production.md";
+/** Other pages continue with their clusters. */
+const FIRST_PAGES = ["production.md", "continuous-backup.md"];
 
 /** All fenced blocks of the README and of docs/, in order. */
 export function readPages(): readonly Block[] {
   const docs = readdirSync(join(TOP, "docs")).filter((name) => name.endsWith(".md"));
-  const pages = ["README.md", ...[...new Set([FIRST_PAGE, ...docs.toSorted()])].map((name) => `docs/${name}`)];
+  const pages = ["README.md", ...[...new Set([...FIRST_PAGES, ...docs.toSorted()])].map((name) => `docs/${name}`)];
   return pages.flatMap((page) => blocksOf(page, readFileSync(join(TOP, page), "utf8")));
 }
 

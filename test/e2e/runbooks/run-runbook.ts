@@ -49,6 +49,14 @@ export class Runbook {
     const { language, tags, text } = block;
     if (tags.has("file")) return this.#write(block, tags.get("file") ?? "");
     if (language === "text") return this.#expectOutput(block);
+    if (tags.has("needs") && Bun.which(tags.get("needs") ?? "") === null) {
+      process.stderr.write(`    note: not run: ${block.place}: it needs ${tags.get("needs")}\n`);
+      return;
+    }
+    if (tags.has("moved")) {
+      const [from = "", to = ""] = (tags.get("moved") ?? "").split(",");
+      await this.#finish(block, this.#machines.renumbering(from, to), from);
+    }
     if (tags.has("clients")) await this.#changeClients(block, tags.get("clients") ?? "");
     if (tags.get("on")?.includes(";") === true) return this.#runInTerminals(block);
     for (const on of machinesOf(block)) {

@@ -9,9 +9,9 @@ import { Runbook } from "./run-runbook.ts";
 const RUNBOOK_MS_MAX = 900_000;
 
 /** These must leave their cluster running. */
-const DEPLOYMENTS = ["cluster", "production"];
-/** These end with a cluster like that of a deployment, so a reader's visit would only take time. */
-const UNVISITED = ["standby", "grow"];
+const DEPLOYMENTS = ["by-hand", "cluster", "production"];
+/** These end with a cluster like that of `production`, so a reader's visit would only take time. */
+const UNVISITED = ["cluster", "grow", "backup"];
 const canUseAsReader = requires(BROWSER, "haproxy");
 
 afterAll(cleanUp);
