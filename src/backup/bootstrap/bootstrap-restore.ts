@@ -23,6 +23,7 @@ const RETRY_MS = { min: 500, max: 30_000 };
 /** It tells these restores from those of operators. */
 const ID_PREFIX = "bootstrap-";
 const REASON_LENGTH_MAX = 2000;
+const TOO_LARGE = "the leader has too little memory for this backup: give all servers more memory";
 const WAYS_OUT =
   "The leader keeps trying. Or choose a point with konsul backup restore, a file with konsul snapshot restore, or an empty store with konsul backup skip-restore";
 
@@ -52,7 +53,10 @@ export class BootstrapRestore {
     );
     // A replay may wait long for its store.
     this.#stopCancelling = repeat(clock, POLL_MS, () => {
-      if (this.#attempt !== undefined && !this.#isDue(this.#attempt.term)) this.#attempt.thread.end();
+      const attempt = this.#attempt;
+      if (attempt === undefined) return;
+      if (!this.#isDue(attempt.term)) attempt.thread.end();
+      else if (replica.memory.isNearlyFull) attempt.thread.end(TOO_LARGE);
     });
   }
 

@@ -39,8 +39,9 @@ export class ReplayThread {
     }
   }
 
-  end(): void {
-    this.#ended.abort(new Error("The replay was cancelled"));
+  /** `reason` is the message of the call that fails. */
+  end(reason = "The replay was cancelled"): void {
+    this.#ended.abort(new Error(reason));
     if (this.#thread !== undefined) WORKERS.end(this.#thread);
   }
 
@@ -48,6 +49,7 @@ export class ReplayThread {
     this.#thread ??= await WORKERS.start(this.#ended.signal);
     if (this.#ended.signal.aborted) WORKERS.end(this.#thread);
     const reply = await this.#thread.call(request);
+    this.#ended.signal.throwIfAborted();
     if (!reply.ok) throw new Error(reply.error);
     if (reply.value.kind === "failed") throw new Error(reply.value.message);
     return reply.value;

@@ -50,6 +50,7 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
     `--backup-s3-endpoint=${store.endpoint}`,
     `--backup-key-file=${join(folder, "backup.key")}`,
     "--backup-restore-on-bootstrap",
+    "--trailing-logs=1000",
   ]);
   const keys = new Keys(cluster, valueBytes, random);
   const step = async (name: string, work: () => Promise<unknown>): Promise<void> => {
@@ -96,6 +97,11 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
   if (!requires(["--long, for installs, restores and restarts under a memory limit", IS_LONG])) return s3.stop();
 
   await step("a follower installs a snapshot", async () => {
+    // The log is kept from the older of two snapshots on.
+    for (const at of [await cluster.leader(), await cluster.leader()]) {
+      await cluster.call(at, "DELETE", "/kv/absent");
+      await until("a snapshot is taken", async () => (await cluster.call(at, "POST", "/cluster/snapshot"))?.ok, PATIENCE);
+    }
     await cluster.start(late);
     await cluster.untilReady();
     await keys.expectEverywhere();
