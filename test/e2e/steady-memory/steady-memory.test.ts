@@ -1,0 +1,52 @@
+import { afterAll, expect, test } from "bun:test";
+import { requires } from "../../requires.ts";
+import { cleanUp } from "../agent-process.ts";
+import { startSecured } from "./cluster.ts";
+import { growthOf } from "./heap-owners.ts";
+import { runMix } from "./operations.ts";
+
+afterAll(cleanUp);
+
+const ROUNDS = 12;
+/** Lazy loading and compilation end, but a leak shows in every phase. */
+const PHASES_MAX = 4;
+
+/** They are still filling when the test ends. An owner that grows needs a bound, and a line here. */
+const BOUNDED = {
+  "EntryCache.#tail": "8 MiB of log entries",
+  "RecentLines.#lines": "1,000 lines",
+  "RegistryFeed.#kept": "16 MiB",
+  "SharedLists.#cached": "16 MiB",
+  "Segments.#buffered": "until the history's next segment is written",
+  "LeaderHealth.#writes": "10 s",
+  "LeaderHealth.#delays": "10 s",
+  "RoundClock.#points": "512 rounds",
+};
+
+test.if(requires("--long"))(
+  "while the state keeps its size, only bounded caches grow, in every thread of every agent",
+  async () => {
+    const agents = await startSecured(1);
+    const measure = async () => Promise.all(agents.map(async ({ heaps }) => heaps()));
+    await runMix(agents, "warm", 2);
+    let before = await measure();
+    let suspects: Set<string> | undefined;
+    for (let phase = 0; phase < PHASES_MAX && suspects?.size !== 0; phase += 1) {
+      await runMix(agents, `phase${phase}`, ROUNDS);
+      const after = await measure();
+      const growing = new Set(agents.flatMap(({ role }, at) => growingIn(role, before[at], after[at])));
+      [before, suspects] = [after, suspects?.intersection(growing) ?? growing];
+    }
+    expect([...suspects]).toEqual([]);
+  },
+  900_000,
+);
+
+/** The owners that hold about one more object for each round. */
+function growingIn(role: string, before, after): string[] {
+  return [...after].flatMap(([thread, heap]) =>
+    growthOf(before.get(thread) ?? new Map(), heap)
+      .filter(({ owner, objects }) => objects >= ROUNDS * 0.75 && !(owner in BOUNDED))
+      .map(({ owner }) => `${role}, ${thread}: ${owner}`),
+  );
+}
