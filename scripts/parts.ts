@@ -90,6 +90,7 @@ const SLOW = [
   "test/api/removed-node.test.ts",
   "test/api/second-cluster.test.ts",
   "test/api/shared-lists.test.ts",
+  "test/api/short-of-memory.test.ts",
   "test/api/stolen-files.test.ts",
   "test/cli/advice/host-names.test.ts",
   "test/cli/cluster-wait-caught-up.test.ts",

@@ -8,6 +8,8 @@ type Rule<Kind> = boolean | ((command: Extract<Command, { readonly kind: Kind }>
 
 /** A release may write a value of this size, and an edit of a token as many bytes of details. */
 const FREE_BYTES = 1024;
+/** Transactions that free nothing may raise the state to this multiple of its limit. */
+const RESULTS_FACTOR = 1.1;
 /** The flags by which Consul's clients mark the list of a semaphore's holders. */
 const SEMAPHORE_FLAGS = 0xe0f6_9a2b_aa41_4de0n;
 /** Leases are named by numbers and UUIDs, so none has this ID. */
@@ -109,9 +111,20 @@ export function isAcceptedWhenFull<Kind extends Command["kind"]>(
   return typeof rule === "boolean" ? rule : rule(command, state);
 }
 
-/** With an idempotency key, these values would be stored once more. The result of a delete is small. */
-export function returnsValues(command: Command): boolean {
-  return command.kind === "kv-txn" && command.operations.some(({ op }) => op === "get");
+/**
+ * Whether a transaction without a `set` counts as adding data if it has an idempotency key. Its stored result repeats
+ * the values that it reads, and all its keys. A delete of an existing key makes up for those.
+ */
+export function storesMuch(
+  command: Command,
+  fsm: Pick<KonsulFsm, "kv" | "stateBytes">,
+  stateBytesMax: number,
+): boolean {
+  if (command.kind !== "kv-txn") return false;
+  const { operations } = command;
+  if (operations.some(({ op }) => op === "get")) return true;
+  if (fsm.stateBytes() < RESULTS_FACTOR * stateBytesMax) return false;
+  return !operations.some(({ op, key }) => op === "delete" && fsm.kv.get(key) !== undefined);
 }
 
 /**

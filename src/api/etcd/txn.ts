@@ -74,7 +74,7 @@ async function writeOrDelete(call: Call, branches: EtcdBranches): Promise<Outcom
   try {
     return await call.write(branches);
   } catch (cause) {
-    const isFull = cause instanceof ApiError && (cause.code === "state_full" || cause.code === "disk_full");
+    const isFull = cause instanceof ApiError && ["state_full", "disk_full", "overloaded"].includes(cause.code);
     const deleting = isFull ? onlyIfDeleting(branches) : undefined;
     if (deleting === undefined) throw cause;
     const result = await call.command({ kind: "etcd-txn", ...deleting });

@@ -1,10 +1,12 @@
-import { ByteWriter, compareBytes, EMPTY_BYTES, type ByteReader, type TableEntry } from "../../base/index.ts";
+import { compareBytes, EMPTY_BYTES, type ByteReader, type TableEntry } from "../../base/index.ts";
 import { PageCursor } from "./page-cursor.ts";
+import { LARGE_ROW_BYTES, type Node } from "./page-nodes.ts";
 import { PageTree } from "./page-tree.ts";
 
-/** The first byte of a before-image. */
-const ABSENT = 0;
-const PRESENT = 1;
+/** One entry may delete a whole prefix. Beyond this size, it is cheaper to keep the pages than to copy the rows. */
+const DELETED_BYTES_MAX = 4 * 1024 * 1024;
+/** So that no single change takes long. */
+const DROPS_PER_CHANGE = 32;
 
 /**
  * One pass over the rows that a tree had at one moment. It reads the live tree. A change ahead of the cursor saves the
@@ -12,8 +14,13 @@ const PRESENT = 1;
  */
 export class BeforeImageScan {
   readonly #tree: PageTree;
+  /** An empty image stands for a row that was absent, unless its key is in `#emptyRows`. */
   readonly #images = new PageTree();
-  readonly #scratch = new ByteWriter();
+  readonly #emptyRows = new PageTree();
+  #hasPassedImages = false;
+  #deletedBytes = 0;
+  /** Takes the place of the live tree, after many deletes. */
+  #frozen: Node | undefined;
   /** Where the cursors open again after a change. Undefined: all rows have been read. */
   #from: Uint8Array | undefined = EMPTY_BYTES;
   #cursors: { readonly rows: PageCursor; readonly images: PageCursor } | undefined;
@@ -25,14 +32,18 @@ export class BeforeImageScan {
     this.#tree = tree;
   }
 
-  beforeChange(key: Uint8Array): void {
+  beforeChange(key: Uint8Array, isDelete: boolean): void {
+    if (this.#frozen !== undefined) return;
     if (this.#cursors !== undefined) this.#closeCursors();
-    if (this.#from === undefined || compareBytes(key, this.#from) < 0 || this.#images.get(key) !== undefined) return;
+    if (this.#from === undefined) return;
+    if (this.#hasPassedImages) this.#dropImagesBefore(this.#from);
+    if (compareBytes(key, this.#from) < 0 || this.#images.get(key) !== undefined) return;
     const row = this.#tree.get(key);
-    const image = this.#scratch.restart();
-    if (row === undefined) image.u8(ABSENT);
-    else image.u8(PRESENT).rest(row);
-    this.#images.set(key, image.view());
+    const image = row === undefined ? EMPTY_BYTES : row.remaining < LARGE_ROW_BYTES ? row.rest() : row.source;
+    if (row !== undefined && image.length === 0) this.#emptyRows.set(key, image);
+    this.#images.adopt(key, image);
+    if (isDelete && row !== undefined) this.#deletedBytes += key.length + Math.min(image.length, LARGE_ROW_BYTES);
+    if (this.#deletedBytes > DELETED_BYTES_MAX) this.#frozen = this.#tree.freeze();
   }
 
   next(): TableEntry | undefined {
@@ -44,12 +55,14 @@ export class BeforeImageScan {
       if (entry === undefined) return undefined;
       if (order <= 0) this.#row = rows.next().value;
       if (order >= 0) this.#image = images.next().value;
-      if (order < 0 || entry.row.u8() === PRESENT) return entry;
+      if (order < 0 || entry.row.remaining > 0 || this.#emptyRows.get(entry.key.fork().rest()) !== undefined)
+        return entry;
     }
   }
 
   #openCursors(from: Uint8Array): { readonly rows: PageCursor; readonly images: PageCursor } {
-    const [rows, images] = [new PageCursor(this.#tree.root, { from }), new PageCursor(this.#images.root, { from })];
+    const rows = new PageCursor(this.#frozen ?? this.#tree.root, { from });
+    const images = new PageCursor(this.#images.root, { from });
     this.#row = rows.next().value;
     this.#image = images.next().value;
     this.#cursors = { rows, images };
@@ -57,12 +70,17 @@ export class BeforeImageScan {
   }
 
   #closeCursors(): void {
-    const from = (this.#order() < 0 ? this.#row : this.#image)?.key.rest();
-    this.#from = from;
+    this.#from = (this.#order() < 0 ? this.#row : this.#image)?.key.rest();
     this.#cursors = undefined;
-    if (from === undefined) return this.#images.clear();
-    const passed = Array.from(new PageCursor(this.#images.root, { to: from }), ({ key }) => key.rest());
-    for (const key of passed) this.#images.delete(key);
+    this.#hasPassedImages = true;
+    if (this.#from === undefined) this.#images.clear();
+  }
+
+  #dropImagesBefore(to: Uint8Array): void {
+    const passed = Iterator.from(new PageCursor(this.#images.root, { to })).take(DROPS_PER_CHANGE);
+    const keys = Array.from(passed, ({ key }) => key.rest());
+    for (const key of keys) this.#images.delete(key);
+    this.#hasPassedImages = keys.length === DROPS_PER_CHANGE;
   }
 
   /** Negative: the tree's next row comes before the next image. */

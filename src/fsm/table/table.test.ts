@@ -257,6 +257,22 @@ describe("createPageTable()", () => {
     expect([...seen, ...scanned(scan)]).toEqual([...wanted]);
   });
 
+  for (const rowBytes of [1000, 8000])
+    test(`scans do not each copy the rows of ${rowBytes} bytes of a bulk delete`, () => {
+      const pages = createPageTable();
+      const keys = Array.from({ length: 12_000 }, (_, at) => utf8(String(at).padStart(5, "0")));
+      for (const [at, key] of keys.entries()) pages.set(key, new Uint8Array(rowBytes).fill(at));
+      const [wanted, scans] = [listed(pages.range({})), [pages.scan(), pages.scan()]];
+      const seen = scans.map((scan) => scanned(scan, 10));
+      for (const key of keys.slice(5, -5)) pages.delete(key);
+      for (const key of [keys[11_999], keys[9000], utf8("later")]) pages.set(key, utf8("new"));
+      const rest = scans.map((scan) => Array.from({ length: 11_990 }, () => scan.next()));
+      const copied = rest[0].filter(({ row }, at) => row.source !== rest[1][at].row.source);
+      expect(copied.length * rowBytes).toBeLessThan(5 * 2 ** 20);
+      for (const [at, scan] of scans.entries())
+        expect([...seen[at], ...listed(rest[at]), ...scanned(scan)]).toEqual([...wanted]);
+    });
+
   // A row of a key with 100 bytes has 129, and 137 once it was overwritten.
   for (const [order, numberAt] of [
     ["in order", (at: number) => at],

@@ -39,6 +39,29 @@ for (const [limitMib, valueBytes, random = 24] of CASES.split(",").map((one) => 
     3_600_000,
   );
 
+test.if(requires("--long", ["a writable control group", canCap()]))(
+  "with a state limit above its memory, the leader rejects writes, until data is deleted",
+  async () => {
+    cap = createMemoryCap(512 * MIB, 3);
+    const cluster = await CappedCluster.start(cap, ["--limit-max-state-bytes=2GiB"]);
+    const [leader, value] = [await cluster.leader(), "v".repeat(400_000)];
+    let count = 0;
+    const put = async () => (await cluster.call(leader, "PUT", `/kv/k${count++}`, value))?.text();
+    await until("it is short of memory", put, {
+      is: (text) => text?.includes("short of memory"),
+      ...PATIENCE,
+      everyMs: 0,
+    });
+    console.log(
+      `figure: short of memory after ${count} values, with peaks of ${cluster.takePeaksMib().join(", ")} MiB`,
+    );
+    expect((await cluster.call(leader, "DELETE", "/kv/k?recurse"))?.status).toBe(200);
+    await until("it accepts writes again", put, { is: (text) => text?.includes("modify_index") });
+    cluster.requireAlive();
+  },
+  1_200_000,
+);
+
 async function survive(limitMib: number, valueBytes: number, random: number): Promise<void> {
   cap = createMemoryCap(limitMib * MIB, 3);
   const s3 = await startS3Server();
@@ -100,7 +123,11 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
     // The log is kept from the older of two snapshots on.
     for (const at of [await cluster.leader(), await cluster.leader()]) {
       await cluster.call(at, "DELETE", "/kv/absent");
-      await until("a snapshot is taken", async () => (await cluster.call(at, "POST", "/cluster/snapshot"))?.ok, PATIENCE);
+      await until(
+        "a snapshot is taken",
+        async () => (await cluster.call(at, "POST", "/cluster/snapshot"))?.ok,
+        PATIENCE,
+      );
     }
     await cluster.start(late);
     await cluster.untilReady();

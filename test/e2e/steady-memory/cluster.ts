@@ -37,7 +37,7 @@ export async function startSecured(serverCount: number) {
     const host = isServer ? "https://127.0.0.1" : "http://127.0.0.1";
     const target = { url: `${host}:${port}`, etcd: `${host}:${etcdPort}`, dnsPort, token };
     await until(`${role} is ready`, async () => send(target, "GET /health/ready").catch(() => false), { everyMs: 250 });
-    agents.push({ ...target, role, pid: child.pid, heaps: async () => heapsOf(child, report, isServer ? 5 : 1) });
+    agents.push({ ...target, role, pid: child.pid, heaps: async () => heapsOf(child, report, isServer ? 6 : 1) });
   }
   return agents;
 }

@@ -1,0 +1,47 @@
+// What callers see of the memory guard. `test/e2e/memory` shows it under a real limit.
+import { afterEach, expect, spyOn, test } from "bun:test";
+import { randomBytes } from "node:crypto";
+import { MemoryGuard } from "../../src/agent/server/memory-guard.ts";
+import { startAgent, startCluster, stopAgents } from "./agent.ts";
+
+const REAL = Object.getOwnPropertyDescriptor(MemoryGuard.prototype, "isShort");
+
+afterEach(async () => {
+  Object.defineProperty(MemoryGuard.prototype, "isShort", REAL);
+  await stopAgents();
+});
+
+test("a leader that is short of memory says so, and accepts only what frees it", async () => {
+  const { leader, followers } = await startCluster();
+  await leader.call("PUT /kv/a", "1");
+  const backup = await (await fetch(`${leader.url}/snapshot`)).bytes();
+  Object.defineProperty(MemoryGuard.prototype, "isShort", { get: () => true, configurable: true });
+  for (const agent of [leader, followers[0]]) {
+    const { status, body } = await agent.call("PUT /kv/b", "1", { "x-konsul-forward": "true" });
+    expect([status, body.error, body.message]).toEqual([503, "overloaded", expect.stringContaining("short of memory")]);
+  }
+  expect((await leader.call("GET /metrics")).text).toContain("\nkonsul_memory_short 1\n");
+  expect((await leader.call("GET /cluster/attention")).text).toContain("is short of memory");
+  expect((await leader.call("DELETE /kv/a")).status).toBe(200);
+  const restored = await fetch(`${leader.url}/snapshot`, { method: "PUT", body: backup });
+  expect(await restored.json()).toMatchObject({ message: expect.stringContaining("too little memory") });
+  expect((await leader.call("GET /kv/a")).status).toBe(404);
+  Object.defineProperty(MemoryGuard.prototype, "isShort", REAL);
+  expect((await leader.call("PUT /kv/b", "1")).status).toBe(200);
+});
+
+test("under pressure, stalled backups break off, and so does a paged list without a history", async () => {
+  using onPressure = spyOn(MemoryGuard.prototype, "onPressure");
+  const agent = await startAgent({ "history.keep": "0s" });
+  // More than the buffers on the way hold.
+  for (let at = 0; at < 80; at++) await agent.call(`PUT /kv/k${at}`, randomBytes(375_000).toString("base64"));
+  const { at } = (await agent.call("GET /kv/?at=0&limit=1&keys")).body;
+  const nextPage = async () => (await agent.call(`GET /kv/?at=${at}&limit=1&keys&after=k0`)).status;
+  const downloads = await Promise.all(["/snapshot", "/v1/snapshot"].map(async (path) => fetch(agent.url + path)));
+  await agent.call("PUT /kv/k0", "later");
+  expect(await nextPage()).toBe(200);
+  onPressure.mock.calls[0][0]();
+  expect(await nextPage()).toBe(410);
+  for (const download of downloads) await expect(download.bytes()).rejects.toThrow();
+  expect((await fetch(`${agent.url}/snapshot`).then(async (again) => again.bytes())).length).toBeGreaterThan(2e7);
+});
