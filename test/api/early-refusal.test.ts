@@ -75,7 +75,10 @@ test("JSON with too many elements is not parsed", async () => {
 
 test.each([
   ["too many empty blocks", () => new Uint8Array(4 * 1024 * 1024)],
-  ["metadata is too large", () => tarEntry({ name: "meta.json", bytes: new Uint8Array(20 * 1024 * 1024) }, 0)],
+  [
+    "metadata is too large",
+    () => Buffer.concat(tarEntry({ name: "meta.json", parts: [new Uint8Array(20 * 1024 * 1024)] }, 0)),
+  ],
 ])("an archive is not unpacked to its end: %s", async (reason, content) => {
   expect((await agents.leader.call("PUT /v1/snapshot", Bun.gzipSync(content()), root)).text).toContain(reason);
 });

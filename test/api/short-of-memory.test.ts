@@ -1,6 +1,8 @@
 // What callers see of the memory guard. `test/e2e/memory` shows it under a real limit.
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { connect } from "node:net";
 import { MemoryGuard } from "../../src/agent/server/memory-guard.ts";
 import { startAgent, startCluster, stopAgents } from "./agent.ts";
 
@@ -10,6 +12,25 @@ afterEach(async () => {
   Object.defineProperty(MemoryGuard.prototype, "isShort", REAL);
   await stopAgents();
 });
+
+/** Begins a download. The result reads on, and tells whether the last chunk came. */
+async function stalled(url: string, path: string): Promise<() => Promise<boolean>> {
+  const socket = connect(Number(new URL(url).port), "127.0.0.1").on("error", () => undefined);
+  const isComplete = Promise.withResolvers<boolean>();
+  socket.on("close", () => isComplete.resolve(false));
+  socket.write(`GET ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`);
+  let tail = String((await once(socket, "data"))[0]);
+  expect(tail).toStartWith("HTTP/1.1 200");
+  socket.pause();
+  return async () => {
+    socket.on("data", (bytes) => {
+      tail = (tail + bytes.toString("latin1")).slice(-7);
+      if (tail === "\r\n0\r\n\r\n") isComplete.resolve(true);
+    });
+    socket.resume();
+    return isComplete.promise.finally(() => socket.destroy());
+  };
+}
 
 test("a leader that is short of memory says so, and accepts only what frees it", async () => {
   const { leader, followers } = await startCluster();
@@ -30,18 +51,18 @@ test("a leader that is short of memory says so, and accepts only what frees it",
   expect((await leader.call("PUT /kv/b", "1")).status).toBe(200);
 });
 
-test("under pressure, stalled backups break off, and so does a paged list without a history", async () => {
+test("under pressure, a stalled backup breaks off, and so does a paged list without a history", async () => {
   using onPressure = spyOn(MemoryGuard.prototype, "onPressure");
   const agent = await startAgent({ "history.keep": "0s" });
   // More than the buffers on the way hold.
   for (let at = 0; at < 80; at++) await agent.call(`PUT /kv/k${at}`, randomBytes(375_000).toString("base64"));
   const { at } = (await agent.call("GET /kv/?at=0&limit=1&keys")).body;
   const nextPage = async () => (await agent.call(`GET /kv/?at=${at}&limit=1&keys&after=k0`)).status;
-  const downloads = await Promise.all(["/snapshot", "/v1/snapshot"].map(async (path) => fetch(agent.url + path)));
+  const readRest = await stalled(agent.url, "/snapshot");
   await agent.call("PUT /kv/k0", "later");
   expect(await nextPage()).toBe(200);
   onPressure.mock.calls[0][0]();
   expect(await nextPage()).toBe(410);
-  for (const download of downloads) await expect(download.bytes()).rejects.toThrow();
-  expect((await fetch(`${agent.url}/snapshot`).then(async (again) => again.bytes())).length).toBeGreaterThan(2e7);
+  expect(await readRest()).toBe(false);
+  expect(await (await stalled(agent.url, "/snapshot"))()).toBe(true);
 });

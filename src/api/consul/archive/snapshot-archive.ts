@@ -1,7 +1,7 @@
 import { Failure } from "../../../app/index.ts";
 import { utf8, messageOf } from "../../../base/index.ts";
 import { byteStream } from "./byte-stream.ts";
-import { readTar, TAR_END, tarEntry, type TarFile } from "./tar.ts";
+import { readTar, TAR_END, tarEntry } from "./tar.ts";
 
 /**
  * Size of one file in the archive. A larger state needs several files, because tar has the size of a file before its
@@ -23,32 +23,37 @@ export function toSnapshotArchive(
   { index, term, timeSeconds }: SnapshotSummary,
 ): ReadableStream<Uint8Array> {
   const sums: string[] = [];
-  const entry = (file: TarFile): Uint8Array<ArrayBuffer> => {
-    sums.push(`${new Bun.CryptoHasher("sha256").update(file.bytes).digest("hex")}  ${file.name}\n`);
-    return new Uint8Array(tarEntry(file, timeSeconds));
-  };
-  async function* files(): AsyncGenerator<Uint8Array<ArrayBuffer>> {
-    const meta = { Version: 1, ID: `${term}-${index}-${Math.floor(timeSeconds * 1000)}`, Index: index, Term: term };
-    yield entry({ name: "meta.json", bytes: utf8(`${JSON.stringify(meta)}\n`) });
-    let [parts, size, number]: [Uint8Array[], number, number] = [[], 0, 0];
-    const take = (): Uint8Array<ArrayBuffer> => {
-      const file = {
-        name: number === 0 ? STATE_FILE : `${STATE_FILE}.${number}`,
-        bytes: new Uint8Array(Buffer.concat(parts)),
-      };
-      [parts, size, number] = [[], 0, number + 1];
-      return entry(file);
-    };
-    for await (const part of backup) {
+  // Only one file is in memory, and only once.
+  async function* files(): AsyncGenerator<Uint8Array> {
+    let [parts, size, number, hasher]: [Uint8Array[], number, number, Bun.CryptoHasher] = [[], 0, 0, sha256()];
+    const add = (part: Uint8Array): void => {
       parts.push(part);
       size += part.length;
-      if (size >= FILE_BYTES_MAX) yield take();
+      hasher.update(part);
+    };
+    const take = (name: string): readonly Uint8Array[] => {
+      const chunks = tarEntry({ name, parts }, timeSeconds);
+      sums.push(`${hasher.digest("hex")}  ${name}\n`);
+      [parts, size, hasher] = [[], 0, sha256()];
+      return chunks;
+    };
+    const stateFile = (): string => (number++ === 0 ? STATE_FILE : `${STATE_FILE}.${number - 1}`);
+    const meta = { Version: 1, ID: `${term}-${index}-${Math.floor(timeSeconds * 1000)}`, Index: index, Term: term };
+    add(utf8(`${JSON.stringify(meta)}\n`));
+    yield* take("meta.json");
+    for await (const part of backup) {
+      add(part);
+      if (size >= FILE_BYTES_MAX) yield* take(stateFile());
     }
-    yield take();
-    yield new Uint8Array(tarEntry({ name: "SHA256SUMS", bytes: utf8(sums.join("")) }, timeSeconds));
+    yield* take(stateFile());
+    yield* tarEntry({ name: "SHA256SUMS", parts: [utf8(sums.join(""))] }, timeSeconds);
     yield TAR_END;
   }
   return pipeThroughCodec(byteStream(files()), new CompressionStream("gzip"));
+}
+
+function sha256(): Bun.CryptoHasher {
+  return new Bun.CryptoHasher("sha256");
 }
 
 /** The files beside the state: metadata, and a checksum for each of its parts. */

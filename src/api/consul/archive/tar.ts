@@ -11,27 +11,31 @@ const MAGIC_AT = 257;
 
 export interface TarFile {
   readonly name: string;
-  readonly bytes: Uint8Array;
+  readonly parts: readonly Uint8Array[];
 }
 
-/** Encodes one file as a tar entry. */
-export function tarEntry({ name, bytes }: TarFile, timeSeconds: number): Uint8Array {
-  const entry = new Uint8Array(BLOCK + Math.ceil(bytes.length / BLOCK) * BLOCK);
-  const put = (at: number, text: string): void => entry.set(utf8(text), at);
+/** The chunks of a tar entry: the header, the file's own parts, and the padding. */
+export function tarEntry({ name, parts }: TarFile, timeSeconds: number): readonly Uint8Array[] {
+  const size = parts.reduce((total, { length }) => total + length, 0);
+  const header = new Uint8Array(BLOCK);
+  const put = (at: number, text: string): void => header.set(utf8(text), at);
   put(FIELDS.name[0], name);
   put(FIELDS.mode[0], "0000600\0");
   put(108, "0000000\0");
   put(116, "0000000\0");
-  put(FIELDS.size[0], `${bytes.length.toString(8).padStart(11, "0")}\0`);
+  put(FIELDS.size[0], `${size.toString(8).padStart(11, "0")}\0`);
   put(FIELDS.time[0], `${Math.floor(timeSeconds).toString(8).padStart(11, "0")}\0`);
   put(KIND_AT, "0");
   put(MAGIC_AT, "ustar\x0000");
   // The checksum is computed with spaces in its own field.
   put(FIELDS.sum[0], " ".repeat(8));
-  const sum = entry.subarray(0, BLOCK).reduce((total, byte) => total + byte, 0);
+  const sum = header.reduce((total, byte) => total + byte, 0);
   put(FIELDS.sum[0], `${sum.toString(8).padStart(6, "0")}\0 `);
-  entry.set(bytes, BLOCK);
-  return entry;
+  return [header, ...parts, paddingOf(size)].filter(({ length }) => length > 0);
+}
+
+function paddingOf(size: number): Uint8Array {
+  return new Uint8Array((BLOCK - (size % BLOCK)) % BLOCK);
 }
 
 /** The end of an archive. */
