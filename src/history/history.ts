@@ -26,6 +26,8 @@ export interface HistoryOptions extends HistoryLimits {
    * ones leave a gap, which hides all that came before it. Default: none.
    */
   readonly spareBytes?: number;
+  /** The limit for the changes of one entry. A larger one leaves a gap. Default: as much as may wait for the Worker. */
+  readonly entryBytesMax?: () => number;
   /** Reports a problem with the file. The server works without it. */
   readonly warn: (message: string) => void;
 }
@@ -89,6 +91,13 @@ export class History {
       latestTime,
       known: until,
       onBatch: this.#append.bind(this),
+      oversized: {
+        bytesMax: () => Math.min(WAITING_BYTES_MAX, this.#options.entryBytesMax?.() ?? Infinity),
+        onEntry: (index) => {
+          this.#passedUntil = index;
+          this.#drop(index, false, "one request changed too much data");
+        },
+      },
       isRestorePending: () => marker.text !== undefined,
       onFirstState: (index, time) =>
         void this.#thread.call("begin", { index, time }).catch((cause: unknown) => this.#fail(cause)),
@@ -240,9 +249,12 @@ export class History {
       .finally(() => (this.#waitingBytes -= size));
   }
 
-  #drop(until: LogIndex, isShort: boolean): void {
+  #drop(
+    until: LogIndex,
+    isShort: boolean,
+    cause = isShort ? "the disk is full" : "its file is failing or too slow",
+  ): void {
     if (this.#unrecorded === undefined) {
-      const cause = isShort ? "the disk is full" : "its file is failing or too slow";
       this.#options.warn(
         `The history has a gap at index ${until}, because ${cause}. Older versions are unknown on this server until it has fetched the missing changes from another one`,
       );

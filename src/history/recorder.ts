@@ -25,6 +25,8 @@ export interface RecorderOptions {
   readonly onBatch: (batch: Batch | undefined, until: LogIndex, time: number) => void;
   /** A snapshot was installed, so the changes up to this index are missing. */
   readonly onInstalled: (index: LogIndex) => void;
+  /** An entry's changes are copied within one turn, so those of a larger one are left out. Missing: no limit. */
+  readonly oversized?: { readonly bytesMax: () => number; readonly onEntry: (index: LogIndex) => void };
   /** Whether the state is the empty one of a new cluster that waits for its backup. */
   readonly isRestorePending?: () => boolean;
   /** Such a cluster got its data at this index. The state before it must not be shown as its past. */
@@ -39,6 +41,9 @@ export class Recorder implements RowFollower {
   /** The entry that is being applied, and whether its header is written. */
   #entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
   #isOpen = false;
+  #isOversized = false;
+  /** Asked for once, when the entry exceeds a batch. */
+  #entryBytesMax: number | undefined;
   #wasRestorePending = false;
   /** Where the current entry begins in the writer. */
   #entryFrom = 0;
@@ -72,10 +77,11 @@ export class Recorder implements RowFollower {
 
   row(table: number, key: Uint8Array, before: ByteReader | undefined, after: Uint8Array | undefined): void {
     const entry = this.#entry;
-    if (entry.index <= this.#options.known) return;
+    if (entry.index <= this.#options.known || this.#isOversized) return;
     if (!this.#isOpen) {
       if (this.#writer.length === 0) this.#begun = entry.time;
       this.#entryFrom = this.#writer.length;
+      this.#entryBytesMax = undefined;
       if (entry.dating !== "exact" && this.#undated.push([this.#entryFrom, this.#clusterTime]) === 1)
         this.#undatedSince = this.#options.clock.now();
       this.#writer.entry(entry);
@@ -83,9 +89,16 @@ export class Recorder implements RowFollower {
       this.#isOpen = true;
     }
     this.#writer.row(table, key, before, after);
+    const entryBytes = this.#writer.length - this.#entryFrom;
+    if (entryBytes <= BATCH_BYTES) return;
+    this.#entryBytesMax ??= this.#options.oversized?.bytesMax() ?? Infinity;
+    if (entryBytes <= this.#entryBytesMax) return;
+    this.takeBack();
+    this.#isOversized = true;
   }
 
   takeBack(): void {
+    this.#isOversized = false;
     if (!this.#isOpen) return;
     this.#writer.cut(this.#entryFrom);
     this.#undated = this.#undated.filter(([at]) => at < this.#entryFrom);
@@ -126,6 +139,7 @@ export class Recorder implements RowFollower {
   }
 
   applied(index: LogIndex): void {
+    if (this.#isOversized) return this.#leaveOut(index);
     this.#until = index;
     if (this.#writer.length >= BATCH_BYTES) this.flush();
   }
@@ -164,6 +178,16 @@ export class Recorder implements RowFollower {
   whenFlushed(go: () => void): void {
     this.flush();
     this.#later(go);
+  }
+
+  #leaveOut(index: LogIndex): void {
+    this.#isOversized = false;
+    this.flush();
+    // The old one has grown to the limit.
+    this.#writer = new BatchWriter();
+    this.#until = index;
+    this.#flushed = index;
+    this.#later(() => this.#options.oversized?.onEntry(index));
   }
 
   #dateEarlier(): void {

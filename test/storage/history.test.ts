@@ -12,6 +12,7 @@ import { applyNext, drain, randomLog, restoreFrom } from "../../src/fsm/testing/
 import { BatchWriter, readBatch } from "../../src/history/batch.ts";
 import { History } from "../../src/history/index.ts";
 import { Segments } from "../../src/history/segments.ts";
+import { until as waitUntil } from "../until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "konsul-history-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -124,6 +125,22 @@ describe("the history", () => {
     await history.shrink();
     expect(await read()).toContain("It deleted older changes, because its disk was full");
     expect(warnings.at(-1)).toBe("Deleted the history up to index 12, because the disk is full");
+    await history.close();
+  });
+
+  test("leaves out an entry that deletes more than it may copy, and goes on after the gap", async () => {
+    const fsm = createKonsulFsm();
+    const { history, warnings } = await follow("oversized", fsm, { entryBytesMax: () => 600_000 });
+    for (let at = 0; at < 10; at += 1) set(fsm, `large/${at}`, "v".repeat(100_000));
+    applyNext(fsm, { kind: "kv-delete-prefix", prefix: utf8("large/"), limit: 100, whenMore: "slice" });
+    const state = async () => history.sync().then(async () => history.state());
+    await waitUntil("the gap is recorded", state, { is: (now) => now.until === 11 });
+    set(fsm, "a", "1");
+    const wanted = present(fsm);
+    set(fsm, "a", "2");
+    expect(await state()).toMatchObject({ until: 13, gaps: [{ afterIndex: 10, until: 11 }] });
+    expect(sorted(await past(fsm, history, 12))).toEqual(sorted(wanted));
+    expect(warnings).toEqual([expect.stringContaining("a gap at index 11, because one request changed too much data")]);
     await history.close();
   });
 

@@ -51,6 +51,10 @@ export class MemoryGuard {
     return this.#shortAt !== undefined;
   }
 
+  get freeBytes(): number {
+    return this.limitBytes - this.#memory.used();
+  }
+
   /** Unlike `isShort`, it counts the heaps of Workers, but also free memory that the allocator keeps. */
   get isNearlyFull(): boolean {
     return this.#memory.used() > NEARLY_FULL_SHARE * this.limitBytes;

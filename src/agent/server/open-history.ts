@@ -9,10 +9,12 @@ import type { NodeStart } from "../start-options.ts";
 /** The history's share of the disk reserve. The rest is for deletes, and for the snapshot after them. */
 const SPARE_SHARE = 1 / 16;
 const SPARE_BYTES_MIN = 1024 * 1024;
+/** Of the free memory, for the changes of one entry. Their buffer is copied as it grows. */
+const ENTRY_SHARE = 1 / 4;
 
 /** Opens `history.db`. Undefined: the history is disabled, or cannot be opened now. */
 export async function openHistory(
-  { config, clock, logger, isDev }: NodeStart,
+  { config, clock, logger, isDev, memory }: NodeStart,
   fsm: KonsulFsm,
   { lineage, isShortOfSpace }: Pick<HistoryOptions, "lineage" | "isShortOfSpace">,
 ): Promise<History | undefined> {
@@ -29,7 +31,8 @@ export async function openHistory(
   const warn = (message: string): void => logger.warn(message);
   const excluded = (): readonly string[] => config.history.exclude;
   const spareBytes = Math.max(SPARE_BYTES_MIN, config.limits.diskReserveBytes * SPARE_SHARE);
-  const history = new History({ path, keptMs, bytesMax, excluded, lineage, clock, isShortOfSpace, spareBytes, warn });
+  const limits = { keptMs, bytesMax, spareBytes, entryBytesMax: (): number => memory.freeBytes * ENTRY_SHARE };
+  const history = new History({ path, ...limits, excluded, lineage, clock, isShortOfSpace, warn });
   try {
     await history.open(fsm);
     return history;

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { createManualClock } from "../../node/testing/manual-clock.ts";
-import { MemoryGuard } from "./memory-guard.ts";
+import { MemoryGuard } from "../../src/agent/server/memory-guard.ts";
+import { createManualClock } from "../../src/node/testing/manual-clock.ts";
 
 const MIB = 1024 * 1024;
 
