@@ -136,4 +136,4 @@ export class CappedCluster {
 }
 
 /** For work that grows with the state. */
-export const PATIENCE = { withinMs: 1_200_000, everyMs: 250 };
+export const PATIENCE = { withinMs: process.env["KONSUL_LONG"] === "1" ? 1_200_000 : 240_000, everyMs: 250 };

@@ -14,6 +14,8 @@ export class Keys {
   readonly #randomBytes: number;
   readonly #batch: number;
   #leader = 0;
+  /** Behind the last key that may exist. A batch can overtake one that is refused. */
+  #end = 0;
 
   constructor(cluster: CappedCluster, valueBytes: number, random: number) {
     [this.#cluster, this.#valueBytes, this.#randomBytes] = [cluster, valueBytes, random];
@@ -22,17 +24,19 @@ export class Keys {
 
   /** In key order, until the cluster refuses. */
   async fill(): Promise<void> {
+    this.count = Infinity;
     await this.#inBatches(Infinity, async (numbers) => {
       const isWritten = await this.#write(numbers.map((number) => this.#set(number)));
-      if (isWritten) this.count = Math.max(this.count, numbers.at(-1) + 1);
+      if (!isWritten) this.count = Math.min(this.count, numbers[0]);
+      this.#end = Math.max(this.#end, numbers.at(-1) + 1);
       return isWritten;
     });
   }
 
   /** A full cluster refuses overwrites too. */
   async makeRoom(): Promise<void> {
-    const kept = this.count - Math.ceil(this.count / 100) - this.#batch;
-    await this.#inBatches(this.count - kept, async (numbers) =>
+    const kept = this.count - Math.ceil(this.count / 200) - WRITERS * this.#batch;
+    await this.#inBatches(this.#end - kept, async (numbers) =>
       this.#send(
         "PUT",
         "/v1/txn",
@@ -43,10 +47,10 @@ export class Keys {
     expect((await this.sizes()).keys).toBe(kept);
   }
 
-  /** Each key once, in scattered order: the factor is a prime above any count. */
-  async overwrite(): Promise<void> {
-    this.pass += 1;
-    await this.#inBatches(this.count, async (numbers) => {
+  /** Each key once, or one in so many once more. The order is scattered: the factor is a prime above any count. */
+  async overwrite(oneIn = 1): Promise<void> {
+    if (oneIn === 1) this.pass += 1;
+    await this.#inBatches(Math.floor(this.count / oneIn), async (numbers) => {
       const operations = numbers.map((number) => this.#set((number * 15_485_863) % this.count));
       if (!(await this.#write(operations))) throw new Error("An overwrite has filled the state");
       return true;

@@ -44,9 +44,10 @@ test.if(requires("--long", ["a writable control group", canCap()]))(
   async () => {
     cap = createMemoryCap(512 * MIB, 3);
     const cluster = await CappedCluster.start(cap, ["--limit-max-state-bytes=2GiB"]);
-    const [leader, value] = [await cluster.leader(), "v".repeat(400_000)];
+    const [leader, value] = [await cluster.leader(), JSON.stringify({ value: "v".repeat(400_000) })];
     let count = 0;
     const put = async () => (await cluster.call(leader, "PUT", `/kv/k${count++}`, value))?.text();
+    expect(await put()).toContain("modify_index");
     await until("it is short of memory", put, {
       is: (text) => text?.includes("short of memory"),
       ...PATIENCE,
@@ -74,6 +75,8 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
     `--backup-key-file=${join(folder, "backup.key")}`,
     "--backup-restore-on-bootstrap",
     "--trailing-logs=1000",
+    // A follower is down for as long as the overwrites take.
+    "--autopilot-cleanup-dead-servers=false",
   ]);
   const keys = new Keys(cluster, valueBytes, random);
   const step = async (name: string, work: () => Promise<unknown>): Promise<void> => {
@@ -103,15 +106,21 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
   const late = ((await cluster.leader()) + 1) % 3;
   await step("overwritten beside snapshots, a stalled store and stalled readers", async () => {
     await cluster.kill(late);
-    const leader = await cluster.leader();
     store.stall();
     // An erasure makes the leader upload a snapshot.
-    await cluster.call(leader, "DELETE", "/kv/erased?history");
-    await until("the store holds up a snapshot", store.hasStalled, PATIENCE);
+    const erase = async () => cluster.call(await cluster.leader(), "DELETE", "/kv/erased?history");
+    await until("the store holds up a snapshot", async () => store.hasStalled() || void (await erase()), {
+      ...PATIENCE,
+      everyMs: 1000,
+    });
     const running = SERVERS.filter((at) => at !== late);
     const downloads = await Promise.all(running.map(async (at) => cluster.download(at, "/snapshot?stale")));
-    for (const at of running) expect((await cluster.call(at, "GET", "/kv/?prefix=k&at=0&limit=1"))?.status).toBe(200);
+    for (const at of running)
+      await until("a paged list has begun", async () => (await cluster.call(at, "GET", "/kv/?at=0&limit=1"))?.ok);
     await keys.overwrite();
+    // Readers that begin at another time hold other versions.
+    downloads.push(...(await Promise.all(running.map(async (at) => cluster.download(at, "/snapshot?stale")))));
+    await keys.overwrite(2);
     for (const download of downloads) download.destroy();
     store.resume();
     await untilBackedUp();
@@ -160,6 +169,12 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
     await cluster.untilReady();
     await keys.expectEverywhere();
     await untilBackedUp();
+  });
+
+  await step("deleted in the largest steps", async () => {
+    const remove = async () =>
+      (await cluster.call(await cluster.leader(), "DELETE", "/kv/k?recurse&limit=10000"))?.json();
+    await until("all keys are gone", remove, { is: (result) => result?.deleted === 0, ...PATIENCE, everyMs: 0 });
   });
   await s3.stop();
 }
