@@ -50,7 +50,8 @@ export async function until<T>(
   let last = "none, the probe has not returned";
   let seen: { readonly value: T } | undefined;
   try {
-    while (performance.now() - startedAt < withinMs) {
+    // It probes once, however late.
+    while (seen === undefined || performance.now() - startedAt < withinMs) {
       const probedAt = performance.now();
       const probed = await Promise.race([(async () => ({ value: await probe() }))(), deadline.promise]);
       if (probed === undefined) break;
