@@ -6,7 +6,7 @@ import type { Command, EtcdBranches, EtcdOperation, KonsulFsm, TxnOperation } fr
 type State = Pick<KonsulFsm, "kv" | "acl">;
 type Rule<Kind> = boolean | ((command: Extract<Command, { readonly kind: Kind }>, state: State) => boolean);
 
-/** A release may write a value of this size, and an edit of a token as many bytes of details. */
+/** A release may write a value of this size, an edit of a token as many details, and a stored result as many values. */
 const FREE_BYTES = 1024;
 /** Transactions that free nothing may raise the state to this multiple of its limit. */
 const RESULTS_FACTOR = 1.1;
@@ -122,7 +122,8 @@ export function storesMuch(
 ): boolean {
   if (command.kind !== "kv-txn") return false;
   const { operations } = command;
-  if (operations.some(({ op }) => op === "get")) return true;
+  const readBytes = operations.reduce((sum, { op, key }) => sum + (op === "get" ? fsm.kv.valueBytesOf(key) : 0), 0);
+  if (readBytes > FREE_BYTES) return true;
   if (fsm.stateBytes() < RESULTS_FACTOR * stateBytesMax) return false;
   return !operations.some(({ op, key }) => op === "delete" && fsm.kv.get(key) !== undefined);
 }

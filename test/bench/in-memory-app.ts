@@ -39,6 +39,7 @@ export async function openApp(root: string, environment = {}): Promise<App> {
       stop: async () => Promise.resolve(),
     },
     budget: new Budget({ clock, limitOf: () => Infinity, onRejection: () => undefined }),
+    memory: { limitBytes: Infinity, freeBytes: Infinity, isShort: false, onPressure: () => () => undefined },
     files: { metrics: new Metrics(), http: undefined, peer: undefined },
     distrust: undefined,
     onWaiting: () => undefined,
