@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../base/index.ts";
 import { COMMAND_SINCE } from "../fsm/index.ts";
-import { isAcceptedWhenFull, storesMuch } from "./full-state.ts";
+import { isAcceptedWhenFull } from "./full-state.ts";
 
 const state = { kv: { valueBytesOf: () => 2000 }, acl: { detail: () => undefined } };
 const key = utf8("a");
@@ -29,12 +29,4 @@ test("a token may be edited, but not created or given large details", () => {
     return isAcceptedWhenFull({ kind: "access-edit", changes: [edit] }, state);
   };
   expect([{}, { secretHash: "0" }, { detail: "x".repeat(1025) }].map(accepts)).toEqual([true, false, false]);
-});
-
-test("the stored results of transactions that free nothing end a little above the limit", () => {
-  const deletes = (stateBytes, row) => {
-    const fsm = { kv: { get: () => row }, stateBytes: () => stateBytes };
-    return storesMuch({ kind: "kv-txn", operations: [{ op: "delete", key }] }, fsm, 1000);
-  };
-  expect([deletes(1050, undefined), deletes(1150, undefined), deletes(5000, {})]).toEqual([false, true, false]);
 });

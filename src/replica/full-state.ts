@@ -8,8 +8,6 @@ type Rule<Kind> = boolean | ((command: Extract<Command, { readonly kind: Kind }>
 
 /** A release may write a value of this size, an edit of a token as many details, and a stored result as many values. */
 const FREE_BYTES = 1024;
-/** Transactions that free nothing may raise the state to this multiple of its limit. */
-const RESULTS_FACTOR = 1.1;
 /** The flags by which Consul's clients mark the list of a semaphore's holders. */
 const SEMAPHORE_FLAGS = 0xe0f6_9a2b_aa41_4de0n;
 /** Leases are named by numbers and UUIDs, so none has this ID. */
@@ -111,21 +109,11 @@ export function isAcceptedWhenFull<Kind extends Command["kind"]>(
   return typeof rule === "boolean" ? rule : rule(command, state);
 }
 
-/**
- * Whether a transaction without a `set` counts as adding data if it has an idempotency key. Its stored result repeats
- * the values that it reads, and all its keys. A delete of an existing key makes up for those.
- */
-export function storesMuch(
-  command: Command,
-  fsm: Pick<KonsulFsm, "kv" | "stateBytes">,
-  stateBytesMax: number,
-): boolean {
+/** With an idempotency key, the values that a transaction reads are stored once more, in its result. */
+export function readsMuch(command: Command, { kv }: State): boolean {
   if (command.kind !== "kv-txn") return false;
-  const { operations } = command;
-  const readBytes = operations.reduce((sum, { op, key }) => sum + (op === "get" ? fsm.kv.valueBytesOf(key) : 0), 0);
-  if (readBytes > FREE_BYTES) return true;
-  if (fsm.stateBytes() < RESULTS_FACTOR * stateBytesMax) return false;
-  return !operations.some(({ op, key }) => op === "delete" && fsm.kv.get(key) !== undefined);
+  const sizes = command.operations.map(({ op, key }) => (op === "get" ? kv.valueBytesOf(key) : 0));
+  return sizes.reduce((sum, size) => sum + size, 0) > FREE_BYTES;
 }
 
 /**

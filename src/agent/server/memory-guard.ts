@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { type Clock, type Timer } from "../../base/index.ts";
+import type { Clock, Timer } from "../../base/index.ts";
 import { collectEverywhere } from "../../storage/index.ts";
 
 const MIB = 1024 * 1024;
