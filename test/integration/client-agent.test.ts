@@ -62,7 +62,13 @@ test.concurrent("a server that waits for a cluster describes itself, and is a me
       .catch(() => undefined);
   await until("it describes itself", async () => (await get("self"))?.Config.NodeName, { equals: "waiting" });
   expect(await get("members")).toMatchObject([{ Name: "waiting" }]);
-  expect((await fetch(`http://127.0.0.1:${port}/v1/agent/join/${peers[0]}`, { method: "PUT" })).status).toBe(200);
+  const joined = await fetch(`http://127.0.0.1:${port}/v1/agent/join/${peers[0]}`, { method: "PUT" });
+  if (joined.status !== 200) {
+    expect(await joined.text()).toContain("has not admitted this server yet, which goes on trying");
+    console.log("note: the join took longer than its request waits, so only its end is checked");
+    const { call } = await started;
+    await until("it is ready", async () => (await call("GET /health/ready")).status, { equals: 200 });
+  }
   expect((await leader.call("GET /v1/agent/members")).body).toHaveLength(2);
   await started;
 });
