@@ -172,11 +172,15 @@ backup:
   # Secret with a `cluster:backup` token for the CronJob. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
 
-# Creates a ServiceMonitor for the Prometheus operator.
+# Creates a ServiceMonitor for the Prometheus operator, and with agents.enabled a PodMonitor for the client agents.
 serviceMonitor:
   enabled: false
+  # Labels of both. By default, kube-prometheus-stack selects only those whose label `release` is the name of its own release.
+  labels: {}
   interval: 15s
   # Secret with a `cluster:read` token. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
 prometheusRule:
   enabled: false
+  # Labels of the PrometheusRule. kube-prometheus-stack needs the same as in serviceMonitor.labels.
+  labels: {}

@@ -3,7 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "konsul.name" . }}
-  labels: {{- include "konsul.labels" . | nindent 4 }}
+  labels: {{- include "konsul.labels" . | fromYaml | merge (dict) (.Values.serviceMonitor.labels | default dict) | toYaml | nindent 4 }}
 spec:
   selector:
     matchLabels:
@@ -47,6 +47,6 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "konsul.name" . }}
-  labels: {{- include "konsul.labels" . | nindent 4 }}
+  labels: {{- include "konsul.labels" . | fromYaml | merge (dict) (.Values.prometheusRule.labels | default dict) | toYaml | nindent 4 }}
 spec: {{- .Files.Get "raft-alerts.yaml" | nindent 2 }}
 {{- end }}
