@@ -96,7 +96,7 @@ test.if(requires("promtool"))(
     const cwd = join(TOP, "monitoring", "prometheus");
     for (const words of [
       ["check", "rules", "raft-alerts.yaml"],
-      ["test", "rules", "raft-alerts.test.yaml"],
+      ["test", "rules", "raft-alerts.test.yaml", "long-outage.test.yaml"],
     ]) {
       const ran = Bun.spawnSync(["promtool", ...words], { cwd });
       expect([words, ran.exitCode, ran.stderr.toString()]).toEqual([words, 0, ""]);

@@ -122,11 +122,12 @@ function headingsOf(text: string): readonly string[] {
 
 /** Names that a query asks for, without what Prometheus adds to histograms. */
 function metricsIn(text: string): readonly string[] {
-  return [...text.matchAll(/\bkonsul_\w+/g)].map(([name]) => name.replace(/_(?:bucket|count|sum)$/, ""));
+  return [...text.matchAll(/\b(?:job:)?konsul_[\w:]+/g)].map(([name]) => name.replace(/_(?:bucket|count|sum)$/, ""));
 }
 
 describe("alerts and dashboard", () => {
-  const known = new Set<string>(CATALOGUE.map(({ name }) => name));
+  const recorded = read("monitoring/prometheus/raft-alerts.yaml").match(/(?<=- record: )\S+/g) ?? [];
+  const known = new Set<string>([...CATALOGUE.map(({ name }) => name), ...recorded]);
 
   test("deploy/helm/konsul/raft-alerts.yaml is a copy of the alerts", () => {
     expect(read("deploy/helm/konsul/raft-alerts.yaml")).toBe(read("monitoring/prometheus/raft-alerts.yaml"));

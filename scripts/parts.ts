@@ -104,6 +104,7 @@ const SLOW = [
 const SLOW_INTEGRATION = [
   "scripts/deploy.test.ts",
   "scripts/helm-backup.test.ts",
+  "scripts/helm-monitoring.test.ts",
   "scripts/helm.test.ts",
   "test/bench/konsul-cluster.test.ts",
   "test/conformance/etcd",

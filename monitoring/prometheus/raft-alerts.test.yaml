@@ -1,6 +1,7 @@
 # promtool test rules raft-alerts.test.yaml: every alert, firing and not firing.
 rule_files: [raft-alerts.yaml]
 evaluation_interval: 30s
+group_eval_order: [konsul-expected, konsul]
 tests:
   - name: KonsulNoLeader fires
     interval: 30s
@@ -13,7 +14,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover"
+              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover. If the cluster is healthy, Prometheus cannot scrape it: check its targets for token or certificate errors. For a cluster that was removed, see docs/monitoring.md"
               summary: "konsul has no leader: writes and linearizable reads fail"
   - name: KonsulNoLeader fires when all nodes are gone
     interval: 30s
@@ -27,7 +28,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover"
+              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover. If the cluster is healthy, Prometheus cannot scrape it: check its targets for token or certificate errors. For a cluster that was removed, see docs/monitoring.md"
               summary: "konsul has no leader: writes and linearizable reads fail"
   - name: KonsulNoLeader is silent
     interval: 30s
@@ -161,7 +162,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, instance: a }
             exp_annotations:
-              action: "Check the agent's log, then restart or replace it (docs/recovery.md)"
+              action: "Check the agent's log, then restart or replace it (docs/recovery.md). If it is healthy, check the target in Prometheus for token or certificate errors"
               summary: "a is unreachable"
   - name: KonsulNodeDown is silent
     interval: 30s
@@ -614,3 +615,198 @@ tests:
       - alertname: KonsulLargeLog
         eval_time: 20m
         exp_alerts: []
+  # Targets that vanish, as pods without an address do. These cases list all alerts that fire.
+  - name: KonsulServersMissing fires, and KonsulNoLeader lasts, while the servers vanish in turn and return
+    interval: 1m
+    input_series:
+      - { series: 'up{job="konsul",instance="a"}', values: '1x5 stale _x33 1x10' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '3x5 stale _x33 3x10' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x5 stale _x33 1x10' }
+      - { series: 'up{job="konsul",instance="b"}', values: '1x10 stale _x28 1x10' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: '3x10 stale _x28 3x10' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="b"}', values: '1x10 stale _x28 1x10' }
+      - { series: 'up{job="konsul",instance="c"}', values: '1x15 stale _x23 1x10' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="c"}', values: '3x15 stale _x23 3x10' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="c"}', values: '1x10 0x4 stale _x23 1x10' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
+          - { labels: '{alertname="KonsulNoLeader",job="konsul"}', value: 1 }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
+          - { labels: '{alertname="KonsulNoLeader",job="konsul"}', value: 1 }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 16m30s
+        exp_samples:
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
+          - { labels: '{alertname="KonsulNoLeader",job="konsul"}', value: 1 }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
+          - { labels: '{alertname="KonsulNoLeader",job="konsul"}', value: 1 }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 39m
+        exp_samples:
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
+          - { labels: '{alertname="KonsulNoLeader",job="konsul"}', value: 1 }
+          - { labels: '{alertname="KonsulNoTargets"}', value: 1 }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 41m
+        exp_samples: []
+  - name: KonsulNoLeader fires for a cluster that vanishes beside a healthy one
+    interval: 1m
+    input_series:
+      - { series: 'up{job="konsul",instance="a"}', values: '1x5 stale' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x5 stale' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '1x5 stale' }
+      - { series: 'up{job="konsul-other",instance="b"}', values: '1x70' }
+      - { series: 'konsul_raft_has_leader{job="konsul-other",instance="b"}', values: '1x70' }
+      - { series: 'konsul_raft_voters{job="konsul-other",instance="b"}', values: '1x70' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="KonsulNoLeader",job="konsul"}', value: 1 }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{alertname="KonsulNoLeader",job="konsul"}', value: 1 }
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
+  - name: KonsulNoLeader fires when only client agents are left, and their zeros fire nothing else
+    interval: 1m
+    input_series:
+      - { series: 'up{job="konsul",instance="a"}', values: '1x5 stale' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x5 stale' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '1x5 stale' }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '1x5 stale' }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: '1x5 stale' }
+      - { series: 'up{job="konsul",instance="m"}', values: '1x30' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="m"}', values: '0x30' }
+      - { series: 'konsul_raft_state{job="konsul",instance="m"}', values: '0x30' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="m"}', values: '0x30' }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: '0x30' }
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="m"}', values: '0x30' }
+      - { series: 'konsul_disk_free_bytes{job="konsul",instance="m"}', values: '0x30' }
+      - { series: 'konsul_state_bytes{job="konsul",instance="m"}', values: '0x30' }
+      - { series: 'konsul_state_limit_bytes{job="konsul",instance="m"}', values: '0x30' }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="m"}', values: '0x30' }
+      # The test's time begins at 0, so this stands for a gauge of 0.
+      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="m"}', values: '-200000x30' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="KonsulNoLeader",job="konsul"}', value: 1 }
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
+  - name: KonsulNoTargets fires without any history
+    interval: 1m
+    input_series:
+      - { series: 'up{job="other",instance="x"}', values: '1x10' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="KonsulNoTargets"}', value: 1 }
+  - name: KonsulNoTargets is silent if scrapes fail, as with a wrong token
+    interval: 1m
+    input_series:
+      - { series: 'up{job="konsul",instance="a"}', values: '0x10' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="KonsulNoLeader",job="konsul"}', value: 1 }
+          - { labels: '{alertname="KonsulNodeDown",job="konsul"}', value: 1 }
+  - name: KonsulServersMissing is silent after a restart, and after a scale-down
+    interval: 1m
+    input_series:
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '3x8 1x12' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: '3x2 stale 3x4 stale' }
+      # Removed, but still running.
+      - { series: 'konsul_raft_voters{job="konsul",instance="c"}', values: '3x8 2x12' }
+      - { series: 'konsul_raft_state{job="konsul",instance="c"}', values: '0x8 3x12' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x20' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+  - name: KonsulServersMissing fires although a learner is scraped
+    interval: 1m
+    input_series:
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '3x10' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: '3x10' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="l"}', values: '3x10' }
+      - { series: 'konsul_raft_state{job="konsul",instance="l"}', values: '3x10' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x10' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
+  - name: KonsulDiskNearlyFull fires for a server without any free space
+    interval: 1m
+    input_series:
+      - { series: 'up{job="konsul",instance="a"}', values: '1x10' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x10' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '1x10' }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '1x10' }
+      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: '0x10' }
+      - { series: 'up{job="konsul",instance="m"}', values: '1x10' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="m"}', values: '0x10' }
+      - { series: 'konsul_raft_state{job="konsul",instance="m"}', values: '0x10' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="m"}', values: '0x10' }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: '0x10' }
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="m"}', values: '0x10' }
+      - { series: 'konsul_disk_free_bytes{job="konsul",instance="m"}', values: '0x10' }
+      - { series: 'konsul_state_bytes{job="konsul",instance="m"}', values: '0x10' }
+      - { series: 'konsul_state_limit_bytes{job="konsul",instance="m"}', values: '0x10' }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="m"}', values: '0x10' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="KonsulDiskNearlyFull",job="konsul"}', value: 1 }
+  - name: KonsulMachinesCritical fires across an election
+    interval: 30s
+    input_series:
+      - { series: 'konsul_machines{job="konsul",instance="a",state="critical"}', values: '1x20 stale' }
+      - { series: 'konsul_machines{job="konsul",instance="b",state="critical"}', values: '_x22 1x20' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",alertname="KonsulMachinesCritical"})
+        eval_time: 10m30s
+        exp_samples:
+          - { labels: '{alertname="KonsulMachinesCritical",job="konsul"}', value: 1 }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",alertname="KonsulMachinesCritical"})
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="KonsulMachinesCritical",job="konsul"}', value: 1 }

@@ -1,16 +1,51 @@
 # Alerts for a Konsul cluster. One cluster is one Prometheus job whose name begins with "konsul".
 # The annotation `action` has the resolution. Tests: raft-alerts.test.yaml (promtool test rules).
+#
+# Service discovery drops a target that has no address, so `up` may be absent instead of 0.
+# A client agent reports the gauges of servers as 0. Only a server has a konsul_raft_quorum_size above 0.
 groups:
+  # The clusters that should exist, and the least number of servers of each: here, every job that was scraped in the last 7 days.
+  # A fixed list in place of this group never expires (docs/monitoring.md). The Helm chart replaces the group with its release.
+  - name: konsul-expected
+    rules:
+      # One series for each cluster keeps the long range cheap.
+      - record: job:konsul_raft_has_leader:max
+        expr: max by (job) (konsul_raft_has_leader)
+      - record: job:konsul_servers:expected
+        expr: group by (job) (count_over_time(job:konsul_raft_has_leader:max[7d]))
   - name: konsul
     rules:
       - alert: KonsulNoLeader
-        # If no server can be scraped, konsul_raft_has_leader is absent.
-        expr: (max by (job) (konsul_raft_has_leader) or max by (job) (up{job=~"konsul.*"})) == 0
+        # The offset gives a Prometheus that has just started the time for its first scrape.
+        expr: >-
+          (max by (job) (konsul_raft_has_leader)
+          or 0 * max by (job) (job:konsul_servers:expected and job:konsul_servers:expected offset 1m)
+          or max by (job) (up{job=~"konsul.*"})) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has no leader: writes and linearizable reads fail"
-          action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover"
+          action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover. If the cluster is healthy, Prometheus cannot scrape it: check its targets for token or certificate errors. For a cluster that was removed, see docs/monitoring.md"
+      - alert: KonsulNoTargets
+        # Needs no history, so it neither expires nor ends when Prometheus loses its data.
+        expr: absent(up{job=~"konsul.*"} or konsul_raft_has_leader)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus has no Konsul targets: all agents are gone, or it does not discover them"
+          action: "Start the servers, or correct the scrape job or the labels of the ServiceMonitor. If the last cluster was removed, remove these rules too"
+      - alert: KonsulServersMissing
+        # State 3 is a learner or a removed server: it stands in for no voter, and its list of voters may be old.
+        expr: >-
+          max by (job) (konsul_raft_voters unless konsul_raft_state == 3)
+          - count by (job) (konsul_raft_voters > 0 unless konsul_raft_state == 3) > 0
+          or max by (job) (job:konsul_servers:expected)
+          - (count by (job) (konsul_raft_voters > 0) or 0 * max by (job) (job:konsul_servers:expected)) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "At least {{ $value }} of the servers of {{ $labels.job }} are down or not scraped"
+          action: "Compare konsul cluster status with the targets of Prometheus. Start the missing servers, or scrape them. Remove a server that is gone for good from the cluster, and from the expected number (docs/monitoring.md)"
       - alert: KonsulQuorumAtRisk
         expr: >-
           max by (job) (konsul_raft_healthy_voters) <= max by (job) (konsul_raft_quorum_size)
@@ -52,7 +87,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is unreachable"
-          action: "Check the agent's log, then restart or replace it (docs/recovery.md)"
+          action: "Check the agent's log, then restart or replace it (docs/recovery.md). If it is healthy, check the target in Prometheus for token or certificate errors"
       - alert: KonsulSlowCommit
         expr: histogram_quantile(0.99, sum by (job, le) (rate(konsul_raft_commit_time_seconds_bucket[5m]))) > 0.5
         for: 5m
@@ -87,7 +122,7 @@ groups:
           summary: "{{ $labels.instance }} is short of memory"
           action: "Delete data, or give all servers more memory. A leader that is short of memory rejects writes that add data"
       - alert: KonsulDiskNearlyFull
-        expr: min by (job, instance) (konsul_disk_free_bytes) < 2e9
+        expr: min by (job, instance) (konsul_disk_free_bytes unless konsul_raft_quorum_size == 0) < 2e9
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -98,6 +133,7 @@ groups:
         expr: >-
           time() - max by (job) (konsul_last_backup_timestamp_seconds) > 2 * 86400
           unless max by (job) (konsul_backup_enabled) == 1
+          unless max by (job) (konsul_raft_quorum_size) == 0
         labels: { severity: warning }
         annotations:
           summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
@@ -147,7 +183,8 @@ groups:
           summary: "{{ $value }} services have instances with failing health checks"
           action: "Run konsul cluster status to list them"
       - alert: KonsulMachinesCritical
-        expr: max by (job) (konsul_machines{state="critical"}) > 0
+        # The range bridges an election.
+        expr: max by (job) (max_over_time(konsul_machines{state="critical"}[1m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

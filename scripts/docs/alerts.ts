@@ -13,11 +13,16 @@ interface Rule {
   readonly annotations: { readonly summary: string; readonly action: string };
 }
 
+interface RecordingRule {
+  readonly record: string;
+}
+
 /** All alerts, each under a heading that a notification can link to. */
 export function alertsReference(): string {
   // oxlint-disable-next-line typescript/no-unsafe-assignment -- the tests of the rules check their form
-  const { groups }: { groups: readonly { rules: readonly Rule[] }[] } = parse(readFileSync(RULES, "utf8"));
-  return blocks(...groups.flatMap(({ rules }) => rules).map(sectionOf));
+  const { groups }: { groups: readonly { rules: readonly (Rule | RecordingRule)[] }[] } = parse(readFileSync(RULES, "utf8"));
+  const alerts = groups.flatMap(({ rules }) => rules).filter((rule) => "alert" in rule);
+  return blocks(...alerts.map(sectionOf));
 }
 
 function sectionOf({ alert, expr, for: duration, labels, annotations }: Rule): string {

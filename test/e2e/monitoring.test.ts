@@ -16,7 +16,8 @@ interface Dashboard {
   readonly annotations: { readonly list: readonly { readonly name: string; readonly expr: string }[] };
   readonly panels: readonly {
     readonly title: string;
-    readonly targets: readonly { readonly refId: string; readonly expr: string }[];
+    readonly type: string;
+    readonly targets: readonly { readonly refId: string; readonly expr: string; readonly instant?: boolean }[];
   }[];
 }
 
@@ -24,7 +25,7 @@ const dashboard: Dashboard = JSON.parse(readFileSync(join(MONITORING, "grafana",
 
 /** Replaces Grafana's variables by values, as Grafana does. */
 function filledIn(query: string): string {
-  return query.replaceAll("$job", ".*").replaceAll("$__rate_interval", "15s");
+  return query.replaceAll("$job", ".*").replaceAll("$__rate_interval", "15s").replaceAll("$__range", "1h");
 }
 
 const QUERIES: readonly (readonly [string, string])[] = [
@@ -98,8 +99,21 @@ describe.if(requires("prometheus"))("a Prometheus that scrapes three nodes", () 
     // Grafana fills its list of jobs by this request.
     expect(await scraped.get(`/api/v1/label/job/values?match[]=konsul_raft_state`)).toEqual([JOB]);
     await expectAlerts(scraped);
+    await Promise.all(cluster.followers.map(async (node) => node.end("SIGKILL")));
+    await expectNoData(scraped);
   });
 });
+
+/** Without servers, each single value must keep its cluster, with the NaN that Grafana shows as a red "no data". */
+async function expectNoData(scraped: PrometheusServer): Promise<void> {
+  const targets = dashboard.panels.filter(({ type }) => type === "stat").flatMap((panel) => panel.targets);
+  expect(targets.map(({ instant }) => instant)).toEqual([true, true, true, true]);
+  for (const { expr } of targets) {
+    const shown = async (): Promise<unknown> =>
+      (await scraped.range(filledIn(expr), 0)).map(({ metric, values }) => [metric["job"], values[0]?.[1]]);
+    await until(`${expr} has no data`, shown, { equals: [[JOB, "NaN"]], everyMs: 250 });
+  }
+}
 
 interface Rules {
   readonly groups: readonly {
@@ -115,7 +129,7 @@ async function expectAlerts(scraped: PrometheusServer): Promise<void> {
       const { groups }: Rules = Object(await scraped.get("/api/v1/rules"));
       const rules = groups.flatMap((group) => group.rules);
       const risen = rules.filter(({ state }) => state !== "inactive").map(({ name }) => name);
-      if (risen.includes("KonsulNodeDown") && risen.includes("KonsulQuorumAtRisk")) {
+      if (["KonsulNodeDown", "KonsulServersMissing", "KonsulQuorumAtRisk"].every((name) => risen.includes(name))) {
         expect(rules.map(({ health }) => health)).toEqual(rules.map(() => "ok"));
         return true;
       }

@@ -1,3 +1,25 @@
+{{/* The alerts treat each job whose name begins with konsul as one cluster, whatever the release is called. */}}
+{{- define "konsul.job" -}}
+konsul-{{ .Release.Namespace }}-{{ include "konsul.name" . }}
+{{- end -}}
+
+{{/* What the scrapes of servers and client agents have in common. */}}
+{{- define "konsul.scrape" -}}
+path: /metrics
+interval: {{ .Values.serviceMonitor.interval }}
+relabelings:
+  - targetLabel: job
+    replacement: {{ include "konsul.job" . }}
+{{- with .Values.serviceMonitor.tokenSecret }}
+{{- if .name }}
+authorization:
+  credentials:
+    name: {{ .name }}
+    key: {{ .key }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{- if .Values.serviceMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -13,8 +35,6 @@ spec:
       - { key: konsul/role, operator: DoesNotExist }
   endpoints:
     - port: http
-      path: /metrics
-      interval: {{ .Values.serviceMonitor.interval }}
       scheme: {{ include "konsul.scheme" . }}
       {{- with .Values.tls.api }}
       {{- if include "konsul.https" $ }}
@@ -28,18 +48,32 @@ spec:
         {{- end }}
       {{- end }}
       {{- end }}
-      relabelings:
-        # The alerts treat each job whose name begins with konsul as one cluster, whatever the release is called.
-        - targetLabel: job
-          replacement: konsul-{{ .Release.Namespace }}-{{ include "konsul.name" . }}
-      {{- with .Values.serviceMonitor.tokenSecret }}
-      {{- if .name }}
-      authorization:
-        credentials:
-          name: {{ .name }}
-          key: {{ .key }}
+      {{- include "konsul.scrape" . | nindent 6 }}
+{{- if (.Values.agents).enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ include "konsul.name" . }}-agent
+  labels: {{- include "konsul.agentLabels" . | fromYaml | merge (dict) (.Values.serviceMonitor.labels | default dict) | toYaml | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- include "konsul.agentSelector" . | nindent 6 }}
+  podMetricsEndpoints:
+    - port: http
+      {{- with .Values.agents.apiTlsSecret }}
+      scheme: https
+      tlsConfig:
+        ca: { secret: { name: {{ . }}, key: ca.crt } }
+        # The only name that the chart knows to be in this certificate.
+        serverName: 127.0.0.1
+        {{- if $.Values.tls.api.requireClientCertificate }}
+        cert: { secret: { name: {{ . }}, key: tls.crt } }
+        keySecret: { name: {{ . }}, key: tls.key }
+        {{- end }}
       {{- end }}
-      {{- end }}
+      {{- include "konsul.scrape" . | nindent 6 }}
+{{- end }}
 {{- end }}
 {{- if .Values.prometheusRule.enabled }}
 ---
@@ -48,5 +82,18 @@ kind: PrometheusRule
 metadata:
   name: {{ include "konsul.name" . }}
   labels: {{- include "konsul.labels" . | fromYaml | merge (dict) (.Values.prometheusRule.labels | default dict) | toYaml | nindent 4 }}
-spec: {{- .Files.Get "raft-alerts.yaml" | nindent 2 }}
+spec:
+  groups:
+    {{- range (.Files.Get "raft-alerts.yaml" | fromYaml).groups }}
+    {{- if and (eq .name "konsul-expected") $.Values.serviceMonitor.enabled }}
+    # The cluster is expected for exactly as long as its release is installed.
+    - name: {{ .name }}
+      rules:
+        - record: job:konsul_servers:expected
+          expr: vector({{ $.Values.replicas }})
+          labels: { job: {{ include "konsul.job" $ }} }
+    {{- else }}
+    {{- list . | toYaml | nindent 4 }}
+    {{- end }}
+    {{- end }}
 {{- end }}
