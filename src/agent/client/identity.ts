@@ -1,5 +1,5 @@
 import { createHmac } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { decodeCheckedRecord, encodeCheckedRecord, memberKey, messageOf, type MemberKey } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
@@ -12,6 +12,7 @@ import { introduce, peerTls, tokensFor } from "../peer-port.ts";
 import type { StartOptions } from "../start-options.ts";
 import { MachineCertificate } from "./machine-certificate.ts";
 import type { Dialer } from "./server-connection.ts";
+import { syncToDisk } from "./state-file.ts";
 
 const FILE = "machine.json";
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
@@ -28,20 +29,26 @@ export interface MachineIdentityOptions {
 /**
  * The key that identifies this machine. It is generated once, and stored in the data directory. If it cannot be stored,
  * it is derived from the kernel's boot ID, so that a restarted container is still the same machine.
+ *
+ * An empty file asks for that derived key to be stored. So a machine that had no data directory keeps its identity when
+ * it gets one, as in the Helm chart.
  */
 export function machineKey({ config, logger, isDev, joinToken }: MachineIdentityOptions): PeerKey {
   const fromBootId = (): PeerKey => keyFromBootId(config.raft.nodeName, joinToken);
   if (isDev) return fromBootId();
   const file = join(config.dataDir, FILE);
   try {
-    if (existsSync(file)) {
-      const secret = decodeCheckedRecord(readFileSync(file, "utf8"))?.get("secret");
+    const stored = existsSync(file) ? readFileSync(file, "utf8") : undefined;
+    if (stored !== undefined && stored !== "") {
+      const secret = decodeCheckedRecord(stored)?.get("secret");
       if (typeof secret === "string") return peerKeyOf(secret);
       logger.warn("The machine's key file is corrupt: it joins with a new identity", { file });
     }
-    const made = mintPeerKey();
+    const made = stored === "" ? fromBootId() : mintPeerKey();
     mkdirSync(config.dataDir, { recursive: true, mode: 0o700 });
-    writeFileSync(file, encodeCheckedRecord({ secret: made.secret }), { mode: 0o600 });
+    writeFileSync(`${file}.new`, encodeCheckedRecord({ secret: made.secret }), { mode: 0o600 });
+    syncToDisk(`${file}.new`);
+    renameSync(`${file}.new`, file);
     return made;
   } catch (cause) {
     const why = messageOf(cause);
