@@ -164,6 +164,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "acl.max_stale": "1s",
   insecure: "true",
   datacenter: "berlin",
+  node_ip: "10.0.0.1",
   node_meta: "rack=a",
   "acl.initial_management_token": "a",
   "acl.initial_management_token_file": TOKEN_FILE,

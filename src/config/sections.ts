@@ -3,7 +3,7 @@ import { SETTINGS } from "./settings.ts";
 
 /** The sections of `konsul agent --help` and of the reference, with their key prefixes. The longest match wins. */
 const SECTIONS: Readonly<Record<string, readonly string[]>> = {
-  General: ["data_dir", "datacenter", "node_meta"],
+  General: ["data_dir", "datacenter", "node_ip", "node_meta"],
   "HTTP API": ["host", "port", "http_advertise_addr", "http.", "follower_writes", "consul.", "etcd."],
   "Clustering and Raft": ["raft.", "snapshots."],
   Autopilot: ["autopilot."],

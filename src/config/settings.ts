@@ -20,6 +20,7 @@ import {
   withOrigin,
 } from "./kinds.ts";
 import { LIMITS } from "./limit-settings.ts";
+import { ipVersion } from "./network.ts";
 import { DATA_DIR, HEARTBEAT_TIMEOUT, RAFT } from "./raft-settings.ts";
 import type { Setting } from "./setting.ts";
 import { readSingleToken } from "./text-file.ts";
@@ -79,6 +80,12 @@ export const SETTING_TREE = {
       help: "name of the cluster in the web UI, Consul's API and DNS; must be the same on all nodes",
     }),
   ),
+  /** Empty: none. */
+  nodeIp: text({
+    key: "node_ip",
+    check: (address) => (ipVersion(address) === 0 ? "must be an IP address" : undefined),
+    help: "IP address that DNS returns for this server if it advertises a name; unset: a CNAME to that name",
+  }),
   nodeMeta: pairs({
     key: "node_meta",
     check: metadataProblem,

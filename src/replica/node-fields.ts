@@ -2,14 +2,19 @@ import { isIP } from "node:net";
 import { CONSUL_VERSION } from "../base/index.ts";
 import { pairsOf, type NodeInput } from "../fsm/index.ts";
 
-/** The fields that Consul's catalog has for each node with an agent. `address`: a host, with or without a port. */
+/**
+ * The fields that Consul's catalog has for each node with an agent. `address`: a host, with or without a port. `ip`: the
+ * IP address of a host that is a name. It is only a tagged address, because instances belong to a host by its address.
+ */
 export function agentNodeFields(
   address: string,
   meta: Readonly<Record<string, string>>,
+  ip?: string,
 ): Pick<NodeInput, "address" | "taggedAddresses" | "meta"> {
   const host = hostOf(address);
-  const family = isIP(host) === 6 ? "ipv6" : "ipv4";
-  const tagged = { lan: host, wan: host, [`lan_${family}`]: host, [`wan_${family}`]: host };
+  const numeric = isIP(host) === 0 ? (ip ?? host) : host;
+  const family = isIP(numeric) === 6 ? "ipv6" : "ipv4";
+  const tagged = { lan: host, wan: host, [`lan_${family}`]: numeric, [`wan_${family}`]: numeric };
   const version = { "consul-network-segment": "", "consul-version": CONSUL_VERSION };
   return { address: host, taggedAddresses: pairsOf(tagged), meta: pairsOf({ ...meta, ...version }) };
 }

@@ -98,6 +98,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     ...leading,
     status: node.status.bind(node),
     meta: () => options.config.nodeMeta,
+    ip: options.config.nodeIp || undefined,
     contactMsMax: options.config.health.lastContactMsMax,
     hostTtlMs: () => options.config.agents.ttlMs,
     hasFullDisk,

@@ -1,4 +1,11 @@
 import { isIP } from "node:net";
+import type { NodeRow } from "../../fsm/index.ts";
+
+/** The host in answers for a node. A server that advertises a name has its `node_ip` among the tagged addresses. */
+export function nodeHost({ kind, address, taggedAddresses }: NodeRow): string {
+  if (kind !== "server") return address;
+  return taggedAddresses.find(([tag, host]) => tag.startsWith("lan_") && isIP(host) !== 0)?.[1] ?? address;
+}
 
 /** 4 bytes of an IPv4 address or 16 of an IPv6 one; undefined: the text is a host name or empty. */
 export function addressBytes(text: string): Uint8Array | undefined {

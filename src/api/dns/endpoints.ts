@@ -1,5 +1,5 @@
 import { registryScope, type PlacedInstance, type RegistryChange, type RegistryQueries } from "../../fsm/index.ts";
-import { addressBytes, addressLabel } from "./addresses.ts";
+import { addressBytes, addressLabel, nodeHost } from "./addresses.ts";
 import { lower } from "./names.ts";
 
 /** A service instance that may be named in an answer. */
@@ -101,7 +101,7 @@ export class Endpoints {
 
 function endpointOf({ instance, node, status }: PlacedInstance): Endpoint {
   const { service, tags, port, weights, address } = instance;
-  const host = address === "" ? node.address : address;
+  const host = address === "" ? nodeHost(node) : address;
   const bytes = addressBytes(host);
   return {
     service,

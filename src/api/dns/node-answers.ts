@@ -1,5 +1,5 @@
 import type { NodeRow } from "../../fsm/index.ts";
-import { addressBytes } from "./addresses.ts";
+import { addressBytes, nodeHost } from "./addresses.ts";
 import { addressData, canonical, found, type Answer } from "./answer.ts";
 import { nameOf } from "./names.ts";
 import type { Query } from "./read-query.ts";
@@ -7,14 +7,15 @@ import { TYPE, type Name, type ResourceRecord } from "./record-types.ts";
 
 /** Undefined: the node has no record of the wanted type. */
 export function answerNode(node: NodeRow, { name, type }: Query): Answer | undefined {
-  if (node.address !== "" && addressBytes(node.address) === undefined) return canonical(name, nameOf(node.address), 0);
+  const host = nodeHost(node);
+  if (host !== "" && addressBytes(host) === undefined) return canonical(name, nameOf(host), 0);
   const records = nodeRecords(node, name).filter((record) => type === record.type || type === TYPE.any);
   return records.length === 0 ? undefined : found(records);
 }
 
 /** The address of the node, and its metadata. */
 export function nodeRecords(node: NodeRow, name: Name): readonly ResourceRecord[] {
-  const address = addressBytes(node.address);
+  const address = addressBytes(nodeHost(node));
   // Entries whose key begins with rfc1035- are written without their key, the others as KEY=VALUE.
   const texts = node.meta.map(([key, value]) => (/^rfc1035-/i.test(key) ? value : `${key}=${value}`));
   const txt = texts.map((text): ResourceRecord => ({ name, ttlSeconds: 0, type: TYPE.txt, texts: pieces(text) }));
