@@ -28,16 +28,16 @@ function render(values: readonly string[]) {
       ),
     ),
   );
-  const { data } = manifests.find(({ kind, metadata }) => kind === "ConfigMap" && metadata.name === "k");
-  const settings = Object.entries(data)
-    .filter(([name]) => name.includes("BACKUP"))
-    .map(([name, value]) => [SETTINGS.find((one) => variableOf(one) === name)?.key, files.get(value) ?? value]);
+  const settings = pod.containers[0].env
+    .filter(({ name }) => name.includes("BACKUP"))
+    .map(({ name, value }) => [SETTINGS.find((one) => variableOf(one) === name)?.key, files.get(value) ?? value]);
   const others = JSON.stringify(manifests.filter(({ kind }) => kind === "DaemonSet" || kind === "CronJob"));
   return { settings: Object.fromEntries(settings), account: pod.serviceAccountName, others };
 }
 
 test("each value becomes a setting of the servers, and each Secret a file that only they have", () => {
   const s3 = ["endpoint=https://s3.example", "region=eu", "credentialsSecret.name=s3", "caSecret.name=ca"];
+  s3.push("serverSideEncryption=aws:kms", "kmsKeyId=alias/konsul");
   const agents = ["agents.enabled=true", "agents.joinTokenSecret.name=agents"];
   const { settings, others } = render([...WITH_KEY, ...own("keep=30d", ...s3.map((one) => `s3.${one}`)), ...agents]);
   expect(settings).toEqual({
@@ -49,6 +49,8 @@ test("each value becomes a setting of the servers, and each Secret a file that o
     "backup.s3.region": "eu",
     "backup.s3.credentials_file": "s3[credentials]",
     "backup.s3.ca_file": "ca[ca.crt]",
+    "backup.s3.server_side_encryption": "aws:kms",
+    "backup.s3.kms_key_id": "alias/konsul",
   });
   expect([others.includes("DaemonSet"), /backup/i.test(others)]).toEqual([true, false]);
 });
@@ -78,6 +80,8 @@ test.each([
   [own("url=https://s3.example/bucket", "keySecret.name=keys"), "url"],
   [[...WITH_KEY, ...own("s3.serviceAccountName=a", "s3.credentialsSecret.name=b")], "conflicts with credentialsSecret"],
   [[...WITH_KEY, "extraEnvironment.KONSUL_BACKUP_URL=s3://other"], "conflicts with backup.continuous"],
+  [[...WITH_KEY, ...own("s3.kmsKeyId=alias/konsul")], "kmsKeyId: needs serverSideEncryption"],
+  [own("s3.serverSideEncryption=aes256"), "url: required"],
   [["backup.url=s3://bucket/prod"], "url"],
 ])("the chart rejects %j, and says why", (values, why) => {
   const { exitCode, stderr } = template(values);

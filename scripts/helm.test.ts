@@ -82,6 +82,7 @@ const VARIANTS: readonly (readonly string[])[] = [
   ],
   // As `helm upgrade --reuse-values` gives it, after a release that had no such part.
   ["init=null", "agents=null", "checks=null", "dns=null", "etcd=null", "networkPolicy.enabled=true"],
+  ["enabled=true", "fullnameOverride=k", "podLabels.a=b", "jobs.podAnnotations.a=b", "clusterDomain=example"],
   [...ALL_PORTS, "dns.clusterIP=10.96.0.53", ...AGENTS_WITH_CERTIFICATES],
   ["init.secret=files", "init.names={a.example}", "agents.enabled=true", "serviceMonitor.enabled=true", ...ALL_PORTS],
   ["extraEnvironment.KONSUL_SERVICE_TTL=30s", "imagePullSecrets[0].name=pull", "tolerations[0].operator=Exists"],
@@ -145,6 +146,16 @@ function render(values: readonly string[]): readonly Manifest[] {
 const pick = (manifests: readonly Manifest[], kind: string): readonly Manifest[] =>
   manifests.filter((one) => one.kind === kind);
 
+/** What the first container of a workload gets. A value from a Secret or from the pod is empty. */
+function environmentOf(manifests, workload): Readonly<Record<string, string>> {
+  const { env, envFrom = [] } = workload.spec.template.spec.containers[0];
+  const dataOf = ({ name }) => pick(manifests, "ConfigMap").find(({ metadata }) => metadata.name === name).data;
+  const all = Object.assign({}, ...envFrom.map(({ configMapRef }) => dataOf(configMapRef)));
+  for (const { name, value = "", valueFrom: { configMapKeyRef: from } = {} } of env)
+    all[name] = from === undefined ? value : dataOf(from)[from.key];
+  return all;
+}
+
 /** On a fresh machine it is fetched first. */
 const FETCH_MS_MAX = 300_000;
 
@@ -188,8 +199,10 @@ describe("the Helm chart", () => {
           "DaemonSet",
           "PodDisruptionBudget",
           "ServiceMonitor",
+          "PodMonitor",
           "PrometheusRule",
           "Job",
+          "Pod",
           "CronJob",
           "NetworkPolicy",
         ]),
@@ -210,11 +223,9 @@ describe("the Helm chart", () => {
     const known = new Set([...SETTINGS.map(variableOf), ...forCommands]);
     for (const values of VARIANTS) {
       const manifests = render(values);
-      const configs = pick(manifests, "ConfigMap").map(({ data }) => data);
       const [set] = pick(manifests, "StatefulSet");
-      const own = set?.spec?.template?.spec.containers[0].env.map(({ name }) => name) ?? [];
-      const environment: Readonly<Record<string, string>> = Object.assign({}, ...configs);
-      expect([...Object.keys(environment), ...own].filter((name) => !known.has(name))).toEqual([]);
+      const environment = environmentOf(manifests, set);
+      expect(Object.keys(environment).filter((name) => !known.has(name))).toEqual([]);
       const addresses = environment["KONSUL_RAFT_JOIN_ADDRESSES"]?.split(",") ?? [];
       expect(addresses).toHaveLength(set?.spec?.replicas ?? 0);
       // What the pods have, the machine of this test has not: files, and their own names.
@@ -239,9 +250,7 @@ describe("the Helm chart", () => {
       const manifests = render(values);
       const [set] = pick(manifests, "DaemonSet");
       const variables = set?.spec?.template?.spec.containers[0].env ?? [];
-      const given = variables.flatMap(({ name, value }) =>
-        value === undefined || name.endsWith("_FILE") ? [] : [[name, value] as const],
-      );
+      const given = Object.entries(environmentOf(manifests, set)).filter(([name]) => !name.endsWith("_FILE"));
       const ofRuntime = ["MIMALLOC_PURGE_DELAY", "MIMALLOC_PURGE_HOLES"];
       const known = new Set([...SETTINGS.map(variableOf), "HOST_IP", ...ofRuntime]);
       expect(variables.filter(({ name }) => !known.has(name))).toEqual([]);
@@ -285,7 +294,7 @@ describe("the Helm chart", () => {
     expect(new Set(targets)).toEqual(new Set(open.map(({ port, protocol = "TCP" }) => `${port}/${protocol}`)));
     expect(new Set(targets)).toEqual(new Set(["7000/TCP", "8888/TCP", "8600/UDP", "8600/TCP", "2379/TCP"]));
     expect(services.filter(({ type }) => type === "LoadBalancer")).toHaveLength(1);
-    expect(pick(manifests, "ConfigMap")[0].data).toMatchObject({
+    expect(environmentOf(manifests, pick(manifests, "StatefulSet")[0])).toMatchObject({
       KONSUL_ETCD_PORT: "2379",
       KONSUL_CHECKS_ALLOW: "10.0.0.0/8,fd00::/8",
     });
@@ -293,12 +302,6 @@ describe("the Helm chart", () => {
 
   test("keeps variables that Kubernetes makes of services away from the agent", () => {
     expect(pick(render([]), "StatefulSet")[0]?.spec?.template?.spec.enableServiceLinks).toBe(false);
-  });
-
-  test("restarts no pod because of another number of replicas", () => {
-    const template = (replicas: number): unknown =>
-      pick(render([`replicas=${replicas}`]), "StatefulSet")[0]?.spec?.template;
-    expect(template(5)).toEqual(template(3));
   });
 
   test("opens no way from outside unless one is asked for", () => {
@@ -362,7 +365,8 @@ describe("the Helm chart", () => {
       ["tls.peers.enabled=true", "secret"],
       ["service.type=Ingress", "type"],
       ["updateStrategy=Recreate", "updateStrategy"],
-      ["extraEnvironment.PATH=x", "PATH"],
+      ["extraEnvironment.NO-NAME=x", "NO-NAME"],
+      ["fullnameOverride=Konsul", "fullnameOverride"],
       ["persistence.size=many", "size"],
       ["scaleDown.enabled=true", "scaleDown.tokenSecret.name"],
       ["agents.enabled=true", "agents.joinTokenSecret.name"],

@@ -105,6 +105,8 @@ const SLOW_INTEGRATION = [
   "scripts/deploy.test.ts",
   "scripts/helm-backup.test.ts",
   "scripts/helm-monitoring.test.ts",
+  "scripts/helm-checks.test.ts",
+  "scripts/helm-pods.test.ts",
   "scripts/helm.test.ts",
   "test/bench/konsul-cluster.test.ts",
   "test/conformance/etcd",

@@ -31,7 +31,6 @@ interface Container {
   readonly startupProbe: Probe;
 }
 interface Rendered {
-  readonly settings: Readonly<Record<string, string>>;
   readonly container: Container;
   readonly job: Container;
   readonly clientAgent: Container;
@@ -49,7 +48,6 @@ function render(certificates: string, url: string): Rendered {
   };
   const first = ["spec", "template", "spec", "containers", 0];
   return {
-    settings: Object(partOf("ConfigMap", ["data"])),
     container: Object(partOf("StatefulSet", first)),
     job: Object(partOf("Job", first)),
     clientAgent: Object(partOf("DaemonSet", first)),
@@ -78,8 +76,9 @@ test("where the chart requires certificates of clients, its probes and its job s
   const certificates = await createSecret();
   const [port = 0] = freePorts(1);
   const url = `https://127.0.0.1:${port}`;
-  const { settings, container, job } = render(certificates, url);
-  const tls = Object.fromEntries(Object.entries(settings).filter(([name]) => name.startsWith("KONSUL_TLS_")));
+  const { container, job } = render(certificates, url);
+  const settings = container.env.filter(({ name }) => name.startsWith("KONSUL_TLS_"));
+  const tls = Object.fromEntries(settings.map(({ name, value = "" }) => [name, value]));
   await startAgent(["--dev"], { ...tls, KONSUL_PORT: String(port) }, { isReadyAwaited: false });
   const own = container.env.filter(({ name }) => /^KONSUL_(CA|CLIENT)_/.test(name));
   const environment = Object.fromEntries(own.map(({ name, value = "" }) => [name, value]));
@@ -94,8 +93,9 @@ test("where the chart requires certificates of clients, its probes and its job s
   expect([refused.code, refused.problems]).toEqual([1, expect.not.stringContaining("is not trusted")]);
   const unnamed = await konsul(["health", "--live"], { url, environment });
   expect([unnamed.code, unnamed.problems]).toEqual([1, expect.stringContaining("or --tls-server-name")]);
-  const flags = job.env.find(({ name }) => name === "FLAGS")?.value?.split(" ") ?? [];
-  expect((await konsul(["cluster", "peers", named, ...flags], { url })).problems).toBe("");
+  const ofJob = Object.fromEntries(job.env.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]])));
+  const peers = await konsul(["cluster", "peers", named, `--http-addr=${url}`], { environment: ofJob });
+  expect(peers.problems).toBe("");
 }, 300_000);
 
 test("the chart's client agents also require a client certificate, and their probes present one", async () => {

@@ -68,11 +68,13 @@ function podOf({ manifests, secrets }, kind, at) {
     }
   }
   const fields = { "metadata.name": `k-${at}`, "spec.nodeName": "node-a", "status.hostIP": network.address(at) };
+  fields["status.podIP"] = network.address(at);
   const mapOf = (name) => manifests.find((one) => one.kind === "ConfigMap" && one.metadata.name === name).data;
   const environmentOf = ({ envFrom = [], env = [] }) => {
     const all = Object.assign({}, ...envFrom.map(({ configMapRef }) => mapOf(configMapRef.name)));
-    for (const { name, value, valueFrom: { fieldRef, secretKeyRef } = {} } of env) {
+    for (const { name, value, valueFrom: { fieldRef, secretKeyRef, configMapKeyRef } = {} } of env) {
       if (fieldRef !== undefined) all[name] = fields[fieldRef.fieldPath];
+      else if (configMapKeyRef !== undefined) all[name] = mapOf(configMapKeyRef.name)[configMapKeyRef.key];
       else if (secretKeyRef === undefined) all[name] = value.replaceAll(/\$\((\w+)\)/g, (_, other) => all[other]);
       else all[name] = secrets[secretKeyRef.name][secretKeyRef.key];
     }

@@ -39,7 +39,7 @@ test("the chart's job lets the highest nodes leave, also one that is dead", asyn
   symlinkSync(KONSUL, join(bin, "konsul"));
   const script = scaleDownScript(3);
   const run = async (): Promise<readonly [number, string]> => {
-    const env = { PATH: `${bin}:${process.env["PATH"] ?? ""}`, KONSUL_HTTP_ADDR: nodes.urlOf("k-0"), FLAGS: "" };
+    const env = { PATH: `${bin}:${process.env["PATH"] ?? ""}`, KONSUL_HTTP_ADDR: nodes.urlOf("k-0") };
     const child = Bun.spawn(["sh", "-c", script], { env, stdout: "ignore", stderr: "pipe" });
     const problems = await new Response(child.stderr).text();
     return [await child.exited, problems];

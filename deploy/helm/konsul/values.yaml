@@ -1,11 +1,21 @@
 # Number of servers: 1, 3, 5 or 7. Before you lower it, run `konsul leave` in each pod that will be removed, or enable scaleDown.
 replicas: 3
 
-# When `helm upgrade` lowers replicas, a job first makes the surplus servers leave the cluster.
+# When `helm upgrade` or `helm rollback` lowers replicas, a job first makes the surplus servers leave the cluster.
 scaleDown:
   enabled: false
   # Secret with a `cluster:admin` token. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
+
+# The chart refuses an upgrade that would lose the quorum or registrations. Its message names the number that overrides this, for one revision.
+allowUnsafeRevision: 0
+
+# For a parent chart's `condition: konsul.enabled`. The chart itself does not read it.
+enabled: true
+# Name of the resources. If empty, the release's name. It cannot change later, because the volumes are named after it.
+fullnameOverride: ""
+# DNS domain of the Kubernetes cluster, for the names in automatic certificates.
+clusterDomain: cluster.local
 
 image:
   # Required: the image built from deploy/Dockerfile, in a registry that the cluster can reach.
@@ -59,16 +69,18 @@ checks:
   allow: []
 
 dns:
-  # Creates the Service NAME-dns, with the servers' DNS on port 53, UDP and TCP.
+  # Creates the Service NAME-dns, with the servers' DNS on port 53, UDP and TCP, and NAME-dns-ready, which has only the ready servers.
   enabled: false
-  # A fixed address for that Service, for a forward rule in CoreDNS. If empty, Kubernetes assigns one.
+  # A fixed address for NAME-dns, for a forward rule in CoreDNS. If empty, Kubernetes assigns one.
   clusterIP: ""
+  # The same for NAME-dns-ready.
+  readyClusterIP: ""
 
 etcd:
   # Serves etcd's API on port 2379 of the servers, and creates the Service NAME-etcd.
   enabled: false
 
-# Any other setting of the servers, as environment variables.
+# Any other setting of the servers, and other environment variables, such as HTTPS_PROXY.
 extraEnvironment: {}
 #  KONSUL_SERVICE_TTL: 30s
 
@@ -97,6 +109,10 @@ terminationGracePeriodSeconds: 30
 # konsul-rolling-upgrade can upgrade the leader last.
 updateStrategy: RollingUpdate
 
+# A started server counts as ready only after this time. It must be at least half as long as the cluster's DNS caches a pod's old address,
+# or a rollout could stop a server before the others reach each other. With one server, 0 shortens a restart.
+readinessDelaySeconds: 15
+
 podDisruptionBudget:
   enabled: true
 
@@ -105,14 +121,27 @@ antiAffinity: preferred
 # Spreads the pods over zones, and tells autopilot each pod's zone. Needs Kubernetes 1.35, which labels pods with their zone.
 zones:
   enabled: false
+# Affinity of the servers. It is merged with the rule of antiAffinity, and replaces a list of the same name.
+affinity: {}
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}
+podLabels: {}
+# Security context of all pods. On OpenShift, set the three IDs to null.
+podSecurityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, seccompProfile: { type: RuntimeDefault } }
+# Security context of Konsul's containers.
+securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
 # Additional volumes of the server pods.
 extraVolumes: []
 extraVolumeMounts: []
 extraContainers: []
+
+jobs:
+  # Resources of the short-lived pods: the hook before a rollback or scale-down, the backup CronJob and `helm test`.
+  resources: { requests: { cpu: 50m, memory: 128Mi }, limits: { cpu: "1", memory: 512Mi } }
+  podAnnotations: {}
+  podLabels: {}
 
 # Runs a client agent on every node. Pods reach its HTTP API and DNS at status.hostIP.
 agents:
@@ -124,18 +153,25 @@ agents:
   # TLS secret that turns on HTTPS for the client agents' API. The certificate must be valid for 127.0.0.1 and for the name that
   # applications verify. Required with tls.api.requireClientCertificate, which then also applies to client agents.
   apiTlsSecret: ""
+  # Directory on each node below which the agent keeps its identity and services. If empty, it has no hostPath volume and no init container
+  # that runs as root, but a new join token deregisters its services, and a new pod runs checks without their headers and bodies.
+  dataDirectory: /var/lib/konsul-agent
   # Host port of a client agent's HTTP API.
   httpPort: 8500
   # Host port of a client agent's DNS. Delete the DaemonSet before you change it: an upgrade would move only the UDP port.
   dnsPort: 8600
-  # Any other setting of the client agents, as environment variables.
+  # Any other setting of the client agents, and other environment variables.
   extraEnvironment: {}
   #  KONSUL_LOG_LEVEL: debug
   resources:
     # Resource requests of a client agent, which uses about 130 MB with 20,000 service instances in the catalog.
     requests: { cpu: 20m, memory: 192Mi }
+  affinity: {}
+  priorityClassName: ""
   nodeSelector: {}
   tolerations: []
+  podAnnotations: {}
+  podLabels: {}
 
 # Admits only this release's pods to the peer port, and closes the DNS and etcd ports unless they are enabled.
 networkPolicy:
@@ -163,6 +199,10 @@ backup:
       serviceAccountName: ""
       # Secret with the CA of the endpoint, if that is a private one.
       caSecret: { name: "", key: ca.crt }
+      # Encryption that each upload requests, for a bucket whose policy requires it: aes256, aws:kms or aws:kms:dsse.
+      serverSideEncryption: ""
+      # ID, ARN or alias of the key for aws:kms and aws:kms:dsse. If empty, the service's default key.
+      kmsKeyId: ""
   # Creates a CronJob that saves an unencrypted backup file to a volume, and deletes the oldest ones. Continuous backup does not need it.
   enabled: false
   schedule: "17 3 * * *"

@@ -11,6 +11,8 @@
   "KONSUL_BACKUP_S3_REGION" (.s3).region
   "KONSUL_BACKUP_S3_CREDENTIALS_FILE" (and ((.s3).credentialsSecret).name "/etc/konsul/backup/credentials")
   "KONSUL_BACKUP_S3_CREDENTIALS" (and (.s3).serviceAccountName "aws")
+  "KONSUL_BACKUP_S3_SERVER_SIDE_ENCRYPTION" (.s3).serverSideEncryption
+  "KONSUL_BACKUP_S3_KMS_KEY_ID" (.s3).kmsKeyId
   "KONSUL_BACKUP_S3_CA_FILE" (and ((.s3).caSecret).name "/etc/konsul/backup/ca.crt") -}}
 {{- range $name, $value := $all }}
 {{- if $value }}
@@ -39,11 +41,14 @@
 {{- define "konsul.checkBackup" -}}
 {{- $hasFile := (.Values.init).secret -}}
 {{- with .Values.backup.continuous -}}
-{{- if and (not .url) (not $hasFile) (or (include "konsul.backupSources" $) .keep (.s3).endpoint (.s3).region (.s3).serviceAccountName) -}}
+{{- if and (not .url) (not $hasFile) (or (include "konsul.backupSources" $) .keep (.s3).endpoint (.s3).region (.s3).serviceAccountName (.s3).serverSideEncryption (.s3).kmsKeyId) -}}
 {{- fail "backup.continuous.url: required, or the other values of backup.continuous have no effect" -}}
 {{- end -}}
 {{- if and .url (not (.keySecret).name) (not $hasFile) (not (hasKey $.Values.extraEnvironment "KONSUL_BACKUP_ENCRYPT")) -}}
 {{- fail "backup.continuous.keySecret.name: required; create the key with konsul backup keygen" -}}
+{{- end -}}
+{{- if and (.s3).kmsKeyId (not $hasFile) (not (hasPrefix "aws:kms" ((.s3).serverSideEncryption | default ""))) -}}
+{{- fail "backup.continuous.s3.kmsKeyId: needs serverSideEncryption aws:kms or aws:kms:dsse" -}}
 {{- end -}}
 {{- if and (.s3).serviceAccountName ((.s3).credentialsSecret).name -}}
 {{- fail "backup.continuous.s3.serviceAccountName: conflicts with credentialsSecret, so set only one" -}}

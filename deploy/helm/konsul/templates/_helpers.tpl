@@ -1,5 +1,13 @@
 {{- define "konsul.name" -}}
-{{- .Release.Name | trunc 40 | trimSuffix "-" -}}
+{{- .Values.fullnameOverride | default .Release.Name | trunc 40 | trimSuffix "-" -}}
+{{- end -}}
+
+{{/* Tells two clusters of one release apart. A selector cannot change, so a cluster with the release's name has no such label. */}}
+{{- define "konsul.instance" -}}
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- if ne (include "konsul.name" .) (.Release.Name | trunc 40 | trimSuffix "-") }}
+konsul/cluster: {{ include "konsul.name" . }}
+{{- end }}
 {{- end -}}
 
 {{- define "konsul.peers" -}}
@@ -8,7 +16,7 @@
 
 {{- define "konsul.selector" -}}
 app.kubernetes.io/name: konsul
-app.kubernetes.io/instance: {{ .Release.Name }}
+{{ include "konsul.instance" . }}
 {{- end -}}
 
 {{- define "konsul.labels" -}}
@@ -21,7 +29,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{/* Client agents have their own name label, so that the servers' Services and disruption budget do not select them. */}}
 {{- define "konsul.agentSelector" -}}
 app.kubernetes.io/name: konsul-agent
-app.kubernetes.io/instance: {{ .Release.Name }}
+{{ include "konsul.instance" . }}
 {{- end -}}
 
 {{- define "konsul.agentLabels" -}}
@@ -92,9 +100,10 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- $namespace := .Release.Namespace -}}
 {{- $services := list (include "konsul.name" .) -}}
 {{- if (.Values.etcd).enabled -}}{{- $services = append $services (print (include "konsul.name" .) "-etcd") -}}{{- end -}}
-{{- $names := list (printf "*.%s.%s.svc.cluster.local" (include "konsul.peers" .) $namespace) -}}
+{{- $domain := .Values.clusterDomain | default "cluster.local" -}}
+{{- $names := list (printf "*.%s.%s.svc.%s" (include "konsul.peers" .) $namespace $domain) -}}
 {{- range $services -}}
-{{- $names = concat $names (list . (print . "." $namespace) (print . "." $namespace ".svc") (print . "." $namespace ".svc.cluster.local")) -}}
+{{- $names = concat $names (list . (print . "." $namespace) (print . "." $namespace ".svc") (print . "." $namespace ".svc." $domain)) -}}
 {{- end -}}
 {{- concat $names (.Values.init.names | default list) | join "," | lower -}}
 {{- end -}}

@@ -5,6 +5,12 @@
 {{- if and .Values.tls.api.requireClientCertificate (not $isHttps) }}
 {{- fail "agents.apiTlsSecret: required with tls.api.requireClientCertificate, or client agents would accept requests without a certificate" }}
 {{- end }}
+{{- $directory := dig "dataDirectory" "/var/lib/konsul-agent" $agents }}
+{{- $context := include "konsul.podSecurityContext" . | fromYaml }}
+{{- if $directory }}
+{{- /* The directory needs a known owner. */}}
+{{- $context = merge $context (dict "runAsUser" 10001 "fsGroup" 10001) }}
+{{- end }}
 {{- $probe := dict "root" . "isHttps" $isHttps "serverName" "127.0.0.1" }}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -19,7 +25,7 @@ spec:
     matchLabels: {{- include "konsul.agentSelector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "konsul.agentLabels" . | nindent 8 }}
+      {{- include "konsul.podMetadata" (dict "values" $agents "labels" (include "konsul.agentLabels" .)) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       # The agent would mistake service link variables such as KONSUL_HTTP_PORT for settings.
@@ -27,18 +33,41 @@ spec:
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        seccompProfile:
-          type: RuntimeDefault
+      securityContext: {{- toYaml $context | nindent 8 }}
+      {{- with $agents.priorityClassName }}
+      priorityClassName: {{ . }}
+      {{- end }}
+      {{- with $agents.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
       {{- with $agents.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with $agents.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- if $directory }}
+      initContainers:
+        # The kubelet creates the directory for root. If this fails, as under SELinux, the agent warns and runs without it.
+        - name: prepare
+          image: {{ include "konsul.image" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [/bin/sh, -c]
+          args:
+            - |
+              # With an empty, read-only key file, every release takes the identity that it had without a directory.
+              [ -e /data/machine.json ] || (umask 377 && : > /data/machine.json)
+              [ ! -O /data ] || chmod 700 /data
+              chown -R {{ int64 ((.Values.securityContext).runAsUser | default $context.runAsUser) }} /data || true
+          resources: {{- toYaml $agents.resources | nindent 12 }}
+          securityContext:
+            runAsNonRoot: false
+            runAsUser: 0
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL], add: [CHOWN, DAC_OVERRIDE] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
       {{- end }}
       containers:
         - name: konsul
@@ -62,22 +91,23 @@ spec:
               value: "8888"
             - name: KONSUL_DNS_PORT
               value: "8600"
-            # The image retains freed memory for 10 s to speed up writes. A client agent stores nothing, so it uses the allocator's defaults.
+            # The image retains freed memory for 10 s to speed up writes. A client agent writes little, so it uses the allocator's defaults.
             - name: MIMALLOC_PURGE_DELAY
               value: "100"
             - name: MIMALLOC_PURGE_HOLES
               value: "1"
-            # Not writable, so the agent derives its key from the node's boot ID, and a replacement pod is still the same machine.
+            {{- /* /proc is not writable, so the agent derives its key from the node's boot ID and its join token. */}}
             - name: KONSUL_DATA_DIR
-              value: /proc/konsul
+              value: {{ if $directory }}/data{{ else }}/proc/konsul{{ end }}
             - name: KONSUL_INSECURE
               value: {{ .Values.insecure | quote }}
             - name: KONSUL_ACL_ENABLED
               value: {{ .Values.acl.enabled | quote }}
             - name: KONSUL_RAFT_JOIN_ADDRESSES
-              value: {{ include "konsul.joinAddresses" . }}
+              valueFrom:
+                configMapKeyRef: { name: {{ include "konsul.name" . }}-forming, key: KONSUL_RAFT_JOIN_ADDRESSES }
             {{- if $isInit }}
-            {{- /* client.yaml has DNS on loopback, and an audit log in the data directory. */}}
+            {{- /* client.yaml has DNS on loopback, and an audit log, which would fill the node's disk. */}}
             {{- range $name, $value := dict "KONSUL_DNS_HOST" "0.0.0.0" "KONSUL_AUDIT_ENABLED" "false" }}
             {{- if not (hasKey (default dict $agents.extraEnvironment) $name) }}
             - { name: {{ $name }}, value: {{ $value | quote }} }
@@ -141,12 +171,11 @@ spec:
             timeoutSeconds: 3
             failureThreshold: 2
           resources: {{- toYaml $agents.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+          securityContext: {{- include "konsul.securityContext" . | nindent 12 }}
           volumeMounts:
+            {{- if $directory }}
+            - { name: data, mountPath: /data }
+            {{- end }}
             - name: {{ if $isInit }}init{{ else }}agents{{ end }}
               mountPath: /etc/konsul/{{ if $isInit }}init{{ else }}agents{{ end }}
               readOnly: true
@@ -161,6 +190,10 @@ spec:
               readOnly: true
             {{- end }}
       volumes:
+        {{- with $directory }}
+        - name: data
+          hostPath: { path: {{ printf "%s/%s/%s" . $.Release.Namespace (include "konsul.name" $) | quote }}, type: DirectoryOrCreate }
+        {{- end }}
         {{- if $isHttps }}
         - name: api
           secret:

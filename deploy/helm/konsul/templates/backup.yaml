@@ -12,23 +12,10 @@ spec:
     spec:
       backoffLimit: 3
       template:
-        spec:
-          restartPolicy: Never
-          automountServiceAccountToken: false
-          {{- with .Values.imagePullSecrets }}
-          imagePullSecrets: {{- toYaml . | nindent 12 }}
-          {{- end }}
-          securityContext:
-            runAsNonRoot: true
-            runAsUser: 10001
-            runAsGroup: 10001
-            fsGroup: 10001
-            seccompProfile:
-              type: RuntimeDefault
+        {{- include "konsul.jobPod" . | nindent 8 }}
           containers:
             - name: save
-              image: {{ include "konsul.image" . }}
-              imagePullPolicy: {{ .Values.image.pullPolicy }}
+              {{- include "konsul.jobContainer" . | nindent 14 }}
               command: [/bin/sh, -c]
               args:
                 - |
@@ -39,16 +26,7 @@ spec:
               env:
                 - name: KONSUL_HTTP_ADDR
                   value: {{ include "konsul.apiAddresses" . }}
-                {{- if include "konsul.https" . }}
-                - name: KONSUL_CA_CERT
-                  value: /etc/konsul/api/ca.crt
-                {{- end }}
-                {{- if .Values.tls.api.requireClientCertificate }}
-                - name: KONSUL_CLIENT_CERT
-                  value: /etc/konsul/api/tls.crt
-                - name: KONSUL_CLIENT_KEY
-                  value: /etc/konsul/api/tls.key
-                {{- end }}
+                {{- include "konsul.cliCertificates" . | nindent 16 }}
                 {{- if .Values.acl.enabled }}
                 - name: KONSUL_TOKEN
                   valueFrom:
@@ -56,11 +34,6 @@ spec:
                       name: {{ required "backup.tokenSecret.name: with acl.enabled, the job needs a cluster:backup token" .Values.backup.tokenSecret.name }}
                       key: {{ .Values.backup.tokenSecret.key }}
                 {{- end }}
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities:
-                  drop: [ALL]
               volumeMounts:
                 - name: backup
                   mountPath: /backup

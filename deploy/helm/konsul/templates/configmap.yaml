@@ -1,68 +1,15 @@
+{{- $name := include "konsul.name" . }}
+{{- $data := include "konsul.settings" . | fromYaml }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $isOfOldChart := not (dig "metadata" "annotations" "konsul/pod-checksum" "" .) }}
+{{- if or $isOfOldChart (ne (toString .status.currentRevision) (toString .status.updateRevision)) }}
+{{- $data = (lookup "v1" "ConfigMap" $.Release.Namespace $name).data | default $data }}
+{{- end }}
+{{- end }}
+# A copy of the servers' settings. Only pods of the chart up to 0.5.0 read it, so it stays unchanged while one may be left.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "konsul.name" . }}
+  name: {{ $name }}
   labels: {{- include "konsul.labels" . | nindent 4 }}
-data:
-  KONSUL_HOST: 0.0.0.0
-  KONSUL_PORT: "8888"
-  KONSUL_DATA_DIR: /data/konsul
-  KONSUL_LOG_FORMAT: json
-  KONSUL_INSECURE: {{ .Values.insecure | quote }}
-  KONSUL_ACL_ENABLED: {{ .Values.acl.enabled | quote }}
-  KONSUL_FOLLOWER_WRITES: {{ .Values.followerWrites }}
-  KONSUL_RAFT_BIND_ADDR: 0.0.0.0:7000
-  {{- include "konsul.checkInit" . }}
-  {{- if (.Values.init).secret }}
-  KONSUL_AUTO_TLS_NAMES: {{ include "konsul.certificateNames" . | quote }}
-  {{- if and (.Values.dns).enabled (not (hasKey .Values.extraEnvironment "KONSUL_DNS_HOST")) }}
-  KONSUL_DNS_HOST: 0.0.0.0
-  {{- end }}
-  {{- else }}
-  KONSUL_RAFT_JOIN_TOKEN_FILE: /etc/konsul/join/{{ .Values.joinToken.key }}
-  {{- if (.Values.agents).enabled }}
-  KONSUL_AGENTS_JOIN_TOKEN_FILE: /etc/konsul/agents/{{ .Values.agents.joinTokenSecret.key }}
-  {{- end }}
-  {{- end }}
-  {{- if .Values.tls.peers.enabled }}
-  KONSUL_RAFT_TLS_ENABLED: "true"
-  KONSUL_RAFT_TLS_CA_FILE: /etc/konsul/peers/ca.crt
-  KONSUL_RAFT_TLS_CERT_FILE: /etc/konsul/peers/tls.crt
-  KONSUL_RAFT_TLS_KEY_FILE: /etc/konsul/peers/tls.key
-  {{- end }}
-  {{- if .Values.tls.api.enabled }}
-  KONSUL_TLS_ENABLED: "true"
-  KONSUL_TLS_CERT_FILE: /etc/konsul/api/tls.crt
-  KONSUL_TLS_KEY_FILE: /etc/konsul/api/tls.key
-  {{- end }}
-  {{- if .Values.tls.api.requireClientCertificate }}
-  KONSUL_TLS_CLIENT_AUTH: require
-  KONSUL_TLS_CA_FILE: /etc/konsul/api/ca.crt
-  {{- end }}
-  {{- if hasKey .Values.extraEnvironment "KONSUL_TLS_CLIENT_AUTH" }}
-  {{- fail "extraEnvironment.KONSUL_TLS_CLIENT_AUTH: set tls.api.requireClientCertificate instead, or the probes will fail" }}
-  {{- end }}
-  {{- with (.Values.checks).allow }}
-  {{- if hasKey $.Values.extraEnvironment "KONSUL_CHECKS_ALLOW" }}
-  {{- fail "extraEnvironment.KONSUL_CHECKS_ALLOW: conflicts with checks.allow, so set only one" }}
-  {{- end }}
-  KONSUL_CHECKS_ALLOW: {{ join "," . | quote }}
-  {{- end }}
-  {{- if (.Values.etcd).enabled }}
-  {{- if hasKey .Values.extraEnvironment "KONSUL_ETCD_PORT" }}
-  {{- fail "extraEnvironment.KONSUL_ETCD_PORT: conflicts with etcd.enabled, so set only one" }}
-  {{- end }}
-  KONSUL_ETCD_PORT: "2379"
-  {{- end }}
-  {{- if and (.Values.dns).enabled (hasKey .Values.extraEnvironment "KONSUL_DNS_PORT") }}
-  {{- fail "extraEnvironment.KONSUL_DNS_PORT: conflicts with dns.enabled, whose Service expects port 8600" }}
-  {{- end }}
-  {{- range $name, $value := include "konsul.backupEnvironment" . | fromYaml }}
-  {{- if hasKey $.Values.extraEnvironment $name }}
-  {{- fail (print "extraEnvironment." $name ": conflicts with backup.continuous, so set only one") }}
-  {{- end }}
-  {{ $name }}: {{ $value | quote }}
-  {{- end }}
-  {{- range $name, $value := .Values.extraEnvironment }}
-  {{ $name }}: {{ $value | quote }}
-  {{- end }}
+data: {{- toYaml $data | nindent 2 }}

@@ -1,4 +1,4 @@
-# Settings that only a server with an empty data directory reads. They are separate, so that changing replicas restarts no pod.
+# The settings that depend on replicas. They are not in the pod templates, so that changing it restarts no pod.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -7,3 +7,7 @@ metadata:
 data:
   KONSUL_RAFT_BOOTSTRAP_EXPECT: {{ .Values.replicas | quote }}
   KONSUL_RAFT_JOIN_ADDRESSES: {{ include "konsul.joinAddresses" . }}
+  {{- if not (or (.Values.init).secret (hasKey .Values.extraEnvironment "KONSUL_AUTOPILOT_MIN_QUORUM")) }}
+  # A pod that is down for long, as in a halted rollout, stays a member. server.yaml of konsul init has this setting too.
+  KONSUL_AUTOPILOT_MIN_QUORUM: {{ .Values.replicas | quote }}
+  {{- end }}

@@ -34,24 +34,32 @@ spec:
       port: {{ .Values.service.port }}
       targetPort: http
 {{- if (.Values.dns).enabled }}
+{{- range $isReadyOnly := list false true }}
+{{- with $ }}
 ---
 # DNS and etcd's API have their own Services, so that service.type does not expose them outside the cluster.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "konsul.name" . }}-dns
+  name: {{ include "konsul.name" . }}-dns{{ if $isReadyOnly }}-ready{{ end }}
   labels:
     {{- include "konsul.labels" . | nindent 4 }}
     konsul/role: dns
 spec:
-  {{- with .Values.dns.clusterIP }}
+  {{- with ternary .Values.dns.readyClusterIP .Values.dns.clusterIP $isReadyOnly }}
   clusterIP: {{ . | quote }}
+  {{- end }}
+  {{- if not $isReadyOnly }}
+  # A server without a leader is not ready, and still answers. One that is starting or down is listed too.
+  publishNotReadyAddresses: true
   {{- end }}
   selector: {{- include "konsul.selector" . | nindent 4 }}
   ports:
     # By number: an upgrade merges container ports by their number, and loses the name of the second protocol.
     - { name: dns, port: 53, targetPort: 8600, protocol: UDP }
     - { name: dns-tcp, port: 53, targetPort: 8600, protocol: TCP }
+{{- end }}
+{{- end }}
 {{- end }}
 {{- if (.Values.etcd).enabled }}
 ---

@@ -1,0 +1,134 @@
+// What the chart's pods have in common. scripts/test-kubernetes runs them.
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { parseAllDocuments } from "yaml";
+import { helm } from "./helm.ts";
+
+const CHART = join(import.meta.dir, "..", "deploy", "helm", "konsul");
+const ALL_PODS = ["init.secret=files,agents.enabled=true,backup.enabled=true,backup.claim=c,backup.tokenSecret.name=t"];
+const NO_IDS = ["runAsUser", "runAsGroup", "fsGroup"].map((id) => `podSecurityContext.${id}=null`);
+/** As `helm upgrade --reuse-values` gives them after 0.5.0. */
+const OF_OLD_CHART = [
+  "podSecurityContext",
+  "securityContext",
+  "jobs",
+  "readinessDelaySeconds",
+  "agents.dataDirectory",
+].map((name) => `${name}=null`);
+const parent = mkdtempSync(join(tmpdir(), "konsul-parent-"));
+
+beforeAll(() => void helm(), 300_000);
+afterAll(() => rmSync(parent, { recursive: true }));
+
+function render(values: readonly string[], chart = CHART, prefix = "") {
+  const flags = ["image.repository=konsul", ...values].flatMap((value) => ["--set", prefix + value]);
+  const { stdout, stderr } = Bun.spawnSync([helm(), "template", "k", chart, "--namespace=ns", ...flags]);
+  expect(stderr.toString()).toBe("");
+  return parseAllDocuments(stdout.toString()).flatMap((document) => document.toJS() ?? []);
+}
+
+/** The pod of each kind of workload. */
+function podsIn(manifests) {
+  const pods = manifests.map((one) => [
+    one.kind,
+    one.kind === "Pod" ? one : (one.spec?.jobTemplate ?? one).spec?.template,
+  ]);
+  return Object.fromEntries(pods.filter(([, pod]) => pod !== undefined));
+}
+
+const podsOf = (...values: string[]) => podsIn(render([...ALL_PODS, ...values]));
+const containersOf = ({ spec }) => [...(spec.initContainers ?? []), ...spec.containers];
+
+test("the templates have the defaults of values.yaml, for an upgrade that reuses earlier values", () => {
+  expect(render([...ALL_PODS, ...OF_OLD_CHART])).toEqual(render(ALL_PODS));
+});
+
+test("every container can have all that a quota requires", () => {
+  const pods = podsOf("resources.limits.cpu=2", "agents.resources.limits.cpu=1", "agents.resources.limits.memory=1Gi");
+  expect(Object.keys(pods).toSorted()).toEqual(["CronJob", "DaemonSet", "Job", "Pod", "StatefulSet"]);
+  const both = { cpu: expect.anything(), memory: expect.anything() };
+  for (const container of Object.values(pods).flatMap(containersOf))
+    expect(container).toMatchObject({ resources: { requests: both, limits: both } });
+});
+
+test("without fixed IDs and the agents' directory, every pod has the security context of the level restricted", () => {
+  for (const pod of Object.values(podsOf(...NO_IDS, "agents.dataDirectory="))) {
+    expect(pod.spec.securityContext).toEqual({ runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } });
+    expect(JSON.stringify(pod)).not.toContain("hostPath");
+    for (const { securityContext } of containersOf(pod))
+      expect(securityContext).toEqual({
+        allowPrivilegeEscalation: false,
+        readOnlyRootFilesystem: true,
+        capabilities: { drop: ["ALL"] },
+      });
+  }
+});
+
+test("a client agent's directory is its release's own, and belongs to the agent's user", () => {
+  const { spec } = podsOf("podSecurityContext.runAsUser=1000670000").DaemonSet;
+  expect(spec.volumes[0].hostPath.path).toBe("/var/lib/konsul-agent/ns/k");
+  expect(spec.initContainers[0].args[0]).toContain("chown -R 1000670000 /data");
+  expect(spec.containers[0].env).toContainEqual({ name: "KONSUL_DATA_DIR", value: "/data" });
+});
+
+test("another number of replicas restarts no pod", () => {
+  const [one, five] = [podsOf("replicas=1"), podsOf("replicas=5")];
+  expect([five.StatefulSet, five.DaemonSet]).toEqual([one.StatefulSet, one.DaemonSet]);
+});
+
+test("a server's settings are in its pod template, once each, and stay text", () => {
+  const values = ["KONSUL_LOG_FORMAT=text", "KONSUL_RAFT_NODE_ID=same", "https_proxy=http://a:$(b)@proxy"];
+  const manifests = render(values.map((value) => `extraEnvironment.${value}`));
+  const { env, envFrom } = podsIn(manifests).StatefulSet.spec.containers[0];
+  const named = (wanted: string) => env.filter(({ name }) => name === wanted).map(({ value }) => value);
+  expect(["KONSUL_LOG_FORMAT", "KONSUL_RAFT_NODE_ID", "https_proxy"].map(named)).toEqual([
+    ["text"],
+    [undefined],
+    ["http://a:$$(b)@proxy"],
+  ]);
+  const shared = (all) =>
+    envFrom.map(({ configMapRef }) => all.find(({ data, metadata }) => data && metadata.name === configMapRef.name));
+  expect(shared(manifests)).toEqual(shared(render([])));
+});
+
+test("labels and affinity add to the chart's own", () => {
+  const labels = ["podLabels", "agents.podLabels", "jobs.podLabels"].flatMap((name) => [
+    `${name}.team=a`,
+    `${name}.app\\.kubernetes\\.io/name=other`,
+  ]);
+  const pods = podsOf(...labels, "affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution[0].weight=1");
+  for (const { metadata } of Object.values(pods))
+    expect(metadata.labels).toMatchObject({ team: "a", "app.kubernetes.io/name": expect.stringMatching(/^konsul/) });
+  expect(Object.keys(pods.StatefulSet.spec.affinity)).toEqual(["nodeAffinity", "podAntiAffinity"]);
+});
+
+test("only the DNS Service and the peers' include servers that are not ready", () => {
+  const services = render(["dns.enabled=true,etcd.enabled=true"]).filter(({ kind }) => kind === "Service");
+  const all = services.map(({ metadata, spec }) => [metadata.name, spec.publishNotReadyAddresses === true]);
+  expect(Object.fromEntries(all)).toEqual({
+    k: false,
+    "k-peers": true,
+    "k-dns": true,
+    "k-dns-ready": false,
+    "k-etcd": false,
+  });
+});
+
+test("as a dependency, the chart has its own names and selectors, and can be turned off", () => {
+  cpSync(CHART, join(parent, "charts", "konsul"), { recursive: true });
+  const dependencies = [{ name: "konsul", version: "*", condition: "konsul.enabled" }];
+  writeFileSync(
+    join(parent, "Chart.yaml"),
+    JSON.stringify({ apiVersion: "v2", name: "shop", version: "1.0.0", dependencies }),
+  );
+  expect(render(["enabled=false"], parent, "konsul.")).toEqual([]);
+  const manifests = render(["enabled=true", "fullnameOverride=store", ...NO_IDS], parent, "konsul.");
+  expect(manifests.filter(({ metadata }) => !metadata.name.startsWith("store"))).toEqual([]);
+  const { metadata, spec } = podsIn(manifests).StatefulSet;
+  expect([metadata.labels["konsul/cluster"], Object.keys(spec.securityContext)]).toEqual([
+    "store",
+    ["runAsNonRoot", "seccompProfile"],
+  ]);
+});
