@@ -1,0 +1,270 @@
+// The Helm chart on a real Kubernetes, with the commands of the manual. See scripts/test-kubernetes.
+import { createPublicKey } from "node:crypto";
+import { join } from "node:path";
+import { expect, test } from "bun:test";
+import { requires } from "../../requires.ts";
+import { until } from "../../until.ts";
+import { adminOf } from "../containers.ts";
+import { RELEASES } from "../released-build.ts";
+import { IMAGE, KUBECONFIG, PREVIOUS_IMAGE, TOP } from "./namespace.ts";
+import { Release, RESTRICTED_POD, ROLLED_OUT, SLOWLY, SMALL, TIMEOUTS, UPGRADE } from "./release.ts";
+
+const IS_RUN = requires(["a run by scripts/test-kubernetes", KUBECONFIG !== undefined]);
+const SCENARIO_MS_MAX = 30 * 60_000;
+const SERVERS = "-l app.kubernetes.io/name=konsul,app.kubernetes.io/instance=konsul";
+const WITHOUT_AGENTS = { agents: { enabled: false } };
+
+/** The script finds the scenarios by the word before the colon. */
+function scenario(name: string, run: (release: Release) => Promise<void>): void {
+  const inNamespace = async () => {
+    const release = new Release(name.split(":")[0]);
+    try {
+      await release.sh(`kubectl create namespace ${release.name}`);
+      await run(release);
+    } catch (cause) {
+      console.error(`The state of ${release.name}:\n${await release.describe()}`);
+      throw cause;
+    } finally {
+      await release.remove();
+    }
+  };
+  test.concurrent.if(IS_RUN)(name, inNamespace, SCENARIO_MS_MAX);
+}
+
+async function untilCrashed(release: Release, pod: string): Promise<void> {
+  const restarts = async () =>
+    (await release.attempt(`kubectl get pod ${pod} -o jsonpath='{.status.containerStatuses[0].restartCount}'`)).out;
+  await until(`${pod} has crashed`, restarts, { ...SLOWLY, is: (count) => Number(count) > 0 });
+}
+
+/** Deletes servers, whose pods then stay away until the returned function is called. */
+async function stopServers(release: Release, pods: string): Promise<() => Promise<unknown>> {
+  await release.sh(`kubectl create quota no-pods --hard=pods=0
+    kubectl wait quota/no-pods --for=jsonpath='{.status.hard.pods}'=0
+    kubectl delete pod ${pods}`);
+  // The change of the StatefulSet ends its controller's backoff.
+  return async () =>
+    release.sh("kubectl delete quota no-pods; kubectl annotate statefulset konsul --overwrite at=$SECONDS-$RANDOM");
+}
+
+scenario("upgrade: a release of 0.5.0 keeps its volumes and services, also in a rollback", async (release) => {
+  const { commit } = RELEASES.find(({ version }) => version === "0.5.0");
+  await release.sh(`mkdir old; git -C '${TOP}' archive ${commit} deploy/helm | tar -x -C old`);
+  const install = release.block("kubernetes.md", "install").replace("deploy/helm", "old/deploy/helm");
+  const { repository, tag } = PREVIOUS_IMAGE;
+  await release.install({ image: { repository, tag }, dns: { enabled: true }, extraEnvironment: TIMEOUTS }, install);
+  await release.registerService({ Name: "db", Port: 5432 });
+  const volumes = "kubectl get pvc -o jsonpath='{.items[*].metadata.uid}'";
+  const before = await release.sh(volumes);
+
+  // The new chart with the old image, and without its own defaults.
+  await release.sh(`helm upgrade konsul deploy/helm/konsul --reuse-values; ${ROLLED_OUT}`);
+  await release.expectService("db");
+  await release.register();
+  await release.sh(
+    release.block("kubernetes.md", "upgrade").replace("--set", `--set image.repository=${IMAGE.repository} --set`),
+  );
+  await release.expectService("db");
+  await release.expectRegistered();
+  await release.expectNoFailedWrite();
+
+  await release.sh(`helm rollback konsul 1; ${ROLLED_OUT}`);
+  await release.expectService("db");
+  await release.expectNoLostWrite();
+  expect(await release.sh(volumes)).toBe(before);
+});
+
+scenario("rotation: services and writes survive new credentials", async (release) => {
+  await release.install();
+  await release.register();
+  await release.sh(release.block("kubernetes.md", "rotate"));
+  Object.assign(release.variables, adminOf(join(release.folder, "prod-2")));
+  await release.sh("helm test konsul");
+  await release.expectRegistered();
+  await release.expectNoFailedWrite();
+  const findings = async () => JSON.parse(await release.konsul("cluster status --json")).security;
+  await until("the rotation is finished", findings, { ...SLOWLY, equals: [] });
+});
+
+scenario("rollback: a bad value stops at one pod, and no command loses the quorum", async (release) => {
+  await release.install({ replicas: 1 });
+  await release.register();
+  await release.sh(`${UPGRADE} --set replicas=3; ${ROLLED_OUT}`);
+  await release.konsul("cluster wait --voters 3");
+  expect(await release.refusal(`${UPGRADE} --set replicas=1`)).toContain(
+    "must leave the cluster first: konsul-1, konsul-2",
+  );
+  expect(await release.refusal(`${UPGRADE} --set fullnameOverride=other`)).toContain("the servers are named konsul");
+  expect(await release.refusal(`${UPGRADE} --set agents.enabled=false`)).toContain("would leave discovery");
+  await release.refusal("helm rollback konsul 1");
+  expect(await release.sh("kubectl logs job/konsul-scale-down")).toContain("konsul-2 must leave the cluster first");
+  // Helm considers a refused rollback to be in progress.
+  await release.sh(`helm rollback konsul 2; ${ROLLED_OUT}`);
+
+  const resume = await stopServers(release, "konsul-0");
+  expect(await release.refusal(`${UPGRADE} --set podLabels.a=b`)).toContain(
+    "would restart konsul-2, which the quorum needs",
+  );
+  await resume();
+  await release.sh(ROLLED_OUT);
+
+  const before = await release.podIds();
+  await release.sh(`${UPGRADE} --set extraEnvironment.KONSUL_LOG_LEVEL=verbose`);
+  await untilCrashed(release, "konsul-2");
+  await release.expectNoFailedWrite();
+  await release.sh("kubectl delete pod konsul-0");
+  await release.expectNoLostWrite();
+  await release.sh(`helm rollback konsul 2; ${ROLLED_OUT}`);
+  await release.konsul("cluster wait --voters 3");
+  expect((await release.podIds())["konsul-1"]).toBe(before["konsul-1"]);
+  await release.expectNoLostWrite();
+  await release.expectRegistered();
+});
+
+scenario("install: without konsul init, in a strict namespace, and through an outage", async (release) => {
+  await release.restrict();
+  // As OpenShift assigns them: a user that the image does not know.
+  const podSecurityContext = { runAsUser: 54321, runAsGroup: 0, fsGroup: 54321 };
+  const extraEnvironment = {
+    ...SMALL.extraEnvironment,
+    KONSUL_DNS_PERMISSIONS: "all",
+    NOTE: "$(KONSUL_RAFT_NODE_ID)$$",
+  };
+  release.write("values.yaml", { ...SMALL, podSecurityContext, extraEnvironment, dns: { enabled: true } });
+  const out = await release.sh(
+    release.block("kubernetes.md", "install-plain").replace("--set", "-f values.yaml --set"),
+  );
+  release.variables["KONSUL_TOKEN"] = out.split("\n").at(-1);
+  await release.startApplication("http");
+  await release.sh(`helm test konsul
+    kubectl create secret generic konsul-admin --from-literal=token="$KONSUL_TOKEN"
+    ${UPGRADE} --set scaleDown.enabled=true --set scaleDown.tokenSecret.name=konsul-admin`);
+  expect(await release.sh("kubectl exec konsul-0 -c konsul -- printenv NOTE")).toBe(extraEnvironment.NOTE);
+  const untilResolved = async (service: string) => {
+    const question = { name: "konsul-0.node.consul", server: (await release.get(`service ${service}`)).spec.clusterIP };
+    const equals = [{ address: (await release.get("pod konsul-0")).status.podIP, ttl: 0 }];
+    await until(`${service} answers`, async () => release.ask("resolve", question), { ...SLOWLY, equals });
+  };
+  await untilResolved("konsul-dns-ready");
+
+  const resume = await stopServers(release, "konsul-1 konsul-2");
+  await release.sh("kubectl wait --for=condition=Ready=false pod/konsul-0 --timeout=5m");
+  const api = async () => (await release.ask("call", { path: "/health/live" })).status;
+  await until("the API's Service has no server", api, { ...SLOWLY, equals: 0 });
+  await untilResolved("konsul-dns");
+  expect(await release.konsul("kv get writes/2")).toBe("1");
+  await resume();
+  await release.sh(ROLLED_OUT);
+
+  // All servers get a bad value. It can be corrected, although the scale-down job is on.
+  const replaceAll = `kubectl delete pod ${SERVERS}`;
+  await release.sh(`${UPGRADE} --set extraEnvironment.KONSUL_LOG_LEVEL=verbose; ${replaceAll}`);
+  for (const at of [0, 1, 2]) await untilCrashed(release, `konsul-${at}`);
+  await release.refusal("helm test konsul");
+  expect(await release.refusal(`${UPGRADE} --set replicas=1`)).toContain("cannot be lowered");
+  await release.sh(`${UPGRADE} --set extraEnvironment.KONSUL_LOG_LEVEL=info; ${replaceAll}; ${ROLLED_OUT}`);
+  await release.expectNoLostWrite();
+});
+
+scenario("scale: from 3 to 5 to 3 servers, by an upgrade and by a rollback, without a restart", async (release) => {
+  await release.install();
+  await release.register();
+  const before = await release.podIds();
+  await release.sh(release.block("kubernetes.md", "scale-up"));
+  await release.sh(release.block("kubernetes.md", "scale-down"));
+  await release.konsul("cluster wait --voters 3");
+  const withThree = await release.revision();
+  await release.sh(`${UPGRADE} --set replicas=5`);
+  await release.konsul("cluster wait --voters 5");
+  await release.sh(`helm rollback konsul ${withThree}; kubectl delete pvc data-konsul-4 data-konsul-3`);
+  await release.konsul("cluster wait --voters 3");
+  expect(await release.podIds()).toEqual(before);
+  await release.expectNoLostWrite();
+  await release.expectRegistered();
+});
+
+scenario("volumes: the loss of one and of all, and a reinstall over them", async (release) => {
+  const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+  await release.create({ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "backup" }, spec: claim });
+  const store = {
+    extraVolumes: [{ name: "store", persistentVolumeClaim: { claimName: "backup" } }],
+    extraVolumeMounts: [{ name: "store", mountPath: "/store" }],
+  };
+  await release.install(
+    store,
+    release.block("kubernetes.md", "install").replace("--out", "--backup file:///store --out"),
+  );
+  await release.register();
+  await release.sh(release.block("recovery.md", "replace-volume"));
+  await release.sh(ROLLED_OUT);
+  await release.konsul("cluster wait --voters 3");
+  await release.expectNoLostWrite();
+
+  await release.sh("helm uninstall konsul --cascade=foreground --wait");
+  const install = "helm install konsul deploy/helm/konsul -f values.yaml";
+  expect(await release.refusal(`${install} --set replicas=1`)).toContain("data-konsul-1 is of a larger cluster");
+  await release.sh(`${install}; ${ROLLED_OUT}`);
+  await release.expectNoLostWrite();
+  await release.expectRegistered();
+
+  const backedUp = await release.untilWritten();
+  await release.konsul("cluster wait --backup");
+  await release.sh(
+    `kubectl delete pvc data-konsul-{0,1,2} --wait=false; kubectl delete pod konsul-{0,1,2}; ${ROLLED_OUT}`,
+  );
+  await release.expectNoLostWrite(backedUp);
+  await release.expectRegistered();
+});
+
+scenario("recovery: the runbook restores the quorum from one volume, in a strict namespace", async (release) => {
+  await release.restrict();
+  await release.install(WITHOUT_AGENTS);
+  const replicated = await release.untilWritten();
+  await release.konsul("cluster wait --ready", "konsul-1");
+  await release.sh("kubectl delete pvc data-konsul-{0,2} --wait=false; kubectl delete pod konsul-{0,2}");
+  await release.sh("kubectl wait --for=condition=Ready=false pod/konsul-1 --timeout=5m");
+  const steps = ["recover-stop", "recover-inspect", "recover", "recover-start"];
+  await release.sh(steps.map((step) => release.block("recovery.md", step)).join("\n"));
+  await release.konsul("cluster wait --voters 3");
+  await release.expectNoLostWrite(replicated);
+});
+
+scenario("restart: no write fails in a rolling restart, although DNS caches the old addresses", async (release) => {
+  await release.install(WITHOUT_AGENTS);
+  const name = `konsul-0.konsul-peers.${release.name}.svc.cluster.local`;
+  const ttl = async () => (await release.ask("resolve", { name }))[0]?.ttl;
+  // Only a cache counts a TTL down.
+  await until("the cluster's DNS caches names", ttl, { ...SLOWLY, is: (seconds) => seconds > 10 && seconds < 30 });
+  // The worst order: the leader stops last, and leaves two servers that both have new addresses.
+  if (!(await release.konsul("cluster leader")).includes("konsul-0"))
+    await release.konsul("cluster transfer --to konsul-0");
+  const before = await release.podIds();
+  await release.sh(`kubectl rollout restart statefulset/konsul; ${ROLLED_OUT}`);
+  expect((await release.podIds())["konsul-0"]).not.toBe(before["konsul-0"]);
+  await release.expectNoFailedWrite();
+});
+
+scenario("login: the pod of the manual logs in with its service account", async (release) => {
+  await release.install({ ...WITHOUT_AGENTS, replicas: 1 });
+  const { issuer } = JSON.parse(await release.sh("kubectl get --raw /.well-known/openid-configuration"));
+  const [key] = JSON.parse(await release.sh("kubectl get --raw /openid/v1/jwks")).keys;
+  // With the key itself, the test needs no role outside of its namespace.
+  const pem = createPublicKey({ key, format: "jwk" }).export({ type: "spki", format: "pem" });
+  release.write("method.json", { jwt_validation_pub_keys: [pem], bound_issuer: issuer, bound_audiences: ["konsul"] });
+  await release.sh(`kubectl exec -i konsul-0 -c konsul -- konsul acl auth-method set kubernetes --type jwt --config - --token "$KONSUL_TOKEN" < method.json
+    kubectl create serviceaccount web
+    ${release.block("workloads.md", "kubernetes-ca")}`);
+  const binding = "--bind-type templated-policy --bind-name konsul/key-prefix --bind-variable apps/shop/web";
+  await release.konsul(`acl binding-rule create --method kubernetes ${binding}`);
+  const pod = Bun.YAML.parse(release.block("workloads.md", "pod.yaml"));
+  const command = ["sh", "-ec", release.block("workloads.md", "kubernetes-job")];
+  Object.assign(pod.spec, { restartPolicy: "Never", securityContext: RESTRICTED_POD });
+  Object.assign(pod.spec.containers[0], { image: IMAGE.name, command });
+  pod.spec.containers[0].env.push({ name: "HOME", value: "/tmp" });
+  await release.create(pod);
+  const phase = async () => (await release.get("pod web")).status.phase;
+  expect(await until("the pod ends", phase, { ...SLOWLY, is: (now) => /Succeeded|Failed/.test(now) })).toBe(
+    "Succeeded",
+  );
+  expect(await release.konsul("kv get apps/shop/web/colour --consistent")).toBe("blue");
+});
