@@ -94,7 +94,7 @@ export interface Context {
     readonly settings: unknown;
     readonly recentLines: () => readonly string[];
     /** Collects garbage in every thread of this process. */
-    readonly collect: () => Promise<void>;
+    readonly collect: () => void;
   };
   readonly version: string;
   /** When this process started, by the wall clock at that time. */

@@ -3,16 +3,6 @@ import type { StorageFailure } from "../node/index.ts";
 import { endMessage, kept, openMessage, startMessage } from "./thread-message.ts";
 import { decodeReply, EVENT_ID, OPS, type Op, type Reply } from "./wire.ts";
 
-const running = new Set<DiskClient>();
-
-/** Collects garbage in every disk thread of this process. */
-export async function collectDiskThreads(): Promise<void> {
-  const collected = Array.from(running, async (client) => {
-    await new Promise((resolve) => client.request(OPS.collect, () => undefined, resolve));
-  });
-  await Promise.all(collected);
-}
-
 /** Main thread's end of a disk Worker. Every request is answered once, later, in order. */
 export class DiskClient {
   readonly #worker: Worker;
@@ -29,7 +19,6 @@ export class DiskClient {
   constructor(onUntrusted: (failure: StorageFailure) => void) {
     this.#onUntrusted = onUntrusted;
     this.#worker = new Worker(workerUrl("storage/disk.worker", import.meta.url));
-    running.add(this);
     this.#worker.addEventListener("message", (event: MessageEvent<unknown>) => this.#onMessage(event.data));
     this.#worker.addEventListener("error", (event) => {
       event.preventDefault();
@@ -62,7 +51,6 @@ export class DiskClient {
    */
   end(): void {
     this.#isEnding = true;
-    running.delete(this);
     if (this.#broken === undefined) this.#worker.terminate();
     else this.#worker.unref();
   }
@@ -85,7 +73,6 @@ export class DiskClient {
 
   #onEnd(reason: string): void {
     this.#isGone = true;
-    running.delete(this);
     if (this.#isEnding) return;
     const before = this.#broken;
     const failure = before ?? { kind: "untrusted", message: `The disk's thread failed: ${reason}` };

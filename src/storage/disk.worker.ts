@@ -23,16 +23,9 @@ self.addEventListener("message", (event: MessageEvent<unknown>) => {
   const id = body.u32();
   const op = body.u8();
   const request = requestOf({ id, op, body }, event.data);
-  if (op === OPS.collect) return collect(request);
   const service: DiskService = op < OPS.openSnapshots ? log : snapshots;
   service.handle(request);
 });
-
-/** Collects garbage here, as each thread has its own heap. */
-function collect({ ok }: Request): void {
-  Bun.gc(true);
-  ok();
-}
 
 /** The request, with functions to answer it. The answer reuses the request's buffer, which has been read by then. */
 function requestOf(

@@ -1,6 +1,5 @@
 export { collectEverywhere, collectOnRequest } from "./collect-garbage.ts";
 export { lockFolder } from "./dir-lock.ts";
-export { collectDiskThreads } from "./disk-client.ts";
 export { readEntries, writeEntries } from "./entry-codec.ts";
 export { replaceFile, storePaths, syncDirectory, type DataFolders, type StorePaths } from "./files.ts";
 export { markFolder, readFolderMark, type FolderMark } from "./folder-mark.ts";

@@ -17,7 +17,7 @@ import { redact } from "../../config/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
-import { collectDiskThreads } from "../../storage/index.ts";
+import { collectEverywhere } from "../../storage/index.ts";
 import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
 import { auditFileOf } from "../audit-file.ts";
 import { certificateEnds } from "../certificates.ts";
@@ -345,7 +345,7 @@ function serverContext(
     health: config.health,
     retention: config.history,
     hasFullDisk,
-    debug: { settings: redact(config), recentLines, collect: collectGarbage },
+    debug: { settings: redact(config), recentLines, collect: collectEverywhere },
     version: VERSION,
     dnsPort: config.dns.port.value,
     dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
@@ -362,12 +362,6 @@ function forwarderOf({ forwarding }: Peers, { config, logger }: NodeStart, repli
     toServer: forwarding.ask.bind(forwarding),
     forwardsWrites: shouldForwardWrites({ config, logger, status: replica.status.bind(replica) }),
   };
-}
-
-/** Collects garbage in this thread and in the Workers, as each thread has its own heap. */
-async function collectGarbage(): Promise<void> {
-  Bun.gc(true);
-  await collectDiskThreads();
 }
 
 /** With this file, an operator with write access to the leader's data directory allows a new ACL bootstrap. */
