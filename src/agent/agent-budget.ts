@@ -2,7 +2,7 @@ import { Budget, type Clock, type Rejection, type Resource } from "../base/index
 import { openFilesMax } from "../check/index.ts";
 import { availableMemoryBytes, type Config } from "../config/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
-import { garbageGuard } from "./garbage-guard.ts";
+import { garbageGuard, type GarbageGuardParts } from "./garbage-guard.ts";
 
 const KIB = 1024;
 /** For the data directory, the log, listeners and connections to other servers. */
@@ -42,7 +42,7 @@ export function createBudget(
   const guardMemory = garbageGuard({
     clock: parts.clock,
     bufferedBytesMax: () => limitOf("buffered_bytes"),
-    usage: () => process.memoryUsage(),
+    usage: memoryUsage,
     collect: (isBlocking) => Bun.gc(isBlocking),
   });
   const budget: Budget = new Budget({
@@ -64,6 +64,15 @@ export function createBudget(
     }
   });
   return budget;
+}
+
+/** A rejection may find no free file descriptor, without which the runtime throws. */
+function memoryUsage(): ReturnType<GarbageGuardParts["usage"]> {
+  try {
+    return process.memoryUsage();
+  } catch {
+    return { rss: 0, external: Infinity, heapUsed: 0 };
+  }
 }
 
 /** Connections that need less memory than is planned for one, and so raise the default limit. */

@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { MemoryGuard } from "../../src/agent/server/memory-guard.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
+import { requires } from "../requires.ts";
 
 const MIB = 1024 * 1024;
 
@@ -77,4 +79,20 @@ test("it ends with stop()", () => {
   guard.stop();
   run(10_000);
   expect(now.polls).toBe(1);
+});
+
+test.if(requires(["Linux", process.platform === "linux"]))("the guard works without a free file descriptor", () => {
+  const script = `
+    import { openSync } from "node:fs";
+    import { MemoryGuard } from "./src/agent/server/memory-guard.ts";
+    const polls = [];
+    const guard = new MemoryGuard({ now: () => 0, at: (_, poll) => void polls.push(poll) }, 256 * 2 ** 20);
+    try { for (;;) openSync("/dev/null", "r"); } catch {}
+    globalThis.state = new Uint8Array(240 * 2 ** 20).fill(1);
+    Bun.gc(true);
+    polls[0]();
+    console.log(guard.isShort);`;
+  const command = ["sh", "-c", 'ulimit -n 64 && exec "$0" -e "$1"', process.execPath, script];
+  const { stdout, stderr } = Bun.spawnSync(command, { cwd: join(import.meta.dir, "../..") });
+  expect(`${stdout}${stderr}`).toBe("true\n");
 });

@@ -1,3 +1,4 @@
+import { heapSize } from "bun:jsc";
 import { readFileSync } from "node:fs";
 import type { Clock, Timer } from "../../base/index.ts";
 import { collectEverywhere } from "../../storage/index.ts";
@@ -104,14 +105,16 @@ const OWN_MEMORY: ProcessMemory = {
     try {
       if (process.platform !== "linux") return process.memoryUsage.rss();
       // Without the pages of the executable.
-      return 1024 * Number(/RssAnon:\s*(\d+)/.exec(readFileSync("/proc/self/status", "latin1"))?.[1] ?? 0);
+      const kib = /RssAnon:\s*(\d+)/.exec(readFileSync("/proc/self/status", "latin1"))?.[1];
+      return kib === undefined ? process.memoryUsage.rss() : 1024 * Number(kib);
     } catch {
-      // There is no free file descriptor, or no /proc.
-      return 0;
+      // There is no free file descriptor, or no /proc. The heap is the part that the guard can act on.
+      return heapSize();
     }
   },
   collect: () => {
     collectEverywhere();
-    return process.memoryUsage().heapUsed;
+    // `process.memoryUsage` throws without a free file descriptor.
+    return heapSize();
   },
 };
