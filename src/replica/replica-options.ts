@@ -18,6 +18,8 @@ export interface ReplicaMemory {
   readonly isShort: boolean;
   /** The process is near its limit, if only for a moment. */
   readonly isNearlyFull: boolean;
+  /** Calls `drop` when reads must let go of an earlier state. Returns a function that removes the listener. */
+  readonly onPressure: (drop: () => void) => () => void;
 }
 
 export interface ReplicaOptions {

@@ -70,7 +70,7 @@ export class Replica {
   }
 
   get memory(): ReplicaMemory {
-    return this.#options.memory ?? { isShort: false, isNearlyFull: false };
+    return this.#options.memory ?? { isShort: false, isNearlyFull: false, onPressure: () => () => undefined };
   }
 
   /** Whether the cluster accepts only deletes, for lack of disk space. */

@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { MemoryGuard } from "../../src/agent/server/memory-guard.ts";
+import { freePorts } from "../e2e/free-ports.ts";
 import { startAgent, startCluster, stopAgents } from "./agent.ts";
 
 const REAL = Object.getOwnPropertyDescriptor(MemoryGuard.prototype, "isShort");
@@ -65,4 +66,18 @@ test("under pressure, a stalled backup breaks off, and so does a paged list with
   expect(await nextPage()).toBe(410);
   expect(await readRest()).toBe(false);
   expect(await (await stalled(agent.url, "/snapshot"))()).toBe(true);
+});
+
+test("under pressure, a stalled RangeStream ends with an error", async () => {
+  using onPressure = spyOn(MemoryGuard.prototype, "onPressure");
+  const agent = await startAgent({ "etcd.port": freePorts(1)[0] });
+  for (let at = 0; at < 80; at++) await agent.call(`PUT /kv/k${at}`, "v".repeat(500_000));
+  const socket = connect(Number(new URL(agent.etcd).port), "127.0.0.1");
+  const body = JSON.stringify({ key: btoa("k"), range_end: btoa("l") });
+  socket.write(`POST /v3/kv/rangestream HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  await once(socket, "readable");
+  for (const [drop] of onPressure.mock.calls) drop();
+  let tail = "";
+  for await (const bytes of socket) if ((tail = (tail + bytes).slice(-300)).endsWith("\r\n0\r\n\r\n")) break;
+  expect(tail).toContain("short of memory");
 });

@@ -16,6 +16,9 @@ import { toKeyValue } from "./responses.ts";
 const PART_BYTES_MAX = 1.5 * 1024 * 1024;
 const ENCODED_IN_STEP = 10;
 const SORTED = { ascending: 1, byKey: 0 } as const;
+const CANCELLED = new EtcdError(CODE.unavailable, "the server is short of memory, and has cancelled this read");
+
+type RangeOutput = Output<unknown, GivenOf<typeof RangeStreamResponse>>;
 
 interface Part {
   readonly kvs: readonly Uint8Array[];
@@ -24,11 +27,13 @@ interface Part {
 }
 
 /** A Range in parts of one revision, each read when the client has room for it. The last has the header and the count. */
-export async function rangeStream(
-  call: Call,
-  request: RangeRequest,
-  out: Output<unknown, GivenOf<typeof RangeStreamResponse>>,
-): Promise<void> {
+export async function rangeStream(call: Call, request: RangeRequest, out: RangeOutput): Promise<void> {
+  // Until its end, the stream keeps the old version of each changed key.
+  const stopListening = call.context.replica.memory.onPressure(() => out.fail(CANCELLED));
+  await sendRange(call, request, out).finally(stopListening);
+}
+
+async function sendRange(call: Call, request: RangeRequest, out: RangeOutput): Promise<void> {
   const { sort_order: order, sort_target: target } = request;
   if (order !== 0 && !(order === SORTED.ascending && target === SORTED.byKey))
     throw new EtcdError(CODE.unimplemented, "RangeStream does not support custom sort orders");
