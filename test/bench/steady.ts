@@ -13,8 +13,8 @@ const RATES = { writes: setting("WRITES", 100, 0), reads: setting("READS", 500, 
 const MEAN_MS_MAX = 10;
 
 /**
- * The load of most clusters, at which few requests share a batch. Both systems get it at the same time, so that a
- * drift of the machine's speed affects them alike.
+ * The load of most clusters, at which few requests share a batch. The systems take turns: together, they can saturate
+ * two cores.
  */
 export const steady: Bench = {
   name: "steady",
@@ -23,28 +23,32 @@ export const steady: Bench = {
   run: async () => {
     if (!canUseGrpc("steady")) return;
     const configuration = announce("steady");
-    const clusters = [await startOwn(), await startRival()];
-    for (const cluster of clusters) await seed(cluster.calls, cluster);
-    const [konsul, etcd] = clusters;
-    const loads = [
-      await startLoad(konsul, "steady-native", await nativeFlags(konsul)),
-      await startLoad(etcd, "steady-grpc", await etcd.clientFlags()),
-    ];
     // At this pace, code becomes hot slowly, and the runtime compiles for minutes.
-    await Bun.sleep(warmUp(180) * 1000);
-    const [own, other]: number[][] = [[], []];
-    for (let round = 0; round < rounds(); round += 1) {
-      const shares = await Promise.all(clusters.map(percentOfCore));
-      own.push(shares[0]);
-      other.push(shares[1]);
-    }
-    await Promise.all(loads.map(async (finish) => finish()));
-    const ratios = own.map((percent, round) => percent / other[round]);
+    const own = await measure(await startOwn(), "steady-native", nativeFlags, warmUp(180));
+    const other = await measure(await startRival(), "steady-grpc", async (etcd) => etcd.clientFlags(), warmUp(10));
+    const ratio = median(own) / median(other);
     say(`CPU time of three servers, % of a core: konsul ${spread(own)}, etcd ${spread(other)}`);
-    say(`ratio ${spread(ratios)} (aim ≤ 1)`);
-    record("steady", { ...configuration, ...RATES, konsul: median(own), etcd: median(other), ratio: median(ratios) });
+    say(`ratio ${ratio.toFixed(2)} (aim ≤ 1)`);
+    record("steady", { ...configuration, ...RATES, konsul: median(own), etcd: median(other), ratio });
   },
 };
+
+/** Returns the CPU time of each round, and stops the cluster. */
+async function measure(
+  cluster: Cluster,
+  load: string,
+  flagsOf: (cluster: Cluster) => Promise<GoFlags>,
+  warmUpSeconds: number,
+): Promise<number[]> {
+  await seed(cluster.calls, cluster);
+  const finish = await startLoad(cluster, load, await flagsOf(cluster));
+  await Bun.sleep(warmUpSeconds * 1000);
+  const shares: number[] = [];
+  for (let round = 0; round < rounds(); round += 1) shares.push(await percentOfCore(cluster));
+  await finish();
+  await cluster.stop();
+  return shares;
+}
 
 async function nativeFlags(cluster: Cluster): Promise<GoFlags> {
   const { ca, user } = await cluster.clientFlags();
