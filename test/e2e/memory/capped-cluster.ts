@@ -27,10 +27,10 @@ export class CappedCluster {
   readonly #flags: readonly string[];
   #peaksMib = [0, 0, 0];
 
-  static async start(cap: MemoryCap, flags: readonly string[]): Promise<CappedCluster> {
+  static async start(cap: MemoryCap, flags: readonly string[], isReadyAwaited = true): Promise<CappedCluster> {
     const cluster = new CappedCluster(cap, await setUp(["acls", "tls", "audit"]), flags);
     for (const at of SERVERS) await cluster.start(at);
-    await cluster.untilReady();
+    if (isReadyAwaited) await cluster.untilReady();
     return cluster;
   }
 

@@ -6,7 +6,7 @@ import { generateKey } from "../../../src/backup/index.ts";
 import { S3_SERVER, startS3Server } from "../../contracts/s3-server.ts";
 import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
-import { cleanUp, temporaryFolder } from "../agent-process.ts";
+import { cleanUp, PATIENT, startAgent, temporaryFolder } from "../agent-process.ts";
 import { createMemoryCap, type MemoryCap } from "../overload/memory-cap.ts";
 import { CappedCluster, ON_DISK, PATIENCE, SERVERS } from "./capped-cluster.ts";
 import { keyOf, Keys } from "./keys.ts";
@@ -15,8 +15,10 @@ import { startStallingProxy } from "./stalling-proxy.ts";
 const MIB = 2 ** 20;
 const IS_LONG = process.env["KONSUL_LONG"] === "1";
 const SHORT = "512:8000";
-/** Values of 1,000 bytes fill their pages worst. */
-const LONG = "512:100,512:1000,512:8000,2048:100,2048:8000";
+/** Values of 1,000 bytes fill their pages worst. Random values make snapshots and backups as large as the state. */
+const LONG = "512:100,512:1000,512:8000:6000,2048:100,2048:8000";
+const RAISED_LIMIT = "--limit-max-state-bytes=2GiB";
+const JSON_TYPE = { "Content-Type": "application/json" };
 const CASES = process.env["MEMORY_CASES"] ?? (IS_LONG ? LONG : SHORT);
 
 let cap: MemoryCap | undefined;
@@ -36,14 +38,14 @@ for (const [limitMib, valueBytes, random = 24] of CASES.split(",").map((one) => 
   test.if(requires(S3_SERVER, ["a writable control group", canCap()]))(
     `three secured servers with ${limitMib} MiB survive a full state with values of ${valueBytes} bytes`,
     async () => survive(limitMib, valueBytes, random),
-    3_600_000,
+    7_200_000,
   );
 
 test.if(requires("--long", ["a writable control group", canCap()]))(
   "with a state limit above its memory, the leader rejects writes, until data is deleted",
   async () => {
     cap = createMemoryCap(512 * MIB, 3);
-    const cluster = await CappedCluster.start(cap, ["--limit-max-state-bytes=2GiB"]);
+    const cluster = await CappedCluster.start(cap, [RAISED_LIMIT]);
     const [leader, value] = [await cluster.leader(), JSON.stringify({ value: "v".repeat(400_000) })];
     let count = 0;
     const put = async () => (await cluster.call(leader, "PUT", `/kv/k${count++}`, value))?.text();
@@ -59,6 +61,32 @@ test.if(requires("--long", ["a writable control group", canCap()]))(
     expect((await cluster.call(leader, "DELETE", "/kv/k?recurse"))?.status).toBe(200);
     await until("it accepts writes again", put, { is: (text) => text?.includes("modify_index") });
     cluster.requireAlive();
+  },
+  1_200_000,
+);
+
+test.if(requires("--long", ["a writable control group", canCap()]))(
+  "a backup that does not fit into memory is not restored, and the servers say why",
+  async () => {
+    const store = temporaryFolder("konsul-memory", ON_DISK);
+    const flags = [RAISED_LIMIT, `--backup-url=file://${store}`, "--backup-encrypt=false"];
+    cap = createMemoryCap(512 * MIB, 3);
+    const large = await startAgent([`--data-dir=${temporaryFolder()}`, "--port=0", "--dns-port=0", ...flags], PATIENT);
+    const body = JSON.stringify({ value: "v".repeat(400_000) });
+    for (let at = 0; at < 1500; at++)
+      expect((await fetch(`${large.url}/kv/k${at}`, { method: "PUT", body, headers: JSON_TYPE })).status).toBe(200);
+    const file = Bun.file(join(temporaryFolder(), "backup"));
+    await Bun.write(file, await fetch(`${large.url}/snapshot`));
+    await large.end("SIGTERM");
+
+    const cluster = await CappedCluster.start(cap, [...flags, "--backup-restore-on-bootstrap"], false);
+    const reason = async () => (await cluster.json(0, "/health/ready"))?.reason;
+    await until("the replay is abandoned", reason, { is: (text) => text?.includes("too little memory"), ...PATIENCE });
+    const response = await cluster.call(await cluster.leader(), "PUT", "/snapshot", file);
+    expect(await response?.text()).toContain("too little memory");
+    expect((await cluster.call(await cluster.leader(), "POST", "/backup/skip-restore"))?.status).toBe(200);
+    await cluster.untilReady();
+    console.log(`figure: a backup that is too large, with peaks of ${cluster.takePeaksMib().join(", ")} MiB`);
   },
   1_200_000,
 );
@@ -119,7 +147,7 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
       await until("a paged list has begun", async () => (await cluster.call(at, "GET", "/kv/?at=0&limit=1"))?.ok);
     await keys.overwrite();
     // Readers that begin at another time hold other versions.
-    downloads.push(...(await Promise.all(running.map(async (at) => cluster.download(at, "/snapshot?stale")))));
+    downloads.push(...(await Promise.all(running.map(async (at) => cluster.download(at, "/v1/snapshot?stale")))));
     await keys.overwrite(2);
     for (const download of downloads) download.destroy();
     store.resume();
