@@ -18,6 +18,7 @@ export class BeforeImageScan {
   readonly #images = new PageTree();
   readonly #emptyRows = new PageTree();
   #hasPassedImages = false;
+  /** Since the last read. */
   #deletedBytes = 0;
   /** Takes the place of the live tree, after many deletes. */
   #frozen: Node | undefined;
@@ -73,6 +74,7 @@ export class BeforeImageScan {
     this.#from = (this.#order() < 0 ? this.#row : this.#image)?.key.rest();
     this.#cursors = undefined;
     this.#hasPassedImages = true;
+    this.#deletedBytes = 0;
     if (this.#from === undefined) this.#images.clear();
   }
 

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { seedsOf } from "../../../test/fuzz.ts";
 import {
   createPrng,
@@ -272,6 +272,21 @@ describe("createPageTable()", () => {
       for (const [at, scan] of scans.entries())
         expect([...seen[at], ...listed(rest[at]), ...scanned(scan)]).toEqual([...wanted]);
     });
+
+  test("a scan that keeps reading never holds frozen pages, however many rows are deleted in all", () => {
+    using freeze = spyOn(PageTree.prototype, "freeze");
+    const pages = createPageTable();
+    const keys = Array.from({ length: 12_000 }, (_, at) => utf8(String(at).padStart(5, "0")));
+    for (const [at, key] of keys.entries()) pages.set(key, new Uint8Array(1000).fill(at));
+    const [wanted, scan] = [listed(pages.range({})), pages.scan()];
+    const seen = [];
+    for (const [at, key] of keys.entries()) {
+      pages.delete(key);
+      if (at % 100 === 99) seen.push(...scanned(scan, 100));
+    }
+    expect(seen).toEqual([...wanted]);
+    expect(freeze).not.toHaveBeenCalled();
+  });
 
   // A row of a key with 100 bytes has 129, and 137 once it was overwritten.
   for (const [order, numberAt] of [
