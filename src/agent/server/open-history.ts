@@ -11,6 +11,8 @@ const SPARE_SHARE = 1 / 16;
 const SPARE_BYTES_MIN = 1024 * 1024;
 /** Of the free memory, for the changes of one entry. Their buffer is copied as it grows. */
 const ENTRY_SHARE = 1 / 4;
+/** After a peak, little memory counts as free, although the allocator can reuse much of it. */
+const ENTRY_BYTES_MIN = 8 * 1024 * 1024;
 
 /** Opens `history.db`. Undefined: the history is disabled, or cannot be opened now. */
 export async function openHistory(
@@ -31,7 +33,8 @@ export async function openHistory(
   const warn = (message: string): void => logger.warn(message);
   const excluded = (): readonly string[] => config.history.exclude;
   const spareBytes = Math.max(SPARE_BYTES_MIN, config.limits.diskReserveBytes * SPARE_SHARE);
-  const limits = { keptMs, bytesMax, spareBytes, entryBytesMax: (): number => memory.freeBytes * ENTRY_SHARE };
+  const entryBytesMax = (): number => Math.max(ENTRY_BYTES_MIN, memory.freeBytes * ENTRY_SHARE);
+  const limits = { keptMs, bytesMax, spareBytes, entryBytesMax };
   const history = new History({ path, ...limits, excluded, lineage, clock, isShortOfSpace, warn });
   try {
     await history.open(fsm);
