@@ -24,7 +24,7 @@ const MEANINGS: Readonly<Record<string, string | undefined>> = {
   overloaded: "Too many writes or blocking queries are pending. Retry with backoff.",
   shutting_down: "The agent is stopping. Use another one.",
   disk_full: "Free disk space is below `limits.disk_reserve_bytes`. Delete keys or free space.",
-  state_full: "The state exceeds `limits.max_state_bytes`. Delete keys or raise the limit on all servers.",
+  state_full: "The state exceeds `limits.max_state_bytes`. Delete keys, or give all servers the [memory](memory.md) for a higher limit.",
   untrusted_node: "The server's storage lost or corrupted data, or the server was removed. Use another one.",
   stale: "The agent has had no contact with a leader for longer than `?max_stale` or `acl.max_stale` allows.",
   restore_pending: "A new cluster with `backup.restore_on_bootstrap` waits for its backup. The message says why.",

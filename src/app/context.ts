@@ -130,6 +130,13 @@ export interface ServerContext extends Context {
     readonly lastContactMsMax: number;
     readonly recentElectionsMax: number;
   };
+  /** For a response whose size must be known before its content. */
+  readonly createSpool: () => {
+    readonly size: number;
+    add(part: Uint8Array): Promise<void>;
+    read(): AsyncIterable<Uint8Array>;
+    close(): Promise<void>;
+  };
   /** Whether a member has reported a full disk: it responds, but stores no entries. */
   readonly hasFullDisk: (member: MemberKey) => boolean;
   readonly fullDisks: Pick<FullDisks, "bytesToFree">;

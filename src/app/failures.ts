@@ -78,7 +78,7 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
     case "state-full":
       return new ApiError(
         "state_full",
-        `The state takes ${refusal.stateBytes} bytes, more than the ${refusal.stateBytesMax} of limits.max_state_bytes: this write did not happen. Delete something, or raise the limit on all nodes`,
+        `The state takes ${refusal.stateBytes} bytes, more than the ${refusal.stateBytesMax} of limits.max_state_bytes: this write did not happen. Delete something, or give all servers the memory for a higher limit`,
       );
     case "cluster-version":
       return new ApiError(

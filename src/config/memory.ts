@@ -16,6 +16,11 @@ export function availableMemoryBytes(): number {
   return limit > 0 ? Math.min(limit, totalmem()) : totalmem();
 }
 
+/** The memory that a server needs for a state of this size. */
+export function memoryFor(stateBytes: number): number {
+  return Math.floor(OWN_BYTES + stateBytes / STATE_SHARE);
+}
+
 /** Largest size of the state that fits into this amount of memory. */
 export function stateLimitFor(memory: number): number {
   const share = Math.floor((memory - OWN_BYTES) * STATE_SHARE);

@@ -7,6 +7,7 @@ export { openLogStore } from "./log-store.ts";
 export { readMembershipRecord, writeMembershipRecord, type MembershipRecord } from "./member-record.ts";
 export { createMemoryLogStore } from "./memory-log-store.ts";
 export { createMemorySnapshotStore } from "./memory-snapshot-store.ts";
+export { Spool } from "./spool.ts";
 export { UNTRUSTED_ADVICE, type OpenFailure } from "./open-failure.ts";
 export { openStores } from "./open-stores.ts";
 export { lastQuarantine, quarantine } from "./quarantine.ts";

@@ -2,10 +2,12 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { readdirSync } from "node:fs";
 import { connect } from "node:net";
 import { MemoryGuard } from "../../src/agent/server/memory-guard.ts";
 import { freePorts } from "../e2e/free-ports.ts";
-import { startAgent, startCluster, stopAgents } from "./agent.ts";
+import { untilLogged } from "../until.ts";
+import { startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
 const REAL = Object.getOwnPropertyDescriptor(MemoryGuard.prototype, "isShort");
 
@@ -80,4 +82,25 @@ test("under pressure, a stalled RangeStream ends with an error", async () => {
   let tail = "";
   for await (const bytes of socket) if ((tail = (tail + bytes).slice(-300)).endsWith("\r\n0\r\n\r\n")) break;
   expect(tail).toContain("short of memory");
+});
+
+test("a full state is logged, and so is its end", async () => {
+  const agent = await startAgent({ "limits.max_state_bytes": "1MiB", log_level: "info" });
+  for (const key of ["a", "b", "c"]) await agent.call(`PUT /kv/${key}`, "v".repeat(400_000));
+  await untilLogged(agent, "The state has reached limits.max_state_bytes");
+  await agent.call("DELETE /kv/a");
+  await untilLogged(agent, "The state is below its limit again");
+});
+
+test("Consul's snapshot has one state file, however large, and leaves nothing in the data directory", async () => {
+  const directory = temporaryFolder();
+  const agent = await startAgent({ data_dir: directory, "history.keep": "0s" });
+  for (let at = 0; at < 140; at++) await agent.call(`PUT /v1/kv/k${at}`, randomBytes(500_000));
+  const archive = await (await fetch(`${agent.url}/v1/snapshot`)).bytes();
+  const files = await new Bun.Archive(archive).files();
+  expect([...files.keys()]).toEqual(["meta.json", "state.bin", "SHA256SUMS"]);
+  const state = await files.get("state.bin").bytes();
+  expect(state.length).toBeGreaterThan(64 * 2 ** 20);
+  expect(await files.get("SHA256SUMS").text()).toContain(`${Bun.SHA256.hash(state, "hex")}  state.bin\n`);
+  expect(readdirSync(directory).filter((name) => name.startsWith("spool"))).toEqual([]);
 });

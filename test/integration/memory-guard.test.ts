@@ -94,5 +94,5 @@ test.if(requires(["Linux", process.platform === "linux"]))("the guard works with
     console.log(guard.isShort);`;
   const command = ["sh", "-c", 'ulimit -n 64 && exec "$0" -e "$1"', process.execPath, script];
   const { stdout, stderr } = Bun.spawnSync(command, { cwd: join(import.meta.dir, "../..") });
-  expect(`${stdout}${stderr}`).toBe("true\n");
+  expect(stdout.toString() + stderr.toString()).toBe("true\n");
 });

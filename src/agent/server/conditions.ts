@@ -121,6 +121,23 @@ export function fullDiskCondition(
   };
 }
 
+export function fullStateCondition(
+  { logger }: Pick<Around, "logger">,
+  stateBytes: () => number,
+  limits: { readonly stateBytesMax: number },
+): Condition {
+  return {
+    isActive: () => stateBytes() >= limits.stateBytesMax,
+    log: () =>
+      logger.error("The state has reached limits.max_state_bytes: writes that add data are rejected", {
+        state_bytes: stateBytes(),
+        limit_bytes: limits.stateBytesMax,
+        advice: "delete data, or give all servers the memory for a higher limit",
+      }),
+    logEnd: () => logger.info("The state is below its limit again"),
+  };
+}
+
 export function shortMemoryCondition({ logger }: Pick<Around, "logger">, memory: MemoryGuard): Condition {
   const fields = { limit_bytes: memory.limitBytes, advice: "delete data, or give all servers more memory" };
   return {

@@ -17,7 +17,7 @@ import { redact } from "../../config/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
-import { collectEverywhere } from "../../storage/index.ts";
+import { collectEverywhere, Spool } from "../../storage/index.ts";
 import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
 import { auditFileOf } from "../audit-file.ts";
 import { certificateEnds } from "../certificates.ts";
@@ -35,6 +35,7 @@ import {
   exhaustedDiskCondition,
   formingCondition,
   fullDiskCondition,
+  fullStateCondition,
   lostQuorumCondition,
   recoveryCondition,
   shortMemoryCondition,
@@ -255,6 +256,7 @@ function warnOfConditions(
     fullDiskCondition(around, () => replica.isDiskFull() && bytesToFree() === 0, config.dataDir),
     exhaustedDiskCondition(around, bytesToFree, config.dataDir),
     shortMemoryCondition(around, options.memory),
+    fullStateCondition(around, () => replica.fsm.stateBytes(), config.limits),
     ...wrongClockConditions(around, clocks),
   ];
   return [
@@ -345,6 +347,10 @@ function serverContext(
     health: config.health,
     retention: config.history,
     hasFullDisk,
+    createSpool: () =>
+      new Spool(
+        options.isDev ? undefined : { directory: config.dataDir, reserveBytes: config.limits.diskReserveBytes },
+      ),
     debug: { settings: redact(config), recentLines, collect: collectEverywhere },
     version: VERSION,
     dnsPort: config.dns.port.value,

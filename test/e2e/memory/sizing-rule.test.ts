@@ -147,7 +147,7 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
       await until("a paged list has begun", async () => (await cluster.call(at, "GET", "/kv/?at=0&limit=1"))?.ok);
     await keys.overwrite();
     // Readers that begin at another time hold other versions.
-    downloads.push(...(await Promise.all(running.map(async (at) => cluster.download(at, "/v1/snapshot?stale")))));
+    downloads.push(...(await Promise.all(running.map(async (at) => cluster.download(at, "/snapshot?stale")))));
     await keys.overwrite(2);
     for (const download of downloads) download.destroy();
     store.resume();
@@ -170,6 +170,12 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
     await cluster.untilReady();
     await keys.expectEverywhere();
     expect(cluster.logOf(late)).toContain("Installed a snapshot");
+  });
+
+  await step("downloaded through Consul's API", async () => {
+    const file = join(folder, "consul.snap");
+    await Bun.write(file, await cluster.call(await cluster.leader(), "GET", "/v1/snapshot"));
+    expect(await Bun.$`tar -tzf ${file}`.text()).toBe("meta.json\nstate.bin\nSHA256SUMS\n");
   });
 
   await step("restored over the full state", async () => {

@@ -1,14 +1,9 @@
-import { Failure } from "../../../app/index.ts";
-import { utf8, messageOf } from "../../../base/index.ts";
+import { Failure, type ServerContext } from "../../../app/index.ts";
+import { EMPTY_BYTES, utf8, messageOf } from "../../../base/index.ts";
 import { byteStream } from "./byte-stream.ts";
-import { readTar, TAR_END, tarEntry } from "./tar.ts";
+import { readTar, TAR_END, tarEntry, tarHeader, tarPadding } from "./tar.ts";
 
-/**
- * Size of one file in the archive. A larger state needs several files, because tar has the size of a file before its
- * content.
- */
-const FILE_BYTES_MAX = 64 * 1024 * 1024;
-/** The first file of the state; more are numbered. */
+/** Earlier releases went on in numbered files after 64 MiB. */
 export const STATE_FILE = "state.bin";
 
 export interface SnapshotSummary {
@@ -17,43 +12,38 @@ export interface SnapshotSummary {
   readonly timeSeconds: number;
 }
 
-/** Wraps a backup in Consul's snapshot format: a gzipped tar with `meta.json`, `state.bin` and `SHA256SUMS`. */
+/**
+ * Wraps a backup in Consul's snapshot format: a gzipped tar with `meta.json`, `state.bin` and `SHA256SUMS`. The backup
+ * goes through a spool, because tar has the size of a file before its content.
+ */
 export function toSnapshotArchive(
   backup: ReadableStream<Uint8Array>,
   { index, term, timeSeconds }: SnapshotSummary,
+  spool: ReturnType<ServerContext["createSpool"]>,
 ): ReadableStream<Uint8Array> {
-  const sums: string[] = [];
-  // Only one file is in memory, and only once.
   async function* files(): AsyncGenerator<Uint8Array> {
-    let [parts, size, number, hasher]: [Uint8Array[], number, number, Bun.CryptoHasher] = [[], 0, 0, sha256()];
-    const add = (part: Uint8Array): void => {
-      parts.push(part);
-      size += part.length;
-      hasher.update(part);
-    };
-    const take = (name: string): readonly Uint8Array[] => {
-      const chunks = tarEntry({ name, parts }, timeSeconds);
-      sums.push(`${hasher.digest("hex")}  ${name}\n`);
-      [parts, size, hasher] = [[], 0, sha256()];
-      return chunks;
-    };
-    const stateFile = (): string => (number++ === 0 ? STATE_FILE : `${STATE_FILE}.${number - 1}`);
-    const meta = { Version: 1, ID: `${term}-${index}-${Math.floor(timeSeconds * 1000)}`, Index: index, Term: term };
-    add(utf8(`${JSON.stringify(meta)}\n`));
-    yield* take("meta.json");
-    for await (const part of backup) {
-      add(part);
-      if (size >= FILE_BYTES_MAX) yield* take(stateFile());
+    const id = `${term}-${index}-${Math.floor(timeSeconds * 1000)}`;
+    const meta = utf8(`${JSON.stringify({ Version: 1, ID: id, Index: index, Term: term })}\n`);
+    const hasher = new Bun.CryptoHasher("sha256");
+    yield* tarEntry({ name: "meta.json", parts: [meta] }, timeSeconds);
+    try {
+      for await (const part of backup) {
+        hasher.update(part);
+        await spool.add(part);
+        // A generator can be cancelled only where it yields.
+        yield EMPTY_BYTES;
+      }
+      yield tarHeader(STATE_FILE, spool.size, timeSeconds);
+      yield* spool.read();
+      yield tarPadding(spool.size);
+    } finally {
+      await spool.close();
     }
-    yield* take(stateFile());
-    yield* tarEntry({ name: "SHA256SUMS", parts: [utf8(sums.join(""))] }, timeSeconds);
+    const sums = `${Bun.CryptoHasher.hash("sha256", meta, "hex")}  meta.json\n${hasher.digest("hex")}  ${STATE_FILE}\n`;
+    yield* tarEntry({ name: "SHA256SUMS", parts: [utf8(sums)] }, timeSeconds);
     yield TAR_END;
   }
   return pipeThroughCodec(byteStream(files()), new CompressionStream("gzip"));
-}
-
-function sha256(): Bun.CryptoHasher {
-  return new Bun.CryptoHasher("sha256");
 }
 
 /** The files beside the state: metadata, and a checksum for each of its parts. */

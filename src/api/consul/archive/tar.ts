@@ -17,6 +17,10 @@ export interface TarFile {
 /** The chunks of a tar entry: the header, the file's own parts, and the padding. */
 export function tarEntry({ name, parts }: TarFile, timeSeconds: number): readonly Uint8Array[] {
   const size = parts.reduce((total, { length }) => total + length, 0);
+  return [tarHeader(name, size, timeSeconds), ...parts, tarPadding(size)].filter(({ length }) => length > 0);
+}
+
+export function tarHeader(name: string, size: number, timeSeconds: number): Uint8Array {
   const header = new Uint8Array(BLOCK);
   const put = (at: number, text: string): void => header.set(utf8(text), at);
   put(FIELDS.name[0], name);
@@ -31,10 +35,10 @@ export function tarEntry({ name, parts }: TarFile, timeSeconds: number): readonl
   put(FIELDS.sum[0], " ".repeat(8));
   const sum = header.reduce((total, byte) => total + byte, 0);
   put(FIELDS.sum[0], `${sum.toString(8).padStart(6, "0")}\0 `);
-  return [header, ...parts, paddingOf(size)].filter(({ length }) => length > 0);
+  return header;
 }
 
-function paddingOf(size: number): Uint8Array {
+export function tarPadding(size: number): Uint8Array {
   return new Uint8Array((BLOCK - (size % BLOCK)) % BLOCK);
 }
 

@@ -1,0 +1,14 @@
+import { expect, test } from "bun:test";
+import { logMemory } from "./log-memory.ts";
+
+const MIB = 2 ** 20;
+
+test.each([
+  [512 * MIB, 107_374_182, "info"],
+  [512 * MIB, 2048 * MIB, "warn: give it 5376 MiB, or lower the limit"],
+  [65_536 * MIB, 8192 * MIB, "info"],
+])("with %d bytes of memory and a limit of %d, it logs %s", (memory, limit, wanted) => {
+  const lines = [];
+  logMemory({ info: () => lines.push("info"), warn: (_, { advice }) => lines.push(`warn: ${advice}`) }, memory, limit);
+  expect(lines).toEqual([wanted]);
+});
