@@ -1,9 +1,10 @@
 // What the chart does with the release that `lookup` finds, here on a mock API server.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
+import { REMOVED_MESSAGE } from "../src/replica/index.ts";
 import { helm } from "./helm.ts";
 
 const CHART = join(import.meta.dir, "..", "deploy", "helm", "konsul");
@@ -25,6 +26,10 @@ const RESTART = "podLabels.a=b";
 const folder = mkdtempSync(join(tmpdir(), "konsul-lookup-"));
 const pluralOf = (kind: string) => `${kind.toLowerCase()}s`;
 let objects = [];
+/** What Helm has read, such as "get pods". */
+let reads = new Set();
+
+setDefaultTimeout(120_000);
 
 const server = Bun.serve({
   hostname: "127.0.0.1",
@@ -34,6 +39,7 @@ const server = Bun.serve({
     const [plural, name] = rest.split("/");
     const resources = GROUPS[group]?.map((kind) => ({ kind, name: pluralOf(kind), namespaced: true }));
     if (plural === "") return Response.json({ ...DISCOVERY, resources });
+    reads.add(`${name === undefined ? "list" : "get"} ${plural}`);
     const items = objects.filter(({ kind }) => pluralOf(kind) === plural);
     if (name === undefined) return Response.json({ apiVersion: "v1", kind: "List", items });
     const found = items.find(({ metadata }) => metadata.name === name);
@@ -54,12 +60,12 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-async function render(present, values: string, command = ["--is-upgrade"]) {
-  objects = present;
+async function render(present, values: string, command = ["--is-upgrade"], chart = CHART) {
+  [objects, reads] = [present, new Set()];
   const words = [
     "template",
     "k",
-    CHART,
+    chart,
     "--namespace=ns",
     "--dry-run=server",
     `--set=image.repository=konsul,${values}`,
@@ -75,7 +81,10 @@ async function render(present, values: string, command = ["--is-upgrade"]) {
 async function running(pods: string, values = "") {
   const { problems, manifests, find } = await render([], `replicas=${pods.length},${values}`, []);
   expect(problems).toBe("");
-  find("StatefulSet").status = { currentRevision: "a", updateRevision: "a" };
+  const owner = { "meta.helm.sh/release-name": "k", "meta.helm.sh/release-namespace": "ns" };
+  for (const { metadata } of manifests) metadata.annotations = { ...metadata.annotations, ...owner };
+  const counts = { readyReplicas: pods.replaceAll("-", "").length, updatedReplicas: pods.length };
+  find("StatefulSet").status = { currentRevision: "a", updateRevision: "a", ...counts };
   const own = pods.split("").flatMap((state, at) => [
     { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: `data-k-${at}` } },
     {
@@ -97,6 +106,12 @@ test.each([
   ["+-+-+", "replicas=5", RESTART, "would restart k-4"],
   ["+++", "", "fullnameOverride=other", "the servers are named k."],
   ["+++", AGENTS, "agents.enabled=false", "would leave discovery"],
+  ["+++", "agents.enabled=true,init.secret=files", "agents.enabled=false", "would leave discovery"],
+  ["+++", AGENTS, "agents.dataDirectory=/other", "in /var/lib/konsul-agent/ns/k,"],
+  ["+++", AGENTS, "agents.dataDirectory=", "in /var/lib/konsul-agent/ns/k,"],
+  ["+++", AGENTS, "agents.nodeSelector.disk=ssd", "do not match disk"],
+  ["+++", `${AGENTS},agents.nodeSelector.disk=hdd`, "agents.nodeSelector.disk=ssd", "do not match disk"],
+  ["+++", "fullnameOverride=one", "fullnameOverride=other", "the servers are named one."],
   ["+++", "joinToken.value=old", "joinToken.value=new", "could not reach the others"],
 ])("servers %s with %j: an upgrade with %s needs the override of its revision", async (pods, before, values, why) => {
   const [release, all] = [await running(pods, before), [before, values].filter(Boolean).join(",")];
@@ -125,8 +140,105 @@ test("where no StatefulSet is visible, as under Argo CD, the job checks every up
   expect(find("Job").metadata.annotations["helm.sh/hook"]).toBe("pre-rollback,pre-upgrade");
 });
 
+test("client agents may gain a directory and nodes", async () => {
+  const release = await running(
+    "+++",
+    `${AGENTS},agents.dataDirectory=,agents.nodeSelector.a=b,agents.nodeSelector.c=d`,
+  );
+  expect((await render(release, `${AGENTS},agents.nodeSelector.a=b`)).problems).toBe("");
+});
+
+test("a terminating server is down, although its StatefulSet counts it as ready", async () => {
+  const release = await running("+++");
+  release.find(({ kind }) => kind === "StatefulSet").status.updatedReplicas = 2;
+  release.find(({ metadata }) => metadata.name === "k-0").metadata.deletionTimestamp = "2026-01-01T00:00:00Z";
+  expect((await render(release, RESTART)).problems).toContain("would restart k-2");
+});
+
+/** The reads of the last rendering that Helm itself does not need for these manifests. */
+const readsBeyond = (manifests) =>
+  [...reads].filter(
+    (read) => read !== "get secrets" && !manifests.some(({ kind }) => read === `get ${pluralOf(kind)}`),
+  );
+
+test.each(["", "init.secret=files", AGENTS])(
+  "with %j, an install or a healthy upgrade reads only the release's kinds",
+  async (values) => {
+    const release = await running("+++", values);
+    const own = release.filter(({ metadata }) => metadata.labels !== undefined);
+    expect(readsBeyond(own)).toEqual([]);
+    const { problems, find } = await render(release, `${RESTART},${values}`);
+    expect([problems, readsBeyond(own), find("Job").metadata.annotations["helm.sh/hook"]]).toEqual([
+      "",
+      [],
+      "pre-rollback",
+    ]);
+  },
+);
+
+test("without safetyChecks, nothing is refused or read for them, and only scaleDown has a job", async () => {
+  const release = await running("-++", AGENTS);
+  const hooksOf = async (values: string) => {
+    const { problems, manifests } = await render(release, `safetyChecks.enabled=false,${values}`);
+    expect([problems, readsBeyond(manifests)]).toEqual(["", []]);
+    return manifests.flatMap(({ metadata }) => metadata.annotations?.["helm.sh/hook"] ?? []);
+  };
+  expect(await hooksOf("replicas=1")).toEqual(["test"]);
+  expect(await hooksOf("fullnameOverride=other")).toEqual(["test"]);
+  expect(await hooksOf(SCALE_DOWN)).toEqual(["pre-rollback,pre-upgrade", "test"]);
+});
+
+test("a second cluster under an alias is no new name of the first", async () => {
+  const parent = join(folder, "parent");
+  cpSync(CHART, join(parent, "charts", "konsul"), { recursive: true });
+  const dependencies = ["konsul", "konsul-2"].map((alias) => ({ name: "konsul", version: "*", alias }));
+  writeFileSync(
+    join(parent, "Chart.yaml"),
+    JSON.stringify({ apiVersion: "v2", name: "shop", version: "1.0.0", dependencies }),
+  );
+  const values = "konsul.image.repository=a,konsul-2.image.repository=a,konsul-2.fullnameOverride=two";
+  const first = await running("+++");
+  const { problems, manifests } = await render(first, values, undefined, parent);
+  expect(problems).toBe("");
+  const set = manifests.find(({ kind, metadata }) => kind === "StatefulSet" && metadata.name === "two");
+  const second = [{ ...set, status: { readyReplicas: 3, updatedReplicas: 3 } }];
+  expect((await render(second, values, undefined, parent)).problems).toBe("");
+  const renamed = await render([...first, ...second], `${values}-b`, undefined, parent);
+  expect(renamed.problems).toContain("the servers are named two.");
+});
+
+/** `konsul health --ready` and `getent` for the servers in PODS: + ready, - without a leader, x left, ! refusing, ? without an address. */
+const PROGRAMS = `state() { at=\${1#*k-}; echo "$PODS" | cut -c$((\${at%%.*} + 1)); }
+  getent() { case $(state "$2") in "" | "?") return 2 ;; esac; }
+  sleep() { :; }
+  konsul() { case $(state "$4") in +) return 0 ;; -) echo "not ready: no cluster leader" ;; x) echo "not ready: ${REMOVED_MESSAGE}" ;; esac; return 1; }`;
+
+test.each([
+  ["+++xx", 5, ""],
+  ["---", 3, ""],
+  ["???", 3, ""],
+  ["+++x+", 5, "k-4 must leave"],
+  ["+++-x", 5, "k-3 must leave"],
+  ["+++!!", 5, "k-4 must leave"],
+  ["+++??", 5, "k-4 must leave"],
+  ["+++--", 3, "k-4 must leave"],
+  ["+-+xx", 5, "k-1 is not ready"],
+])("servers %s of a release with %d: the job for 3 replicas objects %j", async (PODS, replicas, why) => {
+  const release = await running("+".repeat(replicas));
+  const [{ args, env }] = (await render([], "replicas=3", [])).find("Job").spec.template.spec.containers;
+  const { name, key } = env.find((one) => one.name === "REPLICAS").valueFrom.configMapKeyRef;
+  const REPLICAS = release.find(({ metadata }) => metadata.name === name).data[key];
+  const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", `${PROGRAMS}\n${args[0]}`], {
+    env: { PATH: process.env["PATH"], PODS, REPLICAS },
+  });
+  expect([exitCode, stderr.toString()]).toEqual(why === "" ? [0, ""] : [1, expect.stringContaining(why)]);
+});
+
 test("an install over kept volumes needs all of their servers", async () => {
-  const claims = (await running("+++++")).filter(({ kind }) => kind === "PersistentVolumeClaim");
+  const claims = (await running("+++++", "init.secret=files")).filter(
+    ({ kind, metadata }) =>
+      kind === "PersistentVolumeClaim" || metadata.annotations?.["helm.sh/resource-policy"] === "keep",
+  );
   expect((await render(claims, "replicas=3", [])).problems).toContain("data-k-3 is of a larger cluster");
   expect((await render(claims, "replicas=5", [])).problems).toBe("");
 });

@@ -8,7 +8,7 @@ import { helm } from "./helm.ts";
 
 const CHART = join(import.meta.dir, "..", "deploy", "helm", "konsul");
 const MONITORED = "serviceMonitor.enabled=true,serviceMonitor.tokenSecret.name=metrics,prometheusRule.enabled=true";
-const AGENTS = "agents.enabled=true,init.secret=files";
+const AGENTS = "agents.enabled=true,init.secret=files,podMonitor.enabled=true";
 const JOB = "konsul-ns-k";
 
 setDefaultTimeout(120_000);
@@ -50,7 +50,10 @@ test("servers and client agents are each scraped once, as one job and with the t
   expect(servers.endpoints).toMatchObject([{ ...shared, scheme: "https" }]);
   expect(agents.podMetricsEndpoints).toEqual([{ ...shared, port: "http", path: "/metrics", interval: "15s" }]);
   expect(pods[0].spec.template.spec.containers[0].ports.map(({ name }) => name)).toContain("http");
-  expect(find(render(MONITORED), "PodMonitor")).toBeUndefined();
+});
+
+test("the token reaches the nodes only with podMonitor.enabled", () => {
+  expect(find(render(MONITORED, "agents.enabled=true,init.secret=files"), "PodMonitor")).toBeUndefined();
 });
 
 test("client agents with HTTPS are scraped with their own CA, and a client certificate if it is required", () => {

@@ -14,6 +14,8 @@ const OF_OLD_CHART = [
   "podSecurityContext",
   "securityContext",
   "jobs",
+  "safetyChecks",
+  "podMonitor",
   "readinessDelaySeconds",
   "agents.dataDirectory",
 ].map((name) => `${name}=null`);
@@ -32,8 +34,8 @@ function render(values: readonly string[], chart = CHART, prefix = "") {
 /** The pod of each kind of workload. */
 function podsIn(manifests) {
   const pods = manifests.map((one) => [
-    one.kind,
-    one.kind === "Pod" ? one : (one.spec?.jobTemplate ?? one).spec?.template,
+    one.metadata.annotations?.["helm.sh/hook"] === "test" ? "test" : one.kind,
+    (one.spec?.jobTemplate ?? one).spec?.template,
   ]);
   return Object.fromEntries(pods.filter(([, pod]) => pod !== undefined));
 }
@@ -47,7 +49,7 @@ test("the templates have the defaults of values.yaml, for an upgrade that reuses
 
 test("every container can have all that a quota requires", () => {
   const pods = podsOf("resources.limits.cpu=2", "agents.resources.limits.cpu=1", "agents.resources.limits.memory=1Gi");
-  expect(Object.keys(pods).toSorted()).toEqual(["CronJob", "DaemonSet", "Job", "Pod", "StatefulSet"]);
+  expect(Object.keys(pods).toSorted()).toEqual(["CronJob", "DaemonSet", "Job", "StatefulSet", "test"]);
   const both = { cpu: expect.anything(), memory: expect.anything() };
   for (const container of Object.values(pods).flatMap(containersOf))
     expect(container).toMatchObject({ resources: { requests: both, limits: both } });
@@ -71,6 +73,23 @@ test("a client agent's directory is its release's own, and belongs to the agent'
   expect(spec.volumes[0].hostPath.path).toBe("/var/lib/konsul-agent/ns/k");
   expect(spec.initContainers[0].args[0]).toContain("chown -R 1000670000 /data");
   expect(spec.containers[0].env).toContainEqual({ name: "KONSUL_DATA_DIR", value: "/data" });
+});
+
+test("a hook runs on the servers' nodes", () => {
+  const pods = podsOf("nodeSelector.disk=ssd", "tolerations[0].operator=Exists");
+  for (const { spec } of [pods.Job, pods.test])
+    expect(spec).toMatchObject({ nodeSelector: { disk: "ssd" }, tolerations: [{ operator: "Exists" }] });
+});
+
+const immutableOf = (...values: string[]) => render(values).filter(({ kind }) => kind === "Job" || kind === "Pod");
+
+test("a repeated apply changes no immutable pod template", () => {
+  const before = immutableOf();
+  expect(immutableOf()).toEqual(before);
+  for (const value of ["replicas=5", "image.tag=next", "nodeSelector.disk=ssd", "jobs.podLabels.a=b"]) {
+    const names = [...before, ...immutableOf(value)].map(({ metadata }) => metadata.name);
+    expect(new Set(names).size).toBe(4);
+  }
 });
 
 test("another number of replicas restarts no pod", () => {

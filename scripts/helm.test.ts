@@ -85,6 +85,7 @@ const VARIANTS: readonly (readonly string[])[] = [
   ["enabled=true", "fullnameOverride=k", "podLabels.a=b", "jobs.podAnnotations.a=b", "clusterDomain=example"],
   [...ALL_PORTS, "dns.clusterIP=10.96.0.53", ...AGENTS_WITH_CERTIFICATES],
   ["init.secret=files", "init.names={a.example}", "agents.enabled=true", "serviceMonitor.enabled=true", ...ALL_PORTS],
+  ["init.secret=files", "agents.enabled=true", "serviceMonitor.enabled=true", "podMonitor.enabled=true"],
   ["extraEnvironment.KONSUL_SERVICE_TTL=30s", "imagePullSecrets[0].name=pull", "tolerations[0].operator=Exists"],
 ];
 
@@ -202,7 +203,6 @@ describe("the Helm chart", () => {
           "PodMonitor",
           "PrometheusRule",
           "Job",
-          "Pod",
           "CronJob",
           "NetworkPolicy",
         ]),
@@ -368,6 +368,7 @@ describe("the Helm chart", () => {
       ["extraEnvironment.NO-NAME=x", "NO-NAME"],
       ["fullnameOverride=Konsul", "fullnameOverride"],
       ["persistence.size=many", "size"],
+      ["podMonitor.enabled=true", "serviceMonitor.enabled"],
       ["scaleDown.enabled=true", "scaleDown.tokenSecret.name"],
       ["agents.enabled=true", "agents.joinTokenSecret.name"],
       ["tls.api.requireClientCertificate=true", "enabled"],

@@ -7,7 +7,11 @@ scaleDown:
   # Secret with a `cluster:admin` token. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
 
-# The chart refuses an upgrade that would lose the quorum or registrations. Its message names the number that overrides this, for one revision.
+safetyChecks:
+  # Refuses an upgrade that would lose the quorum or registrations, and runs a job before every rollback and Argo CD sync. Turn it off if
+  # you lack the rights for that, or if the job's pod cannot complete. With scaleDown.enabled, the job remains.
+  enabled: true
+# Overrides the safety checks for one revision. Their message names the number.
 allowUnsafeRevision: 0
 
 # For a parent chart's `condition: konsul.enabled`. The chart itself does not read it.
@@ -212,14 +216,18 @@ backup:
   # Secret with a `cluster:backup` token for the CronJob. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
 
-# Creates a ServiceMonitor for the Prometheus operator, and with agents.enabled a PodMonitor for the client agents.
+# Creates a ServiceMonitor of the servers for the Prometheus operator.
 serviceMonitor:
   enabled: false
-  # Labels of both. By default, kube-prometheus-stack selects only those whose label `release` is the name of its own release.
+  # Labels of the ServiceMonitor and the PodMonitor. By default, kube-prometheus-stack selects only those whose label `release` is the name of its own release.
   labels: {}
   interval: 15s
   # Secret with a `cluster:read` token. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
+# With agents.enabled, also scrapes the client agents, with the settings of serviceMonitor. Every node then receives its token, in clear text
+# unless agents.apiTlsSecret is set.
+podMonitor:
+  enabled: false
 prometheusRule:
   enabled: false
   # Labels of the PrometheusRule. kube-prometheus-stack needs the same as in serviceMonitor.labels.

@@ -97,11 +97,16 @@ scenario("rollback: a bad value stops at one pod, and no command loses the quoru
   expect(await release.refusal(`${UPGRADE} --set fullnameOverride=other`)).toContain("the servers are named konsul");
   expect(await release.refusal(`${UPGRADE} --set agents.enabled=false`)).toContain("would leave discovery");
   await release.refusal("helm rollback konsul 1");
-  expect(await release.sh("kubectl logs job/konsul-scale-down")).toContain("konsul-2 must leave the cluster first");
+  const jobLog = "kubectl logs $(kubectl get jobs -o name | grep scale-down)";
+  expect(await release.sh(jobLog)).toContain("konsul-2 must leave the cluster first");
   // Helm considers a refused rollback to be in progress.
   await release.sh(`helm rollback konsul 2; ${ROLLED_OUT}`);
 
   const resume = await stopServers(release, "konsul-0");
+  // While no server is ready, as in an election, the chart allows any restart.
+  await release.untilWritten();
+  await release.sh(`kubectl wait --for=condition=Ready pod/konsul-1 pod/konsul-2 --timeout=5m
+    kubectl wait statefulset/konsul --for=jsonpath='{.status.readyReplicas}'=2 --timeout=5m`);
   expect(await release.refusal(`${UPGRADE} --set podLabels.a=b`)).toContain(
     "would restart konsul-2, which the quorum needs",
   );
@@ -112,6 +117,7 @@ scenario("rollback: a bad value stops at one pod, and no command loses the quoru
   await release.sh(`${UPGRADE} --set extraEnvironment.KONSUL_LOG_LEVEL=verbose`);
   await untilCrashed(release, "konsul-2");
   await release.expectNoFailedWrite();
+  // Kubernetes would give konsul-1, the highest old pod, the new values.
   await release.sh("kubectl delete pod konsul-0");
   await release.expectNoLostWrite();
   await release.sh(`helm rollback konsul 2; ${ROLLED_OUT}`);
@@ -242,6 +248,12 @@ scenario("restart: no write fails in a rolling restart, although DNS caches the 
   await release.sh(`kubectl rollout restart statefulset/konsul; ${ROLLED_OUT}`);
   expect((await release.podIds())["konsul-0"]).not.toBe(before["konsul-0"]);
   await release.expectNoFailedWrite();
+  // A write can outlast a loss of the quorum. These two pods were running when the leader stopped.
+  for (const pod of ["konsul-1", "konsul-2"]) {
+    const log = await release.sh(`kubectl logs ${pod} -c konsul`);
+    expect(log).toContain("This node is ");
+    expect(log).not.toContain("the cluster has lost its quorum");
+  }
 });
 
 scenario("login: the pod of the manual logs in with its service account", async (release) => {

@@ -1,15 +1,17 @@
 {{/*
 Refuses an install or upgrade that would lose the quorum or registrations. The checks read the running release with `lookup`, so they
 do nothing in a rollback, or where the chart is only rendered. There the job in scale-down.yaml checks the number of servers.
+
+A forbidden lookup fails the rendering. So a kind that the release does not have is read only once its own objects show a reason.
 */}}
 {{- define "konsul.checkUpgrade" -}}
 {{- $root := .root -}}
-{{- if not (include "konsul.isOverridden" $root) -}}
+{{- if include "konsul.isChecked" $root -}}
 {{- $set := lookup "apps/v1" "StatefulSet" $root.Release.Namespace (include "konsul.name" $root) -}}
-{{- $problems := list (include "konsul.agentsProblem" $root) (include "konsul.joinTokenProblem" $root) -}}
+{{- $problems := list (include "konsul.agentsProblem" (dict "root" $root "set" $set)) (include "konsul.joinTokenProblem" $root) -}}
 {{- if ($set.spec).replicas -}}
 {{- $problems = append $problems (include "konsul.quorumProblem" (dict "root" $root "set" $set "checksum" .checksum)) -}}
-{{- else -}}
+{{- else if or $root.Release.IsUpgrade (lookup "v1" "ConfigMap" $root.Release.Namespace (print (include "konsul.name" $root) "-forming")) -}}
 {{- $problems = append $problems (include "konsul.volumesProblem" $root) -}}
 {{- end -}}
 {{- if and $root.Release.IsUpgrade (not $set) -}}
@@ -21,25 +23,36 @@ do nothing in a rollback, or where the chart is only rendered. There the job in 
 {{- end -}}
 {{- end -}}
 
-{{/* The override names one revision, so that --reuse-values does not turn the checks off permanently. */}}
-{{- define "konsul.isOverridden" -}}
-{{- if eq (int .Values.allowUnsafeRevision) .Release.Revision }}true{{ end -}}
+{{- define "konsul.hasChecks" -}}
+{{- if dig "safetyChecks" "enabled" true .Values.AsMap }}true{{ end -}}
 {{- end -}}
 
+{{/* The override names one revision, so that --reuse-values does not turn the checks off permanently. */}}
+{{- define "konsul.isChecked" -}}
+{{- if ne (int .Values.allowUnsafeRevision) .Release.Revision }}{{ include "konsul.hasChecks" . }}{{ end -}}
+{{- end -}}
+
+{{/* A surplus server that is not ready may still be a voter. The job in scale-down.yaml asks it. */}}
 {{- define "konsul.quorumProblem" -}}
 {{- $values := .root.Values -}}
 {{- $name := include "konsul.name" .root -}}
 {{- $running := int .set.spec.replicas -}}
 {{- $staying := int (min $running $values.replicas) -}}
+{{- $restarts := and (eq $values.updateStrategy "RollingUpdate") (ne .checksum (dig "metadata" "annotations" "konsul/pod-checksum" "" .set)) -}}
+{{- $status := .set.status | default dict -}}
+{{- /* A terminating pod still counts as ready, but in neither revision. */ -}}
+{{- $isHealthy := ge (min $status.readyReplicas (max $status.currentReplicas $status.updatedReplicas)) $running -}}
 {{- $down := list -}}
 {{- $surplus := list -}}
+{{- if or $restarts (lt $staying $running) -}}
 {{- range $at := until $running -}}
 {{- $pod := printf "%s-%d" $name $at -}}
-{{- $isReady := include "konsul.isReady" (lookup "v1" "Pod" $.root.Release.Namespace $pod) -}}
+{{- $isReady := $isHealthy -}}
+{{- if not $isHealthy }}{{ $isReady = include "konsul.isReady" (lookup "v1" "Pod" $.root.Release.Namespace $pod) }}{{ end -}}
 {{- if and (lt $at $staying) (not $isReady) }}{{ $down = append $down $pod }}{{ end -}}
 {{- if and (ge $at $staying) $isReady }}{{ $surplus = append $surplus $pod }}{{ end -}}
 {{- end -}}
-{{- $restarts := and (eq $values.updateStrategy "RollingUpdate") (ne .checksum (dig "metadata" "annotations" "konsul/pod-checksum" "" .set)) -}}
+{{- end -}}
 {{- /* A rollout begins with the highest pod, whatever the state of the others. */ -}}
 {{- $first := printf "%s-%d" $name (sub $staying 1) -}}
 {{- $hasNoTolerance := eq (sub $staying (len $down)) (add1 (div $staying 2)) -}}
@@ -66,20 +79,39 @@ replicas: the claim {{ $claim }} is of a larger cluster. Set replicas to its siz
 {{- end -}}
 {{- end -}}
 
+{{/* The clusters of one release have different aliases, and an alias is the chart's name. konsul/cluster cannot tell a new name from a new cluster. */}}
 {{- define "konsul.nameProblem" -}}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
-{{- $labels := .spec.selector.matchLabels | default dict -}}
-{{- if and (eq (get $labels "app.kubernetes.io/name") "konsul") (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) -}}
+{{- $labels := .metadata.labels | default dict -}}
+{{- $isOfChart := regexMatch (printf "^%s-[0-9]+[.]" $.Chart.Name) (get $labels "helm.sh/chart") -}}
+{{- if and $isOfChart (eq (get $labels "app.kubernetes.io/name") "konsul") (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) -}}
 fullnameOverride: the servers are named {{ .metadata.name }}. With another name, they would start an empty cluster on new volumes.
 {{- end -}}
 {{- end -}}
 {{- end -}}
 
 {{- define "konsul.agentsProblem" -}}
-{{- if and .Release.IsUpgrade (not (.Values.agents).enabled) -}}
-{{- with lookup "apps/v1" "DaemonSet" .Release.Namespace (print (include "konsul.name" .) "-agent") -}}
-{{- if eq (dig "metadata" "labels" "app.kubernetes.io/name" "" .) "konsul-agent" -}}
+{{- $root := .root -}}
+{{- $agents := $root.Values.agents | default dict -}}
+{{- $hadAgents := or (not .set) (eq (dig "metadata" "annotations" "konsul/agents" "" .set) "true") -}}
+{{- /* The chart of 0.5.0 has no such annotation. Without init.secret, its servers mount the agents' token. */ -}}
+{{- range dig "spec" "template" "spec" "volumes" list .set }}{{ if eq .name "agents" }}{{ $hadAgents = true }}{{ end }}{{ end -}}
+{{- if and $root.Release.IsUpgrade (or $agents.enabled $hadAgents) -}}
+{{- $running := lookup "apps/v1" "DaemonSet" $root.Release.Namespace (print (include "konsul.name" $root) "-agent") -}}
+{{- if eq (dig "metadata" "labels" "app.kubernetes.io/name" "" $running) "konsul-agent" -}}
+{{- $pod := $running.spec.template.spec -}}
+{{- $directory := "" -}}
+{{- range $pod.volumes }}{{ if and (eq .name "data") .hostPath }}{{ $directory = .hostPath.path }}{{ end }}{{ end -}}
+{{- $added := list -}}
+{{- range $label, $value := $agents.nodeSelector -}}
+{{- if ne (toString $value) (dig "nodeSelector" $label "<absent>" $pod) }}{{ $added = append $added $label }}{{ end -}}
+{{- end -}}
+{{- if not $agents.enabled -}}
 agents.enabled: without the client agents, the services that are registered at them would leave discovery.
+{{- else if and $directory (ne (clean $directory) (clean (include "konsul.agentDirectory" $root))) -}}
+agents.dataDirectory: the client agents have their identity and services in {{ $directory }}, and could lose them.
+{{- else if $added -}}
+agents.nodeSelector: nodes that do not match {{ join ", " $added }} would lose their client agent, and its services would leave discovery.
 {{- end -}}
 {{- end -}}
 {{- end -}}

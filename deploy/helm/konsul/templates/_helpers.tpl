@@ -47,6 +47,13 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
     defaultMode: 0440
 {{- end -}}
 
+{{/* The client agents' directory on each node. Empty if they have none. */}}
+{{- define "konsul.agentDirectory" -}}
+{{- with dig "dataDirectory" "/var/lib/konsul-agent" .Values.agents -}}
+{{ . }}/{{ $.Release.Namespace }}/{{ include "konsul.name" $ }}
+{{- end -}}
+{{- end -}}
+
 {{- define "konsul.image" -}}
 {{ required "image.repository: set it to the image that you built from deploy/Dockerfile" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end -}}

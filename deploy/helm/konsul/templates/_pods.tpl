@@ -34,20 +34,38 @@ annotations: {{- toYaml . | nindent 2 }}
 {{/* The metadata of a job's pod and the start of its spec. It has none of the servers' labels, so that no Service selects it. */}}
 {{- define "konsul.jobPod" -}}
 metadata: {{- include "konsul.podMetadata" (dict "values" .Values.jobs "labels" "app.kubernetes.io/name: konsul-job") | nindent 2 }}
-spec: {{- include "konsul.jobSpec" . | nindent 2 }}
+spec:
+  restartPolicy: Never
+  automountServiceAccountToken: false
+  enableServiceLinks: false
+  {{- with .Values.imagePullSecrets }}
+  imagePullSecrets: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  securityContext: {{- include "konsul.podSecurityContext" . | nindent 4 }}
+  {{- with .Values.tolerations }}
+  tolerations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 {{- end -}}
 
-{{- define "konsul.jobSpec" -}}
-restartPolicy: Never
-automountServiceAccountToken: false
-enableServiceLinks: false
-{{- with .Values.imagePullSecrets }}
-imagePullSecrets: {{- toYaml . | nindent 2 }}
-{{- end }}
-securityContext: {{- include "konsul.podSecurityContext" . | nindent 2 }}
-{{- with .Values.tolerations }}
-tolerations: {{- toYaml . | nindent 2 }}
-{{- end }}
+{{/*
+A hook that runs where the servers may. `spec` continues its pod's spec. A job's pod template is immutable, so the name changes with
+it, for those who apply the output of `helm template` repeatedly.
+*/}}
+{{- define "konsul.hookJob" -}}
+{{- $pod := printf "%s%s" (include "konsul.jobPod" .root) (nindent 2 .spec) -}}
+{{- with .root.Values.nodeSelector }}{{ $pod = printf "%s\n  nodeSelector: %s" $pod (toJson .) }}{{ end -}}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "konsul.name" .root }}-{{ .name }}-{{ sha256sum $pod | trunc 8 }}
+  labels: {{- include "konsul.labels" .root | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ .hook }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: {{ .retries }}
+  ttlSecondsAfterFinished: 600
+  template: {{- $pod | nindent 4 }}
 {{- end -}}
 
 {{- define "konsul.jobContainer" -}}

@@ -77,7 +77,11 @@ spec:
       {{- $own := include "konsul.podSettings" . | fromYamlArray }}
       {{- $others := omit $settings "KONSUL_RAFT_BOOTSTRAP_EXPECT" "KONSUL_RAFT_JOIN_ADDRESSES" }}
       {{- range $own }}{{ $_ := unset $others .name }}{{ end }}
-      # Not in a ConfigMap: a pod that returns during a halted rollout must get the old settings.
+      {{- /*
+      Not in a ConfigMap, so that in a halted rollout an old pod keeps the old settings when its container restarts. A deleted pod
+      returns with them only if its ordinal is below the number of old pods that remain, and only while the StatefulSet's strategy is
+      RollingUpdate without a rollingUpdate field. So the highest old pod always returns with the new ones.
+      */}}
       env:
         {{- toYaml $own | nindent 8 }}
         {{- include "konsul.env" $others | nindent 8 }}

@@ -5,7 +5,7 @@
 {{- if and .Values.tls.api.requireClientCertificate (not $isHttps) }}
 {{- fail "agents.apiTlsSecret: required with tls.api.requireClientCertificate, or client agents would accept requests without a certificate" }}
 {{- end }}
-{{- $directory := dig "dataDirectory" "/var/lib/konsul-agent" $agents }}
+{{- $directory := include "konsul.agentDirectory" . }}
 {{- $context := include "konsul.podSecurityContext" . | fromYaml }}
 {{- if $directory }}
 {{- /* The directory needs a known owner. */}}
@@ -192,7 +192,7 @@ spec:
       volumes:
         {{- with $directory }}
         - name: data
-          hostPath: { path: {{ printf "%s/%s/%s" . $.Release.Namespace (include "konsul.name" $) | quote }}, type: DirectoryOrCreate }
+          hostPath: { path: {{ quote . }}, type: DirectoryOrCreate }
         {{- end }}
         {{- if $isHttps }}
         - name: api

@@ -4,6 +4,9 @@ kind: ConfigMap
 metadata:
   name: {{ include "konsul.name" . }}-forming
   labels: {{- include "konsul.labels" . | nindent 4 }}
+  annotations:
+    # Tells a later install that volumes may be left.
+    helm.sh/resource-policy: keep
 data:
   KONSUL_RAFT_BOOTSTRAP_EXPECT: {{ .Values.replicas | quote }}
   KONSUL_RAFT_JOIN_ADDRESSES: {{ include "konsul.joinAddresses" . }}

@@ -20,6 +20,9 @@ authorization:
 {{- end }}
 {{- end -}}
 
+{{- if and (.Values.podMonitor).enabled (not .Values.serviceMonitor.enabled) }}
+{{- fail "podMonitor.enabled: has no effect without serviceMonitor.enabled" }}
+{{- end }}
 {{- if .Values.serviceMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -49,7 +52,7 @@ spec:
       {{- end }}
       {{- end }}
       {{- include "konsul.scrape" . | nindent 6 }}
-{{- if (.Values.agents).enabled }}
+{{- if and (.Values.agents).enabled (.Values.podMonitor).enabled }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

@@ -6,7 +6,8 @@ metadata:
   name: {{ include "konsul.name" . }}
   labels: {{- include "konsul.labels" . | nindent 4 }}
   annotations:
-    # Tells the next upgrade whether it restarts the pods.
+    # These tell the next upgrade whether there is a DaemonSet to check, and whether it restarts the pods.
+    konsul/agents: {{ (.Values.agents).enabled | default false | quote }}
     konsul/pod-checksum: {{ sha256sum $pod | quote }}
 spec:
   serviceName: {{ include "konsul.peers" . }}
