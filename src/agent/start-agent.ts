@@ -13,6 +13,7 @@ import type { Agent } from "./running-agent.ts";
 import { startSecurityReport } from "./security-report.ts";
 import { ROLLED_BACK } from "./server/directory-marks.ts";
 import { readKnownPeers } from "./server/known-peers.ts";
+import { logMemory } from "./server/log-memory.ts";
 import type { MemoryGuard } from "./server/memory-guard.ts";
 import type { NodeAgent } from "./server/start-application.ts";
 import type { StartOptions } from "./start-options.ts";
@@ -95,6 +96,7 @@ class RestartingAgent implements Agent {
     this.#files = files;
     this.address = new (require("./address-keeper.ts").AddressKeeper)({ ...options, peerTls: files.peer });
     this.memory = new (require("./server/memory-guard.ts").MemoryGuard)(options.clock, availableMemoryBytes());
+    if (!options.isDev) logMemory(options.logger, this.memory.limitBytes, options.config.limits.stateBytesMax);
   }
 
   get port(): number {

@@ -20,7 +20,6 @@ import type { NodeStart } from "../start-options.ts";
 import { markOnFailure, ROLLED_BACK, ROLLED_BACK_ADVICE } from "./directory-marks.ts";
 import { createFormationMemory, openFormationFile } from "./formation-file.ts";
 import { diskChecks, ENOUGH_SPACE, watchDiskSpace, watchFullDisks, type DiskSpace } from "./full-disk.ts";
-import { logMemory } from "./log-memory.ts";
 import {
   findLostMembership,
   quarantineData,
@@ -49,7 +48,6 @@ const WATCH_WINDOW_SHARE = 1 / 32;
 export async function startNode(options: NodeStart): Promise<Result<NodeAgent, string>> {
   const { config, clock, logger, isDev, foreign } = options;
   const { metrics, peer } = options.files;
-  if (!isDev) logMemory(logger, options.memory.limitBytes, config.limits.stateBytesMax);
   const boot = mintBootId();
   let distrust: ((reason: string) => void) | undefined;
   const onUntrusted = ({ message }: { readonly message: string }): void => {
