@@ -230,8 +230,12 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
       checkResponse(request, response);
       return response;
     },
-    /** Starts the stopped agent once more, with the same settings and data. */
-    again: async () => openAgent(settings, { aheadMs }),
+    /** Starts the stopped agent once more, with the same settings and data. One without peers is then ready. */
+    again: async () => {
+      const next = await openAgent(settings, { aheadMs });
+      if (settings["raft.bind_addr"] === undefined && settings["client"] !== true) await untilReady(next);
+      return next;
+    },
     /** Stops at once, without handing over the lead, unless it is given time. */
     stop: async ({ withinMs = 0 } = {}) => {
       running.delete(agent);
