@@ -133,7 +133,8 @@ export interface ServerContext extends Context {
   /** For a response whose size must be known before its content. */
   readonly createSpool: () => {
     readonly size: number;
-    add(part: Uint8Array): Promise<void>;
+    /** False: there is no room. */
+    add(part: Uint8Array): Promise<boolean>;
     read(): AsyncIterable<Uint8Array>;
     close(): Promise<void>;
   };

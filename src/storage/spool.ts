@@ -20,26 +20,30 @@ export interface SpoolDisk {
  */
 export class Spool {
   readonly #disk: SpoolDisk | undefined;
+  readonly #isMemoryFull: () => boolean;
   #file: FileHandle | undefined;
   #fileBytes = 0;
   /** What follows the file's bytes. */
   #parts: Uint8Array[] = [];
   #size = 0;
 
-  constructor(disk: SpoolDisk | undefined) {
+  constructor(disk: SpoolDisk | undefined, isMemoryFull: () => boolean) {
     this.#disk = disk;
+    this.#isMemoryFull = isMemoryFull;
   }
 
   get size(): number {
     return this.#size;
   }
 
-  async add(part: Uint8Array): Promise<void> {
+  /** False: neither the disk nor the memory has room. */
+  async add(part: Uint8Array): Promise<boolean> {
     this.#parts.push(part);
     this.#size += part.length;
     const [disk, heldBytes] = [this.#disk, this.#size - this.#fileBytes];
-    if (disk === undefined || heldBytes < FLUSH_BYTES) return;
-    if (freeBytes(disk.directory) < disk.reserveBytes + SPARE_BYTES + heldBytes) return;
+    if (heldBytes < FLUSH_BYTES) return true;
+    if (disk === undefined || freeBytes(disk.directory) < disk.reserveBytes + SPARE_BYTES + heldBytes)
+      return !this.#isMemoryFull();
     if (this.#file === undefined) {
       const path = join(disk.directory, `spool-${crypto.randomUUID()}`);
       this.#file = await open(path, "ax+", 0o600);
@@ -47,6 +51,7 @@ export class Spool {
     }
     for (const held of this.#parts) await this.#file.appendFile(held);
     [this.#parts, this.#fileBytes] = [[], this.#size];
+    return true;
   }
 
   async *read(): AsyncGenerator<Uint8Array> {

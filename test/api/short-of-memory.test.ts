@@ -84,6 +84,21 @@ test("under pressure, a stalled RangeStream ends with an error", async () => {
   expect(tail).toContain("short of memory");
 });
 
+test("Consul's snapshot breaks off if neither a disk nor the memory has room for it", async () => {
+  const real = Object.getOwnPropertyDescriptor(MemoryGuard.prototype, "isNearlyFull");
+  const agent = await startAgent({ "history.keep": "0s" });
+  for (let at = 0; at < 20; at++) await agent.call(`PUT /v1/kv/k${at}`, randomBytes(500_000));
+  const download = async (path) => (await fetch(`${agent.url}${path}`)).bytes().then(Boolean, () => false);
+  Object.defineProperty(MemoryGuard.prototype, "isNearlyFull", { get: () => true, configurable: true });
+  try {
+    expect([await download("/v1/snapshot"), await download("/snapshot")]).toEqual([false, true]);
+  } finally {
+    Object.defineProperty(MemoryGuard.prototype, "isNearlyFull", real);
+  }
+  await untilLogged(agent, "neither the data directory nor the memory has room");
+  expect(await download("/v1/snapshot")).toBe(true);
+});
+
 test("a full state is logged, and so is its end", async () => {
   const agent = await startAgent({ "limits.max_state_bytes": "1MiB", log_level: "info" });
   for (const key of ["a", "b", "c"]) await agent.call(`PUT /kv/${key}`, "v".repeat(400_000));

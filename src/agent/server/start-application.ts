@@ -350,6 +350,7 @@ function serverContext(
     createSpool: () =>
       new Spool(
         options.isDev ? undefined : { directory: config.dataDir, reserveBytes: config.limits.diskReserveBytes },
+        () => options.memory.isNearlyFull,
       ),
     debug: { settings: redact(config), recentLines, collect: collectEverywhere },
     version: VERSION,

@@ -1,10 +1,13 @@
 import { Failure, type ServerContext } from "../../../app/index.ts";
 import { EMPTY_BYTES, utf8, messageOf } from "../../../base/index.ts";
+import { serverError } from "../consul-error.ts";
 import { byteStream } from "./byte-stream.ts";
 import { readTar, TAR_END, tarEntry, tarHeader, tarPadding } from "./tar.ts";
 
-/** Earlier releases went on in numbered files after 64 MiB. */
+/** A reader must also accept its continuation in numbered files, which archives of 0.5.0 have. */
 export const STATE_FILE = "state.bin";
+const NO_ROOM =
+  "Cancelled a snapshot of Consul's API: neither the data directory nor the memory has room for it. Use konsul snapshot save";
 
 export interface SnapshotSummary {
   readonly index: number;
@@ -19,8 +22,9 @@ export interface SnapshotSummary {
 export function toSnapshotArchive(
   backup: ReadableStream<Uint8Array>,
   { index, term, timeSeconds }: SnapshotSummary,
-  spool: ReturnType<ServerContext["createSpool"]>,
+  { createSpool, logger }: Pick<ServerContext, "createSpool" | "logger">,
 ): ReadableStream<Uint8Array> {
+  const spool = createSpool();
   async function* files(): AsyncGenerator<Uint8Array> {
     const id = `${term}-${index}-${Math.floor(timeSeconds * 1000)}`;
     const meta = utf8(`${JSON.stringify({ Version: 1, ID: id, Index: index, Term: term })}\n`);
@@ -29,7 +33,10 @@ export function toSnapshotArchive(
     try {
       for await (const part of backup) {
         hasher.update(part);
-        await spool.add(part);
+        if (!(await spool.add(part))) {
+          logger.warn(NO_ROOM);
+          throw serverError(NO_ROOM);
+        }
         // A generator can be cancelled only where it yields.
         yield EMPTY_BYTES;
       }

@@ -30,14 +30,14 @@ export const SNAPSHOT_ROUTES: readonly Route[] = [
 ];
 
 async function save(call: ServerCall): Promise<Reply> {
-  const { replica, clock, createSpool } = call.context;
+  const { replica, clock } = call.context;
   const consistency = consistencyOf(call);
   await awaitConsistency(call, consistency === "stale" ? "stale" : "consistent");
   const { stream, index } = takeBackup(call.context, call.caller, (backup, at) =>
     toSnapshotArchive(
       backup,
       { index: at, term: replica.status().core.term, timeSeconds: clock.wall() / 1000 },
-      createSpool(),
+      call.context,
     ),
   );
   return {
