@@ -211,7 +211,7 @@ test("a second cluster under an alias is no new name of the first", async () => 
 const PROGRAMS = `state() { at=\${1#*k-}; echo "$PODS" | cut -c$((\${at%%.*} + 1)); }
   getent() { case $(state "$2") in "" | "?") return 2 ;; esac; }
   sleep() { :; }
-  konsul() { case $(state "$4") in +) return 0 ;; -) echo "not ready: no cluster leader" ;; x) echo "not ready: ${REMOVED_MESSAGE}" ;; esac; return 1; }`;
+  konsul() { [ "$1" = health ] || return 1; case $(state "$4") in +) return 0 ;; -) echo "not ready: no cluster leader" ;; x) echo "not ready: ${REMOVED_MESSAGE}" ;; esac; return 1; }`;
 
 test.each([
   ["+++xx", 5, ""],
@@ -224,15 +224,46 @@ test.each([
   ["+++--", 3, "k-4 must leave"],
   ["+-+xx", 5, "k-1 is not ready"],
 ])("servers %s of a release with %d: the job for 3 replicas objects %j", async (PODS, replicas, why) => {
-  const release = await running("+".repeat(replicas));
-  const [{ args, env }] = (await render([], "replicas=3", [])).find("Job").spec.template.spec.containers;
-  const { name, key } = env.find((one) => one.name === "REPLICAS").valueFrom.configMapKeyRef;
-  const REPLICAS = release.find(({ metadata }) => metadata.name === name).data[key];
-  const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", `${PROGRAMS}\n${args[0]}`], {
-    env: { PATH: process.env["PATH"], PODS, REPLICAS },
-  });
-  expect([exitCode, stderr.toString()]).toEqual(why === "" ? [0, ""] : [1, expect.stringContaining(why)]);
+  expect(await runJob(PODS, await running("+".repeat(replicas)), "replicas=3")).toEqual(objection(why));
 });
+
+test.each([
+  ["-++", "", RESTART, "would restart k-2, which the quorum needs, because these servers are not ready: k-0"],
+  ["+?+", SCALE_DOWN, `${SCALE_DOWN},${RESTART}`, "would restart k-2"],
+  ["+-+-+", "", `replicas=5,${RESTART}`, "would restart k-4"],
+  ["-++", "", `replicas=5,${RESTART}`, "would restart k-2"],
+  ["-++", "", "service.port=80", ""],
+  ["-++", "", `${RESTART},updateStrategy=OnDelete`, ""],
+  ["-++", "", `${RESTART},safetyChecks.enabled=false,${SCALE_DOWN}`, ""],
+  ["-++", "", `${RESTART},allowUnsafeRevision=1,${SCALE_DOWN}`, ""],
+  ["++!", "", RESTART, ""],
+  ["---", "", RESTART, ""],
+  ["+", "", `replicas=1,${RESTART}`, ""],
+  ["+++", "", AGENTS, ""],
+  ["+++", AGENTS, "agents.enabled=false", "would leave discovery"],
+  ["+++", AGENTS, `${AGENTS},agents.dataDirectory=`, "in /var/lib/konsul-agent/ns/k,"],
+  ["+++", AGENTS, `${AGENTS},agents.dataDirectory=/var/lib/konsul-agent/`, ""],
+  ["+++", `${AGENTS},agents.dataDirectory=`, AGENTS, ""],
+  ["+++", `${AGENTS},agents.nodeSelector.disk=ssd2`, `${AGENTS},agents.nodeSelector.disk=ssd`, "match disk=ssd"],
+  ["+++", `${AGENTS},agents.nodeSelector.a=b,agents.nodeSelector.c=d`, `${AGENTS},agents.nodeSelector.c=d`, ""],
+])("servers %s with %j: the job of a rollback to %s objects %j", async (pods, before, values, why) => {
+  expect(await runJob(pods, await running("+".repeat(pods.length), before), values)).toEqual(objection(why));
+});
+
+const objection = (why: string) => (why === "" ? [0, ""] : [1, expect.stringContaining(why)]);
+
+/** Runs the job of a revision with these values, which was rendered without `lookup`. */
+async function runJob(PODS: string, release, values: string) {
+  const [{ args, env }] = (await render([], values, [])).find("Job").spec.template.spec.containers;
+  const stored = ({ name, key }) => release.find(({ metadata }) => metadata.name === name).data[key];
+  const variables = env
+    .map(({ name, value, valueFrom }) => [name, valueFrom?.configMapKeyRef ? stored(valueFrom.configMapKeyRef) : value])
+    .filter(([, value]) => value !== undefined);
+  const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", `${PROGRAMS}\n${args[0]}`], {
+    env: { PATH: process.env["PATH"], PODS, ...Object.fromEntries(variables) },
+  });
+  return [exitCode, stderr.toString()];
+}
 
 test("an install over kept volumes needs all of their servers", async () => {
   const claims = (await running("+++++", "init.secret=files")).filter(

@@ -1,6 +1,6 @@
 {{/*
 Refuses an install or upgrade that would lose the quorum or registrations. The checks read the running release with `lookup`, so they
-do nothing in a rollback, or where the chart is only rendered. There the job in scale-down.yaml checks the number of servers.
+do nothing in a rollback, or where the chart is only rendered. There the job in scale-down.yaml checks, with _job-checks.tpl.
 
 A forbidden lookup fails the rendering. So a kind that the release does not have is read only once its own objects show a reason.
 */}}

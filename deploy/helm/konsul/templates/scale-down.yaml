@@ -1,5 +1,7 @@
 {{- define "konsul.scaleDownSpec" -}}
 {{- $name := include "konsul.name" . -}}
+{{- /* With scaleDown, the job also runs in an upgrade that has the override. */ -}}
+{{- $hasJobChecks := include (ternary "konsul.isChecked" "konsul.hasChecks" .Values.scaleDown.enabled) . -}}
 containers:
   - name: leave
     {{- include "konsul.jobContainer" . | nindent 4 }}
@@ -12,6 +14,11 @@ containers:
           echo "If Helm now reports an operation in progress, roll back to the revision that is running." >&2
           exit 1
         }
+        host() { echo "{{ $name }}-$1.{{ include "konsul.peers" . }}.{{ .Release.Namespace }}.svc"; }
+        ready() { konsul health --ready --http-addr "{{ include "konsul.scheme" . }}://$(host "$1"):8888" 2>&1; }
+        {{- if $hasJobChecks }}
+        {{- include "konsul.jobChecks" . | nindent 8 }}
+        {{- end }}
         surplus=$(seq 6 -1 {{ .Values.replicas }})
         {{- if .Values.scaleDown.enabled }}
         if members=$(konsul cluster peers); then
@@ -26,8 +33,6 @@ containers:
           exit
         fi
         {{- end }}
-        host() { echo "{{ $name }}-$1.{{ include "konsul.peers" . }}.{{ .Release.Namespace }}.svc"; }
-        ready() { konsul health --ready --http-addr "{{ include "konsul.scheme" . }}://$(host "$1"):8888" 2>&1; }
         # A server that has left stops. Once its container has restarted, it says so without a token.
         has_left() {
           for _ in 1 2 3 4; do
@@ -51,6 +56,9 @@ containers:
       # The hook runs before the ConfigMap changes, so it has the running release's number.
       - name: REPLICAS
         valueFrom: { configMapKeyRef: { name: {{ $name }}-forming, key: KONSUL_RAFT_BOOTSTRAP_EXPECT, optional: true } }
+      {{- if $hasJobChecks }}
+      {{- include "konsul.factVariables" . | nindent 6 }}
+      {{- end }}
       - name: KONSUL_HTTP_ADDR
         value: {{ include "konsul.apiAddresses" . }}
       {{- include "konsul.cliCertificates" . | nindent 6 }}
@@ -79,6 +87,6 @@ volumes:
 {{- $mayLower := or (not $set) (gt (int ($set.spec).replicas) (int .Values.replicas)) }}
 {{- $hook := "pre-rollback" }}
 {{- if and $mayLower (or .Values.scaleDown.enabled (include "konsul.isChecked" .)) }}{{ $hook = "pre-rollback,pre-upgrade" }}{{ end }}
-# Runs before the StatefulSet may lose pods, and fails unless their servers have left the cluster. With scaleDown, it makes them leave.
+# Fails if the servers of surplus pods have not left the cluster, or a safety check objects. With scaleDown, it makes them leave.
 {{ include "konsul.hookJob" (dict "root" . "name" "scale-down" "hook" $hook "retries" (ternary 3 0 .Values.scaleDown.enabled) "spec" (include "konsul.scaleDownSpec" .)) }}
 {{- end }}
