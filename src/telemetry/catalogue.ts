@@ -135,7 +135,7 @@ export const CATALOGUE = [
   {
     name: "konsul_disk_free_bytes",
     kind: "gauge",
-    help: "Free disk space of the data directory; absent if the file system does not report it",
+    help: "Free disk space of the data directory; 0 on a client agent, and if the file system does not report it",
   },
   {
     name: "konsul_last_backup_timestamp_seconds",
@@ -254,7 +254,7 @@ export const CATALOGUE = [
   {
     name: "konsul_process_open_fds",
     kind: "gauge",
-    help: "Open file descriptors; absent where they cannot be counted",
+    help: "Open file descriptors; 0 where they cannot be counted",
   },
   { name: "konsul_process_start_time_seconds", kind: "gauge", help: "Unix time at which this process started" },
 ] as const satisfies readonly MetricEntry[];
