@@ -273,7 +273,7 @@ scenario("restart: no write fails in a rolling restart, although DNS caches the 
   // A write can outlast a loss of the quorum. These two pods were running when the leader stopped.
   for (const pod of ["konsul-1", "konsul-2"]) {
     const log = await release.sh(`kubectl logs ${pod} -c konsul`);
-    expect(log).toContain("This node is ");
+    expect(log).toContain("Konsul starts");
     expect(log).not.toContain("the cluster has lost its quorum");
   }
 });
