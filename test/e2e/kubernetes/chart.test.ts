@@ -28,7 +28,8 @@ function scenario(name: string, run: (release: Release) => Promise<void>): void 
       await release.remove();
     }
   };
-  test.concurrent.if(IS_RUN)(name, inNamespace, SCENARIO_MS_MAX);
+  // Beside other scenarios, pods restart so slowly that the cached names have expired anyway.
+  (name.startsWith("restart:") ? test.serial : test.concurrent).if(IS_RUN)(name, inNamespace, SCENARIO_MS_MAX);
 }
 
 async function untilCrashed(release: Release, pod: string): Promise<void> {
