@@ -112,6 +112,8 @@ test.each([
   ["+++", AGENTS, "agents.nodeSelector.disk=ssd", "do not match disk"],
   ["+++", `${AGENTS},agents.nodeSelector.disk=hdd`, "agents.nodeSelector.disk=ssd", "do not match disk"],
   ["+++", "fullnameOverride=one", "fullnameOverride=other", "the servers are named one."],
+  ["+++", "", "init.secret=files", "replaces the join tokens"],
+  ["+++", "init.secret=files", "init.secret=", "replaces the join tokens"],
   ["+++", "joinToken.value=old", "joinToken.value=new", "could not reach the others"],
 ])("servers %s with %j: an upgrade with %s needs the override of its revision", async (pods, before, values, why) => {
   const [release, all] = [await running(pods, before), [before, values].filter(Boolean).join(",")];
@@ -207,14 +209,20 @@ test("a second cluster under an alias is no new name of the first", async () => 
   expect(renamed.problems).toContain("the servers are named two.");
 });
 
-/** `konsul health --ready` and `getent` for the servers in PODS: + ready, - without a leader, x left, ! refusing, ? without an address. */
+/**
+ * `konsul` and `getent` for the servers in PODS: + ready, - without a leader, x left, ! refusing, ? without an address,
+ * n never started.
+ */
 const PROGRAMS = `state() { at=\${1#*k-}; echo "$PODS" | cut -c$((\${at%%.*} + 1)); }
-  getent() { case $(state "$2") in "" | "?") return 2 ;; esac; }
+  getent() { case $(state "$2") in "" | "?" | n) return 2 ;; esac; }
   sleep() { :; }
-  konsul() { [ "$1" = health ] || return 1; case $(state "$4") in +) return 0 ;; -) echo "not ready: no cluster leader" ;; x) echo "not ready: ${REMOVED_MESSAGE}" ;; esac; return 1; }`;
+  members() { for at in 0 1 2 3 4; do case $(state "k-$at") in "" | x | n) ;; *) echo "k-$at.k-peers.ns.svc:7000" ;; esac; done; }
+  konsul() { [ "\${3:-}" != --addresses ] || { members; return; }; [ "$1" = health ] || return 1; case $(state "$4") in +) return 0 ;; -) echo "not ready: no cluster leader" ;; x) echo "not ready: ${REMOVED_MESSAGE}" ;; esac; return 1; }`;
 
 test.each([
   ["+++xx", 5, ""],
+  ["+++nn", 5, ""],
+  ["+++?n", 5, "k-3 must leave"],
   ["---", 3, ""],
   ["???", 3, ""],
   ["+++x+", 5, "k-4 must leave"],

@@ -6,6 +6,13 @@ import { konsul } from "./command.ts";
 
 afterEach(stopAgents);
 
+test("the servers' addresses need no token", async () => {
+  const { url } = await startAgent({ "acl.enabled": true });
+  expect((await konsul(["cluster", "peers"], { url })).code).toBe(1);
+  const { code, out } = await konsul(["cluster", "peers", "--addresses"], { url });
+  expect([code, out]).toEqual([0, expect.stringMatching(/^127\.0\.0\.1:\d+\n?$/)]);
+});
+
 test("the first token is not lost with the answer", async () => {
   const agent = await startAgent({ "acl.enabled": true });
   let lost = 0;

@@ -1,6 +1,6 @@
 import { nameSuffix, printable } from "../../base/index.ts";
 import { parseDuration } from "../../config/index.ts";
-import { Client, getFromLeader } from "../agent-api/client.ts";
+import { Client, failure, getFromLeader } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
@@ -101,6 +101,12 @@ export async function leader(args: ParsedArgs): Promise<number> {
 }
 
 export async function peers(args: ParsedArgs): Promise<number> {
+  if (args.has("addresses")) {
+    const response = await new Client(args).request("GET", "/v1/status/peers");
+    if (response.status >= 300) throw failure(response);
+    const addresses: unknown = JSON.parse(new TextDecoder().decode(response.bytes));
+    return printResult(args, addresses, { text: [addresses].flat().map(text).join("\n") });
+  }
   const body = await new Client(args).json("GET", "/cluster/peers");
   const columns = ["id", "name", "state", "voter", "address", "http_address", "zone", "version"];
   const head = ["ID", "NAME", "STATE", "VOTER", "ADDRESS", "HTTP", "ZONE", "VERSION"];

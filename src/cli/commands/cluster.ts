@@ -48,6 +48,7 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     load: async () => (await import("../cluster/cluster.ts")).leader,
   }),
   agentCommand("cluster peers", "List the servers", {
+    flags: [{ name: "addresses", help: "print only their peer addresses, which needs no token" }],
     load: async () => (await import("../cluster/cluster.ts")).peers,
   }),
   agentCommand("cluster config", "Show this node's Raft configuration: voters, learners and cluster version", {

@@ -128,27 +128,33 @@ scenario("rollback: a bad value stops at one pod, and no command loses the quoru
   await release.expectRegistered();
 });
 
-scenario("guards: a rollback neither removes client agents nor restarts a server of the quorum", async (release) => {
-  await release.install({ agents: { ...release.agents, enabled: false }, readinessDelaySeconds: 0 });
-  await release.sh(`${UPGRADE} --set agents.enabled=true; ${ROLLED_OUT}`);
-  await release.sh(`${UPGRADE} --set podLabels.a=b; ${ROLLED_OUT}`);
-  await release.register();
-  const objection = async (revision: number) => {
-    await release.refusal(`helm rollback konsul ${revision}`);
-    const log = await release.sh("kubectl logs $(kubectl get jobs -o name | grep scale-down)");
-    await release.sh("kubectl delete jobs --all --cascade=foreground; helm rollback konsul 3");
-    return log;
-  };
-  expect(await objection(1)).toContain("would leave discovery");
-  // Without its claim, the pod stays away, while the job can still run.
-  await release.sh(`kubectl create quota no-claims --hard=persistentvolumeclaims=2
+scenario(
+  "guards: a rollback may undo a scale-up that never started, and nothing that the cluster needs",
+  async (release) => {
+    await release.install({ agents: { ...release.agents, enabled: false }, readinessDelaySeconds: 0 });
+    await release.sh(`${UPGRADE} --set agents.enabled=true; ${ROLLED_OUT}`);
+    await release.sh(`${UPGRADE} --set podLabels.a=b; ${ROLLED_OUT}`);
+    await release.register();
+    const objection = async (revision: number) => {
+      await release.refusal(`helm rollback konsul ${revision}`);
+      const log = await release.sh("kubectl logs $(kubectl get jobs -o name | grep scale-down)");
+      await release.sh("kubectl delete jobs --all --cascade=foreground; helm rollback konsul 3");
+      return log;
+    };
+    expect(await objection(1)).toContain("would leave discovery");
+    await release.sh(`kubectl create quota three --hard=persistentvolumeclaims=3
+    kubectl wait quota/three --for=jsonpath='{.status.used.persistentvolumeclaims}'=3
+    ${UPGRADE} --set replicas=5; helm rollback konsul 3`);
+    // Without its claim, the pod stays away, while the job can still run.
+    await release.sh(`kubectl create quota no-claims --hard=persistentvolumeclaims=2
     kubectl wait quota/no-claims --for=jsonpath='{.status.hard.persistentvolumeclaims}'=2
     kubectl delete pvc data-konsul-0 --wait=false; kubectl delete pod konsul-0`);
-  await release.untilWritten();
-  expect(await objection(2)).toContain("would restart konsul-2, which the quorum needs");
-  await release.expectNoLostWrite();
-  await release.expectRegistered();
-});
+    await release.untilWritten();
+    expect(await objection(2)).toContain("would restart konsul-2, which the quorum needs");
+    await release.expectNoLostWrite();
+    await release.expectRegistered();
+  },
+);
 
 scenario("install: without konsul init, in a strict namespace, and through an outage", async (release) => {
   await release.restrict();

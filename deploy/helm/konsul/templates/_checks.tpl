@@ -10,6 +10,7 @@ A forbidden lookup fails the rendering. So a kind that the release does not have
 {{- $set := lookup "apps/v1" "StatefulSet" $root.Release.Namespace (include "konsul.name" $root) -}}
 {{- $problems := list (include "konsul.agentsProblem" (dict "root" $root "set" $set)) (include "konsul.joinTokenProblem" $root) -}}
 {{- if ($set.spec).replicas -}}
+{{- $problems = append $problems (include "konsul.initProblem" (dict "root" $root "set" $set)) -}}
 {{- $problems = append $problems (include "konsul.quorumProblem" (dict "root" $root "set" $set "checksum" .checksum)) -}}
 {{- else if or $root.Release.IsUpgrade (lookup "v1" "ConfigMap" $root.Release.Namespace (print (include "konsul.name" $root) "-forming")) -}}
 {{- $problems = append $problems (include "konsul.volumesProblem" $root) -}}
@@ -62,6 +63,14 @@ replicas: cannot be lowered while a server that stays is not ready: {{ join ", "
 replicas: these servers must leave the cluster first: {{ join ", " $surplus }}. Run konsul leave in each and wait until it is not ready, or set scaleDown.enabled.
 {{- else if and $restarts $down $hasNoTolerance (not (has $first $down)) -}}
 This upgrade would restart {{ $first }}, which the quorum needs, because these servers are not ready: {{ join ", " $down }}. Repair them first, or set updateStrategy=OnDelete and delete their pods.
+{{- end -}}
+{{- end -}}
+
+{{- define "konsul.initProblem" -}}
+{{- $had := false -}}
+{{- range .set.spec.template.spec.volumes }}{{ if and (eq .name "init") .secret }}{{ $had = true }}{{ end }}{{ end -}}
+{{- if ne $had (not (empty (.root.Values.init).secret)) -}}
+init.secret: adding or removing it replaces the join tokens, so a restarted server or client agent could not reach the others.
 {{- end -}}
 {{- end -}}
 

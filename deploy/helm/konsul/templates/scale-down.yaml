@@ -33,8 +33,13 @@ containers:
           exit
         fi
         {{- end }}
-        # A server that has left stops. Once its container has restarted, it says so without a token.
         has_left() {
+          # This also passes a pod that never joined. The list counts only if it has the pods' names.
+          case "$(konsul cluster peers --addresses --http-addr "{{ include "konsul.scheme" . }}://$(host 0):8888" 2>&1)" in
+            *"$(host "$1"):7000"*) ;;
+            *"$(host 0):7000"*) return 0 ;;
+          esac
+          # The image of 0.5.0 lacks that flag. A server that has left stops, and says so once its container has restarted.
           for _ in 1 2 3 4; do
             case "$(ready "$1")" in *"was removed from the cluster"*) return 0 ;; esac
             sleep 5
