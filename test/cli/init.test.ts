@@ -65,6 +65,23 @@ test.each(["s3://bucket/konsul prod/", "file:///mnt/backup"])(
   },
 );
 
+test("--etcd opens the port in both files, says how to reach it, and a rotation keeps it", async () => {
+  const { run, read } = await initialized();
+  expect(read("prod/server.yaml") + read("prod/client.yaml")).not.toContain("etcd");
+  const { problems } = await run("init", "--servers", "a,b,fd00::3", "--etcd", "--out", "etcd");
+  expect(problems).toContain("--endpoints 'https://a:2379,https://b:2379,https://[fd00::3]:2379'");
+  expect(problems).toContain("http://127.0.0.1:2379");
+  await run("tls", "rotate", "etcd", "--out", "next");
+  for (const name of ["etcd/server", "etcd/client", "next/server", "next/server-transition", "next/client"]) {
+    const { etcd, hosts } = configOf(read(`${name}.yaml`));
+    expect([name, etcd.port, hosts]).toEqual([name, 2379, [name.endsWith("client") ? "127.0.0.1" : "::"]]);
+  }
+  for (const name of ["server", "client"]) {
+    const { code, out, problems: warnings } = await run("config", "validate", `etcd/${name}.yaml`);
+    expect([code, out + warnings]).toEqual([0, expect.not.stringMatching(/warn|insecure/i)]);
+  }
+});
+
 test("one existing file stops the command, which then leaves nothing behind", async () => {
   const cwd = temporaryFolder();
   writeFileSync(join(cwd, "admin.env"), "mine");

@@ -57,6 +57,7 @@ export const LOCAL_COMMANDS: readonly Command[] = [
         value: "URL",
         help: "back up continuously to s3://BUCKET/PREFIX or file:///DIRECTORY, with a new key in server.yaml",
       },
+      { name: "etcd", help: "serve etcd's API on port 2379: on the servers, and on loopback at the client agents" },
       { name: "out", value: "DIR", help: "directory for the three files (default: the current one)" },
       JSON_FLAG,
     ],

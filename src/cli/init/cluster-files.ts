@@ -17,6 +17,7 @@ export interface ClusterPlan {
   readonly managementToken: string;
   readonly managementTokenHash: string;
   readonly backup: BackupPlan | undefined;
+  readonly hasEtcdPort: boolean;
 }
 
 export interface BackupPlan {
@@ -25,7 +26,7 @@ export interface BackupPlan {
   readonly isDirectory: boolean;
 }
 
-const [API_PORT, PEER_PORT] = [8888, 7000];
+const [API_PORT, PEER_PORT, ETCD_PORT] = [8888, 7000, 2379];
 
 export function serverFile(plan: ClusterPlan): string {
   const { servers, loadBalancers } = plan;
@@ -37,7 +38,7 @@ ${datacenterSection(plan)}
 host: "${everywhere}"
 tls:
   enabled: true
-
+${etcdSection(plan, "etcd's API, with the same addresses and certificate. The password of any user is a token.")}
 raft:
   bind_addr: "${hostPort(everywhere, PEER_PORT)}"
   # Each server finds its own address. Its name is its host name.
@@ -86,7 +87,7 @@ client: true
 
 # Applications on this host call http://127.0.0.1:${API_PORT}, each with its own token.
 host: 127.0.0.1
-
+${etcdSection(plan, `etcd's API at http://127.0.0.1:${ETCD_PORT}. The password of any user is a token.`)}
 raft:
   join_addresses: ${joinAddresses(plan)}
   join_tokens: ${listOf([plan.clientToken])}
@@ -107,15 +108,19 @@ auto_tls:
 }
 
 export function adminFile({ servers, ca, managementToken }: ClusterPlan): string {
-  const urls = servers.map((host) => `https://${hostPort(host, API_PORT)}`);
   return `# Points the CLI at the cluster: . admin.env
 # Keep it secret. Its token has all permissions.
 
-export KONSUL_HTTP_ADDR=${shellWord(urls.join(","))}
+export KONSUL_HTTP_ADDR=${shellWord(urlsOf(servers, API_PORT))}
 export KONSUL_TOKEN=${managementToken}
 # For curl, Prometheus or a browser: echo "$KONSUL_CA_CERT" > ca.pem
 export KONSUL_CA_CERT='${ca.trim()}'
 `;
+}
+
+/** Where etcd's clients reach the servers, and the client agent of their host. */
+export function etcdEndpoints({ servers }: ClusterPlan): { readonly servers: string; readonly local: string } {
+  return { servers: urlsOf(servers, ETCD_PORT), local: `http://127.0.0.1:${ETCD_PORT}` };
 }
 
 export function newJoinToken(): string {
@@ -149,6 +154,15 @@ datacenter: ${JSON.stringify(datacenter)}
 `;
 }
 
+function etcdSection({ hasEtcdPort }: ClusterPlan, comment: string): string {
+  if (!hasEtcdPort) return "";
+  return `
+# ${comment}
+etcd:
+  port: ${ETCD_PORT}
+`;
+}
+
 function backupSection({ url, key, isDirectory }: BackupPlan): string {
   return `
 # The leader ships every write to this store within seconds, encrypted.
@@ -164,6 +178,10 @@ ${isDirectory ? DIRECTORY_ACCESS : S3_ACCESS}
 
 function joinAddresses({ servers }: ClusterPlan): string {
   return listOf(servers.map((host) => hostPort(host, PEER_PORT)));
+}
+
+function urlsOf(servers: readonly string[], port: number): string {
+  return servers.map((host) => `https://${hostPort(host, port)}`).join(",");
 }
 
 function hostPort(host: string, port: number): string {

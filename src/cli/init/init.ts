@@ -7,7 +7,15 @@ import { createAuthority } from "../../pki/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { adminFile, clientFile, newJoinToken, serverFile, type BackupPlan, type ClusterPlan } from "./cluster-files.ts";
+import {
+  adminFile,
+  clientFile,
+  etcdEndpoints,
+  newJoinToken,
+  serverFile,
+  type BackupPlan,
+  type ClusterPlan,
+} from "./cluster-files.ts";
 import { writePrivateFiles } from "./write-files.ts";
 
 const SIZES: ReadonlySet<number> = new Set([1, 3, 5, 7]);
@@ -31,6 +39,7 @@ export async function init(args: ParsedArgs): Promise<number> {
     managementToken,
     managementTokenHash: initialTokenHashOf(managementToken),
     backup,
+    hasEtcdPort: args.has("etcd"),
   };
   const texts = { "server.yaml": serverFile(plan), "client.yaml": clientFile(plan), "admin.env": adminFile(plan) };
   writePrivateFiles(args, directory, texts);
@@ -39,6 +48,7 @@ export async function init(args: ParsedArgs): Promise<number> {
   say.info(`On every server:           konsul agent --config ${pathOf("server.yaml")}`);
   say.info(`On every application host: konsul agent --config ${pathOf("client.yaml")}`);
   say.info(`Then, here:                . ${pathOf("admin.env")} && konsul cluster status`);
+  if (plan.hasEtcdPort) explainEtcd(plan);
   if (backup !== undefined) explainBackup(backup, pathOf("server.yaml"));
   return 0;
 }
@@ -57,6 +67,13 @@ async function backupOf(args: ParsedArgs): Promise<BackupPlan | undefined> {
   if (!location.ok) throw new UsageError(`--backup ${location.error}`);
   const { generateKey } = await import("../../backup/index.ts");
   return { url, key: await generateKey(), isDirectory: location.value.kind === "directory" };
+}
+
+function explainEtcd(plan: ClusterPlan): void {
+  const { servers, local } = etcdEndpoints(plan);
+  const etcdctl = `etcdctl --endpoints ${shellWord(servers)} --cacert ca.pem --user "any:$KONSUL_TOKEN" member list`;
+  say.info(`To reach etcd's API:       echo "$KONSUL_CA_CERT" > ca.pem && ${etcdctl}`);
+  say.info(`On an application host, etcd's clients use ${local}, with a token as the password of any user`);
 }
 
 function explainBackup({ isDirectory }: BackupPlan, serverPath: string): void {
