@@ -76,8 +76,10 @@ export class RequestRouter {
       case "cache":
         return this.#fromCache(endpoint, context, incoming);
       case undefined:
-      default:
-        return this.#forward(endpoint, incoming);
+      default: {
+        const response = await this.#forward(endpoint, incoming);
+        return endpoint.rewriteAtClient?.(context, incoming.request, response) ?? response;
+      }
     }
   }
 

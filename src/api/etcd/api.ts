@@ -23,6 +23,7 @@ import { CODE, EtcdError, toEtcdError } from "./errors.ts";
 import { health } from "./health.ts";
 import type { Method } from "./method.ts";
 import { METHODS } from "./methods.ts";
+import { withOwnMember } from "./own-member.ts";
 import { pacerOf, screen } from "./screening.ts";
 import { STREAMS } from "./streams.ts";
 
@@ -39,7 +40,9 @@ export function etcdApi(options: ApiOptions): Api {
       for (const method of METHODS) {
         const { effect, waits } = method;
         const handle = handleCall.bind(undefined, { method, options });
-        for (const path of method.paths) routes.add("POST", PREFIX + path, { handle, effect, waits });
+        const rewriteAtClient =
+          method.name === "Cluster/MemberList" ? withOwnMember.bind(undefined, options) : undefined;
+        for (const path of method.paths) routes.add("POST", PREFIX + path, { handle, effect, waits, rewriteAtClient });
       }
       routes.add("GET", `${PREFIX}version`, { handle: open({ etcdserver: VERSION, etcdcluster: VERSION }) });
       routes.add("GET", `${PREFIX}health`, { handle: health });

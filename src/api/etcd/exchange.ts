@@ -7,6 +7,7 @@ import { certificateHeaders, followToken, hasOwnToken } from "./certificate.ts";
 import type { Client } from "./client.ts";
 import { bodyTooLarge, EtcdError } from "./errors.ts";
 import { JSON_ROUTES, type GrpcRoute } from "./grpc-routes.ts";
+import { AUTHORITY_HEADER } from "./own-member.ts";
 
 /** Where the application serves etcd's paths outside of `/v3/`. */
 const PATHS: ReadonlyMap<string, string> = new Map([
@@ -46,6 +47,7 @@ export async function serve(exchange: Exchange, client: Client): Promise<void> {
   url.pathname = path;
   // etcd's `verbose` and `exclude` concern checks that do not exist here.
   if (isProbe) url.search = "";
+  if (client.isForwarding) headers.set(AUTHORITY_HEADER, host);
   const isByCertificate = token !== undefined && !hasOwnToken(headers, url.searchParams);
   if (isByCertificate) for (const [name, value] of Object.entries(certificateHeaders(token))) headers.set(name, value);
   const forget = JSON_ROUTES.get(path)?.waits === true ? client.waiting.add(() => abort.abort()) : undefined;

@@ -8,6 +8,7 @@ import { CODE, EtcdError, overLimit, toRefusal } from "./errors.ts";
 import { sendToStream } from "./flow.ts";
 import { MessageReader } from "./grpc-messages.ts";
 import { GRPC_ROUTES, type GrpcRoute } from "./grpc-routes.ts";
+import { AUTHORITY_HEADER } from "./own-member.ts";
 import { UnreadRequest, type RequestFields } from "./unread-request.ts";
 
 const HEADER_FIELDS = [
@@ -161,6 +162,7 @@ class GrpcCall {
       "content-type": GRPC,
       "content-length": bodyBytes?.toString(),
       authorization: own,
+      [AUTHORITY_HEADER]: this.#client.isForwarding ? stream.head.authority : undefined,
       hasleader: stream.header("hasleader"),
       origin: stream.header("origin"),
       traceparent: stream.header("traceparent"),

@@ -1,4 +1,4 @@
-import type { Context, Effect, RequestContext, RequestUrl, ServerContext } from "../../app/index.ts";
+import type { ApiRequest, Context, Effect, RequestContext, RequestUrl, ServerContext } from "../../app/index.ts";
 import type { ApiResponse } from "./light.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "DELETE";
@@ -29,6 +29,10 @@ export interface RouteTraits {
   readonly awaitsCaches?: true | undefined;
   /** A write that a client agent sends to another server if the first one fails before its response. */
   readonly isRepeatable?: true | undefined;
+  /** A client agent passes on what this makes of the server's response. */
+  readonly rewriteAtClient?:
+    | ((context: Context, request: ApiRequest, response: Response) => Promise<Response>)
+    | undefined;
   /** It may take minutes without blocking, as a backup does. */
   readonly takesLong?: true | undefined;
   /** The rate limit does not apply. It never applies to heartbeats. */
