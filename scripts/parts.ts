@@ -82,6 +82,7 @@ const COMMANDS = ["test/e2e/command-line.test.ts", "test/e2e/terminal.test.ts"];
 const LEAKS = ["test/api/leaks.test.ts", "test/api/leaks-lasting.test.ts"];
 /** Too slow for the standard level. */
 const SLOW = [
+  "test/api/binary-keys.test.ts",
   "test/api/every-api.test.ts",
   "test/api/full-cluster",
   "test/api/machine-certificates.test.ts",
@@ -113,6 +114,7 @@ const SLOW_INTEGRATION = [
   "test/conformance/kubernetes",
   "test/contracts/object-store.test.ts",
   "test/contracts/seaweed.test.ts",
+  "test/conformance/seaweedfs.test.ts",
   "test/contracts/snapshot-store.test.ts",
   "test/integration/acl-cache-model.test.ts",
   "test/integration/agent-sync/model.test.ts",

@@ -1,4 +1,4 @@
-import { HclBody, parseHcl, type HclValue } from "../base/index.ts";
+import { canonicalKey, HclBody, parseHcl, type HclValue } from "../base/index.ts";
 
 const LEVELS = ["read", "list", "write", "deny"] as const;
 
@@ -80,7 +80,8 @@ export class Rules {
     return rules === undefined ? [] : [rules.exact, rules.prefixes];
   }
 
-  #add({ resource, name, isPrefix, level }: Rule): void {
+  #add({ resource, name: spelled, isPrefix, level }: Rule): void {
+    const name = resource === "key" ? canonicalKey(spelled) : spelled;
     const rules: ResourceRules = this.#byResource.get(resource) ?? {
       exact: new Map(),
       prefixes: new Map(),

@@ -1,3 +1,4 @@
+import { canonicalKey } from "../base/index.ts";
 import type { AclIdentity, AclQueries, AclRule } from "../fsm/index.ts";
 import { policyDetail, tokenDetail } from "./consul-details.ts";
 import { grantsOfToken, rulesOfGrants, type GrantedRules } from "./grants.ts";
@@ -23,7 +24,10 @@ export function ruleSourcesOf(
   const ofPolicy = (name: string): RuleSource => {
     const role = own.includes(name) ? undefined : roles.find((one) => one.policies.includes(name))?.name;
     const text = policyDetail(acl, name)?.rules;
-    const rules = text === undefined ? { texts: [], native: acl.rulesOf([name]) } : { texts: [text], native: [] };
+    const rules =
+      text === undefined
+        ? { texts: [], native: acl.rulesOf([name]).map(withCanonicalKey) }
+        : { texts: [text], native: [] };
     return { kind: "policy", name, role, ...rules };
   };
   return [
@@ -31,6 +35,13 @@ export function ruleSourcesOf(
     ...roles.flatMap((role) => rulesOfGrants(role, role.datacenter).map((one) => sourceOf(one, role.name))),
     ...policies.map(ofPolicy),
   ];
+}
+
+/** Keys are judged in their text form, so a rule that spells one differently would never match. */
+function withCanonicalKey(rule: AclRule): AclRule {
+  return rule.resource === "kv"
+    ? { ...rule, match: { ...rule.match, pattern: canonicalKey(rule.match.pattern) } }
+    : rule;
 }
 
 /** The rules of a token's policies for other datacenters, and those of its identities wherever they count. */

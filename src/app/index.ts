@@ -96,7 +96,15 @@ export {
   type ServiceLevel,
   type ServiceState,
 } from "./insight/service-state.ts";
-export { asciiKey, checkKey, checkPrefix, checkWrittenKey } from "./keys/key.ts";
+export {
+  asciiKey,
+  checkKey,
+  checkPrefix,
+  checkWrittenKey,
+  keyOfText,
+  longKeyBytesMax,
+  requireBinaryKeys,
+} from "./keys/key.ts";
 export { untilTurn } from "./keys/key-queue.ts";
 export { bindKvCounters } from "./keys/kv-counters.ts";
 export { lockLimitProblem } from "./keys/lock-limit.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { isUtf8 } from "node:buffer";
 import { utf8 } from "./bytes.ts";
-import { isBinaryKey, keyBytes, keyText, prefixBytes, prefixText } from "./key-text.ts";
+import { isBinaryKey, isValidUtf8, keyBytes, keyText, prefixBytes, prefixText } from "./key-text.ts";
 import { createPrng } from "./prng.ts";
 import { arbitraryKey } from "./testing/arbitrary-key.ts";
 
@@ -27,6 +27,7 @@ test("the text form is reversible, and leaves ordinary keys alone (seed 5)", () 
     const [text, lossy] = [keyText(key), Buffer.from(key).toString()];
     expect(keyBytes(text)).toEqual(key);
     expect(text.isWellFormed() && !text.includes("\0")).toBe(true);
+    expect(isValidUtf8(key)).toBe(isUtf8(key));
     const isOrdinary = isUtf8(key) && !key.includes(0) && !/\uFFFD(?:00|[89A-F][\dA-F])/.test(lossy);
     expect([text === lossy, isBinaryKey(key)], key.toHex()).toEqual([isOrdinary, !isOrdinary]);
   }

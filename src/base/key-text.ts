@@ -2,7 +2,7 @@
 import { fromUtf8, utf8 } from "./bytes.ts";
 
 /** U+FFFD and two upper-case hexadecimal digits stand for one byte. */
-const ESCAPE = /\uFFFD(00|[89A-F][0-9A-F])/;
+export const KEY_ESCAPE = /\uFFFD(00|[89A-F][0-9A-F])/g;
 const ESCAPE_BEGUN = /\uFFFD[089A-F]?$/;
 
 /**
@@ -25,13 +25,27 @@ export function keyText(key: Uint8Array): string {
  */
 export function keyBytes(text: string): Uint8Array {
   if (!text.includes("\uFFFD")) return utf8(text);
-  const parts = text.split(ESCAPE).map((part, at) => (at % 2 === 0 ? [...utf8(part)] : Number.parseInt(part, 16)));
+  const parts = text.split(KEY_ESCAPE).map((part, at) => (at % 2 === 0 ? [...utf8(part)] : Number.parseInt(part, 16)));
   return Uint8Array.from(parts.flat());
+}
+
+/** The text form of the key that this text spells. */
+export function canonicalKey(text: string): string {
+  return text.includes("\uFFFD") || text.includes("\0") ? keyText(keyBytes(text)) : text;
 }
 
 /** Whether its text form has an escape. */
 export function isBinaryKey(key: Uint8Array): boolean {
   return nextEscaped(key, 0) < key.length;
+}
+
+export function isValidUtf8(key: Uint8Array): boolean {
+  for (let at = nextEscaped(key, 0); at < key.length;) {
+    const size = key[at] === 0 ? 1 : key[at] === 0xef && key[at + 1] === 0xbf && key[at + 2] === 0xbd ? 3 : 0;
+    if (size === 0) return false;
+    at = nextEscaped(key, at + size);
+  }
+  return true;
 }
 
 /**
@@ -69,7 +83,7 @@ function characterSize(key: Uint8Array, at: number): number {
   const isOverlong = (lead === 0xe0 && second < 0xa0) || (lead === 0xf0 && second < 0x90);
   const isNoCharacter = (lead === 0xed && second > 0x9f) || (lead === 0xf4 && second > 0x8f);
   const isReplacement = lead === 0xef && second === 0xbf && third === 0xbd;
-  const isLikeEscape = isReplacement && ESCAPE.test(String.fromCharCode(0xfffd, fourth, fifth));
+  const isLikeEscape = isReplacement && String.fromCharCode(0xfffd, fourth, fifth).search(KEY_ESCAPE) === 0;
   return isOverlong || isNoCharacter || isLikeEscape ? 0 : size;
 }
 

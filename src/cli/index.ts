@@ -19,4 +19,4 @@ export { writePrivateFile } from "./login/private-file.ts";
 export { writeNewFiles } from "./new-files.ts";
 export { fileTimestamp, writeBundle } from "./operations/support-bundle.ts";
 export { isStandardOutput, replaceFile, writeVerified } from "./verified-file.ts";
-export { stderr, stdout } from "./terminal/standard-output.ts";
+export { onTerminal, stderr, stdout } from "./terminal/standard-output.ts";

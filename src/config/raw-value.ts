@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs";
+import { KEY_ESCAPE } from "../base/index.ts";
 import type { Setting } from "./setting.ts";
 
 /** An unparsed value and its source. */
@@ -33,7 +34,9 @@ export function strayCharactersError(setting: Setting, texts: readonly string[])
   if (setting.isSecret === true || setting.kind === "pem") return undefined;
   // Quotes around a comma list are at the ends of two of its parts.
   for (const text of [...texts, texts.join(",")]) {
-    const error = textError(text) ?? (setting.kind === "path" ? pathError(text) : undefined);
+    // Its prefixes are in the text form of keys.
+    const unescaped = setting.key === "history.exclude" ? text.replaceAll(KEY_ESCAPE, "_") : text;
+    const error = textError(unescaped) ?? (setting.kind === "path" ? pathError(text) : undefined);
     if (error === undefined) continue;
     // Release 0.1.0 accepted such a path and created the directory.
     const isUsed = setting.kind === "path" && existsSync(text);

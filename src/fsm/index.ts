@@ -11,6 +11,8 @@ export { OutputDenied, OutputGate } from "./acl/output-gate.ts";
 export { authorOf, type AclSubject } from "./authored.ts";
 export * from "./command-versions.ts";
 export * from "./commands.ts";
+export { writtenKeys } from "./kv/written-keys.ts";
+export { KeyScan } from "./snapshot/key-scan.ts";
 export type * from "./etcd/etcd-txn-command.ts";
 export { findKeys, rangeOf, versionOf, type FoundKeys, type KeyRead } from "./etcd/find-keys.ts";
 export { leaseNumber } from "./etcd/lease-number.ts";

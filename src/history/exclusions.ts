@@ -1,7 +1,7 @@
-import { utf8 } from "../base/index.ts";
+import { keyBytes } from "../base/index.ts";
 import type { Erasure } from "../fsm/index.ts";
 
 /** An excluded prefix is an erasure that never ends: its changes are recorded, but without their values. */
 export function exclusionsOf(prefixes: readonly string[]): readonly Erasure[] {
-  return prefixes.map((prefix) => ({ index: Infinity, key: utf8(prefix), isPrefix: true }));
+  return prefixes.map((prefix) => ({ index: Infinity, key: keyBytes(prefix), isPrefix: true }));
 }

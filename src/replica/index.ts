@@ -31,3 +31,4 @@ export { revokeLoginsOf } from "./sweep-tokens.ts";
 export { TimeKeeper } from "./time-keeper.ts";
 export { TokenKeeper } from "./token-keeper.ts";
 export type { WriteOptions } from "./own-write.ts";
+export { isLiteralKey } from "./literal-keys.ts";

@@ -20,8 +20,11 @@ const WITH_PRIVATE_TMP = 'exec 3<"$0" && mount --bind tmp /tmp && exec /proc/sel
 
 export type SeaweedServer = Awaited<ReturnType<typeof startSeaweedServer>>;
 
-/** Starts a server on loopback with the bucket `backups`. `settings` are an agent's `backup.s3.*`. */
-export async function startSeaweedServer() {
+/**
+ * Starts a server on loopback with the bucket `backups`. `settings` are an agent's `backup.s3.*`.
+ * With `etcd`, an address, its filer keeps the metadata there.
+ */
+export async function startSeaweedServer({ etcd }: { readonly etcd?: string } = {}) {
   const directory = mkdtempSync(join(tmpdir(), "konsul-seaweed-"));
   for (const name of ["tmp", "data"]) mkdirSync(join(directory, name));
   const identities = Object.entries(USERS).map(([name, actions]) => ({
@@ -30,6 +33,7 @@ export async function startSeaweedServer() {
     credentials: [{ accessKey: name, secretKey: SECRET }],
   }));
   writeFileSync(join(directory, "s3.json"), JSON.stringify({ identities }));
+  if (etcd !== undefined) writeFileSync(join(directory, "filer.toml"), `[etcd]\nenabled = true\nservers = "${etcd}"\n`);
   const listeners = ["s3", "master", "volume", "filer"].flatMap((part) => [`${part}.port`, `${part}.port.grpc`]);
   const ports = freePorts(listeners.length);
   const flags = [

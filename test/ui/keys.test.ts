@@ -82,6 +82,24 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     expect(await valueOf(name)).toBe("2");
   });
 
+  test("a binary key is listed, edited and deleted under its text form", async () => {
+    const name = "binary/dir\uFFFD00file\uFFFDFD";
+    await put(name, "1");
+    const page = await openTab();
+    await page.goto(`${node.url}/ui/kv?prefix=binary/`);
+    await page.locator(".keys a", { hasText: "dir\uFFFD00file\uFFFDFD" }).click();
+    await page.getByRole("button", { name: "Edit" }).click();
+    await page.locator("textarea").fill("2");
+    await page.keyboard.press("Control+s");
+    await sees(page, /^Saved at/);
+    expect((await node.call("GET /kv/?prefix=binary/dir%00file%FD")).body.entries).toMatchObject([{ value: "2" }]);
+    await page.reload();
+    await page.getByRole("button", { name: "Delete…" }).click();
+    await page.getByRole("button", { name: "Delete", exact: true }).click();
+    await sees(page, /^Deleted at/);
+    expect((await node.call("GET /kv/?keys&prefix=binary/")).body.keys).toEqual([]);
+  });
+
   test("an edit shows its difference, keeps the flags, and goes on after saving", async () => {
     await node.call("PUT /kv/edit/a.yaml?flags=18446744073709551615", "a: 1\nb: 2\nc: 3");
     const page = await openTab();

@@ -33,6 +33,8 @@ export interface RouteOptions extends Pick<
   readonly needs: Needs;
   /** The error for an empty name in the path; missing: the handler accepts one. */
   readonly missingNameError?: string;
+  /** Gives the canonical spelling of the name in the path, which the permission check and the handler then get. */
+  readonly canonicalName?: (name: string, context: Context, query: Query) => string;
   /** The route does not use the replicated state, so a node that cannot trust its state still serves it. */
   readonly isAboutServers?: true;
   /** For the OpenAPI document, like `query` and `body`. */

@@ -31,7 +31,7 @@ export function runRoute<C extends Context>(
   const query = new Query(url.search.slice(1) + (isCached ? "&stale" : ""));
   const access = new ConsulAccess(context, caller);
   if (route.isAboutServers !== true) refuseIfUntrusted(context.replica);
-  const call: Call<C> = { ...incoming, context, query, access, name: decodeName(rawName) };
+  const call: Call<C> = { ...incoming, context, query, access, name: nameOf(route, rawName, context, query) };
   checkScope(call);
   if (call.name === "" && route.missingNameError !== undefined) throw badRequest(route.missingNameError);
   const made = (reply: Reply): Response =>
@@ -48,7 +48,7 @@ export function authorizeRoute(
 ): undefined | Promise<undefined> {
   const { url, caller, rawName } = incoming;
   const [query, access] = [new Query(url.search.slice(1)), new ConsulAccess(context, caller)];
-  const call: Call = { ...incoming, context, query, access, name: decodeName(rawName) };
+  const call: Call = { ...incoming, context, query, access, name: nameOf(route, rawName, context, query) };
   return caller.whenKnown(() => authorize(route, call));
 }
 
@@ -70,6 +70,11 @@ const ENTERPRISE = [
   ["ns", "X-Consul-Namespace", "Namespaces"],
   ["partition", "X-Consul-Partition", "Partitions"],
 ] as const;
+
+function nameOf({ canonicalName }: RouteOptions, raw: string, context: Context, query: Query): string {
+  const name = decodeName(raw);
+  return canonicalName?.(name, context, query) ?? name;
+}
 
 /** Percent-decoded once. @throws ConsulError */
 function decodeName(raw: string): string {

@@ -1,4 +1,4 @@
-import { fromUtf8 } from "../../base/index.ts";
+import { keyText } from "../../base/index.ts";
 import { leaseNumber, type AclNeed } from "../../fsm/index.ts";
 import { atLeader } from "./at-leader.ts";
 import type { Call } from "./call.ts";
@@ -55,7 +55,7 @@ export async function revoke(
 }
 
 function onEach(capability: "read" | "delete", keys: readonly Uint8Array[]): readonly AclNeed[] {
-  return keys.map((key) => ({ resource: "kv", capability, scope: { exact: fromUtf8(key) } }));
+  return keys.map((key) => ({ resource: "kv", capability, scope: { exact: keyText(key) } }));
 }
 
 export function notFound(): EtcdError {

@@ -1,25 +1,17 @@
-import { compareBytes } from "../../base/index.ts";
+import { compareBytes, keyText, prefixText } from "../../base/index.ts";
 import { prefixEnd, type AclNeed, type EtcdBranches, type EtcdOperation } from "../../fsm/index.ts";
 import { isOneKey, type Bounds } from "./requests.ts";
-
-const WHOLE_TEXT = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The key or the prefix that covers the bounds: permissions are granted for these two. */
 export function scopeOf(bounds: Bounds): AclNeed["scope"] {
   const { from, to } = bounds;
-  if (isOneKey(bounds)) return { exact: textOf(from) };
+  if (isOneKey(bounds)) return { exact: keyText(from) };
   for (let length = to === undefined ? 0 : from.length; length > 0; length -= 1) {
     const end = prefixEnd(from.subarray(0, length));
     if (end === undefined || (to !== undefined && compareBytes(to, end) <= 0))
-      return { prefix: textOf(from.subarray(0, length)) };
+      return { prefix: prefixText(from.subarray(0, length)) };
   }
   return { prefix: "" };
-}
-
-/** Half a character at the end is left out: so the scope grows, and never shrinks. */
-function textOf(bytes: Uint8Array): string {
-  if ((bytes.at(-1) ?? 0) < 0x80) return WHOLE_TEXT.decode(bytes);
-  return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes, { stream: true });
 }
 
 export function neededToRead(bounds: Bounds): readonly AclNeed[] {
@@ -33,7 +25,7 @@ export function neededForOperation(operation: EtcdOperation): readonly AclNeed[]
   if (operation.kind === "txn") return neededForTxn(operation.txn);
   if (operation.kind === "put") {
     const { key, wantsBefore, value } = operation.put;
-    const scope = { exact: textOf(key) };
+    const scope = { exact: keyText(key) };
     const write: AclNeed = { resource: "kv", capability: "write", scope };
     return wantsBefore || value === undefined ? [write, { ...write, capability: "read" }] : [write];
   }

@@ -1,5 +1,5 @@
 // Converts requests to operations of the state machine, and rejects what etcd rejects.
-import { checkKey, checkWrittenKey, type ServerContext } from "../../app/index.ts";
+import { checkKey, checkWrittenKey, longKeyBytesMax, type ServerContext } from "../../app/index.ts";
 import { compareBytes, type LogIndex } from "../../base/index.ts";
 import type { EtcdBranches, EtcdComparison, EtcdOperation, KeyRead } from "../../fsm/index.ts";
 import { CODE, EtcdError, invalid } from "./errors.ts";
@@ -78,7 +78,7 @@ export function toPut(request: PutRequest, context: Limited): EtcdOperation {
   checkPresent(key);
   if (ignore_value && value.length > 0) throw invalid("value is provided");
   if (ignore_lease && lease !== 0n) throw invalid("lease is provided");
-  checkWrittenKey(checkKey(key), limits.keyBytesMax);
+  checkWrittenKey(context, checkKey(key), longKeyBytesMax(limits.keyBytesMax));
   if (value.length > limits.valueBytesMax && value.length > valueBytesMaxOf(context))
     throw invalid("request is too large");
   const leaseId = lease === 0n ? "" : String(lease);

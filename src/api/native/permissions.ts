@@ -1,6 +1,6 @@
 import { CLUSTER_ADMIN, clusterWidePermission, type Capability } from "../../acl/index.ts";
 import { checkKey, checkPrefix, type RequestUrl } from "../../app/index.ts";
-import { fromUtf8, utf8 } from "../../base/index.ts";
+import { EMPTY_BYTES, keyText, prefixText } from "../../base/index.ts";
 import type { AclNeed } from "../../fsm/index.ts";
 import { listsOnlyNames } from "./keys/key-list.ts";
 import { decodeName } from "./keys/key-path.ts";
@@ -40,9 +40,9 @@ export function onCheck({ rawName }: Call): readonly AclNeed[] {
 }
 
 /** To delete a key, or with `?recurse` all keys that start with it; with `?history`, their past values. */
-export function toDelete(url: RequestUrl, key: string): readonly AclNeed[] {
+export function toDelete(url: RequestUrl, key: Uint8Array): readonly AclNeed[] {
   const query = new Query(url);
-  const scope = query.flag("recurse") ? { prefix: key } : { exact: key };
+  const scope = query.flag("recurse") ? { prefix: prefixText(key) } : { exact: keyText(key) };
   // Otherwise whoever may delete a key could also prevent its undo.
   return [{ resource: "kv", capability: "delete", scope }, ...(query.flag("history") ? CLUSTER_ADMIN() : [])];
 }
@@ -71,12 +71,12 @@ export function toRevert({ url }: Call): readonly AclNeed[] {
 export function toWatch({ url }: Call): readonly AclNeed[] {
   const query = new Query(url);
   if (!query.has("key")) return underPrefix(query);
-  const key = checkKey(query.text("key") ?? utf8(""));
-  return [{ resource: "kv", capability: "read", scope: { exact: fromUtf8(key) } }];
+  const key = checkKey(query.key("key") ?? EMPTY_BYTES);
+  return [{ resource: "kv", capability: "read", scope: { exact: keyText(key) } }];
 }
 
 function underPrefix(query: Query): readonly [list: AclNeed, read: AclNeed] {
-  const scope = { prefix: fromUtf8(checkPrefix(query.text("prefix") ?? utf8(""))) };
+  const scope = { prefix: prefixText(checkPrefix(query.key("prefix") ?? EMPTY_BYTES)) };
   return [
     { resource: "kv", capability: "list", scope },
     { resource: "kv", capability: "read", scope },

@@ -1,7 +1,8 @@
 import { badRequest, durationOf, type RequestUrl } from "../../app/index.ts";
-import { utf8, type LogIndex } from "../../base/index.ts";
+import { isValidUtf8, keyBytes, type LogIndex } from "../../base/index.ts";
 import type { StateScope } from "../../fsm/index.ts";
 import type { ReadOptions } from "../../replica/index.ts";
+import { percentDecode, rawParameter } from "./keys/key-path.ts";
 
 const DEFAULT_WAIT_MS = 300_000;
 
@@ -11,9 +12,11 @@ const STALE_READ: ReadOptions = { isConsistent: false };
 export class Query {
   /** Undefined: there is no query, as with most requests, which saves a call into the runtime. */
   readonly #parameters: URLSearchParams | undefined;
+  readonly #url: RequestUrl;
 
   /** `known`: any other parameter is rejected. Undefined: all are accepted. @throws ApiError */
   constructor(url: RequestUrl, known?: readonly string[]) {
+    this.#url = url;
     if (url.search === "") return;
     this.#parameters = url.searchParams;
     if (known === undefined) return;
@@ -47,9 +50,13 @@ export class Query {
     throw badRequest(name, `takes no value, "true" or "false": it is "${value}"`);
   }
 
-  text(name: string): Uint8Array | undefined {
+  /** A key, prefix or cursor in the text form. One that is not UTF-8 is taken as it is. @throws ApiError */
+  key(name: string): Uint8Array | undefined {
     const value = this.raw(name);
-    return value === undefined ? undefined : utf8(value);
+    if (value === undefined) return undefined;
+    // The runtime also puts U+FFFD in place of bytes that are not UTF-8.
+    const spelled = value.includes("\uFFFD") ? percentDecode(rawParameter(this.#url, name)) : undefined;
+    return spelled === undefined || isValidUtf8(spelled) ? keyBytes(value) : spelled;
   }
 
   integer(name: string, range: { readonly min: number; readonly max: number }): number | undefined {

@@ -1,6 +1,6 @@
 import type { TokenScope } from "../../acl/index.ts";
 import type { Caller } from "../../app/index.ts";
-import { compareBytes, fromUtf8, utf8 } from "../../base/index.ts";
+import { compareBytes, isSameBytes, prefixBytes } from "../../base/index.ts";
 import type { AclNeed } from "../../fsm/index.ts";
 import { parameter } from "../http/index.ts";
 
@@ -25,6 +25,7 @@ export async function requireAnyReadable(
 export class ReadableNames {
   readonly #may: TokenScope["may"];
   readonly #resource: Resource;
+  readonly #texts: readonly string[];
   /** Caches, for prefixes that end in a slash, whether all names under them are readable. */
   readonly #isReadablePrefix = new Map<string, boolean>();
   /** Every readable name starts with exactly one of these prefixes. In byte order. */
@@ -33,14 +34,18 @@ export class ReadableNames {
   constructor({ beginnings, may }: Pick<TokenScope, "beginnings" | "may">, resource: Resource) {
     this.#may = may;
     this.#resource = resource;
-    const all = [...new Set(beginnings)].toSorted((a, b) => a.length - b.length);
-    const widest = all.filter((one, at) => !all.slice(0, at).some((other) => one.startsWith(other)));
-    this.beginnings = widest.map(utf8).toSorted(compareBytes);
+    this.#texts = beginnings;
+    const widest: Uint8Array[] = [];
+    for (const one of beginnings.map(prefixBytes).toSorted(compareBytes)) {
+      const last = widest.at(-1);
+      if (last === undefined || !isSameBytes(one.subarray(0, last.length), last)) widest.push(one);
+    }
+    this.beginnings = widest;
   }
 
   /** Whether any name under this prefix could be readable. */
   overlaps(prefix: string): boolean {
-    return this.beginnings.map(fromUtf8).some((one) => one.startsWith(prefix) || prefix.startsWith(one));
+    return this.#texts.some((one) => one.startsWith(prefix) || prefix.startsWith(one));
   }
 
   allowsAll(prefix: string): boolean {

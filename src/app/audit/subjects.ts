@@ -1,4 +1,4 @@
-import { compareBytes } from "../../base/index.ts";
+import { compareBytes, EMPTY_BYTES, keyText } from "../../base/index.ts";
 import {
   isOnKey,
   prefixEnd,
@@ -38,10 +38,8 @@ export type Subject = readonly [field: SubjectField, name: string, isImplied?: t
 type State = Pick<KonsulFsm, "acl" | "leases" | "registry" | "sessions">;
 type Describe<C> = (command: C, state: State) => readonly Subject[];
 
-const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
-
-const ofKey = ({ key }: { readonly key: Uint8Array }): readonly Subject[] => [["keys", DECODER.decode(key)]];
-const ofPrefix = (prefix: Uint8Array): readonly Subject[] => [["prefixes", DECODER.decode(prefix)]];
+const ofKey = ({ key }: { readonly key: Uint8Array }): readonly Subject[] => [["keys", keyText(key)]];
+const ofPrefix = (prefix: Uint8Array): readonly Subject[] => [["prefixes", keyText(prefix)]];
 const ofSession = ({ id }: { readonly id: string }): readonly Subject[] => [["sessions", id]];
 const ofPolicy = ({ name }: { readonly name: string }): readonly Subject[] => [["policies", name]];
 const ofToken = ({ accessor }: { readonly accessor: string }): readonly Subject[] => [["tokens", accessor]];
@@ -139,7 +137,7 @@ export function subjectsOf(command: Command, state: State): readonly Subject[] {
 }
 
 function heldKeys(keys: readonly Uint8Array[]): readonly Subject[] {
-  return keys.map((key) => ["keys", DECODER.decode(key), true]);
+  return keys.map((key) => ["keys", keyText(key), true]);
 }
 
 function ofInstance({ name, id }: { readonly name: string; readonly id?: string }): readonly Subject[] {
@@ -162,7 +160,7 @@ function ofEtcdOperation(operation: EtcdOperation): readonly Subject[] {
     to !== undefined && end !== undefined && compareBytes(to, end) === 0;
   if (endsAt(Uint8Array.of(...from, 0))) return ofKey({ key: from });
   if (endsAt(prefixEnd(from))) return ofPrefix(from);
-  return [["ranges", `[${DECODER.decode(from)}, ${DECODER.decode(to)})`]];
+  return [["ranges", `[${keyText(from)}, ${keyText(to ?? EMPTY_BYTES)})`]];
 }
 
 function ofRegistration({ node, service, checks }: Omit<RegistryRegister, "kind">, state: State): readonly Subject[] {

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, fromUtf8 } from "../../base/index.ts";
+import { EMPTY_BYTES, keyText } from "../../base/index.ts";
 import {
   ANONYMOUS,
   isLastRunKey,
@@ -82,7 +82,7 @@ async function lostRuns(
   for (const key of keys.keys({})) {
     if ((count += 1) % STEP.keys === 0) await pause();
     if (!isLastRunKey(key)) continue;
-    const [name, now] = [fromUtf8(key), Buffer.from(keys.get(key)?.value ?? EMPTY_BYTES).toString()];
+    const [name, now] = [keyText(key), Buffer.from(keys.get(key)?.value ?? EMPTY_BYTES).toString()];
     // Such times sort as text.
     if (LAST_RUN.test(now) && now > (backup.lastRuns.get(name) ?? "")) lost.push(name);
   }

@@ -6,11 +6,13 @@ import { ByteReader, ByteWriter, MalformedBytes } from "../../base/index.ts";
  *   header   JSON: the cluster and the index of the backup
  *   copies   empty; only if the state has migrated copies. Releases before 0.4.0 reject this record. They would not
  *            replace the copies, so a restore on one of them would make the servers of a mixed cluster diverge
+ *   binary   empty; only before the first data with a binary key. Releases before 0.6.0 reject this record. They would
+ *            store the key, and then fail to list it
  *   data     a part of the encoded state, compressed with zstd; any number
  *   trailer  JSON: the counts and the hash of the whole state, and the SHA-256 of every byte before this record
  */
 export const MAGIC = "KONSULB1";
-export const TAGS = { header: 1, data: 2, trailer: 3, copies: 4 } as const;
+export const TAGS = { header: 1, data: 2, trailer: 3, copies: 4, binary: 5 } as const;
 
 /** One record; a state is cut into parts of a fraction of this. */
 const RECORD_BYTES_MAX = 8 * 1024 * 1024;

@@ -19,7 +19,7 @@ const PART_BYTES_MAX = 16 * 1024 * 1024;
 
 /** How the objects of a continuous backup begin, which are easily taken for backups. */
 const AGE_MAGIC = "age-encr";
-const SEGMENT_MAGIC = "KONSULL1";
+const SEGMENT_MAGIC = "KONSULL";
 
 export type BackupPart =
   | { readonly kind: "header"; readonly header: BackupHeader }
@@ -53,7 +53,7 @@ export async function* readBackup(source: AsyncIterable<Uint8Array>): AsyncGener
       else if (tag === TAGS.trailer) {
         trailer = parseTrailer(payload);
         if (trailer.sha256 !== sha.digest("hex")) throw new BackupDamaged("its checksum is wrong");
-      } else if (tag !== TAGS.copies)
+      } else if (tag !== TAGS.copies && tag !== TAGS.binary)
         throw new BackupDamaged(`it holds a record of unknown kind ${tag}: a newer release wrote it`);
       if (trailer === undefined) sha.update(pending.subarray(0, size));
       pending = pending.subarray(size);
@@ -71,7 +71,7 @@ function checkMagic(found: string): void {
     throw new BackupDamaged(
       "it is encrypted. Decrypt it with age -d -i KEY_FILE, or use konsul backup restore, which also replays the log",
     );
-  if (found === SEGMENT_MAGIC)
+  if (found.startsWith(SEGMENT_MAGIC))
     throw new BackupDamaged("it is a log segment of a continuous backup: use konsul backup restore");
   if (found.slice(0, -1) !== MAGIC.slice(0, -1))
     throw new BackupDamaged("it does not begin as a backup of Konsul does");

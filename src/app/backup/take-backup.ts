@@ -20,7 +20,8 @@ export function takeBackup(
   const { fsm } = replica;
   const index = fsm.stateIndex;
   const takenAt = new Date(clock.wall()).toISOString();
-  const source = { clusterId, version, takenAt, stateIndex: index, hasCopies: fsm.registry.hasCopies() };
+  const [hasCopies, clusterVersion] = [fsm.registry.hasCopies(), replica.clusterVersion()];
+  const source = { clusterId, version, takenAt, stateIndex: index, hasCopies, clusterVersion };
   const stream = writeBackup(
     fsm.freezeForBackup(),
     source,

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, utf8, type Clock } from "../../base/index.ts";
-import type { FrozenState } from "../../fsm/index.ts";
+import { EMPTY_BYTES, isBinaryKey, isValidUtf8, utf8, type Clock } from "../../base/index.ts";
+import { BINARY_KEYS_SINCE, KeyScan, type FrozenState } from "../../fsm/index.ts";
 import { headerText, MAGIC, record, TAGS, trailerText } from "./backup-format.ts";
 
 const PART_BYTES = 256 * 1024;
@@ -12,6 +12,8 @@ export interface BackupSource {
   readonly stateIndex: number;
   /** Whether the state has migrated copies. */
   readonly hasCopies: boolean;
+  /** Missing: unknown. */
+  readonly clusterVersion?: number;
   readonly objectName?: string;
   readonly isForked?: boolean;
 }
@@ -63,9 +65,17 @@ async function* encode(frozen: FrozenState, source: BackupSource): AsyncGenerato
   yield hashed(utf8(MAGIC));
   yield hashed(record(TAGS.header, utf8(headerText({ ...source, index, time }))));
   if (source.hasCopies) yield hashed(record(TAGS.copies, EMPTY_BYTES));
+  // Earlier releases could store the binary keys that are valid UTF-8, and until `finalize` a rollback must be possible.
+  const isUpgraded = (source.clusterVersion ?? 0) >= BINARY_KEYS_SINCE;
+  const isNew = (key: Uint8Array): boolean => (isUpgraded ? isBinaryKey(key) : !isValidUtf8(key));
+  let scan: KeyScan | undefined = new KeyScan();
   let stateBytes = 0;
   for (let part = frozen.next(PART_BYTES); part !== undefined; part = frozen.next(PART_BYTES)) {
     stateBytes += part.length;
+    if (scan?.hasKey(part, isNew) === true) {
+      scan = undefined;
+      yield hashed(record(TAGS.binary, EMPTY_BYTES));
+    }
     yield hashed(record(TAGS.data, await Bun.zstdCompress(part)));
   }
   const { stateHash, hashVersion } = frozen;

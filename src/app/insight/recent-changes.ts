@@ -1,4 +1,4 @@
-import { changedPart, difference, fromUtf8, type LogIndex } from "../../base/index.ts";
+import { changedPart, difference, keyText, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE } from "../../fsm/index.ts";
 import type { History, RowChange } from "../../history/index.ts";
 import { textOf } from "../keys/value-text.ts";
@@ -59,7 +59,7 @@ export async function recentChanges(
   for (const isRelated of withOthers ? [true, false] : [true]) {
     const found = await history.changes(isRelated ? { ...query, holds: names } : query);
     isTruncated ||= found.hasMore;
-    const candidates = [...Map.groupBy(found.changes, ({ key }) => fromUtf8(key))]
+    const candidates = [...Map.groupBy(found.changes, ({ key }) => keyText(key))]
       .flatMap(([key, ofKey]) => {
         const service = names.find((name) => containsWord(key, name)) ?? "";
         if ((service !== "") !== isRelated) return [];

@@ -1,45 +1,59 @@
-import { isUtf8 } from "node:buffer";
+import { isBinaryKey, keyBytes } from "../../base/index.ts";
+import { BINARY_KEYS_SINCE, COMMAND_LIMITS } from "../../fsm/index.ts";
+import type { Context } from "../context.ts";
 import { ApiError } from "../errors.ts";
+import { writeFailure } from "../failures.ts";
 
-const KEY_BYTES_MAX = 1024;
+/** The default of `limits.max_key_bytes`, which is also its maximum. */
+const SETTING_DEFAULT = 1024;
 
-/** The very key that is stored. @throws ApiError invalid_key */
-export function checkKey(key: Uint8Array): Uint8Array {
-  if (key.length === 0) throw new ApiError("invalid_key", "The key is empty: a key has 1 to 1024 bytes");
-  return checkPrefix(key);
+/** The bytes of a key or prefix in its text form. @throws ApiError invalid_key */
+export function keyOfText(text: string): Uint8Array {
+  if (text.includes("\0")) throw new ApiError("invalid_key", "The key has a NUL byte: write it as U+FFFD and 00");
+  if (!text.isWellFormed()) throw new ApiError("invalid_key", "The key has a lone surrogate");
+  return keyBytes(text);
 }
 
-/** The runtime puts this character in place of bytes that are not UTF-8, which would turn different keys into one. */
-const REPLACEMENT = Buffer.from("\uFFFD");
-
-/** For writes only: a key that is there already can be read and deleted. @throws ApiError invalid_key */
-export function checkWrittenKey(key: Uint8Array, bytesMax: number): Uint8Array {
-  if (key.length > bytesMax)
-    throw new ApiError("invalid_key", `The key has ${key.length} bytes, where limits.max_key_bytes allows ${bytesMax}`);
-  if (key.includes(0xef) && Buffer.from(key).includes(REPLACEMENT)) {
-    throw new ApiError(
-      "invalid_key",
-      "The key holds U+FFFD, which stands for bytes that are no UTF-8: percent-encode what you mean",
-    );
-  }
-  return key;
+/** A key that any API may have stored. @throws ApiError invalid_key */
+export function checkKey(key: Uint8Array): Uint8Array {
+  if (key.length === 0) throw new ApiError("invalid_key", "The key is empty");
+  return checkPrefix(key);
 }
 
 /** A prefix may be empty, the rest as a key. @throws ApiError invalid_key */
 export function checkPrefix(prefix: Uint8Array): Uint8Array {
-  if (prefix.length > KEY_BYTES_MAX) {
-    throw new ApiError("invalid_key", `The key has ${prefix.length} bytes: a key has 1 to ${KEY_BYTES_MAX}`);
-  }
-  if (prefix.includes(0)) throw new ApiError("invalid_key", "The key holds a NUL byte");
-  if (!isUtf8(prefix)) throw new ApiError("invalid_key", "The key is not UTF-8");
-  return prefix;
+  const bytesMax = COMMAND_LIMITS.keyBytesMax;
+  if (prefix.length <= bytesMax) return prefix;
+  throw new ApiError("invalid_key", `The key has ${prefix.length} bytes, where at most ${bytesMax} are allowed`);
+}
+
+/** For writes only: a key that is there already can be read and deleted. @throws ApiError */
+export function checkWrittenKey(context: Pick<Context, "replica">, key: Uint8Array, bytesMax: number): Uint8Array {
+  if (key.length > bytesMax)
+    throw new ApiError("invalid_key", `The key has ${key.length} bytes, where limits.max_key_bytes allows ${bytesMax}`);
+  if (isBinaryKey(key)) requireBinaryKeys(context);
+  return key;
+}
+
+/**
+ * The limit in the APIs of Consul and etcd. Those have none, and Vault and Cilium store long keys. So it is that of the
+ * log, and `limits.max_key_bytes` applies only where it was lowered.
+ */
+export function longKeyBytesMax(configured = SETTING_DEFAULT): number {
+  return configured < SETTING_DEFAULT ? configured : COMMAND_LIMITS.keyBytesMax;
+}
+
+/** @throws ApiError if the cluster version is too low to write a binary key */
+export function requireBinaryKeys({ replica }: Pick<Context, "replica">): void {
+  const [has, needs] = [replica.clusterVersion(), BINARY_KEYS_SINCE];
+  if (has < needs) throw writeFailure({ kind: "refused", refusal: { kind: "cluster-version", needs, has } });
 }
 
 const PERCENT = 0x25;
 
 /** Converts a key of plain ASCII characters, as most are. Undefined: the key needs the slower functions. */
 export function asciiKey(raw: string): Uint8Array | undefined {
-  if (raw.length === 0 || raw.length > KEY_BYTES_MAX) return undefined;
+  if (raw.length === 0 || raw.length > COMMAND_LIMITS.keyBytesMax) return undefined;
   const key = new Uint8Array(raw.length);
   for (let at = 0; at < raw.length; at += 1) {
     const code = raw.charCodeAt(at);

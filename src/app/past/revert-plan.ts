@@ -1,4 +1,4 @@
-import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
+import { keyText, utf8, type LogIndex } from "../../base/index.ts";
 import { leaseNumber, readRecorded, RECORDED_TABLES, type KvRow } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
 import { isExcluded } from "./excluded.ts";
@@ -39,7 +39,7 @@ export function planRevert(context: Context, { key, old, current, ttlMs }: Rever
   if (ownTtlMs !== undefined) return { kind: "set-with-ttl", row: old, ttlMs: ownTtlMs };
   if (existing === undefined) return "leased";
   // The key of an etcd lock or election is named after its lease, which outlives the release of the lock.
-  const isReleasedLock = current === undefined && fromUtf8(key).endsWith(`/${leaseNumber(lease).toString(16)}`);
+  const isReleasedLock = current === undefined && keyText(key).endsWith(`/${leaseNumber(lease).toString(16)}`);
   return isReleasedLock ? "locked" : { kind: "set-on-lease", row: old, lease };
 }
 

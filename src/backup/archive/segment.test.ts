@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { ByteWriter, crc32, utf8 } from "../../base/index.ts";
+import { encodeCommand } from "../../fsm/index.ts";
 import { chainAfter } from "../../raft/index.ts";
 import { objectName } from "./layout.ts";
 import { decodeSegment, encodeSegment, SEGMENT_BYTES_MAX, SegmentDamaged } from "./segment.ts";
@@ -24,6 +25,19 @@ test("a segment has the released format", async () => {
   expect(await decodeSegment(name, segmentOf(ENTRIES))).toEqual(segment);
 });
 
+test.each([
+  ["a", "KONSULL1"],
+  ["a\0", "KONSULL2"],
+])("a segment that writes the key %j begins with %s", async (key, magic) => {
+  const command = encodeCommand({ kind: "kv-set", key: utf8(key), value: utf8(""), flags: 0n });
+  const written = { ...unchained, data: encodeCommand({ kind: "authored", by: "someone", command }) };
+  const chain = chainAfter(5, written);
+  const upgraded = { ...segment, name: { ...name, chain }, clusterVersion: 6, entries: [{ ...written, chain }] };
+  const bytes = await encodeSegment(upgraded);
+  expect(bytes.subarray(0, magic.length)).toEqual(utf8(magic));
+  expect(await decodeSegment(upgraded.name, bytes)).toEqual(upgraded);
+});
+
 test("any flipped bit or missing end is noticed", async () => {
   const bytes = await encodeSegment(segment);
   for (const [at, byte] of bytes.entries())
@@ -32,7 +46,7 @@ test("any flipped bit or missing end is noticed", async () => {
 });
 
 test.each([
-  ["use the release that wrote it", () => segmentOf(ENTRIES, "KONSULL2")],
+  ["use the release that wrote it", () => segmentOf(ENTRIES, "KONSULL3")],
   ["entry 8 does not follow", () => segmentOf(ENTRIES.with(ENTRIES.length - 1, 0))],
   ["does not end with the entry in its name", () => segmentOf(new Uint8Array(4))],
   ["it is malformed", () => segmentOf(Uint8Array.of(255, 255, 255, 255))],

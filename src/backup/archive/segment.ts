@@ -6,10 +6,12 @@ import {
   ByteWriter,
   crc32,
   format,
+  isBinaryKey,
   MalformedBytes,
   utf8,
   type LogIndex,
 } from "../../base/index.ts";
+import { BINARY_KEYS_SINCE, decodeOuter, writtenKeys } from "../../fsm/index.ts";
 import { chainAfter, type Entry } from "../../raft/index.ts";
 import { readEntries, writeEntries } from "../../storage/index.ts";
 import { objectName, type SegmentName } from "./layout.ts";
@@ -18,6 +20,8 @@ import { objectName, type SegmentName } from "./layout.ts";
 
 /** The last letter is the format. */
 const MAGIC = "KONSULL1";
+/** The same format, for a segment that writes a binary key. Releases before 0.6.0 reject it, as they do such a backup. */
+const BINARY_MAGIC = "KONSULL2";
 const CRC_BYTES = 4;
 
 /** The most bytes of a segment, compressed or not. Cut segments far below it: the last entry may be large. */
@@ -59,7 +63,8 @@ export async function encodeSegment({ name, entries, ...header }: Segment): Prom
   writeEntries(plain, entries);
   assert(plain.length < SEGMENT_BYTES_MAX, "A segment must not exceed what a restore reads");
   const compressed = await Bun.zstdCompress(plain.view());
-  const writer = new ByteWriter(compressed.length + 1024).raw(utf8(MAGIC));
+  const isBinary = header.clusterVersion >= BINARY_KEYS_SINCE && entries.some(writesBinaryKey);
+  const writer = new ByteWriter(compressed.length + 1024).raw(utf8(isBinary ? BINARY_MAGIC : MAGIC));
   headerFormat.write(writer, { ...header, name: objectName(name) });
   writer.raw(compressed);
   return writer.u32(crc32(writer.view())).finish();
@@ -87,6 +92,13 @@ export function chainAt({ name, chainBefore, entries }: Segment, index: LogIndex
   return index === name.first - 1 ? chainBefore : entries[index - name.first]?.chain;
 }
 
+function writesBinaryKey({ kind, data }: Entry): boolean {
+  if (kind !== "command") return false;
+  let command = decodeOuter(data);
+  while ("command" in command) command = decodeOuter(command.command);
+  return writtenKeys(command).some((key) => isBinaryKey(key));
+}
+
 /** What lies between the magic and the checksum. */
 function checkedContent(bytes: Uint8Array): Uint8Array {
   const end = bytes.length - CRC_BYTES;
@@ -95,7 +107,8 @@ function checkedContent(bytes: Uint8Array): Uint8Array {
   if (!magic.startsWith(MAGIC.slice(0, -1))) throw new SegmentDamaged("it does not begin as a log segment does");
   if (new ByteReader(bytes.subarray(end)).u32() !== crc32(bytes.subarray(0, end)))
     throw new SegmentDamaged("its checksum is wrong");
-  if (magic !== MAGIC) throw new SegmentDamaged(`it has format ${magic.slice(-1)}: use the release that wrote it`);
+  if (magic !== MAGIC && magic !== BINARY_MAGIC)
+    throw new SegmentDamaged(`it has format ${magic.slice(-1)}: use the release that wrote it`);
   return bytes.subarray(MAGIC.length, end);
 }
 

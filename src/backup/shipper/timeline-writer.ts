@@ -81,7 +81,7 @@ export class TimelineWriter {
     let sizeBytes = 0;
     const reader = writeBackup(
       state,
-      { ...header, objectName: objectName(name) },
+      { ...header, clusterVersion: source.membership().clusterVersion, objectName: objectName(name) },
       clock,
       (written) => (sizeBytes = written),
     ).getReader();

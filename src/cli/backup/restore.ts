@@ -1,5 +1,5 @@
 import { pointText, replay, type Replayed } from "../../backup/index.ts";
-import { printable } from "../../base/index.ts";
+import { keyText, printable } from "../../base/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { spool } from "../input.ts";
 import { timeFlag } from "../kv/time-flag.ts";
@@ -59,5 +59,5 @@ function fieldsOf(replayed: Replayed): Readonly<Record<string, unknown>> {
 function erasuresOf({
   erasedSince,
 }: Replayed): readonly { readonly key: string; readonly prefix: boolean; readonly index: number }[] {
-  return erasedSince.map(({ key, isPrefix, index }) => ({ key: Buffer.from(key).toString(), prefix: isPrefix, index }));
+  return erasedSince.map(({ key, isPrefix, index }) => ({ key: keyText(key), prefix: isPrefix, index }));
 }

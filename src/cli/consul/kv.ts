@@ -1,5 +1,5 @@
 import { isBase64 } from "../../base/index.ts";
-import { CommandFailed, keyPath, requireBody, UsageError, type ConsulClient } from "../index.ts";
+import { CommandFailed, keyPath, onTerminal, requireBody, UsageError, type ConsulClient } from "../index.ts";
 import { apiCommand } from "./api-command.ts";
 import { number, string, boolean, type Command } from "./declaration.ts";
 import { argumentBytes } from "./argument-data.ts";
@@ -75,7 +75,7 @@ async function get(client: ConsulClient, args: Args): Promise<number> {
   if (areKeys && !isList) {
     const query = { keys: "", separator: args.one("separator") ?? "/" };
     const names = await client.request(keyPath(key), { query, expected: [404] });
-    if (names.status !== 404) for (const name of requireBody<readonly string[]>(names.value)) out(name);
+    if (names.status !== 404) for (const name of requireBody<readonly string[]>(names.value)) out(onTerminal(name));
     return 0;
   }
   const pairs = await fetchPairs(client, key, isList);
@@ -95,8 +95,8 @@ async function get(client: ConsulClient, args: Args): Promise<number> {
           areKeys ? Buffer.of() : value,
         ]),
       );
-    else if (areKeys) out(pair.Key);
-    else out(Buffer.concat([Buffer.from(isList ? `${pair.Key}:` : ""), value]));
+    else if (areKeys) out(onTerminal(pair.Key));
+    else out(Buffer.concat([Buffer.from(isList ? `${onTerminal(pair.Key)}:` : ""), value]));
   }
   return 0;
 }
@@ -106,7 +106,7 @@ function detailsOf(pair: Pair, hasValue: boolean): string {
   const rows = [
     ["CreateIndex", pair.CreateIndex],
     ["Flags", pair.Flags],
-    ["Key", pair.Key],
+    ["Key", onTerminal(pair.Key)],
     ["LockIndex", pair.LockIndex],
     ["ModifyIndex", pair.ModifyIndex],
     ["Session", pair.Session ?? "-"],

@@ -1,4 +1,4 @@
-import { ByteReader, fromUtf8 } from "../../base/index.ts";
+import { ByteReader, keyText } from "../../base/index.ts";
 
 interface Stat {
   readonly Name: string;
@@ -70,7 +70,7 @@ export class SnapshotContent {
   #add(table: number, row: Uint8Array): void {
     this.types.add(TYPES.get(table) ?? "Other", row.length);
     if (this.#wanted === undefined || table !== KEYS) return;
-    const key = fromUtf8(new ByteReader(row).bytes());
+    const key = keyText(new ByteReader(row).bytes());
     const { depth, prefix } = this.#wanted;
     if (key.startsWith(prefix)) this.keys.add(key.split("/").slice(0, depth).join("/"), row.length);
   }

@@ -1,4 +1,4 @@
-import { batches, printable } from "../../base/index.ts";
+import { batches, canonicalKey, keyBytes, printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
@@ -7,6 +7,7 @@ import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { BulkChange, warnSkipped, type Skipped } from "./bulk-change.ts";
 import { sizeOf } from "./entry.ts";
 import { KeyWriter, type KeyWrite } from "./key-writer.ts";
+import { checkKeyArgument } from "./keys.ts";
 import { portableKeys } from "./portable-keys.ts";
 
 /** Each key takes up to four operations, and a transaction has room for 128. */
@@ -24,7 +25,7 @@ export async function move(args: ParsedArgs): Promise<number> {
 
 /** A dry run comes first, so that a key in the way stops the command before its first write. */
 async function transfer(args: ParsedArgs, verb: Verb): Promise<number> {
-  const [from = "", to = ""] = args.positionals;
+  const [from = "", to = ""] = args.positionals.map((name) => canonicalKey(checkKeyArgument(name)));
   const isPrefix = from.endsWith("/");
   if (isPrefix !== to.endsWith("/"))
     throw new UsageError("FROM and TO must both be keys, or both be prefixes that end with /");
@@ -55,7 +56,7 @@ async function transfer(args: ParsedArgs, verb: Verb): Promise<number> {
 }
 
 async function* writesOf(client: Client, args: ParsedArgs, verb: Verb, change: BulkChange): AsyncGenerator<KeyWrite> {
-  const [from = "", to = ""] = args.positionals;
+  const [from = "", to = ""] = args.positionals.map((name) => canonicalKey(checkKeyArgument(name)));
   const isPrefix = from.endsWith("/");
   // As a prefix, a key also finds its neighbours.
   const isMeant = (key: string): boolean => isPrefix || key === from;
@@ -71,7 +72,7 @@ async function* writesOf(client: Client, args: ParsedArgs, verb: Verb, change: B
           printable(`${entry.key} would be overwritten before it is moved. Move ${from} to an unused prefix first`),
         );
       const isOverlap = verb === "move" && isPrefix && key.startsWith(from);
-      const mayBeFreed = isOverlap && Buffer.compare(Buffer.from(key), Buffer.from(entry.key)) < 0;
+      const mayBeFreed = isOverlap && Buffer.compare(keyBytes(key), keyBytes(entry.key)) < 0;
       if (isOverlap && !mayBeFreed) early.add(key);
       const source = verb === "move" ? { key: entry.key, index } : undefined;
       yield { entry: { ...entry, key }, mustBeNew: !args.has("overwrite") && !(mayBeFreed && change.isDryRun), source };

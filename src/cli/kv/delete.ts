@@ -19,7 +19,7 @@ export async function remove(args: ParsedArgs): Promise<number> {
   const parameters = { cas: args.one("cas"), limit: args.one("limit") };
   const deleted = await new Client(args).write("DELETE", pathOf(key, parameters));
   if (deleted.status >= 300) throw keyFailure(deleted, key);
-  return printResult(args, deleted.bytes, { note: `Deleted ${key}` });
+  return printResult(args, deleted.bytes, { note: `Deleted ${printable(key)}` });
 }
 
 /** Deletes all keys under a prefix: in one write if the agent allows so many, else in slices. */

@@ -1,5 +1,5 @@
 import { statSync } from "node:fs";
-import { batches } from "../../base/index.ts";
+import { batches, keyBytes } from "../../base/index.ts";
 import { Client, failure, type ApiResponse } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -94,7 +94,7 @@ async function* entriesOf(
 
 function isLarge({ key, value, value_base64: base64 = "" }: Entry): boolean {
   const valueBytes = value === undefined ? (base64.length * 3) / 4 : Buffer.byteLength(value);
-  return Buffer.byteLength(key) > KEY_BYTES || valueBytes > VALUE_BYTES;
+  return keyBytes(key).length > KEY_BYTES || valueBytes > VALUE_BYTES;
 }
 
 /**

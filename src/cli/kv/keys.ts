@@ -1,3 +1,4 @@
+import { existsSync, readFileSync } from "node:fs";
 import { printable } from "../../base/index.ts";
 import { Client, failure, type ApiResponse } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
@@ -5,16 +6,27 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { readBytes } from "../input.ts";
 import { print, printResult } from "../terminal/output.ts";
-import { stdout, write } from "../terminal/standard-output.ts";
+import { onTerminal, stdout, write } from "../terminal/standard-output.ts";
 import type { Scope } from "./command-text.ts";
 import { KeyPages } from "./key-pages.ts";
 import { timeFlag } from "./time-flag.ts";
 
+const ARGUMENTS = "/proc/self/cmdline";
+
 /** The path of a key; without one, of the routes for many keys. */
 export function pathOf(key: string | undefined, parameters: Readonly<Record<string, string | undefined>>): string {
   const query = new URLSearchParams();
+  checkKeyArgument(key ?? parameters["prefix"] ?? "");
   for (const [name, value] of Object.entries({ key, ...parameters })) if (value !== undefined) query.set(name, value);
   return `/kv${key === undefined ? "/" : ""}?${query.toString()}`;
+}
+
+/** The runtime replaces invalid UTF-8 in arguments with U+FFFD, which would name another key. @throws UsageError */
+export function checkKeyArgument(key: string): string {
+  if (!key.includes("\uFFFD") || !process.argv.includes(key) || !existsSync(ARGUMENTS)) return key;
+  const given = readFileSync(ARGUMENTS, "latin1").split("\0");
+  if (given.includes(Buffer.from(key).toString("latin1"))) return key;
+  throw new UsageError("KEY is not UTF-8: write each such byte as U+FFFD and two hexadecimal digits");
 }
 
 /** KEY or --prefix. @throws UsageError */
@@ -54,7 +66,7 @@ export async function put(args: ParsedArgs): Promise<number> {
   const stored = await new Client(args).write("PUT", path, valueOf(given));
   if (stored.status >= 300) throw failure(stored);
   const verb = args.has("acquire") ? "Acquired" : args.has("release") ? "Released" : "Stored";
-  return printResult(args, stored.bytes, { note: `${verb} ${key}` });
+  return printResult(args, stored.bytes, { note: `${verb} ${printable(key)}` });
 }
 
 /** @throws UsageError */
@@ -70,7 +82,7 @@ export async function list(args: ParsedArgs): Promise<number> {
   const found: unknown[] = [];
   for await (const items of pages(args, limit)) {
     if (args.has("json")) for (const item of items) found.push(item);
-    else if (items.length > 0) await write(`${items.map(String).join("\n")}\n`);
+    else if (items.length > 0) await write(`${items.map((key) => onTerminal(String(key))).join("\n")}\n`);
   }
   return args.has("json") ? printResult(args, found, {}) : 0;
 }

@@ -1,3 +1,4 @@
+import { keyText, prefixBytes } from "../../base/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { commandText, type Scope } from "./command-text.ts";
 
@@ -63,7 +64,7 @@ function merged(one: Scope, other: Scope): Scope {
   let length = 0;
   while (length < a.length && a[length] === b[length]) length += 1;
   // Half of a surrogate pair is not valid text.
-  return { prefix: a.slice(0, length).replace(/\p{Surrogate}$/u, "") };
+  return { prefix: keyText(prefixBytes(a.slice(0, length).replace(/\p{Surrogate}$/u, ""))) };
 }
 
 /** No quoting of control characters works in every shell and on one line. The indexes keep the wider prefix exact. */

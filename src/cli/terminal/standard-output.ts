@@ -1,4 +1,5 @@
 import { fstatSync, statSync, writeSync } from "node:fs";
+import { printable } from "../../base/index.ts";
 
 /** A pipe takes this much in one piece. */
 const DIRECT_BYTES_MAX = 4096;
@@ -68,4 +69,9 @@ export const stdout = new OutputChannel(1, (cause) => {
 /** Resolves when the output is taken, so that a long output is never held as a whole. */
 export async function write(output: string | Uint8Array): Promise<void> {
   await new Promise<void>((resolve) => stdout.write(output, resolve));
+}
+
+/** A name for standard output. On a terminal its control characters are escaped, and a program gets it exactly. */
+export function onTerminal(name: string): string {
+  return stdout.isTerminal ? printable(name) : name;
 }

@@ -4,7 +4,7 @@ import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { text } from "../terminal/output.ts";
-import { write } from "../terminal/standard-output.ts";
+import { onTerminal, write } from "../terminal/standard-output.ts";
 
 /** Prints changes until it is interrupted. After a broken connection it continues where it stopped. */
 export async function watch(args: ParsedArgs): Promise<number> {
@@ -27,7 +27,8 @@ function reportReconnect(): void {
 /** Resolves when the line is flushed. Until then changes wait in the agent's bounded window, not in this process. */
 async function show(args: ParsedArgs, { name, id, data }: ServerEvent): Promise<void> {
   if (args.has("json")) await write(`${JSON.stringify({ event: name, id, ...data })}\n`);
-  else if (name === "put") await write(`put ${text(data["key"])} ${text(data["value"] ?? data["value_base64"])}\n`);
-  else if (name === "delete") await write(`delete ${text(data["key"])}\n`);
+  else if (name === "put")
+    await write(`put ${onTerminal(text(data["key"]))} ${text(data["value"] ?? data["value_base64"])}\n`);
+  else if (name === "delete") await write(`delete ${onTerminal(text(data["key"]))}\n`);
   else say.info(`${name}: ${text(data["message"] ?? "changes were missed, read the keys again")}`);
 }

@@ -1,4 +1,4 @@
-import { fromUtf8 } from "../../base/index.ts";
+import { keyText } from "../../base/index.ts";
 import type { AclNeed } from "./acl-rule.ts";
 
 /** A handler tried to return data that its client may not read. The message names no data: clients may see it. */
@@ -49,5 +49,5 @@ export class OutputGate {
 }
 
 function textOf(key: string | Uint8Array): string {
-  return typeof key === "string" ? key : fromUtf8(key);
+  return typeof key === "string" ? key : keyText(key);
 }

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, fromUtf8, utf8, uuidOf } from "../../base/index.ts";
+import { EMPTY_BYTES, fromUtf8, isValidUtf8, keyText, utf8, uuidOf } from "../../base/index.ts";
 import { kvRow, type KvRow } from "../kv/kv-row.ts";
 import { SESSION_LIMITS } from "../limits.ts";
 import type { Moment } from "../moment.ts";
@@ -78,11 +78,11 @@ export class KeptLocks {
     for (const lock of locks.filter(({ waitMs }) => waitMs > 0)) {
       this.#locks.push(lock);
       const folder = lock.key.subarray(0, lock.key.lastIndexOf(SLASH) + 1);
-      if (lock.session === "" || fromUtf8(lock.key.subarray(folder.length)) !== lock.session) continue;
+      if (lock.session === "" || keyText(lock.key.subarray(folder.length)) !== lock.session) continue;
       // A semaphore heeds no delay: it counts the listed holders whose contender key has a session.
       const listKey = Uint8Array.of(...folder, ...HOLDER_LIST);
       const list = lists.get(listKey.toHex()) ?? rowOf(listKey);
-      const text = fromUtf8(list?.value ?? EMPTY_BYTES);
+      const text = list !== undefined && isValidUtf8(list.value) ? fromUtf8(list.value) : "";
       if (list === undefined || !text.includes(`"${lock.session}"`)) continue;
       // With another ID the former holder finds that it is not listed, and cannot renew the session.
       const id = uuidOf(`${index}/${this.#standIns.length}`);

@@ -187,14 +187,14 @@ async function currentOf(entries: readonly Entry[]): Promise<ReadonlyMap<string,
   const [first = "", last = ""] = [names.toSorted()[0], names.toSorted().at(-1)];
   let common = 0;
   while (common < first.length && first[common] === last[common]) common += 1;
-  // The common prefix may end inside a surrogate pair.
+  // The common prefix may end inside a surrogate pair or an escape.
   return new Map(
     (
       await readAll(
         first
           .slice(0, common)
           .toWellFormed()
-          .replace(/\uFFFD$/, ""),
+          .replace(/\uFFFD.?$/, ""),
       )
     ).map((one) => [one.key, one]),
   );

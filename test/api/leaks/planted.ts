@@ -1,6 +1,7 @@
 // Data with markers, tokens, and a plain statement of which token may see which marker.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { keyBytes } from "../../../src/base/index.ts";
 import { call } from "../agent.ts";
 import { addLoginMethod } from "../login-method.ts";
 
@@ -38,8 +39,12 @@ function entity(of: Marked["of"], pattern: string) {
 
 // Before, inside and behind web/, so that a range that is off in either direction meets a marker.
 const PREFIXES = ["db/", "pub/", "web-", "web/", "web/private/", "web0", "zoo/"];
+/** Half a character in the text form of keys. A rule for the key without it must not cover it. */
+const HALF = "\uFFFDC3";
 const KEYS = PREFIXES.flatMap((prefix) =>
-  ["known", "*", "dir/*", "gone-*", "locked-*", "leased-*"].map((name) => entity("key", prefix + name)),
+  ["known", `known${HALF}`, "*", "dir/*", "gone-\uFFFDFF*", "locked-\uFFFD00*", "leased-\uFFFDFD*"].map((name) =>
+    entity("key", prefix + name),
+  ),
 );
 const SERVICES = ["db", "pub", "web"].flatMap((name) => [name, `${name}-*`]).map((name) => entity("service", name));
 /** Consul's API allows a slash, which elsewhere separates a service from its instance. */
@@ -49,7 +54,7 @@ const REJECTED = entity("service", "db-rejected-*");
 /** In the description of each role, and in the names of its policies. */
 const ROLE_CONTENT = mark("role", "value", () => "that a token has");
 
-export const KEY_NAMES = PREFIXES.map((prefix) => `${prefix}known`);
+export const KEY_NAMES = [...PREFIXES.map((prefix) => `${prefix}known`), `web/known${HALF}`];
 export const KEY_PREFIXES = ["", "web", ...PREFIXES];
 export const SERVICE_NAMES = ["db", "pub", "web"];
 export const NODE_NAMES = ["ext", "m1", "s1"];
@@ -307,7 +312,7 @@ export class Planter {
     );
     await this.#try("POST /v3/lease/grant", { ID: LEASE, TTL: 3600 });
     const success = named("leased-").map(({ name, value }) => ({
-      request_put: { key: base64(name), value: base64(value), lease: LEASE },
+      request_put: { key: keyBytes(name).toBase64(), value: base64(value), lease: LEASE },
     }));
     await this.ask("POST /v3/kv/txn", { success });
   }

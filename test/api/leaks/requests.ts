@@ -6,6 +6,7 @@ import { toJson } from "../../../src/api/etcd/json.ts";
 import { METHODS } from "../../../src/api/etcd/methods.ts";
 import { encode } from "../../../src/api/etcd/protobuf.ts";
 import { STREAMS } from "../../../src/api/etcd/streams.ts";
+import { keyBytes } from "../../../src/base/index.ts";
 import { CHECK_IDS, INSTANCE_IDS, KEY_NAMES, KEY_PREFIXES, LEASE, NODE_NAMES, SERVICE_NAMES } from "./planted.ts";
 
 export interface Generated {
@@ -271,7 +272,7 @@ export class Generator {
     const [key, range_end] = "range_end" in fields ? random.pick(ranges) : ranges[0];
     const texts = { key, range_end, name: prefix.replace(/\/$/, "") };
     const valueOf = (name, kind) => {
-      if (kind === "bytes") return Buffer.from(texts[name] ?? "v");
+      if (kind === "bytes") return Buffer.from(keyBytes(texts[name] ?? "v"));
       if (kind === "number") return /rev/.test(name) ? this.#index() : random.pick([1, 600]);
       if (typeof kind === "string") return { flag: true, long: BigInt(LEASE), text: "text" }[kind];
       return "names" in kind ? random.between(0, kind.names.length - 1) : this.#message(kind.message(), depth + 1);

@@ -1,9 +1,10 @@
-import { lockLimitProblem, uncancellable, unexpectedResult } from "../../../app/index.ts";
-import { fromUtf8, listText, utf8, type Rows } from "../../../base/index.ts";
+import { lockLimitProblem, uncancellable, unexpectedResult, type Context } from "../../../app/index.ts";
+import { byteText, keyBytes, keyText, listText, prefixText, type Rows } from "../../../base/index.ts";
 import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows, type OutputGate } from "../../../fsm/index.ts";
 import { readBytes } from "../body.ts";
 import { badRequest, serverError, type ConsulError } from "../consul-error.ts";
 import { keyFields } from "../key-fields.ts";
+import { checkEscapes, keyNamed } from "../key-name.ts";
 import { checkKeySize } from "../key-size.ts";
 import { readList, type Allows } from "../lists.ts";
 import { READ } from "../parameters.ts";
@@ -17,6 +18,7 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "kv/{key}",
+    canonicalName: (name, context, query) => canonicalName(name, context, query.has("recurse") || query.has("keys")),
     needs: "checked-by-handler",
     summary: "A key, or the keys that begin with the path",
     query: {
@@ -34,6 +36,7 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "kv/{key}",
+    canonicalName: (name, context) => canonicalName(name, context),
     needs: ["key", "write"],
     summary: "Writes a key, and optionally acquires or releases its lock",
     query: {
@@ -48,6 +51,7 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     method: "DELETE",
     path: "kv/{key}",
+    canonicalName: (name, context, query) => canonicalName(name, context, query.has("recurse")),
     needs: "checked-by-handler",
     summary: "Deletes a key, or the keys that begin with the path",
     query: { recurse: "all keys that begin with the path", cas: "only if the key has this ModifyIndex" },
@@ -61,6 +65,10 @@ const NONE: Reply = { status: 404, body: { text: "" } };
 const EXPIRES = { headers: { "X-Konsul-Expires": "true" } };
 
 const RAW_HEADERS = { "X-Content-Type-Options": "nosniff", "Content-Security-Policy": "sandbox" };
+
+function canonicalName(name: string, context: Context, isPrefix = false): string {
+  return name.includes("\uFFFD") ? keyText(keyNamed(context, name, isPrefix)) : name;
+}
 
 function readKey(call: ServerCall): Reply | Promise<Reply> {
   const { name, context, query } = call;
@@ -82,21 +90,23 @@ function readKey(call: ServerCall): Reply | Promise<Reply> {
 
 async function readTree(call: ServerCall): Promise<Reply> {
   return readKeys(call, NONE, function* (keys, allows, gate) {
-    for (const { key, row } of keys.pairs({ prefix: utf8(call.name) })) {
-      const name = fromUtf8(key);
+    for (const { key, row } of keys.pairs({ prefix: keyBytes(call.name) })) {
+      const name = keyText(key);
       yield allows({ resource: "key", level: "read", name }) ? keyFields(name, row, gate) : undefined;
     }
   });
 }
 
 async function readNames(call: ServerCall): Promise<Reply> {
-  const separator = call.query.text("separator") ?? call.query.text("seperator") ?? "";
+  const prefix = keyBytes(call.name);
+  // Bytes, so that a separator is never found inside an escape.
+  const separator = byteText(keyBytes(call.query.text("separator") ?? call.query.text("seperator") ?? ""));
   return readKeys(call, call.name === "" ? undefined : NONE, function* (keys, allows, gate) {
     let last: string | undefined;
-    for (const key of keys.names({ prefix: utf8(call.name) })) {
-      const name = fromUtf8(key);
-      const at = separator === "" ? -1 : name.indexOf(separator, call.name.length);
-      const cut = at === -1 ? name : name.slice(0, at + separator.length);
+    for (const key of keys.names({ prefix })) {
+      const name = keyText(key);
+      const at = separator === "" ? -1 : byteText(key).indexOf(separator, prefix.length);
+      const cut = at === -1 ? name : keyText(key.subarray(0, at + separator.length));
       const isShown = cut !== last && allows({ resource: "key", level: "list", name });
       if (isShown) gate.keyName(name);
       yield isShown ? cut : undefined;
@@ -112,7 +122,7 @@ async function readKeys(
   rows: (keys: KvRows, allows: Allows, gate: OutputGate) => Rows<unknown>,
 ): Promise<Reply> {
   const reply = await readList(call, {
-    scope: { prefix: utf8(call.name) },
+    scope: { prefix: keyBytes(call.name) },
     *text(allows, gate) {
       return yield* listText(rows(call.context.replica.fsm.kv.moment(), allows, gate));
     },
@@ -160,10 +170,11 @@ async function deleteKey(call: ServerCall): Promise<Reply> {
 async function deleteTree(call: ServerCall): Promise<Reply> {
   const { name, query, access } = call;
   exclusive(query, ["recurse", "cas"]);
-  access.authorize({ resource: "key", level: "write", name, isPrefix: true, isRemoval: true });
+  const prefix = keyBytes(name);
+  access.authorize({ resource: "key", level: "write", name: prefixText(prefix), isPrefix: true, isRemoval: true });
   const command = {
     kind: "kv-delete-prefix",
-    prefix: checkKeySize(utf8(name)),
+    prefix: checkKeySize(prefix),
     limit: KEYS_DELETED_IN_STEP,
     whenMore: "slice",
   } as const;
@@ -198,13 +209,14 @@ function exclusive<const Name extends string>(query: Query, names: readonly Name
 
 function keyOf(name: string): Uint8Array {
   if (name === "") throw badRequest("Missing key name");
-  return utf8(name);
+  return keyBytes(name);
 }
 
 /** Validates the key of a write. These limits do not apply to reads and deletes. @throws ConsulError */
 function writtenKeyOf({ name, context }: Call): Uint8Array {
   const key = keyOf(name);
   if (name.split("/").includes("..")) throw badRequest('Invalid key name: ".." must not be a segment');
+  checkEscapes(context, name, key);
   return checkKeySize(key, context.limits.keyBytesMax);
 }
 

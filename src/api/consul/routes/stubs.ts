@@ -4,8 +4,8 @@ import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
 import type { Call, Route } from "../route.ts";
 
-/** No key has this name, so an empty read gets an index and can block for the full wait. */
-const NOTHING = { key: Uint8Array.of(0) };
+/** No key is empty, so an empty read gets an index and can block for the full wait. */
+const NOTHING = { key: new Uint8Array(0) };
 
 /** Lists of unsupported features. Clients query them incidentally, and continue if they are empty. */
 const EMPTY_LISTS = {

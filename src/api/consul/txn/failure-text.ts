@@ -1,4 +1,4 @@
-import { fromUtf8 } from "../../../base/index.ts";
+import { keyText } from "../../../base/index.ts";
 import {
   isOnKey,
   type KeyOperation,
@@ -13,7 +13,7 @@ export function failureText(operation: TxnOperation, error: TxnError): string {
 }
 
 function onKey({ key: bytes, verb, session, index }: KeyOperation, error: TxnError): string {
-  const key = JSON.stringify(fromUtf8(bytes));
+  const key = JSON.stringify(keyText(bytes));
   const { reason, modifyIndex, session: holder } = error;
   switch (reason) {
     case "stale":

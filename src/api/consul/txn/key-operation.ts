@@ -1,7 +1,8 @@
-import { utf8 } from "../../../base/index.ts";
+import { keyText, prefixText } from "../../../base/index.ts";
 import { KEY_VERBS, type KeyVerb } from "../../../fsm/index.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
+import { checkEscapes, keyNamed } from "../key-name.ts";
 import { checkKeySize } from "../key-size.ts";
 import type { Call } from "../route.ts";
 import type { RequestedOperation } from "./requested-operation.ts";
@@ -20,10 +21,12 @@ export function readKeyOperation({ context }: Call, fields: Fields): RequestedOp
   const given = fields.text("Verb");
   const verb = KEY_VERBS.find((one) => one === given);
   if (verb === undefined) return `unknown KV verb "${given}"`;
-  const name = fields.text("Key");
+  const spelled = fields.text("Key");
   const isPrefix = verb === "get-tree" || verb === "delete-tree";
-  if (name === "" && !isPrefix) throw badRequest("Missing key name");
-  const key = checkKeySize(utf8(name));
+  if (spelled === "" && !isPrefix) throw badRequest("Missing key name");
+  const key = checkKeySize(keyNamed(context, spelled, isPrefix));
+  const name = isPrefix ? prefixText(key) : keyText(key);
+  if (verb === "set" || verb === "cas" || verb === "lock") checkEscapes(context, spelled, key);
   const value = fields.bytes("Value");
   const { valueBytesMax } = context.limits;
   if (value.length > valueBytesMax) {

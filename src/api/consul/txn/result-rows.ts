@@ -1,5 +1,5 @@
 import { checkPermission, type ConsulPermission } from "../../../acl/index.ts";
-import { fromUtf8 } from "../../../base/index.ts";
+import { keyText } from "../../../base/index.ts";
 import type { OutputGate, TxnOperation, TxnRow } from "../../../fsm/index.ts";
 import { keyFields } from "../key-fields.ts";
 import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
@@ -18,7 +18,7 @@ export function resultRows(
 }
 
 function permissionOf(row: TxnRow): ConsulPermission {
-  if ("key" in row) return { resource: "key", level: "read", name: fromUtf8(row.key) };
+  if ("key" in row) return { resource: "key", level: "read", name: keyText(row.key) };
   if ("node" in row) return { resource: "node", level: "read", name: row.node.name };
   if ("check" in row) return checkPermission(row.check, "read");
   return { resource: "service", level: "read", name: row.instance.service };
@@ -33,7 +33,7 @@ function fieldsOf(row: TxnRow, operation: TxnOperation | undefined, datacenter: 
     const fields = serviceFields(row.instance, gate);
     return { Service: { ...fields, Tags: orNull(tags), Meta: meta.length === 0 ? null : fields["Meta"] } };
   }
-  const name = fromUtf8(row.key);
+  const name = keyText(row.key);
   if (row.row === undefined) {
     return { KV: { LockIndex: 0, Key: name, Flags: 0, Value: null, CreateIndex: 0, ModifyIndex: 0 } };
   }

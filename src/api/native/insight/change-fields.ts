@@ -7,7 +7,7 @@ import {
   type RecentChangesQuery,
   type ServerContext,
 } from "../../../app/index.ts";
-import { utf8, type LogIndex } from "../../../base/index.ts";
+import { keyBytes, type LogIndex } from "../../../base/index.ts";
 import type { History } from "../../../history/index.ts";
 import { authorOf } from "../past/versions.ts";
 
@@ -74,7 +74,7 @@ function readableFields(context: ServerContext, caller: Caller, found: RecentCha
     caller.may({ resource: "kv", capability: "read", scope: { exact: key } }),
   );
   const isLatest = ({ key, now, index }: Pick<Change, "key" | "now" | "index">): boolean =>
-    (fsm.kv.get(utf8(key))?.modifyIndex ?? 0) === (now === null ? 0 : index);
+    (fsm.kv.get(keyBytes(key))?.modifyIndex ?? 0) === (now === null ? 0 : index);
   const suspects = suspectsIn(readable, isLatest);
   return {
     isTruncated: found.isTruncated && readable.length > 0,

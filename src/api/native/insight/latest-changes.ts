@@ -12,7 +12,7 @@ import {
   type InstanceEvent,
   type ServerContext,
 } from "../../../app/index.ts";
-import { fromUtf8 } from "../../../base/index.ts";
+import { keyText } from "../../../base/index.ts";
 import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
 import type { DatedEntry } from "../../../history/index.ts";
 import { kindOf } from "../past/versions.ts";
@@ -67,7 +67,7 @@ async function lastOfKeys(context: ServerContext, { after, limit, mayRead, gate,
   const way = { table: KEYS_TABLE, afterIndex: Math.max(0, index - 1), until: context.replica.fsm.stateIndex };
   for await (const entry of entriesNewestFirst(history, way)) {
     for (const change of entry) {
-      const name = fromUtf8(change.key);
+      const name = keyText(change.key);
       if (!isAfter(change, { index, sub }) || !isWanted(name) || !mayRead("kv", name)) continue;
       const row = await rowAfter(context, change);
       const [kind, text] = [kindOf(rowOf(change.before), row), typeof row === "object" ? shortText(row.value) : null];

@@ -1,6 +1,6 @@
 import type { TokenScope } from "../../../acl/index.ts";
 import { badRequest, checkPrefix, type Caller, type ServerContext } from "../../../app/index.ts";
-import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
+import { EMPTY_BYTES, keyText, type LogIndex } from "../../../base/index.ts";
 import type { KonsulFsm, KvPair, KvRange, OutputGate } from "../../../fsm/index.ts";
 import { ageMsMaxOf, type IncrementalFields, type List } from "../lists.ts";
 import type { Query } from "../query.ts";
@@ -14,7 +14,7 @@ const FORWARDED_BYTES_MAX = 1024 * 1024;
 
 /** Whether the response has only key names. Every other form reveals something about the values. */
 export function listsOnlyNames(query: Query): boolean {
-  if (query.text("search") !== undefined || query.flag("ending")) return false;
+  if (query.has("search") || query.flag("ending")) return false;
   return query.flag("folders") || (query.flag("keys") && !query.flag("rows"));
 }
 
@@ -31,9 +31,9 @@ export function keyList(
   query: Query,
   { at, caller }: KeyListOptions,
 ): List & { readonly prefix: Uint8Array } {
-  const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
+  const prefix = checkPrefix(query.key("prefix") ?? EMPTY_BYTES);
   const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? context.limits.page;
-  const after = query.text("after");
+  const after = query.key("after");
   const isPartial = query.flag("readable");
   const reach = isPartial ? { reach: () => caller.reach("kv") } : {};
   const list = { prefix, scopes: [{ prefix }], ageMsMax: ageMsMaxOf(query), ...reach };
@@ -43,12 +43,10 @@ export function keyList(
       const all = kv.moment();
       yield* show(held === undefined ? all : yield* visibleKeys(all, new ReadableNames(held, "kv")), gate);
     };
-  const wanted = query.text("search");
+  const wanted = query.raw("search");
   if (wanted !== undefined) {
     const { clock } = context;
-    const fields = browse((keys, gate) =>
-      search(keys, prefix, { wanted: fromUtf8(wanted), limit, after, clock, gate }),
-    );
+    const fields = browse((keys, gate) => search(keys, prefix, { wanted, limit, after, clock, gate }));
     return { ...list, fields, isOfNow: true };
   }
   if (query.flag("ending")) {
@@ -104,7 +102,7 @@ function* pageOf(
       const { value } = step;
       if (value instanceof Uint8Array) yield gate.keyName(value);
       else if (at !== undefined && at > 0 && retractions.affectsRow(at, value))
-        yield pastFields(fromUtf8(value.key), "erased", gate);
+        yield pastFields(keyText(value.key), "erased", gate);
       else yield entryFields(fsm, value, gate);
     }
     next = step.value;
@@ -118,7 +116,7 @@ function* pageOf(
 }
 
 function entryFields(fsm: KonsulFsm, { key, row }: KvPair, gate: OutputGate): KeyFields {
-  const fields = keyFields(fromUtf8(key), row, gate);
+  const fields = keyFields(keyText(key), row, gate);
   if (row.lease === undefined) return fields;
   // A later page may show a row whose lease has expired since, or was replaced by a new write of the key.
   const current = fsm.leases.get(row.lease) === undefined ? fsm.kv.get(key) : row;

@@ -1,5 +1,5 @@
-import { ApiError, asciiKey, badRequest, checkKey, type RequestUrl } from "../../../app/index.ts";
-import { fromUtf8, utf8 } from "../../../base/index.ts";
+import { ApiError, asciiKey, badRequest, checkKey, keyOfText, type RequestUrl } from "../../../app/index.ts";
+import { fromUtf8, isValidUtf8, keyText, utf8 } from "../../../base/index.ts";
 
 const KEYS = "/kv/";
 
@@ -40,12 +40,10 @@ export function rawParameter(url: RequestUrl, name: string): string {
   for (const pair of url.search.slice(1).split("&")) {
     if (pair.startsWith(`${name}=`)) return pair.slice(name.length + 1).replaceAll("+", "%20");
   }
-  throw new ApiError("bad_request", "The parameter key is required", {
-    fields: { field: "key" },
-  });
+  throw new ApiError("bad_request", `The parameter ${name} is required`, { fields: { field: name } });
 }
 
-/** A key as bytes and as text. */
+/** A key as bytes and in its canonical text form. */
 export interface NamedKey {
   readonly key: Uint8Array;
   readonly keyText: string;
@@ -55,6 +53,12 @@ export interface NamedKey {
 export function parseKey(raw: string): NamedKey {
   const plain = asciiKey(raw);
   if (plain !== undefined) return { key: plain, keyText: raw };
-  const key = checkKey(percentDecode(raw));
-  return { key, keyText: fromUtf8(key) };
+  const spelled = percentDecode(raw);
+  if (!isValidUtf8(spelled))
+    throw new ApiError(
+      "invalid_key",
+      "The key is not UTF-8: write each such byte as U+FFFD and two hexadecimal digits",
+    );
+  const key = checkKey(keyOfText(fromUtf8(spelled)));
+  return { key, keyText: keyText(key) };
 }

@@ -1,5 +1,5 @@
 import { CHARACTERS_BEFORE_MATCH, shortText, textOf } from "../../../app/index.ts";
-import { compareBytes, fromUtf8, type Clock } from "../../../base/index.ts";
+import { compareBytes, keyText, prefixText, type Clock } from "../../../base/index.ts";
 import type { KonsulFsm, KvPair, OutputGate } from "../../../fsm/index.ts";
 import type { IncrementalFields } from "../lists.ts";
 import { expiryFields } from "./key-fields.ts";
@@ -29,7 +29,7 @@ export function* treeLevel(visible: VisibleKeys, prefix: Uint8Array, gate: Outpu
     } else {
       const child = key.subarray(0, slash + 1);
       const [, childEnd] = visible.placesUnder(child);
-      found.push({ prefix: fromUtf8(child), keys: childEnd - position });
+      found.push({ prefix: keyText(child), keys: childEnd - position });
       position = childEnd;
     }
     if (steps % KEYS_IN_STEP === 0) yield undefined;
@@ -69,7 +69,7 @@ export function* expiringKeys(
   const found: { readonly key: Uint8Array; readonly endsAt: number }[] = [];
   for (const { id, row } of fsm.leases.moment()) {
     for (const key of fsm.leases.keysOf(id))
-      if (hasPrefix(key, prefix) && isVisible(fromUtf8(key))) found.push({ key, endsAt: row.endsAt });
+      if (hasPrefix(key, prefix) && isVisible(keyText(key))) found.push({ key, endsAt: row.endsAt });
     yield undefined;
   }
   found.sort((a, b) => a.endsAt - b.endsAt);
@@ -111,7 +111,7 @@ export function* search(
   let [names, values] = [0, 0];
   let last: Uint8Array | undefined;
   for (const pair of visible.pairs({ prefix, ...(after === undefined ? {} : { after }) })) {
-    const inName = fromUtf8(pair.key).toLowerCase().includes(low, fromUtf8(prefix).length);
+    const inName = keyText(pair.key).toLowerCase().includes(low, prefixText(prefix).length);
     const at = inName ? 0 : (textOf(pair.row.value)?.toLowerCase().indexOf(low) ?? -1);
     if (inName && (names += 1) <= limit) byName.push({ ...rowFields(pair, gate), found_in: "name" });
     if (!inName && at !== -1 && (values += 1) <= limit)
@@ -133,7 +133,7 @@ export function* search(
 function rowFields(pair: KvPair, gate: OutputGate, hit = 0): object {
   const { key, row } = pair;
   return {
-    key: gate.key(fromUtf8(key)),
+    key: gate.key(keyText(key)),
     size: row.value.length,
     text: shortText(row.value, Math.max(0, hit - CHARACTERS_BEFORE_MATCH)),
     modify_index: row.modifyIndex,

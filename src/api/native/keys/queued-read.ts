@@ -1,5 +1,5 @@
 import { badRequest, DURATION, untilReadable, untilTurn, type Context, type WriteCall } from "../../../app/index.ts";
-import { fromUtf8 } from "../../../base/index.ts";
+import { keyText } from "../../../base/index.ts";
 import { parameter } from "../../http/index.ts";
 import type { Query } from "../query.ts";
 
@@ -34,7 +34,7 @@ export async function prepareQueuedRead(
   // Catches up with the index first.
   await untilReadable(replica, { ...options, blocking: { ...blocking, waitMs: 0 } });
   // A caller that cannot use a turn must not make others wait for it.
-  const scope = { exact: fromUtf8(key) };
+  const scope = { exact: keyText(key) };
   const mayChange = (["write", "delete"] as const).some((capability) =>
     caller.may({ resource: "kv", capability, scope }),
   );

@@ -1,5 +1,5 @@
 import { badRequest, type Caller } from "../../../app/index.ts";
-import { compareBytes, fromUtf8 } from "../../../base/index.ts";
+import { compareBytes, keyText } from "../../../base/index.ts";
 import type { KonsulFsm, KvOperation, KvRow } from "../../../fsm/index.ts";
 import type { KeyFields } from "./key-fields.ts";
 
@@ -18,7 +18,7 @@ export function previewOf(
   return operations.map((one, at) => {
     if (one.op !== "set" && one.op !== "delete")
       throw badRequest(`operations[${at}].op`, "must be set or delete in a dry run");
-    const key = fromUtf8(one.key);
+    const key = keyText(one.key);
     const old = written.has(key) ? written.get(key) : fsm.kv.get(one.key);
     written.set(key, one.op === "set" ? one : undefined);
     if (old === undefined) return { op: one.op, key, effect: one.op === "set" ? "created" : "unchanged" };

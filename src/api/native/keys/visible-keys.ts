@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, fromUtf8, utf8 } from "../../../base/index.ts";
+import { compareBytes, EMPTY_BYTES, keyBytes, keyText, prefixText } from "../../../base/index.ts";
 import type { KvMoment, KvPage, KvPair, KvRange } from "../../../fsm/index.ts";
 import type { ReadableNames } from "../readable.ts";
 
@@ -23,13 +23,13 @@ export function* visibleKeys(snapshot: KvMoment, names: ReadableNames): Generato
   };
   for (const prefix of names.beginnings) {
     const [first, end] = snapshot.placesUnder(prefix);
-    if (names.allowsAll(fromUtf8(prefix))) add(first, end);
+    if (names.allowsAll(prefixText(prefix))) add(first, end);
     else
       for (let position = first; position < end;) {
         yield undefined;
-        const key = fromUtf8(snapshot.keyAt(position) ?? EMPTY_BYTES);
+        const key = keyText(snapshot.keyAt(position) ?? EMPTY_BYTES);
         const readable = readablePrefixOf(key, names);
-        const next = readable === undefined ? position + 1 : Math.min(end, snapshot.placesUnder(utf8(readable))[1]);
+        const next = readable === undefined ? position + 1 : Math.min(end, snapshot.placesUnder(keyBytes(readable))[1]);
         if (readable !== undefined || names.allows(key)) add(position, next);
         position = next;
       }

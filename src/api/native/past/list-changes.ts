@@ -10,7 +10,7 @@ import {
   type Caller,
   type ServerContext,
 } from "../../../app/index.ts";
-import { fromUtf8, type LogIndex } from "../../../base/index.ts";
+import { keyText, type LogIndex } from "../../../base/index.ts";
 import { KEYS_TABLE, RECORDED_TABLES } from "../../../fsm/index.ts";
 import type { ChangeFilter, RowChange } from "../../../history/index.ts";
 import type { KeyFields } from "../keys/key-fields.ts";
@@ -83,7 +83,7 @@ async function changeFields(context: ServerContext, caller: Caller, change: RowC
   const { gate } = caller;
   const about = { modify_index: change.index, ...authorOf(context, change) };
   if (change.table === KEYS_TABLE) {
-    const name = fromUtf8(change.key);
+    const name = keyText(change.key);
     if (!caller.may({ resource: "kv", capability: "read", scope: { exact: name } })) return undefined;
     const [before, after] = [rowOf(change.before), await rowAfter(context, change)];
     return { of: "keys", name: gate.key(name), kind: kindOf(before, after), ...diffValues(before, after), ...about };

@@ -14,7 +14,7 @@ import {
   type DiffQuery,
   type ServerContext,
 } from "../../../app/index.ts";
-import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
+import { EMPTY_BYTES, keyText, prefixText, type LogIndex } from "../../../base/index.ts";
 import type { AclNeed, OutputGate } from "../../../fsm/index.ts";
 import { outageFields, serviceChangeFields } from "../insight/outage-fields.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
@@ -30,7 +30,7 @@ const LIMIT = { default: 200, max: 10_000 };
 /** The changes between two points in time, newest first, or the differences between them. @throws ApiError */
 export async function pastChanges(context: ServerContext, { caller }: Call, query: Query): Promise<KeyFields> {
   if (query.has("after")) throw badRequest("after", "does not go with a range of time: use since and until");
-  const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
+  const prefix = checkPrefix(query.key("prefix") ?? EMPTY_BYTES);
   if (query.flag("counts")) return countFields(context, caller, countedSince(context, query));
   const now = context.replica.fsm.stateIndex;
   const use = query.flag("differences") ? "difference" : "list";
@@ -58,7 +58,7 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
     await demandKeys(caller, prefix);
     return differenceFields(
       context,
-      { since, until, prefix, from: query.text("from") ?? prefix, limit },
+      { since, until, prefix, from: query.key("from") ?? prefix, limit },
       query.flag("brief"),
       caller.gate,
     );
@@ -99,7 +99,7 @@ function countedSince(context: Context, query: Query): number {
 }
 
 async function demandKeys(caller: Caller, prefix: Uint8Array): Promise<void> {
-  const scope = { prefix: fromUtf8(prefix) };
+  const scope = { prefix: prefixText(prefix) };
   await caller.demand(
     (["list", "read"] as const).map((capability): AclNeed => ({ resource: "kv", capability, scope })),
   );
@@ -115,15 +115,15 @@ async function differenceFields(
   const shown = found.map(({ key, before, after, ...change }) =>
     isBrief
       ? {
-          key: gate.key(fromUtf8(key)),
+          key: gate.key(keyText(key)),
           ...diffValues(before, after),
           index: change.index,
           ...authorOf(context, change),
         }
       : {
-          key: gate.key(fromUtf8(key)),
-          before: pastFields(fromUtf8(key), before, gate, change.beforeTtlMs),
-          after: pastFields(fromUtf8(key), after, gate, change.afterTtlMs),
+          key: gate.key(keyText(key)),
+          before: pastFields(keyText(key), before, gate, change.beforeTtlMs),
+          after: pastFields(keyText(key), after, gate, change.afterTtlMs),
         },
   );
   const { since, until } = between;

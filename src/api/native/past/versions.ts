@@ -11,7 +11,7 @@ import {
   type PastRow,
   type ServerContext,
 } from "../../../app/index.ts";
-import { fromUtf8 } from "../../../base/index.ts";
+import { keyText } from "../../../base/index.ts";
 import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
 import type { DatedEntry } from "../../../history/index.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
@@ -45,7 +45,7 @@ export async function versionsOf(
 ): Promise<Versions> {
   const { fsm } = context.replica;
   const history = historyOf(context);
-  const name = fromUtf8(gate.key(key));
+  const name = keyText(gate.key(key));
   const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
   const state = await history.state();
   const afterIndex = knownSince(state);

@@ -39,9 +39,9 @@ const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
 };
 
 export async function pastPage(context: ServerContext, query: Query, at: LogIndex, gate: OutputGate): Promise<unknown> {
-  const prefix = checkPrefix(query.text("prefix") ?? EMPTY_BYTES);
+  const prefix = checkPrefix(query.key("prefix") ?? EMPTY_BYTES);
   const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? context.limits.page;
-  const after = query.text("after");
+  const after = query.key("after");
   const { pairs, next } = await keysAt(context, at, { prefix, limit, ...(after === undefined ? {} : { after }) });
   const items = query.flag("keys")
     ? { keys: pairs.map(({ key }) => gate.keyName(key)) }
@@ -92,8 +92,8 @@ function notReverted(reason: SkipReason): ApiError {
 }
 
 export async function revertPrefix(context: ServerContext, call: Call, query: Query): Promise<Response> {
-  const prefix = checkPrefix(query.text("prefix") ?? EMPTY_BYTES);
-  const from = query.text("from") ?? prefix;
+  const prefix = checkPrefix(query.key("prefix") ?? EMPTY_BYTES);
+  const from = query.key("from") ?? prefix;
   const limit = query.integer("limit", { min: 1, max: 1_000_000 }) ?? Infinity;
   const isDryRun = query.flag("dry_run");
   const target = await targetOf(context, call, query);

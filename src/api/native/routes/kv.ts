@@ -16,7 +16,7 @@ import {
   type ServerContext,
   type WriteCall,
 } from "../../../app/index.ts";
-import { fromUtf8, utf8 } from "../../../base/index.ts";
+import { EMPTY_BYTES, prefixText } from "../../../base/index.ts";
 import { KEYS_DELETED_IN_STEP, type AclNeed, type KvCommand, type KvResult, type KvRow } from "../../../fsm/index.ts";
 import { parameter, type QueryParameter } from "../../http/index.ts";
 import { contentTypeHint, parseFlags, readValue } from "../bodies/body.ts";
@@ -119,7 +119,7 @@ export function keyRoutes(router: Router): void {
       responses: { 200: PREFIX_REVERTED, ...WRITE_FAILURES, ...HISTORY_FAILURES },
     })
     .delete("/kv/", deleteAll, {
-      needs: ({ url }) => toDelete(url, ""),
+      needs: ({ url }) => toDelete(url, EMPTY_BYTES),
       summary: "Deletes all keys; requires `recurse`",
       query: DELETED,
       idempotencyKey: "accepted",
@@ -133,7 +133,7 @@ export function keyRoutes(router: Router): void {
 }
 
 async function deleteAll(context: ServerContext, call: Call, query: Query): Promise<Response> {
-  return deleteKey(context, { ...call, key: utf8(""), keyText: "" }, query);
+  return deleteKey(context, { ...call, key: EMPTY_BYTES, keyText: "" }, query);
 }
 
 const DRY_RUN = parameter("dry_run", "boolean", "with `revert`: only report what it would do");
@@ -159,7 +159,7 @@ const DELETED = [
 function keyOrAll({ method, url }: Call): NamedKey {
   const raw = rawParameter(url, "key");
   const meansAll = raw === "" && method === "DELETE" && new Query(url).flag("recurse");
-  return meansAll ? { key: utf8(""), keyText: "" } : parseKey(raw);
+  return meansAll ? { key: EMPTY_BYTES, keyText: "" } : parseKey(raw);
 }
 
 /** The permission check and the handler get the key from the same function, so they cannot disagree. */
@@ -174,7 +174,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
       const { key, keyText } = keyOf(call);
       return handle(context, { request, respond, caller, origin, trail, key, keyText }, query);
     };
-  const name = "1 to 1024 bytes of UTF-8, percent-encoded; slashes need no encoding";
+  const name = "the key in its text form, percent-encoded; slashes need no encoding";
   router
     .get(path, withKey(getKey), {
       needs: exact("read"),
@@ -213,7 +213,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
       },
     })
     .delete(path, withKey(deleteKey), {
-      needs: (call) => toDelete(call.url, keyOf(call).keyText),
+      needs: (call) => toDelete(call.url, keyOf(call).key),
       summary: "Deletes a key, or all keys with this prefix",
       name,
       query: [...own, ...DELETED],
@@ -236,7 +236,7 @@ export interface KvCall extends WriteCall, NamedKey {
 async function putKey(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (query.has("revert")) return revertKey(context, call, query);
   if (query.has("dry_run")) throw badRequest("dry_run", "requires revert");
-  const key = checkWrittenKey(call.key, context.limits.keyBytesMax);
+  const key = checkWrittenKey(context, call.key, context.limits.keyBytesMax);
   const body = await readValue(call.request, context.limits.valueBytesMax);
   const written =
     body instanceof Uint8Array ? { value: body, flags: parseFlags(query.raw("flags")), cas: undefined } : body;
@@ -381,7 +381,7 @@ async function listKeys(context: ServerContext, call: Call, query: Query): Promi
   const { caller } = call;
   const list = keyList(context, query, { at, caller });
   if (query.flag("readable"))
-    await requireAnyReadable(caller, "kv", { prefix: fromUtf8(list.prefix), needs: toListAll(query) });
+    await requireAnyReadable(caller, "kv", { prefix: prefixText(list.prefix), needs: toListAll(query) });
   await prepareRead(context, call, query, { prefix: list.prefix });
   context.kvCounters.list.increase();
   if (at === undefined || at === 0 || context.pagingSnapshots.has(at)) return listResponse(context, call, list);

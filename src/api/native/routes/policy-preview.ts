@@ -1,5 +1,5 @@
 import type { Context } from "../../../app/index.ts";
-import { EMPTY_BYTES, fromUtf8 } from "../../../base/index.ts";
+import { EMPTY_BYTES, keyText } from "../../../base/index.ts";
 import { beginningsIn, isAllowed, registryScope, SERVERS, type AclNeed } from "../../../fsm/index.ts";
 import { readPolicy } from "../bodies/acl-body.ts";
 import { jsonBody, POLICY_BODY } from "../bodies/request-schemas.ts";
@@ -58,7 +58,7 @@ function* readableKeys({ fsm }: State, names: ReadableNames): Generator<undefine
       const key = visible.keyAt(position) ?? prefix;
       const child = key.subarray(0, key.indexOf(SLASH, prefix.length) + 1 || key.length);
       const childEnd = Math.max(position + 1, visible.placesUnder(child)[1]);
-      folders.push({ prefix: fromUtf8(child), keys: childEnd - position });
+      folders.push({ prefix: keyText(child), keys: childEnd - position });
       position = childEnd;
     }
   }

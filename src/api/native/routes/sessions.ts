@@ -9,7 +9,7 @@ import {
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
-import { fromUtf8, utf8 } from "../../../base/index.ts";
+import { keyText, utf8 } from "../../../base/index.ts";
 import type { OutputGate, SessionEntry, SessionQueries } from "../../../fsm/index.ts";
 import { jsonBody, SESSION_BODY } from "../bodies/request-schemas.ts";
 import { readSession } from "../bodies/session-body.ts";
@@ -164,7 +164,7 @@ function fields(
     lock_delay: formatDuration(row.lockDelayMs),
     create_index: row.createIndex,
     keys: keysOf(id)
-      .map(fromUtf8)
+      .map(keyText)
       .filter(isVisible)
       .map((key) => gate.keyName(key)),
   };

@@ -3,6 +3,7 @@ import {
   badRequest,
   checkKey,
   checkWrittenKey,
+  keyOfText,
   namesOf,
   rejectUnknownFields,
   unexpectedResult,
@@ -14,7 +15,7 @@ import {
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
-import { fromUtf8, isObject, utf8 } from "../../../base/index.ts";
+import { isObject, keyText } from "../../../base/index.ts";
 import type { KvCommand, KvOperation, KvOperationResult, OutputGate } from "../../../fsm/index.ts";
 import { isJson, parameter, parseJson, readBytes } from "../../http/index.ts";
 import { checkSize, JSON_GROWTH, parseFlags, valueOf } from "../bodies/body.ts";
@@ -62,7 +63,7 @@ export async function transact(context: ServerContext, call: Call, query: Query)
     );
   const operations = list.map((one: unknown, at) => operation(context, one, at));
   await call.caller.demand(
-    operations.map(({ op, key }) => ({ resource: "kv", capability: CAPABILITY[op], scope: { exact: fromUtf8(key) } })),
+    operations.map(({ op, key }) => ({ resource: "kv", capability: CAPABILITY[op], scope: { exact: keyText(key) } })),
   );
   const size = operations.reduce((sum, one) => sum + one.key.length + (one.op === "set" ? one.value.length : 0), 0);
   if (size > bytesMax)
@@ -95,11 +96,11 @@ export async function transact(context: ServerContext, call: Call, query: Query)
   if (result.kind !== "kv-txn-failed") throw unexpectedResult(result);
   const errors = result.errors.map((error) =>
     error.kind === "not-found"
-      ? { operation: error.operation, error: "not_found", message: `There is no key ${fromUtf8(error.key)}` }
+      ? { operation: error.operation, error: "not_found", message: `There is no key ${keyText(error.key)}` }
       : {
           operation: error.operation,
           error: "cas_conflict",
-          message: `The modify_index of ${fromUtf8(error.key)} is ${error.modifyIndex}`,
+          message: `The modify_index of ${keyText(error.key)} is ${error.modifyIndex}`,
           modify_index: error.modifyIndex,
         },
   );
@@ -121,10 +122,10 @@ function operation(context: Context, one: unknown, at: number): KvOperation {
     throw badRequest(`${field}.${unknown}`, `is not a field of ${op}; it takes ${namesOf(OPERATION_BODIES[op])}`);
   }
   if (typeof text !== "string") throw badRequest(`${field}.key`, "must be text");
-  const key = checkKey(utf8(text));
+  const key = checkKey(keyOfText(text));
   if (op === "delete" || op === "get") return { op, key };
   if (op === "set") {
-    checkWrittenKey(key, context.limits.keyBytesMax);
+    checkWrittenKey(context, key, context.limits.keyBytesMax);
     return { op, key, value: checkSize(valueOf(one), context.limits.valueBytesMax), flags: parseFlags(one["flags"]) };
   }
   const { index } = one;
@@ -138,7 +139,7 @@ function rejectLargeRead({ replica, limits }: Context, operations: readonly KvOp
   const written = new Map<string, number>();
   let size = 0;
   for (const one of operations) {
-    const name = fromUtf8(one.key);
+    const name = keyText(one.key);
     if (one.op === "set") written.set(name, one.value.length);
     else if (one.op === "delete") written.set(name, 0);
     else if (one.op === "get") size += written.get(name) ?? replica.fsm.kv.get(one.key)?.value.length ?? 0;
@@ -155,7 +156,7 @@ function isOperation(op: unknown): op is keyof typeof OPERATION_BODIES {
 }
 
 function resultFields(result: KvOperationResult, index: number, gate: OutputGate): Readonly<Record<string, unknown>> {
-  const key = fromUtf8(result.key);
+  const key = keyText(result.key);
   if (result.op === "set") return { op: "set", key, modify_index: index };
   if (result.op === "delete") return { op: "delete", key };
   if (result.op === "check-index") return { op: "check-index", key, modify_index: result.modifyIndex };

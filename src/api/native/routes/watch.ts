@@ -8,7 +8,7 @@ import {
   type Context,
   type ApiRequest,
 } from "../../../app/index.ts";
-import { CLUSTER_VERSION_MIN, fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
+import { CLUSTER_VERSION_MIN, EMPTY_BYTES, keyText, utf8, type LogIndex } from "../../../base/index.ts";
 import type { ChangesSince, CoveredKeys, OutputGate, StateScope } from "../../../fsm/index.ts";
 import type { ReadFailure } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
@@ -62,8 +62,9 @@ const CHANGES_AT_ONCE = 500;
 export async function watch(context: Context, call: WatchCall, query: Query): Promise<Response> {
   const { request, respond, caller } = call;
   if (query.has("key") && query.has("prefix")) throw badRequest("key", "does not go with prefix");
-  const key = query.text("key");
-  const scope = key === undefined ? { prefix: checkPrefix(query.text("prefix") ?? utf8("")) } : { key: checkKey(key) };
+  const key = query.key("key");
+  const scope =
+    key === undefined ? { prefix: checkPrefix(query.key("prefix") ?? EMPTY_BYTES) } : { key: checkKey(key) };
   const last = request.headers.get("last-event-id") ?? query.raw("last_event_id");
   const { lineage } = context.replica.freshness();
   const resumed = last === undefined ? undefined : (positionOf("last_event_id", last, lineage) ?? OTHER_CLUSTER);
@@ -234,7 +235,7 @@ class WatchStream {
 
 function eventOf(change: RowChange, lineage: string, gate: OutputGate): string {
   const id = eventId(change, lineage);
-  const key = fromUtf8(change.key);
+  const key = keyText(change.key);
   if (change.kind === "delete" || change.table !== "kv")
     return event("delete", id, { key: gate.keyName(key), modify_index: change.index });
   const { row } = change;
