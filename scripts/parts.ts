@@ -83,8 +83,10 @@ const LEAKS = ["test/api/leaks.test.ts", "test/api/leaks-lasting.test.ts"];
 /** Too slow for the standard level. */
 const SLOW = [
   "test/api/binary-keys.test.ts",
+  "test/api/etcd-client-auth.test.ts",
   "test/api/every-api.test.ts",
   "test/api/full-cluster",
+  "test/api/lease-permissions.test.ts",
   "test/api/machine-certificates.test.ts",
   "test/api/machine-services.test.ts",
   "test/api/native-permissions.test.ts",

@@ -18,6 +18,8 @@ export interface CertificateFiles {
   readonly metrics: Metrics;
   readonly http: TlsFiles | undefined;
   readonly peer: TlsFiles | undefined;
+  /** With `etcd.client_auth`. Otherwise that port has those of the HTTP port. */
+  readonly etcd: TlsFiles | undefined;
   /** Undefined: this agent signs nothing. */
   readonly auto: AutoTls | undefined;
 }
@@ -27,12 +29,34 @@ export interface TlsPort extends Pick<TlsFilesOptions, "use" | "uses" | "paths">
   readonly key: string;
 }
 
-export function tlsPorts({ tls, raft, isClient }: Config): readonly TlsPort[] {
+export function tlsPorts(config: Config): readonly TlsPort[] {
+  const { tls, raft, etcd, isClient } = config;
   const http: TlsPort = { key: "tls", use: "http", paths: tls, uses: ["serverAuth"] };
   // Servers dial and accept. A client agent only dials.
   const uses = isClient ? (["clientAuth"] as const) : (["serverAuth", "clientAuth"] as const);
   const peer: TlsPort = { key: "raft.tls", use: "peer", paths: raft.tls, uses };
-  return [...(tls.isEnabled ? [http] : []), ...(raft.tls.isEnabled && (raft.isEnabled || isClient) ? [peer] : [])];
+  return [
+    ...(tls.isEnabled ? [http] : []),
+    ...(etcd.clientAuth === "inherit" ? [] : [etcdPort(config)]),
+    ...(raft.tls.isEnabled && (raft.isEnabled || isClient) ? [peer] : []),
+  ];
+}
+
+/** The certificate of the HTTP port, with a CA of its own. A reload may change the paths. */
+function etcdPort({ tls, etcd }: Config): TlsPort {
+  const paths = {
+    get caFile() {
+      return etcd.caFile === "" ? tls.caFile : etcd.caFile;
+    },
+    get certFile() {
+      return tls.certFile;
+    },
+    get keyFile() {
+      return tls.keyFile;
+    },
+  };
+  // The HTTP port reports the certificate's uses.
+  return { key: "etcd", use: "etcd", paths, uses: [] };
 }
 
 /** The error is a sentence for the operator. */
@@ -50,35 +74,45 @@ export async function openTlsFiles(options: AutoTlsOptions): Promise<Result<Cert
     opened.set(port.use, files.value);
     auto?.onChange(() => files.value.reload());
   }
-  return ok({ metrics, http: opened.get("http"), peer: opened.get("peer"), auto });
+  return ok({ metrics, http: opened.get("http"), peer: opened.get("peer"), etcd: opened.get("etcd"), auto });
 }
 
 /** The cluster's CA never admits a client to the API, and a client agent gets its peer certificate from a server. */
 function automaticMaterial({ autoTls, isClient }: Config, use: TlsPort["use"], auto: AutoTls | undefined): TlsMaterial {
   if (auto === undefined || (isClient && use === "peer"))
     return { ca: use === "peer" ? autoTls.ca : "", cert: "", key: "" };
-  if (use === "http") return { ca: "", ...auto.own };
+  if (use !== "peer") return { ca: "", ...auto.own };
   return { ca: autoTls.caKey === "" ? `${autoTls.ca}\n${auto.authority.root.toString()}` : autoTls.ca, ...auto.own };
 }
 
-export function reloadCertificates({ http, peer, auto }: CertificateFiles): void {
+export function reloadCertificates({ http, peer, etcd, auto }: CertificateFiles): void {
   auto?.renewIfDue();
   http?.reload();
   peer?.reload();
+  etcd?.reload();
 }
 
-export function certificateEnds({ http, peer }: CertificateFiles): ReturnType<ServerContext["certificateEnds"]> {
-  return Object.entries({ http, peer }).flatMap(([use, files]) => {
+export function certificateEnds({ http, peer, etcd }: CertificateFiles): ReturnType<ServerContext["certificateEnds"]> {
+  return Object.entries({ http, peer, etcd }).flatMap(([use, files]) => {
     if (files?.isAutomatic !== true) return files === undefined ? [] : { use, ...files.end };
     // Its own certificate is renewed. An operator's CA is not.
     return files.current.ca === "" ? [] : { use, ...trustEnd({ cert: "", ca: files.current.ca }) };
   });
 }
 
-/** The TLS options of the HTTP listener. Every certificate of the CA file is a trust anchor, also an intermediate one. */
+/** The TLS options of the HTTP listener. */
 export function httpTls({ config }: CertificateOptions, files: TlsFiles | undefined): Pick<ListenOptions, "tls"> {
-  if (files === undefined) return {};
-  const clients = config.tls.areClientsChecked ? VERIFY_CLIENTS : {};
+  return files === undefined ? {} : listenerTls(files, config.tls.areClientsChecked ? VERIFY_CLIENTS : {});
+}
+
+/** Those of etcd's port, whose listener itself closes a connection with a certificate that is not valid. */
+export function etcdTls(options: CertificateOptions, { http, etcd }: CertificateFiles): Pick<ListenOptions, "tls"> {
+  if (etcd === undefined) return httpTls(options, http);
+  return listenerTls(etcd, { ...VERIFY_CLIENTS, rejectUnauthorized: options.config.etcd.clientAuth === "require" });
+}
+
+/** Every certificate of the CA file is a trust anchor, also an intermediate one. */
+function listenerTls(files: TlsFiles, clients: { readonly rejectUnauthorized?: boolean }): Pick<ListenOptions, "tls"> {
   return {
     tls: () => {
       const { ca, cert, key } = files.current;

@@ -1,7 +1,7 @@
 import { startHttpServer, STARTING, type HttpServer } from "../api/http/index.ts";
 import { err, messageOf, ok, type Result } from "../base/index.ts";
 import { certificateTokens } from "./certificate-tokens.ts";
-import { httpTls, type CertificateFiles } from "./certificates.ts";
+import { etcdTls, httpTls, type CertificateFiles } from "./certificates.ts";
 import { composeStarting } from "./compose-http.ts";
 import type { StartOptions } from "./start-options.ts";
 
@@ -32,7 +32,7 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
       ...(consul.port === 0
         ? []
         : [{ host, port: consul.port, secure: httpTls(options, files.http), start: startHttpServer }]),
-      ...(etcd.port === 0 ? [] : [{ host, port: etcd.port, secure: httpTls(options, files.http), start: startEtcd }]),
+      ...(etcd.port === 0 ? [] : [{ host, port: etcd.port, secure: etcdTls(options, files), start: startEtcd }]),
     ]),
     ...plainHosts.map((host) => ({ host, port: tls.plainPort, secure: {}, start: startHttpServer })),
   ];
@@ -44,15 +44,14 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
       const waiting = composeStarting(() => STARTING, options.config);
       const budget = options.budget.ports[start === startEtcd ? "etcd" : "http"];
       const listening = { host, port: at, budget, ...secure, ...(servers.length === 0 ? { onUnwatched } : {}) };
-      servers.push(start(waiting, listening));
+      const server = start(waiting, listening);
+      servers.push(server);
+      ((start === startEtcd ? files.etcd : undefined) ?? files.http)?.onChange(() => server.renewCertificates());
     } catch (cause) {
       for (const server of servers) void server.stop(true);
       return err(`Cannot listen on ${host}:${at}: ${reasonOf(cause)}`);
     }
   }
-  files.http?.onChange(() => {
-    for (const server of servers) server.renewCertificates();
-  });
   return ok(together(servers, port));
 }
 

@@ -13,7 +13,7 @@ export interface TlsMaterial {
 }
 
 export interface TlsFilesOptions {
-  readonly use: "peer" | "http";
+  readonly use: "peer" | "http" | "etcd";
   /** The extended key usages that peers require. */
   readonly uses: readonly CertificateUse[];
   readonly paths: TlsPaths;

@@ -42,6 +42,8 @@ export function validateFiles(config: Config, configFiles: readonly string[], no
     if ([paths.caFile, paths.certFile, paths.keyFile].some((path) => unopened.has(path))) continue;
     const [loaded, setting] = [loadTlsFiles(paths, { ca: "", cert: "", key: "" }), `${key}.cert_file`];
     if (!loaded.ok) errors.push({ source: key, message: loaded.error });
+    // etcd's port has the certificate of the HTTP port.
+    if (key === "etcd") continue;
     for (const why of loaded.ok ? certificateProblems(loaded.value.material, { now, uses }) : [])
       warnings.push({ code: "rejected_certificate", setting, message: `will be rejected by peers or clients: ${why}` });
   }

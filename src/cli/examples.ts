@@ -201,7 +201,9 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   },
   "tls rotate": { lines: ["konsul tls rotate prod --out prod-2"] },
   "tls ca create": { lines: ["konsul tls ca create"] },
-  "tls cert create": { lines: ["konsul tls cert create --node node-10 --host 10.0.1.10"] },
+  "tls cert create": {
+    lines: ["konsul tls cert create --node node-10 --host 10.0.1.10", "konsul tls cert create --client kube-apiserver"],
+  },
   "config validate": { lines: ["echo 'log_level: debug' > konsul.yaml", "konsul config validate konsul.yaml"] },
   completion: { lines: ["source <(konsul completion bash)"] },
   version: { lines: ["konsul version"] },

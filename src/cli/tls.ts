@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
-import { createCa, type Name } from "../pki/index.ts";
+import { createCa, type ManualSubject, type Name } from "../pki/index.ts";
 import { issueCertificate } from "./certificates.ts";
 import type { ParsedArgs } from "./command.ts";
 import { UsageError } from "./errors.ts";
@@ -31,20 +31,33 @@ export async function caCreate(args: ParsedArgs): Promise<number> {
 
 export async function certCreate(args: ParsedArgs): Promise<number> {
   const directory = args.one("out") ?? ".";
-  const node = args.one("node") ?? "";
-  if (!/^[A-Za-z0-9._-]{1,64}$/.test(node)) {
-    throw new UsageError("--node must be the node's ID: 1 to 64 of the characters A-Z a-z 0-9 . _ -");
-  }
+  const subject = args.one("client") === undefined ? nodeOf(args) : clientOf(args);
   const pair = await issueCertificate({
-    name: node,
-    names: namesOf(args, node),
+    ...subject,
     days: daysOf(args, 365),
     authority: args.one("ca") ?? "konsul-ca.pem",
     authorityKey: args.one("ca-key") ?? "konsul-ca-key.pem",
   });
-  const [certPath, keyPath] = [join(directory, `${node}.pem`), join(directory, `${node}-key.pem`)];
+  const [certPath, keyPath] = [join(directory, `${subject.name}.pem`), join(directory, `${subject.name}-key.pem`)];
   save(pair, certPath, keyPath);
   return showFiles(args, certPath, keyPath);
+}
+
+function nodeOf(args: ParsedArgs): Omit<ManualSubject, "days"> {
+  const name = nameOf(args, "node", "the node's ID");
+  return { name, names: namesOf(args, name) };
+}
+
+function clientOf(args: ParsedArgs): Omit<ManualSubject, "days"> {
+  const ofAgents = ["node", "host", "cluster", "agent"].find((flag) => args.has(flag));
+  if (ofAgents !== undefined) throw new UsageError(`--${ofAgents} is for an agent's certificate, and not for --client`);
+  return { name: nameOf(args, "client", "the client's name"), isClientOnly: true };
+}
+
+function nameOf(args: ParsedArgs, flag: string, what: string): string {
+  const name = args.one(flag) ?? "";
+  if (/^[A-Za-z0-9._-]{1,64}$/.test(name)) return name;
+  throw new UsageError(`--${flag} must be ${what}: 1 to 64 of the characters A-Z a-z 0-9 . _ -`);
 }
 
 function save(

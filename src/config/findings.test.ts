@@ -37,6 +37,9 @@ const PEER_TLS = {
   "raft.tls.ca_file": CERT,
 };
 const ACL = { "acl.enabled": true };
+const ETCD = { "etcd.port": 2379, "etcd.client_auth": "optional" };
+const CA = file("ca", 0o644, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
+const MAPPED = { ...ACL, ...HTTPS, ...ETCD, ...PEERS, ...PEER_TLS, "etcd.certificate_tokens": [`a=${TOKEN}`] };
 const PUBLIC = { host: "10.0.0.1" };
 const CLIENT = { client: true, "raft.join_addresses": ["s:7000"] };
 
@@ -59,6 +62,10 @@ test.each([
   ["unused_bootstrap_token", { ...CLIENT, "acl.initial_management_token_hash": `sha256:${"0".repeat(64)}` }],
   ["acl_disabled", { "http.metrics_public": false }],
   ["acl_disabled", { ...MUTUAL, "etcd.port": 2379, "etcd.certificate_tokens": [`a=${TOKEN}`] }],
+  ["optional_certificates", { ...MUTUAL, ...ETCD }],
+  ["clients_unverified", { ...HTTPS, ...ETCD, "tls.ca_file": CERT, "etcd.ca_file": CA }],
+  ["shared_client_ca", { ...MAPPED, "raft.tls.ca_file": CA, "etcd.ca_file": CA }],
+  ["shared_client_ca", { ...MAPPED, "raft.tls.ca_file": CA, "tls.ca_file": CA }],
   ["default_allow", { ...ACL, "acl.default_policy": "allow" }],
   ["weak_bootstrap_token", { ...ACL, "acl.initial_management_token": "root" }],
   ["unused_bootstrap_token", { ...CLIENT, "acl.initial_management_token_file": TOKEN }],
@@ -83,6 +90,8 @@ test("sound configurations, and those of a development agent, get no finding", (
   for (const settings of [
     {},
     { ...PUBLIC, insecure: true },
+    { ...MAPPED, "etcd.ca_file": CA },
+    { ...HTTPS, ...ETCD, "tls.ca_file": CERT },
     { ...PUBLIC, ...ACL, ...PEERS, "agents.join_tokens": ["other"] },
     { ...PUBLIC, ...ACL, ...HTTPS, ...PEERS, ...PEER_TLS, "audit.file": "/var/lib/konsul/audit.log" },
     { ...PUBLIC, ...ACL, ...MUTUAL, "tls.plain_port": 80, "tls.plain_host": "127.0.0.1" },
@@ -91,6 +100,18 @@ test("sound configurations, and those of a development agent, get no finding", (
   ])
     expect([settings, findings(settings)]).toEqual([settings, []]);
   expect(codes({ ...ACL, "acl.initial_management_token": "root" }, true)).toEqual([]);
+});
+
+test.each([
+  ["needs etcd.port and tls.enabled", { ...ETCD, "etcd.ca_file": CA }],
+  ["needs etcd.port and tls.enabled", { ...MUTUAL, "etcd.client_auth": "require" }],
+  ["set etcd.ca_file", { ...HTTPS, ...ETCD }],
+  ["does not exist", { ...HTTPS, ...ETCD, "etcd.ca_file": join(directory, "none") }],
+  ["has no effect without etcd.client_auth", { ...MUTUAL, "etcd.port": 2379, "etcd.ca_file": CA }],
+  ["would be open to anyone", { ...PUBLIC, ...MUTUAL, ...ETCD }],
+  ["would be open to anyone", { ...PUBLIC, ...HTTPS, ...ETCD, "etcd.client_auth": "require", "etcd.ca_file": CA }],
+])("contradicting settings of etcd's port are rejected: %s", (message, settings) => {
+  expect(() => configOf(settings)).toThrow(message);
 });
 
 test("a readable configuration file is a finding only if it contains a secret", () => {
@@ -118,6 +139,7 @@ test("every setting that names a file to read is examined", () => {
     ...Object.fromEntries(keys.map((key) => [key, TOKEN])),
     "tls.enabled": true,
     "raft.tls.enabled": true,
+    ...ETCD,
   });
   expect(
     namedFiles(config, [])

@@ -1,7 +1,7 @@
 import { pki } from "./lazy-pki.ts";
 import type { Config } from "./config.ts";
 import { isLoopback } from "./network.ts";
-import { readTokenFile } from "./text-file.ts";
+import { readTextFile, readTokenFile } from "./text-file.ts";
 
 /** A way in which a configuration is less secure than it looks. It never prevents a start. */
 export interface Finding {
@@ -20,6 +20,7 @@ const SECRET_LENGTH_MIN = 16;
 export function settingFindings(config: Config, isDev: boolean): readonly Finding[] {
   return [
     ...apiTlsFindings(config),
+    ...etcdClientFindings(config),
     ...(config.raft.isEnabled || config.isClient ? peerTlsFindings(config) : []),
     ...(config.raft.isEnabled ? joinTokenFindings(config) : []),
     ...(config.isClient ? clientAclFindings(config) : aclFindings(config, isDev)),
@@ -45,7 +46,7 @@ function isPublic(hosts: readonly string[]): boolean {
   return !hosts.every(isLoopback);
 }
 
-function* apiTlsFindings({ tls, hosts }: Config): Generator<Finding> {
+function* apiTlsFindings({ tls, etcd, hosts }: Config): Generator<Finding> {
   if (!tls.isEnabled) {
     const given = {
       "tls.cert_file": tls.certFile !== "",
@@ -58,7 +59,8 @@ function* apiTlsFindings({ tls, hosts }: Config): Generator<Finding> {
     return;
   }
   const why = "without tls.client_auth: clients need no certificate. Set it to require";
-  yield* withoutEffect("clients_unverified", { "tls.ca_file": tls.caFile !== "" && !tls.areClientsChecked }, why);
+  const isCaUsed = tls.areClientsChecked || (etcd.clientAuth !== "inherit" && etcd.caFile === "");
+  yield* withoutEffect("clients_unverified", { "tls.ca_file": tls.caFile !== "" && !isCaUsed }, why);
   const plainHosts = tls.plainHosts.length > 0 ? tls.plainHosts : hosts;
   // Plain HTTP on loopback beside HTTPS for the network is common, and intended.
   const isBypass = tls.areClientsChecked && plainHosts.some((host) => hosts.includes(host));
@@ -67,6 +69,31 @@ function* apiTlsFindings({ tls, hosts }: Config): Generator<Finding> {
   const remedy = isPublic(plainHosts) ? "Close it, or limit it to loopback with tls.plain_host" : "Close it";
   const message = `serves the whole API without ${lacks} on ${plainHosts.join(", ")}. ${remedy}`;
   yield { code: "plain_port", setting: "tls.plain_port", message };
+}
+
+function* etcdClientFindings({ etcd, tls, raft, autoTls }: Config): Generator<Finding> {
+  if (etcd.clientAuth === "optional" && tls.areClientsChecked) {
+    const message = "is optional, so etcd's API needs no certificate, although tls.client_auth does. Set it to require";
+    yield { code: "optional_certificates", setting: "etcd.client_auth", message };
+  }
+  if (Object.keys(etcd.certificateTokenFiles).length === 0) return;
+  const [setting, file] = etcd.caFile === "" ? ["tls.ca_file", tls.caFile] : ["etcd.ca_file", etcd.caFile];
+  const ofPeers = certificatesOf(`${autoTls.ca}\n${raft.tls.isEnabled ? textOf(raft.tls.caFile) : ""}`);
+  if (certificatesOf(textOf(file)).some((one) => ofPeers.includes(one))) {
+    const message =
+      "has the CA of the agents, so a client's certificate could pass for an agent's, and an agent's could stand for a token. Give the clients a CA of their own in etcd.ca_file";
+    yield { code: "shared_client_ca", setting, message };
+  }
+}
+
+function textOf(file: string): string {
+  const text = file === "" ? undefined : readTextFile(file);
+  return text?.ok === true ? text.value : "";
+}
+
+/** As base64, which a damaged file has too. */
+function certificatesOf(pem: string): readonly string[] {
+  return pem.replaceAll(/\s/g, "").match(/(?<=-BEGINCERTIFICATE-----)[^-]+/g) ?? [];
 }
 
 function* peerTlsFindings({ raft: { tls } }: Config): Generator<Finding> {

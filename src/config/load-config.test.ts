@@ -174,6 +174,8 @@ const OTHER: Readonly<Record<string, string>> = {
   "checks.commands": '["/bin/true"]',
   "consul.port": "8500",
   "etcd.port": "2379",
+  "etcd.client_auth": "optional",
+  "etcd.ca_file": TOKEN_FILE,
   "etcd.certificate_tokens": "app=app.token",
   "dns.port": "0",
   "dns.host": "127.0.0.2",
@@ -216,6 +218,13 @@ const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> 
       { ...prefixed("KONSUL_RAFT_TLS"), KONSUL_AUTO_TLS_CA: AUTHORITY.root.toString() },
     ]),
   ),
+  "etcd.client_auth": { ...prefixed("KONSUL_TLS"), KONSUL_TLS_ENABLED: "true", KONSUL_ETCD_PORT: "2379" },
+  "etcd.ca_file": {
+    ...prefixed("KONSUL_TLS"),
+    KONSUL_TLS_ENABLED: "true",
+    KONSUL_ETCD_PORT: "2379",
+    KONSUL_ETCD_CLIENT_AUTH: "require",
+  },
   "etcd.certificate_tokens": {
     ...prefixed("KONSUL_TLS"),
     KONSUL_TLS_ENABLED: "true",

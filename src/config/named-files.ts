@@ -36,7 +36,7 @@ export function namedFiles(config: Config, configFiles: readonly string[]): read
       ["backup.s3.credentials_file", backup.s3.credentialsFile],
       ...Object.values(etcd.certificateTokenFiles).map((path) => ["etcd.certificate_tokens", path] as const),
     ),
-    ...named(false, ["backup.s3.ca_file", backup.s3.caFile]),
+    ...named(false, ["backup.s3.ca_file", backup.s3.caFile], ["etcd.ca_file", etcd.caFile]),
     ...machine.services.flatMap(filesAt).map((path) => withText("machine.services", path)),
   ];
 }

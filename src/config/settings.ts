@@ -251,6 +251,18 @@ export const SETTING_TREE = {
       max: 65_535,
       help: "port of etcd's API, usually 2379; must be the same on all servers; 0: off",
     }),
+    clientAuth: choice({
+      key: "etcd.client_auth",
+      default: "inherit",
+      choices: ["inherit", "optional", "require"],
+      help: "client certificates on etcd.port alone: optional verifies one that is presented; inherit: as tls.client_auth",
+    }),
+    caFile: path({
+      key: "etcd.ca_file",
+      isReloadable: true,
+      default: "",
+      help: "with etcd.client_auth: CA certificates for verifying clients on etcd.port; unset: tls.ca_file",
+    }),
     certificateTokenFiles: pairs({
       key: "etcd.certificate_tokens",
       help: "NAME=FILE: on etcd.port, a client certificate with this common name stands for the token in this file",

@@ -10,6 +10,7 @@ import type { ConfigError } from "./setting.ts";
 import { readSingleToken, whyUnreadable, readTokenFile } from "./text-file.ts";
 import { automaticFiles, checkAutoTls } from "./validate-auto-tls.ts";
 import { checkBackup } from "./validate-backup.ts";
+import { checkEtcdClients } from "./validate-etcd.ts";
 
 /** At a lower rate, a follower would need the next snapshot before it has received this one. */
 const RATE_MIN = 16 * 1024;
@@ -52,7 +53,7 @@ export function validateConfig(
   checkNode(config, report);
   checkAutoTls(config, report);
   checkCertificates(config, report);
-  checkCertificateTokens(config, report);
+  checkEtcdClients(config, report);
   checkApi(config, report);
   checkInitialAcl(config, report);
   checkAudit(config, report);
@@ -137,17 +138,6 @@ function checkCertificates(config: Config, report: Report): void {
   }
 }
 
-/** The files may be missing, as their tokens can be created only once the cluster runs. */
-function checkCertificateTokens({ etcd, tls }: Config, report: Report): void {
-  const files = Object.entries(etcd.certificateTokenFiles);
-  if (files.length > 0 && !(etcd.port !== 0 && tls.isEnabled && tls.areClientsChecked)) {
-    const needed = ["etcd.port", "tls.enabled", "tls.client_auth"];
-    report("etcd.certificate_tokens", "needs etcd.port, tls.enabled, and tls.client_auth set to require", needed);
-  }
-  for (const [name] of files.filter(([, file]) => file === ""))
-    report("etcd.certificate_tokens", `names no file for ${name}`);
-}
-
 function checkInitialAcl({ acl }: Config, report: Report): void {
   const secret = "acl.initial_management_token";
   const [file, hash] = [`${secret}_file`, `${secret}_hash`];
@@ -200,6 +190,9 @@ function checkApi(config: Config, report: Report): void {
       `${open} is not a loopback address, and the HTTP API would be open to anyone: set acl.enabled or tls.client_auth, or set insecure to allow this`,
       ["acl.enabled", "tls.enabled", "tls.client_auth", "insecure"],
     );
+  } else if (open !== undefined && !isInsecure && !config.acl.isEnabled && config.etcd.clientAuth === "optional") {
+    const message = `is optional, so etcd.port on ${open} would be open to anyone: set it to require, or set acl.enabled`;
+    report("etcd.client_auth", message, ["acl.enabled", "insecure"]);
   }
 }
 

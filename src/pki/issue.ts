@@ -43,7 +43,7 @@ export function leafExtensions(x509: X509, { names, uses }: Omit<Subject, "commo
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
     new x509.ExtendedKeyUsageExtension(uses.map((use) => x509.ExtendedKeyUsage[use])),
-    new x509.SubjectAlternativeNameExtension([...names]),
+    ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension([...names])]),
   ];
 }
 

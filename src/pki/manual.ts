@@ -21,6 +21,8 @@ export interface ManualSubject {
   readonly name: string;
   readonly days: number;
   readonly names?: readonly Name[];
+  /** No TLS client accepts it from a server. */
+  readonly isClientOnly?: boolean;
 }
 
 /** Both in PEM. */
@@ -62,7 +64,7 @@ export async function createCa(options: ManualSubject & { readonly domains?: rea
 /** Creates a key and its certificate, which is valid no longer than the CA. The CA may come from another tool. */
 export async function issueManually(
   ca: KeyPair,
-  { name, days, names = [] }: ManualSubject,
+  { name, days, names = [], isClientOnly = false }: ManualSubject,
 ): Promise<Result<KeyPair, CaProblem>> {
   const x509 = await x509Of();
   const issuer = await Promise.try(() => new x509.X509Certificate(ca.certificate)).catch(() => undefined);
@@ -80,7 +82,7 @@ export async function issueManually(
     notAfter: new Date(Math.min(Date.now() + days * DAY_MS, issuer.notAfter.getTime())),
     publicKey: new x509.PublicKey(new Uint8Array(key.publicKey)),
     extensions: [
-      ...leafExtensions(x509, { names, uses: ["serverAuth", "clientAuth"] }),
+      ...leafExtensions(x509, { names, uses: isClientOnly ? ["clientAuth"] : ["serverAuth", "clientAuth"] }),
       ...authorityIdentifier(x509, issuer),
     ],
   });

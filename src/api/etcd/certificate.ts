@@ -25,6 +25,12 @@ export function certificateOf(socket: TLSSocket): ClientCertificate | undefined 
   return { commonName: typeof name === "string" ? name : undefined, expiresAt: Date.parse(valid_to) };
 }
 
+/** Why the certificate that a client presented is not valid; undefined: it is, or there is none. */
+export function certificateProblemOf(socket: TLSSocket): string | undefined {
+  const isPresented = !socket.authorized && socket.getPeerX509Certificate() !== undefined;
+  return isPresented ? String(socket.authorizationError) : undefined;
+}
+
 /** Such a request never gets the token of its certificate, even if its API does not look where it has its own. */
 export function hasOwnToken(headers: Pick<RequestHeaders, "get">, query?: URLSearchParams): boolean {
   return TOKEN_HEADERS.some((name) => (headers.get(name) ?? "") !== "") || (query?.get("token") ?? "") !== "";

@@ -34,6 +34,8 @@ export interface Exchange {
   send(response: ApiResponse): Promise<void>;
 }
 
+const OTHER_PATH = "This port serves etcd's API, below /v3/. The v2 API is not implemented: use a client of v3";
+
 export async function serve(exchange: Exchange, client: Client): Promise<void> {
   const { host = "localhost", target, headers, abort } = exchange;
   const url = target.startsWith("/") && !/[/?#\\@]/.test(host) ? URL.parse(`http://${host}${target}`) : null;
@@ -43,7 +45,7 @@ export async function serve(exchange: Exchange, client: Client): Promise<void> {
   const token = client.certificateToken();
   // The other ports cannot see a client's certificate, so a client that has an identity by it gets all APIs here.
   const isServed = isProbe || path.startsWith("/v3/") || path === "/metrics" || token !== undefined;
-  if (!isServed) return exchange.send(plainText(404, "This port serves etcd's API, below /v3/"));
+  if (!isServed) return exchange.send(plainText(404, OTHER_PATH));
   url.pathname = path;
   // etcd's `verbose` and `exclude` concern checks that do not exist here.
   if (isProbe) url.search = "";

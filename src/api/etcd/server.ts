@@ -1,17 +1,18 @@
 import { createServer as createWebServer } from "node:http";
 import { createServer, type Server, type Socket } from "node:net";
-import { createServer as createSecureServer, type Server as SecureServer } from "node:tls";
+import { createServer as createSecureServer, type Server as SecureServer, type TLSSocket } from "node:tls";
 import { messageOf, pause, type Clock, type PortBudget } from "../../base/index.ts";
 import { Http2Server } from "../../http2/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import { isCaRemoved, type App, type HttpServer, type ListenOptions } from "../http/index.ts";
-import { certificateOf } from "./certificate.ts";
+import { certificateOf, certificateProblemOf } from "./certificate.ts";
 import { EtcdConnection, type ConnectionParts } from "./connection.ts";
 import { Deadlines } from "./deadlines.ts";
 import { Pacer } from "./pacer.ts";
 
 /** At most one warning about a closed connection in this time. */
 const WARNING_MS = 10_000;
+const REFUSED = "Refused a TLS handshake on etcd.port";
 const DRAIN_MS = 2000;
 const DRAIN_POLL_MS = 10;
 
@@ -96,12 +97,11 @@ class EtcdServer implements HttpServer {
     const server = createSecureServer({ ...current, ALPNProtocols: ["h2", "http/1.1"] });
     // The runtime passes the same socket to both.
     server.on("connection", (socket: Socket) => this.#accept(socket));
-    server.on("secureConnection", (socket) => this.#connections.get(socket)?.start(certificateOf(socket)));
+    server.on("secureConnection", (socket) => this.#onHandshake(socket));
     server.on("tlsClientError", (cause: NodeJS.ErrnoException, socket) => {
       // Probes of the TCP port end like this.
       if (cause.code === "ECONNRESET") return;
-      const address = this.#connections.get(socket)?.address ?? "";
-      this.#warn("Refused a TLS handshake on etcd.port", { address, reason: messageOf(cause) });
+      this.#warn(REFUSED, { address: this.#connections.get(socket)?.address ?? "", reason: messageOf(cause) });
     });
     this.renewCertificates = () => {
       const { ca } = current;
@@ -111,6 +111,14 @@ class EtcdServer implements HttpServer {
       for (const connection of this.#connections.values()) if (connection.hasCertificate) connection.retire();
     };
     return server;
+  }
+
+  /** A client with an invalid certificate must reconnect: served as anonymous, it would stay so after a repair. */
+  #onHandshake(socket: TLSSocket): void {
+    const [connection, reason] = [this.#connections.get(socket), certificateProblemOf(socket)];
+    if (reason === undefined) return connection?.start(certificateOf(socket));
+    this.#warn(REFUSED, { address: connection?.address ?? "", reason });
+    socket.destroy();
   }
 
   #accept(socket: Socket): EtcdConnection {

@@ -87,9 +87,14 @@ export const LOCAL_COMMANDS: readonly Command[] = [
     ],
     load: async () => (await import("../tls.ts")).caCreate,
   }),
-  command("tls cert create", "Create a certificate for an agent, signed by the CA", {
+  command("tls cert create", "Create a certificate for an agent or a client, signed by the CA", {
     flags: [
-      { name: "node", value: "ID", help: "ID of the node (required)" },
+      { name: "node", value: "ID", help: "ID of the node (required without --client)" },
+      {
+        name: "client",
+        value: "ID",
+        help: "instead of --node: common name of a client of the APIs, such as kube-apiserver",
+      },
       {
         name: "host",
         value: "HOST",

@@ -38,7 +38,7 @@ ${datacenterSection(plan)}
 host: "${everywhere}"
 tls:
   enabled: true
-${etcdSection(plan, "etcd's API, with the same addresses and certificate. The password of any user is a token.")}
+${etcdSection(plan, "etcd's API, with the same addresses and certificate.", ETCD_CERTIFICATES)}
 raft:
   bind_addr: "${hostPort(everywhere, PEER_PORT)}"
   # Each server finds its own address. Its name is its host name.
@@ -87,7 +87,7 @@ client: true
 
 # Applications on this host call http://127.0.0.1:${API_PORT}, each with its own token.
 host: 127.0.0.1
-${etcdSection(plan, `etcd's API at http://127.0.0.1:${ETCD_PORT}. The password of any user is a token.`)}
+${etcdSection(plan, `etcd's API at http://127.0.0.1:${ETCD_PORT}.`)}
 raft:
   join_addresses: ${joinAddresses(plan)}
   join_tokens: ${listOf([plan.clientToken])}
@@ -136,6 +136,12 @@ const DNS = `dns:
   permissions: all
   host: 127.0.0.1`;
 
+const ETCD_CERTIFICATES = `
+  # For clients that have only a certificate, such as Kubernetes: konsul tls ca create, konsul tls cert create --client
+  # client_auth: optional
+  # ca_file: /etc/konsul/etcd-clients-ca.pem
+  # certificate_tokens: [kube-apiserver=/etc/konsul/kube-apiserver.token]`;
+
 const S3_ACCESS = `  # Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, unless you choose one of these:
   # s3.credentials_file: /etc/konsul/s3-credentials
   # s3.credentials: aws
@@ -154,12 +160,12 @@ datacenter: ${JSON.stringify(datacenter)}
 `;
 }
 
-function etcdSection({ hasEtcdPort }: ClusterPlan, comment: string): string {
+function etcdSection({ hasEtcdPort }: ClusterPlan, comment: string, more = ""): string {
   if (!hasEtcdPort) return "";
   return `
-# ${comment}
+# ${comment} The password of any user is a token.
 etcd:
-  port: ${ETCD_PORT}
+  port: ${ETCD_PORT}${more}
 `;
 }
 
