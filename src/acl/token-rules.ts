@@ -23,6 +23,7 @@ export class HeldRules {
   readonly #texts: readonly string[];
   /** The rules of policies that the native API created. */
   readonly #native: readonly AclRule[];
+  readonly #writesSomeKey = new Map<boolean, boolean>();
   #name: string | undefined;
 
   constructor(texts: readonly string[], native: readonly AclRule[]) {
@@ -51,6 +52,20 @@ export class HeldRules {
   *beginningsOf(consul: ConsulPermission["resource"], native: AclNeed["resource"]): IterableIterator<string> {
     yield* this.#rules.beginningsOf(consul);
     yield* beginningsIn(this.#native, native);
+  }
+
+  /** Whether they allow writing any key at all. */
+  writesSomeKey(isByDefault: boolean): boolean {
+    const mayWrite = (name: string): boolean => {
+      const need = { resource: "kv", capability: "write", scope: { exact: name } } as const;
+      return this.decide({ resource: "key", level: "write", name }, need, isByDefault);
+    };
+    return this.#writesSomeKey.getOrInsertComputed(isByDefault, () => {
+      const patterns = this.#native.filter(({ resource }) => resource === "kv").map(({ match }) => match.pattern);
+      // A glob matches its own pattern. The longer name stands for the keys under a prefix that no other rule names.
+      const names = ["", ...this.#rules.beginningsOf("key"), ...patterns];
+      return names.some((name) => mayWrite(`${name}\u{10FFFF}`) || (name !== "" && mayWrite(name)));
+    });
   }
 
   /** `isByDefault`: whether a request without a matching rule is allowed. */

@@ -49,6 +49,7 @@ export {
 } from "./context.ts";
 export { DURATION, durationOf, formatDuration } from "./duration.ts";
 export { ApiError, badRequest, Failure, isDenial, noInstance, noRoute, STATUS_OF, type ErrorCode } from "./errors.ts";
+export { missingPermission } from "./missing-permission.ts";
 export { parseExpression, type Expression, type Match } from "./expression/expression.ts";
 export { checkPatternCost } from "./expression/pattern-cost.ts";
 export { Pattern } from "./expression/pattern.ts";

@@ -16,6 +16,7 @@ export { KeyScan } from "./snapshot/key-scan.ts";
 export type * from "./etcd/etcd-txn-command.ts";
 export { findKeys, rangeOf, versionOf, type FoundKeys, type KeyRead } from "./etcd/find-keys.ts";
 export { leaseNumber } from "./etcd/lease-number.ts";
+export { leaseOwnerOf, type LeaseRow } from "./leases/lease-row.ts";
 export type { UserEvent } from "./events/event-command.ts";
 export * from "./feed/change.ts";
 export type * from "./feed/change-feed.ts";

@@ -1,6 +1,7 @@
 import type { LogIndex } from "../base/index.ts";
 import { applyAccessEdit } from "./acl/access-edit.ts";
 import { applyAcl } from "./acl/acl-apply.ts";
+import type { Authored } from "./authored.ts";
 import {
   decodeInner,
   isAclCommand,
@@ -57,7 +58,7 @@ export class Commands {
   }
 
   /** `entry` is the place in the log. A new domain is added here. */
-  run(entry: Moment, command: BareCommand): FsmResult {
+  run(entry: Moment, command: BareCommand, author?: Authored): FsmResult {
     const state = this.#state;
     const { time } = entry;
     const index = entry.index + state.indexOffset;
@@ -65,7 +66,7 @@ export class Commands {
     const since = commandSince(command.kind);
     const instances = since > 1 ? leaveFirstVersion(state, { index, time }) : 0;
     if (since > 2 && !state.marks.isOfVersion3) state.marks.keepAccess(index);
-    if (command.kind === "etcd-txn") return runEtcdTxn(state, index, command);
+    if (command.kind === "etcd-txn") return runEtcdTxn(state, index, command, author);
     if (command.kind === "registry-convert") return { kind: "registry-converted", instances };
     if (command.kind === "registry-rename") moveSessions(state.sessions, state.places, command);
     if (isServiceCommand(command) || isRegistryCommand(command)) return state.registry.apply(command, { index, time });
@@ -88,7 +89,7 @@ export class Commands {
     if (command.kind === "access-edit") return applyAccessEdit(state.acl, index, command);
     if (isRestoreCommand(command)) return this.#restore(entry, command);
     if (command.kind === "once") {
-      const result = state.once.apply(command, time, () => this.run(entry, decodeInner(command)));
+      const result = state.once.apply(command, time, () => this.run(entry, decodeInner(command), author));
       return toResult(result);
     }
     if (command.kind === "history-erase" || command.kind === "history-purge") return this.#erase(index, command);
@@ -130,9 +131,9 @@ export function runTxn({ sessions, registry }: StateTables, moment: Moment, txn:
   return applyTxn({ sessions, registry: registry.tables }, moment, txn);
 }
 
-export function runEtcdTxn(state: StateTables, index: LogIndex, txn: EtcdTxn): EtcdResult {
+export function runEtcdTxn(state: StateTables, index: LogIndex, txn: EtcdTxn, author?: Authored): EtcdResult {
   const { keys, leases } = state;
-  return applyEtcdTxn({ keys, leases, index, changedAt: () => state.keysChangedAt(index) }, txn);
+  return applyEtcdTxn({ keys, leases, author, index, changedAt: () => state.keysChangedAt(index) }, txn);
 }
 
 /**

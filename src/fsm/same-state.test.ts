@@ -84,6 +84,8 @@ function otherCommand(prng, index) {
     { kind: "lock-return", key, session: prng.pick(["s1", "s2"]), deletesUnused: prng.chance(0.5) },
     { kind: "lease-grant", id: prng.pick(["l1", "l2"]), ttlMs: 1000 },
     { kind: "lease-put", id: prng.pick(["l1", "l2", "l3"]), ttlMs: 1000, key, value: key, flags: 0n },
+    { kind: "lease-grant-owned", id: prng.pick(["l1", "l2"]), ttlMs: 1000, owner: "me" },
+    { kind: "authored", by: "me", command: encodeCommand(etcdTxn(prng, key)) },
     { kind: "lease-revoke", ids: ["l1", "l3"] },
     { kind: "lease-expire", ids: ["l2"] },
     etcdTxn(prng, key),
@@ -118,8 +120,8 @@ function restoreOf(source, { id, stamp, version }) {
     try {
       return [...rows.part(bytes), ...rows.end(claim)];
     } catch (cause) {
-      // Copies of services need cluster version 4, and roles 5.
-      if (cause instanceof ClusterTooOld && clusterVersion < 5) return batchesAt(clusterVersion + 1);
+      // Copies of services need cluster version 4, roles 5, and owners of leases 6.
+      if (cause instanceof ClusterTooOld && clusterVersion < 6) return batchesAt(clusterVersion + 1);
       throw cause;
     }
   };

@@ -35,6 +35,7 @@ const IS_ACCEPTED: { readonly [Kind in Command["kind"]]: Rule<Kind> } = {
   "lock-release": isSmallRelease,
   "lock-return": true,
   "lease-grant": false,
+  "lease-grant-owned": false,
   "lease-put": false,
   "lease-revoke": true,
   "lease-expire": true,

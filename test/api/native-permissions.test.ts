@@ -129,6 +129,12 @@ const ACTIONS = {
     ways: [
       ["POST /sessions", { ttl: "1m" }],
       ["PUT /v1/session/create", { TTL: "1m" }],
+    ],
+  },
+  "hold a lease": {
+    alsoBy: ["PUT /kv/leased", "1"],
+    ways: [
+      ["POST /sessions", { ttl: "1m" }],
       ["POST /v3/lease/grant", { TTL: 60 }],
     ],
   },

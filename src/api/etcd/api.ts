@@ -83,7 +83,7 @@ async function handleCall(
 ): Promise<ApiResponse> {
   const { request, requestId, caller } = incoming;
   refuseIfUntrusted(context.replica);
-  const screened = screen(caller, method.needs);
+  const screened = screen(context, caller, method.needs);
   if (screened !== undefined) await screened;
   const isLight = request instanceof LightRequest;
   const bytesMax = method.needs === undefined ? 2 * SMALL_MESSAGE_BYTES_MAX : BODY_BYTES_MAX;

@@ -1,7 +1,7 @@
 import { readFailure, writeFailure } from "../../app/index.ts";
 import { atLeader } from "./at-leader.ts";
 import type { Call } from "./call.ts";
-import { HOLD_LEASES } from "./leases.ts";
+import { HOLD_LEASES } from "./lease-permissions.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import * as M from "./messages.ts";
 import type { Output } from "./output.ts";
@@ -23,6 +23,7 @@ export class KeepAliveStream {
   readonly #out: Output<unknown, Response>;
   readonly #waiting: Renewal[] = [];
   #running: Promise<void> | undefined;
+  #hasDemanded = false;
 
   constructor(call: Call, out: Output<unknown, Response>) {
     this.#call = call;
@@ -47,7 +48,10 @@ export class KeepAliveStream {
       call.context.clock.defer(resolve);
     });
     while (this.#waiting.length > 0 && !this.#out.isEnded) {
-      await call.demand(HOLD_LEASES);
+      // The caller stores each demand, and a stream may last for months.
+      if (this.#hasDemanded) call.caller.confirm();
+      else await HOLD_LEASES(call.caller, call.context);
+      this.#hasDemanded = true;
       const renewed = takesBatches(call)
         ? await renew(call, this.#waiting.splice(0))
         : (

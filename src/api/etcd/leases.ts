@@ -3,26 +3,27 @@ import { leaseNumber, type AclNeed } from "../../fsm/index.ts";
 import { atLeader } from "./at-leader.ts";
 import type { Call } from "./call.ts";
 import { CODE, EtcdError } from "./errors.ts";
+import { HOLD_LEASES, mayList, neededToRevoke, newOwnerOf, READ_LEASES } from "./lease-permissions.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import * as M from "./messages.ts";
 
 /** etcd's bounds, in seconds. A shorter TTL is raised. */
 const TTL = { min: 2, max: 9_000_000_000 };
 
-const ANY = { exact: "" };
-export const HOLD_LEASES: AclNeed = { resource: "session", capability: "write", scope: ANY };
 const DELETE_ALL: AclNeed = { resource: "kv", capability: "delete", scope: { prefix: "" } };
-export const READ_LEASES: AclNeed = { resource: "session", capability: "read", scope: ANY };
 
 export async function grant(
   call: Call,
   { ID, TTL: ttl }: ValueOf<typeof M.LeaseGrantRequest>,
 ): Promise<GivenOf<typeof M.LeaseGrantResponse>> {
   if (ttl > TTL.max) throw new EtcdError(CODE.outOfRange, "too large lease TTL");
-  await call.demand(HOLD_LEASES);
+  await HOLD_LEASES(call.caller, call.context);
   const seconds = Math.max(ttl, TTL.min);
   const id = ID === 0n ? randomId() : ID;
-  const outcome = await call.command({ kind: "lease-grant", id: String(id), ttlMs: seconds * 1000 });
+  const [terms, owner] = [{ id: String(id), ttlMs: seconds * 1000 }, newOwnerOf(call)];
+  const outcome = await call.command(
+    owner === undefined ? { kind: "lease-grant", ...terms } : { kind: "lease-grant-owned", ...terms, owner },
+  );
   if (outcome.kind === "lease-exists") throw new EtcdError(CODE.failedPrecondition, "lease already exists");
   return { header: call.header(), ID: id, TTL: seconds };
 }
@@ -39,12 +40,14 @@ export async function revoke(
 ): Promise<GivenOf<typeof M.OnlyHeader>> {
   const id = String(ID);
   const { fsm } = call.context.replica;
-  await call.demand(HOLD_LEASES);
+  await HOLD_LEASES(call.caller, call.context);
   for (;;) {
     // A follower may not know yet which keys are attached to it.
     await call.readable(true);
-    const seenAt = fsm.stateIndex;
-    await call.demand(...onEach("delete", fsm.leases.keysOf(id)));
+    const [seenAt, lease] = [fsm.stateIndex, fsm.leases.get(id)];
+    // Another client could be granted this ID before the command is applied.
+    if (lease === undefined) throw notFound();
+    await call.demand(...neededToRevoke(call.caller, lease), ...onEach("delete", fsm.leases.keysOf(id)));
     const condition = call.caller.may(DELETE_ALL) ? {} : { seenAt };
     const result = await call.command({ kind: "lease-revoke", ids: [id], ...condition });
     // A key was written meanwhile: it may be another one, which this caller must not delete.
@@ -66,7 +69,7 @@ export async function timeToLive(
   call: Call,
   request: ValueOf<typeof M.LeaseTimeToLiveRequest>,
 ): Promise<GivenOf<typeof M.LeaseTimeToLiveResponse>> {
-  await call.demand(READ_LEASES);
+  await READ_LEASES(call.caller, call.context);
   const { ID, keys } = request;
   const forwarded = {
     path: "lease/timetolive",
@@ -95,9 +98,9 @@ export async function timeToLive(
 }
 
 export async function listLeases(call: Call): Promise<GivenOf<typeof M.LeaseLeasesResponse>> {
-  await call.demand(READ_LEASES);
+  await READ_LEASES(call.caller, call.context);
   await call.readable(true);
   // The lease of a key with a TTL is internal.
-  const own = call.context.replica.fsm.leases.list().filter(({ row }) => !row.isOfKey);
+  const own = call.context.replica.fsm.leases.list().filter(({ row }) => !row.isOfKey && mayList(call.caller, row));
   return { header: call.header(), leases: own.map(({ id }) => ({ ID: leaseNumber(id) })) };
 }

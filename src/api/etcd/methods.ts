@@ -6,7 +6,8 @@ import { campaign, leaderOf, lock, proclaim, resign, unlock } from "./elections.
 import { CODE, EtcdError } from "./errors.ts";
 import { deleteRange } from "./delete-range.ts";
 import { put, range } from "./keys.ts";
-import { grant, HOLD_LEASES, listLeases, READ_LEASES, revoke, timeToLive } from "./leases.ts";
+import { HOLD_LEASES, READ_LEASES } from "./lease-permissions.ts";
+import { grant, listLeases, revoke, timeToLive } from "./leases.ts";
 import * as M from "./messages.ts";
 import { method, type Method } from "./method.ts";
 import { SOME_KEYS } from "./screening.ts";

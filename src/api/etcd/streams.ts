@@ -23,7 +23,7 @@ import { HealthWatch } from "./health.ts";
 import { fromJson } from "./json.ts";
 import { parseJsonValue, splitJsonSequence } from "./json-body.ts";
 import { KeepAliveStream } from "./keep-alive.ts";
-import { HOLD_LEASES } from "./leases.ts";
+import { HOLD_LEASES } from "./lease-permissions.ts";
 import type { Message, ValueOf } from "./message.ts";
 import { openStreamsOf } from "./open-streams.ts";
 import { Output } from "./output.ts";
@@ -130,7 +130,7 @@ function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclar
 /** With a caller of its own: that of the stream keeps what it was granted, and checks it again. @throws Failure */
 async function denialOf({ context, caller }: Call, need: MethodNeed | undefined): Promise<ApiError | undefined> {
   try {
-    return caller.isOff ? undefined : await screen(new Caller(context, caller.secret), need);
+    return caller.isOff ? undefined : await screen(context, new Caller(context, caller.secret), need);
   } catch (cause) {
     if (cause instanceof ApiError && isDenial(cause)) return cause;
     throw cause;

@@ -59,6 +59,7 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "history-purge": ({ key, isPrefix }) => (isPrefix ? ofPrefix(key) : ofKey({ key })),
   "lease-put": ofKey,
   "lease-grant": ({ id }) => [["leases", id]],
+  "lease-grant-owned": ({ id }) => [["leases", id]],
   "lease-revoke": ({ ids }, { leases }) => ids.flatMap((id) => [["leases", id], ...heldKeys(leases.keysOf(id))]),
   "lease-expire": ({ ids }) => ids.map((id) => ["leases", id]),
   "session-create": ofSession,

@@ -33,6 +33,8 @@ export const leaseCommands = commandFormat({
   ],
   /** Of cluster version 5: as `lease-revoke`, and begins the lock delay of the keys that are held. */
   "lease-expire": [0xc3, ended],
+  /** Of cluster version 6: as `lease-grant`, for an owner. */
+  "lease-grant-owned": [0xc4, { id, ttlMs: u53, owner: text() }],
 });
 
 export type LeaseCommand<Kind = unknown> = CommandOf<typeof leaseCommands, Kind>;

@@ -1,4 +1,5 @@
 import { assert, fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
+import type { Authored } from "../authored.ts";
 import type { KvTable } from "../kv/kv-apply.ts";
 import { kvRow, readKvHead, type KvRow } from "../kv/kv-row.ts";
 import type { KvResult } from "../kv/kv-result.ts";
@@ -6,7 +7,7 @@ import { LockHolders } from "../sessions/lock-holders.ts";
 import type { StateTable } from "../state/state-table.ts";
 import type { TableSet } from "../state/table-set.ts";
 import type { LeaseCommand, LeaseResult } from "./lease-command.ts";
-import type { LeaseRow } from "./lease-row.ts";
+import { leaseOwnerOf, type LeaseRow } from "./lease-row.ts";
 import type { Moment } from "../moment.ts";
 
 /** An undefined row means that the lease ended. */
@@ -35,11 +36,13 @@ export class LeaseTable implements LeaseQueries {
   attached = new LockHolders((row) => row?.lease ?? "");
   readonly #kv: KvTable;
   readonly #listeners = new Set<LeaseListener>();
+  /** Listeners take a row that is set for a new lease, with its full TTL. */
+  #isQuiet = false;
 
   constructor(tables: TableSet, kv: KvTable) {
     this.#kv = kv;
     this.table = tables.open("leases", (key, row) => {
-      for (const listener of this.#listeners) listener(fromUtf8(key), row);
+      if (!this.#isQuiet) for (const listener of this.#listeners) listener(fromUtf8(key), row);
     });
   }
 
@@ -85,14 +88,27 @@ export class LeaseTable implements LeaseQueries {
     if (left !== "" && this.get(left)?.isOfKey === true) this.table.delete(utf8(left));
   }
 
+  /** A client has attached a key. Only the owner's counts, as anybody may attach one. */
+  onAttached(id: string, key: Uint8Array, author: Authored): void {
+    const row = this.get(id);
+    if (row?.owner === undefined || row.owner.firstKey !== undefined) return;
+    const name = leaseOwnerOf(author.by, author.kind === "authored-as" ? author.subject : undefined);
+    if (name !== row.owner.name) return;
+    this.#isQuiet = true;
+    this.table.set(utf8(id), { ...row, owner: { name, firstKey: key } });
+    this.#isQuiet = false;
+  }
+
   apply(command: LeaseCommand, moment: Moment): LeaseResult | KvResult {
-    if (command.kind === "lease-grant") return this.#grant(command, moment);
+    if (command.kind === "lease-grant" || command.kind === "lease-grant-owned") return this.#grant(command, moment);
     return command.kind === "lease-put" ? this.#put(command, moment) : this.#revoke(command, moment);
   }
 
-  #grant({ id, ttlMs }: LeaseCommand<"lease-grant">, { time }: Moment): LeaseResult {
+  #grant(command: LeaseCommand<"lease-grant" | "lease-grant-owned">, { time }: Moment): LeaseResult {
+    const { id, ttlMs } = command;
     if (this.table.has(utf8(id))) return { kind: "lease-exists" };
-    this.table.set(utf8(id), { ttlMs, isOfKey: false, endsAt: time + ttlMs });
+    const owned = command.kind === "lease-grant" ? {} : { owner: { name: command.owner } };
+    this.table.set(utf8(id), { ttlMs, isOfKey: false, endsAt: time + ttlMs, ...owned });
     return { kind: "lease-granted" };
   }
 

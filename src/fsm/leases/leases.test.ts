@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { fromUtf8, utf8 } from "../../base/index.ts";
 import { goldenProblems } from "../testing/golden-bytes.ts";
-import { createKonsulFsm } from "../index.ts";
+import { createKonsulFsm, encodeCommand } from "../index.ts";
 import { applyNext, restoreFrom } from "../testing/log.ts";
 
 const key = utf8("k");
@@ -19,6 +19,28 @@ test.each([
   ],
 ])("the bytes of the commands are those of cluster version 3", (command, golden) => {
   expect(goldenProblems(command, golden)).toEqual([]);
+});
+
+test("a lease remembers the first key of its owner, which is no renewal, and a snapshot has both", () => {
+  const [fsm, restored, told] = [createKonsulFsm(), createKonsulFsm(), []];
+  const grant = { kind: "lease-grant-owned", id: "7", ttlMs: 5, owner: "o" };
+  expect(goldenProblems(grant, "01 c4 01000000 37 0500000000000000 01000000 6f")).toEqual([]);
+  applyNext(fsm, grant);
+  expect(applyNext(fsm, { ...grant, owner: "other" })).toEqual({ kind: "lease-exists" });
+  fsm.leases.onChange((id) => told.push(id));
+  for (const [by, name] of [
+    ["other", "a"],
+    ["o", "b"],
+    ["o", "c"],
+  ]) {
+    const success = [{ kind: "put", put: { key: utf8(name), value: key, lease: "7", wantsBefore: false } }];
+    const command = encodeCommand({ kind: "etcd-txn", comparisons: [], success, failure: [] });
+    applyNext(fsm, { kind: "authored", by, command });
+    applyNext(fsm, { kind: "kv-delete", key: utf8(name) });
+  }
+  restoreFrom(restored, fsm);
+  expect([restored.leases.get("7")?.owner, told]).toEqual([{ name: "o", firstKey: utf8("b") }, []]);
+  expect(restored.stateHash()).toBe(fsm.stateHash());
 });
 
 describe("a key with a lease", () => {

@@ -100,7 +100,8 @@ export const TOKENS = {
     sees: under("web"),
   },
   exact: {
-    rules: [rule("kv", "exact", "web/known", "read", "list"), rule("service", "exact", "web", "read")],
+    // Its one key lets it hold and inspect leases.
+    rules: [rule("kv", "exact", "web/known", "read", "list", "write"), rule("service", "exact", "web", "read")],
     home: "web/",
     lists: none,
     reads: (name) => name === "web/known",

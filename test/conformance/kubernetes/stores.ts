@@ -17,10 +17,7 @@ export const CLIENT = "kube-apiserver-etcd-client";
 export const MANAGEMENT_TOKEN = "management-token-of-this-test";
 const ALL = [0, 1, 2];
 const ROOT = { "x-konsul-token": MANAGEMENT_TOKEN, "content-type": "application/json" };
-const RULES = [
-  { resource: "kv", prefix: "", capabilities: ["read", "list", "write", "delete"] },
-  { resource: "session", prefix: "", capabilities: ["write"] },
-];
+const RULES = [{ resource: "kv", prefix: "", capabilities: ["read", "list", "write", "delete"] }];
 
 async function prepare() {
   const folder = temporaryFolder("kubernetes");

@@ -1,0 +1,62 @@
+// Who may do what with a lease. `session:write` and `session:read` cover all leases, and all sessions of the other APIs.
+// An application needs neither: as in etcd, writing keys is enough to hold leases. It can end only its own.
+import { isAllowedBy, tokenRulesOf } from "../../acl/index.ts";
+import { missingPermission, type Caller } from "../../app/index.ts";
+import { EMPTY_BYTES } from "../../base/index.ts";
+import { commandSince, leaseOwnerOf, type AclIdentity, type AclNeed, type LeaseRow } from "../../fsm/index.ts";
+import type { Call } from "./call.ts";
+import { scopeOf } from "./permissions.ts";
+import { boundsOf } from "./requests.ts";
+import type { Demand } from "./screening.ts";
+
+const WRITE_ALL: AclNeed = { resource: "session", capability: "write", scope: { exact: "" } };
+const READ_ALL: AclNeed = { ...WRITE_ALL, capability: "read" };
+
+/** To grant and renew any lease, and to try a revoke. */
+export const HOLD_LEASES: Demand = keyWriterOr(WRITE_ALL);
+/** To inspect any lease, and to list those that `mayList`. */
+export const READ_LEASES: Demand = keyWriterOr(READ_ALL);
+
+function keyWriterOr(need: AclNeed): Demand {
+  return (caller, { replica, access }) => {
+    const decide = (identity: AclIdentity): void => {
+      if (caller.allows(identity, need)) return;
+      const rules = tokenRulesOf(replica.fsm.acl).of(identity);
+      // Only a rule that denies sessions outweighs the default.
+      const isDenied = !isAllowedBy(rules, READ_ALL, true);
+      if (isDenied || !rules.writesSomeKey(access.isAllowedByDefault))
+        throw missingPermission(need, caller.isAnonymous);
+    };
+    return caller.whenKnown(() => caller.grant({ decide, isOfCluster: false }));
+  };
+}
+
+/** The owner of a lease that is granted now; undefined: it has none. */
+export function newOwnerOf({ caller, context }: Call): string | undefined {
+  return context.replica.clusterVersion() < commandSince("lease-grant-owned") ? undefined : ownerNameOf(caller);
+}
+
+/** The permissions to end a lease, besides deleting its keys. */
+export function neededToRevoke(caller: Caller, lease: LeaseRow): readonly AclNeed[] {
+  return isOwn(caller, lease) ? [] : [WRITE_ALL];
+}
+
+export function mayList(caller: Caller, lease: LeaseRow): boolean {
+  return caller.may(READ_ALL) || isOwn(caller, lease);
+}
+
+/**
+ * A token that has replaced the owner, as after a rotation or a migration, is known by its permission on the owner's
+ * first key. The present keys could not tell: a lease may have none, and anybody may attach one.
+ */
+function isOwn(caller: Caller, { owner }: LeaseRow): boolean {
+  if (owner === undefined) return false;
+  if (owner.name === ownerNameOf(caller)) return true;
+  const scope = owner.firstKey && scopeOf(boundsOf(owner.firstKey, EMPTY_BYTES));
+  return scope !== undefined && caller.may({ resource: "kv", capability: "write", scope });
+}
+
+function ownerNameOf(caller: Caller): string | undefined {
+  const identity = caller.isOff ? undefined : caller.identity;
+  return identity && leaseOwnerOf(identity.accessor, identity.subject);
+}

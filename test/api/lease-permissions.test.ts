@@ -1,0 +1,125 @@
+// A token that may write keys holds leases, and ends none of another application.
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { METHODS } from "../../src/api/etcd/methods.ts";
+import { STREAMS } from "../../src/api/etcd/streams.ts";
+import { freePorts } from "../e2e/free-ports.ts";
+import { call, startCluster, startMachine, stopAgents } from "./agent.ts";
+import { addLoginMethod } from "./login-method.ts";
+
+const agents = {};
+let [leader, root] = [undefined, ""];
+
+const admin = async (request, body?) => (await leader.call(request, body, { "x-konsul-token": root })).body;
+const kv = (match, ...capabilities) => ({ resource: "kv", ...match, capabilities });
+
+async function policyOf(rules) {
+  const name = crypto.randomUUID();
+  await (typeof rules === "string"
+    ? admin("PUT /v1/acl/policy", { Name: name, Rules: rules })
+    : admin(`PUT /acl/policies/${name}`, { rules }));
+  return name;
+}
+const tokenOf = async (rules) => (await admin("POST /acl/tokens", { policies: [await policyOf(rules)] })).secret;
+const rulesOf = (prefix) => [kv({ prefix }, "read", "list", "write", "delete")];
+
+beforeAll(async () => {
+  const cluster = await startCluster({ "acl.enabled": true, "etcd.port": 0 });
+  [leader, root] = [cluster.leader, cluster.token];
+  agents.follower = cluster.followers[0];
+  agents["client agent"] = await startMachine(cluster.peers, { "etcd.port": freePorts(1)[0] });
+});
+afterAll(stopAgents);
+
+describe.each(["follower", "client agent"])("at a %s", (place) => {
+  const etcd = async (secret, path, body) =>
+    call(agents[place].etcd, `POST /v3/${path}`, body, { authorization: secret });
+  const grant = async (secret) => (await etcd(secret, "lease/grant", { TTL: 3600 })).body.ID;
+  const attach = async (secret, key, lease) =>
+    expect((await etcd(secret, "kv/put", { key: btoa(key), lease })).status).toBe(200);
+  const remove = async (key) => etcd(root, "kv/deleterange", { key: btoa(key) });
+  /** Whether the lease has ended, which the response must say too. */
+  const revokes = async (secret, ID) => {
+    const { status } = await etcd(secret, "lease/revoke", { ID });
+    const isEnded = (await etcd(root, "lease/timetolive", { ID })).body.TTL === "-1";
+    expect(status).toBe(isEnded ? 200 : 403);
+    return isEnded;
+  };
+
+  test("every call of the lease service is open to those who may write some key", async () => {
+    const paths = [...METHODS, ...STREAMS]
+      .filter(({ name }) => name.startsWith("Lease/"))
+      .flatMap((one) => one.paths ?? one.path);
+    const sessions = (capability) => ({ resource: "session", capabilities: [capability] });
+    for (const [isAllowed, rules] of [
+      [true, [kv({ exact: "a" }, "write")]],
+      [true, [kv({ glob: "a/*/b" }, "write")]],
+      [true, [kv({ prefix: "a" }, "write"), kv({ exact: "a" }, "deny")]],
+      [true, 'key_prefix "" { policy = "deny" }\nkey "a" { policy = "write" }\nsession_prefix "" { policy = "read" }'],
+      [false, [kv({ prefix: "" }, "read", "list", "delete")]],
+      [false, [kv({ prefix: "a/" }, "write"), kv({ prefix: "a" }, "deny")]],
+      [false, [kv({ prefix: "" }, "write"), sessions("deny")]],
+      [false, 'key_prefix "" { policy = "read" }'],
+    ]) {
+      const secret = await tokenOf(rules);
+      for (const path of paths) {
+        const { text } = await etcd(secret, path, path.endsWith("grant") ? { TTL: 3600 } : { ID: 404 });
+        expect([rules, path, !text.includes("permission denied")]).toEqual([rules, path, isAllowed]);
+      }
+    }
+  });
+
+  test("an application ends its own leases, and no other lease or session", async () => {
+    const [a, b] = [await tokenOf(rulesOf("a/")), await tokenOf(rulesOf("b/"))];
+    for (const owner of [a, root]) {
+      const ID = await grant(owner);
+      expect((await etcd(b, "lease/grant", { ID, TTL: 2 })).text).toContain("lease already exists");
+      expect(await revokes(b, ID)).toBe(false);
+      await attach(b, "b/1", ID);
+      expect(await revokes(b, ID)).toBe(false);
+      await attach(owner, "a/secret", ID);
+      expect((await etcd(b, "lease/timetolive", { ID, keys: true })).status).toBe(403);
+      expect([await revokes(b, ID), await revokes(a, ID)]).toEqual([false, false]);
+      await remove("a/secret");
+      expect(await revokes(b, ID)).toBe(false);
+      await remove("b/1");
+      const listed = async (secret) => (await etcd(secret, "lease/leases", {})).text.includes(ID);
+      expect([await listed(owner), await listed(root), await listed(b)]).toEqual([true, true, false]);
+      expect(await revokes(owner, ID)).toBe(true);
+    }
+    expect(await revokes(a, await grant(a))).toBe(true);
+    const { id } = await admin("POST /sessions", { ttl: "10m" });
+    for (const request of [`DELETE /sessions/${id}`, `PUT /v1/session/destroy/${id}`])
+      expect((await agents[place].call(request, undefined, { "x-konsul-token": b })).status).toBe(403);
+  });
+
+  test("a token that replaces the owner, as after a rotation or a migration, takes its leases over", async () => {
+    for (const owner of [await tokenOf(rulesOf("a/")), root]) {
+      const [held, released, next] = [await grant(owner), await grant(owner), await tokenOf(rulesOf("a/"))];
+      await attach(owner, "a/held", held);
+      await attach(owner, "a/released", released);
+      await remove("a/released");
+      expect((await etcd(next, "lease/keepalive", { ID: held })).text).toContain('"TTL":"3600"');
+      expect([await revokes(next, held), await revokes(next, released)]).toEqual([true, true]);
+    }
+  });
+
+  test("the logins of a subject are one owner", async () => {
+    const { login } = await addLoginMethod(admin, { bind_type: "policy", bind_name: await policyOf(rulesOf("a/")) });
+    const logIn = async () => (await admin("POST /acl/login", login)).secret;
+    const [empty, used] = [await grant(await logIn()), await grant(await logIn())];
+    await attach(await logIn(), "a/login", used);
+    const other = await tokenOf(rulesOf("a/"));
+    expect([await revokes(other, empty), await revokes(await logIn(), empty)]).toEqual([false, true]);
+    expect(await revokes(other, used)).toBe(true);
+  });
+
+  test("session:write ends any lease, and a restore keeps the owner", async () => {
+    const [a, b] = [await tokenOf(rulesOf("a/")), await tokenOf(rulesOf("b/"))];
+    const [one, other] = [await grant(a), await grant(a)];
+    const headers = { "x-konsul-token": root };
+    const body = await (await fetch(`${leader.url}/snapshot`, { headers })).bytes();
+    expect((await fetch(`${leader.url}/snapshot`, { method: "PUT", headers, body })).status).toBe(200);
+    expect([await revokes(b, one), await revokes(a, one)]).toEqual([false, true]);
+    expect(await revokes(await tokenOf([{ resource: "session", capabilities: ["write"] }]), other)).toBe(true);
+  });
+});
