@@ -102,6 +102,9 @@ const SLOW = [
   "test/cli/migrate-etcd.test.ts",
   "test/cli/migrate/acl-model.test.ts",
   "test/cli/migrate/acl-restrictions.test.ts",
+  "test/cli/migrate/etcd-leases.test.ts",
+  "test/cli/migrate/etcd-lock.test.ts",
+  "test/cli/migrate/etcd-model.test.ts",
 ];
 /** The same among the other directories: they take ten seconds and more, or download a program. */
 const SLOW_INTEGRATION = [

@@ -40,20 +40,20 @@ afterAll(async () => {
 const move = async (...words: string[]) =>
   konsul(["migrate", "--from-etcd", old.url, "--json", ...words], { url: next.url });
 
-test("all keys are copied but those with a lease, and a second run writes what has changed", async () => {
-  const first = await move();
-  expect([first.code, JSON.parse(first.out)]).toMatchObject([0, { written: 1013, failures: [] }]);
-  expect(first.problems).toContain('was not copied, as the copy would never expire: "leased"');
-  expect((await next.call("GET /kv/app/999")).body.value).toBe("app/999");
-  expect((await next.call("GET /kv/leased")).status).toBe(404);
-  await answersOf(old.url, [["kv/put", { key: "app/7", value: "new" }]]);
-  expect(JSON.parse((await move()).out)).toMatchObject({ written: 1, same: 1012, deleted: 0 });
-  expect((await next.call("GET /kv/app/7")).body.value).toBe("new");
-});
-
 const post = async (url: string, path: string, body: object) =>
   (await fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(body) })).json();
 const read = async (url: string, key: string, more = {}) => post(url, "kv/range", { key: btoa(key), ...more });
+
+test("all keys are copied, and a second run writes what has changed", async () => {
+  const first = await move();
+  expect([first.code, JSON.parse(first.out)]).toMatchObject([0, { written: 1015, leases: 1, failures: [] }]);
+  expect((await next.call("GET /kv/app/999")).body.value).toBe("app/999");
+  expect((await read(next.etcd, "leased")).kvs).toMatchObject([{ lease: "9" }]);
+  expect((await read(next.etcd, "a\0b")).count).toBe("1");
+  await answersOf(old.url, [["kv/put", { key: "app/7", value: "new" }]]);
+  expect(JSON.parse((await move()).out)).toMatchObject({ written: 1, same: 1014, deleted: 0 });
+  expect((await next.call("GET /kv/app/7")).body.value).toBe("new");
+});
 
 test("revisions continue above etcd's, and etcd's count as compacted", async () => {
   const { revision } = (await read(old.url, "app/7")).header;
@@ -68,16 +68,17 @@ test("revisions continue above etcd's, and etcd's count as compacted", async () 
   expect(text).toContain("compact_revision");
 });
 
-test("a deletion or a new lease in etcd deletes the copy, unless that was changed in Konsul", async () => {
+test("a deletion or a new lease in etcd reaches the copy, unless that was changed in Konsul", async () => {
   await next.call("PUT /kv/app/2", { value: "changed here" });
   await next.call("PUT /kv/own", { value: "never in etcd" });
   await answersOf(old.url, [
     ...["app/1", "app/2", "/registry/large"].map((key) => ["kv/deleterange", { key }] as const),
     ["kv/put", { key: "app/3", value: "app/3", lease: 9 }],
   ]);
-  expect(JSON.parse((await move()).out)).toMatchObject({ written: 0, deleted: 3, failures: [] });
+  expect(JSON.parse((await move()).out)).toMatchObject({ written: 1, deleted: 2, failures: [] });
   const left = ["app/1", "app/2", "app/3", "own"].map(async (key) => (await next.call(`GET /kv/${key}`)).status);
-  expect(await Promise.all(left)).toEqual([404, 200, 404, 200]);
+  expect(await Promise.all(left)).toEqual([404, 200, 200, 200]);
+  expect((await read(next.etcd, "app/3")).kvs).toMatchObject([{ lease: "9" }]);
   await answersOf(old.url, [["kv/put", { key: "app/1", value: "again" }]]);
   expect(JSON.parse((await move()).out)).toMatchObject({ written: 1, deleted: 0 });
 });
@@ -92,12 +93,13 @@ test.if(requires(["etcd", ETCD !== null])).each([
     await client.call("lease/grant", { ID: 9, TTL: 1000 }, undefined);
     for (const key of ["a", "b", "leased", "z"])
       await client.call("kv/put", { key: btoa(key), value: btoa(key), lease: key === "leased" ? 9 : 0 }, undefined);
-    const agent = await startAgent();
+    const agent = await startAgent({ "etcd.port": freePorts(1)[0] });
     const { out } = await konsul(["migrate", "--from-etcd", etcd.url, "--json"], { url: agent.url });
     const copies = await Promise.all(
       ["a", "b", "z"].map(async (key) => (await agent.call(`GET /kv/${key}`)).body.value),
     );
-    expect([JSON.parse(out).written, copies]).toEqual([3, ["a", "b", "z"]]);
+    expect([JSON.parse(out).written, copies]).toEqual([4, ["a", "b", "z"]]);
+    expect(await post(agent.etcd, "lease/timetolive", { ID: 9 })).toMatchObject({ grantedTTL: "1000" });
   } finally {
     client.close();
     await etcd.stop();

@@ -80,6 +80,13 @@ export class ConsulClient {
     throw isPage ? this.#notAnAgent(text) : statusError(status, text);
   }
 
+  /** A call of etcd's API, which an agent with `etcd.port` serves too. It must be safe to repeat. @throws Unreachable */
+  async postToEtcdApi(path: string, body: string): Promise<{ readonly status: number; readonly text: string }> {
+    const token = this.#target.headers["X-Consul-Token"];
+    const headers = token === undefined ? {} : { authorization: token };
+    return this.#readBody(await this.#send(`/v3/${path}`, { method: "POST", headers, body }));
+  }
+
   async #readBody(response: Response): Promise<{ status: number; headers: Headers; text: string }> {
     try {
       return { status: response.status, headers: response.headers, text: await response.text() };
@@ -108,18 +115,21 @@ export class ConsulClient {
       [values].flat().map((value): [string, string] => [name, value]),
     );
     const text = new URLSearchParams(pairs).toString();
+    return this.#send(`/v1/${path}${text === "" ? "" : `?${text}`}`, {
+      method,
+      headers: this.#target.headers,
+      // The runtime retries a request when a kept-alive connection breaks. A retried check-and-set would conflict
+      // with its own write.
+      keepalive: method === "GET",
+      ...(body === undefined ? {} : { body }),
+      ...(timeoutMs === undefined ? {} : { signal: AbortSignal.timeout(timeoutMs) }),
+    });
+  }
+
+  async #send(target: string, init: RequestInit): Promise<Response> {
     try {
-      return await fetch(`${this.#origin}/v1/${path}${text === "" ? "" : `?${text}`}`, {
-        method,
-        headers: this.#target.headers,
-        tls: this.#target.tls,
-        // The runtime retries a request when a kept-alive connection breaks. A retried check-and-set would conflict
-        // with its own write.
-        keepalive: method === "GET",
-        ...(this.#socket === undefined ? {} : { unix: this.#socket }),
-        ...(body === undefined ? {} : { body }),
-        ...(timeoutMs === undefined ? {} : { signal: AbortSignal.timeout(timeoutMs) }),
-      });
+      const socket = this.#socket === undefined ? {} : { unix: this.#socket };
+      return await fetch(`${this.#origin}${target}`, { ...init, tls: this.#target.tls, ...socket });
     } catch (cause) {
       const hint = this.base.endsWith(DEFAULT_ADDRESS)
         ? ". If you started it with konsul agent: CONSUL_HTTP_ADDR=http://127.0.0.1:8888"

@@ -23,9 +23,10 @@ const UNKNOWN = 0;
  * means that it was changed in Konsul, and a missing row that it was deleted there.
  */
 export class CopyRecord {
+  /** `--overwrite` was given. */
+  readonly overwrites: boolean;
   readonly #to: ConsulClient;
   readonly #keys: RecordKeys;
-  readonly #overwrites: boolean;
   #stored: StoredRecord;
   /** Copied since the last save, which gives them their index. */
   readonly #fresh = new Set<string>();
@@ -49,7 +50,7 @@ export class CopyRecord {
     this.#keys = keys;
     this.#stored = stored;
     this.#unrecordedSince = stored.unrecordedSince;
-    this.#overwrites = overwrites;
+    this.overwrites = overwrites;
   }
 
   has(identity: Identity): boolean {
@@ -76,12 +77,18 @@ export class CopyRecord {
 
   /** Whether Konsul's row with this index is still the copy, or `--overwrite` was given. */
   mayReplace(identity: Identity, index: number): boolean {
-    return this.#overwrites || index <= (this.indexOf(identity) ?? UNKNOWN);
+    return this.overwrites || index <= (this.indexOf(identity) ?? UNKNOWN);
   }
 
   /** Whether an earlier run may have written the row with this index, and it has not changed since. */
   mayBeCopy(identity: Identity, index: number): boolean {
     return index <= (this.indexOf(identity) ?? this.#stored.firstRun);
+  }
+
+  /** Stores a whole number that is no index. 0 removes it. */
+  note(identity: Identity, value: number): void {
+    if (value === 0) this.forget(identity);
+    else this.#stored.entries.set(hashOf(identity), value);
   }
 
   forget(identity: Identity): void {
@@ -93,7 +100,7 @@ export class CopyRecord {
    * is deleted.
    */
   async reasonToSkip(identity: Identity, own: OwnRow | undefined, path: string): Promise<Reason | undefined> {
-    if (this.#overwrites) return undefined;
+    if (this.overwrites) return undefined;
     const { entries, firstRun } = this.#stored;
     const hash = hashOf(identity);
     const copiedAt = entries.get(hash);

@@ -4,7 +4,7 @@ import { readCertificates, readPrivateKey } from "../../config/index.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
 import { CommandFailed, Unreachable, UsageError, valueOrFail } from "../errors.ts";
 
-type Json = Readonly<Record<string, unknown>>;
+export type Json = Readonly<Record<string, unknown>>;
 
 interface Reply {
   readonly ok: boolean;
@@ -50,6 +50,11 @@ export class EtcdConnection {
   /** @throws Unreachable, CommandFailed */
   async range(request: object): Promise<Json> {
     return this.#bodyOf(await this.#call("kv/range", request));
+  }
+
+  /** @throws Unreachable, CommandFailed */
+  async timeToLive(id: string): Promise<Json> {
+    return this.#bodyOf(await this.#call("lease/timetolive", { ID: id }));
   }
 
   /** The list in a field of the response, or why etcd rejects the call. @throws Unreachable, CommandFailed */
@@ -116,7 +121,7 @@ function reasonOf({ body }: Reply): string {
   return String(isObject(body) ? body["message"] : body);
 }
 
-function parsed(text: string): Json | undefined {
+export function parsed(text: string): Json | undefined {
   try {
     const value: unknown = JSON.parse(text);
     return isObject(value) ? value : undefined;

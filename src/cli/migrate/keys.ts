@@ -1,11 +1,10 @@
-import { batches, messageOf } from "../../base/index.ts";
+import { batches } from "../../base/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import { hasNoDotSegments, keyPath, type ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import type { OwnRow } from "./copy-record.ts";
-import { Deletions, type Source } from "./deletions.ts";
 import { attempt, addDifference, counted, type Run } from "./run.ts";
-import { KeyReader, type Pair } from "./read-keys.ts";
+import { KeyReader, namesAt, type Pair } from "./read-keys.ts";
 import { isRecordKey } from "./record-keys.ts";
 import { Skipped } from "./skipped.ts";
 
@@ -18,10 +17,6 @@ export interface KeysToCopy {
   readonly names: () => Promise<readonly string[]>;
   /** A key that was deleted meanwhile is missing. */
   readonly pairs: (names: readonly string[]) => Promise<readonly Pair[]>;
-  /** With it, keys that were deleted in the source are deleted in Konsul too. */
-  readonly source?: Source;
-  /** Writes a key whose value Consul's API rejects as too large. */
-  readonly writeLarge?: (pair: Pair) => Promise<unknown>;
 }
 
 export function keysOfConsul(client: ConsulClient): KeysToCopy {
@@ -61,7 +56,6 @@ export async function copyKeys(migration: Run, from: KeysToCopy): Promise<Copied
     );
   const to = new KeyReader(migration.to);
   const skipped = new Skipped(migration, "key{|s}");
-  const deletions = from.source && new Deletions(migration, from.source);
   const expiring: string[] = [];
   let [written, same] = [0, 0];
   for (let at = 0; at < names.length; at += BATCH) {
@@ -75,7 +69,6 @@ export async function copyKeys(migration: Run, from: KeysToCopy): Promise<Copied
       if (pair.expires === true) expiring.push(pair.Key);
       else if (isSame(own, pair)) {
         migration.record.noteSame(["key", pair.Key], own?.ModifyIndex ?? 0);
-        deletions?.noteOrigin(pair.Key);
         same += 1;
       } else differing.push(pair);
     }
@@ -85,15 +78,11 @@ export async function copyKeys(migration: Run, from: KeysToCopy): Promise<Copied
       ),
     );
     const wanted = differing.filter((_, place) => reasons[place] === undefined);
-    for (const { Key } of wanted) deletions?.noteOrigin(Key);
-    for await (const pairs of batches(wanted, TOGETHER)) written += await write(migration, from, pairs);
+    for await (const pairs of batches(wanted, TOGETHER)) written += await write(migration, pairs);
   }
   const known = new Set(all);
   const owned = (await namesAt(migration.to)).filter((name) => !isRecordKey(name));
-  // The copy of a key that has got a lease since would never expire.
-  const lasting = known.difference(new Set(expiring));
-  const deleted = (await deletions?.follow(owned.filter((name) => !lasting.has(name)))) ?? new Set();
-  const others = owned.filter((name) => !known.has(name) && !deleted.has(name));
+  const others = owned.filter((name) => !known.has(name));
   addDifference(migration, others, "{key is|keys are} only in Konsul");
   addDifference(
     migration,
@@ -101,7 +90,7 @@ export async function copyKeys(migration: Run, from: KeysToCopy): Promise<Copied
     "{key ends|keys end} with a TTL, lease or session and {was|were} not copied, as the {copy|copies} would never expire",
   );
   skipped.report();
-  return { written, same, deleted: deleted.size };
+  return { written, same, deleted: 0 };
 }
 
 /** Without those that cannot be read. */
@@ -114,19 +103,12 @@ async function readAll(migration: Run, from: KeysToCopy, names: readonly string[
   return found;
 }
 
-async function namesAt(client: ConsulClient): Promise<readonly string[]> {
-  const response = await client.request("kv/", { query: { keys: "" }, expected: [404] });
-  if (response.status === 404) return [];
-  const names = response.value;
-  return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
-}
-
 function isSame(a: Pair | undefined, b: Pair): boolean {
   return a !== undefined && (a.Value ?? "") === (b.Value ?? "") && String(a.Flags) === String(b.Flags);
 }
 
 /** Returns the number of written keys. If a batch is rejected, its keys are written one by one. */
-async function write(migration: Run, from: KeysToCopy, pairs: readonly Pair[]): Promise<number> {
+async function write(migration: Run, pairs: readonly Pair[]): Promise<number> {
   const [only] = pairs;
   if (pairs.length > 1) {
     try {
@@ -137,22 +119,14 @@ async function write(migration: Run, from: KeysToCopy, pairs: readonly Pair[]): 
       if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
     }
     let written = 0;
-    for (const pair of pairs) written += await write(migration, from, [pair]);
+    for (const pair of pairs) written += await write(migration, [pair]);
     return written;
   }
   if (only === undefined) return 0;
   // A single value may be larger than a transaction can be.
   const body = new Uint8Array(Buffer.from(only.Value ?? "", "base64"));
   const query = { flags: String(only.Flags) };
-  const put = async (): Promise<unknown> =>
-    migration.to.request(keyPath(only.Key), { method: "PUT", body, query }).catch(async (cause: unknown) => {
-      if (from.writeLarge === undefined || !messageOf(cause).includes("code: 413")) throw cause;
-      return from.writeLarge(only).catch((second: unknown) => {
-        throw new CommandFailed(
-          `its value is so large that only etcd's API (etcd.port) accepts it, and that failed: ${messageOf(second)}`,
-        );
-      });
-    });
+  const put = async (): Promise<unknown> => migration.to.request(keyPath(only.Key), { method: "PUT", body, query });
   if (!(await attempt(migration, `The key ${JSON.stringify(only.Key)}`, put))) return 0;
   migration.record.noteCopied(["key", only.Key]);
   return 1;

@@ -3,11 +3,10 @@ import type { EtcdConnection } from "./etcd-connection.ts";
 import { addDifference, type Run } from "./run.ts";
 import { Unlisted } from "./unlisted.ts";
 
-/** What etcd stores besides keys: the field of the response that lists it, the call, and what to do about it. */
+/** What etcd stores besides keys and leases: the field of the response that lists it, the call, and what to do about it. */
 const KINDS = [
   ["users", "auth/user/list", "create ACL tokens instead"],
   ["roles", "auth/role/list", "create ACL policies and roles instead"],
-  ["leases", "lease/leases", "clients grant new ones"],
   ["alarms", "maintenance/alarm", "after CORRUPT, verify the copy"],
 ] as const;
 
@@ -19,7 +18,7 @@ export async function nameLeftInEtcd(run: Run, etcd: EtcdConnection): Promise<vo
     const listed = await etcd.list(path, plural);
     const sentence = `${noun} {was|were} not copied (${advice})`;
     if (typeof listed === "string") unlisted.add(noun, listed);
-    else addDifference(run, listed.map(nameOf), sentence, plural === "leases" ? undefined : Infinity);
+    else addDifference(run, listed.map(nameOf), sentence, Infinity);
   }
   unlisted.report(run);
   addDifference(
@@ -29,13 +28,12 @@ export async function nameLeftInEtcd(run: Run, etcd: EtcdConnection): Promise<vo
   );
 }
 
-/** IDs are in hexadecimal, as etcdctl prints them. */
 function nameOf(item: unknown): string {
   if (!isObject(item)) return String(item);
-  const { ID, alarm, memberID } = item;
-  return ID === undefined ? `${String(alarm)} on member ${toHex(memberID)}` : toHex(ID);
+  return `${String(item["alarm"])} on member ${toHex(item["memberID"])}`;
 }
 
-function toHex(id: unknown): string {
+/** An ID as etcdctl prints it. */
+export function toHex(id: unknown): string {
   return BigInt(typeof id === "string" ? id : 0).toString(16);
 }

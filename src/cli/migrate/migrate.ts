@@ -10,14 +10,14 @@ import type { Datacenter } from "./acl-scope.ts";
 import { copyAcls, NO_ACLS } from "./acls.ts";
 import { CopyRecord } from "./copy-record.ts";
 import { EtcdConnection } from "./etcd-connection.ts";
-import { copyFromEtcd } from "./etcd.ts";
+import { copyFromEtcd, type CopiedLeases } from "./etcd.ts";
 import { copyKeys, keysOfConsul } from "./keys.ts";
 import { nameLeftBehind } from "./left-behind.ts";
 import { counted, type Migration, type Run } from "./run.ts";
 import { copyServices } from "./services.ts";
 
 /**
- * Copies keys, services and ACLs from a running Consul, or keys from a running etcd, through its API. It can
+ * Copies keys, services and ACLs from a running Consul, or keys and leases from a running etcd, through its API. It can
  * run several times before the clients switch over.
  */
 export async function migrate(args: ParsedArgs): Promise<number> {
@@ -47,7 +47,11 @@ export async function migrate(args: ParsedArgs): Promise<number> {
     await record.save("finished");
     for (const difference of differences) say.warn(difference);
     for (const failure of failures) say.error(failure);
-    printResult(args, { ...copied, differences, failures }, { note: summaryOf(copied) });
+    printResult(
+      args,
+      { ...copied, differences, failures },
+      { note: [summaryOf(copied), ...("leases" in copied ? deadlineOf(copied) : [])] },
+    );
     return failures.length === 0 ? 0 : 1;
   } catch (cause) {
     if (cause instanceof CommandFailed)
@@ -72,6 +76,12 @@ function summaryOf(copied: Awaited<ReturnType<typeof copyFromConsul>>): string {
     counted(copied.same, "{key was|keys were} the same already"),
     ...ifAny(copied.deleted, "key{|s} that the source no longer has").map((keys) => `deleted ${keys}`),
   ].join("; ");
+}
+
+function deadlineOf({ leases, shortest_ttl_seconds: seconds }: CopiedLeases): readonly string[] {
+  if (seconds === null) return [];
+  const copied = counted(leases, "lease{|s} {was|were} copied or renewed");
+  return [`${copied}. The shortest TTL is ${seconds} s: switch all clients within that time, or run the command again`];
 }
 
 function ifAny(count: number, words: string): readonly string[] {

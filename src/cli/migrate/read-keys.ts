@@ -57,3 +57,10 @@ export class KeyReader {
     return odd;
   }
 }
+
+export async function namesAt(client: ConsulClient): Promise<readonly string[]> {
+  const response = await client.request("kv/", { query: { keys: "" }, expected: [404] });
+  if (response.status === 404) return [];
+  const names = response.value;
+  return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
+}

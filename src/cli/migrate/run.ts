@@ -23,14 +23,28 @@ export interface Migration extends Run {
 
 /** Copies one item. A rejection is recorded, and the run continues. @throws Unreachable */
 export async function attempt(migration: Run, what: string, copy: () => Promise<unknown>): Promise<boolean> {
+  const outcome = await orRejection(copy());
+  if (outcome instanceof CommandFailed) migration.failures.push(`${what} was not copied: ${outcome.message}`);
+  return !(outcome instanceof CommandFailed);
+}
+
+/** The result, or the rejection with which the run can continue. @throws Unreachable */
+export async function orRejection<T>(work: Promise<T>): Promise<T | CommandFailed> {
   try {
-    await copy();
-    return true;
+    return await work;
   } catch (cause) {
     if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
-    migration.failures.push(`${what} was not copied: ${cause.message}`);
-    return false;
+    return cause;
   }
+}
+
+export function* groupsOf<T>(items: readonly T[], count: number): Generator<readonly T[]> {
+  for (let at = 0; at < items.length; at += count) yield items.slice(at, at + count);
+}
+
+/** Names all items that were not copied for one reason. */
+export function leftOut(names: readonly string[], noun: string, reason: string): string {
+  return listed(names, `${noun}{|s} {was|were} not copied (${reason})`);
 }
 
 /** The count and the words after it, in which `{one|many}` stands for the form that agrees with the count. */

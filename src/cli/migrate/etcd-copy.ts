@@ -1,0 +1,299 @@
+import { batches } from "../../base/index.ts";
+import { hasNoDotSegments, keyPath } from "../consul-api/client.ts";
+import { CommandFailed } from "../errors.ts";
+import { NO_LEASE, type EtcdKey, type EtcdKeys } from "./etcd-keys.ts";
+import type { Lease, LeaseCopies } from "./etcd-leases.ts";
+import type { EtcdTarget, KeyChange } from "./etcd-target.ts";
+import type { CopiedKeys } from "./keys.ts";
+import { isCandidate, misplacedOf, prefixOf } from "./lock-order.ts";
+import { isRecordKey } from "./record-keys.ts";
+import { addDifference, groupsOf, leftOut, listed, orRejection, type Run } from "./run.ts";
+import { Skipped } from "./skipped.ts";
+
+export interface CopyParts {
+  readonly run: Run;
+  readonly from: EtcdKeys;
+  readonly to: EtcdTarget;
+  readonly leases: LeaseCopies;
+  /** Tells this etcd from others that were migrated to the same Konsul. */
+  readonly source: string;
+  /** etcd's revision has fallen since the last run, so nothing is deleted. */
+  readonly mayHaveLostKeys: boolean;
+}
+
+/** Keys that are read at a time, and written in one transaction. */
+const BATCH = 32;
+const TOGETHER = {
+  countMax: BATCH,
+  sizeMax: 384 * 1024,
+  sizeOf: ({ theirs }: KeyChange): number => theirs.value.length,
+};
+const HELD_TWICE = "a client that has switched holds it in Konsul, and another one in etcd";
+const IN_DOUBT = "an interrupted run may have copied it before it was deleted in Konsul: --overwrite copies it";
+
+/** Makes Konsul's keys equal to etcd's, except where a client has changed them in Konsul. */
+export class EtcdCopy {
+  readonly #parts: CopyParts;
+  readonly #skipped: Skipped;
+  /** The names of the keys that could not be copied, by reason. */
+  readonly #leftOut = new Map<string, string[]>();
+  readonly #counts = { written: 0, same: 0, deleted: 0 };
+
+  constructor(parts: CopyParts) {
+    this.#parts = parts;
+    this.#skipped = new Skipped(parts.run, "key{|s}");
+  }
+
+  /** @throws Unreachable, CommandFailed */
+  async copy(): Promise<CopiedKeys> {
+    const { run, to } = this.#parts;
+    const known = new Set<string>();
+    const leased = await this.#withLiveLeases(await this.#copyLasting(known), known);
+    const others = (await to.names()).filter((name) => !isRecordKey(name) && !known.has(name));
+    const outdated = await this.#outdatedOf(others);
+    const staying = new Set(others).difference(new Set(outdated.map(({ name }) => name)));
+    await this.#copyLeased(leased, staying);
+    // Only now, as a client of Konsul could take a lock between its old and its new holder.
+    for (const some of groupsOf(outdated, BATCH)) {
+      const results = await Promise.all(some.map(async (own) => this.#delete(own)));
+      for (const [at, { name }] of some.entries()) if (results[at] !== true) staying.add(name);
+      this.#counts.deleted += results.filter(Boolean).length;
+      await this.#parts.leases.renewIfDue();
+    }
+    addDifference(run, [...staying], "{key is|keys are} only in Konsul");
+    this.#skipped.report();
+    for (const [reason, names] of this.#leftOut) run.failures.push(leftOut(names, "key", reason));
+    return this.#counts;
+  }
+
+  /** Adds all names to `known`, and returns the keys with a lease. */
+  async #copyLasting(known: Set<string>): Promise<readonly EtcdKey[]> {
+    const { run, from, leases } = this.#parts;
+    const names = await from.names();
+    const leased: EtcdKey[] = [];
+    for (const some of groupsOf(names, BATCH)) {
+      run.progress = `Keys: ${known.size} of ${names.length}`;
+      // The source may be a Konsul with a record of its own.
+      const keys = (await from.between(some[0] ?? "", some.at(-1) ?? "")).filter(({ name }) => !isRecordKey(name));
+      for (const { name } of keys) known.add(name);
+      leased.push(...keys.filter(({ lease }) => lease !== NO_LEASE));
+      const changes = await this.#withOwn(keys.filter(({ lease }) => lease === NO_LEASE));
+      for await (const batch of batches(await this.#wantedOf(changes), TOGETHER)) await this.#write(batch);
+      await leases.renewIfDue();
+    }
+    return leased;
+  }
+
+  /** Removes the keys from `known` whose lease has ended in etcd since they were read. */
+  async #withLiveLeases(keys: readonly EtcdKey[], known: Set<string>): Promise<readonly EtcdKey[]> {
+    const { from, leases } = this.#parts;
+    await leases.add(keys.map(({ lease }) => lease));
+    const live: EtcdKey[] = [];
+    for (const key of keys) {
+      const { problem, ttl = 0 } = leases.get(key.lease) ?? {};
+      if (problem !== undefined) this.#leaveOut(key.name, `its lease: ${problem}`);
+      else if (ttl > 0) live.push(key);
+      else if ((await from.current(key.name)) === undefined) known.delete(key.name);
+      else this.#leaveOut(key.name, "its lease has ended in etcd, and the key is still there: run the command again");
+    }
+    return live;
+  }
+
+  /** Writes them singly, in the order of their creation, which decides who holds a lock. */
+  async #copyLeased(keys: readonly EtcdKey[], ofKonsul: ReadonlySet<string>): Promise<void> {
+    const { run, leases } = this.#parts;
+    const all: KeyChange[] = [];
+    const wanted = new Set<KeyChange>();
+    const inOrder = keys.toSorted((a, b) => a.created - b.created);
+    for (const some of groupsOf(inOrder, BATCH)) {
+      const changes = await this.#withOwn(some);
+      all.push(...changes);
+      for (const change of await this.#wantedOf(changes)) wanted.add(change);
+      await leases.renewIfDue();
+    }
+    const present = all.filter((change) => change.own !== undefined || wanted.has(change));
+    const removed = await this.#removeMisplaced(present, ofKonsul);
+    for (const [at, change] of present.entries()) {
+      run.progress = `Keys with leases: ${at} of ${present.length}`;
+      if (removed.has(change)) await this.#write([{ theirs: change.theirs, own: undefined }]);
+      else if (wanted.has(change)) await this.#write([change]);
+      if (removed.has(change) && !wanted.has(change)) this.#counts.same -= 1;
+      await leases.renewIfDue();
+    }
+  }
+
+  /**
+   * Deletes the copies that must be created again to have their place. Not under a prefix that Konsul's clients use:
+   * one that waits there would get the lock.
+   */
+  async #removeMisplaced(
+    changes: readonly KeyChange[],
+    ofKonsul: ReadonlySet<string>,
+  ): Promise<ReadonlySet<KeyChange>> {
+    const { run, leases } = this.#parts;
+    const isSwitched = ({ lease }: EtcdKey): boolean => leases.get(lease)?.isSwitched === true;
+    const used = changes.filter(({ own }) => own !== undefined && (isSwitched(own) || !this.#isCopy(own)));
+    const inUse = new Set([...ofKonsul, ...used.map(({ theirs }) => theirs.name)].map(prefixOf));
+    // A client that has locked again in Konsul has chosen its place.
+    const misplaced = misplacedOf(changes.filter(({ own }) => own === undefined || this.#wasCreatedAsCopy(own)));
+    const movable = misplaced.filter(({ theirs }) => run.record.overwrites || !inUse.has(prefixOf(theirs.name)));
+    // Otherwise the run after a killed one would take them for deleted by a client.
+    for (const { theirs } of movable) this.#forget(theirs.name);
+    if (movable.length > 0) await run.record.save("running");
+    const removed = new Set<KeyChange>();
+    for (const change of movable.toReversed()) {
+      if (change.own !== undefined && (await this.#delete(change.own))) removed.add(change);
+      await leases.renewIfDue();
+    }
+    const wrong = misplaced
+      .filter((one) => !removed.has(one) && isCandidate(one.theirs))
+      .map(({ theirs }) => theirs.name);
+    const sentence =
+      "{key is|keys are} further ahead in Konsul than in etcd, and stay{s|} there, because Konsul's clients use the same lock. It may have two holders";
+    if (wrong.length > 0) run.failures.push(listed(wrong, sentence));
+    return removed;
+  }
+
+  /** The copies among these names whose original was deleted in etcd. */
+  async #outdatedOf(names: readonly string[]): Promise<readonly EtcdKey[]> {
+    const { run, to, leases, source, mayHaveLostKeys } = this.#parts;
+    const copies = names.filter((name) => run.record.has([source, name]));
+    if (mayHaveLostKeys) {
+      const doubt = "its revision is lower than at the last run, so it may have lost data";
+      addDifference(
+        run,
+        copies,
+        `{key is|keys are} missing in the source and {was|were} not deleted, because ${doubt}`,
+      );
+      return [];
+    }
+    const outdated: EtcdKey[] = [];
+    for (const some of groupsOf(copies, BATCH)) {
+      const owns = await orRejection(to.read(some));
+      if (owns instanceof CommandFailed)
+        run.failures.push(listed(some, `key{|s} {was|were} not deleted (${owns.message})`));
+      else
+        outdated.push(...owns.filter((own) => this.#isOutdated(own)).map((own) => Object.assign(own, { value: "" })));
+      await leases.renewIfDue();
+    }
+    return outdated;
+  }
+
+  /** When a holder switches, its keys expire in etcd. So such copies are left to their lease. */
+  #isOutdated(own: EtcdKey): boolean {
+    const { run, leases } = this.#parts;
+    const stamp = run.record.indexOf(["lease of", own.name]);
+    const { ttl = 0, isEnded = false } = (stamp === undefined ? undefined : leases.withStamp(stamp)) ?? {};
+    return this.#isCopy(own) && (stamp === undefined || ttl > 0 || isEnded);
+  }
+
+  /** Without those that cannot be read in Konsul. */
+  async #withOwn(keys: readonly EtcdKey[]): Promise<readonly KeyChange[]> {
+    const owns = keys.length === 0 ? [] : await orRejection(this.#parts.to.read(keys.map(({ name }) => name)));
+    if (!(owns instanceof CommandFailed))
+      return keys.map((theirs) => ({ theirs, own: owns.find(({ name }) => name === theirs.name) }));
+    if (keys.length > 1) return (await Promise.all(keys.map(async (key) => this.#withOwn([key])))).flat();
+    for (const { name } of keys) this.#leaveOut(name, owns.message);
+    return [];
+  }
+
+  async #wantedOf(changes: readonly KeyChange[]): Promise<readonly KeyChange[]> {
+    const verdicts = await Promise.all(changes.map(async (change) => this.#isWanted(change)));
+    return changes.filter((_, at) => verdicts[at] === true);
+  }
+
+  /** Counts or reports a key that is not to be written. */
+  async #isWanted({ theirs, own }: KeyChange): Promise<boolean> {
+    const { run, leases } = this.#parts;
+    const { name } = theirs;
+    const isNew = !run.record.has(["key", name]);
+    if (own !== undefined && isSame(own, theirs)) {
+      // A client that has switched may have taken the same lock again.
+      if (theirs.lease === NO_LEASE || isNew || this.#isCopy(own)) this.#noteCopy(theirs, own.modified);
+      this.#counts.same += 1;
+      return false;
+    }
+    const stamp = run.record.indexOf(["lease of", name]);
+    const held = stamp === undefined ? undefined : leases.withStamp(stamp);
+    if (own === undefined) {
+      if (isRevokedInKonsul(leases.get(theirs.lease))) return this.#skip(name, "deleted");
+      const hasExpired = stamp !== undefined && held?.isInKonsul !== true && !isRevokedInKonsul(held);
+      if (hasExpired || (isNew && theirs.lease !== NO_LEASE)) return true;
+    } else if (own.lease !== NO_LEASE && own.lease !== theirs.lease && !run.record.overwrites) {
+      if (isNew && leases.get(own.lease) === undefined) return this.#skip(name, "changed");
+      if (held?.isSwitched === true && this.#isCopy(own)) return this.#leaveOut(name, HELD_TWICE);
+    }
+    const path = hasNoDotSegments(name) ? keyPath(name) : "kv/?keys";
+    const reason = await orRejection(
+      run.record.reasonToSkip(["key", name], own && { ModifyIndex: own.modified }, path),
+    );
+    if (reason === undefined) return true;
+    return reason === "changed" || reason === "deleted" ? this.#skip(name, reason) : this.#leaveOut(name, IN_DOUBT);
+  }
+
+  /** If a batch fails, its keys are written one by one. */
+  async #write(changes: readonly KeyChange[]): Promise<void> {
+    const index = await orRejection(this.#parts.to.put(changes));
+    if (typeof index === "number") {
+      for (const { theirs } of changes) this.#noteCopy(theirs, index);
+      this.#counts.written += changes.length;
+      return;
+    }
+    for (const change of changes) {
+      const { name } = change.theirs;
+      if (changes.length > 1) await this.#write([change]);
+      else this.#leaveOut(name, index?.message ?? "it changed in Konsul during the copy: run the command again");
+    }
+  }
+
+  async #delete(own: EtcdKey): Promise<boolean> {
+    const { run, to } = this.#parts;
+    const outcome = await orRejection(to.delete(own));
+    if (outcome instanceof CommandFailed)
+      run.failures.push(`The key ${JSON.stringify(own.name)} was not deleted: ${outcome.message}`);
+    if (outcome === true) this.#forget(own.name);
+    return outcome === true;
+  }
+
+  #isCopy({ name, modified }: EtcdKey): boolean {
+    return this.#parts.run.record.mayReplace(["key", name], modified);
+  }
+
+  #wasCreatedAsCopy({ name, created }: EtcdKey): boolean {
+    return this.#parts.run.record.mayReplace(["key", name], created);
+  }
+
+  #noteCopy({ name, lease }: EtcdKey, index: number): void {
+    const { run, leases, source } = this.#parts;
+    run.record.noteSame(["key", name], index);
+    run.record.noteSame([source, name], 0);
+    run.record.note(["lease of", name], leases.get(lease)?.notes.stamp ?? 0);
+  }
+
+  /** If etcd creates it again, it is a new key, and not one that was deleted in Konsul. */
+  #forget(name: string): void {
+    for (const kind of ["key", "lease of", this.#parts.source]) this.#parts.run.record.forget([kind, name]);
+  }
+
+  /** The key is a client's from now on, so the end of the copied lease does not bring it back. */
+  #skip(name: string, reason: "changed" | "deleted"): false {
+    this.#parts.run.record.forget(["lease of", name]);
+    this.#skipped.add(reason, name);
+    return false;
+  }
+
+  #leaveOut(name: string, reason: string): false {
+    const names = this.#leftOut.get(reason) ?? [];
+    names.push(name);
+    this.#leftOut.set(reason, names);
+    return false;
+  }
+}
+
+function isRevokedInKonsul(lease: Lease | undefined): boolean {
+  return lease !== undefined && lease.isSwitched && !lease.isInKonsul;
+}
+
+function isSame(a: EtcdKey, b: EtcdKey): boolean {
+  return a.value === b.value && a.lease === b.lease;
+}

@@ -1,0 +1,165 @@
+// A real Patroni pair moves from a real etcd to client agents of a cluster from `konsul init`, by the manual's steps.
+import { SQL } from "bun";
+import { chmodSync, existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, test } from "bun:test";
+import { ETCD } from "../../conformance/etcd/server.ts";
+import { requires } from "../../requires.ts";
+import { cleanUp } from "../agent-process.ts";
+import { readPages, testedBlock, type Block } from "../runbooks/pages.ts";
+import { Runbook } from "../runbooks/run-runbook.ts";
+
+/** Not that of another runbook, whose addresses follow from it. */
+const NUMBER = 210;
+const [PRIMARY, REPLICA] = ["10.0.1.20", "10.0.1.21"];
+const UNIT = join(import.meta.dir, "unit");
+
+afterAll(cleanUp);
+
+function step(text: string, on = ""): Block {
+  const own = text
+    .replaceAll("/etc/patroni", "$MACHINE/etc/patroni")
+    .replaceAll("systemctl restart patroni", `${UNIT} restart`);
+  return { place: text, language: "sh", tags: new Map([["on", on]]), text: own };
+}
+
+const manual = (name: string) => testedBlock("etcd.md", `patroni-${name}`);
+const waitFor = (condition: string, on = "") =>
+  step(`until ${condition}; do [ $SECONDS -lt 120 ]; sleep 0.5; done`, on);
+/** The running Patroni has completed several cycles in this role. */
+const settled = (role: string, on: string) =>
+  waitFor(
+    `ps -p $(cat $MACHINE/patroni/pid) > /dev/null || exit 1; [ "$(grep -c 'no action. I am .*${role}' $MACHINE/patroni/log)" -ge 3 ]`,
+    on,
+  );
+
+const CONFIG = `scope: pg
+name: host-\${ADDRESS##*.}
+restapi: { listen: "$ADDRESS:8008", connect_address: "$ADDRESS:8008" }
+bootstrap:
+  dcs: { ttl: 60, loop_wait: 2, retry_timeout: 20 }
+postgresql:
+  listen: $ADDRESS:5432
+  connect_address: $ADDRESS:5432
+  data_dir: $MACHINE/patroni/data
+  bin_dir: $(dirname "$(realpath "$(command -v postgres)")")
+  authentication: { superuser: { username: postgres }, replication: { username: replicator, password: secret } }
+  pg_hba: [local all all trust, host all all all trust, host replication all all trust]
+  parameters: { unix_socket_directories: $MACHINE/patroni, shared_buffers: 16MB, fsync: "off" }`;
+
+const writeConfig = (section: string) => `cat > /etc/patroni/config.yml <<END\n${CONFIG}\n${section}\nEND`;
+
+const CLUSTER = [
+  ...readPages().filter(({ tags }) => tags.get("file") === "push.sh"),
+  step(`konsul init --servers 10.0.1.10,10.0.1.11,10.0.1.12 --etcd --out prod
+    sh push.sh prod/server.yaml restart 10.0.1.10 10.0.1.11 10.0.1.12
+    sh push.sh prod/client.yaml restart ${PRIMARY} ${REPLICA}
+    . prod/admin.env
+    konsul cluster wait --voters 3 --machines 2`),
+];
+
+const ON_ETCD = [
+  step(`${ETCD} --data-dir etcd --listen-client-urls http://10.0.1.5:2379 --advertise-client-urls http://10.0.1.5:2379 \\
+    --listen-peer-urls http://10.0.1.5:2380 > etcd.log 2>&1 &
+    echo $! > etcd.pid`),
+  step(
+    `mkdir -p /etc/patroni $MACHINE/patroni\n${writeConfig("etcd3: { host: 10.0.1.5:2379 }")}`,
+    `${PRIMARY},${REPLICA}`,
+  ),
+  step(`${UNIT} restart`, PRIMARY),
+  settled("the leader", PRIMARY),
+  step(`${UNIT} restart`, REPLICA),
+  settled("a secondary", REPLICA),
+];
+
+const section = manual("config").replace("SECRET", () => "$(cat prod/patroni-token)");
+
+/** A pause would hide a lock that was not copied. Without it, only a crash of Patroni leaves the primary running. */
+const moveOf = (isPaused: boolean) => [
+  step(manual("token")),
+  step(`cp /etc/patroni/config.yml /etc/patroni/etcd.yml\n${writeConfig(section)}`, `${PRIMARY},${REPLICA}`),
+  ...(isPaused ? [step(manual("pause"))] : []),
+  step(manual("copy")),
+  step(manual("replica")),
+  settled("a secondary, and following a leader (host-20)", REPLICA),
+  step(isPaused ? manual("primary") : manual("primary").replace("systemctl restart patroni", `${UNIT} crash`)),
+  settled("the leader with the lock", PRIMARY),
+  step("kill $(cat etcd.pid)"),
+  ...(isPaused ? [step(manual("resume"))] : []),
+  step(`psql -h ${PRIMARY} -U postgres -c 'create table moved ()'`),
+  waitFor(`psql -h ${REPLICA} -U postgres -c 'table moved'`),
+  step(`[ "$(konsul kv get /service/pg/leader)" = host-20 ] && ! konsul kv get /service/pg/config | grep pause`),
+];
+
+/** Records the roles of both databases, whenever they change. */
+function sampleRoles(homes: readonly string[]) {
+  const databases = homes.map(
+    (home) =>
+      new SQL({
+        adapter: "postgres",
+        path: join(home, ".s.PGSQL.5432"),
+        username: "postgres",
+        database: "postgres",
+        max: 1,
+      }),
+  );
+  const roleOf = async (database: SQL) =>
+    database`select pg_is_in_recovery() as recovers`.then(
+      ([{ recovers }]) => (recovers ? "replica" : "primary"),
+      () => "down",
+    );
+  const roles: string[] = [];
+  let [count, isStopped] = [0, false];
+  const sampling = (async () => {
+    // oxlint-disable-next-line no-unmodified-loop-condition -- the returned function sets it
+    for (; !isStopped; count += 1) {
+      const now = (await Promise.all(databases.map(roleOf))).join(" and ");
+      if (now !== roles.at(-1)) roles.push(now);
+      await Bun.sleep(50);
+    }
+    await Promise.all(databases.map(async (database) => database.close()));
+  })();
+  return async () => {
+    isStopped = true;
+    await sampling;
+    process.stderr.write(`    figure: ${count} samples: ${roles.join(", then ")}\n`);
+    return roles;
+  };
+}
+
+/** PostgreSQL leaves the process group of its step. */
+function stopPostgres(home: string): void {
+  const file = join(home, "data", "postmaster.pid");
+  if (existsSync(file)) process.kill(Number.parseInt(readFileSync(file, "utf8"), 10), "SIGQUIT");
+}
+
+test.if(requires("--long", "patroni", "postgres", "psql", ["etcd", ETCD !== null])).each([
+  ["paused", true, ["primary and replica"]],
+  ["not paused", false, ["primary and down", "primary and replica"]],
+])(
+  "Patroni moves from etcd, replica first, with one primary throughout: %s",
+  async (_, isPaused, allowed) => {
+    const move = moveOf(isPaused);
+    const runbook = new Runbook(NUMBER + Number(isPaused), [...CLUSTER, ...ON_ETCD, ...move]);
+    let homes: string[] = [];
+    let stopSampling;
+    try {
+      for (const block of CLUSTER) await runbook.run(block);
+      const { folder } = await runbook.runningCluster();
+      chmodSync(folder, 0o755);
+      homes = ["20", "21"].map((machine) => join(folder, "machines", machine, "patroni"));
+      for (const block of ON_ETCD) await runbook.run(block);
+      stopSampling = sampleRoles(homes);
+      for (const block of move) await runbook.run(block);
+      expect(allowed).toEqual(expect.arrayContaining(await stopSampling()));
+    } catch (cause) {
+      await stopSampling?.();
+      for (const home of homes) console.log(Bun.spawnSync(["grep", "-v", "^  ", join(home, "log")]).stdout.toString());
+      throw cause;
+    } finally {
+      runbook.end();
+      for (const home of homes) stopPostgres(home);
+    }
+  },
+  900_000,
+);
