@@ -17,6 +17,7 @@ export * from "./ids.ts";
 export * from "./is-object.ts";
 export * from "./json-text.ts";
 export * from "./key-text.ts";
+export * from "./url-key.ts";
 export * from "./line-diff.ts";
 export * from "./message-of.ts";
 export * from "./plain.ts";

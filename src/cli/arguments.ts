@@ -1,6 +1,7 @@
 import { suggestion } from "../config/index.ts";
 import { ParsedArgs, type Command } from "./command.ts";
 import { UsageError } from "./errors.ts";
+import { checkKeyArgument } from "./key-argument.ts";
 
 /** Parses a command's arguments and flags. Rejects unknown ones, and missing required arguments. @throws UsageError */
 export function parseArguments(command: Command, rest: readonly string[]): ParsedArgs {
@@ -25,6 +26,7 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
     if (flag.value === undefined && value !== "true" && value !== "false" && flag.isSetting !== true) {
       throw new UsageError(`--${name} is a switch and takes no value: it was given "${value}"`);
     }
+    checkKeyArgument(flag.value, value);
     const before = flags.get(name);
     if (before !== undefined && flag.isRepeatable !== true) throw new UsageError(`--${name} is given twice`);
     // `--flag=false` counts as absent, except for a setting, where it overrides the environment and the file.
@@ -32,6 +34,7 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
     flags.set(name, [...(before ?? []), value]);
   }
   checkPositions(command, positionals);
+  for (const [at, value] of positionals.entries()) checkKeyArgument(command.positionals[at]?.name, value);
   return new ParsedArgs(positionals, flags);
 }
 

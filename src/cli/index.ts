@@ -9,6 +9,7 @@ export { ConsulClient, keyPath, requireBody, withErrorContext, type ConsulRespon
 export { VARIABLES, type Target } from "./consul-api/target.ts";
 export { CommandFailed, readOrFail, Unreachable, UsageError, valueOrFail } from "./errors.ts";
 export { readBytes, readText } from "./input.ts";
+export { checkKeyArgument } from "./key-argument.ts";
 export { readEntry, SEMAPHORE_FLAGS, type Entry } from "./kv/entry.ts";
 export { jsonObjects } from "./kv/json-values.ts";
 export { runUnderLock, type LockedCommand } from "./lock/locked-command.ts";

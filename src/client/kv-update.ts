@@ -1,3 +1,4 @@
+import { urlKey } from "../base/url-key.ts";
 import type { KeyEntry, KeyWritten } from "./api-types.ts";
 import { toBytes, toMs, type Value } from "./arguments.ts";
 import type { Context } from "./context.ts";
@@ -54,7 +55,7 @@ async function write(
 ): Promise<Entry> {
   const { key, signal, ttl = old?.ttl } = call;
   const put = async (parameters: Parameters): Promise<KeyWritten> => {
-    const path = withQuery("/kv", { key, cas: old?.modify_index ?? 0, ...parameters });
+    const path = withQuery("/kv", { key: urlKey(key), cas: old?.modify_index ?? 0, ...parameters });
     return transport.json({ method: "PUT", path, body, retry: "with-key", signal });
   };
   const plain = { ttl: ttl === undefined ? undefined : `${toMs("ttl", ttl)}ms`, flags: old?.flags };

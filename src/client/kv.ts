@@ -1,3 +1,4 @@
+import { urlKey } from "../base/url-key.ts";
 import {
   checkFunction,
   checkInteger,
@@ -185,7 +186,7 @@ export class KeyValueStore {
   async #write(key: string, body: Uint8Array, options: kv.PutOptions): Promise<kv.WriteResult> {
     const { cas, ttl, signal } = options;
     const lifetime = ttl === undefined ? undefined : `${toMs("ttl", ttl)}ms`;
-    const path = keyPath(key, { cas: checkInteger("cas", cas, 0), ttl: lifetime });
+    const path = keyPath(urlKey(checkName("key", key)), { cas: checkInteger("cas", cas, 0), ttl: lifetime });
     const written = await this.#transport.json<KeyWritten>({ method: "PUT", path, body, retry: "with-key", signal });
     return { modifyIndex: written.modify_index };
   }

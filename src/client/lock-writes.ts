@@ -1,3 +1,4 @@
+import { urlKey } from "../base/url-key.ts";
 import type { KeyEntry, LockWritten } from "./api-types.ts";
 import { toBase64, toEntry } from "./entry.ts";
 import { hasCode, isTooNew, isTransientStatus, KonsulError } from "./errors.ts";
@@ -159,7 +160,7 @@ export class LockWrites {
   }
 
   #path(parameters: Parameters): string {
-    return withQuery("/kv", { key: this.#locked.key, ...parameters });
+    return withQuery("/kv", { key: urlKey(this.#locked.key), ...parameters });
   }
 }
 

@@ -2,7 +2,7 @@
 // literal key keeps that name in Consul's API. A newer key with the same kind of bytes must not get it, as it is the
 // name of another key. So before the first of those is created, the literal keys are recorded in a setting.
 import { crc32, keyText } from "../base/index.ts";
-import { writtenKeys, type Command, type KonsulFsm } from "../fsm/index.ts";
+import type { Command, KonsulFsm } from "../fsm/index.ts";
 
 type State = Pick<KonsulFsm, "kv" | "settings">;
 
@@ -19,10 +19,14 @@ export function isLiteralKey(fsm: State, key: Uint8Array): boolean {
   return recorded === ALL || recorded.split(" ").includes(String(crc32(key)));
 }
 
-/** The command that must precede this one to record the literal keys, if any. It reads all keys, once per cluster. */
-export function recordOfLiteralKeys(fsm: State, command: Command): Command | undefined {
+/** Whether the literal keys must be recorded before these keys are written. */
+export function needsRecord(fsm: State, keys: readonly Uint8Array[]): boolean {
   const isNew = (key: Uint8Array): boolean => looksEscaped(key) && fsm.kv.get(key) === undefined;
-  if (!writtenKeys(command).some(isNew) || fsm.settings(SETTING) !== undefined) return undefined;
+  return keys.some(isNew) && fsm.settings(SETTING) === undefined;
+}
+
+/** The command that records them. It reads all keys, which must be up to date. */
+export function recordOfLiteralKeys(fsm: State): Command {
   const checksums: number[] = [];
   for (const key of fsm.kv.keys({})) if (looksEscaped(key)) checksums.push(crc32(key));
   return {

@@ -37,7 +37,7 @@ export class Replica {
     this.#freshness = new FreshnessTracker(options.node, options.clock, options.lineage);
     this.watchSlots = new WatchSlots(options.limits);
     this.#reads = new Reads(options, this.#freshness);
-    this.#writes = new Writes(options);
+    this.#writes = new Writes(options, async () => this.#reads.prepare({ isConsistent: true }));
     this.#marker = new RestoreMarker(options.fsm);
     options.node.observe({
       onCondition: () => this.#reads.endIfRefused(),

@@ -1,10 +1,11 @@
 // Keys of any bytes: raw in etcd's API, and in one text form everywhere else.
 import { readFileSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { MAGIC, nextRecord, TAGS } from "../../src/app/backup/backup-format.ts";
 import { writeBackup } from "../../src/app/index.ts";
-import { compareBytes, createPrng, keyBytes, keyText, utf8 } from "../../src/base/index.ts";
+import { compareBytes, createPrng, keyBytes, keyText, urlKey, utf8 } from "../../src/base/index.ts";
 import { arbitraryKey } from "../../src/base/testing/arbitrary-key.ts";
 import { run } from "../../src/cli/run.ts";
 import { Konsul } from "../../src/client/package.ts";
@@ -69,7 +70,7 @@ describe(`arbitrary keys (seed ${SEED})`, () => {
 
   const WRITERS = {
     "etcd's API": async (agent, key) => etcdPut(agent, key, key.toHex()),
-    "the native API": async (agent, key) => agent.call(`PUT /kv?key=${encoded(keyText(key))}`, key.toHex()),
+    "the native API": async (agent, key) => agent.call(`PUT /kv?key=${encoded(urlKey(keyText(key)))}`, key.toHex()),
     "a native transaction": async (agent, key) =>
       agent.call("POST /kv/txn", { operations: [{ op: "set", key: keyText(key), value: key.toHex() }] }),
     "Consul's API": async (agent, key) => consulTxn(agent, "set", keyText(key), key.toHex()),
@@ -129,9 +130,12 @@ describe(`arbitrary keys (seed ${SEED})`, () => {
     const events = (await fetch(`${server.url}/watch?prefix=`)).body.pipeThrough(new TextDecoderStream());
     await clear();
     let text = "";
-    for await (const part of events)
-      if (names.every((name) => (text + part).includes(JSON.stringify(name)))) break;
-      else text += part;
+    const unseen = () => names.filter((name) => !text.includes(JSON.stringify(name)));
+    for await (const part of events) {
+      text += part;
+      if (unseen().length === 0) break;
+    }
+    expect(unseen()).toEqual([]);
     const { differences } = (await server.call(`GET /changes?since=${index}&differences`)).body;
     expect(differences.map(({ key }) => key)).toEqual(names);
     expect((await server.call(`GET /changes?since=${index}`)).body.changes.map(({ name }) => name).toSorted()).toEqual(
@@ -212,6 +216,62 @@ describe("binary keys", () => {
     expect(rows.map(({ key }) => key)).toEqual(["a", `half${R}C3`, `open/${R}FF`, `${R}FDx`]);
   });
 
+  test("are judged by their bytes in native rules and in explanations", async () => {
+    const agent = await start({ "acl.enabled": true });
+    const admin = { "x-konsul-token": (await agent.call("POST /acl/bootstrap")).body.secret };
+    const rules = [
+      { resource: "kv", prefix: "open/", capabilities: ["write", "list"] },
+      { resource: "kv", exact: `open/${R}C3${R}A9`, capabilities: ["deny"] },
+      { resource: "kv", prefix: "open/ü", capabilities: ["deny"] },
+      { resource: "kv", prefix: `${R}C3${R}A4/`, capabilities: ["write", "list"] },
+    ];
+    const policy = await agent.call("PUT /acl/policies/p", { rules }, admin);
+    expect(policy.status, policy.text).toBe(200);
+    const as = { "x-konsul-token": (await agent.call("POST /acl/tokens", { policies: ["p"] }, admin)).body.secret };
+    const explained = async (permission: string, name: string) =>
+      (await agent.call(`GET /acl/explain?permission=${permission}&name=${encoded(name)}`, undefined, as)).body.allowed;
+    const [allowed, denied] = [
+      [`open/${R}FF`, "ä/a", `${R}C3${R}A4/a`],
+      ["open/é", `open/${R}C3${R}A9`, `open/${R}C3${R}BCx`],
+    ];
+    for (const name of [...allowed, ...denied]) {
+      const isWritten = (await agent.call(`PUT /kv/${encoded(name)}`, "v", as)).status === 200;
+      const decisions = [isWritten, await explained("kv:write", name), await explained("key:write", name)];
+      expect(decisions, name).toEqual(Array(3).fill(allowed.includes(name)));
+    }
+    for (const prefix of [`${R}C3${R}A4/`, `open/${R}C3`]) {
+      const { status } = await agent.call(`GET /kv/?keys&prefix=${encoded(prefix)}`, undefined, as);
+      expect(await explained("kv:list", prefix), prefix).toBe(status === 200);
+    }
+  });
+
+  test("are not written under a U+FFFD that may stand for a raw byte, which the clients escape", async () => {
+    const agent = await start();
+    const { hostname, port, host } = new URL(agent.url);
+    for (const target of ["/kv/caf\xe9", "/kv?key=q\xe9", `/kv/caf${encoded(R)}`]) {
+      const socket = connect(Number(port), hostname);
+      socket.write(bytes(`PUT ${target} HTTP/1.1\r\nHost: ${host}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`));
+      expect(Buffer.concat(await socket.toArray()).toString(), target).toContain("invalid_key");
+    }
+    const latin1 = bytes('{"operations":[{"op":"set","key":"x\xffAB","value":""}]}');
+    const headers = { "content-type": "application/json" };
+    expect((await fetch(`${agent.url}/kv/txn`, { method: "POST", body: latin1, headers })).status).toBe(400);
+    expect(await stored(agent)).toEqual([]);
+    const client = new Konsul({ addresses: [agent.url] });
+    await client.kv.put(`a${R}`, "v");
+    await client.kv.update(`b${R}`, () => "v");
+    await client.withLock(`c${R}`, {}, async () => client.kv.get(`c${R}`));
+    await client.close();
+    await konsul(agent, "kv", "put", `d${R}`, "v", "--ttl=1h");
+    await konsul(agent, "kv", "copy", `d${R}`, `e${R}`);
+    const file = join(temporaryFolder(), "export");
+    writeFileSync(file, await konsul(agent, "kv", "export", ""));
+    await agent.call("DELETE /kv/?recurse");
+    await konsul(agent, "kv", "import", file);
+    const { keys } = (await agent.call("GET /kv/?keys")).body;
+    expect(keys).toEqual(expect.arrayContaining(["a", "b", "d", "e"].map((name) => name + R)));
+  });
+
   test("are locked, leased and excluded from the history", async () => {
     const agent = await start({ "history.exclude": [`s${R}FD`] });
     const { id } = (await agent.call("POST /sessions", { ttl: "1h" })).body;
@@ -227,13 +287,18 @@ describe("binary keys", () => {
     expect(restored.body.left_out.locks.names).toEqual([`lock${R}FF`]);
   });
 
-  test("are limited in bytes: to 4,096 in etcd's API, and to 1,024 for native writes", async () => {
+  test("are limited in bytes: to 4,096, and to 1,024 for a native PUT", async () => {
     const agent = await start();
     const key = (size: number) => new Uint8Array(size).fill(0xff);
     const native = async (op: string, size: number, more = {}) =>
       (await agent.call("POST /kv/txn", { operations: [{ op, key: keyText(key(size)), ...more }] })).status;
     expect([(await etcdPut(agent, key(4096))).status, (await etcdPut(agent, key(4097))).status]).toEqual([200, 400]);
-    expect([await native("set", 1024, { value: "" }), await native("set", 1025, { value: "" })]).toEqual([200, 400]);
+    const put = async (size: number) => (await agent.call(`PUT /kv/${encoded(keyText(key(size)))}`, "")).status;
+    expect([await put(1024), await put(1025), await native("set", 4097, { value: "" })]).toEqual([200, 400, 400]);
+    const file = join(temporaryFolder(), "export");
+    writeFileSync(file, await konsul(agent, "kv", "export", ""));
+    await agent.call("DELETE /kv/?recurse");
+    await konsul(agent, "kv", "import", file);
     expect(await native("get", 4096)).toBe(200);
     const client = new Konsul({ addresses: [agent.url] });
     expect((await client.kv.get(keyText(key(1024)))).value).toBe("");
@@ -308,7 +373,12 @@ describe("binary keys", () => {
       await leader.call("PUT /snapshot", await (await fetch(`${leader.url}/snapshot`)).bytes());
     }
     expect((await leader.call(`GET /v1/kv/${encoded(`dir${R}00/`)}?keys`)).body).toEqual([keyText(utf8(old[1]))]);
-    for (const name of old) await consulTxn(leader, "delete", name);
+    // The way out that the upgrade notes give.
+    await consulTxn(leader, "set", `dir${R}00/b`);
+    await konsul(leader, "kv", "move", `dir${R}EF${R}BF${R}BD00/`, `dir${R}00/`, "--yes");
+    const joined = (await leader.call(`GET /v1/kv/${encoded(`dir${R}00/`)}?keys`)).body;
+    expect(joined).toEqual([`dir${R}00/a`, `dir${R}00/b`]);
+    for (const name of [...old, ...joined]) await consulTxn(leader, "delete", name);
     expect(await stored(leader)).toHaveLength(2);
   });
 });

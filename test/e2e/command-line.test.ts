@@ -97,6 +97,30 @@ describe("konsul", () => {
     expect((await konsul(["kv", "get", "cli/text"], { url })).code).toBe(1);
   });
 
+  test.each([
+    'kv revert --prefix="$K" --to=1 --yes',
+    'kv history --prefix "$K"',
+    'kv put "$K" v',
+    'kv move a "$K"',
+    'kv export "$K"',
+    'lock "$K" -- true',
+    'watch --key="$K"',
+    'snapshot restore file --prefix="$K"',
+    'consul kv delete "$K"',
+    'consul watch -type=key -key="$K"',
+  ])("a key that is not UTF-8 is refused, as it would name another: %s", (words) => {
+    const script = `K=$(printf 'd\\377AB'); exec ${words.replace(/^(consul )?/, (name) => `-a ${name || "konsul"} "$0" `)}`;
+    const env = { ...process.env, KONSUL_HTTP_ADDR: agent.url, CONSUL_HTTP_ADDR: agent.url };
+    const { stderr } = Bun.spawnSync(["bash", "-c", script, KONSUL], { env, timeout: 60_000 });
+    expect(stderr.toString()).toMatch(/(KEY|PREFIX|TO) is not UTF-8/);
+  });
+
+  test("a key in its text form is accepted as an argument", async () => {
+    const { url } = agent;
+    expect((await konsul(["kv", "put", "text\uFFFDAB\uFFFD", "v"], { url })).code).toBe(0);
+    expect((await konsul(["kv", "history", "--prefix=text\uFFFDAB"], { url })).code).toBe(0);
+  });
+
   test("values that are not UTF-8 are refused where they would be stored as others", async () => {
     const { url } = agent;
     const input = Buffer.from('{"key":"latin","value":"caf\xe9"}\n', "latin1");

@@ -36,7 +36,7 @@ export function checkWrittenKey(context: Pick<Context, "replica">, key: Uint8Arr
 }
 
 /**
- * The limit in the APIs of Consul and etcd. Those have none, and Vault and Cilium store long keys. So it is that of the
+ * The limit in transactions, and in the APIs of Consul and etcd. Vault and Cilium store long keys. So it is that of the
  * log, and `limits.max_key_bytes` applies only where it was lowered.
  */
 export function longKeyBytesMax(configured = SETTING_DEFAULT): number {

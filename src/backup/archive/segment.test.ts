@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
 import { ByteWriter, crc32, utf8 } from "../../base/index.ts";
-import { encodeCommand } from "../../fsm/index.ts";
 import { chainAfter } from "../../raft/index.ts";
 import { objectName } from "./layout.ts";
 import { decodeSegment, encodeSegment, SEGMENT_BYTES_MAX, SegmentDamaged } from "./segment.ts";
@@ -26,13 +25,10 @@ test("a segment has the released format", async () => {
 });
 
 test.each([
-  ["a", "KONSULL1"],
-  ["a\0", "KONSULL2"],
-])("a segment that writes the key %j begins with %s", async (key, magic) => {
-  const command = encodeCommand({ kind: "kv-set", key: utf8(key), value: utf8(""), flags: 0n });
-  const written = { ...unchained, data: encodeCommand({ kind: "authored", by: "someone", command }) };
-  const chain = chainAfter(5, written);
-  const upgraded = { ...segment, name: { ...name, chain }, clusterVersion: 6, entries: [{ ...written, chain }] };
+  [5, "KONSULL1"],
+  [6, "KONSULL2"],
+])("a segment of cluster version %d begins with %s, whatever it writes", async (clusterVersion, magic) => {
+  const upgraded = { ...segment, clusterVersion };
   const bytes = await encodeSegment(upgraded);
   expect(bytes.subarray(0, magic.length)).toEqual(utf8(magic));
   expect(await decodeSegment(upgraded.name, bytes)).toEqual(upgraded);

@@ -6,12 +6,11 @@ import {
   ByteWriter,
   crc32,
   format,
-  isBinaryKey,
   MalformedBytes,
   utf8,
   type LogIndex,
 } from "../../base/index.ts";
-import { BINARY_KEYS_SINCE, decodeOuter, writtenKeys } from "../../fsm/index.ts";
+import { BINARY_KEYS_SINCE } from "../../fsm/index.ts";
 import { chainAfter, type Entry } from "../../raft/index.ts";
 import { readEntries, writeEntries } from "../../storage/index.ts";
 import { objectName, type SegmentName } from "./layout.ts";
@@ -20,7 +19,7 @@ import { objectName, type SegmentName } from "./layout.ts";
 
 /** The last letter is the format. */
 const MAGIC = "KONSULL1";
-/** The same format, for a segment that writes a binary key. Releases before 0.6.0 reject it, as they do such a backup. */
+/** The same format, in a cluster that may have binary keys. Releases before 0.6.0 reject it, as they cannot list those. */
 const BINARY_MAGIC = "KONSULL2";
 const CRC_BYTES = 4;
 
@@ -63,8 +62,8 @@ export async function encodeSegment({ name, entries, ...header }: Segment): Prom
   writeEntries(plain, entries);
   assert(plain.length < SEGMENT_BYTES_MAX, "A segment must not exceed what a restore reads");
   const compressed = await Bun.zstdCompress(plain.view());
-  const isBinary = header.clusterVersion >= BINARY_KEYS_SINCE && entries.some(writesBinaryKey);
-  const writer = new ByteWriter(compressed.length + 1024).raw(utf8(isBinary ? BINARY_MAGIC : MAGIC));
+  const magic = header.clusterVersion >= BINARY_KEYS_SINCE ? BINARY_MAGIC : MAGIC;
+  const writer = new ByteWriter(compressed.length + 1024).raw(utf8(magic));
   headerFormat.write(writer, { ...header, name: objectName(name) });
   writer.raw(compressed);
   return writer.u32(crc32(writer.view())).finish();
@@ -90,13 +89,6 @@ export async function decodeSegment(name: SegmentName, bytes: Uint8Array): Promi
 /** Undefined: the index is neither in the segment nor right before it. */
 export function chainAt({ name, chainBefore, entries }: Segment, index: LogIndex): number | undefined {
   return index === name.first - 1 ? chainBefore : entries[index - name.first]?.chain;
-}
-
-function writesBinaryKey({ kind, data }: Entry): boolean {
-  if (kind !== "command") return false;
-  let command = decodeOuter(data);
-  while ("command" in command) command = decodeOuter(command.command);
-  return writtenKeys(command).some((key) => isBinaryKey(key));
 }
 
 /** What lies between the magic and the checksum. */

@@ -1,7 +1,7 @@
 import { POINT_IN_TIME_FORMS } from "../../base/index.ts";
 import { agentCommand, CONSISTENT_FLAG, type Command, type Flag, type Positional } from "../command.ts";
 
-const KEY: Positional = { name: "KEY", help: "1 to 1024 bytes of UTF-8" };
+const KEY: Positional = { name: "KEY", help: "the key; a binary one in its text form" };
 const CAS: Flag = {
   name: "cas",
   value: "INDEX",

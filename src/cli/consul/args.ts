@@ -32,6 +32,11 @@ export class Args {
     return this.all(flag).at(-1);
   }
 
+  /** Like `one`, but the flag does not count as read. */
+  peek(flag: string): string | undefined {
+    return this.#values.get(flag)?.at(-1);
+  }
+
   all(flag: string): readonly string[] {
     assert(this.#kinds[flag] !== undefined, `-${flag} is not declared`);
     this.#used.add(flag);

@@ -1,4 +1,4 @@
-import { UsageError } from "../index.ts";
+import { checkKeyArgument, UsageError } from "../index.ts";
 import { parseArgs, type Args, type FlagKind } from "./args.ts";
 import { printError } from "./output.ts";
 
@@ -75,6 +75,9 @@ export function parseCommandLine(command: Command, argv: readonly string[]): Arg
     const expected = least < most && most > 1 ? `${least} or ${most}` : `${most}`;
     throw new UsageError(`Too many arguments (expected ${expected}, got ${positionals.length})${hint}`);
   }
+  checkKeyArgument(command.usage.split(" ")[0], positionals[0] ?? "");
+  for (const name of ["key", "prefix"])
+    if (command.flags[name]?.kind === "string") checkKeyArgument(name.toUpperCase(), args.peek(name) ?? "");
   for (const [name, { kind, ignored: noEffect, rejected: rejection }] of Object.entries(command.flags)) {
     if (noEffect === undefined && rejection === undefined) continue;
     const isGiven = kind === "boolean" ? args.has(name) : (args.one(name) ?? "") !== "";

@@ -7,7 +7,6 @@ import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { BulkChange, warnSkipped, type Skipped } from "./bulk-change.ts";
 import { sizeOf } from "./entry.ts";
 import { KeyWriter, type KeyWrite } from "./key-writer.ts";
-import { checkKeyArgument } from "./keys.ts";
 import { portableKeys } from "./portable-keys.ts";
 
 /** Each key takes up to four operations, and a transaction has room for 128. */
@@ -25,7 +24,7 @@ export async function move(args: ParsedArgs): Promise<number> {
 
 /** A dry run comes first, so that a key in the way stops the command before its first write. */
 async function transfer(args: ParsedArgs, verb: Verb): Promise<number> {
-  const [from = "", to = ""] = args.positionals.map((name) => canonicalKey(checkKeyArgument(name)));
+  const [from = "", to = ""] = args.positionals.map((name) => canonicalKey(name));
   const isPrefix = from.endsWith("/");
   if (isPrefix !== to.endsWith("/"))
     throw new UsageError("FROM and TO must both be keys, or both be prefixes that end with /");
@@ -56,7 +55,7 @@ async function transfer(args: ParsedArgs, verb: Verb): Promise<number> {
 }
 
 async function* writesOf(client: Client, args: ParsedArgs, verb: Verb, change: BulkChange): AsyncGenerator<KeyWrite> {
-  const [from = "", to = ""] = args.positionals.map((name) => canonicalKey(checkKeyArgument(name)));
+  const [from = "", to = ""] = args.positionals.map((name) => canonicalKey(name));
   const isPrefix = from.endsWith("/");
   // As a prefix, a key also finds its neighbours.
   const isMeant = (key: string): boolean => isPrefix || key === from;

@@ -42,3 +42,8 @@ test("a file that is cut off, or holds something else, is rejected with its line
   const latin1 = new Blob([new Uint8Array([0x7b, 0xe4, 0x7d])]).stream();
   expect(await Array.fromAsync(jsonObjects(latin1, "f")).catch(String)).toContain("is not UTF-8");
 });
+
+test("UTF-16 with half a character is rejected", async () => {
+  const chunks = new Blob([Buffer.from('\uFEFF{"key":"\uD800AB"}', "utf16le")]).stream();
+  expect(await Array.fromAsync(jsonObjects(chunks, "file")).catch(String)).toContain("half a character");
+});

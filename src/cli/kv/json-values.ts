@@ -22,19 +22,25 @@ const OBJECT_BYTES_MAX = 64 * 1024 * 1024;
  */
 export async function* jsonObjects(chunks: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<JsonObject> {
   const splitter = new Splitter(file);
-  for await (const chunk of asUtf8(chunks)) yield* splitter.take(chunk);
+  for await (const chunk of asUtf8(chunks, file)) yield* splitter.take(chunk);
   splitter.end();
 }
 
 /** Windows editors may save UTF-16, which begins with a byte order mark. */
-async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* asUtf8(chunks: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<Uint8Array> {
   let decoder: TextDecoder | undefined;
   let isFirst = true;
   for await (const chunk of chunks) {
-    if (isFirst && chunk[0] === 0xff && chunk[1] === 0xfe) decoder = new TextDecoder("utf-16le");
-    if (isFirst && chunk[0] === 0xfe && chunk[1] === 0xff) decoder = new TextDecoder("utf-16be");
+    if (isFirst && chunk[0] === 0xff && chunk[1] === 0xfe) decoder = new TextDecoder("utf-16le", { fatal: true });
+    if (isFirst && chunk[0] === 0xfe && chunk[1] === 0xff) decoder = new TextDecoder("utf-16be", { fatal: true });
     isFirst = false;
-    yield decoder === undefined ? chunk : utf8(decoder.decode(chunk, { stream: true }));
+    let converted = chunk;
+    try {
+      if (decoder !== undefined) converted = utf8(decoder.decode(chunk, { stream: true }));
+    } catch {
+      throw new CommandFailed(`Cannot read ${file}: it begins as UTF-16, but has half a character`);
+    }
+    yield converted;
   }
 }
 

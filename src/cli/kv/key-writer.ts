@@ -1,4 +1,4 @@
-import { printable } from "../../base/index.ts";
+import { printable, urlKey } from "../../base/index.ts";
 import { failure, isUnknownParameter, type ApiResponse } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import { CommandFailed } from "../errors.ts";
@@ -78,7 +78,11 @@ export class KeyWriter {
     const { entry, mustBeNew = false, source } = write;
     const { key, flags, ttl, value, value_base64: base64 = "" } = entry;
     const bytes = value === undefined ? Buffer.from(base64, "base64") : Buffer.from(value);
-    const stored = await this.#send("PUT", pathOf(key, { flags, ttl, cas: mustBeNew ? "0" : undefined }), bytes);
+    const stored = await this.#send(
+      "PUT",
+      pathOf(urlKey(key), { flags, ttl, cas: mustBeNew ? "0" : undefined }),
+      bytes,
+    );
     if (toRecord(stored.bytes)["error"] === "cas_conflict") throw exists(key);
     this.#wrote(stored);
     this.#count({ ...write, source: undefined });

@@ -1,5 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
-import { printable } from "../../base/index.ts";
+import { printable, urlKey } from "../../base/index.ts";
 import { Client, failure, type ApiResponse } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -11,22 +10,11 @@ import type { Scope } from "./command-text.ts";
 import { KeyPages } from "./key-pages.ts";
 import { timeFlag } from "./time-flag.ts";
 
-const ARGUMENTS = "/proc/self/cmdline";
-
 /** The path of a key; without one, of the routes for many keys. */
 export function pathOf(key: string | undefined, parameters: Readonly<Record<string, string | undefined>>): string {
   const query = new URLSearchParams();
-  checkKeyArgument(key ?? parameters["prefix"] ?? "");
   for (const [name, value] of Object.entries({ key, ...parameters })) if (value !== undefined) query.set(name, value);
   return `/kv${key === undefined ? "/" : ""}?${query.toString()}`;
-}
-
-/** The runtime replaces invalid UTF-8 in arguments with U+FFFD, which would name another key. @throws UsageError */
-export function checkKeyArgument(key: string): string {
-  if (!key.includes("\uFFFD") || !process.argv.includes(key) || !existsSync(ARGUMENTS)) return key;
-  const given = readFileSync(ARGUMENTS, "latin1").split("\0");
-  if (given.includes(Buffer.from(key).toString("latin1"))) return key;
-  throw new UsageError("KEY is not UTF-8: write each such byte as U+FFFD and two hexadecimal digits");
 }
 
 /** KEY or --prefix. @throws UsageError */
@@ -62,7 +50,7 @@ export async function get(args: ParsedArgs): Promise<number> {
 export async function put(args: ParsedArgs): Promise<number> {
   const [key = "", given = ""] = args.positionals;
   const parameters = ["flags", "cas", "ttl", "acquire", "release"].map((name) => [name, args.one(name)] as const);
-  const path = pathOf(key, Object.fromEntries(parameters));
+  const path = pathOf(urlKey(key), Object.fromEntries(parameters));
   const stored = await new Client(args).write("PUT", path, valueOf(given));
   if (stored.status >= 300) throw failure(stored);
   const verb = args.has("acquire") ? "Acquired" : args.has("release") ? "Released" : "Stored";

@@ -1,5 +1,5 @@
 import type { BackupKey } from "../../app/index.ts";
-import { batches, printable } from "../../base/index.ts";
+import { batches, printable, urlKey } from "../../base/index.ts";
 import { Client, failure, isUnknownParameter } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -116,7 +116,7 @@ async function writeTogether(client: Client, change: BulkChange, steps: readonly
 async function writeAlone(client: Client, change: BulkChange, step: Required<KeyStep>): Promise<void> {
   const { key, index, wanted } = step;
   const { flags, ttl } = entryOf(wanted);
-  const response = await client.write("PUT", pathOf(key, { flags, ttl, cas: String(index) }), wanted.value);
+  const response = await client.write("PUT", pathOf(urlKey(key), { flags, ttl, cas: String(index) }), wanted.value);
   const body = toRecord(response.bytes);
   if (body["error"] === "cas_conflict") return void change.skipped.push({ key, reason: "changed" });
   if (response.status >= 300) throw failure(response);

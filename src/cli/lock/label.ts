@@ -1,3 +1,4 @@
+import { urlKey } from "../../base/index.ts";
 import { hostname } from "node:os";
 import { withQuery } from "../../client/index.ts";
 import type { Client } from "../agent-api/client.ts";
@@ -12,7 +13,7 @@ export function ownLabel(): string {
 
 /** A holder that crashed has left its label, which would name it as the holder from now on. It never fails. */
 export async function replaceOldLabel({ transport }: Client, key: string, label: string): Promise<void> {
-  const path = withQuery("/kv", { key });
+  const path = withQuery("/kv", { key: urlKey(key) });
   const reply = await transport.attempt({ path }).catch(() => undefined);
   const { value, modify_index: cas, flags, expires } = reply === undefined ? {} : toRecord(reply.bytes);
   if (typeof value !== "string" || value === label || !LABEL.test(value)) return;

@@ -1,3 +1,4 @@
+import { urlKey } from "../../base/index.ts";
 import { failure, type Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import { say } from "../terminal/messages.ts";
@@ -19,7 +20,7 @@ export class LastRun {
   constructor(client: Client, lock: string) {
     this.#client = client;
     this.#lock = lock;
-    this.#path = `/kv?key=${encodeURIComponent(`${lock}/last-run`)}`;
+    this.#path = `/kv?key=${encodeURIComponent(urlKey(`${lock}/last-run`))}`;
   }
 
   /** The time of the servers. @throws CommandFailed */

@@ -87,7 +87,9 @@ test("an edit that follows from an outdated role, or from a token's outdated rol
 test("an edit needs cluster version 5 if any of its parts does", () => {
   const edit = { kind: "access-edit", seen: [], changes: [{ kind: "acl-token-delete", accessor: "a" }] };
   const seen = [{ table: "roles", name: "r", index: 0 }];
-  expect([edit, { ...edit, seen }, { ...edit, changes: [roleSet("r")] }].map(versionNeededBy)).toEqual([3, 5, 5]);
+  expect([edit, { ...edit, seen }, { ...edit, changes: [roleSet("r")] }].map((one) => versionNeededBy(one))).toEqual([
+    3, 5, 5,
+  ]);
 });
 
 const ROLE = roleSet("r", {

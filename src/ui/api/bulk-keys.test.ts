@@ -44,6 +44,8 @@ test("a file is read as editors save it", async () => {
   const utf16 = Buffer.from("\uFEFFé", "utf16le");
   for (const bytes of [utf16, Buffer.from(utf16).swap16(), Buffer.from("\uFEFFé")])
     expect(textIn(new Uint8Array(bytes).buffer)).toBe("é");
+  for (const bytes of [Buffer.from('{"caf\xe9":""}', "latin1"), Buffer.from("\uFEFF\uD800a", "utf16le")])
+    expect(() => textIn(new Uint8Array(bytes).buffer)).toThrow("not UTF-8");
 });
 
 test.each(["", "no json", "[1]", '{"key":"a","flags":-1}', '{"a":{"b":1}}'])("%p is rejected", async (content) => {

@@ -272,10 +272,14 @@ function isJson(line: string): boolean {
   }
 }
 
-/** Decodes UTF-8, or UTF-16 with a byte order mark, as Windows editors save it. */
+/** Decodes UTF-8, or UTF-16 with a byte order mark, as Windows editors save it. @throws Error */
 export function textIn(file: ArrayBuffer): string {
   const [first, second] = new Uint8Array(file);
   const isLittle = first === 0xff && second === 0xfe;
   const isBig = first === 0xfe && second === 0xff;
-  return new TextDecoder(isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8").decode(file);
+  try {
+    return new TextDecoder(isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8", { fatal: true }).decode(file);
+  } catch (cause) {
+    throw new Error("The file is not UTF-8: convert it first", { cause });
+  }
 }

@@ -1,3 +1,4 @@
+import { urlKey } from "../../base/url-key.ts";
 import { list, number, object, or } from "./decode.ts";
 import { requestJson, RequestError, withQuery } from "./request.ts";
 
@@ -75,7 +76,7 @@ async function write(batch: readonly Change[]): Promise<ReturnType<typeof DONE>>
     const { value, value_base64: encoded = "", flags, ttl } = first.now;
     const bytes = value ?? Uint8Array.from(atob(encoded), (byte) => byte.charCodeAt(0));
     const body = new Blob([bytes], { type: "application/octet-stream" });
-    return requestJson(withQuery("/kv", { key: first.key, flags, ttl, cas: first.index }), DONE, {
+    return requestJson(withQuery("/kv", { key: urlKey(first.key), flags, ttl, cas: first.index }), DONE, {
       method: "PUT",
       body,
     });

@@ -1,3 +1,4 @@
+import { urlKey } from "../../base/url-key.ts";
 import { authored, CHANGE_TIME, flag, list, nullable, number, object, or, text } from "./decode.ts";
 import { maxAge } from "../state/own-changes.ts";
 import { requestJson, send, withQuery } from "./request.ts";
@@ -167,7 +168,7 @@ export interface Write {
 
 /** A compare-and-set write. Returns the index of the change. @throws RequestError `cas_conflict` */
 export async function writeKey({ name, value, flags, cas, ttl }: Write): Promise<number> {
-  const path = withQuery("/kv", { key: name, flags, cas, ttl });
+  const path = withQuery("/kv", { key: urlKey(name), flags, cas, ttl });
   const body = new Blob([value], { type: "application/octet-stream" });
   return (await requestJson(path, STORED, { method: "PUT", body })).modify_index;
 }

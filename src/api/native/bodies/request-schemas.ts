@@ -25,7 +25,7 @@ const ONE_VALUE = { oneOf: ["value", "value_base64"] } as const;
 export const KEY_BODY = object({ ...VALUE, cas: CAS }, ONE_VALUE);
 
 const op = (name: string) => text(name, { enum: [name], description: "the operation" });
-const key = text("web/a", { description: "1 to 1024 bytes of UTF-8" });
+const key = text("web/a", { description: "the key in its text form" });
 
 /** The fields of a transaction's operation, by its `op`. */
 export const OPERATION_BODIES = {

@@ -11,7 +11,8 @@ function decoded(raw: string): NamedKey {
 
 function outcome(parse: (raw: string) => NamedKey, raw: string): unknown {
   try {
-    return parse(raw);
+    const { key, keyText } = parse(raw);
+    return { key, keyText };
   } catch {
     return "invalid";
   }

@@ -1,5 +1,5 @@
 import { ApiError, asciiKey, badRequest, checkKey, keyOfText, type RequestUrl } from "../../../app/index.ts";
-import { fromUtf8, isValidUtf8, keyText, utf8 } from "../../../base/index.ts";
+import { fromUtf8, isValidUtf8, keyText, urlKey, utf8 } from "../../../base/index.ts";
 
 const KEYS = "/kv/";
 
@@ -47,6 +47,8 @@ export function rawParameter(url: RequestUrl, name: string): string {
 export interface NamedKey {
   readonly key: Uint8Array;
   readonly keyText: string;
+  /** Its spelling has a U+FFFD that begins no escape, and so may stand for any raw byte. */
+  readonly isAmbiguous?: true | undefined;
 }
 
 /** Decodes and validates a percent-encoded key. @throws ApiError invalid_key */
@@ -59,6 +61,16 @@ export function parseKey(raw: string): NamedKey {
       "invalid_key",
       "The key is not UTF-8: write each such byte as U+FFFD and two hexadecimal digits",
     );
-  const key = checkKey(keyOfText(fromUtf8(spelled)));
-  return { key, keyText: keyText(key) };
+  const text = fromUtf8(spelled);
+  const key = checkKey(keyOfText(text));
+  return { key, keyText: keyText(key), ...(urlKey(text) !== text && { isAmbiguous: true }) };
+}
+
+/** For writes only: a key that is there already can be read and deleted. @throws ApiError invalid_key */
+export function rejectAmbiguous({ isAmbiguous }: Pick<NamedKey, "isAmbiguous">): void {
+  if (isAmbiguous !== true) return;
+  throw new ApiError(
+    "invalid_key",
+    "The key has a byte that is not UTF-8, or a U+FFFD that begins no escape: write each of its bytes as U+FFFD and two hexadecimal digits",
+  );
 }

@@ -16,6 +16,7 @@ import {
   type Question,
 } from "../../../acl/index.ts";
 import { ApiError, badRequest, ConsulAccess, type Context } from "../../../app/index.ts";
+import { EMPTY_BYTES, keyText, prefixText } from "../../../base/index.ts";
 import { ACL_LIMITS, type AclIdentity } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import { NON_BLOCKING_READ } from "../parameters.ts";
@@ -67,9 +68,16 @@ function readQuestion(query: Query): Question {
   const name = query.raw("name");
   if (Buffer.byteLength(name ?? "") > ACL_LIMITS.patternBytesMax)
     throw badRequest("name", `must have at most ${ACL_LIMITS.patternBytesMax} bytes`);
-  const question = questionOf({ permission: query.raw("permission") ?? "", name, isPrefix: query.flag("prefix") });
-  if (!question.ok) throw badRequest(question.error.field, question.error.problem);
-  return question.value;
+  const about = (text: string | undefined): Question => {
+    const found = questionOf({ permission: query.raw("permission") ?? "", name: text, isPrefix: query.flag("prefix") });
+    if (!found.ok) throw badRequest(found.error.field, found.error.problem);
+    return found.value;
+  };
+  const question = about(name);
+  if (name === undefined || question.scope === undefined || question.right.resource !== "key") return question;
+  // Requests are judged by the text form of their keys, however they spell them.
+  const key = query.key("name") ?? EMPTY_BYTES;
+  return about("prefix" in question.scope ? prefixText(key) : keyText(key));
 }
 
 /** The caller's token, or for an administrator the one of `?accessor`. @throws ApiError */

@@ -24,7 +24,7 @@ import { KEY_REQUEST } from "../bodies/request-schemas.ts";
 import { failureOf } from "../keys/key-failure.ts";
 import { expiryFields, keyFields } from "../keys/key-fields.ts";
 import { keyList } from "../keys/key-list.ts";
-import { parseKey, rawParameter, type NamedKey } from "../keys/key-path.ts";
+import { parseKey, rawParameter, rejectAmbiguous, type NamedKey } from "../keys/key-path.ts";
 import { prepareQueuedRead, QUEUE } from "../keys/queued-read.ts";
 import { remotePage } from "../keys/remote-page.ts";
 import { listResponse, MAX_AGE } from "../lists.ts";
@@ -171,8 +171,8 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
     (handle: HandleKey): Handle =>
     (context, call, query) => {
       const { request, respond, caller, origin, trail } = call;
-      const { key, keyText } = keyOf(call);
-      return handle(context, { request, respond, caller, origin, trail, key, keyText }, query);
+      const { key, keyText, isAmbiguous } = keyOf(call);
+      return handle(context, { request, respond, caller, origin, trail, key, keyText, isAmbiguous }, query);
     };
   const name = "the key in its text form, percent-encoded; slashes need no encoding";
   router
@@ -236,6 +236,7 @@ export interface KvCall extends WriteCall, NamedKey {
 async function putKey(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (query.has("revert")) return revertKey(context, call, query);
   if (query.has("dry_run")) throw badRequest("dry_run", "requires revert");
+  rejectAmbiguous(call);
   const key = checkWrittenKey(context, call.key, context.limits.keyBytesMax);
   const body = await readValue(call.request, context.limits.valueBytesMax);
   const written =

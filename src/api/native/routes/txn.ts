@@ -4,6 +4,7 @@ import {
   checkKey,
   checkWrittenKey,
   keyOfText,
+  longKeyBytesMax,
   namesOf,
   rejectUnknownFields,
   unexpectedResult,
@@ -125,7 +126,8 @@ function operation(context: Context, one: unknown, at: number): KvOperation {
   const key = checkKey(keyOfText(text));
   if (op === "delete" || op === "get") return { op, key };
   if (op === "set") {
-    checkWrittenKey(context, key, context.limits.keyBytesMax);
+    // An import must be able to write the keys of every API.
+    checkWrittenKey(context, key, longKeyBytesMax(context.limits.keyBytesMax));
     return { op, key, value: checkSize(valueOf(one), context.limits.valueBytesMax), flags: parseFlags(one["flags"]) };
   }
   const { index } = one;
