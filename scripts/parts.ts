@@ -102,6 +102,7 @@ const SLOW = [
   "test/cli/migrate-etcd.test.ts",
   "test/cli/migrate/acl-model.test.ts",
   "test/cli/migrate/acl-restrictions.test.ts",
+  "test/cli/migrate/etcd-holders.test.ts",
   "test/cli/migrate/etcd-leases.test.ts",
   "test/cli/migrate/etcd-lock.test.ts",
   "test/cli/migrate/etcd-model.test.ts",

@@ -1,20 +1,17 @@
 import { batches } from "../../base/index.ts";
 import { hasNoDotSegments, keyPath } from "../consul-api/client.ts";
 import { CommandFailed } from "../errors.ts";
-import { NO_LEASE, type EtcdKey, type EtcdKeys } from "./etcd-keys.ts";
-import type { Lease, LeaseCopies } from "./etcd-leases.ts";
-import type { EtcdTarget, KeyChange } from "./etcd-target.ts";
+import { NO_LEASE, type EtcdKey } from "./etcd-keys.ts";
+import type { Lease } from "./etcd-leases.ts";
+import type { KeyChange } from "./etcd-target.ts";
+import { compareHolders, type Sides } from "./holders.ts";
 import type { CopiedKeys } from "./keys.ts";
 import { isCandidate, misplacedOf, prefixOf } from "./lock-order.ts";
 import { isRecordKey } from "./record-keys.ts";
-import { addDifference, groupsOf, leftOut, listed, orRejection, type Run } from "./run.ts";
+import { addDifference, groupsOf, leftOut, listed, orRejection } from "./run.ts";
 import { Skipped } from "./skipped.ts";
 
-export interface CopyParts {
-  readonly run: Run;
-  readonly from: EtcdKeys;
-  readonly to: EtcdTarget;
-  readonly leases: LeaseCopies;
+export interface CopyParts extends Sides {
   /** Tells this etcd from others that were migrated to the same Konsul. */
   readonly source: string;
   /** etcd's revision has fallen since the last run, so nothing is deleted. */
@@ -60,6 +57,9 @@ export class EtcdCopy {
       this.#counts.deleted += results.filter(Boolean).length;
       await this.#parts.leases.renewIfDue();
     }
+    const failed = new Set([...this.#leftOut.values()].flat());
+    const copied = leased.filter(({ name }) => !failed.has(name));
+    await compareHolders(this.#parts, copied);
     addDifference(run, [...staying], "{key is|keys are} only in Konsul");
     this.#skipped.report();
     for (const [reason, names] of this.#leftOut) run.failures.push(leftOut(names, "key", reason));
@@ -183,8 +183,9 @@ export class EtcdCopy {
   #isOutdated(own: EtcdKey): boolean {
     const { run, leases } = this.#parts;
     const stamp = run.record.indexOf(["lease of", own.name]);
-    const { ttl = 0, isEnded = false } = (stamp === undefined ? undefined : leases.withStamp(stamp)) ?? {};
-    return this.#isCopy(own) && (stamp === undefined || ttl > 0 || isEnded);
+    const lease = stamp === undefined ? undefined : leases.withStamp(stamp);
+    const followsEtcd = lease !== undefined && !lease.isSwitched && (lease.ttl > 0 || lease.isEnded);
+    return this.#isCopy(own) && (stamp === undefined || followsEtcd);
   }
 
   /** Without those that cannot be read in Konsul. */
@@ -207,6 +208,7 @@ export class EtcdCopy {
     const { run, leases } = this.#parts;
     const { name } = theirs;
     const isNew = !run.record.has(["key", name]);
+    if (own !== undefined) this.#noteHolder(theirs, own.lease);
     if (own !== undefined && isSame(own, theirs)) {
       // A client that has switched may have taken the same lock again.
       if (theirs.lease === NO_LEASE || isNew || this.#isCopy(own)) this.#noteCopy(theirs, own.modified);
@@ -218,7 +220,9 @@ export class EtcdCopy {
     if (own === undefined) {
       if (isRevokedInKonsul(leases.get(theirs.lease))) return this.#skip(name, "deleted");
       const hasExpired = stamp !== undefined && held?.isInKonsul !== true && !isRevokedInKonsul(held);
-      if (hasExpired || (isNew && theirs.lease !== NO_LEASE)) return true;
+      // A deletion in Konsul concerns only the holder whose key it was.
+      const hasNewHolder = theirs.lease !== NO_LEASE && run.record.indexOf(["holder of", name]) !== markOf(theirs);
+      if (hasExpired || hasNewHolder) return true;
     } else if (own.lease !== NO_LEASE && own.lease !== theirs.lease && !run.record.overwrites) {
       if (isNew && leases.get(own.lease) === undefined) return this.#skip(name, "changed");
       if (held?.isSwitched === true && this.#isCopy(own)) return this.#leaveOut(name, HELD_TWICE);
@@ -263,16 +267,26 @@ export class EtcdCopy {
     return this.#parts.run.record.mayReplace(["key", name], created);
   }
 
-  #noteCopy({ name, lease }: EtcdKey, index: number): void {
+  #noteCopy(theirs: EtcdKey, index: number): void {
     const { run, leases, source } = this.#parts;
+    const { name, lease } = theirs;
+    this.#noteHolder(theirs, lease);
     run.record.noteSame(["key", name], index);
     run.record.noteSame([source, name], 0);
     run.record.note(["lease of", name], leases.get(lease)?.notes.stamp ?? 0);
   }
 
+  /** Whether Konsul's key is that of etcd's holder. One that has switched has handed it on, and does not get it back. */
+  #noteHolder(theirs: EtcdKey, ownLease: string): void {
+    const { run, leases } = this.#parts;
+    if (ownLease === theirs.lease) run.record.note(["holder of", theirs.name], markOf(theirs));
+    else if (leases.get(theirs.lease)?.isSwitched !== true) run.record.forget(["holder of", theirs.name]);
+  }
+
   /** If etcd creates it again, it is a new key, and not one that was deleted in Konsul. */
   #forget(name: string): void {
-    for (const kind of ["key", "lease of", this.#parts.source]) this.#parts.run.record.forget([kind, name]);
+    for (const kind of ["key", "lease of", "holder of", this.#parts.source])
+      this.#parts.run.record.forget([kind, name]);
   }
 
   /** The key is a client's from now on, so the end of the copied lease does not bring it back. */
@@ -292,6 +306,11 @@ export class EtcdCopy {
 
 function isRevokedInKonsul(lease: Lease | undefined): boolean {
   return lease !== undefined && lease.isSwitched && !lease.isInKonsul;
+}
+
+/** The record holds numbers, which a lease's 64 bits exceed. 0: it has no lease. */
+function markOf({ lease }: EtcdKey): number {
+  return lease === NO_LEASE ? 0 : 1 + Bun.CryptoHasher.hash("sha256", lease).readUIntBE(0, 6);
 }
 
 function isSame(a: EtcdKey, b: EtcdKey): boolean {

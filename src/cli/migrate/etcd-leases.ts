@@ -35,7 +35,7 @@ export interface LeaseParts {
   readonly etcd: EtcdConnection;
   /** Tells this etcd from others that were migrated to the same Konsul. */
   readonly source: string;
-  /** Undefined: the agent has no `etcd.port`. */
+  /** Undefined: the agent cannot write through etcd's API. */
   readonly api: EtcdApiTarget | undefined;
 }
 
@@ -99,6 +99,10 @@ export class LeaseCopies {
   /** Undefined: that copy has ended. */
   withStamp(stamp: number): Lease | undefined {
     return this.#byStamp.get(stamp);
+  }
+
+  async secondsLeftInEtcd(id: string): Promise<number> {
+    return (await sight(async () => this.#parts.etcd.timeToLive(id))).left;
   }
 
   async renewIfDue(): Promise<void> {

@@ -7,6 +7,7 @@ import type { OwnRow } from "./copy-record.ts";
 import { parsed, type Json } from "./etcd-connection.ts";
 import { base64Of, keysOf, namesIn, NO_LEASE, type EtcdKey } from "./etcd-keys.ts";
 import { KeyReader, namesAt } from "./read-keys.ts";
+import { RECORD_KEY } from "./record-keys.ts";
 import { orRejection } from "./run.ts";
 
 /** A key of etcd, and what Konsul had under its name when it was read. */
@@ -25,16 +26,21 @@ export interface EtcdTarget {
   delete(own: Pick<EtcdKey, "name" | "modified">): Promise<boolean>;
 }
 
-export const NO_PORT = "only etcd's API can write this, so set etcd.port on the addressed agent";
+export const NO_PORT =
+  "only etcd's API can write this, so set etcd.port on the addressed agent, at cluster version 3 or higher";
 
 /** etcd's API of the addressed agent. */
 export class EtcdApiTarget implements EtcdTarget {
   readonly #to: ConsulClient;
 
-  /** Undefined: the agent has no `etcd.port`. */
+  /** Undefined: the agent has no `etcd.port`, or the cluster version is too low for etcd's writes. */
   static async open(to: ConsulClient): Promise<EtcdApiTarget | undefined> {
     const { status } = await to.postToEtcdApi("maintenance/status", "{}");
-    return status === 404 || status === 405 ? undefined : new EtcdApiTarget(to);
+    if (status === 404 || status === 405) return undefined;
+    const api = new EtcdApiTarget(to);
+    // No key has this revision, so nothing is deleted. Reading the cluster version would need another permission.
+    const probe = await orRejection(api.delete({ name: RECORD_KEY, modified: Number.MAX_SAFE_INTEGER }));
+    return probe instanceof CommandFailed && probe.message.includes("needs cluster version") ? undefined : api;
   }
 
   private constructor(to: ConsulClient) {
@@ -92,7 +98,7 @@ function isUnchanged(name: string, revision: number): object {
   return { key: base64Of(name), target: "MOD", result: "EQUAL", mod_revision: revision };
 }
 
-/** For an agent without `etcd.port`. It knows no leases, and takes only keys that a URL path can name. */
+/** Where etcd's API cannot write. It knows no leases, and takes only keys that a URL path can name. */
 export class ConsulApiTarget implements EtcdTarget {
   readonly #to: ConsulClient;
   readonly #reader: KeyReader;

@@ -1,5 +1,5 @@
 // The candidates for a lock or election are leased keys under one prefix, in the order of their creation.
-import type { EtcdKey } from "./etcd-keys.ts";
+import { NO_LEASE, type EtcdKey } from "./etcd-keys.ts";
 import type { KeyChange } from "./etcd-target.ts";
 
 /**
@@ -20,7 +20,12 @@ export function prefixOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/") + 1);
 }
 
-/** etcd's libraries name a candidate by its lease in hexadecimal, and Vitess in decimal. */
+/**
+ * etcd's libraries name a candidate by its lease in hexadecimal. Vitess does so in decimal, but so do service registries
+ * such as go-zero's, where the order means nothing: only the prefix tells them apart.
+ */
 export function isCandidate({ name, lease }: EtcdKey): boolean {
-  return [lease, BigInt(lease).toString(16)].includes(name.slice(prefixOf(name).length));
+  const prefix = prefixOf(name);
+  const id = name.slice(prefix.length);
+  return lease !== NO_LEASE && (id === BigInt(lease).toString(16) || (id === lease && /\b(lock|elect)/i.test(prefix)));
 }

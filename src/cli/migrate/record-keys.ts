@@ -2,7 +2,7 @@ import { keyPath, requireBody, type ConsulClient } from "../consul-api/client.ts
 import type { Pair } from "./read-keys.ts";
 
 /** Holds the record of what was copied. A large record continues in `…/1`, `…/2` and so on. */
-const RECORD_KEY = "konsul/last-migrate";
+export const RECORD_KEY = "konsul/last-migrate";
 const PURPOSE = "Tells the next konsul migrate what was changed or deleted here. Delete it after the migration.";
 const HEADER = /^first-run=(\d+) unrecorded-since=(\d+) parts=(\d+) /;
 /** About 100 KiB. */

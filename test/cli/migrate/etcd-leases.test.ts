@@ -1,20 +1,17 @@
+import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { stopAgents } from "../../api/agent.ts";
 import { ETCD } from "../../conformance/etcd/server.ts";
+import { unpackFolders } from "../../released/old-folders.ts";
+import { RELEASES } from "../../released/releases.ts";
 import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
-import { startPair, withPort } from "./etcd.ts";
+import { hasSwitches, holding, startPair, withPort } from "./etcd.ts";
 
 afterEach(stopAgents);
 
 const TIMEOUT_MS = 120_000;
 const namesAt = async (client) => (await client.keys()).map(({ key }) => key);
-
-/** Renews a lease as its holder does. */
-function holding(client, id: string) {
-  const timer = setInterval(() => void client.renew(id).catch(() => {}), 300);
-  return { [Symbol.dispose]: () => clearInterval(timer) };
-}
 
 test(
   "leases keep their IDs and granted TTLs, with or without keys, and the shortest TTL is the time to switch",
@@ -130,25 +127,55 @@ test(
   TIMEOUT_MS,
 );
 
+/** A run after the copy of the holder's lease has expired. */
+async function runAfterExpiry() {
+  await using pair = await startPair();
+  await pair.etcd.grant("1", 10);
+  using _ = holding(pair.etcd, "1");
+  await pair.etcd.grant("2", 600);
+  for (const key of ["free/1", "free/2", "used/1", "used/2", "taken/1"]) await pair.etcd.put(key, "", key.slice(-1));
+  expect(await pair.migrate()).toMatchObject({ code: 0, written: 5, shortest_ttl_seconds: 10 });
+  await pair.next.grant("3", 600);
+  await pair.next.put("used/3", "", "3");
+  await until("the copy has expired", async () => pair.next.ttl("1"), { equals: 0 });
+  await pair.next.put("taken/3", "", "3");
+  return { ...(await pair.migrate()), names: await namesAt(pair.next) };
+}
+
 test(
   "an expired copy comes back ahead of its waiters, unless Konsul's clients use the lock",
   async () => {
-    await using pair = await startPair();
-    await pair.etcd.grant("1", 10);
-    using _ = holding(pair.etcd, "1");
-    await pair.etcd.grant("2", 600);
-    for (const lock of ["free", "used"]) for (const id of ["1", "2"]) await pair.etcd.put(`${lock}/${id}`, "", id);
-    expect(await pair.migrate()).toMatchObject({ code: 0, written: 4, shortest_ttl_seconds: 10 });
-    await pair.next.grant("3", 600);
-    await pair.next.put("used/3", "", "3");
-    await until("the copy has expired", async () => pair.next.ttl("1"), { equals: 0 });
-    const { differences, ...second } = await pair.migrate();
-    // A stall of the agent looks like a renewal of all its leases, and then no lock is reordered.
-    const isStalled = differences.some((line) => line.includes("as switched"));
-    expect(second).toMatchObject({ code: 1, failures: [expect.stringMatching(/two holders: .*"used\/2"$/)] });
-    const names = await namesAt(pair.next);
-    expect(names.filter((name) => name.startsWith("used/"))).toEqual(["used/2", "used/3", "used/1"]);
-    if (!isStalled) expect(names.filter((name) => name.startsWith("free/"))).toEqual(["free/1", "free/2"]);
+    let result = await runAfterExpiry();
+    for (let stalls = 0; stalls < 5 && hasSwitches(result); stalls += 1) result = await runAfterExpiry();
+    expect(hasSwitches(result)).toBe(false);
+    expect(result).toMatchObject({
+      code: 1,
+      failures: [
+        expect.stringMatching(/two holders: "used\/2"$/),
+        expect.stringMatching(/one holder in etcd .*: "taken\/", "used\/"$/),
+      ],
+    });
+    const queueOf = (prefix: string) => result.names.filter((name) => name.startsWith(prefix));
+    expect(queueOf("used/")).toEqual(["used/2", "used/3", "used/1"]);
+    expect(queueOf("free/")).toEqual(["free/1", "free/2"]);
+  },
+  3 * TIMEOUT_MS,
+);
+
+test.each([
+  ["with etcd's port", withPort],
+  ["without it", () => ({})],
+])(
+  "plain keys are copied to a cluster whose version is too low for etcd's writes, %s",
+  async (_, settings) => {
+    await using pair = await startPair({ ...settings(), data_dir: join(unpackFolders(RELEASES[1]), "one-killed") });
+    await pair.etcd.grant("1", 600);
+    for (const key of ["from-etcd/a", "from-etcd/b"]) await pair.etcd.put(key, "1");
+    expect(await pair.migrate()).toMatchObject({ code: 0, written: 2 });
+    expect((await pair.agent.call("GET /kv/from-etcd/b")).body.value).toBe("1");
+    await pair.etcd.put("leased", "1", "1");
+    const failures = [expect.stringMatching(/cluster version 3.*"leased"$/)];
+    expect(await pair.migrate()).toMatchObject({ code: 1, same: 2, failures });
   },
   TIMEOUT_MS,
 );

@@ -1,9 +1,9 @@
 // Clients take and release locks in etcd between the runs, and switch one by one. etcd itself is the model.
 import { afterEach, expect, test } from "bun:test";
-import { createPrng } from "../../../src/base/index.ts";
+import { createPrng, keyText } from "../../../src/base/index.ts";
 import { stopAgents } from "../../api/agent.ts";
 import { seedsOf } from "../../fuzz.ts";
-import { afterCopy, startPair } from "./etcd.ts";
+import { afterCopy, hasSwitches, startPair } from "./etcd.ts";
 
 afterEach(stopAgents);
 
@@ -49,18 +49,20 @@ for (const seed of seedsOf(2))
     const { etcd, next } = pair;
     const leases: string[] = [];
     const granted = new Set<string>();
+    let stalls = 0;
     for (let run = 0; run < RUNS; run += 1) {
       for (let step = 0; step < 14; step += 1) {
         await act(random, etcd, leases);
         for (const id of leases) granted.add(id);
       }
       let result = await pair.migrate();
-      // A stall of the agent looks like a renewal of all its leases, as if their holders had switched.
-      if (result.differences.some((line) => line.includes("as switched"))) result = await pair.migrate("--overwrite");
+      if (hasSwitches(result)) [result, stalls] = [await pair.migrate("--overwrite"), stalls + 1];
       expect(result).toMatchObject({ code: 0, differences: [], leases: leases.length });
       expect(await stateOf(next)).toEqual(await stateOf(etcd));
       for (const id of granted) expect([id, await next.ttl(id)]).toEqual([id, await etcd.ttl(id)]);
     }
+    // Nobody has switched, and the first run has no copies to judge.
+    expect(stalls).toBeLessThan(RUNS - 1);
 
     await afterCopy();
     const switched = leases.splice(0, Math.ceil(leases.length / 2));
@@ -87,5 +89,67 @@ for (const seed of seedsOf(2))
       const copies = withoutRevisions(await next.keys());
       for (const key of withoutRevisions(await etcd.keys()))
         if (leases.includes(key.lease) && !PLAIN.includes(key.key)) expect(copies).toContainEqual(key);
+    }
+  }, 300_000);
+
+const LEADERS = ["x-leader", "y-leader", "z-leader"];
+
+/** Takes or releases a lock or a leader key, on the side that the client uses. Returns the key. */
+async function contend(random, side, id: string) {
+  const keys = await side.keys();
+  const held = keys.filter(({ lease }) => lease === id).map(({ key }) => key);
+  const releases = held.length > 0 && random.chance(0.5);
+  const name = random.pick(releases ? held : [...LOCKS.map((lock) => lock + hexOf(id)), ...LEADERS]);
+  if (releases) await side.delete(name);
+  else if (keys.some(({ key }) => key === name)) return undefined;
+  else await side.put(name, id, id);
+  return name;
+}
+
+/** The locks and keys that have two holders, or that Konsul lacks. `isSettled`: its holder took or released it in Konsul. */
+function faultsOf(theirs, own, isSettled): string[] {
+  const claims = theirs.filter((key) => !isSettled(key));
+  const heldTwice = [...LOCKS, ...LEADERS].filter((name) => {
+    const [first, second] = [theirs, own].map((keys) => keys.filter(({ key }) => key.startsWith(name)));
+    const holder = first.find((key) => claims.includes(key) || key.lease === second[0]?.lease);
+    return holder !== undefined && second.length > 0 && holder.lease !== second[0].lease;
+  });
+  return [...heldTwice, ...claims.map(({ key }) => key).filter((name) => !own.some(({ key }) => key === name))];
+}
+
+for (const seed of seedsOf(1))
+  test(`a run fails for each lock or key that has two holders, or is missing without a release (seed ${seed})`, async () => {
+    const random = createPrng(seed);
+    await using pair = await startPair();
+    const { etcd, next } = pair;
+    const sides = new Map<string, typeof etcd>();
+    const settled = new Set<string>();
+    for (let run = 0; run < RUNS; run += 1) {
+      for (const [at, side] of [etcd, random.pick([etcd, next])].entries()) {
+        const id = String(1000 + 2 * run + at);
+        await side.grant(id, 900);
+        sides.set(id, side);
+      }
+      for (let step = 0; step < 24; step += 1) {
+        const [id, side] = random.pick([...sides]);
+        if (side === etcd && random.chance(0.15) && (await next.renew(id)) > 0) sides.set(id, next);
+        // As if the lease that it has left behind had expired.
+        else if (side === next && random.chance(0.2) && (await etcd.ttl(id)) > 0) await etcd.revoke(id);
+        else {
+          const name = await contend(random, side, id);
+          if (side === next) settled.add(`${name} ${id}`);
+        }
+      }
+      const ofSwitched = async () => (await next.keys()).filter(({ lease }) => sides.get(lease) === next);
+      const before = await ofSwitched();
+      const { code, failures } = await pair.migrate();
+      expect(await ofSwitched()).toEqual(expect.arrayContaining(before));
+      const faults = faultsOf(await etcd.keys(), await next.keys(), ({ key, lease }) => settled.has(`${key} ${lease}`));
+      for (const name of faults)
+        expect([code, failures.join("\n")]).toEqual([
+          1,
+          expect.stringContaining(`"${keyText(Buffer.from(name, "latin1"))}"`),
+        ]);
+      await afterCopy();
     }
   }, 300_000);

@@ -61,6 +61,15 @@ export async function startPair(settings: Record<string, unknown> = withPort()) 
   };
 }
 
+/** Also after a stall of the agent, which renews all its leases. */
+export const hasSwitches = ({ differences }) => differences.some((line) => line.includes("as switched"));
+
+/** Renews a lease as its holder does. */
+export function holding(client, id: string) {
+  const timer = setInterval(() => void client.renew(id).catch(() => {}), 300);
+  return { [Symbol.dispose]: () => clearInterval(timer) };
+}
+
 /** Whole seconds show a renewal in Konsul for certain only if it is a second later than the copy's own. */
 export async function afterCopy(): Promise<void> {
   await Bun.sleep(1100);
