@@ -25,7 +25,7 @@ export async function caCreate(args: ParsedArgs): Promise<number> {
   const [certPath, keyPath] = [join(directory, "konsul-ca.pem"), join(directory, "konsul-ca-key.pem")];
   save(pair, certPath, keyPath);
   showFiles(args, certPath, keyPath);
-  say.info("Keep the CA key off the cluster's machines: anyone who has it can issue certificates for this cluster");
+  say.info("Keep the CA key off the cluster's machines: anyone who has it can issue certificates of this CA");
   return 0;
 }
 

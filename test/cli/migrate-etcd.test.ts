@@ -152,7 +152,7 @@ test("alarms and keys of the v2 API are named, and so are the lists that etcd de
   await using etcd = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
-    fetch: ({ url }) => own[new URL(url).pathname]?.() ?? Response.json({}),
+    fetch: ({ url }) => own[new URL(url).pathname]?.() ?? Response.json({ header: { cluster_id: "1" } }),
   });
   const { url } = await startAgent();
   const { out } = await konsul(["migrate", "--from-etcd", etcd.url.origin, "--json"], { url });

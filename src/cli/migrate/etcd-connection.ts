@@ -13,10 +13,16 @@ interface Reply {
 }
 
 const SHOWN = 200;
+/** By the reason of a failure. */
+const REMEDIES = [
+  [/not trusted/, "Set ETCDCTL_CACERT to etcd's CA, and use a name from its certificate"],
+  [/was closed|no TLS/, "Check the scheme, and whether etcd requires a certificate in ETCDCTL_CERT and ETCDCTL_KEY"],
+  [/user name is empty/, "Give one with --from-user NAME:PASSWORD"],
+] as const;
 
 /** A running etcd. etcdctl's environment variables, such as `ETCDCTL_CACERT`, apply. */
 export class EtcdConnection {
-  readonly #address: string;
+  readonly address: string;
   readonly #login: { readonly name: string; readonly password: string } | undefined;
   readonly #tls = tlsOfEtcd();
   #token: string | undefined;
@@ -24,8 +30,9 @@ export class EtcdConnection {
 
   /** `user`: `NAME:PASSWORD`, or `NAME` with `ETCDCTL_PASSWORD`. @throws UsageError, CommandFailed */
   constructor(address: string, user = process.env["ETCDCTL_USER"] ?? "") {
+    if (address.includes(",")) throw new UsageError("--from-etcd takes one address: that of any member of etcd");
     const scheme = Object.keys(this.#tls).length === 0 ? "http" : "https";
-    this.#address = (address.includes("://") ? address : `${scheme}://${address}`).replace(/\/+$/, "");
+    this.address = (address.includes("://") ? address : `${scheme}://${address}`).replace(/\/+$/, "");
     this.#login = user === "" ? undefined : loginOf(user);
   }
 
@@ -36,7 +43,7 @@ export class EtcdConnection {
   async open(): Promise<void> {
     const probe = await this.#send("maintenance/status", {});
     if (!probe.ok && typeof probe.body === "string") {
-      this.#grpc = (await import("../../api/etcd/index.ts")).grpcClient(this.#address, this.#tls);
+      this.#grpc = (await import("../../api/etcd/index.ts")).grpcClient(this.address, this.#tls);
       const second = await this.#send("maintenance/status", {}).catch(() => undefined);
       if (second === undefined) throw this.#rejection(probe);
     }
@@ -67,7 +74,7 @@ export class EtcdConnection {
 
   /** The top-level names in the separate store of the v2 API, which is off by default and gone since etcd 3.6. */
   async rootsOfV2(): Promise<readonly string[]> {
-    const text = await fetch(`${this.#address}/v2/keys/`, { tls: this.#tls })
+    const text = await fetch(`${this.address}/v2/keys/`, { tls: this.#tls })
       .then(async (one) => one.text())
       .catch(() => "");
     const root = parsed(text)?.["node"];
@@ -99,11 +106,11 @@ export class EtcdConnection {
       if (this.#grpc !== undefined) return await this.#grpc.call(path, request, this.#token);
       const headers = this.#token === undefined ? {} : { authorization: this.#token };
       const options = { method: "POST", headers, body: JSON.stringify(request), tls: this.#tls };
-      const response = await fetch(`${this.#address}/v3/${path}`, options);
+      const response = await fetch(`${this.address}/v3/${path}`, options);
       const text = await response.text();
       return { ok: response.ok, body: parsed(text) ?? `status ${response.status}, ${text.trim().slice(0, SHOWN)}` };
     } catch (cause) {
-      throw new Unreachable(`Cannot reach etcd at ${this.#address}: ${shortReason(cause)}`);
+      throw new Unreachable(`Cannot reach etcd at ${this.address}: ${withRemedy(shortReason(cause))}`);
     }
   }
 
@@ -113,8 +120,13 @@ export class EtcdConnection {
   }
 
   #rejection(reply: Reply): CommandFailed {
-    return new CommandFailed(`Cannot read the keys of etcd at ${this.#address}: ${reasonOf(reply)}`);
+    return new CommandFailed(`Cannot read the keys of etcd at ${this.address}: ${withRemedy(reasonOf(reply))}`);
   }
+}
+
+function withRemedy(reason: string): string {
+  const remedy = REMEDIES.find(([pattern]) => pattern.test(reason))?.[1];
+  return remedy === undefined ? reason : `${reason}. ${remedy}`;
 }
 
 function reasonOf({ body }: Reply): string {

@@ -131,7 +131,7 @@ export class LeaseCopies {
     addDifference(
       run,
       switched,
-      "lease{|s} {was|were} renewed or revoked in Konsul, so {its holder counts|their holders count} as switched",
+      "lease{|s} {was|were} renewed or revoked in Konsul, by a client or by a new leader, so {its holder counts|their holders count} as switched, unless you give --overwrite",
     );
     return all.filter(isKeptAlive).map(({ ttl }) => ttl);
   }

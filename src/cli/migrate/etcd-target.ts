@@ -31,19 +31,23 @@ export const NO_PORT =
 
 /** etcd's API of the addressed agent. */
 export class EtcdApiTarget implements EtcdTarget {
+  /** Empty: the token may not read it. */
+  readonly clusterId: string;
   readonly #to: ConsulClient;
 
   /** Undefined: the agent has no `etcd.port`, or the cluster version is too low for etcd's writes. */
   static async open(to: ConsulClient): Promise<EtcdApiTarget | undefined> {
-    const { status } = await to.postToEtcdApi("maintenance/status", "{}");
+    const { status, text } = await to.postToEtcdApi("maintenance/status", "{}");
     if (status === 404 || status === 405) return undefined;
-    const api = new EtcdApiTarget(to);
+    const id = toFields(parsed(text)?.["header"])["cluster_id"];
+    const api = new EtcdApiTarget(to, typeof id === "string" ? id : "");
     // No key has this revision, so nothing is deleted. Reading the cluster version would need another permission.
     const probe = await orRejection(api.delete({ name: RECORD_KEY, modified: Number.MAX_SAFE_INTEGER }));
     return probe instanceof CommandFailed && probe.message.includes("needs cluster version") ? undefined : api;
   }
 
-  private constructor(to: ConsulClient) {
+  private constructor(to: ConsulClient, clusterId: string) {
+    this.clusterId = clusterId;
     this.#to = to;
   }
 

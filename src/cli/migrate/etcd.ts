@@ -27,26 +27,39 @@ export async function copyFromEtcd(
   run: Run,
   etcd: EtcdConnection,
 ): Promise<CopiedKeys & CopiedLeases> {
-  try {
-    await etcd.open();
-    const header = toFields((await etcd.range({ key: ZERO, count_only: true }))["header"]);
-    const [source, revision] = [`etcd ${String(header["cluster_id"])}`, Number(header["revision"] ?? 0)];
-    await nameLeftInEtcd(run, etcd);
-    await advanceRevision(new Client(args), run, revision);
-    const mayHaveLostKeys = revision < (run.record.indexOf([source]) ?? 0);
-    run.record.noteSame([source], revision);
-    const api = await EtcdApiTarget.open(run.to);
-    const leases = new LeaseCopies({ run, etcd, source, api });
-    await leases.open();
-    const [from, to] = [new EtcdKeys(etcd, run, revision), api ?? new ConsulApiTarget(run.to)];
-    const keys = await new EtcdCopy({ run, from, to, leases, source, mayHaveLostKeys }).copy();
-    if (!mayHaveLostKeys) await leases.revokeEnded();
-    const ttls = await leases.finish();
-    const shortest = ttls.length === 0 ? null : ttls.reduce((a, b) => Math.min(a, b));
-    return { ...keys, leases: ttls.length, shortest_ttl_seconds: shortest };
-  } finally {
-    etcd.close();
-  }
+  const header = toFields((await etcd.range({ key: ZERO, count_only: true }))["header"]);
+  const [cluster, revision] = [`etcd ${String(header["cluster_id"])}`, Number(header["revision"] ?? 0)];
+  if (header["cluster_id"] === undefined)
+    run.differences.push(`${etcd.address} names no cluster, like etcd's peer port: use its client port, usually 2379`);
+  const api = await EtcdApiTarget.open(run.to);
+  if (api !== undefined && api.clusterId === header["cluster_id"])
+    throw new CommandFailed(`${etcd.address} is this Konsul cluster itself. Give the address of etcd`);
+  await nameLeftInEtcd(run, etcd);
+  await advanceRevision(new Client(args), run, revision);
+  const source = await sourceOfKeys(run, etcd, cluster);
+  const mayHaveLostKeys = revision < (run.record.indexOf([source]) ?? 0);
+  run.record.noteSame([source], revision);
+  const leases = new LeaseCopies({ run, etcd, source: cluster, api });
+  await leases.open();
+  const [from, to] = [new EtcdKeys(etcd, run, revision), api ?? new ConsulApiTarget(run.to)];
+  const keys = await new EtcdCopy({ run, from, to, leases, source, mayHaveLostKeys }).copy();
+  if (!mayHaveLostKeys) await leases.revokeEnded();
+  const ttls = await leases.finish();
+  const shortest = ttls.length === 0 ? null : ttls.reduce((a, b) => Math.min(a, b));
+  return { ...keys, leases: ttls.length, shortest_ttl_seconds: shortest };
+}
+
+/**
+ * A run deletes only the keys that came from its source. Single members with the default peer address all have one
+ * cluster ID, so only their addresses tell them apart.
+ */
+async function sourceOfKeys({ record }: Run, etcd: EtcdConnection, cluster: string): Promise<string> {
+  const mark = Bun.hash.crc32(etcd.address) + 1;
+  if (!record.has(["first address", cluster])) record.note(["first address", cluster], mark);
+  if (record.indexOf(["first address", cluster]) === mark) return cluster;
+  const members = await etcd.list("cluster/member/list", "members");
+  const isDistinct = typeof members !== "string" && members.length > 1;
+  return isDistinct ? cluster : `${cluster} at ${etcd.address}`;
 }
 
 /**

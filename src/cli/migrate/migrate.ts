@@ -28,11 +28,14 @@ export async function migrate(args: ParsedArgs): Promise<number> {
   const to = await destinationOf(args);
   const differences: string[] = [];
   const failures: string[] = [];
+  let advice = "Nothing was copied. --from is for Consul, --from-etcd for etcd, and --http-addr and --token for Konsul";
   try {
+    if (source instanceof EtcdConnection) await source.open();
     const origin =
       source instanceof ConsulClient ? { from: source, datacenter: await datacenterOf(source, to) } : source;
     const record = await CopyRecord.open(to, args.has("overwrite"));
     if (origin instanceof EtcdConnection) await record.save("running");
+    advice = "Copied data stays: run the command again";
     const run: Run = { to, record, progress: "Copying", differences, failures };
     const copied = await withProgress(
       () => run.progress,
@@ -54,9 +57,9 @@ export async function migrate(args: ParsedArgs): Promise<number> {
     );
     return failures.length === 0 ? 0 : 1;
   } catch (cause) {
-    if (cause instanceof CommandFailed)
-      throw new CommandFailed(`${cause.message}. Copied data stays: run the command again`);
-    throw cause;
+    throw cause instanceof CommandFailed ? new CommandFailed(`${cause.message}. ${advice}`) : cause;
+  } finally {
+    if (source instanceof EtcdConnection) source.close();
   }
 }
 
@@ -72,7 +75,7 @@ function summaryOf(copied: Awaited<ReturnType<typeof copyFromConsul>>): string {
     ...ifAny(copied.binding_rules, "binding rule{|s}"),
   ];
   return [
-    `Copied ${kinds.join(", ")} and ${counted(copied.tokens, "token{|s}")}`,
+    "leases" in copied ? `Copied ${kinds[0]}` : `Copied ${kinds.join(", ")} and ${counted(copied.tokens, "token{|s}")}`,
     counted(copied.same, "{key was|keys were} the same already"),
     ...ifAny(copied.deleted, "key{|s} that the source no longer has").map((keys) => `deleted ${keys}`),
   ].join("; ");
