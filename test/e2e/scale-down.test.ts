@@ -11,7 +11,7 @@ afterEach(cleanUp);
 const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 
 /** The script of the chart's job, which runs before pods are removed. */
-function scaleDownScript(replicas: number): string {
+function scaleDownJob(replicas: number) {
   const values = [
     "image.repository=konsul",
     "scaleDown.enabled=true",
@@ -21,7 +21,9 @@ function scaleDownScript(replicas: number): string {
   ];
   const rendered = Bun.spawnSync([helm(), "template", "k", CHART, ...values.flatMap((value) => ["--set", value])]);
   const [job] = parseAllDocuments(rendered.stdout.toString()).filter((document) => document.get("kind") === "Job");
-  return String(job?.getIn(["spec", "template", "spec", "containers", 0, "args", 0]));
+  const [{ args, env }] = job.toJS().spec.template.spec.containers;
+  const given = env.filter((one) => "value" in one).map(({ name, value }) => [name, value]);
+  return { script: args[0], variables: Object.fromEntries(given) };
 }
 
 test("the chart's job lets the highest nodes leave, also one that is dead", async () => {
@@ -37,9 +39,9 @@ test("the chart's job lets the highest nodes leave, also one that is dead", asyn
   const bin = join(temporaryFolder(), "bin");
   mkdirSync(bin);
   symlinkSync(KONSUL, join(bin, "konsul"));
-  const script = scaleDownScript(3);
+  const { script, variables } = scaleDownJob(3);
   const run = async (): Promise<readonly [number, string]> => {
-    const env = { PATH: `${bin}:${process.env["PATH"] ?? ""}`, KONSUL_HTTP_ADDR: nodes.urlOf("k-0") };
+    const env = { ...variables, PATH: `${bin}:${process.env["PATH"] ?? ""}`, KONSUL_HTTP_ADDR: nodes.urlOf("k-0") };
     const child = Bun.spawn(["sh", "-c", script], { env, stdout: "ignore", stderr: "pipe" });
     const problems = await new Response(child.stderr).text();
     return [await child.exited, problems];

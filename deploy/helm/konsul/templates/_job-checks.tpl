@@ -1,6 +1,6 @@
 {{/*
 The checks of _checks.tpl for a rollback and for Argo CD, which cannot use `lookup`. Each revision records these facts in the ConfigMap of
-forming.yaml. The job in scale-down.yaml runs before that changes, and compares them with its own.
+revision.yaml. The job in scale-down.yaml runs before that changes, and compares them with its own.
 */}}
 {{- define "konsul.facts" -}}
 POD_CHECKSUM: {{ include "konsul.serverPod" . | sha256sum | quote }}
@@ -14,7 +14,7 @@ AGENT_SELECTOR: "{{ range $label, $value := .Values.agents.nodeSelector }}{{ $la
 {{- include "konsul.facts" . | fromYaml | include "konsul.env" }}
 {{- range list "POD_CHECKSUM" "AGENT_DIRECTORY" "AGENT_SELECTOR" }}
 - name: RUNNING_{{ . }}
-  valueFrom: { configMapKeyRef: { name: {{ include "konsul.name" $ }}-forming, key: {{ . }}, optional: true } }
+  valueFrom: { configMapKeyRef: { name: {{ include "konsul.name" $ }}-revision, key: {{ . }}, optional: true } }
 {{- end }}
 {{- end -}}
 

@@ -1,5 +1,4 @@
 # The settings that depend on replicas. They are not in the pod templates, so that changing it restarts no pod.
-# The keys without KONSUL_ are for the safety checks.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -9,7 +8,6 @@ metadata:
     # Tells a later install that volumes may be left.
     helm.sh/resource-policy: keep
 data:
-  {{- include "konsul.facts" . | nindent 2 }}
   KONSUL_RAFT_BOOTSTRAP_EXPECT: {{ .Values.replicas | quote }}
   KONSUL_RAFT_JOIN_ADDRESSES: {{ include "konsul.joinAddresses" . }}
   {{- if not (or (.Values.init).secret (hasKey .Values.extraEnvironment "KONSUL_AUTOPILOT_MIN_QUORUM")) }}
