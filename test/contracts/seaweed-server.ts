@@ -26,14 +26,16 @@ export type SeaweedServer = Awaited<ReturnType<typeof startSeaweedServer>>;
  */
 export async function startSeaweedServer({ etcd }: { readonly etcd?: string } = {}) {
   const directory = mkdtempSync(join(tmpdir(), "konsul-seaweed-"));
-  for (const name of ["tmp", "data"]) mkdirSync(join(directory, name));
+  for (const name of ["tmp", "tmp/.seaweedfs", "data"]) mkdirSync(join(directory, name));
   const identities = Object.entries(USERS).map(([name, actions]) => ({
     name,
     actions,
     credentials: [{ accessKey: name, secretKey: SECRET }],
   }));
   writeFileSync(join(directory, "s3.json"), JSON.stringify({ identities }));
-  if (etcd !== undefined) writeFileSync(join(directory, "filer.toml"), `[etcd]\nenabled = true\nservers = "${etcd}"\n`);
+  // In its home directory: the private /tmp may hide the path of the working directory.
+  if (etcd !== undefined)
+    writeFileSync(join(directory, "tmp/.seaweedfs/filer.toml"), `[etcd]\nenabled = true\nservers = "${etcd}"\n`);
   const listeners = ["s3", "master", "volume", "filer"].flatMap((part) => [`${part}.port`, `${part}.port.grpc`]);
   const ports = freePorts(listeners.length);
   const flags = [
