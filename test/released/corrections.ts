@@ -7,6 +7,10 @@ const EXPANDED = [
   "as in Consul, the rules of a token's identities follow its policies",
 ] as const;
 const ROLES = [/^consul acl role list: /, "the command said that there are no roles: now it lists them"] as const;
+const BINARY_KEY = [
+  /^etcd_etcd POST \/v3\/kv\/put(?:: status was 400, is 200|\.(?:error|code|message): is missing)$/,
+  "the key 0xFF was rejected: as in etcd, a key may have any bytes",
+] as const;
 
 /** Promises that no longer hold, by release: what the reported difference looks like, and the reason. */
 const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
@@ -24,6 +28,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     [/^consul members -status=failed: printed "Node Address .*", prints ""$/, AS_CONSUL],
   ],
   "0.3.0": [
+    BINARY_KEY,
     EXPANDED,
     ROLES,
     [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
@@ -32,7 +37,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
       "404 said that the key did not exist before the history begins: 410 says unknown",
     ],
   ],
-  "0.4.0": [EXPANDED, ROLES, [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
+  "0.4.0": [BINARY_KEY, EXPANDED, ROLES, [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
   "0.5.0": [
     [
       /^instance cache cache: was .*"status":"passing".*, is .*"status":"critical"/,

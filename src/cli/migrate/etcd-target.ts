@@ -26,6 +26,7 @@ export interface EtcdTarget {
   delete(own: Pick<EtcdKey, "name" | "modified">): Promise<boolean>;
 }
 
+const BINARY_KEYS_SINCE = 6;
 export const NO_PORT =
   "only etcd's API can write this, so set etcd.port on the addressed agent, at cluster version 3 or higher";
 
@@ -106,8 +107,10 @@ function isUnchanged(name: string, revision: number): object {
 export class ConsulApiTarget implements EtcdTarget {
   readonly #to: ConsulClient;
   readonly #reader: KeyReader;
+  readonly #takesBinaryKeys: boolean;
 
-  constructor(to: ConsulClient) {
+  constructor(to: ConsulClient, clusterVersion: number) {
+    this.#takesBinaryKeys = clusterVersion >= BINARY_KEYS_SINCE;
     this.#to = to;
     this.#reader = new KeyReader(to);
   }
@@ -118,7 +121,9 @@ export class ConsulApiTarget implements EtcdTarget {
 
   async read(names: readonly string[]): Promise<readonly EtcdKey[]> {
     // An earlier release would store the text form of a binary key instead of its bytes.
-    if (names.some((name) => !hasNoDotSegments(name) || isBinaryKey(keyBytes(name)))) throw new CommandFailed(NO_PORT);
+    if (!this.#takesBinaryKeys && names.some((name) => isBinaryKey(keyBytes(name))))
+      throw new CommandFailed("a binary key needs cluster version 6, and a token that may read the cluster version");
+    if (!names.every((name) => hasNoDotSegments(name))) throw new CommandFailed(NO_PORT);
     return (await this.#reader.pairs(names)).map(({ Key: name, Value: value, ModifyIndex: modified = 0 }) => ({
       name,
       value: value ?? "",

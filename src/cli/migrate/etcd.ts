@@ -35,18 +35,26 @@ export async function copyFromEtcd(
   if (api !== undefined && api.clusterId === header["cluster_id"])
     throw new CommandFailed(`${etcd.address} is this Konsul cluster itself. Give the address of etcd`);
   await nameLeftInEtcd(run, etcd);
-  await advanceRevision(new Client(args), run, revision);
+  const agent = new Client(args);
+  await advanceRevision(agent, run, revision);
   const source = await sourceOfKeys(run, etcd, cluster);
   const mayHaveLostKeys = revision < (run.record.indexOf([source]) ?? 0);
   run.record.noteSame([source], revision);
   const leases = new LeaseCopies({ run, etcd, source: cluster, api });
   await leases.open();
-  const [from, to] = [new EtcdKeys(etcd, run, revision), api ?? new ConsulApiTarget(run.to)];
+  const from = new EtcdKeys(etcd, run, revision);
+  const to = api ?? new ConsulApiTarget(run.to, await clusterVersionOf(agent));
   const keys = await new EtcdCopy({ run, from, to, leases, source, mayHaveLostKeys }).copy();
   if (!mayHaveLostKeys) await leases.revokeEnded();
   const ttls = await leases.finish();
   const shortest = ttls.length === 0 ? null : ttls.reduce((a, b) => Math.min(a, b));
   return { ...keys, leases: ttls.length, shortest_ttl_seconds: shortest };
+}
+
+/** 0: it cannot be read. */
+async function clusterVersionOf(agent: Client): Promise<number> {
+  const status = await orRejection(agent.json("GET", "/cluster/upgrade"));
+  return status instanceof CommandFailed ? 0 : Number(status["cluster_version"]);
 }
 
 /**

@@ -80,12 +80,13 @@ test(
     await pair.etcd.put("large", "x".repeat(600_000));
     await pair.etcd.put("leased", "1", "1");
     const { failures, ...first } = await pair.migrate();
-    expect(first).toMatchObject({ code: 1, written: 3, leases: 0, shortest_ttl_seconds: null });
-    for (const name of ["bin\uFFFD00ary", "x/../y", "large", "leased"])
+    expect(first).toMatchObject({ code: 1, written: 4, leases: 0, shortest_ttl_seconds: null });
+    expect((await pair.agent.call("GET /kv/bin\uFFFD00ary?raw")).text).toBe("1");
+    for (const name of ["x/../y", "large", "leased"])
       expect(failures.find((line) => line.includes(`"${name}"`))).toContain("set etcd.port");
     await pair.etcd.put("a", "2");
     await pair.etcd.delete("b");
-    expect(await pair.migrate()).toMatchObject({ code: 1, written: 1, same: 1, deleted: 1 });
+    expect(await pair.migrate()).toMatchObject({ code: 1, written: 1, same: 2, deleted: 1 });
   },
   TIMEOUT_MS,
 );
@@ -174,7 +175,10 @@ test.each([
     expect(await pair.migrate()).toMatchObject({ code: 0, written: 2 });
     expect((await pair.agent.call("GET /kv/from-etcd/b")).body.value).toBe("1");
     await pair.etcd.put("leased", "1", "1");
-    const failures = [expect.stringMatching(/cluster version 3.*"leased"$/)];
+    await pair.etcd.put("bin\0ary", "1");
+    const failures = [/cluster version 6.*"bin\uFFFD00ary"$/, /cluster version 3.*"leased"$/].map((one) =>
+      expect.stringMatching(one),
+    );
     expect(await pair.migrate()).toMatchObject({ code: 1, same: 2, failures });
   },
   TIMEOUT_MS,
