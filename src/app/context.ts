@@ -17,6 +17,7 @@ import type { Logger, Metrics, Tracing } from "../telemetry/index.ts";
 import type { ContinuousBackup } from "./backup/backup-status.ts";
 import type { AclOptions } from "./caller-token.ts";
 import type { SizeKeeper } from "./cluster/size-keeper.ts";
+import type { LinkedDatacenters } from "./datacenters/linked-datacenters.ts";
 import type { Insight } from "./insight/insight.ts";
 import type { KvCounters } from "./keys/kv-counters.ts";
 import type { PagingSnapshots } from "./keys/paging-snapshots.ts";
@@ -161,6 +162,8 @@ export interface ServerContext extends Context {
   readonly history?: History;
   /** Missing: `backup.url` is not set. */
   readonly backup?: ContinuousBackup | undefined;
+  /** Missing: there are none. */
+  readonly datacenters?: LinkedDatacenters;
   /** The health of the last day, as this server saw it. */
   readonly insight: Insight;
   readonly kvCounters: KvCounters;

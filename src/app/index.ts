@@ -24,6 +24,14 @@ export type { CallerContext } from "./caller-token.ts";
 export { Caller, TOKEN_SOURCE_HEADER } from "./caller.ts";
 export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
 export { changeAutopilot } from "./cluster/autopilot.ts";
+export { isFromLink } from "./datacenters/from-link.ts";
+export {
+  FORWARDED_HEADER,
+  type LinkedDatacenters,
+  type LinkState,
+  type RemoteFailure,
+  type RemoteRequest,
+} from "./datacenters/linked-datacenters.ts";
 export { leaveCluster } from "./cluster/leave.ts";
 export {
   admitMember,

@@ -100,3 +100,4 @@ export { RestoreFailed } from "./snapshot/restore-state.ts";
 export type { FollowedEntry, RowFollower } from "./state/row-follower.ts";
 export { HASH_VERSION } from "./state/row-hash.ts";
 export { prefixEnd } from "./table/byte-keys.ts";
+export { isLinkAccessor, LINK_ACCESSOR_PREFIX } from "./acl/link-token.ts";
