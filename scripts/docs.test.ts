@@ -68,7 +68,7 @@ describe("the reference has every", () => {
     const add = (method, path, _, described) => {
       // The other methods of this path are those of the key "txn".
       const isKey = path === "/kv/txn" && method !== "POST";
-      if (described !== undefined && !isKey) wanted.push(`### ${method} ${path.replace(/:(\w+)/, "{$1}")}\n`);
+      if (described !== undefined && !isKey) wanted.push(`| \`${method} ${path.replace(/:(\w+)/, "{$1}")}\` |`);
     };
     addRoutes(new Router({ add, described: [] }), { isMetricsPublic: false });
     expect(missingIn("api.md", wanted)).toEqual([]);

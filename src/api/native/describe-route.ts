@@ -3,7 +3,7 @@ import type { ResponseBody, RouteOptions } from "./route.ts";
 import { ERROR } from "./schemas/errors.ts";
 
 /** The errors that any route can return, mostly before its handler runs. */
-export const COMMON_FAILURES = {
+const COMMON_FAILURES = {
   400: "a parameter, header or field is invalid",
   403: "the token lacks a permission, or the request's host or origin is not allowed",
   429: "the client exceeded a rate limit",
@@ -13,10 +13,10 @@ export const COMMON_FAILURES = {
 } as const;
 
 /** The error of any route that needs a permission. */
-export const TOKEN_FAILURES = { 401: "the token is missing, unknown or expired" } as const;
+const TOKEN_FAILURES = { 401: "the token is missing, unknown or expired" } as const;
 
 /** The errors of any route that reads a body. */
-export const BODY_FAILURES = {
+const BODY_FAILURES = {
   413: "the body exceeds a limit",
   415: "the `Content-Type` or `Content-Encoding` is not supported",
 } as const;

@@ -4,7 +4,7 @@ import type { RouteOptions } from "../route.ts";
 import { Router } from "../router.ts";
 import type { Schema } from "../schemas/schema.ts";
 
-export interface DeclaredResponse {
+interface DeclaredResponse {
   readonly description: string;
   readonly content: Readonly<Record<string, { readonly schema: Schema }>>;
 }
