@@ -29,6 +29,7 @@ const MEANINGS: Readonly<Record<string, string | undefined>> = {
   stale: "The agent has had no contact with a leader for longer than `?max_stale` or `acl.max_stale` allows.",
   restore_pending: "A new cluster with `backup.restore_on_bootstrap` waits for its backup. The message says why.",
   provider_unavailable: "A login could not be verified, because the identity provider is unreachable or responds wrongly. Retry.",
+  datacenter_unavailable: "The linked datacenter that `dc` names did not respond, and nothing was done. Retry.",
   timeout: "The agent did not complete the request in time. Retry, or use another one.",
   outcome_unknown: "The write may or may not have been applied. See [Retries](#retries).",
 } satisfies Record<ErrorCode, string>;

@@ -18,6 +18,8 @@ export interface TokenDetail {
   readonly secret: string;
   readonly createTime: string;
   readonly isLocal: boolean;
+  /** It is never sent to another datacenter, although it is not local. */
+  readonly isBootstrap?: true;
   /** As they were sent. */
   readonly serviceIdentities: readonly unknown[];
   readonly nodeIdentities: readonly unknown[];
@@ -50,6 +52,7 @@ export function tokenDetail(acl: Pick<AclRows, "detail">, accessor: string): Tok
     secret: textOf(fields["secret"]),
     createTime: textOf(fields["createTime"]),
     isLocal: fields["isLocal"] === true,
+    ...(fields["isBootstrap"] === true ? { isBootstrap: true } : {}),
     serviceIdentities: listOf(fields["serviceIdentities"]),
     nodeIdentities: listOf(fields["nodeIdentities"]),
     templatedPolicies: listOf(fields["templatedPolicies"]),

@@ -8,8 +8,17 @@ import {
   type TokenPolicies,
   type TokenScope,
 } from "../acl/index.ts";
-import { ANONYMOUS, grantOf, isAllowed, OutputGate, type AclIdentity, type AclNeed } from "../fsm/index.ts";
+import {
+  ANONYMOUS,
+  grantOf,
+  isAllowed,
+  isLinkAccessor,
+  OutputGate,
+  type AclIdentity,
+  type AclNeed,
+} from "../fsm/index.ts";
 import { CallerToken, MANAGEMENT, type CallerContext } from "./caller-token.ts";
+import { DatacenterError } from "./datacenters/errors.ts";
 import { ApiError, Failure } from "./errors.ts";
 import { missingPermission } from "./missing-permission.ts";
 import { hashSecret } from "./secret-hash.ts";
@@ -44,6 +53,7 @@ export class Caller {
   #wasJudged = false;
   /** Who looks at what this token sees; undefined: the request is the token's own. */
   #viewer: Caller | undefined;
+  #takesLinkToken = false;
 
   /** `secretHash`: of a token whose secret is not known. */
   constructor(context: CallerContext, secret: string | undefined, secretHash = hashSecret(secret)) {
@@ -94,6 +104,22 @@ export class Caller {
     return this.#token.identity;
   }
 
+  /** Without this, the token of a linked datacenter counts for nothing. */
+  acceptLinkToken(): void {
+    this.#takesLinkToken = true;
+  }
+
+  /** Every decision includes this check. @throws ApiError for a link token that is not accepted */
+  checkLinkToken(): void {
+    if (!this.#takesLinkToken && isLinkAccessor(this.accessor))
+      throw new DatacenterError("permission_denied", "The token of a linked datacenter may only read the catalog");
+  }
+
+  /** See `CallerToken.staleness`. */
+  staleness(): ApiError | undefined {
+    return this.#token.staleness();
+  }
+
   /** For routes that need no permission. */
   open(): void {
     this.#isDecided = true;
@@ -123,6 +149,16 @@ export class Caller {
   release(needs: readonly AclNeed[]): void {
     const at = this.#granted.findLastIndex((check) => "needs" in check && check.needs === needs);
     if (at >= 0) this.#granted.splice(at, 1);
+  }
+
+  /** The number of checks that `confirm` repeats. */
+  get checkCount(): number {
+    return this.#granted.length;
+  }
+
+  /** The request no longer depends on the checks after the first so many. */
+  releaseAfter(checkCount: number): void {
+    this.#granted.length = checkCount;
   }
 
   /**
@@ -265,6 +301,7 @@ export class Caller {
   /** See `CallerToken.judged`. @throws ApiError if the token counts for nothing now */
   judged(isOfCluster = false): AclIdentity {
     this.#wasJudged = true;
+    this.checkLinkToken();
     return this.#token.judged(isOfCluster);
   }
 

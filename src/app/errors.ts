@@ -26,6 +26,7 @@ export const STATUS_OF = {
   stale: 503,
   restore_pending: 503,
   provider_unavailable: 503,
+  datacenter_unavailable: 503,
   timeout: 504,
   outcome_unknown: 504,
 } as const;

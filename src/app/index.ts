@@ -25,6 +25,8 @@ export { Caller, TOKEN_SOURCE_HEADER } from "./caller.ts";
 export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
 export { changeAutopilot } from "./cluster/autopilot.ts";
 export { isFromLink } from "./datacenters/from-link.ts";
+export { DatacenterError, UnlinkedError } from "./datacenters/errors.ts";
+export { linkedNames, otherDatacenterOf } from "./datacenters/other-datacenter.ts";
 export {
   FORWARDED_HEADER,
   type LinkedDatacenters,

@@ -182,7 +182,7 @@ function storedPolicies({ policies }: AclGrants): readonly string[] {
   return policies.filter((name) => name !== READ_ONLY_POLICY);
 }
 
-type KeptDetail = Partial<Pick<TokenDetail, "secret" | "createTime" | "isLocal" | "rules">>;
+type KeptDetail = Partial<Pick<TokenDetail, "secret" | "createTime" | "isLocal" | "isBootstrap" | "rules">>;
 
 /** Undefined: the token has no detail so far. */
 function keptDetail(look: AclEditView, { accessor, created }: TokenEdit): KeptDetail | undefined {
@@ -201,7 +201,7 @@ function detailOf({ clock, datacenter }: Cluster, grants: AclGrants, kept: KeptD
   const rules = distinct([...granted, ...loginDenialsIn(kept.rules ?? [])]);
   const isReadOnly = grants.policies.includes(READ_ONLY_POLICY);
   const detail: TokenDetail = { secret, createTime, isLocal, ...identitiesToConsul(grants), rules, isReadOnly };
-  const text = JSON.stringify(detail);
+  const text = JSON.stringify({ ...detail, isBootstrap: kept.isBootstrap });
   if (Buffer.byteLength(text) > ACL_LIMITS.detailBytesMax)
     throw new ApiError("bad_request", "The token has too many identities and templated policies: use a policy");
   return text;

@@ -1,6 +1,6 @@
 // Generated from src/api/native/schemas by `bun scripts/docs.ts`: do not edit.
 
-export const ERROR_CODES: readonly string[] = ["not_leader", "bad_request", "invalid_key", "invalid_json", "unauthenticated", "permission_denied", "not_found", "method_not_allowed", "cas_conflict", "lock_held", "conflict", "would_lose_quorum", "forgotten", "too_large", "unsupported_media_type", "rate_limited", "internal", "no_leader", "overloaded", "shutting_down", "disk_full", "state_full", "untrusted_node", "stale", "restore_pending", "provider_unavailable", "timeout", "outcome_unknown"];
+export const ERROR_CODES: readonly string[] = ["not_leader", "bad_request", "invalid_key", "invalid_json", "unauthenticated", "permission_denied", "not_found", "method_not_allowed", "cas_conflict", "lock_held", "conflict", "would_lose_quorum", "forgotten", "too_large", "unsupported_media_type", "rate_limited", "internal", "no_leader", "overloaded", "shutting_down", "disk_full", "state_full", "untrusted_node", "stale", "restore_pending", "provider_unavailable", "datacenter_unavailable", "timeout", "outcome_unknown"];
 
 /** By the first segment of a path: fields of which each successful response has at least one. */
 export const IDENTIFYING_FIELDS: Readonly<Record<string, readonly string[]>> = {

@@ -850,7 +850,7 @@ export interface ErasedKey {
 }
 
 /** The stable code of an error. */
-export type ErrorCode = "not_leader" | "bad_request" | "invalid_key" | "invalid_json" | "unauthenticated" | "permission_denied" | "not_found" | "method_not_allowed" | "cas_conflict" | "lock_held" | "conflict" | "would_lose_quorum" | "forgotten" | "too_large" | "unsupported_media_type" | "rate_limited" | "internal" | "no_leader" | "overloaded" | "shutting_down" | "disk_full" | "state_full" | "untrusted_node" | "stale" | "restore_pending" | "provider_unavailable" | "timeout" | "outcome_unknown";
+export type ErrorCode = "not_leader" | "bad_request" | "invalid_key" | "invalid_json" | "unauthenticated" | "permission_denied" | "not_found" | "method_not_allowed" | "cas_conflict" | "lock_held" | "conflict" | "would_lose_quorum" | "forgotten" | "too_large" | "unsupported_media_type" | "rate_limited" | "internal" | "no_leader" | "overloaded" | "shutting_down" | "disk_full" | "state_full" | "untrusted_node" | "stale" | "restore_pending" | "provider_unavailable" | "datacenter_unavailable" | "timeout" | "outcome_unknown";
 
 /** An error; a revert that failed halfway also reports what it had done. */
 export interface ErrorResponse {

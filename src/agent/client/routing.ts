@@ -14,6 +14,7 @@ import { pause, type LogIndex } from "../../base/index.ts";
 import { commandSince } from "../../fsm/index.ts";
 import type { AclCache } from "./acl-cache.ts";
 import type { ClusterInfo } from "./cluster-info.ts";
+import { datacenterNames } from "./datacenter-names.ts";
 import { forwardToServer, type ForwardOptions } from "./forward.ts";
 import type { RegistryCache } from "./registry-cache.ts";
 import type { ServiceHost } from "./service-host.ts";
@@ -41,12 +42,14 @@ type Local = Extract<Endpoint, { readonly atClient: AtClient }>;
 
 /** Handles a request where its route's `atClient` says, or forwards it to a server. */
 export class RequestRouter {
+  readonly datacenters: () => Promise<readonly string[]>;
   readonly #options: RequestRouterOptions;
   /** The index of the last catalog change that this agent's clients made. */
   #writtenTo = 0;
 
   constructor(options: RequestRouterOptions) {
     this.#options = options;
+    this.datacenters = datacenterNames(options);
   }
 
   /** Call this when the lineage changes: the new cache may never reach the old indexes. */

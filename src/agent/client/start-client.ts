@@ -254,6 +254,7 @@ class ClientAgent implements Agent {
       },
       serviceAddress: () => serviceAddress(config, this.#link.connection?.localAddress),
       serverAddress: () => this.#addresses.all[0],
+      datacenters: async () => this.#router.datacenters(),
       join: async (address) => this.#join(address),
     };
     const { metrics } = this.#files;

@@ -8,7 +8,7 @@ import { whileWaiting } from "./members.ts";
 import { Query } from "./query.ts";
 import { json } from "./reply.ts";
 import { respond } from "./respond.ts";
-import type { Route } from "./route.ts";
+import { withOtherDatacenter, type Route } from "./route.ts";
 import { CONSUL_ROUTES } from "./routes.ts";
 import { authorizeRoute, runRoute } from "./run-route.ts";
 import { joinAddress } from "./servers.ts";
@@ -32,6 +32,10 @@ export const CONSUL_API: Api = {
         isRepeatable,
         waits,
         takesLong,
+        withOtherDatacenter: withOtherDatacenter(route),
+        datacenterInBody: route.datacenterInBody,
+        takesLinkToken: route.takesLinkToken,
+        catalogRead: route.catalogRead,
         isOperatorAction: isOperatorAction(route),
       };
       const authorize: Endpoint["authorize"] = (context, incoming) => authorizeRoute(route, context, incoming);

@@ -1,12 +1,14 @@
-import { parameter, type RouteDescription } from "../http/index.ts";
+import { datacenterParameter, parameter, type RouteDescription } from "../http/index.ts";
 import { COMMON } from "./parameters.ts";
-import type { Needs, Route } from "./route.ts";
+import { withOtherDatacenter, type Needs, type Route } from "./route.ts";
 
 /** A route's entry in the OpenAPI document. */
-export function describe({ needs, summary, query, body }: Route): RouteDescription {
+export function describe(route: Route): RouteDescription {
+  const { needs, summary, query, body } = route;
+  const parameters = Object.entries({ ...query, ...COMMON }).map(([name, text]) => parameter(name, "string", text));
   return {
     summary,
-    query: Object.entries({ ...query, ...COMMON }).map(([name, text]) => parameter(name, "string", text)),
+    query: [...parameters, datacenterParameter(withOtherDatacenter(route))],
     ...(body === undefined ? {} : { body: describeBody(body) }),
     responses: { 200: "done", ...denialOf(needs) },
   };

@@ -1,4 +1,4 @@
-import { ApiError, type ErrorCode, type Failure } from "../../app/index.ts";
+import { ApiError, DatacenterError, UnlinkedError, type ErrorCode, type Failure } from "../../app/index.ts";
 import type { RejectedRequest } from "../http/index.ts";
 import { ConsulError, serverError } from "./consul-error.ts";
 import { json } from "./reply.ts";
@@ -22,6 +22,9 @@ export function errorResponse(failure: Failure, refused: RejectedRequest): Respo
 /** Codes without a mapping keep the native API's message. */
 function toConsulError(error: ApiError, refused: RejectedRequest): ConsulError {
   const { code, message, status, headers } = error;
+  if (error instanceof UnlinkedError) return serverError("No path to datacenter");
+  if (error instanceof DatacenterError)
+    return new ConsulError(Math.min(status, 500), status === 403 ? `Permission denied: ${message}` : message, headers);
   // Consul never returns a status above 500.
   return CONSUL_ERRORS[code]?.(error, refused) ?? new ConsulError(Math.min(status, 500), message, headers);
 }

@@ -3,7 +3,6 @@ export type ParameterDescriptions = Readonly<Record<string, string>>;
 
 /** Accepted by every route. */
 export const COMMON: ParameterDescriptions = {
-  dc: "the name of this datacenter, the only one",
   ns: "default: there is no other namespace",
   partition: "default: there is no other partition",
   pretty: "indents the response",

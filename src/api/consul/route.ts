@@ -22,7 +22,14 @@ export type Route = RouteOptions &
 
 export interface RouteOptions extends Pick<
   RouteTraits,
-  "effect" | "isRepeatable" | "takesLong" | "isServedBeforeRestore"
+  | "effect"
+  | "isRepeatable"
+  | "takesLong"
+  | "isServedBeforeRestore"
+  | "withOtherDatacenter"
+  | "datacenterInBody"
+  | "takesLinkToken"
+  | "catalogRead"
 > {
   readonly method: Method;
   /**
@@ -55,3 +62,8 @@ export interface Call<C extends Context = Context> extends RequestContext {
 }
 
 export type ServerCall = Call<ServerContext>;
+
+/** The routes of the agent stay here, and all others are forwarded, unless they declare something else. */
+export function withOtherDatacenter(route: RouteOptions): NonNullable<RouteTraits["withOtherDatacenter"]> {
+  return route.withOtherDatacenter ?? (route.path.startsWith("agent/") ? "refused" : "forwarded");
+}

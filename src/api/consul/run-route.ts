@@ -8,7 +8,7 @@ import {
   type RequestContext,
 } from "../../app/index.ts";
 import type { AtClient } from "../http/index.ts";
-import { badRequest, serverError } from "./consul-error.ts";
+import { badRequest } from "./consul-error.ts";
 import { Query } from "./query.ts";
 import type { Reply } from "./reply.ts";
 import { respond } from "./respond.ts";
@@ -52,8 +52,8 @@ export function authorizeRoute(
   return caller.whenKnown(() => authorize(route, call));
 }
 
-/** There is one datacenter, one namespace and one partition. @throws ConsulError */
-function checkScope({ context, request, query }: Call): void {
+/** There is one namespace and one partition. @throws ConsulError */
+function checkScope({ request, query }: Call): void {
   for (const [name, header, feature] of ENTERPRISE) {
     const incoming = request.headers.get(header) ?? "";
     if (incoming !== "" && incoming !== "default") {
@@ -63,7 +63,6 @@ function checkScope({ context, request, query }: Call): void {
     if (text !== "default")
       throw badRequest(`Invalid query parameter: "${name}" - ${feature} are a Consul Enterprise feature`);
   }
-  if ((query.text("dc") ?? context.datacenter) !== context.datacenter) throw serverError("No path to datacenter");
 }
 
 const ENTERPRISE = [

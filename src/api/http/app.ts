@@ -1,8 +1,8 @@
 import { FROM_CLIENT, isServer, type ApiRequest, type Context, type Origin } from "../../app/index.ts";
 import { endpointOf, type PathRoutes, type Routed, type Stage } from "./api.ts";
 import { Audit, type AuditLine } from "./audit.ts";
-import { createDispatch, type Execute } from "./dispatch.ts";
-import { effectOf, isAlwaysLong, mayTakeLong } from "./endpoint.ts";
+import { createDispatch } from "./dispatch.ts";
+import { effectOf, isAlwaysLong, mayTakeLong, type Execute } from "./endpoint.ts";
 import { guarded, type Guards } from "./guard/guard.ts";
 import type { App, Listener } from "./listener.ts";
 import { ReadFastPath } from "./read-fast-path.ts";

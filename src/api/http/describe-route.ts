@@ -1,4 +1,4 @@
-import type { Method } from "./endpoint.ts";
+import type { Method, RouteTraits } from "./endpoint.ts";
 
 interface Parameter extends Omit<QueryParameter, "in"> {
   readonly in: "query" | "path" | "header";
@@ -97,4 +97,11 @@ export function parameter(name: string, type: QueryParameter["schema"]["type"], 
 export interface RequestBody {
   readonly required: boolean;
   readonly content: Content;
+}
+
+const OWN_DATACENTER = parameter("dc", "string", "the name of this datacenter: the route is not forwarded");
+const ANY_DATACENTER = parameter("dc", "string", "the datacenter that handles the request: this one, or a linked one");
+
+export function datacenterParameter(handling: RouteTraits["withOtherDatacenter"]): QueryParameter {
+  return handling === "forwarded" ? ANY_DATACENTER : OWN_DATACENTER;
 }

@@ -14,27 +14,24 @@ import type { Routed, Stage } from "./api.ts";
 import type { Audit } from "./audit.ts";
 import { rejectContentEncoding } from "./body.ts";
 import { sizeOfResponse } from "./budget/response-size.ts";
+import { inNamedDatacenter } from "./datacenters/named-datacenter.ts";
 import { DenialLog, type Denial } from "./denial-log.ts";
-import { hasBody, isServedBeforeRestore, mayTakeLong, type Endpoint } from "./endpoint.ts";
+import { hasBody, isServedBeforeRestore, mayTakeLong, SEEN_AS, takesLinkToken, type Execute } from "./endpoint.ts";
 import type { ApiResponse } from "./light.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 import { traceRequest } from "./trace-request.ts";
 
-/** The accessor id of the token whose view an administrator wants to see. */
-const SEEN_AS = "X-Konsul-As";
 const LOGGED_KEY_LENGTH_MAX = 1024;
-
-/** Runs the handler of a route. A client agent may forward the request instead. @throws Failure */
-export type Execute = (endpoint: Endpoint, incoming: RequestContext) => ApiResponse | Promise<ApiResponse>;
 
 /**
  * The last stage, for all APIs: identifies the caller, runs the route, and records metrics, traces, denials, operator
  * actions and the audit log.
  */
-export function createDispatch(context: Context, metrics: RequestMetrics, execute: Execute, audit: Audit): Stage {
+export function createDispatch(context: Context, metrics: RequestMetrics, here: Execute, audit: Audit): Stage {
   const denials = new DenialLog(context);
+  const execute = inNamedDatacenter(context, here);
   const finish = (routed: Routed, incoming: RequestContext, made: ApiResponse): ApiResponse => {
     metrics.inFlight -= 1;
     const response = withinBudget(context, routed, incoming, made);
@@ -112,12 +109,20 @@ function requestContextOf(context: Context, routed: Routed, audit: Audit): Reque
 function run(execute: Execute, routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> {
   const { endpoint, method, request } = routed;
   if (endpoint === undefined) throw noEndpoint(routed);
+  const { caller } = incoming;
+  if (takesLinkToken(endpoint, routed.url)) caller.acceptLinkToken();
+  caller.checkLinkToken();
   if (hasBody(method)) rejectContentEncoding(request);
   const isLong = mayTakeLong(endpoint, routed.url);
   const refusal = isLong ? routed.listener?.admitLong?.(request, endpoint.isStream === true) : undefined;
   if (refusal !== undefined) throw refusal;
   const response = execute(endpoint, incoming);
-  return response instanceof Promise ? response.then((late) => checked(incoming, late)) : checked(incoming, response);
+  if (!(response instanceof Promise)) return checked(incoming, response);
+  return response.then((late) => {
+    // This node may have learned of the token only now.
+    if (incoming.effect === "read") caller.checkLinkToken();
+    return checked(incoming, late);
+  });
 }
 
 function checked({ method, url, effect, caller }: RequestContext, response: ApiResponse): ApiResponse {
@@ -174,5 +179,7 @@ function logFields({ method, url, requestId: request_id, caller }: RequestContex
   const key = url.searchParams.get("key")?.slice(0, LOGGED_KEY_LENGTH_MAX);
   const subject = caller.isOff ? undefined : caller.identity?.subject;
   const actor = { actor: caller.actor, ...(subject && { auth_method: subject.method, subject: subject.name }) };
-  return { method, path: url.pathname, ...(key === undefined ? {} : { key }), ...actor, status, request_id };
+  const dc = url.searchParams.get("dc")?.slice(0, LOGGED_KEY_LENGTH_MAX);
+  const named = { ...(key === undefined ? {} : { key }), ...(dc === undefined ? {} : { dc }) };
+  return { method, path: url.pathname, ...named, ...actor, status, request_id };
 }

@@ -1,6 +1,9 @@
 import type { ApiRequest, Context, Effect, RequestContext, RequestUrl, ServerContext } from "../../app/index.ts";
 import type { ApiResponse } from "./light.ts";
 
+/** The accessor id of the token whose view an administrator wants to see. */
+export const SEEN_AS = "X-Konsul-As";
+
 export type Method = "GET" | "PUT" | "POST" | "DELETE";
 
 /**
@@ -46,6 +49,21 @@ export interface RouteTraits {
   readonly isServedBeforeRestore?: true | undefined;
   /** Handles `OPTIONS` like `GET`, for load balancers that probe this way. */
   readonly takesOptions?: true | undefined;
+  /**
+   * What becomes of a request whose `?dc=` names a linked datacenter. `served`: here, as the response cannot be taken
+   * for that datacenter's. A name without a link is an error. Missing: the route is refused too, but ignores a name
+   * without a link, as it does any unknown parameter.
+   */
+  readonly withOtherDatacenter?: "forwarded" | "refused" | "served" | undefined;
+  /** Reads the datacenter that the body names; empty: none. The handler can still read the body. @throws Failure */
+  readonly datacenterInBody?: ((request: ApiRequest) => Promise<string>) | undefined;
+  /** A linked datacenter may call it with its link token: always, or unless the query has this parameter. */
+  readonly takesLinkToken?: true | { readonly unless: string } | undefined;
+  /**
+   * It shows only nodes, and the service in its path or all services. If it takes a link token, it is forwarded with
+   * one for a caller that may read all this here.
+   */
+  readonly catalogRead?: "one-service" | "all-services" | undefined;
 }
 
 /** Checks the caller's permissions, and does the work. @throws Failure for every outcome but success */
@@ -65,6 +83,9 @@ export type Endpoint = RouteTraits &
     readonly authorize?: Handler<Context, undefined>;
   };
 
+/** Runs the handler of a route. A client agent may forward the request instead. @throws Failure */
+export type Execute = (endpoint: Endpoint, incoming: RequestContext) => ApiResponse | Promise<ApiResponse>;
+
 export function hasBody(method: string): boolean {
   return method !== "GET" && method !== "HEAD" && method !== "OPTIONS";
 }
@@ -76,6 +97,15 @@ export function effectOf(endpoint: RouteTraits | undefined, method: string): Eff
 
 export function isServedBeforeRestore({ isServedBeforeRestore: isServed, atClient }: Endpoint): boolean {
   return isServed === true || atClient === "process" || atClient === "process-until-joined";
+}
+
+export function takesLinkToken({ takesLinkToken: takes }: RouteTraits, url: RequestUrl): boolean {
+  return takes === true || (takes !== undefined && !url.searchParams.has(takes.unless));
+}
+
+/** For a route that declares nothing: whether it is about the agent that is called. */
+export function isOfOwnAgent(atClient: AtClient | undefined): boolean {
+  return atClient !== undefined && atClient !== "cache" && atClient !== "local-or-server";
 }
 
 export function mayWait(endpoint: RouteTraits | undefined, url: RequestUrl): boolean {

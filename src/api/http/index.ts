@@ -16,6 +16,7 @@ export { refusalOf } from "./budget/refusals.ts";
 export { sizedResponse, sizeOfResponse } from "./budget/response-size.ts";
 export { CommonHeaders } from "./common-headers.ts";
 export {
+  datacenterParameter,
   describeOperation,
   parameter,
   type DescribedResponse,
@@ -23,12 +24,13 @@ export {
   type RequestBody,
   type RouteDescription,
 } from "./describe-route.ts";
-export type { Execute } from "./dispatch.ts";
 export {
   hasBody,
+  isOfOwnAgent,
   mayWait,
   type AtClient,
   type Endpoint,
+  type Execute,
   type Handler,
   type Method,
   type Placement,

@@ -1,4 +1,4 @@
-import { asciiKey, type ServerContext } from "../../app/index.ts";
+import { asciiKey, FORWARDED_HEADER, type ServerContext } from "../../app/index.ts";
 import type { KeyRoute, PathRoutes, Routed } from "./api.ts";
 import { UNCOUNTED_BYTES_MAX } from "./budget/response-size.ts";
 import { recordResponse } from "./record-response.ts";
@@ -28,6 +28,7 @@ export class ReadFastPath {
   handle(routed: Routed): Response | undefined {
     const { request, method, url } = routed;
     if (!this.#isOn || url.search !== "" || method !== "GET") return undefined;
+    if (request.headers.has(FORWARDED_HEADER)) return undefined;
     const name = url.pathname.slice(this.#nameFrom);
     const key = asciiKey(name);
     if (key === undefined) return undefined;

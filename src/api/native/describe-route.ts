@@ -1,4 +1,4 @@
-import type { DescribedResponse, RouteDescription } from "../http/index.ts";
+import { datacenterParameter, type DescribedResponse, type RouteDescription } from "../http/index.ts";
 import type { ResponseBody, RouteOptions } from "./route.ts";
 import { ERROR } from "./schemas/errors.ts";
 
@@ -22,9 +22,11 @@ const BODY_FAILURES = {
 } as const;
 
 /** A route for the OpenAPI document. Its responses are put together only when the document is requested. */
-export function describeRoute(options: RouteOptions): RouteDescription {
+export function describeRoute(options: RouteOptions, handling: RouteOptions["withOtherDatacenter"]): RouteDescription {
+  const { query = [] } = options;
   return {
     ...options,
+    ...(handling === "forwarded" ? { query: [...(query === "any" ? [] : query), datacenterParameter(handling)] } : {}),
     get responses() {
       const all = {
         ...COMMON_FAILURES,

@@ -21,7 +21,8 @@ export class Query {
     this.#parameters = url.searchParams;
     if (known === undefined) return;
     for (const name of this.#parameters.keys()) {
-      if (!known.includes(name)) {
+      // The pipeline has handled `dc`.
+      if (!known.includes(name) && name !== "dc") {
         // The CLI recognizes an older server by these words.
         throw badRequest(name, `is no parameter of this route; it takes ${known.join(", ") || "none"}`);
       }

@@ -1,5 +1,14 @@
 import type { Context } from "../../app/index.ts";
-import type { AtClient, Endpoint, Handler, Method, Placement, Routes, RouteTraits } from "../http/index.ts";
+import {
+  isOfOwnAgent,
+  type AtClient,
+  type Endpoint,
+  type Handler,
+  type Method,
+  type Placement,
+  type Routes,
+  type RouteTraits,
+} from "../http/index.ts";
 import { describeRoute } from "./describe-route.ts";
 import { isOperatorAction } from "./permissions.ts";
 import type { Handle, RouteOptions } from "./route.ts";
@@ -49,11 +58,23 @@ export class Router {
     const traits: RouteTraits = options;
     const isMonotonic = parameters?.includes("consistent") === true ? (true as const) : undefined;
     const authorize: Endpoint["authorize"] = (context, incoming) => authorizeRoute(options, context, incoming);
-    const derived = { waits, isMonotonic, isOperatorAction: isOperatorAction(needs), authorize };
+    const withOtherDatacenter = options.withOtherDatacenter ?? handlingOf(options, placement.atClient);
+    const derived = { withOtherDatacenter, waits, isMonotonic, isOperatorAction: isOperatorAction(needs), authorize };
     const endpoint = { ...traits, ...placement, ...derived };
-    this.#routes.add(method, path, endpoint, isHidden === true ? undefined : describeRoute(options));
+    this.#routes.add(
+      method,
+      path,
+      endpoint,
+      isHidden === true ? undefined : describeRoute(options, withOtherDatacenter),
+    );
     return this;
   }
+}
+
+function handlingOf(options: RouteOptions, atClient: AtClient | undefined): RouteTraits["withOtherDatacenter"] {
+  // Probes, scrapers and browsers add parameters of their own.
+  if (options.query === "any" && (options.isPolled === true || options.isHidden === true)) return undefined;
+  return isOfOwnAgent(atClient) ? "refused" : "forwarded";
 }
 
 function isForAllAgents(declaration: Declaration): declaration is ForAllAgents {

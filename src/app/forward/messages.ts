@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, isObject } from "../../base/index.ts";
 import type { ForwardedRequest, ForwardedResponse } from "../../cluster/index.ts";
 import type { ApiRequest } from "../api-request.ts";
+import { FORWARDED_HEADER } from "../datacenters/linked-datacenters.ts";
 import { ApiError, isErrorCode } from "../errors.ts";
 import type { RequestContext } from "../request-context.ts";
 
@@ -15,6 +16,7 @@ const FORWARDED_HEADERS = [
   "x-konsul-as",
   "x-konsul-token",
   "x-request-id",
+  FORWARDED_HEADER,
 ];
 
 /** They belong to the other server's connection, or this node's own listener sets them. */

@@ -125,7 +125,8 @@ async function bootstrap(call: Call): Promise<Reply> {
   if (hasInitialToken(context.access))
     throw alreadyBootstrapped(await retryWithoutLeader(context.clock, async () => settledBootstrapIndex(context)));
   const accessor = crypto.randomUUID();
-  const detail = JSON.stringify({ ...NEW_TOKEN, secret, createTime: new Date(context.clock.wall()).toISOString() });
+  const createTime = new Date(context.clock.wall()).toISOString();
+  const detail = JSON.stringify({ ...NEW_TOKEN, secret, createTime, isBootstrap: true });
   const description = descriptionIn(fields) || "Bootstrap Token (Global Management)";
   const token = { accessor, description, policies: [MANAGEMENT_POLICY] };
   const result = await writeAclEdit(call, () => [

@@ -16,6 +16,8 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/self",
+    // Clients that send `dc` with every request call it first.
+    withOtherDatacenter: "served",
     atClient: "process",
     isAboutServers: true,
     needs: "checked-by-handler",

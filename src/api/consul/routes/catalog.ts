@@ -1,9 +1,10 @@
 import { checkPermission, permissionsToRegister } from "../../../acl/index.ts";
-import { unexpectedResult } from "../../../app/index.ts";
-import { listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
+import { unexpectedResult, type ApiRequest } from "../../../app/index.ts";
+import { EMPTY_BYTES, listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
 import { registration, registryScope, type OutputGate, type RegistryMoment } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
-import { readFields } from "../body.ts";
+import { bodyOf } from "../../http/index.ts";
+import { fieldsOf, readFields } from "../body.ts";
 import { serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 import { filterOf } from "../filter/filter.ts";
@@ -26,6 +27,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
     needs: "checked-by-handler",
     summary: "Registers a node, optionally with a service and checks. The caller sets the status of the checks",
     body: { json: "Node and Address; optionally Service and Checks" },
+    datacenterInBody,
     handle: register,
   },
   {
@@ -34,11 +36,14 @@ export const CATALOG_ROUTES: readonly Route[] = [
     needs: "checked-by-handler",
     summary: "Deregisters a service, a check, or a node with all its services and checks",
     body: { json: "Node, and with it a ServiceID or a CheckID" },
+    datacenterInBody,
     handle: deregister,
   },
   {
     method: "GET",
     path: "catalog/nodes",
+    takesLinkToken: true,
+    catalogRead: "all-services",
     atClient: "cache",
     needs: "checked-by-handler",
     summary: "All nodes",
@@ -48,6 +53,8 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "catalog/services",
+    takesLinkToken: true,
+    catalogRead: "all-services",
     atClient: "cache",
     needs: "checked-by-handler",
     summary: "The names of all services, each with the tags of its instances",
@@ -57,6 +64,8 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "catalog/service/{name}",
+    takesLinkToken: true,
+    catalogRead: "one-service",
     atClient: "cache",
     needs: "checked-by-handler",
     missingNameError: "Missing service name",
@@ -67,6 +76,8 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "catalog/node/{name}",
+    takesLinkToken: true,
+    catalogRead: "all-services",
     atClient: "cache",
     needs: "checked-by-handler",
     missingNameError: "Missing node name",
@@ -77,6 +88,8 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "catalog/node-services/{name}",
+    takesLinkToken: true,
+    catalogRead: "all-services",
     atClient: "cache",
     needs: "checked-by-handler",
     missingNameError: "Missing node name",
@@ -87,8 +100,13 @@ export const CATALOG_ROUTES: readonly Route[] = [
 ];
 
 /** Clients put the datacenter in these bodies, not in the query. @throws ConsulError */
+async function datacenterInBody(request: ApiRequest): Promise<string> {
+  return (await readFields(request)).text("Datacenter");
+}
+
+/** @throws ConsulError */
 async function readForHere({ request, context }: Call): Promise<Fields> {
-  const fields = await readFields(request);
+  const fields = request.bodyUsed ? fieldsOf((await bodyOf(request)) ?? EMPTY_BYTES) : await readFields(request);
   if ((fields.text("Datacenter") || context.datacenter) === context.datacenter) return fields;
   throw serverError("No path to datacenter");
 }

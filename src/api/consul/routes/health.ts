@@ -18,6 +18,8 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/service/{name}",
+    takesLinkToken: true,
+    catalogRead: "one-service",
     atClient: "cache",
     needs: "checked-by-handler",
     missingNameError: "Missing service name",
@@ -28,6 +30,8 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/node/{name}",
+    takesLinkToken: true,
+    catalogRead: "all-services",
     atClient: "cache",
     needs: "checked-by-handler",
     missingNameError: "Missing node name",
@@ -38,6 +42,8 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/checks/{name}",
+    takesLinkToken: true,
+    catalogRead: "one-service",
     atClient: "cache",
     needs: "checked-by-handler",
     missingNameError: "Missing service name",
@@ -48,6 +54,8 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/state/{name}",
+    takesLinkToken: true,
+    catalogRead: "all-services",
     atClient: "cache",
     needs: "checked-by-handler",
     missingNameError: "Missing check state",

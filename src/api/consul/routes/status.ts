@@ -1,4 +1,4 @@
-import type { Context } from "../../../app/index.ts";
+import { linkedNames, type Context } from "../../../app/index.ts";
 import { json } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 import { peerAddress } from "../servers.ts";
@@ -36,8 +36,9 @@ export const STATUS_ROUTES: readonly Route[] = [
     path: "catalog/datacenters",
     atClient: "cache",
     needs: "nothing",
-    summary: "The names of all datacenters",
-    handle: ({ context }: Call) => json([context.datacenter]),
+    withOtherDatacenter: "served",
+    summary: "The names of this datacenter, and then of the linked ones, nearest first",
+    handle: async ({ context }: Call) => json([context.datacenter, ...(await linkedNames(context))]),
   },
 ];
 

@@ -3,6 +3,7 @@ import {
   askServer,
   forwardedJsonOf,
   isUnreachable,
+  otherDatacenterOf,
   serverLabel,
   type Context,
   type RequestContext,
@@ -109,6 +110,7 @@ export async function withOwnFindings(
 ): Promise<Response> {
   const isStatus = url.pathname === "/cluster/status";
   if (response.status !== 200 || !(isStatus || url.pathname === "/cluster/attention")) return response;
+  if (otherDatacenterOf(context, url) !== undefined) return response;
   const own = ownSecurity(context).findings.map((one) => Object.assign({ machine: context.ownNodeName() }, one));
   if (own.length === 0) return response;
   const text = await response.text();

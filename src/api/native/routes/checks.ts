@@ -19,6 +19,8 @@ export function checkRoutes(router: Router): void {
     .get("/health/service/:name", serviceHealth, {
       needs: onNamed("health", "read"),
       atClient: "cache",
+      takesLinkToken: true,
+      catalogRead: "one-service",
       summary: "Lists the instances of a service with their health checks",
       name: "the name of the service",
       query: [PASSING, ...FILTERS, ...READ],
@@ -27,6 +29,8 @@ export function checkRoutes(router: Router): void {
     .get("/health/checks", listChecks, {
       needs: onEveryService("health"),
       atClient: "cache",
+      takesLinkToken: true,
+      catalogRead: "all-services",
       summary: "Lists all health checks",
       query: [...FILTERS, ...READ],
       responses: { 200: CHECK_LIST },

@@ -14,6 +14,7 @@ export function debugRoute(router: Router): void {
     isServedBeforeRestore: true,
     needs: CLUSTER_ADMIN,
     takesLong: true,
+    withOtherDatacenter: "refused",
     summary: "Returns this server's redacted configuration, its last log lines and a CPU profile",
     query: [
       parameter("profile", "integer", "the duration of a CPU profile in seconds, 0 to 60; none by default"),

@@ -83,6 +83,8 @@ export function serviceRoutes(router: Router): void {
     .get("/services/", listServices, {
       needs: toListServices,
       atClient: "cache",
+      takesLinkToken: { unless: DETAIL.name },
+      catalogRead: "all-services",
       summary: "Lists services",
       query: [DETAIL, READABLE, MAX_AGE, ...FILTERS, ...READ],
       responses: { 200: SERVICE_LIST },
@@ -90,6 +92,8 @@ export function serviceRoutes(router: Router): void {
     .get("/services/:name", getService, {
       needs: onNamed("service", "read"),
       atClient: "cache",
+      takesLinkToken: { unless: DETAIL.name },
+      catalogRead: "one-service",
       summary: "Lists the instances of a service",
       name: NAME,
       query: [DETAIL, PASSING, MAX_AGE, ...FILTERS, ...READ],

@@ -1,0 +1,38 @@
+import {
+  DatacenterError,
+  FORWARDED_HEADER,
+  isServer,
+  otherDatacenterOf,
+  type Context,
+  type RequestContext,
+} from "../../../app/index.ts";
+import type { Endpoint, Execute } from "../endpoint.ts";
+import type { ApiResponse } from "../light.ts";
+
+/** Loaded at first use: most clusters have no links. */
+declare function require(name: "./route.ts"): typeof import("./route.ts");
+
+/** Executes each request in the datacenter that it names: `here`, unless that is another one. */
+export function inNamedDatacenter(context: Context, here: Execute): Execute {
+  const there = async (name: string, endpoint: Endpoint, incoming: RequestContext): Promise<ApiResponse> =>
+    require("./route.ts").routeElsewhere(context, here, { name, endpoint, incoming });
+  const hasLinks = (): boolean => isServer(context) && (context.datacenters?.list().length ?? 0) > 0;
+  return (endpoint, incoming) => {
+    const { request, url } = incoming;
+    const target = request.headers.get(FORWARDED_HEADER);
+    if (target !== null && target !== context.datacenter) throw misdirected(context, target);
+    const name = otherDatacenterOf(context, url);
+    if (name !== undefined) return there(name, endpoint, incoming);
+    const { datacenterInBody } = endpoint;
+    if (datacenterInBody === undefined || !hasLinks() || (url.searchParams.get("dc") ?? "") !== "")
+      return here(endpoint, incoming);
+    return datacenterInBody(request).then(async (named) =>
+      named === "" || named === context.datacenter ? here(endpoint, incoming) : there(named, endpoint, incoming),
+    );
+  };
+}
+
+function misdirected({ datacenter }: Context, target: string): DatacenterError {
+  const message = `This request is for datacenter ${target}, but has reached ${datacenter}: nothing was done`;
+  return new DatacenterError("datacenter_unavailable", message);
+}

@@ -1,0 +1,160 @@
+import {
+  DatacenterError,
+  rechecked,
+  refuseIfCancelled,
+  UnlinkedError,
+  whileAllowed,
+  type LinkedDatacenters,
+  type RemoteFailure,
+  type RemoteRequest,
+  type RequestContext,
+  type ServerContext,
+} from "../../../app/index.ts";
+import { messageOf } from "../../../base/index.ts";
+import { bodyOf, readBytes } from "../body.ts";
+import { sizedResponse } from "../budget/response-size.ts";
+import { hasBody, mayTakeLong, type Endpoint } from "../endpoint.ts";
+import type { Credentials } from "./credentials.ts";
+import { requestHeadersOf, responseHeadersOf, withoutToken } from "./headers.ts";
+
+/** Longer than a server needs to report its own timeout, or the lack of a leader. */
+const MARGIN_MS = 10_000;
+/** A body without a length gets one, because a follower redirects it otherwise. A longer one that has one is streamed. */
+const BUFFERED_BYTES_MAX = 4 * 1024 * 1024;
+/** A response up to this length is read first, so that its loss is an error with a message. */
+const WHOLE_BYTES_MAX = 64 * 1024;
+const QUOTED_LENGTH_MAX = 300;
+
+export interface Relayed {
+  readonly name: string;
+  readonly endpoint: Endpoint;
+  readonly incoming: RequestContext;
+  readonly credentials: Credentials;
+}
+
+/** Sends a request to a linked datacenter, and returns its response. @throws Failure */
+export async function relay(context: ServerContext, links: LinkedDatacenters, relayed: Relayed): Promise<Response> {
+  const { name, endpoint, incoming, credentials } = relayed;
+  const { request, method, url, effect, caller } = incoming;
+  const { tracing, limits, replica } = context;
+  const body = await bodyToSend(relayed);
+  refuseIfCancelled(request);
+  const span = tracing?.start("konsul.forward", { parent: tracing.active()?.traceparent, kind: "client" });
+  const outgoing: RemoteRequest = {
+    method,
+    path: url.pathname + withoutToken(url.search),
+    headers: requestHeadersOf(incoming, { credentials, body, traceparent: span?.traceparent }),
+    body,
+    hasLinkToken: credentials.kind === "link",
+    isRead: effect === "read",
+    timeoutMs: mayTakeLong(endpoint, url) ? undefined : limits.requestTimeoutMs + MARGIN_MS,
+  };
+  const send = async (signal: AbortSignal | undefined): Promise<Response> => {
+    const outcome = await links.send(name, { ...outgoing, signal });
+    if (outcome.kind !== "answer") throw failureOf(relayed, outcome);
+    return responseOf(relayed, outcome.response);
+  };
+  const { signal } = request;
+  try {
+    return await (credentials.kind === "link" ? whileAllowed(replica, { caller, signal }, send) : send(signal));
+  } finally {
+    span?.end();
+  }
+}
+
+/** @throws Failure */
+async function bodyToSend({ endpoint, incoming: { request, method } }: Relayed): Promise<RemoteRequest["body"]> {
+  if (!hasBody(method)) return undefined;
+  if (request.bodyUsed) return bodyOf(request);
+  const isLong = endpoint.takesLong === true || Number(request.headers.get("content-length")) > BUFFERED_BYTES_MAX;
+  return isLong && request.body !== null ? request.body : readBytes(request, BUFFERED_BYTES_MAX);
+}
+
+/** @throws DatacenterError */
+async function responseOf(relayed: Relayed, response: Response): Promise<Response> {
+  const { name, incoming, credentials } = relayed;
+  const { status } = response;
+  const failure = failureIn(relayed, response);
+  if (failure !== undefined) {
+    void response.body?.cancel().catch(() => undefined);
+    throw failureOf(relayed, failure);
+  }
+  const body = await bodyToReturn(relayed, response);
+  if (credentials.kind === "withheld" && (status === 401 || status === 403)) {
+    if (body instanceof ReadableStream) void body.cancel().catch(() => undefined);
+    const quoted = body instanceof Uint8Array ? ` Its response: ${messageIn(body)}` : "";
+    throw new DatacenterError(
+      "permission_denied",
+      `Datacenter ${name} got this request without a token, because ${credentials.reason}, and is valid only here. Use a token of ${name}.${quoted}`,
+    );
+  }
+  return sizedResponse(body, { status, headers: responseHeadersOf(response.headers, incoming.requestId) });
+}
+
+/** Undefined: the response is for the client. */
+function failureIn({ credentials }: Relayed, { status, headers }: Response): RemoteFailure | undefined {
+  // The 404 of a proxy would be taken for a missing key, and its 503 for a write that did not happen.
+  if (status >= 300 && !headers.has("x-request-id"))
+    return { kind: "lost", reason: `something other than an agent responded with status ${status}` };
+  if (status === 307) return { kind: "unsent", reason: "only its leader accepts this request, so send it there" };
+  if (status >= 300 && status < 400) return { kind: "lost", reason: `it redirected with status ${status}` };
+  if (credentials.kind === "link" && (status === 401 || status === 403))
+    return { kind: "unsent", reason: "it rejects the token of the link" };
+  return undefined;
+}
+
+/** @throws DatacenterError */
+async function bodyToReturn(relayed: Relayed, response: Response): Promise<NonNullable<RemoteRequest["body"]> | null> {
+  const { caller, method } = relayed.incoming;
+  const { body, headers, status } = response;
+  if (body === null || method === "HEAD" || status === 204 || status === 205) {
+    void body?.cancel().catch(() => undefined);
+    return null;
+  }
+  if (Number(headers.get("content-length") ?? Infinity) <= WHOLE_BYTES_MAX) {
+    return response.bytes().catch((cause: unknown) => {
+      throw failureOf(relayed, { kind: "lost", reason: messageOf(cause) });
+    });
+  }
+  return rechecked(withSilentFailure(body), () => {
+    const rejection = relayed.credentials.kind === "link" ? caller.rejection() : undefined;
+    if (rejection !== undefined) throw rejection;
+  });
+}
+
+/** `rechecked` cuts the response off at a `Failure`. The runtime would print any other error. */
+function withSilentFailure(body: ReadableStream<Uint8Array>): ReadableStream<Uint8Array> {
+  const reader = body.getReader();
+  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+    const { value } = await reader.read().catch((cause: unknown) => {
+      throw new DatacenterError("datacenter_unavailable", messageOf(cause));
+    });
+    if (value === undefined) controller.close();
+    else controller.enqueue(value);
+  };
+  return new ReadableStream({ pull, cancel: async () => reader.cancel() }, { highWaterMark: 0 });
+}
+
+/** The text of Consul's API, or the message in the native API's JSON. */
+function messageIn(body: Uint8Array): string {
+  const text = new TextDecoder().decode(body);
+  const message = /"message":"((?:[^"\\]|\\.)*)"/.exec(text)?.[1] ?? text;
+  return message.slice(0, QUOTED_LENGTH_MAX).replaceAll(/\p{Cc}/gu, " ");
+}
+
+function failureOf({ name, incoming }: Relayed, { kind, reason }: RemoteFailure): DatacenterError {
+  if (kind === "unlinked") return new UnlinkedError(name);
+  if (kind === "lost" && incoming.effect !== "read") {
+    return new DatacenterError(
+      "outcome_unknown",
+      `The outcome is unknown: this write was sent to datacenter ${name}, and may or may not have happened (${reason}). Read to find out`,
+    );
+  }
+  return new DatacenterError(
+    "datacenter_unavailable",
+    `Datacenter ${name} is unavailable (${reason}): nothing was done`,
+    {
+      headers: { "Retry-After": "1" },
+    },
+  );
+}
