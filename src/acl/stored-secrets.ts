@@ -3,11 +3,11 @@ import { tokenDetail } from "./consul-details.ts";
 
 const BY_STATE = new WeakMap<AclQueries, SecretHolders>();
 
-/** Whether a backup contains secrets: those of auth methods, and of tokens that were created through Consul's API. */
+/** Whether a backup contains secrets: those of auth methods, links, and tokens that were created through Consul's API. */
 export function hasSecrets(acl: AclQueries): boolean {
   const holders = BY_STATE.get(acl) ?? new SecretHolders(acl);
   BY_STATE.set(acl, holders);
-  return holders.count > 0 || acl.authMethods().length > 0;
+  return holders.count > 0 || acl.authMethods().length > 0 || acl.hasDatacenters;
 }
 
 /** The tokens that are stored with their secret. It is updated for each token, as there may be many. */

@@ -1,6 +1,7 @@
 import type { AccessEdit } from "./acl/access-edit.ts";
 import type { AclCommand, AclResult } from "./acl/acl-command.ts";
 import type { Command } from "./commands.ts";
+import type { DatacenterResult } from "./datacenters/datacenter-command.ts";
 import type { EtcdResult, EtcdTxn } from "./etcd/etcd-txn-command.ts";
 import type { KvCommand } from "./kv/kv-command.ts";
 import type { KvResult } from "./kv/kv-result.ts";
@@ -29,6 +30,7 @@ export type FsmResult =
   | EventResult
   | EtcdResult
   | LeaseResult
+  | DatacenterResult
   | { readonly kind: "applied" };
 
 /**

@@ -100,4 +100,6 @@ export { RestoreFailed } from "./snapshot/restore-state.ts";
 export type { FollowedEntry, RowFollower } from "./state/row-follower.ts";
 export { HASH_VERSION } from "./state/row-hash.ts";
 export { prefixEnd } from "./table/byte-keys.ts";
+export type { DatacenterCommand } from "./datacenters/datacenter-command.ts";
+export { LINK_LIMITS, type DatacenterRow, type StoredLink } from "./datacenters/datacenter-row.ts";
 export { isLinkAccessor, LINK_ACCESSOR_PREFIX } from "./acl/link-token.ts";

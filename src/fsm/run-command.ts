@@ -5,6 +5,7 @@ import type { Authored } from "./authored.ts";
 import {
   decodeInner,
   isAclCommand,
+  isDatacenterCommand,
   isKvCommand,
   isLeaseCommand,
   isRegistryCommand,
@@ -87,6 +88,7 @@ export class Commands {
     }
     if (isAclCommand(command)) return applyAcl(state.acl, index, command);
     if (command.kind === "access-edit") return applyAccessEdit(state.acl, index, command);
+    if (isDatacenterCommand(command)) return state.datacenters.apply(command, state.acl, index);
     if (isRestoreCommand(command)) return this.#restore(entry, command);
     if (command.kind === "once") {
       const result = state.once.apply(command, time, () => this.run(entry, decodeInner(command), author));

@@ -5,6 +5,7 @@ import { COMMAND_SINCE, createKonsulFsm, decodeCommand, encodeCommand, INDEX_MAR
 import { BackupRows, ClusterTooOld } from "./restore/backup-rows.ts";
 import { randomIdentityCommand } from "./testing/acl-commands.ts";
 import { answersOf } from "./testing/answers.ts";
+import { datacenterCommandsOf } from "./testing/datacenter-commands.ts";
 import { randomLogOfAll } from "./testing/commands.ts";
 import { applyNext, commandEntry, drain, restoreFrom } from "./testing/log.ts";
 import { switchCommands } from "./testing/switched-restore.ts";
@@ -75,6 +76,7 @@ function otherCommand(prng, index) {
       changes: [{ kind: "acl-policy-write", ...policy }],
     },
     { kind: "acl-index-keep" },
+    ...datacenterCommandsOf(name, index),
     { kind: "settings-swap", name: "autopilot", text: "{}", index: 0 },
     { kind: "event-fire", ...texts, payload: EMPTY_BYTES },
     { kind: "registry-convert" },

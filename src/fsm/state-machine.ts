@@ -1,5 +1,6 @@
 import type { LogIndex, Steps } from "../base/index.ts";
 import type { AclQueries } from "./acl/acl-queries.ts";
+import type { DatacenterQueries } from "./datacenters/datacenters.ts";
 import type { EtcdResult, EtcdTxn } from "./etcd/etcd-txn-command.ts";
 import type { Events } from "./events/events.ts";
 import type { Changes } from "./feed/change-feed.ts";
@@ -103,6 +104,7 @@ export interface KonsulFsm {
   readonly sessions: SessionQueries;
   readonly leases: LeaseQueries;
   readonly acl: AclQueries;
+  readonly datacenters: DatacenterQueries;
   /** The last events, the oldest first. */
   readonly events: Pick<Events, "list" | "onEvent">;
   /** Runs a transaction that only reads. */

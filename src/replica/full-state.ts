@@ -79,6 +79,12 @@ const IS_ACCEPTED: { readonly [Kind in Command["kind"]]: Rule<Kind> } = {
   "access-edit": ({ changes }, state) =>
     changes[0]?.kind === "acl-bootstrap" || changes.every((change) => isAcceptedWhenFull(change, state)),
 
+  // Their number is limited.
+  "datacenter-invite": true,
+  "datacenter-link": true,
+  "datacenter-follow": true,
+  "datacenter-unlink": true,
+
   "restore-begin": true,
   "restore-chunk": false,
   "restore-commit": true,

@@ -5,6 +5,7 @@ import { COMMAND_SINCE } from "../../src/fsm/command-versions.ts";
 import { decodeCommand, encodeCommand } from "../../src/fsm/index.ts";
 import { bindingSet, login, methodSet, roleSet } from "../../src/fsm/testing/acl-commands.ts";
 import { randomLogOfAll } from "../../src/fsm/testing/commands.ts";
+import { datacenterCommandsOf } from "../../src/fsm/testing/datacenter-commands.ts";
 
 /** A command of each kind, in hex, unless `samples` builds one. */
 const ENCODED = {
@@ -73,6 +74,7 @@ function samples() {
     policy,
     { kind: "access-edit", seen: [], changes: [policy] },
     { kind: "acl-index-keep" },
+    ...datacenterCommandsOf("west", 1),
     roleSet("r"),
     { kind: "acl-role-delete", id: "r" },
     { kind: "acl-token-roles", accessor: "a", roles: ["r"] },
@@ -108,7 +110,7 @@ test("the JSON of every kind of command is parsed into the same bytes (seed 3)",
     kinds.add(kind);
     expect(entryToJson(entryOf(data), ALL).command.kind).toBe(kind);
     expect(roundTrip(entryOf(data), ALL)).toEqual(entryOf(data));
-    if (!/^acl-(token|bootstrap|login|method-set)|^restore-(chunk|.*rows)/.test(kind))
+    if (!/^acl-(token|bootstrap|login|method-set)|^restore-(chunk|.*rows)|^datacenter-(invite|link)/.test(kind))
       expect(roundTrip(entryOf(data), { hasValues: true })).toEqual(entryOf(data));
   }
   expect(

@@ -28,6 +28,7 @@ export const SUBJECT_FIELDS = [
   "binding_rules",
   "events",
   "settings",
+  "datacenters",
 ] as const;
 
 export type SubjectField = (typeof SUBJECT_FIELDS)[number];
@@ -44,6 +45,7 @@ const ofSession = ({ id }: { readonly id: string }): readonly Subject[] => [["se
 const ofPolicy = ({ name }: { readonly name: string }): readonly Subject[] => [["policies", name]];
 const ofToken = ({ accessor }: { readonly accessor: string }): readonly Subject[] => [["tokens", accessor]];
 const ofSetting = ({ name }: { readonly name: string }): readonly Subject[] => [["settings", name]];
+const ofDatacenter = ({ name }: { readonly name: string }): readonly Subject[] => [["datacenters", name]];
 /** For commands that concern the whole state, or that no request writes by itself. */
 const nothing = (): readonly Subject[] => [];
 
@@ -115,6 +117,10 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "settings-set": ofSetting,
   "settings-swap": ofSetting,
   "settings-advance-index": () => ofSetting({ name: "index" }),
+  "datacenter-invite": ofDatacenter,
+  "datacenter-link": ({ name, link }) => [...ofDatacenter({ name }), ...ofToken(link)],
+  "datacenter-follow": ofDatacenter,
+  "datacenter-unlink": ofDatacenter,
   "restore-begin": nothing,
   "restore-chunk": nothing,
   "restore-commit": nothing,

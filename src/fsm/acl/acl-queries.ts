@@ -71,6 +71,8 @@ export interface AclQueries extends AclRows {
   policyNames(): Iterable<string>;
   tokens(): readonly (readonly [string, AclTokenRow])[];
   readonly tokenCount: number;
+  /** Whether a datacenter is linked or invited. */
+  readonly hasDatacenters: boolean;
   roles(): readonly (readonly [string, AclRoleRow])[];
   /** The case of the name does not matter. */
   roleNamed(name: string): AclRole | undefined;
@@ -241,6 +243,10 @@ export class AclIndex implements AclQueries {
 
   tokens(): readonly (readonly [string, AclTokenRow])[] {
     return [...this.#rows.tokens()];
+  }
+
+  get hasDatacenters(): boolean {
+    return this.#tables().datacenters.size > 0;
   }
 
   get tokenCount(): number {

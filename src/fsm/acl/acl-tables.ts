@@ -1,3 +1,4 @@
+import type { DatacenterRow } from "../datacenters/datacenter-row.ts";
 import type { StateTable } from "../state/state-table.ts";
 import type { AclDetailRow } from "./acl-detail.ts";
 import type { AclLookups } from "./acl-lookups.ts";
@@ -28,5 +29,6 @@ export type ReadableAclTables = {
 /** The tables that the commands of this domain read and change. */
 export type AclTables = { readonly [Name in AclTableName]: StateTable<RowTypes[Name]> } & {
   readonly bootstrap: StateTable<AclBootstrapRow>;
+  readonly datacenters: Pick<StateTable<DatacenterRow>, "size">;
   readonly lookups: AclLookups;
 };

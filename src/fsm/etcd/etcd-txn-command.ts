@@ -66,7 +66,7 @@ const branchesFormat: format.Format<EtcdBranches> = record(fields);
 
 /**
  * A transaction with the rules of etcd's API. All comparisons see the state before it, and each operation sees the
- * changes of the ones before it. Type bytes 0xd0 to 0xdf belong to this domain, of cluster version 3.
+ * changes of the ones before it. Type bytes 0xd0 to 0xd7 belong to this domain, of cluster version 3.
  */
 export interface EtcdTxn extends EtcdBranches {
   readonly kind: "etcd-txn";

@@ -57,6 +57,8 @@ export function replaceByTables(state: StateTables, { id, stamp }: FinishedStagi
   once.clear();
   // Without sessions and leases this reads no key. The staged leases bring their own look-up.
   runAll(rebuildLocks(sessions, state.places, leases));
+  for (const [, { link }] of state.datacenters.list())
+    if (link !== undefined) restore.state.keepToken(state.acl, link.accessor, stamp);
   restore.state.exchange({ tables, leases, registry: registry.tables });
   state.indexOffset = Math.max(state.indexOffset, stamp - entry.index);
   keepOffset(settings, state.indexOffset, stamp);

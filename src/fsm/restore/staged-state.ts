@@ -1,4 +1,6 @@
-import { ByteReader, type LogIndex, type Steps } from "../../base/index.ts";
+import { ByteReader, utf8, type LogIndex, type Steps } from "../../base/index.ts";
+import { detailKey } from "../acl/acl-detail.ts";
+import type { AclTables } from "../acl/acl-tables.ts";
 import type { KvTable } from "../kv/kv-apply.ts";
 import { kvRow, kvRowFormat } from "../kv/kv-row.ts";
 import { leaseRowFormat } from "../leases/lease-row.ts";
@@ -67,6 +69,14 @@ export class StagedState {
 
   get registry(): RegistryTables {
     return this.#registry;
+  }
+
+  /** Stages a present token, so that it outlives the restore. */
+  keepToken(present: AclTables, accessor: string, index: LogIndex): void {
+    const [key, ofDetail] = [utf8(accessor), detailKey("token", accessor)];
+    const [token, detail] = [present.tokens.get(key), present.details.get(ofDetail)];
+    if (token !== undefined) this.#tables.get("tokens").set(key, { ...token, createIndex: index, modifyIndex: index });
+    if (detail !== undefined) this.#tables.get("aclDetails").set(ofDetail, detail);
   }
 
   /** Adds rows of the table with this number. All indexes in them become that of the stamp, and all times its time. */

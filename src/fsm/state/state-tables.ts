@@ -2,6 +2,7 @@ import { EMPTY_BYTES, utf8, type LogIndex, type Steps } from "../../base/index.t
 import type { AclTables } from "../acl/acl-tables.ts";
 import { AclIndex } from "../acl/acl-queries.ts";
 import { createAclTables } from "../acl/acl-state.ts";
+import { Datacenters } from "../datacenters/datacenters.ts";
 import { Events } from "../events/events.ts";
 import { ChangeFeed, type ChangeFeedLimits } from "../feed/change-feed.ts";
 import type { KvTable } from "../kv/kv-apply.ts";
@@ -41,6 +42,7 @@ export class StateTables {
   readonly settings: StateTable<SettingsRow>;
   readonly acl: AclTables;
   readonly access: AclIndex;
+  readonly datacenters: Datacenters;
   readonly once: OnceResults;
   readonly sections: Sections;
   /** The tables that the history records. */
@@ -94,6 +96,7 @@ export class StateTables {
     this.sessionQueries = createSessionQueries(this.sessions, this.places, listeners);
     this.restore = { parts: tables.get("restoreParts"), state: new StagedState(factory) };
     this.settings = tables.open("settings", () => this.forgetTimeOfDay());
+    this.datacenters = new Datacenters(tables);
     this.access = new AclIndex(() => this.acl, this.marks);
     this.acl = createAclTables(tables, this.access);
     this.once = new OnceResults(tables.get("once"));

@@ -45,6 +45,7 @@ function commandsOf(name: string): readonly Command[] {
     methodSet(name),
     bindingSet(name, name),
     { kind: "acl-token-roles", accessor: name, roles: [name] },
+    { kind: "datacenter-invite", name, secretHash: "", expiresAt: 1 },
   ];
 }
 

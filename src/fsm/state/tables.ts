@@ -2,6 +2,7 @@ import { detailRowFormat } from "../acl/acl-detail.ts";
 import { bootstrapRowFormat, policyRowFormat, tokenRowFormat } from "../acl/acl-row.ts";
 import { bindingRowFormat, linksRowFormat, methodRowFormat } from "../acl/login-row.ts";
 import { roleRowFormat } from "../acl/role-row.ts";
+import { datacenterRowFormat } from "../datacenters/datacenter-row.ts";
 import { eventRowFormat } from "../events/event-command.ts";
 import { keyMarkFormat } from "../kv/key-mark-row.ts";
 import { kvRowFormat } from "../kv/kv-row.ts";
@@ -55,6 +56,7 @@ export const TABLES = {
   authMethods: { format: methodRowFormat, since: 5, restore: "replace", isRecorded: true },
   bindingRules: { format: bindingRowFormat, since: 5, restore: "replace", isRecorded: true },
   tokenLinks: { format: linksRowFormat, since: 5, restore: "replace", isRecorded: true },
+  datacenters: { format: datacenterRowFormat, since: 6, restore: "keep", isRecorded: false },
 } as const satisfies Readonly<Record<string, TableDeclaration>>;
 
 export type TableName = keyof typeof TABLES;

@@ -98,6 +98,7 @@ const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version" | "revoked
   tokens: (acl) => acl.tokens(),
   policyNames: (acl) => [...acl.policyNames()],
   tokenCount: (acl) => acl.tokenCount,
+  hasDatacenters: (acl) => acl.hasDatacenters,
   detail: (acl) => [
     ...acl.policies().map(([name]) => acl.detail("policy", name)),
     ...acl.tokens().map(([accessor]) => acl.detail("token", accessor)),
@@ -156,6 +157,7 @@ const STATE: Questions<KonsulFsm, Commands | "freeze" | "changes" | "hasChangedS
   sessions: ({ sessions }) => ask(SESSIONS, sessions),
   leases: ({ leases }) => ask(LEASES, leases),
   acl: ({ acl }) => ask(ACCESS, acl),
+  datacenters: ({ datacenters }) => datacenters.list(),
   events: ({ events }) => events.list(),
   settings: (fsm) => fsm.settings("autopilot"),
   settingsRow: (fsm) => [INDEX_OFFSET, LAST_RESTORE, RESTORED_AT].map((name) => fsm.settingsRow(name)),
