@@ -29,7 +29,7 @@ type Check = ({ readonly needs: readonly AclNeed[] } | { readonly decide: (ident
   readonly isOfCluster: boolean;
 };
 
-/** In a request whose token its client has not sent, and must not learn: that of a client certificate. */
+/** In a request whose token its client has not sent, and must not learn: that of a client certificate, or an agent's default. */
 export const TOKEN_SOURCE_HEADER = "x-konsul-token-source";
 
 /**

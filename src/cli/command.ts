@@ -117,6 +117,12 @@ export function synopsisOf({ path, positionals }: Command): string {
 
 export const JSON_FLAG: Flag = { name: "json", help: "print JSON" };
 
+export const DATACENTER_FLAG: Flag = {
+  name: "datacenter",
+  value: "NAME",
+  help: "a linked datacenter to use instead of the agent's own",
+};
+
 /** The flags of every command that calls an agent. */
 export const AGENT_FLAGS: readonly Flag[] = [
   {

@@ -2,6 +2,7 @@ import { command, type Command } from "./command.ts";
 import { ACL_COMMANDS } from "./commands/acl.ts";
 import { BACKUP_COMMANDS } from "./commands/backup.ts";
 import { CLUSTER_COMMANDS } from "./commands/cluster.ts";
+import { withDatacenterFlag } from "./commands/datacenter-flag.ts";
 import { KV_COMMANDS } from "./commands/kv.ts";
 import { AGENT, LOCAL_COMMANDS } from "./commands/local.ts";
 import { LOGIN_COMMANDS } from "./commands/login.ts";
@@ -27,7 +28,7 @@ export const COMMANDS: readonly Command[] = [
     positionals: [{ name: "SHELL", help: "bash, zsh or fish" }],
     load: async () => async (args) => (await import("./completion.ts")).completion(args, COMMANDS),
   }),
-];
+].map(withDatacenterFlag);
 
 /** The summary of each command group. */
 export const GROUPS: ReadonlyMap<string, string> = new Map([

@@ -5,7 +5,7 @@ import { Scope, sleep } from "./scope.ts";
 
 /** How long a probe may be pending before the next address is probed as well. */
 const HEAD_START_MS = 250;
-const PROBE = "/health/live";
+export const PROBE = "/health/live";
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 

@@ -35,6 +35,11 @@ export interface KonsulOptions {
    */
   readonly login?: LoginOptions | undefined;
   /**
+   * A linked datacenter, to which the agents forward all calls. A write with an unknown outcome is then not retried, and
+   * `services.register` fails.
+   */
+  readonly datacenter?: string | undefined;
+  /**
    * How long a call is retried. One attempt may take half of it, and the last one may end after it: pass
    * `AbortSignal.timeout()` for a hard limit. Default: 10 s.
    */
@@ -61,13 +66,14 @@ export class Konsul implements AsyncDisposable {
 
   /** Sends no request. */
   constructor(options: KonsulOptions = {}) {
-    checkOptions(options, ["addresses", "token", "login", "timeout", "onError", "fetch"]);
+    checkOptions(options, ["addresses", "token", "login", "datacenter", "timeout", "onError", "fetch"]);
     const { timeout = "10s", onError = warnIfLasting } = options;
     const send = options.fetch ?? (async (url, init) => fetch(url, init));
     checkFunction("onError", onError);
     checkFunction("fetch", send);
     const timeoutMs = toMs("timeout", timeout, 1);
-    const connection = { addresses: addressesOf(options), token: tokenOf(options), fetch: send };
+    const datacenter = options.datacenter === undefined ? undefined : checkName("datacenter", options.datacenter);
+    const connection = { addresses: addressesOf(options), token: tokenOf(options), datacenter, fetch: send };
     // The handler's own exception surfaces as uncaught, and cannot end a heartbeat or a watch.
     const report = (error: Error): void => queueMicrotask(() => onError(error));
     const login = options.login === undefined ? undefined : checkLogin(options.login);

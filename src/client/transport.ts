@@ -1,5 +1,5 @@
 import { hasAgentBody } from "./agent-body.ts";
-import { AgentList, type Fetch } from "./agent-list.ts";
+import { AgentList, PROBE, type Fetch } from "./agent-list.ts";
 import { hasAgentHeaders, isJson, isOfAgent } from "./agent-response.ts";
 import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
 import {
@@ -10,7 +10,7 @@ import {
   OutcomeUnknownError,
   type ForeignResponse,
 } from "./errors.ts";
-import { bodyOf, errorOf, excerptOf, type Reply } from "./reply.ts";
+import { bodyOf, errorOf, excerptOf, withQuery, type Reply } from "./reply.ts";
 import { isResultOfWrite, mayBeApplied, mayPassSoon, type Retry } from "./retry.ts";
 import { backoffMs, Scope, sleep } from "./scope.ts";
 import { secretOf, type Credentials, type TokenSource } from "./token.ts";
@@ -21,6 +21,8 @@ const BACKOFF_MS_MAX = 400;
 export interface TransportOptions {
   readonly addresses: readonly string[];
   readonly token: TokenSource | undefined;
+  /** A linked datacenter, to which the agents forward all requests. */
+  readonly datacenter?: string | undefined;
   /** Replaces `token`. */
   readonly credentials?: Credentials | undefined;
   /** How long a request is retried. */
@@ -204,7 +206,8 @@ export class Transport {
 
   #mayRetry({ retry, shouldRetry }: Prepared, error: KonsulError): boolean {
     if (!isTransient(error) || !mayPassSoon(error, this.options.addresses.length)) return false;
-    return (retry !== "if-not-applied" || !mayBeApplied(error)) && shouldRetry?.(error) !== false;
+    const isRepeatable = retry === "always" || (retry === "with-key" && this.options.datacenter === undefined);
+    return (isRepeatable || !mayBeApplied(error)) && shouldRetry?.(error) !== false;
   }
 
   #isOfOneAgent(error: KonsulError): boolean {
@@ -234,7 +237,7 @@ export class Transport {
 
   /** Follows redirects itself, so that the token goes along. */
   async #open(request: Prepared, scope: Scope): Promise<Opened> {
-    const { fetch, attemptMs } = this.options;
+    const { fetch, attemptMs, datacenter } = this.options;
     if (request.own !== undefined) request.secret = request.own.secret;
     else if (request.isUnknown !== true) request.secret = await this.secret(scope.signal);
     const token = request.secret;
@@ -243,7 +246,9 @@ export class Transport {
     const address = await this.#agents.choose(scope.signal, attemptMs);
     scope.limit(request.attemptMs ?? attemptMs);
     const init = { ...initOf(request, token), signal: scope.signal };
-    for (let [url, redirects] = [`${address}${request.path}`, 0]; ; redirects += 1) {
+    // The probe asks for the agent itself.
+    const path = withQuery(request.path, { dc: request.path === PROBE ? undefined : datacenter });
+    for (let [url, redirects] = [`${address}${path}`, 0]; ; redirects += 1) {
       let response: Response;
       try {
         response = await fetch(url, init);

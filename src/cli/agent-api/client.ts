@@ -42,19 +42,26 @@ interface LoginInUse {
 export class Client {
   /** For watches, lists and locks. Its errors go through `toCommandError`. */
   readonly transport: Transport;
+  readonly #args: ParsedArgs;
   readonly #connection: Connection;
   readonly #logins: LoginSender;
 
   constructor(args: ParsedArgs) {
     bypassProxyForLoopback();
+    this.#args = args;
     this.#connection = connectionOf(args);
-    const { addresses, token, timeoutMs } = this.#connection;
+    const { addresses, token, datacenter, timeoutMs } = this.#connection;
     const send = async (url: string, init: RequestInit): Promise<Response> =>
       fetch(url, { ...init, keepalive: false, ...this.#tlsFor(url) });
     this.#logins = new LoginSender(token === undefined ? readLogins() : [], send);
     const withLogin = async (url: string, init: RequestInit): Promise<Response> =>
       this.#logins.send(this.#addressOf(url), url, init);
-    this.transport = new Transport({ addresses, token, timeoutMs, attemptMs: timeoutMs, fetch: withLogin });
+    this.transport = new Transport({ addresses, token, datacenter, timeoutMs, attemptMs: timeoutMs, fetch: withLogin });
+  }
+
+  /** A client of this datacenter, through the same agents. Undefined: that of this client. */
+  in(datacenter: string | undefined): Client {
+    return datacenter === undefined ? this : new Client(this.#args.with("datacenter", datacenter));
   }
 
   get addresses(): readonly string[] {

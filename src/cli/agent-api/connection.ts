@@ -17,6 +17,8 @@ export interface Connection {
   /** Tried in this order until one responds. */
   readonly addresses: readonly string[];
   readonly token: string | undefined;
+  /** Undefined: the agent's own. */
+  readonly datacenter: string | undefined;
   /** Maximum wait for a response, or for a leader. */
   readonly timeoutMs: number;
   readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string };
@@ -33,7 +35,11 @@ const TLS_FILES = [
 export function connectionOf(args: ParsedArgs): Connection {
   const timeout = parseDuration(args.one("timeout") ?? "10s");
   if (!timeout.ok) throw new UsageError(`--timeout ${timeout.error}: it is "${args.one("timeout") ?? ""}"`);
+  const datacenter = args.one("datacenter");
+  // An unset shell variable must not select the local data.
+  if (datacenter === "") throw new UsageError("--datacenter must not be empty");
   return {
+    datacenter,
     addresses: addressesOf(args.one("http-addr") ?? process.env["KONSUL_HTTP_ADDR"] ?? ""),
     token: tokenOf(args),
     timeoutMs: timeout.value,

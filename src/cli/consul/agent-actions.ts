@@ -15,7 +15,7 @@ export const AGENT_COMMANDS: readonly Command[] = [
     usage: "NODE",
     flags: {
       prune: ignored(boolean("removes the node immediately"), "it is always removed immediately"),
-      wan: ignored(boolean("only from the WAN pool"), "there is one datacenter"),
+      wan: ignored(boolean("only from the WAN pool"), "there is no WAN pool"),
     },
     run: forceLeave,
   }),
@@ -28,7 +28,7 @@ export const AGENT_COMMANDS: readonly Command[] = [
     name: "join",
     summary: "Lets the servers at these addresses join the cluster",
     usage: "ADDRESS...",
-    flags: { wan: ignored(boolean("joins another datacenter"), "there is one datacenter") },
+    flags: { wan: ignored(boolean("joins another datacenter"), "there is no WAN pool") },
     run: join,
   }),
   apiCommand({

@@ -14,7 +14,7 @@ export const HTTP_FLAGS: Flags = {
   "client-cert": string("the client certificate, or CONSUL_CLIENT_CERT"),
   "client-key": string("its key, or CONSUL_CLIENT_KEY"),
   "tls-server-name": string("the name in the agent's certificate, or CONSUL_TLS_SERVER_NAME"),
-  datacenter: string("the agent's datacenter; any other is rejected"),
+  datacenter: string("a linked datacenter to use instead of the agent's own"),
   stale: boolean("allows a stale response, even without a leader"),
   namespace: string("must be default, or CONSUL_NAMESPACE"),
   partition: string("must be default, or CONSUL_PARTITION"),

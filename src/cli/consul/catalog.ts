@@ -11,7 +11,7 @@ const NODE_META = strings("KEY=VALUE: only nodes with this metadata");
 export const CATALOG_COMMANDS: readonly Command[] = [
   apiCommand({
     name: "catalog datacenters",
-    summary: "Lists the datacenter",
+    summary: "Lists this datacenter and the linked ones",
     run: async (client) => {
       out((await client.json<readonly string[]>("catalog/datacenters")).join("\n"));
     },

@@ -38,7 +38,7 @@ export const OPERATOR_COMMANDS: readonly Command[] = [
     flags: {
       billable: ignored(boolean("only instances that a licence counts"), "they are all that is shown"),
       connect: rejected(boolean("only instances of the mesh"), "Konsul has no service mesh"),
-      "all-datacenters": ignored(boolean("those of all datacenters"), "there is one"),
+      "all-datacenters": ignored(boolean("those of all datacenters"), "each datacenter counts its own"),
     },
     run: usage,
   }),

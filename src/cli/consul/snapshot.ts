@@ -54,7 +54,7 @@ export const SNAPSHOT_COMMANDS: readonly Command[] = [
 
 async function save(client: ConsulClient, args: Args): Promise<void> {
   const [given = ""] = args.positionals;
-  const file = await fileNamed(client, given, args.one("append-filename") ?? "");
+  const file = await fileNamed(client, given, args);
   const response = await client.download("snapshot");
   await writeVerified(file, partsOf(response), { check, name: replaceFile });
   const say = isStandardOutput(file) ? printError : out;
@@ -70,15 +70,16 @@ async function* partsOf({ body }: Response): AsyncGenerator<Uint8Array> {
 }
 
 /** Inserts the parts of `-append-filename` before the extension. @throws CommandFailed, UsageError */
-async function fileNamed(client: ConsulClient, file: string, wanted: string): Promise<string> {
-  const parts = wanted.split(",").filter((part) => part !== "");
+async function fileNamed(client: ConsulClient, file: string, args: Args): Promise<string> {
+  const parts = (args.one("append-filename") ?? "").split(",").filter((part) => part !== "");
   const unknown = parts.find((part) => !["version", "dc"].includes(part));
   if (unknown !== undefined) throw new UsageError(`-append-filename takes version and dc, not ${unknown}`);
   if (parts.length === 0) return file;
   const { Config } = await client.json<{ readonly Config: { readonly Version: string; readonly Datacenter: string } }>(
     "agent/self",
   );
-  const added = [["version", Config.Version] as const, ["dc", Config.Datacenter] as const]
+  const datacenter = args.one("datacenter") || Config.Datacenter;
+  const added = [["version", Config.Version] as const, ["dc", datacenter] as const]
     .filter(([part]) => parts.includes(part))
     .map(([, value]) => `-${value}`);
   const ending = extname(file);

@@ -1,5 +1,5 @@
 import { shellWord } from "../../base/index.ts";
-import { AGENT_FLAGS, type ParsedArgs } from "../command.ts";
+import { AGENT_FLAGS, DATACENTER_FLAG, type ParsedArgs } from "../command.ts";
 
 /** The keys that a command applies to. */
 export type Scope = { readonly key: string } | { readonly prefix: string };
@@ -18,9 +18,9 @@ export function commandText(args: ParsedArgs, verb: string, scope: Scope, flags:
   return `konsul kv ${verb} ${words.join(" ")}`;
 }
 
-/** The flags that send another command to the same agent as `args`. `--token` is left out, as it is a secret. */
+/** The flags that send another command to the same agent and datacenter as `args`. `--token` is left out, as it is a secret. */
 export function connectionWords(args: ParsedArgs): readonly string[] {
-  return AGENT_FLAGS.flatMap(({ name }) => {
+  return [...AGENT_FLAGS, DATACENTER_FLAG].flatMap(({ name }) => {
     const value = name === "token" || !args.has(name) ? undefined : args.one(name);
     return value === undefined ? [] : [`--${name}`, shellWord(value)];
   });

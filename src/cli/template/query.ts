@@ -7,6 +7,7 @@ export interface Query {
   readonly name: string;
   readonly near: string;
   readonly filter: string;
+  readonly datacenter: string | undefined;
 }
 
 const AT_END = String.raw`(?:\?(?<options>[\w\-=&]+))?(?:@(?<datacenter>[\w.\-]+))?`;
@@ -37,10 +38,10 @@ export function readQuery(kind: keyof typeof FORMS, text: string, context: Conte
     if (datacenters === undefined) return undefined;
     if (!datacenters.includes(datacenter))
       throw new TypeError(
-        `"${text}" names the datacenter ${datacenter}, but this cluster is ${datacenters.join(", ")}`,
+        `"${text}" names the datacenter ${datacenter}, but this cluster is ${datacenters[0] ?? ""}, and has no link to it`,
       );
   }
-  return { tag, name, near, filter };
+  return { tag, name, near, filter, datacenter };
 }
 
 /** Konsul has only the default of each. */

@@ -1,5 +1,12 @@
 import { readFileSync } from "node:fs";
-import { distinct, follow as followQuery, followPrefix, KonsulError, type Reply } from "../../client/index.ts";
+import {
+  distinct,
+  follow as followQuery,
+  followPrefix,
+  ForeignResponseError,
+  KonsulError,
+  type Reply,
+} from "../../client/index.ts";
 import { toCommandError, type Client } from "../agent-api/client.ts";
 import { CommandFailed, unreadable } from "../errors.ts";
 import { lineOf, toEntry } from "../kv/entry.ts";
@@ -17,7 +24,10 @@ export async function* follow(client: Client, source: Source, isPolled = false):
     return;
   }
   try {
-    yield* distinct(states(client, source, isPolled), ({ exists, bytes }) => `${exists} ${Bun.hash(bytes)}`);
+    yield* distinct(
+      states(client.in(source.datacenter), source, isPolled),
+      ({ exists, bytes }) => `${exists} ${Bun.hash(bytes)}`,
+    );
   } catch (cause) {
     // Consul's API gives its reasons as plain text.
     const text = source.kind === "catalog" && cause instanceof KonsulError ? cause.details.text : undefined;
@@ -45,7 +55,10 @@ async function* states(client: Client, source: RemoteSource, isPolled: boolean):
 }
 
 function reportWaiting(error: KonsulError): void {
-  say.info(`${toCommandError(error).message}. Waiting until it responds`);
+  // Consul's API gives its reasons as plain text.
+  const { text } = error.details;
+  const isOfAgent = typeof text === "string" && !(error instanceof ForeignResponseError);
+  say.info(`${isOfAgent ? text : toCommandError(error).message}. Waiting until it responds`);
 }
 
 const POLL_MS = 1000;

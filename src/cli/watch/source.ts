@@ -1,8 +1,10 @@
 import { unreachable } from "../../base/index.ts";
 import { withQuery } from "../../client/index.ts";
 
-/** A part of the cluster's data that can be watched. */
-export type Source =
+/** A part of a cluster's data that can be watched. Without `datacenter`, it is the client's. */
+export type Source = Part & { readonly datacenter?: string | undefined };
+
+type Part =
   | { readonly kind: "key"; readonly key: string }
   | { readonly kind: "prefix"; readonly prefix: string }
   | { readonly kind: "service"; readonly name: string; readonly isPassing: boolean }

@@ -1,5 +1,5 @@
 import { parseDuration } from "../../config/index.ts";
-import { Client } from "../agent-api/client.ts";
+import { Client, failure } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
@@ -24,6 +24,8 @@ export async function watch(args: ParsedArgs): Promise<number> {
   const client = new Client(args);
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
+  // Consul's API reports a name without a link like an outage, for which a template would wait.
+  if (args.has("datacenter")) await checkDatacenter(client);
   if (source !== undefined) return watchSource(args, client, source);
   if (args.positionals.length > 0)
     throw new UsageError("With --template, put the command into the flag: --template IN:OUT:COMMAND");
@@ -39,6 +41,12 @@ function parseDebounce(written: string | undefined): Debounce | undefined {
   const maxMs = max === undefined ? min.value * 4 : max.value;
   if (maxMs < min.value) throw new UsageError(`--wait must be MIN:MAX with MIN at most MAX: it is "${written}"`);
   return { minMs: min.value, maxMs };
+}
+
+/** @throws CommandFailed if the client's datacenter is not linked */
+async function checkDatacenter(client: Client): Promise<void> {
+  const response = await client.request("GET", "/cluster/leader");
+  if (response.status === 400) throw failure(response);
 }
 
 function sourcesOf(args: ParsedArgs): readonly Source[] {

@@ -1,3 +1,4 @@
+import { TOKEN_SOURCE_HEADER } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import { ConsulClient, RETRY_MS, Unreachable } from "../../index.ts";
 import { printError } from "../output.ts";
@@ -34,7 +35,10 @@ export class FileWatches {
 
   #begin(one: FileWatch, token: string): () => void {
     let hasEnded = false;
-    const client = new ConsulClient(this.#api.target(token, one.query));
+    const target = this.#api.target(token, one.query);
+    // The agent's own token is not sent to another datacenter.
+    const source = one.token === undefined ? { [TOKEN_SOURCE_HEADER]: "agent" } : {};
+    const client = new ConsulClient({ ...target, headers: { ...target.headers, ...source } });
     void follow(one, client, () => hasEnded);
     return () => {
       hasEnded = true;

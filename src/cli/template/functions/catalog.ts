@@ -1,6 +1,6 @@
 import { toFields, toRecord } from "../../agent-api/json-record.ts";
 import type { Source, State } from "../../watch/source.ts";
-import { readDatacenters, readQuery, rowsOf } from "../query.ts";
+import { readDatacenters, readQuery, rowsOf, type Query } from "../query.ts";
 import { aBoolean, aString, variadic, type Context, type Functions } from "../signature.ts";
 import { stringList, Struct } from "../values.ts";
 import { healthService, node, nodeService, ordered, snippet, stringField } from "./records.ts";
@@ -12,8 +12,9 @@ export const CATALOG: Functions = {
   /** The filter can be part of the query, or the second argument. */
   service: variadic(aString, {}, (given, context) => instances(given.join("|"), context)),
   services: variadic(aString, {}, (given, context) => {
-    if (readQuery("services", given.join(""), context) === undefined) return [];
-    return found(context, "catalog/services", ({ bytes }) =>
+    const query = readQuery("services", given.join(""), context);
+    if (query === undefined) return [];
+    return fromSource(context, catalog("catalog/services", query), ({ bytes }) =>
       ordered(
         Object.entries(toRecord(bytes)).map(([name, tags]) => snippet(name, tags)),
         "Name",
@@ -21,26 +22,28 @@ export const CATALOG: Functions = {
     );
   }),
   node: variadic(aString, {}, (given, context) => {
-    const name = readQuery("node", given.join(""), context)?.name;
-    const resolved = name === "" ? ownName(context) : name;
-    return resolved === undefined ? undefined : nodeOf(resolved, context);
+    const query = readQuery("node", given.join(""), context);
+    const name = query?.name === "" ? ownName(context) : query?.name;
+    return query === undefined || name === undefined ? undefined : nodeOf({ ...query, name }, context);
   }),
   nodes: variadic(aString, {}, (given, context) => {
     const query = readQuery("nodes", given.join(""), context);
     if (query === undefined) return [];
-    return found(context, "catalog/nodes", ({ bytes }) => ordered(rowsOf(bytes).map(node), "Node", "Address"));
+    return fromSource(context, catalog("catalog/nodes", query), ({ bytes }) =>
+      ordered(rowsOf(bytes).map(node), "Node", "Address"),
+    );
   }),
-  /** The argument would omit unreachable datacenters, and there is only this one. */
+  /** The argument, which would omit unreachable datacenters, has no effect. */
   datacenters: variadic(aBoolean, { most: 1 }, (_, context) => stringList((readDatacenters(context) ?? []).toSorted())),
 };
 
 const made = new WeakMap<State, readonly Struct[]>();
 
-/** The records of a source, built once per state instead of per rendering. */
-function found(context: Context, path: string, make: (state: State) => readonly Struct[]): readonly Struct[] {
-  return fromSource(context, { kind: "catalog", path }, make);
+function catalog(path: string, { datacenter }: Query): Source {
+  return { kind: "catalog", path, datacenter };
 }
 
+/** The records of a source, built once per state instead of per rendering. */
 export function fromSource(
   { data }: Context,
   source: Source,
@@ -69,7 +72,8 @@ function instances(written: string, context: Context): readonly Struct[] {
     ...(near === "" ? {} : { near }),
     ...(wanted.join() === "passing" ? { passing: "true" } : {}),
   });
-  const all = found(context, `health/service/${encodeURIComponent(name)}?${parameters.toString()}`, ({ bytes }) => {
+  const source = catalog(`health/service/${encodeURIComponent(name)}?${parameters.toString()}`, query);
+  const all = fromSource(context, source, ({ bytes }) => {
     const items = rowsOf(bytes).map(healthService);
     return near === "" ? ordered(items, "Node", "ID") : items;
   });
@@ -83,8 +87,8 @@ function ownName({ data }: Context): string | undefined {
   return state === undefined ? undefined : stringField(toFields(toRecord(state.bytes)["Config"]), "NodeName");
 }
 
-function nodeOf(name: string, { data }: Context): Struct | undefined {
-  const state = data.state({ kind: "catalog", path: `catalog/node/${encodeURIComponent(name)}` });
+function nodeOf(query: Query, { data }: Context): Struct | undefined {
+  const state = data.state(catalog(`catalog/node/${encodeURIComponent(query.name)}`, query));
   if (state === undefined) return undefined;
   const { Node: row, Services: services } = toRecord(state.bytes);
   if (row === undefined) return new Struct("dependency.CatalogNode", { Node: undefined, Services: [] });

@@ -30,9 +30,9 @@ export const KEYS: Functions = {
 function valueOf(path: string, context: Context, isNeeded: boolean): string | undefined {
   if (path === "") return undefined;
   const query = readQuery("key", path, context);
-  const state = query && context.data.state({ kind: "key", key: query.name });
+  const state = query && context.data.state({ kind: "key", key: query.name, datacenter: query.datacenter });
   if (state?.exists === true) return fromBytes(state.bytes);
-  if (state !== undefined && isNeeded) context.data.wait(`key ${query?.name ?? ""}`);
+  if (state !== undefined && isNeeded) context.data.wait(`key ${path.replace(/^\//, "")}`);
   return undefined;
 }
 
@@ -47,7 +47,9 @@ function below(written: string, context: Context, isWanted: Filter): readonly St
   const query = readQuery("key", written, context);
   if (query === undefined) return [];
   const prefix = query.name === "/" ? "" : query.name;
-  const all = fromSource(context, { kind: "pairs", prefix }, (state) => pairsOf(state, prefix));
+  const all = fromSource(context, { kind: "pairs", prefix, datacenter: query.datacenter }, (state) =>
+    pairsOf(state, prefix),
+  );
   return all.filter(({ fields }) => isWanted(String(fields.get("Key"))));
 }
 
