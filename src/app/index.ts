@@ -26,7 +26,7 @@ export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autop
 export { changeAutopilot } from "./cluster/autopilot.ts";
 export { isFromLink } from "./datacenters/from-link.ts";
 export { DatacenterError, UnlinkedError } from "./datacenters/errors.ts";
-export { linkedNames, otherDatacenterOf } from "./datacenters/other-datacenter.ts";
+export { linkedNames, otherDatacenterOf, otherName } from "./datacenters/other-datacenter.ts";
 export {
   FORWARDED_HEADER,
   type LinkedDatacenters,

@@ -1,3 +1,4 @@
+import { foldName } from "../../base/index.ts";
 import { isServer, type Context } from "../context.ts";
 import type { RequestUrl } from "../request-context.ts";
 
@@ -6,8 +7,13 @@ export function otherDatacenterOf(context: Pick<Context, "datacenter">, url: Req
   const { search } = url;
   // Most requests need not be parsed. The parameter's name may be percent-encoded.
   if (search === "" || !(search.includes("dc=") || search.includes("%"))) return undefined;
-  const name = url.searchParams.get("dc") ?? "";
-  return name === "" || name === context.datacenter ? undefined : name;
+  return otherName(context, url.searchParams.get("dc") ?? "");
+}
+
+/** The name as links spell it, since letter case does not matter; undefined: it is empty, or that of this datacenter. */
+export function otherName({ datacenter }: Pick<Context, "datacenter">, name: string): string | undefined {
+  const folded = foldName(name);
+  return name === "" || folded === foldName(datacenter) ? undefined : folded;
 }
 
 /** Nearest first, and those that are down last. */

@@ -1,3 +1,4 @@
+import { foldName } from "../../base/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import type { Context } from "./signature.ts";
 
@@ -36,7 +37,7 @@ export function readQuery(kind: keyof typeof FORMS, text: string, context: Conte
   if (datacenter !== undefined) {
     const datacenters = readDatacenters(context);
     if (datacenters === undefined) return undefined;
-    if (!datacenters.includes(datacenter))
+    if (!datacenters.map(foldName).includes(foldName(datacenter)))
       throw new TypeError(
         `"${text}" names the datacenter ${datacenter}, but this cluster is ${datacenters[0] ?? ""}, and has no link to it`,
       );

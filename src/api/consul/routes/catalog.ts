@@ -1,5 +1,5 @@
 import { checkPermission, permissionsToRegister } from "../../../acl/index.ts";
-import { unexpectedResult, type ApiRequest } from "../../../app/index.ts";
+import { otherName, unexpectedResult, type ApiRequest } from "../../../app/index.ts";
 import { EMPTY_BYTES, listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
 import { registration, registryScope, type OutputGate, type RegistryMoment } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
@@ -107,7 +107,7 @@ async function datacenterInBody(request: ApiRequest): Promise<string> {
 /** @throws ConsulError */
 async function readForHere({ request, context }: Call): Promise<Fields> {
   const fields = request.bodyUsed ? fieldsOf((await bodyOf(request)) ?? EMPTY_BYTES) : await readFields(request);
-  if ((fields.text("Datacenter") || context.datacenter) === context.datacenter) return fields;
+  if (otherName(context, fields.text("Datacenter")) === undefined) return fields;
   throw serverError("No path to datacenter");
 }
 

@@ -3,6 +3,7 @@ import {
   FORWARDED_HEADER,
   isServer,
   otherDatacenterOf,
+  otherName,
   type Context,
   type RequestContext,
 } from "../../../app/index.ts";
@@ -20,15 +21,16 @@ export function inNamedDatacenter(context: Context, here: Execute): Execute {
   return (endpoint, incoming) => {
     const { request, url } = incoming;
     const target = request.headers.get(FORWARDED_HEADER);
-    if (target !== null && target !== context.datacenter) throw misdirected(context, target);
+    if (target !== null && otherName(context, target) !== undefined) throw misdirected(context, target);
     const name = otherDatacenterOf(context, url);
     if (name !== undefined) return there(name, endpoint, incoming);
     const { datacenterInBody } = endpoint;
     if (datacenterInBody === undefined || !hasLinks() || (url.searchParams.get("dc") ?? "") !== "")
       return here(endpoint, incoming);
-    return datacenterInBody(request).then(async (named) =>
-      named === "" || named === context.datacenter ? here(endpoint, incoming) : there(named, endpoint, incoming),
-    );
+    return datacenterInBody(request).then(async (given) => {
+      const other = otherName(context, given);
+      return other === undefined ? here(endpoint, incoming) : there(other, endpoint, incoming);
+    });
   };
 }
 
