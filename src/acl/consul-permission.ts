@@ -2,7 +2,7 @@ import { unreachable } from "../base/index.ts";
 import type { AclNeed } from "../fsm/index.ts";
 
 /** The resources of Consul's rules. */
-export type Resource = "key" | "node" | "service" | "session" | "agent" | "event" | "operator" | "acl";
+export type Resource = "key" | "node" | "service" | "session" | "agent" | "event" | "query" | "operator" | "acl";
 export type Level = "read" | "list" | "write";
 
 /** A permission on one name, or on a prefix. */
@@ -47,6 +47,7 @@ export function toNativePermission(permission: ConsulPermission): AclNeed {
     case "node":
     case "agent":
     case "event":
+    case "query":
     case "operator":
       return {
         resource: "cluster",

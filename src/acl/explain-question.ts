@@ -30,6 +30,7 @@ const CONSUL_RESOURCES: readonly Resource[] = [
   "session",
   "agent",
   "event",
+  "query",
   "operator",
   "acl",
 ];

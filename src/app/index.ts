@@ -163,6 +163,19 @@ export { diffServices } from "./past/service-diff.ts";
 export { diffValues } from "./past/value-diff.ts";
 export { configuredTokenHash, hasInitialToken, settledBootstrapIndex, initialTokenHashOf } from "./initial-token.ts";
 export { hashSecret } from "./secret-hash.ts";
+export {
+  executeQuery,
+  resolveQuery,
+  type QueryContext,
+  type QueryFailure,
+  type QueryOutcome,
+  type QueryRequest,
+  type QueryResult,
+} from "./prepared/execute.ts";
+export { readerOf, type QueryReader } from "./prepared/reader.ts";
+export { render as renderQuery } from "./prepared/template.ts";
+export { readRemoteInstances, type RemoteInstances } from "./datacenters/remote-instances.ts";
+export { checksWithoutNode, visibleInstance } from "./visible-instance.ts";
 export { RateLimit } from "./rate-limit.ts";
 export { notReady } from "./readiness.ts";
 export {
@@ -175,7 +188,7 @@ export {
   type RequestContext,
   type RequestUrl,
 } from "./request-context.ts";
-export { isWithoutLeader, retryWithoutLeader } from "./retry.ts";
+export { isWithoutLeader, retryOnConflict, retryWithoutLeader } from "./retry.ts";
 export {
   duration,
   integer,

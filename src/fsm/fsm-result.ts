@@ -6,6 +6,7 @@ import type { EtcdResult, EtcdTxn } from "./etcd/etcd-txn-command.ts";
 import type { KvCommand } from "./kv/kv-command.ts";
 import type { KvResult } from "./kv/kv-result.ts";
 import type { OnceResult } from "./once/once-command.ts";
+import type { QueryCommand, QueryResult } from "./prepared/query-command.ts";
 import type { RegistryCommand, RegistryResult } from "./registry/registry-command.ts";
 import type { RestoreCommand, RestoreResult } from "./restore/restore-command.ts";
 import type { ServiceCommand, ServiceResult } from "./services/service-command.ts";
@@ -28,6 +29,7 @@ export type FsmResult =
   | OnceResult
   | TxnResult
   | EventResult
+  | QueryResult
   | EtcdResult
   | LeaseResult
   | DatacenterResult
@@ -53,12 +55,14 @@ export type ResultOf<C extends Command> = C extends KvCommand
               ? SettingsResult
               : C extends Txn
                 ? TxnResult
-                : C extends EventFire
-                  ? EventResult
-                  : C extends { readonly kind: "lease-put" }
-                    ? KvResult
-                    : C extends LeaseCommand
-                      ? LeaseResult
-                      : C extends EtcdTxn
-                        ? EtcdResult
-                        : FsmResult;
+                : C extends QueryCommand
+                  ? QueryResult
+                  : C extends EventFire
+                    ? EventResult
+                    : C extends { readonly kind: "lease-put" }
+                      ? KvResult
+                      : C extends LeaseCommand
+                        ? LeaseResult
+                        : C extends EtcdTxn
+                          ? EtcdResult
+                          : FsmResult;

@@ -29,6 +29,8 @@ export type * from "./kv/kv-queries.ts";
 export { KEYS_TABLE, lockCount, readKvRow, type KvRow } from "./kv/kv-row.ts";
 export type * from "./leases/lease-command.ts";
 export * from "./limits.ts";
+export { isNamedQuery } from "./prepared/prepared-queries.ts";
+export type * from "./prepared/query-command.ts";
 export {
   checkDefinition,
   checkKeyText,
@@ -92,7 +94,7 @@ export type { SessionBinding, SessionTerms } from "./sessions/session-row.ts";
 export type * from "./services/service-command.ts";
 export type { ServiceEntry } from "./services/service-queries.ts";
 export { isKnownStatus, UNCHECKED, UNRUN, type ActiveCheck } from "./services/active-check.ts";
-export type { CheckStatus } from "./services/check-status.ts";
+export { worstOf, type CheckStatus } from "./services/check-status.ts";
 export { overallStatus, type ServiceInstance } from "./services/service-row.ts";
 export { BackupCancelled, type FrozenState } from "./snapshot/freeze-state.ts";
 export { WATCH_WINDOW } from "./state-machine.ts";

@@ -56,6 +56,16 @@ export const ACL_LIMITS = {
   sweptMax: 500,
 } as const;
 
+export const QUERY_LIMITS = {
+  /** Those of a session are deleted with it, in one entry. */
+  countMax: 10_000,
+  /** Also of a name that a template matches. */
+  nameBytesMax: 256,
+  textBytesMax: 2048,
+  /** Of each list and map. */
+  itemsMax: 64,
+} as const;
+
 /** Keys on one lease, and locks of one session. All of them go in one entry, when their holder ends. */
 export const HELD_KEYS_MAX = 10_000;
 

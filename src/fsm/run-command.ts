@@ -8,6 +8,7 @@ import {
   isDatacenterCommand,
   isKvCommand,
   isLeaseCommand,
+  isQueryCommand,
   isRegistryCommand,
   isRestoreCommand,
   isServiceCommand,
@@ -89,6 +90,7 @@ export class Commands {
     if (isAclCommand(command)) return applyAcl(state.acl, index, command);
     if (command.kind === "access-edit") return applyAccessEdit(state.acl, index, command);
     if (isDatacenterCommand(command)) return state.datacenters.apply(command, state.acl, index);
+    if (isQueryCommand(command)) return state.queries.apply(command, index);
     if (isRestoreCommand(command)) return this.#restore(entry, command);
     if (command.kind === "once") {
       const result = state.once.apply(command, time, () => this.run(entry, decodeInner(command), author));
@@ -116,6 +118,7 @@ export class Commands {
         this.#isReplaced = true;
         this.erasures = undefined;
         state.forgetTimeOfDay();
+        state.queries.forgetLookups();
       }
       return result;
     };

@@ -8,6 +8,7 @@ import { answersOf } from "./testing/answers.ts";
 import { datacenterCommandsOf } from "./testing/datacenter-commands.ts";
 import { randomLogOfAll } from "./testing/commands.ts";
 import { applyNext, commandEntry, drain, restoreFrom } from "./testing/log.ts";
+import { querySet } from "./testing/query-commands.ts";
 import { switchCommands } from "./testing/switched-restore.ts";
 import { instanceInput } from "./registry/registry-input.ts";
 
@@ -80,6 +81,8 @@ function otherCommand(prng, index) {
     { kind: "settings-swap", name: "autopilot", text: "{}", index: 0 },
     { kind: "event-fire", ...texts, payload: EMPTY_BYTES },
     { kind: "registry-convert" },
+    querySet(name, { name: prng.pick(["a", "ab", "b"]), session: prng.pick(["", "", "s1"]) }),
+    { kind: "query-delete", id: name, index: index - prng.between(1, 9) },
     { kind: "history-erase", key, isPrefix: prng.chance(0.5) },
     { kind: "history-purge", key, isPrefix: prng.chance(0.5) },
     { kind: "lock-take", key, session: prng.pick(["s1", "s2"]), value: key, replacesValue: prng.chance(0.5) },

@@ -9,6 +9,7 @@ import type { KvQueries, KvScope } from "./kv/kv-queries.ts";
 import type { RegistryScope } from "./registry/marks.ts";
 import type { CopiedRows } from "./state/copied-row.ts";
 import type { LeaseQueries } from "./leases/lease-table.ts";
+import type { PreparedQueries } from "./prepared/prepared-queries.ts";
 import type { RegistryQueries } from "./registry/registry-queries.ts";
 import type { RestoreProgress } from "./restore/restore-command.ts";
 import type { ServiceQueries } from "./services/service-queries.ts";
@@ -107,6 +108,7 @@ export interface KonsulFsm {
   readonly datacenters: DatacenterQueries;
   /** The last events, the oldest first. */
   readonly events: Pick<Events, "list" | "onEvent">;
+  readonly queries: Pick<PreparedQueries, "get" | "resolve" | "list" | "onChange">;
   /** Runs a transaction that only reads. */
   look(txn: Txn): TxnResult;
   look(txn: EtcdTxn): EtcdResult;
@@ -128,9 +130,9 @@ export interface KonsulFsm {
 
 /**
  * The part of the state that a waiting read covers: keys, a part of the registry (see `registryScope`), all sessions,
- * all events, or all of access control.
+ * all events, all prepared queries, or all of access control.
  */
-export type StateScope = KvScope | RegistryScope | { readonly all: "sessions" | "events" | "acl" };
+export type StateScope = KvScope | RegistryScope | { readonly all: "sessions" | "events" | "acl" | "queries" };
 
 /** The state knows when each of them changed last. Only for the keys with a prefix it must look at all of them. */
 export type MarkedScope = Exclude<StateScope, { readonly prefix: Uint8Array }>;

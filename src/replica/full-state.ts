@@ -53,6 +53,8 @@ const IS_ACCEPTED: { readonly [Kind in Command["kind"]]: Rule<Kind> } = {
   "registry-convert": true,
   "registry-rename": true,
   "event-fire": false,
+  "query-set": false,
+  "query-delete": true,
 
   "acl-bootstrap": true,
   "acl-login": true,

@@ -57,6 +57,7 @@ export class Reads {
     options.fsm.registry.onChange((change) => this.#watchers.onRegistryChange(change));
     options.fsm.sessions.onChange(() => this.#watchers.onOther("sessions", options.fsm.stateIndex + 1));
     options.fsm.events.onEvent(() => this.#watchers.onOther("events", options.fsm.stateIndex + 1));
+    options.fsm.queries.onChange(() => this.#watchers.onOther("queries", options.fsm.stateIndex + 1));
     options.fsm.acl.onChange(() => this.#watchers.onOther("acl", options.fsm.stateIndex + 1));
   }
 

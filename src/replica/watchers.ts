@@ -66,7 +66,7 @@ export class Watchers {
     }
   }
 
-  onOther(what: "sessions" | "events" | "acl", index: LogIndex): void {
+  onOther(what: "sessions" | "events" | "acl" | "queries", index: LogIndex): void {
     wakeEach(this.#byKey.get(TAGS.other + what), index);
   }
 

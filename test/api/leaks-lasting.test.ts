@@ -34,6 +34,7 @@ const has = (text, marker) => text.includes(marker) || text.includes(base64(mark
 const bearer = (secret) => (secret === "" ? {} : { authorization: `Bearer ${secret}` });
 
 let agents, cluster, made;
+const QUERY = crypto.randomUUID();
 const leases = {};
 
 const urlOf = (agent, path) => (path.includes("/v3/") ? agent.etcd : agent.url);
@@ -65,6 +66,7 @@ async function change(marker) {
   await ask("PUT /v1/catalog/register", { ...node, Service: { Service: "web", ID: "web", Tags: [marker] }, Check });
   await ask("PUT /v1/session/create", { Name: marker, Node: "ext", NodeChecks: [] });
   await ask(`PUT /v1/event/fire/${marker}`, marker);
+  await ask(`PUT /v1/query/${QUERY}?copy`, { Name: "web", Service: { Service: "web", Tags: [marker] } });
   for (const agent of Object.values(agents))
     await ask("PUT /v1/agent/service/register", { Name: "own", Tags: [marker] }, agent);
 }
@@ -84,6 +86,7 @@ beforeAll(async () => {
     session: (await ask("PUT /v1/session/create", { Node: "ext", NodeChecks: [] })).ID,
     accessor: (await ask("PUT /v1/acl/token", {})).AccessorID,
     policy,
+    query: QUERY,
   };
   // A lock's key is named after its lease, and a request that ends removes it.
   for (const place of PLACES) leases[place] = (await ask("POST /v3/lease/grant", { TTL: 3600 })).ID;

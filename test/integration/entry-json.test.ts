@@ -6,6 +6,7 @@ import { decodeCommand, encodeCommand } from "../../src/fsm/index.ts";
 import { bindingSet, login, methodSet, roleSet } from "../../src/fsm/testing/acl-commands.ts";
 import { randomLogOfAll } from "../../src/fsm/testing/commands.ts";
 import { datacenterCommandsOf } from "../../src/fsm/testing/datacenter-commands.ts";
+import { querySet } from "../../src/fsm/testing/query-commands.ts";
 
 /** A command of each kind, in hex, unless `samples` builds one. */
 const ENCODED = {
@@ -76,6 +77,8 @@ function samples() {
     { kind: "acl-index-keep" },
     ...datacenterCommandsOf("west", 1),
     roleSet("r"),
+    querySet("q", { secretHash: "a".repeat(64), template: { pattern: "p", removesEmptyTags: true } }),
+    { kind: "query-delete", id: "q", index: 1 },
     { kind: "acl-role-delete", id: "r" },
     { kind: "acl-token-roles", accessor: "a", roles: ["r"] },
     { kind: "acl-tokens-sweep", accessors: ["a"], seenAt: 1 },
@@ -110,7 +113,9 @@ test("the JSON of every kind of command is parsed into the same bytes (seed 3)",
     kinds.add(kind);
     expect(entryToJson(entryOf(data), ALL).command.kind).toBe(kind);
     expect(roundTrip(entryOf(data), ALL)).toEqual(entryOf(data));
-    if (!/^acl-(token|bootstrap|login|method-set)|^restore-(chunk|.*rows)|^datacenter-(invite|link)/.test(kind))
+    if (
+      !/^acl-(token|bootstrap|login|method-set)|^query-set|^restore-(chunk|.*rows)|^datacenter-(invite|link)/.test(kind)
+    )
       expect(roundTrip(entryOf(data), { hasValues: true })).toEqual(entryOf(data));
   }
   expect(

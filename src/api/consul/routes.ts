@@ -12,6 +12,7 @@ import { KEY_ROUTES } from "./routes/keys.ts";
 import { MIGRATE_ROUTES } from "./routes/migrate.ts";
 import { MONITOR_ROUTES } from "./routes/monitor.ts";
 import { OPERATOR_ROUTES } from "./routes/operator.ts";
+import { QUERY_ROUTES } from "./routes/queries.ts";
 import { SESSION_ROUTES } from "./routes/sessions.ts";
 import { SNAPSHOT_ROUTES } from "./routes/snapshot.ts";
 import { STATUS_ROUTES } from "./routes/status.ts";
@@ -26,6 +27,7 @@ export const CONSUL_ROUTES: readonly Route[] = [
   ...CATALOG_ROUTES,
   ...MIGRATE_ROUTES,
   ...HEALTH_ROUTES,
+  ...QUERY_ROUTES,
   ...AGENT_SERVICE_ROUTES,
   ...AGENT_HEALTH_ROUTES,
   ...AGENT_CHECK_ROUTES,

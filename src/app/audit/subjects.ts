@@ -27,6 +27,7 @@ export const SUBJECT_FIELDS = [
   "auth_methods",
   "binding_rules",
   "events",
+  "queries",
   "settings",
   "datacenters",
 ] as const;
@@ -114,6 +115,8 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "acl-index-keep": nothing,
   "access-edit": ({ changes }, state) => changes.flatMap((change) => subjectsOf(change, state)),
   "event-fire": ({ name }) => [["events", name]],
+  "query-set": ({ query }) => [["queries", query.id]],
+  "query-delete": ({ id }) => [["queries", id]],
   "settings-set": ofSetting,
   "settings-swap": ofSetting,
   "settings-advance-index": () => ofSetting({ name: "index" }),

@@ -23,4 +23,11 @@ export class Pattern {
   matches(text: string): boolean {
     return this.#expression.test(text);
   }
+
+  /** The first match and its groups, of which unmatched ones are empty. Without a match the list is empty. */
+  groupsIn(text: string): readonly string[] {
+    const matcher = this.#expression.matcher(text);
+    const length = matcher.find() ? matcher.groupCount() + 1 : 0;
+    return Array.from({ length }, (_, group) => matcher.group(group) ?? "");
+  }
 }

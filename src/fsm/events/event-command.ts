@@ -19,7 +19,7 @@ const row = record(event);
 
 export type UserEvent = format.ValueOf<typeof row>;
 
-/** Type bytes 0xa0 to 0xaf belong to this domain. */
+/** Type bytes 0xa0 to 0xa7 belong to this domain. */
 export const eventCommands = commandFormat({ "event-fire": [0xa0, event] });
 
 /** Of cluster version 2. */

@@ -5,6 +5,7 @@ import type { KvTable } from "../kv/kv-apply.ts";
 import { kvRow, kvRowFormat } from "../kv/kv-row.ts";
 import { leaseRowFormat } from "../leases/lease-row.ts";
 import { LeaseTable } from "../leases/lease-table.ts";
+import { queryRowFormat } from "../prepared/query-command.ts";
 import { checkRowFormat } from "../registry/check-row.ts";
 import { instanceRowFormat } from "../registry/instance-row.ts";
 import { NativeTable } from "../registry/native-table.ts";
@@ -141,6 +142,11 @@ export class StagedState {
         // It is this cluster's own.
         if (!isOwnSetting(key)) this.#tables.get(table).set(key, { text, modifyIndex: stamp.index });
         return undefined;
+      }
+      case "queries": {
+        const row = queryRowFormat.read(reader);
+        // A query ends with its session, and no session is restored.
+        return row.session === "" ? this.#tables.get(table).set(key, { ...row, ...stamps }) : undefined;
       }
       case "nodes":
       case "instances":

@@ -12,6 +12,7 @@ import { KeyTable, type KeyTableTerms } from "../kv/key-table.ts";
 import { LeaseTable } from "../leases/lease-table.ts";
 import type { Moment } from "../moment.ts";
 import { OnceResults } from "../once/once-apply.ts";
+import { PreparedQueries } from "../prepared/prepared-queries.ts";
 import { RegistryState } from "../registry/registry-state.ts";
 import type { FollowedTable } from "../restore/replaced-rows.ts";
 import type { RestoreTables } from "../restore/restore-apply.ts";
@@ -38,6 +39,7 @@ export class StateTables {
   readonly places: SessionPlaces;
   readonly sessions: SessionTables;
   readonly sessionQueries: SessionQueries;
+  readonly queries: PreparedQueries;
   readonly restore: RestoreTables;
   readonly settings: StateTable<SettingsRow>;
   readonly acl: AclTables;
@@ -91,9 +93,12 @@ export class StateTables {
     this.sessions = createSessionTables(tables, this.keys, (id, row) => {
       if (this.marks.isKept) this.marks.onSession(nextIndex());
       this.places.onChange(id, row);
+      if (row === undefined) this.queries.endSession(id);
       for (const listener of listeners) listener(id, row);
     });
     this.sessionQueries = createSessionQueries(this.sessions, this.places, listeners);
+    this.queries = new PreparedQueries(tables, (id) => this.sessions.sessions.has(utf8(id)));
+    this.queries.onChange(() => this.marks.onQuery(nextIndex()));
     this.restore = { parts: tables.get("restoreParts"), state: new StagedState(factory) };
     this.settings = tables.open("settings", () => this.forgetTimeOfDay());
     this.datacenters = new Datacenters(tables);
@@ -132,6 +137,7 @@ export class StateTables {
     yield* this.restore.state.rebuild();
     yield* rebuildLocks(this.sessions, this.places, this.leases);
     this.access.changed();
+    this.queries.forgetLookups();
     yield* this.once.rebuild();
   }
 

@@ -6,6 +6,7 @@ import { checkInput, instanceInput, nodeInput, registration } from "../registry/
 import { BackupRows, ClusterTooOld } from "../restore/backup-rows.ts";
 import { bindingSet, methodSet, roleSet } from "../testing/acl-commands.ts";
 import { applyNext, drain, restoreFrom } from "../testing/log.ts";
+import { querySet } from "../testing/query-commands.ts";
 import { TABLE_NAMES, TABLES, type TableName } from "./tables.ts";
 
 const STAMP = 2 ** 30;
@@ -42,6 +43,7 @@ function commandsOf(name: string): readonly Command[] {
     { kind: "event-fire", id: name, name, payload: key, node: "", service: "", tag: "" },
     { kind: "lease-grant", id: name, ttlMs: 1000 },
     roleSet(name),
+    querySet(`id-${name}`, { name }),
     methodSet(name),
     bindingSet(name, name),
     { kind: "acl-token-roles", accessor: name, roles: [name] },

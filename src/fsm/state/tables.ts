@@ -8,6 +8,7 @@ import { keyMarkFormat } from "../kv/key-mark-row.ts";
 import { kvRowFormat } from "../kv/kv-row.ts";
 import { leaseRowFormat } from "../leases/lease-row.ts";
 import { onceRowFormat } from "../once/once-row.ts";
+import { queryRowFormat } from "../prepared/query-command.ts";
 import { checkRowFormat } from "../registry/check-row.ts";
 import { instanceRowFormat } from "../registry/instance-row.ts";
 import { markRowFormat } from "../registry/mark-row.ts";
@@ -57,6 +58,7 @@ export const TABLES = {
   bindingRules: { format: bindingRowFormat, since: 5, restore: "replace", isRecorded: true },
   tokenLinks: { format: linksRowFormat, since: 5, restore: "replace", isRecorded: true },
   datacenters: { format: datacenterRowFormat, since: 6, restore: "keep", isRecorded: false },
+  queries: { format: queryRowFormat, since: 6, restore: "replace", isRecorded: false },
 } as const satisfies Readonly<Record<string, TableDeclaration>>;
 
 export type TableName = keyof typeof TABLES;

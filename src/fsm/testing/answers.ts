@@ -159,13 +159,14 @@ const STATE: Questions<KonsulFsm, Commands | "freeze" | "changes" | "hasChangedS
   acl: ({ acl }) => ask(ACCESS, acl),
   datacenters: ({ datacenters }) => datacenters.list(),
   events: ({ events }) => events.list(),
+  queries: ({ queries }) => [[...queries.list()], ["a", "AB", "abc", "b"].map((name) => queries.resolve(name))],
   settings: (fsm) => fsm.settings("autopilot"),
   settingsRow: (fsm) => [INDEX_OFFSET, LAST_RESTORE, RESTORED_AT].map((name) => fsm.settingsRow(name)),
   erasures: (fsm) => fsm.erasures(),
   indexUnder: (fsm) => resultOf(fsm.indexUnder(ALL)),
   keysChangedAt: (fsm) => fsm.keysChangedAt,
   // That of access control is asked for above.
-  indexOf: (fsm) => [fsm.indexOf({ all: "sessions" }), fsm.indexOf({ all: "events" })],
+  indexOf: (fsm) => (["sessions", "events", "queries"] as const).map((all) => fsm.indexOf({ all })),
 };
 
 /** All that a state answers, by the names of the questions. */

@@ -55,7 +55,7 @@ test("the routes that take a link token", () => {
     ({ endpoint }) => endpoint.takesLinkToken !== undefined,
     `/services/ /services/:name /health/service/:name /health/checks /v1/catalog/nodes /v1/catalog/services
     /v1/catalog/service/{name} /v1/catalog/node/{name} /v1/catalog/node-services/{name} /v1/health/service/{name}
-    /v1/health/node/{name} /v1/health/checks/{name} /v1/health/state/{name}`,
+    /v1/health/node/{name} /v1/health/checks/{name} /v1/health/state/{name} /v1/query/{name}/execute`,
   );
 });
 

@@ -105,6 +105,11 @@ const ofAcl =
     return at([`DELETE ${path(name, made.ID ?? made.AccessorID)}`], `/v1/acl/${list}`);
   };
 
+const ofQuery: Case = async (send, name) => {
+  const { ID } = await send("POST /v1/query", { Name: name, Service: { Service: "web" } });
+  return at([`DELETE /v1/query/${ID}`], "/v1/query");
+};
+
 /** Takes one of two grants from a token. */
 const ofGrant =
   (request: (accessor: string, kept: string) => Request): Case =>
@@ -189,6 +194,7 @@ export const DELETING: Readonly<Record<string, readonly Case[]>> = {
     ofNode((Node) => consulTxn({ Check: { Verb: "delete", Check: { Node, CheckID: `${Node}-up` } } })),
   ],
   "PUT /v1/session/destroy/{id}": [ofLock((_, id) => [`PUT /v1/session/destroy/${id}`])],
+  "DELETE /v1/query/{id}": [ofQuery],
   "PUT /v1/catalog/deregister": [
     ofNode((Node) => ["PUT /v1/catalog/deregister", { Node }]),
     ofNode((Node) => ["PUT /v1/catalog/deregister", { Node, ServiceID: Node }]),
@@ -259,6 +265,7 @@ export const OTHERS = linesOf(`
   PUT /v1/acl/token/{accessor}/clone; PUT /v1/acl/policy; PUT /v1/acl/policy/{id}; PUT /v1/acl/role
   PUT /v1/acl/role/{id}; PUT /v1/acl/auth-method; PUT /v1/acl/auth-method/{name}; PUT /v1/acl/binding-rule
   PUT /v1/acl/binding-rule/{id}; POST /v1/acl/login; POST /v1/acl/oidc/callback
+  POST /v1/query; PUT /v1/query/{id}
   POST /v3/kv/put; POST /v3/kv/compaction; POST /v3/lease/grant; POST /v3/lock/lock; POST /v3/election/campaign
   POST /v3/election/proclaim
 `);

@@ -17,6 +17,7 @@ export interface Made {
   readonly policy: string;
   readonly role: string;
   readonly rule: string;
+  readonly query: string;
   /** The lease of the client that queues for a lock. */
   readonly lease: string;
 }
@@ -33,7 +34,7 @@ export interface Waiting {
 const showing = (path) => ({ path, shows: true }) as const;
 const streaming = (path, body?) => ({ path, body, isStream: true, shows: true }) as const;
 
-export const waitingOf = ({ session, accessor, policy, role, rule, lease }: Made): Record<string, Waiting> => ({
+export const waitingOf = ({ session, accessor, policy, role, rule, query, lease }: Made): Record<string, Waiting> => ({
   "GET /kv/:key": showing("/kv/w/key"),
   "GET /kv": showing("/kv?key=w/key"),
   "GET /kv/txn": showing("/kv/txn"),
@@ -60,6 +61,8 @@ export const waitingOf = ({ session, accessor, policy, role, rule, lease }: Made
   "GET /v1/agent/monitor": { path: "/v1/agent/monitor", isStream: true },
   "GET /v1/operator/usage": { path: "/v1/operator/usage" },
   "GET /v1/event/list": showing("/v1/event/list"),
+  "GET /v1/query": showing("/v1/query"),
+  "GET /v1/query/{id}": showing(`/v1/query/${query}`),
   "GET /v1/acl/tokens": { path: "/v1/acl/tokens" },
   "GET /v1/acl/token/{accessor}": { path: `/v1/acl/token/${accessor}` },
   "GET /v1/acl/policies": { path: "/v1/acl/policies" },
@@ -102,7 +105,7 @@ export const WITHOUT_COPY = {
   ...Object.fromEntries(
     `acl/templated-policies acl/replication catalog/connect/{service}
     catalog/gateway-services/{gateway} config/{kind} connect/intentions coordinate/nodes health/connect/{service}
-    health/ingress/{service} query connect/ca/roots agent/connect/ca/roots`
+    health/ingress/{service} connect/ca/roots agent/connect/ca/roots`
       .split(/\s+/)
       .map((path) => [`GET /v1/${path}`, CONSTANT]),
   ),

@@ -1,6 +1,7 @@
-import { isMaintenance, type CheckRow, type LocatedInstance, type PlacedInstance } from "../../../fsm/index.ts";
-import type { Allows } from "../lists.ts";
+import type { LocatedInstance } from "../../../fsm/index.ts";
 import type { Call } from "../route.ts";
+
+export { checksWithoutNode, visibleInstance } from "../../../app/index.ts";
 
 /** Whether an instance matches the `tag` and `node-meta` parameters, which may both be repeated. */
 export function instanceMatcher(call: Call): (placed: LocatedInstance) => boolean {
@@ -9,36 +10,6 @@ export function instanceMatcher(call: Call): (placed: LocatedInstance) => boolea
   // There are no other clusters to import services from.
   const isElsewhere = call.query.text("peer") !== undefined;
   return ({ instance, node }) => !isElsewhere && tags.every((tag) => instance.tags.includes(tag)) && hasMeta(node.meta);
-}
-
-/**
- * An instance as the caller may see it; undefined: not at all. Consul's rules must allow both its service and its node.
- * A native rule for the service suffices, and shows of the node what the native API does. Filters must get this result,
- * or they would disclose the rest.
- */
-export function visibleInstance(
-  allows: Allows,
-  located: LocatedInstance,
-  isOfHealth = false,
-): LocatedInstance | undefined {
-  const { instance, node } = located;
-  if (!allows({ resource: "service", level: "read", name: instance.service, isOfHealth })) return undefined;
-  const ofNode = { resource: "node", level: "read", name: node.name } as const;
-  // The native API does not list the servers as a service.
-  if (instance.origin === "server") return allows(ofNode) ? located : undefined;
-  if (allows({ ...ofNode, isOptional: true })) return located;
-  if (!allows({ ...ofNode, ofService: instance.service, isOfHealth })) return undefined;
-  const hidden = { id: "", taggedAddresses: [], meta: [], createIndex: 0, modifyIndex: 0 };
-  return { instance, node: { ...node, ...hidden, address: instance.address || node.address } };
-}
-
-/** For a caller that may not read the node. Of the node's checks, the native API shows only why an instance fails. */
-export function checksWithoutNode({ checks, status }: PlacedInstance): readonly CheckRow[] {
-  const own = checks.filter(({ service }) => service !== "");
-  const isByNode = status !== "passing" && own.every((check) => check.status !== status);
-  const reason = isByNode ? checks.find((check) => check.status === status) : undefined;
-  if (reason === undefined) return own;
-  return [{ ...reason, extra: "", notes: isMaintenance(reason) ? reason.notes : "" }, ...own];
 }
 
 /** Whether a node has all of the `node-meta` pairs. */

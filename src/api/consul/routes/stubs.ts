@@ -16,7 +16,6 @@ const EMPTY_LISTS = {
   "coordinate/nodes": "Network coordinates of nodes",
   "health/connect/{service}": "Healthy instances of a service in the mesh",
   "health/ingress/{service}": "Healthy ingress gateways of a service",
-  query: "Prepared queries",
 } as const;
 
 /** Consul's test utilities wait for a root certificate after starting a server. */

@@ -1,0 +1,69 @@
+import { tokenDetail } from "../../../acl/index.ts";
+import { hashSecret, type QueryResult } from "../../../app/index.ts";
+import type { AclQueries, QueryRow } from "../../../fsm/index.ts";
+import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
+import { HIDDEN, TEMPLATE_TYPE } from "./query-body.ts";
+
+type Json = Readonly<Record<string, unknown>>;
+
+/** `acl`: for a caller that may see the secrets of tokens. */
+export function queryFields(query: QueryRow, acl: AclQueries | undefined): Json {
+  const { template, selection } = query;
+  const { datacenters, hasTargets } = selection;
+  return {
+    ID: query.id,
+    Name: query.name,
+    Session: query.session,
+    Token: query.secretHash === "" ? "" : (acl && secretOf(acl, query.secretHash)) || HIDDEN,
+    Template: {
+      Type: template === undefined ? "" : TEMPLATE_TYPE,
+      Regexp: template?.pattern ?? "",
+      RemoveEmptyTags: template?.removesEmptyTags ?? false,
+    },
+    Service: {
+      Service: selection.service,
+      SamenessGroup: "",
+      Failover: {
+        NearestN: selection.nearestCount,
+        Datacenters: hasTargets ? null : orNull(datacenters),
+        Targets: hasTargets ? datacenters.map((Datacenter) => ({ Peer: "", Datacenter })) : null,
+      },
+      OnlyPassing: selection.isOnlyPassing,
+      IgnoreCheckIDs: orNull(selection.ignoredChecks),
+      Near: selection.near,
+      Tags: orNull(selection.tags),
+      NodeMeta: orNull(selection.nodeMeta) && Object.fromEntries(selection.nodeMeta),
+      ServiceMeta: orNull(selection.serviceMeta) && Object.fromEntries(selection.serviceMeta),
+      Connect: false,
+      Peer: "",
+    },
+    DNS: { TTL: query.ttl },
+    CreateIndex: query.createIndex,
+    ModifyIndex: query.modifyIndex,
+  };
+}
+
+export function resultFields({ query, instances, datacenter, failoverCount, gate }: QueryResult): Json {
+  return {
+    Service: query.selection.service,
+    Nodes: instances.map(({ node, instance, checks }) => ({
+      Node: nodeFields(node, datacenter),
+      Service: serviceFields(instance, gate),
+      Checks: checks.map((check) => checkFields(check, check.service === "" ? [] : instance.tags, gate)),
+    })),
+    DNS: { TTL: query.ttl },
+    Datacenter: datacenter,
+    Failovers: failoverCount,
+  };
+}
+
+/** A query stores only the hash, so the secret is known only if Consul's API has stored it with the token. */
+function secretOf(acl: AclQueries, secretHash: string): string | undefined {
+  if (secretHash === hashSecret("anonymous")) return "anonymous";
+  const accessor = acl.identify(secretHash)?.accessor;
+  return accessor && tokenDetail(acl, accessor)?.secret;
+}
+
+function orNull<Item>(items: readonly Item[]): readonly Item[] | null {
+  return items.length === 0 ? null : items;
+}

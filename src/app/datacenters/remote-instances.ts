@@ -1,0 +1,167 @@
+import { isObject } from "../../base/index.ts";
+import {
+  asciiLower,
+  checkInput,
+  instanceInput,
+  isFolderName,
+  nodeInput,
+  worstOf,
+  type CheckRow,
+  type InstanceRow,
+  type NodeRow,
+  type PlacedInstance,
+} from "../../fsm/index.ts";
+import type { LinkedDatacenters, RemoteFailure } from "./linked-datacenters.ts";
+
+export type RemoteInstances =
+  | { readonly kind: "instances"; readonly instances: readonly PlacedInstance[] }
+  | RemoteFailure;
+
+type Json = Readonly<Record<string, unknown>>;
+
+class MalformedRow extends Error {
+  override readonly name = "MalformedRow";
+}
+
+const MALFORMED = { kind: "lost", reason: "its response is no list of this service's instances" } as const;
+/** Many lookups share one response. */
+const DECODED = new WeakMap<object, readonly PlacedInstance[]>();
+
+/**
+ * The instances of a service in a linked datacenter, whatever their health and the letter case of the name. The caller
+ * must filter them by the local rules.
+ */
+export async function readRemoteInstances(
+  links: LinkedDatacenters | undefined,
+  datacenter: string,
+  service: string,
+): Promise<RemoteInstances> {
+  if (links === undefined) return { kind: "unlinked", reason: "no link has this name" };
+  // No path can name these.
+  if (service === "" || isFolderName(service) || /[\p{Cc}\p{Cs}]/u.test(service))
+    return { kind: "instances", instances: [] };
+  const exact = await readSpelling(links, datacenter, service);
+  if (exact.kind !== "instances" || exact.instances.length > 0) return exact;
+  const names = await links.read(datacenter, "/v1/catalog/services?stale");
+  if (names.kind !== "answer") return names;
+  const like = Object.keys(isObject(names.body) ? names.body : {}).find(
+    (name) => name !== service && asciiLower(name) === asciiLower(service),
+  );
+  return like === undefined ? exact : readSpelling(links, datacenter, like);
+}
+
+async function readSpelling(links: LinkedDatacenters, datacenter: string, service: string): Promise<RemoteInstances> {
+  const answer = await links.read(datacenter, `/v1/health/service/${encodeURIComponent(service)}?stale`);
+  if (answer.kind !== "answer") return answer;
+  const { body } = answer;
+  if (!Array.isArray(body)) return MALFORMED;
+  try {
+    const instances = DECODED.getOrInsertComputed(body, () => body.map(placedOf));
+    const isAsked = instances.every(({ instance }) => asciiLower(instance.service) === asciiLower(service));
+    return isAsked ? { kind: "instances", instances } : MALFORMED;
+  } catch (cause) {
+    if (cause instanceof MalformedRow) return MALFORMED;
+    throw cause;
+  }
+}
+
+/** A row of `/v1/health/service`. Only the fields that are read here pass. @throws MalformedRow */
+function placedOf(row: unknown): PlacedInstance {
+  const { Node, Service, Checks } = objectOf(row);
+  const node = nodeOf(objectOf(Node));
+  const instance = instanceOf(objectOf(Service), node.name);
+  // Without its checks, an instance would count as healthy.
+  if (!Array.isArray(Checks)) throw new MalformedRow();
+  const checks = Checks.map((check) => checkOf(objectOf(check), instance));
+  return {
+    node,
+    instance,
+    checks,
+    status: checks.reduce((worst, { status }) => worstOf([worst, status]), worstOf([])),
+  };
+}
+
+function nodeOf(json: Json): NodeRow {
+  const { Node, ID, Address, TaggedAddresses, Meta } = json;
+  const fields = { id: textOf(ID), address: textOf(Address), meta: textPairsOf(Meta) };
+  return {
+    ...nodeInput(nameOf(Node), { ...fields, taggedAddresses: textPairsOf(TaggedAddresses) }),
+    ...indexesOf(json),
+  };
+}
+
+function instanceOf(json: Json, node: string): InstanceRow {
+  const { Service, ID, Address, Port, Tags, Meta, TaggedAddresses, Weights, EnableTagOverride } = json;
+  const { Passing = 1, Warning = 1 } = objectOf(Weights);
+  const input = instanceInput(nameOf(Service), {
+    id: textOf(ID),
+    address: textOf(Address),
+    port: numberOf(Port, 0xffff),
+    tags: listOf(Tags).map(textOf),
+    meta: textPairsOf(Meta),
+    taggedAddresses: Object.entries(objectOf(TaggedAddresses)).map(([kind, place]) => ({
+      kind,
+      address: textOf(objectOf(place)["Address"]),
+      port: numberOf(objectOf(place)["Port"], 0xffff),
+    })),
+    weights: { passing: numberOf(Passing, 0xffff_ffff), warning: numberOf(Warning, 0xffff_ffff) },
+    enableTagOverride: EnableTagOverride === true,
+  });
+  return { ...input, node, instance: input.id, ...indexesOf(json) };
+}
+
+function checkOf(json: Json, { node, service, id }: InstanceRow): CheckRow {
+  const { CheckID, Name, Status, Notes, Output, ServiceID, Type } = json;
+  const owner = textOf(ServiceID) === "" ? { service: "", instance: "" } : { service, instance: id };
+  const fields = { name: textOf(Name), notes: textOf(Notes), type: textOf(Type), serviceId: owner.instance };
+  return {
+    ...checkInput(textOf(CheckID), fields),
+    ...owner,
+    node,
+    status: Status === "passing" || Status === "warning" ? Status : "critical",
+    output: textOf(Output),
+    statusAt: 0,
+    outputAt: 0,
+    isExpired: false,
+    since: 0,
+    ...indexesOf(json),
+  };
+}
+
+function indexesOf({ CreateIndex, ModifyIndex }: Json): Pick<NodeRow, "createIndex" | "modifyIndex"> {
+  return { createIndex: numberOf(CreateIndex), modifyIndex: numberOf(ModifyIndex) };
+}
+
+function objectOf(value: unknown): Json {
+  const given = value ?? {};
+  if (!isObject(given)) throw new MalformedRow();
+  return given;
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  const given = value ?? [];
+  if (!Array.isArray(given)) throw new MalformedRow();
+  return given;
+}
+
+function textPairsOf(value: unknown): NodeRow["meta"] {
+  return Object.entries(objectOf(value)).map(([name, text]) => [name, textOf(text)]);
+}
+
+function nameOf(value: unknown): string {
+  const name = textOf(value);
+  if (name === "" || name.includes("\0")) throw new MalformedRow();
+  return name;
+}
+
+function textOf(value: unknown): string {
+  const given = value ?? "";
+  if (typeof given !== "string" || !given.isWellFormed()) throw new MalformedRow();
+  return given;
+}
+
+function numberOf(value: unknown, max = Number.MAX_SAFE_INTEGER): number {
+  const given = value ?? 0;
+  if (typeof given !== "number" || !Number.isInteger(given) || given < 0 || given > max) throw new MalformedRow();
+  return given;
+}

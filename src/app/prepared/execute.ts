@@ -1,0 +1,138 @@
+import { NANOSECONDS_PER_MS, parseNanoseconds } from "../../base/index.ts";
+import { asciiLower, type NodeRow, type OutputGate, type PlacedInstance, type QueryRow } from "../../fsm/index.ts";
+import type { CallerContext } from "../caller-token.ts";
+import type { ServerContext } from "../context.ts";
+import { ApiError, isDenial } from "../errors.ts";
+import { readTargets, targetsOf } from "./failover.ts";
+import { storedReader, type QueryReader } from "./reader.ts";
+import { ordered, select } from "./select.ts";
+import { render } from "./template.ts";
+
+export type QueryContext = CallerContext & Pick<ServerContext, "datacenter" | "datacenters" | "random">;
+
+export interface QueryRequest {
+  /** An ID or a name. */
+  readonly name: string;
+  /** Called again after a wait, and not at all for a query with a token. What it throws, the execution throws. */
+  readonly reader: () => QueryReader;
+  /** The node of the agent that the client called, for `_agent`; empty: none. */
+  readonly agent: string;
+  /** The client's address, for `_ip`; missing: the client is on the agent's node. */
+  readonly address?: (() => string) | undefined;
+  /** Replaces the query's `Near`. */
+  readonly near?: string | undefined;
+  /** The name of the node metadata that holds the zone. `Near` sorts the instances of its node's zone second. */
+  readonly zoneKey?: string | undefined;
+  readonly mayFailOver: boolean;
+}
+
+export interface QueryResult {
+  readonly kind: "result";
+  /** With its template filled in. */
+  readonly query: QueryRow;
+  /** In the order for the client. Empty: neither this datacenter nor any target has one. */
+  readonly instances: readonly PlacedInstance[];
+  /** The one that has the instances. */
+  readonly datacenter: string;
+  readonly failoverCount: number;
+  /** Undefined: the query sets none. */
+  readonly ttlSeconds: number | undefined;
+  /** Of the permissions that filtered the instances. */
+  readonly gate: OutputGate;
+}
+
+/**
+ * `unavailable`: there may be instances, but a failover target did not tell, or the stored token's permissions are
+ * unknown. `denied`: the stored token is not valid. `invalid`: the name is the ID of a template.
+ */
+export interface QueryFailure {
+  readonly kind: "not-found" | "unavailable" | "denied" | "invalid";
+  readonly reason: string;
+}
+
+export type QueryOutcome = QueryResult | QueryFailure;
+
+/** Executes a prepared query on this server's state. Only a failover returns a promise, which takes at most 2 s. */
+export function executeQuery(context: QueryContext, request: QueryRequest): QueryOutcome | Promise<QueryOutcome> {
+  const { registry } = context.replica.fsm;
+  const query = resolveQuery(context, request.name);
+  if ("kind" in query) return query;
+  const reader = readerFor(context, query, request);
+  if ("kind" in reader) return reader;
+  const { selection } = query;
+  const spellings = registry.serviceNamesLike(selection.service);
+  const all = spellings.flatMap((service) => registry.instancesOf(service));
+  const local = select(all, selection, reader);
+  const targets = local.length === 0 && request.mayFailOver ? targetsOf(context, selection) : [];
+  if (targets.length > 0) return failOver(context, query, request, targets);
+  const near = nearNode(context, request.near ?? selection.near, request);
+  const instances = ordered(local, context.random, near, request.zoneKey);
+  return resultOf(query, reader, { instances, datacenter: context.datacenter, failoverCount: 0 });
+}
+
+/** The query that an ID or name means, with its template filled in. */
+export function resolveQuery({ replica }: Pick<QueryContext, "replica">, name: string): QueryRow | QueryFailure {
+  const query = replica.fsm.queries.resolve(name);
+  if (query === undefined) return { kind: "not-found", reason: "Query not found" };
+  if (query.template === undefined || query.id !== asciiLower(name)) return render(query, name);
+  return { kind: "invalid", reason: "A prepared query template is resolved by a name, not by its ID" };
+}
+
+async function failOver(
+  context: QueryContext,
+  query: QueryRow,
+  request: QueryRequest,
+  targets: readonly string[],
+): Promise<QueryOutcome> {
+  const { selection } = query;
+  const responses = await readTargets(context, { targets, service: selection.service }, (instances) => {
+    const reader = readerFor(context, query, request);
+    return "kind" in reader || select(instances, selection, reader).length > 0;
+  });
+  const reader = readerFor(context, query, request);
+  if ("kind" in reader) return reader;
+  const problems: string[] = [];
+  for (const [at, { datacenter, remote }] of responses.entries()) {
+    if (remote.kind !== "instances") problems.push(`datacenter ${datacenter} is unreachable (${remote.reason})`);
+    const instances = remote.kind === "instances" ? select(remote.instances, selection, reader) : [];
+    if (instances.length > 0 || (at === responses.length - 1 && problems.length === 0))
+      return resultOf(query, reader, {
+        instances: ordered(instances, context.random),
+        datacenter,
+        failoverCount: at + 1,
+      });
+  }
+  return { kind: "unavailable", reason: `No healthy instance was found, and ${problems.join(", and ")}` };
+}
+
+function readerFor(context: QueryContext, query: QueryRow, request: QueryRequest): QueryReader | QueryFailure {
+  if (query.secretHash === "") return request.reader();
+  try {
+    return storedReader(context, query.secretHash);
+  } catch (cause) {
+    if (!(cause instanceof ApiError)) throw cause;
+    if (!isDenial(cause)) return { kind: "unavailable", reason: cause.message };
+    return {
+      kind: "denied",
+      reason: "The Token of this prepared query does not exist or has expired: update the query",
+    };
+  }
+}
+
+function nearNode({ replica }: QueryContext, near: string, { agent, address }: QueryRequest): NodeRow | undefined {
+  const { registry } = replica.fsm;
+  if (near === "_ip" && address !== undefined) return registry.nodesAt(address())[0];
+  const name = near === "_agent" || near === "_ip" ? agent : near;
+  return name === "" ? undefined : registry.node(name);
+}
+
+function resultOf(
+  query: QueryRow,
+  { gate }: QueryReader,
+  found: Pick<QueryResult, "instances" | "datacenter" | "failoverCount">,
+): QueryResult {
+  const nanoseconds = query.ttl === "" ? undefined : parseNanoseconds(query.ttl);
+  // A TTL in DNS has 31 bits.
+  const ttlSeconds = nanoseconds && Math.min(Math.floor(nanoseconds / NANOSECONDS_PER_MS / 1000), 2 ** 31 - 1);
+  return { kind: "result", query, ttlSeconds, gate, ...found };
+}
