@@ -1,5 +1,6 @@
 import {
   commandSince,
+  isLinkAccessor,
   isOfFirstTables,
   MANAGEMENT_POLICY,
   type AccessEdit,
@@ -9,6 +10,7 @@ import {
   type AclRows,
 } from "../fsm/index.ts";
 import type { Context } from "./context.ts";
+import { ApiError } from "./errors.ts";
 import { retryOnConflict } from "./retry.ts";
 import { untilReadable } from "./until-readable.ts";
 
@@ -38,6 +40,8 @@ export async function editAcl(
     if (!replica.isSettledLeader()) await untilReadable(replica, { isConsistent: true });
     const [seen, look] = noting(replica.fsm.acl);
     const changes = compute(look);
+    for (const change of changes)
+      if ("accessor" in change && change.kind !== "acl-token-delete") refuseLinkToken(change.accessor);
     const version = replica.clusterVersion();
     const hasRoles = version >= commandSince("acl-role-set");
     // A change that needs a later version is rejected as a whole.
@@ -52,6 +56,15 @@ export async function editAcl(
     );
     return result.kind === "acl-moved" ? undefined : result;
   });
+}
+
+/** Only a link makes a token with such an accessor, and nothing changes it. @throws ApiError */
+export function refuseLinkToken(accessor: string): void {
+  if (isLinkAccessor(accessor))
+    throw new ApiError(
+      "conflict",
+      `The accessor ${accessor} is reserved for links between datacenters. Their tokens cannot be created, changed or cloned: use konsul datacenter`,
+    );
 }
 
 async function oneByOne(

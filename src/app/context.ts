@@ -18,6 +18,7 @@ import type { ContinuousBackup } from "./backup/backup-status.ts";
 import type { AclOptions } from "./caller-token.ts";
 import type { SizeKeeper } from "./cluster/size-keeper.ts";
 import type { LinkedDatacenters } from "./datacenters/linked-datacenters.ts";
+import type { Linking } from "./datacenters/linking.ts";
 import type { Insight } from "./insight/insight.ts";
 import type { KvCounters } from "./keys/kv-counters.ts";
 import type { PagingSnapshots } from "./keys/paging-snapshots.ts";
@@ -166,6 +167,8 @@ export interface ServerContext extends Context {
   readonly backup?: ContinuousBackup | undefined;
   /** Missing: there are none. */
   readonly datacenters?: LinkedDatacenters;
+  /** The first call loads the module of links. */
+  readonly linking: () => Linking;
   /** The health of the last day, as this server saw it. */
   readonly insight: Insight;
   readonly kvCounters: KvCounters;

@@ -1,5 +1,5 @@
 export type { LeftOut } from "../fsm/index.ts";
-export { editAcl, type AclEditView, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
+export { editAcl, refuseLinkToken, type AclEditView, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
 export type { ApiRequest, RequestHeaders } from "./api-request.ts";
 export { AUDIT_HEADER, AuditTrail, type AuditFacts } from "./audit/trail.ts";
 export { BackupKeys, type BackupKey } from "./backup/backup-keys.ts";
@@ -34,6 +34,8 @@ export {
   type RemoteFailure,
   type RemoteRequest,
 } from "./datacenters/linked-datacenters.ts";
+export { LINK_PATH, type Linking, type LinkReport, type OwnRoute } from "./datacenters/linking.ts";
+export { writeDatacenter } from "./datacenters/write-datacenter.ts";
 export { leaveCluster } from "./cluster/leave.ts";
 export {
   admitMember,

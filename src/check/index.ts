@@ -1,6 +1,6 @@
 export * from "./allowed-networks.ts";
 export * from "./check-runner.ts";
-export { reasonOf, resolveForCheck, type Resolve } from "./dial.ts";
+export { dial, NotAllowed, reasonOf, resolveForCheck, type Resolve } from "./dial.ts";
 export type * from "./probe-result.ts";
 export * from "./probe.ts";
 export * from "./target.ts";

@@ -21,4 +21,5 @@ export const IDENTIFYING_FIELDS: Readonly<Record<string, readonly string[]>> = {
   "acl": ["accessor_id", "tokens", "policies", "name", "enabled", "keys", "roles", "templated_policies", "auth_methods", "binding_rules", "id", "allowed", "auth_url", "device_code"],
   "security": ["findings"],
   "debug": ["runtime"],
+  "datacenters": ["datacenter", "name"],
 };

@@ -731,6 +731,36 @@ export interface CurrentLeader {
   readonly term: number;
 }
 
+/** A linked or invited datacenter. */
+export interface Datacenter {
+  /** The other datacenter's name, in lower case. */
+  readonly name: string;
+  /** `degraded`: only some of this cluster's servers reach it; `invited`: there is only an invitation. */
+  readonly state: "up" | "degraded" | "down" | "connecting" | "invited";
+  /** Of the last poll; null: it failed. */
+  readonly round_trip_ms: number | null;
+  /** Why a server does not reach it, with the remedy; empty: all do. */
+  readonly error: string;
+  /** The names of this cluster's servers that do not reach it. */
+  readonly failing_servers: ReadonlyArray<string>;
+  /** The addresses of its API. */
+  readonly addresses: ReadonlyArray<string>;
+  /** Those of them that failed the last poll of the server that responds. */
+  readonly failed_addresses: ReadonlyArray<string>;
+  /** The CAs that verify its certificates; empty: the system's. */
+  readonly authorities: ReadonlyArray<string>;
+  /** Of an unused invitation; null: there is none. */
+  readonly invitation_expires_at: string | null;
+}
+
+/** The links of this cluster. */
+export interface DatacenterList {
+  /** This datacenter's name. */
+  readonly datacenter: string;
+  /** Sorted by name. */
+  readonly datacenters: ReadonlyArray<Datacenter>;
+}
+
 /** This server's part of a support bundle. */
 export interface DebugReport {
   /** The release that it runs. */

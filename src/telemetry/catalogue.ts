@@ -142,6 +142,12 @@ export const CATALOGUE = [
     kind: "gauge",
     help: "Unix time of the last complete backup: a download, or a snapshot of continuous backup",
   },
+  {
+    name: "konsul_datacenter_link_up",
+    kind: "gauge",
+    help: "1 while this server reaches the linked datacenter, otherwise 0",
+    labels: ["datacenter"],
+  },
   { name: "konsul_backup_enabled", kind: "gauge", help: "1 on a server that has backup.url" },
   {
     name: "konsul_backup_lag_seconds",

@@ -44,6 +44,7 @@ async function untilOnlyLeaderKnows(nodes) {
  * or DNS.
  */
 const NOT_HERE = [
+  "konsul_datacenter_link_up",
   "konsul_acl_logins_total",
   "konsul_backup_errors_total",
   "konsul_backup_problems",

@@ -11,6 +11,7 @@ import {
   type TestAgent,
 } from "../api/agent.ts";
 import { checkResponse, formsOf, validated } from "../api/check-response.ts";
+import { startDatacenter } from "../api/linked.ts";
 import { addLoginMethod } from "../api/login-method.ts";
 import { addMethod, addRoles, authUrl, finishLogin, type Admin } from "../api/sso.ts";
 import { startProvider } from "../oidc-provider.ts";
@@ -39,6 +40,7 @@ test("every form of every operation's successful response is seen, and matches i
   await useAcls(send, leader);
   await useSingleSignOn(send, { agent: leader, token });
   await watch(send, leader);
+  await useLinks(send);
   for (const path of ["/debug?collect", "/machines/app-1"]) await send(`GET ${path}`);
   for (const { path } of declaredRoutes().filter(isUnseenRead)) await send(`GET ${path}`);
   await send("PUT /cluster/autopilot", { min_quorum: 3 });
@@ -130,6 +132,15 @@ async function skipRestore() {
   const agent = await openAgent({ ...store, "backup.restore_on_bootstrap": true });
   await untilBody(agent, "GET /health/ready", ({ reason }) => reason?.includes("keeps trying"));
   expect((await agent.call("POST /backup/skip-restore")).status).toBe(200);
+}
+
+async function useLinks(send: Send) {
+  const west = await startDatacenter("west", { "acl.enabled": true });
+  const { invitation } = await send("POST /datacenters/west/invitation");
+  await west.call("POST /datacenters", { invitation }, { "x-konsul-token": west.token });
+  await send("GET /datacenters");
+  await send("DELETE /datacenters/west");
+  await west.stop();
 }
 
 const POLICY = { rules: [{ resource: "kv", prefix: "app/", capabilities: ["read", "list"] }] };

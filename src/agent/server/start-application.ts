@@ -49,6 +49,7 @@ import { shouldForwardWrites } from "./follower-writes.ts";
 import { reclaimDiskSpace } from "./full-disk.ts";
 import { startKeepers, type Keepers } from "./keepers.ts";
 import { keepKnownPeers } from "./known-peers.ts";
+import { startDatacenters } from "./linked-datacenters.ts";
 import { logCondition } from "./log-condition.ts";
 import { logNode } from "./log-node.ts";
 import type { Peers } from "./peers.ts";
@@ -114,7 +115,8 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   logNode(node, logger, { halted: halt.emit, untrusted: untrusted.emit, comesBack: () => returns.isThere });
   const machines = acceptClientAgents(parts);
   const links = watchLinks(options, node, peers);
-  const stops = [machines.stop, links.stop, ...startBackgroundTasks(parts, clocks, halt.emit)];
+  const { stop: endLinks, ...linked } = startDatacenters(options, replica);
+  const stops = [machines.stop, links.stop, endLinks, ...startBackgroundTasks(parts, clocks, halt.emit)];
   const keepers = startKeepers(options, { node, replica, metrics, fullDisks, clocks, links });
   const { hasFullDisk } = keepers;
   const forgetRaft = observeRaft(metrics, { node, replica, config, hasFullDisk, links });
@@ -126,7 +128,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const stopNode = (): void => stopRequest.emit(undefined);
   const remembered = rememberForClients(parts, machines);
   stops.push(relieveMemory(options, replica.fsm, remembered.pagingSnapshots));
-  const lasting = { ...remembered, startedAtMs, insight, stopNode, clocks, fullDisks, links, backup };
+  const lasting = { ...remembered, ...linked, startedAtMs, insight, stopNode, clocks, fullDisks, links, backup };
   const file = auditFileOf(options);
   const audit = file?.write.bind(file);
   const serve = (): void =>
@@ -288,6 +290,7 @@ type Remembered = Pick<
 >;
 /** The parts that survive a reload of the configuration. */
 type Lasting = Remembered &
+  Pick<ServerContext, "datacenters" | "linking"> &
   Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks" | "links" | "backup">;
 
 function rememberForClients(

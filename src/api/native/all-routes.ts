@@ -7,6 +7,7 @@ import { bindingRuleRoutes } from "./routes/binding-rules.ts";
 import { changesRoute } from "./routes/changes.ts";
 import { checkRoutes } from "./routes/checks.ts";
 import { clusterRoutes } from "./routes/cluster.ts";
+import { datacenterRoutes } from "./routes/datacenters.ts";
 import { debugRoute } from "./routes/debug.ts";
 import { explainRoute } from "./routes/explain.ts";
 import { findRoute } from "./routes/find.ts";
@@ -51,6 +52,7 @@ export function addRoutes(router: Router, { isMetricsPublic }: { readonly isMetr
   upgradeRoutes(router);
   advanceIndexRoute(router);
   backupRoutes(router);
+  datacenterRoutes(router);
   tokenRoutes(router);
   policyRoutes(router);
   roleRoutes(router);

@@ -2,6 +2,7 @@ import { EMPTY_BYTES, keyText } from "../../base/index.ts";
 import {
   ANONYMOUS,
   isLastRunKey,
+  isLinkAccessor,
   placementOf,
   type BackupDifference,
   type KonsulFsm,
@@ -39,7 +40,9 @@ export async function backupEffects(
   nowMs: number,
   pause: () => Promise<void>,
 ): Promise<BackupEffects> {
-  const [present, restored] = [fsm.acl.tokens(), [...backup.tokenRows]];
+  // A restore keeps the tokens of links.
+  const present = fsm.acl.tokens().filter(([accessor]) => !isLinkAccessor(accessor));
+  const restored = [...backup.tokenRows];
   return {
     revivedTokens: tokensOnlyIn(restored, present, nowMs),
     lostTokens: tokensOnlyIn(present, restored, nowMs),

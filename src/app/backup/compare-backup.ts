@@ -42,6 +42,7 @@ export async function compareBackup(
     policies: fsm.acl.policies().length,
     sessions: fsm.sessions.count,
   };
+  const keptTokens = fsm.datacenters.list().filter(([, { link }]) => link && fsm.acl.token(link.accessor)).length;
   const present = fsm.kv.moment();
   const difference = new BackupDifference(present);
   // A large backup takes seconds, in which others are served.
@@ -66,7 +67,7 @@ export async function compareBackup(
       header,
       before,
       // All sessions end with a restore.
-      after: { keys, services, tokens: tokens.size, policies, sessions: 0 },
+      after: { keys, services, tokens: tokens.size + keptTokens, policies, sessions: 0 },
       returning: keys - unchanged,
       vanishing: before.keys - existing,
       leftOut: rows.leftOut,

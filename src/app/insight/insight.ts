@@ -53,6 +53,8 @@ export class Insight {
   readonly securityView: CachedView<Readonly<Record<string, unknown>>>;
   /** What the other servers report about continuous backup, with their IDs. */
   readonly backupViews: CachedView<readonly (readonly [string, Readonly<Record<string, unknown>>])[]>;
+  /** What the other servers report about links, with their names. */
+  readonly datacenterViews: Insight["backupViews"];
   /** The number of services that did not pass at the last count. */
   failingServices = 0;
   /** Since when servers have been lagging, as the leader sees it, by ID. */
@@ -78,6 +80,7 @@ export class Insight {
     this.serversView = new CachedView(clock);
     this.securityView = new CachedView(clock);
     this.backupViews = new CachedView(clock);
+    this.datacenterViews = new CachedView(clock);
     this.keysChangedAt = Math.max(1, replica.fsm.stateIndex);
     const unsubscribe = replica.fsm.changes.onChange(({ index }) => (this.keysChangedAt = index));
     const stopTimer = repeat(clock, INTERVAL_MS, () => {

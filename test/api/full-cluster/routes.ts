@@ -247,7 +247,7 @@ const linesOf = (text: string) => text.trim().split(/\s*[;\n]\s*/);
 /** They remove a member or all keys, which can be done only once. */
 export const REMOVING = linesOf(`
   DELETE /cluster/leave/:id; DELETE /v1/operator/raft/peer; POST /leave; PUT /v1/agent/leave
-  DELETE /machines/:name; PUT /v1/agent/force-leave/{node}; DELETE /kv/
+  DELETE /machines/:name; PUT /v1/agent/force-leave/{node}; DELETE /kv/; DELETE /datacenters/:name
 `);
 
 /** They delete nothing, or only as another path to the handler of one above. */
@@ -257,7 +257,7 @@ export const OTHERS = linesOf(`
   POST /cluster/transfer; POST /cluster/join; PUT /cluster/autopilot; POST /cluster/upgrade/finalize
   POST /cluster/advance-index; POST /acl/bootstrap; POST /acl/tokens; PUT /acl/policies/:name; PUT /acl/roles/:name
   PUT /acl/auth-methods/:name; POST /acl/binding-rules; PUT /acl/binding-rules/:id; POST /acl/login
-  POST /acl/oidc/callback; POST /acl/oidc/device/token
+  POST /acl/oidc/callback; POST /acl/oidc/device/token; POST /datacenters; POST /datacenters/:name/invitation; POST /link
   PUT /v1/session/create; PUT /v1/catalog/register; PUT /v1/catalog/copy; PUT /v1/agent/service/register
   PUT /v1/agent/check/register; PUT /v1/agent/join/{address}; PUT /v1/agent/reload; PUT /v1/agent/token/{kind}
   POST /v1/operator/raft/transfer-leader; PUT /v1/operator/autopilot/configuration; PUT /v1/snapshot

@@ -4,6 +4,7 @@ import {
   hasInitialToken,
   LOGIN_TOKENS_MAX,
   loginCommand,
+  refuseLinkToken,
   retryWithoutLeader,
   settledBootstrapIndex,
   TOKEN_SOURCE_HEADER,
@@ -293,6 +294,7 @@ async function updateToken(call: Call): Promise<Reply> {
 async function cloneToken(call: Call): Promise<Reply> {
   const { context } = call;
   const source = accessorOf(call.name);
+  refuseLinkToken(source);
   const fields = await readAclFields(call.request, true);
   const now = context.clock.wall();
   const accessor = crypto.randomUUID();

@@ -1,0 +1,86 @@
+import { askServer, canForward, forwardedJsonOf, isUnreachable, type ServerContext } from "../../../app/index.ts";
+import { isObject } from "../../../base/index.ts";
+import type { Call } from "../route.ts";
+
+export const DATACENTERS_PATH = "/datacenters";
+const TIMEOUT_MS = 500;
+
+export interface DatacenterView {
+  readonly name: string;
+  readonly state: "up" | "degraded" | "down" | "connecting" | "invited";
+  readonly round_trip_ms: number | null;
+  readonly error: string;
+  readonly failing_servers: readonly string[];
+  readonly addresses: readonly string[];
+  readonly failed_addresses: readonly string[];
+  readonly authorities: readonly string[];
+  readonly invitation_expires_at: string | null;
+}
+
+type Seen = readonly [server: string, view: Readonly<Partial<Record<keyof DatacenterView, unknown>>>];
+
+/** As this server sees them. */
+export function ownDatacenterViews({ replica, linking, ownNodeName }: ServerContext): readonly DatacenterView[] {
+  return replica.fsm.datacenters.list().map(([name, { link, invitation }]) => {
+    const report = link && linking().report(name);
+    return {
+      name,
+      state: link === undefined ? "invited" : (report?.state ?? "connecting"),
+      round_trip_ms: report?.roundTripMs === undefined ? null : Math.round(report.roundTripMs),
+      error: report?.error ?? "",
+      failing_servers: report?.state === "down" ? [ownNodeName()] : [],
+      addresses: link?.addresses ?? [],
+      failed_addresses: report?.failedAddresses ?? [],
+      authorities: report?.authorities ?? [],
+      invitation_expires_at: invitation?.isUsed === false ? new Date(invitation.expiresAt).toISOString() : null,
+    };
+  });
+}
+
+/**
+ * As all reachable servers see them, since each has its own connections. What the others report is at most `ageMsMax`
+ * old. The caller must have `cluster:read`.
+ */
+export async function datacenterViews(
+  context: ServerContext,
+  call: Call,
+  ageMsMax = 0,
+): Promise<readonly DatacenterView[]> {
+  const hasLinks = context.replica.fsm.datacenters.list().some(([, { link }]) => link !== undefined);
+  const others =
+    hasLinks && canForward(context, call)
+      ? await context.insight.datacenterViews.get(ageMsMax, async () => otherViews(context, call))
+      : [];
+  return ownDatacenterViews(context).map((own) =>
+    merged(own, [[context.ownNodeName(), own], ...others.filter(([, { name }]) => name === own.name)]),
+  );
+}
+
+function merged(own: DatacenterView, seen: readonly Seen[]): DatacenterView {
+  if (own.state === "invited") return own;
+  const down = seen.filter(([, { state }]) => state === "down");
+  const up = seen.find(([, { state }]) => state === "up")?.[1];
+  const [error, roundTripMs] = [down[0]?.[1].error, up?.round_trip_ms];
+  const ofFailing = up === undefined ? "down" : "degraded";
+  return {
+    ...own,
+    state: down.length > 0 ? ofFailing : up === undefined ? "connecting" : "up",
+    round_trip_ms: typeof roundTripMs === "number" ? roundTripMs : null,
+    error: typeof error === "string" ? error : "",
+    failing_servers: down.map(([server]) => server).toSorted(),
+  };
+}
+
+/** A server that does not respond in time is left out. */
+async function otherViews(context: ServerContext, call: Call): Promise<readonly Seen[]> {
+  const status = context.replica.status();
+  const others = [...status.core.membership.members].filter(
+    ([key]) => key !== status.self && !isUnreachable(context, status, key),
+  );
+  const views = others.map(async ([server, { name }]) => {
+    const response = await askServer(context, call, { server, path: `${DATACENTERS_PATH}?own`, timeoutMs: TIMEOUT_MS });
+    const list = response?.status === 200 ? forwardedJsonOf(response)?.["datacenters"] : undefined;
+    return Array.isArray(list) ? list.filter(isObject).map((view): Seen => [name, view]) : [];
+  });
+  return (await Promise.all(views)).flat();
+}

@@ -1,0 +1,48 @@
+import type { ServerContext } from "../context.ts";
+import type { WriteCall } from "../write.ts";
+
+/** How the other side reaches this cluster, if the operator overrides that. */
+export interface OwnRoute {
+  /** Empty: those of the servers. */
+  readonly addresses: readonly string[];
+  /** PEM, or `system`; undefined: the CA of the API's certificate. */
+  readonly ca: string | undefined;
+}
+
+/** A link as this server sees it. */
+export interface LinkReport {
+  /** `connecting`: it has no result of a poll yet. */
+  readonly state: "up" | "down" | "connecting";
+  readonly roundTripMs: number | undefined;
+  /** Why it is down, with the remedy; otherwise empty. */
+  readonly error: string;
+  /** The other side's addresses that failed the last poll. */
+  readonly failedAddresses: readonly string[];
+  /** The subjects of the CAs that verify the other side. */
+  readonly authorities: readonly string[];
+}
+
+type Warned<Fields> = Promise<Fields & { readonly warnings: readonly string[] }>;
+
+/** The port for making links, and for their state. Its methods reject with an `ApiError`. */
+export interface Linking {
+  invite(
+    context: ServerContext,
+    call: WriteCall,
+    terms: OwnRoute & { readonly name: string },
+  ): Warned<{ readonly invitation: string; readonly expiresAt: number }>;
+  link(
+    context: ServerContext,
+    call: WriteCall,
+    terms: OwnRoute & { readonly invitation: string },
+  ): Warned<{ readonly name: string }>;
+  /** The inviter's part of `link`. Returns the JSON of the response. */
+  redeem(context: ServerContext, call: WriteCall, body: unknown): Promise<unknown>;
+  /** Returns the JSON for a poll with this token. */
+  answerPoll(context: ServerContext, secret: string | undefined): Promise<unknown>;
+  /** Undefined: no link has this name. */
+  report(name: string): LinkReport | undefined;
+}
+
+/** Where other datacenters poll (GET), and redeem an invitation (POST). */
+export const LINK_PATH = "/link";

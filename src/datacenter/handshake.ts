@@ -1,0 +1,178 @@
+// Making a link: `invite` and `redeem` run on the inviter, and `link` on the invited side.
+import { NO_GRANTS } from "../acl/index.ts";
+import {
+  ApiError,
+  badRequest,
+  hashSecret,
+  tokenChanges,
+  uncancellable,
+  untilReadable,
+  writeDatacenter,
+  writeFailure,
+  type Linking,
+  type ServerContext,
+  type WriteCall,
+} from "../app/index.ts";
+import { assert, isObject, messageOf, utf8 } from "../base/index.ts";
+import { commandSince, LINK_ACCESSOR_PREFIX, LINK_LIMITS, type DatacenterCommand } from "../fsm/index.ts";
+import { invitationText, readInvitation } from "./invitation.ts";
+import { offeredSite, ownSite, warningOfPlain, warningsOf, type OwnTls } from "./own-site.ts";
+import { callLinkRoute, listedFailures, probe, saidIn } from "./probe.ts";
+import { isOnLoopback, problemOfName, refusal, siteIn, type Site } from "./site.ts";
+
+const INVITATION_MS = 24 * 3_600_000;
+/** The inviter needs time to connect back, and to write. */
+const REDEEM_TIMEOUT_MS = 20_000;
+const NEW_INVITATION = "Create a new invitation";
+
+/** One request to one of these. */
+export interface Step {
+  readonly context: ServerContext;
+  readonly call: WriteCall;
+  readonly tls: OwnTls;
+}
+
+export async function invite(
+  { context, call, tls }: Step,
+  terms: Parameters<Linking["invite"]>[2],
+): ReturnType<Linking["invite"]> {
+  const to = terms.name.toLowerCase();
+  const problem = problemOfName(to);
+  if (problem !== undefined) throw badRequest("name", problem);
+  await prepare(context, to);
+  const from = offeredSite(context, tls, terms);
+  if (from.name === to)
+    throw refusal(
+      `This datacenter is named ${to}: give the other one's name. If both have this name, first change the setting datacenter on all agents of one`,
+    );
+  const [secret, expiresAt] = [newSecret(), context.clock.wall() + INVITATION_MS];
+  const command = { kind: "datacenter-invite", name: to, secretHash: hashSecret(secret), expiresAt } as const;
+  await writeDatacenter(context, call, command);
+  return { invitation: invitationText({ from, to, secret }), expiresAt, warnings: warningsOf(from) };
+}
+
+export async function link(
+  { context, call, tls }: Step,
+  terms: Parameters<Linking["link"]>[2],
+): ReturnType<Linking["link"]> {
+  const { from: other, to, secret } = readInvitation(terms.invitation);
+  const { name } = other;
+  if (other.clusterId === context.clusterId)
+    throw refusal(`This cluster has created the invitation: run konsul datacenter link in ${to}`);
+  if (context.datacenter.toLowerCase() !== to)
+    throw refusal(`The invitation is for a datacenter named ${to}, and this one is named ${context.datacenter}`);
+  const seenAt = await prepare(context, name);
+  const own = offeredSite(context, tls, terms);
+  requireSameAcls(own, other);
+  const address = await reach(own, other, "invite");
+  const issued = newSecret();
+  const body = utf8(JSON.stringify({ from: own, secret, token: issued }));
+  call.caller.confirm();
+  const headers = [["content-type", "application/json"] as const];
+  const outcome = await callLinkRoute({ address, ca: other.ca }, { method: "POST", headers, body }, REDEEM_TIMEOUT_MS);
+  if (outcome.kind === "unsent") throw refusal(`${to} cannot reach ${name} at ${address}: ${outcome.reason}`);
+  if (outcome.kind !== "answer") throw halfLinked(name, outcome.reason);
+  const { status } = outcome.response;
+  if (status === 503 || (status >= 400 && status < 500))
+    throw refusal(`${name} has refused the link, and nothing was changed: ${saidIn(outcome)}`);
+  const { token } = outcome.fields;
+  if (!isSecret(token)) throw halfLinked(name, saidIn(outcome));
+  const command = linkCommand(context, other, { seenAt, issued, received: token });
+  const isDone = await writeDatacenter(context, uncancellable(call), command).catch((cause: unknown) => {
+    throw halfLinked(name, messageOf(cause));
+  });
+  if (!isDone) throw halfLinked(name, "another command has changed this link meanwhile");
+  return { name, warnings: [own, other].flatMap(warningOfPlain) };
+}
+
+/** Anybody may call this. Nothing is written or dialled before the secret has matched. */
+export async function redeem({ context, call, tls }: Step, body: unknown): Promise<{ readonly token: string }> {
+  const { from, secret, token } = isObject(body) ? body : {};
+  const other = siteIn(from);
+  if (other === undefined || !isSecret(secret) || !isSecret(token))
+    throw badRequest("body", "must be that of konsul datacenter link");
+  await untilReadable(context.replica, { isConsistent: true });
+  const { invitation, modifyIndex: seenAt = 0 } = context.replica.fsm.datacenters.get(other.name) ?? {};
+  if (invitation?.secretHash !== hashSecret(secret))
+    throw refusal(`The invitation is not known there: a later one has replaced it, or unlink has. ${NEW_INVITATION}`);
+  if (invitation.isUsed) throw refusal(`The invitation has already been used. ${NEW_INVITATION}`);
+  if (invitation.expiresAt <= context.clock.wall())
+    throw refusal(`The invitation expired at ${new Date(invitation.expiresAt).toISOString()}. ${NEW_INVITATION}`);
+  const own = ownSite(context, tls);
+  requireSameAcls(own, other);
+  await reach(own, other, "link");
+  const issued = newSecret();
+  if (!(await writeDatacenter(context, call, linkCommand(context, other, { seenAt, issued, received: token }))))
+    throw refusal(`The invitation has just been used or replaced. ${NEW_INVITATION}`);
+  context.logger.info("A datacenter has redeemed its invitation", { datacenter: other.name });
+  return { token: issued };
+}
+
+/** Checks that this cluster can store the link. Returns the index of its present row. @throws ApiError */
+async function prepare({ replica }: ServerContext, name: string): Promise<number> {
+  await untilReadable(replica, { isConsistent: true });
+  const [needs, has] = [commandSince("datacenter-link"), replica.clusterVersion()];
+  if (has < needs) throw writeFailure({ kind: "refused", refusal: { kind: "cluster-version", needs, has } });
+  const row = replica.fsm.datacenters.get(name);
+  if (row === undefined && replica.fsm.datacenters.list().length >= LINK_LIMITS.countMax)
+    throw refusal(`A cluster has at most ${LINK_LIMITS.countMax} links and invitations: unlink one first`);
+  return row?.modifyIndex ?? 0;
+}
+
+function requireSameAcls(own: Site, other: Site): void {
+  if (own.hasAcls === other.hasAcls) return;
+  const [guarded, open] = own.hasAcls ? [own, other] : [other, own];
+  throw refusal(`${guarded.name} has ACLs and ${open.name} has none: set acl.enabled in ${open.name} first`);
+}
+
+/** The first address that turns out to be the other side's. `command` is the one that gave them. @throws ApiError */
+async function reach(own: Site, other: Site, command: "invite" | "link"): Promise<string> {
+  const failures: [string, string][] = [];
+  const attempts = other.addresses.map(async (address) => {
+    const probed = await probe({ address, ca: other.ca }, other);
+    if (probed.kind === "found") return address;
+    failures.push([address, probed.reason]);
+    throw new Error(probed.reason);
+  });
+  return Promise.any(attempts).catch(() => {
+    const first = isOnLoopback(other) ? "Loopback addresses work only on one host" : "Check the firewalls";
+    throw refusal(
+      `${own.name} cannot reach ${other.name} at ${listedFailures(failures)}. ${first}; konsul datacenter ${command} takes other addresses with --address, and another CA with --ca`,
+    );
+  });
+}
+
+function linkCommand(
+  context: ServerContext,
+  { name, clusterId, addresses, ca, hasFixedAddresses, hasFixedCa }: Site,
+  { seenAt, issued, received }: { readonly seenAt: number; readonly issued: string; readonly received: string },
+): DatacenterCommand {
+  const accessor = LINK_ACCESSOR_PREFIX + crypto.getRandomValues(new Uint8Array(6)).toHex();
+  const [secretHash, description] = [hashSecret(issued), `Link with the datacenter ${name}`];
+  const grants = {
+    ...NO_GRANTS,
+    roles: [],
+    templatedPolicies: [{ template: "builtin/dns", name: "", datacenters: [] }],
+  };
+  const edit = { accessor, description, ...grants, created: { secretHash, expiresAt: 0 } };
+  const [change] = tokenChanges(context, context.replica.fsm.acl, edit);
+  assert(change.kind === "acl-token-write", "A token with a templated policy has a detail");
+  const stored = { clusterId, addresses, ca, hasFixedAddresses, hasFixedCa, secret: received, accessor };
+  const token = { secretHash, description, detail: change.detail };
+  return { kind: "datacenter-link", name, seenAt, link: stored, token };
+}
+
+function halfLinked(name: string, why: string): ApiError {
+  return new ApiError(
+    "outcome_unknown",
+    `The link is incomplete, and ${name} may have stored its half (${why}). ${NEW_INVITATION} and link again, or unlink on both sides`,
+  );
+}
+
+function newSecret(): string {
+  return Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("base64url");
+}
+
+function isSecret(value: unknown): value is string {
+  return typeof value === "string" && /^[\w-]{32,256}$/.test(value);
+}

@@ -1,0 +1,2 @@
+export { Links, type LinksOptions } from "./links.ts";
+export { authoritiesOf } from "./authorities.ts";

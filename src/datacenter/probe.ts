@@ -1,0 +1,102 @@
+import { LINK_PATH } from "../app/index.ts";
+import { isObject, printable } from "../base/index.ts";
+import type { Target } from "./dial.ts";
+import { exchange, jsonOf, whyFailed, type Exchange, type Outcome } from "./exchange.ts";
+import { siteIn, type Site } from "./site.ts";
+
+export const TOKEN_HEADER = "x-konsul-token";
+/** A server that is silent for this long is down. */
+export const POLL_TIMEOUT_MS = 4000;
+const BODY_BYTES_MAX = 128 * 1024;
+
+/** The cluster that an address must belong to. */
+export interface Expected extends Pick<Site, "name" | "clusterId"> {
+  /** Missing: this side has no token yet. */
+  readonly secret?: string;
+}
+
+export type Probed =
+  | {
+      readonly kind: "found";
+      readonly roundTripMs: number;
+      readonly index: number;
+      readonly hasLeader: boolean;
+      /** Undefined: the other side does not know the token. */
+      readonly site: Site | undefined;
+    }
+  /** `foreign`: another cluster has responded. */
+  | { readonly kind: "failed" | "foreign"; readonly reason: string };
+
+type Answered = Extract<Outcome, { kind: "answer" }> & { readonly fields: Readonly<Record<string, unknown>> };
+
+/** Polls one address. */
+export async function probe(
+  target: Target,
+  { name, clusterId, secret }: Expected,
+  { pool, signal }: Partial<Pick<Exchange, "pool" | "signal">> = {},
+): Promise<Probed> {
+  const headers = secret === undefined ? [] : [[TOKEN_HEADER, secret] as const];
+  const outcome = await callLinkRoute(target, { method: "GET", headers, pool }, POLL_TIMEOUT_MS, signal);
+  if (outcome.kind !== "answer") return { kind: "failed", reason: outcome.reason };
+  const { response, fields, roundTripMs } = outcome;
+  if (isOfOtherCluster(response, clusterId)) return { kind: "foreign", reason: "it belongs to another cluster" };
+  if (response.status === 404)
+    return { kind: "failed", reason: "it has no route for links, so it runs a release before 0.6.0 or is not Konsul" };
+  if (response.status !== 200 || fields["clusterId"] !== clusterId) return { kind: "failed", reason: saidIn(outcome) };
+  if (fields["name"] !== name) return { kind: "foreign", reason: `its datacenter is no longer named ${name}` };
+  const site = siteIn(fields);
+  if (site === undefined && fields["isLinked"] === true) return { kind: "failed", reason: "its response is not valid" };
+  const index = Number(response.headers.get("x-konsul-index")) || 0;
+  const hasLeader = response.headers.get("x-konsul-known-leader") === "true";
+  return { kind: "found", roundTripMs, index, hasLeader, site };
+}
+
+/** A request to the other side's route for links, with the fields of its whole response. */
+export async function callLinkRoute(
+  target: Target,
+  request: Omit<Exchange, "path" | "signal">,
+  timeoutMs: number,
+  cancel?: AbortSignal,
+): Promise<Answered | Exclude<Outcome, { kind: "answer" }>> {
+  const deadline = deadlineIn(timeoutMs);
+  const signal = cancel === undefined ? deadline.signal : AbortSignal.any([cancel, deadline.signal]);
+  let size = 0;
+  try {
+    const outcome = await exchange(target, { ...request, path: LINK_PATH, signal });
+    if (outcome.kind !== "answer") return outcome;
+    const body = await jsonOf(outcome.response, (bytes) => (size += bytes) <= BODY_BYTES_MAX);
+    return { ...outcome, fields: isObject(body) ? body : {} };
+  } catch (cause) {
+    return { kind: "lost", reason: whyFailed(cause) };
+  } finally {
+    deadline.cancel();
+  }
+}
+
+/** Undefined: there is no limit. */
+export function deadlineIn(timeoutMs: number | undefined): {
+  readonly signal: AbortSignal;
+  readonly cancel: () => void;
+} {
+  const controller = new AbortController();
+  const expire = (ms: number): void => controller.abort(new Error(`no response within ${Math.round(ms / 100) / 10} s`));
+  const timer = timeoutMs === undefined ? undefined : setTimeout(expire, timeoutMs, timeoutMs);
+  return { signal: controller.signal, cancel: () => clearTimeout(timer) };
+}
+
+/** `konsul recover` changes only the part after the dot. Not every response has the header. */
+export function isOfOtherCluster({ headers }: Response, clusterId: string): boolean {
+  return (headers.get("x-konsul-cluster")?.split(".")[0] ?? clusterId) !== clusterId;
+}
+
+/** The other side's message, fit for logs and terminals. */
+export function saidIn({ response, fields: { message } }: Answered): string {
+  const status = `it responded with status ${response.status}`;
+  return typeof message === "string" ? printable(message.slice(0, 1000)) : status;
+}
+
+/** The failures of several addresses, each reason once. */
+export function listedFailures(failures: readonly (readonly [address: string, reason: string])[]): string {
+  const byReason = Map.groupBy(failures, ([, reason]) => reason);
+  return Array.from(byReason, ([reason, all]) => `${all.map(([address]) => address).join(", ")}: ${reason}`).join("; ");
+}
