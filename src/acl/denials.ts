@@ -22,7 +22,7 @@ const RESOURCES: Readonly<Record<AclResource, readonly string[]>> = {
   service: ["service"],
   health: ["service"],
   session: ["session"],
-  cluster: ["operator", "node", "agent", "event", "acl"],
+  cluster: ["operator", "node", "agent", "event", "query", "acl"],
   acl: ["acl"],
 };
 /** No request depends on the others, such as `mesh`. */

@@ -26,6 +26,8 @@ const selection = record({
   hasTargets: flag,
 });
 
+const template = optional(record({ pattern: word, removesEmptyTags: flag }));
+
 const queryFields = {
   /** A UUID in lower case. */
   id: text(36),
@@ -35,7 +37,9 @@ const queryFields = {
   session: text(SESSION_LIMITS.idBytesMax),
   /** Of the token that filters the result; empty: the reader's permissions do. */
   secretHash: text(64),
-  template: optional(record({ pattern: word, removesEmptyTags: flag })),
+  template,
+  /** A `Template` without a `Type`. It has no effect, but Consul's clients expect to read it back. */
+  untypedTemplate: template,
   selection,
   /** For DNS, in the client's words; empty: none. */
   ttl: text(64),

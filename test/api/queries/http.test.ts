@@ -111,6 +111,13 @@ test("a template is filled in from the name, and explain shows the result", asyn
   expect(await outcome(`GET query/${id}/execute`)).toContain("500 A prepared query template is resolved by a name");
 });
 
+test("a Template without a Type is read back, and has no effect", async () => {
+  const Template = { Type: "", Regexp: "", RemoveEmptyTags: true };
+  const id = await create({ Name: "untyped", Template, Service: { Service: "db" } });
+  expect((await ask(`GET query/${id}`))[0].Template).toEqual(Template);
+  expect([await found(id), await outcome("GET query/untyped-db/execute")]).toEqual([["a", "b"], "404 Query not found"]);
+});
+
 test("an invalid query is rejected with its cause, and leaves nothing", async () => {
   const Service = { Service: "db" };
   const Template = { Type: "name_prefix_match" };

@@ -92,11 +92,18 @@ test.if(requires(["KONSUL_CONSUL_GO_CLIENT", GO !== ""]))(
 );
 
 /** A build of the tests of that module: `go test -c` in a copy of it. They start their servers as `consul agent`. */
-test.if(requires(["KONSUL_CONSUL_GO_TESTS", GO_TESTS !== ""]))("the ACL tests of Consul's Go client pass", () => {
-  const folder = temporaryFolder();
-  symlinkSync(KONSUL, join(folder, "consul"));
-  const env = { ...process.env, PATH: `${folder}:${process.env["PATH"]}`, TMPDIR: folder };
-  const run = Bun.spawnSync([GO_TESTS, "-test.v", "-test.parallel=2", "-test.run=^TestAPI_(ACL|AuthMethod)"], { env });
-  const output = run.stdout.toString();
-  expect([run.exitCode, output]).toEqual([0, expect.stringContaining("--- PASS: TestAPI_AuthMethod_List")]);
-});
+test.if(requires(["KONSUL_CONSUL_GO_TESTS", GO_TESTS !== ""]))(
+  "Consul's Go client passes its tests of ACLs and queries",
+  () => {
+    const folder = temporaryFolder();
+    symlinkSync(KONSUL, join(folder, "consul"));
+    const env = { ...process.env, PATH: `${folder}:${process.env["PATH"]}`, TMPDIR: folder };
+    const run = Bun.spawnSync(
+      [GO_TESTS, "-test.v", "-test.parallel=2", "-test.run=^TestAPI_(ACL|AuthMethod|PreparedQuery)"],
+      { env },
+    );
+    const output = run.stdout.toString();
+    expect([run.exitCode, output]).toEqual([0, expect.stringContaining("--- PASS: TestAPI_AuthMethod_List")]);
+    expect(output).toContain("--- PASS: TestAPI_PreparedQuery ");
+  },
+);

@@ -58,7 +58,7 @@ const NEEDS = Object.entries(ACL_CAPABILITIES).flatMap(([resource, capabilities]
   return allowing.flatMap((capability) => scopes.map((scope) => ({ resource, capability, scope })));
 });
 /** Only Consul's API asks for these. */
-const RIGHTS = ["node", "agent", "event", "session"].flatMap((resource) =>
+const RIGHTS = ["node", "agent", "event", "query", "session"].flatMap((resource) =>
   ["read", "write"].flatMap((level) => WORDS.map((name) => ({ resource, level, name }))),
 );
 
@@ -81,7 +81,18 @@ function policyOf(random: Prng) {
   if (random.chance(0.5))
     return some(random, 4, () => {
       const level = random.pick(["read", "write", "write", "deny"]);
-      const resource = random.pick(["key", "key", "key", "key", "service", "node", "session", "event", "operator"]);
+      const resource = random.pick([
+        "key",
+        "key",
+        "key",
+        "key",
+        "service",
+        "node",
+        "session",
+        "event",
+        "query",
+        "operator",
+      ]);
       if (resource === "operator") return `operator = "${level}"`;
       return `${resource}${random.pick(["", "_prefix", "_prefix"])} "${random.pick(PREFIXES)}" { policy = "${level}" }`;
     }).join("\n");

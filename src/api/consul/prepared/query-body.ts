@@ -12,13 +12,12 @@ export const TEMPLATE_TYPE = "name_prefix_match";
 export function queryIn(body: Fields, id: string): QueryDefinition {
   body.rejectUnknown("ID Name Session Token Template Service DNS");
   const token = body.text("Token");
-  const template = templateIn(body.object("Template"));
   const query = {
     id,
     name: body.text("Name"),
     session: body.text("Session"),
     secretHash: token === "" ? "" : hashSecret(token),
-    ...(template && { template }),
+    ...templateIn(body.object("Template")),
     selection: selectionIn(body.object("Service")),
     ttl: ttlIn(body.object("DNS")),
   };
@@ -40,12 +39,14 @@ export function invalid(reason: string): ConsulError {
   return serverError(`Invalid prepared query: ${reason}`);
 }
 
-function templateIn(fields: Fields | undefined): QueryDefinition["template"] {
-  if (fields === undefined || fields.isEmpty) return undefined;
+function templateIn(fields: Fields | undefined): Pick<QueryDefinition, "template" | "untypedTemplate"> {
+  if (fields === undefined || fields.isEmpty) return {};
   fields.rejectUnknown("Type Regexp RemoveEmptyTags");
   const type = fields.text("Type");
+  const template = { pattern: fields.text("Regexp"), removesEmptyTags: fields.boolean("RemoveEmptyTags") };
+  if (type === "") return { untypedTemplate: template };
   if (type !== TEMPLATE_TYPE) throw invalid(`Bad Template.Type '${type}': the only type is ${TEMPLATE_TYPE}`);
-  return { pattern: fields.text("Regexp"), removesEmptyTags: fields.boolean("RemoveEmptyTags") };
+  return { template };
 }
 
 function selectionIn(fields: Fields | undefined): QuerySelection {

@@ -8,7 +8,8 @@ type Json = Readonly<Record<string, unknown>>;
 
 /** `acl`: for a caller that may see the secrets of tokens. */
 export function queryFields(query: QueryRow, acl: AclQueries | undefined): Json {
-  const { template, selection } = query;
+  const { selection } = query;
+  const template = query.template ?? query.untypedTemplate;
   const { datacenters, hasTargets } = selection;
   return {
     ID: query.id,
@@ -16,7 +17,7 @@ export function queryFields(query: QueryRow, acl: AclQueries | undefined): Json 
     Session: query.session,
     Token: query.secretHash === "" ? "" : (acl && secretOf(acl, query.secretHash)) || HIDDEN,
     Template: {
-      Type: template === undefined ? "" : TEMPLATE_TYPE,
+      Type: query.template === undefined ? "" : TEMPLATE_TYPE,
       Regexp: template?.pattern ?? "",
       RemoveEmptyTags: template?.removesEmptyTags ?? false,
     },
