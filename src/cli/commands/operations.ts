@@ -48,7 +48,7 @@ export const OPERATIONS_COMMANDS: readonly Command[] = [
     ],
     load: async () => (await import("../operations/debug.ts")).debugLog,
   }),
-  agentCommand("migrate", "Copy keys, services and ACLs from a running Consul, or keys and leases from etcd", {
+  agentCommand("migrate", "Copy keys, services, queries and ACLs from Consul, or keys and leases from etcd", {
     flags: [
       { name: "from", value: "URL", help: "Consul's HTTP API; its TLS variables, such as CONSUL_CACERT, apply" },
       { name: "from-token", value: "TOKEN", help: "a Consul token that can read everything (CONSUL_HTTP_TOKEN)" },

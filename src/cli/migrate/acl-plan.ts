@@ -43,7 +43,7 @@ export interface AclObject<Body> {
 /** What the objects that link to these must know. */
 export type PlanOutcome = Pick<AclPlan, "deleted" | "altered" | "problemOfLinks" | "problemOfNames">;
 
-/** Consul's API rejects an invalid ACL object with the status 500, which otherwise means an unknown outcome. */
+/** Consul's API rejects an invalid ACL object or query with the status 500, which otherwise means an unknown outcome. */
 const REJECTED = /code: 500 \((?:Invalid |No such ACL |Cannot |Deletion of )/;
 
 /**
@@ -253,7 +253,7 @@ export async function rowsOf<Row>(client: Migration["from"], list: string): Prom
 }
 
 /** Undefined: the write was applied. @throws Unreachable if its outcome is unknown */
-async function rejectionOf(write: () => Promise<unknown>): Promise<string | undefined> {
+export async function rejectionOf(write: () => Promise<unknown>): Promise<string | undefined> {
   try {
     await write();
     return undefined;

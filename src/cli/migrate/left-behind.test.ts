@@ -5,7 +5,6 @@ import { nameLeftBehind } from "./left-behind.ts";
 test("what stays in Consul is named, and so is every kind that cannot be listed", async () => {
   const responses = {
     "/v1/catalog/datacenters": () => Response.json(["dc1", "dc2", "dc3", "dc4", "dc5"]),
-    "/v1/query": () => Response.json([{ ID: "1", Name: "nearest" }]),
     "/v1/config/jwt-provider": () => new Response("Permission denied", { status: 403 }),
     "/v1/peerings": () => Response.json([], { headers: { "X-Consul-Results-Filtered-By-ACLs": "true" } }),
     "/v1/namespaces": () => Response.json([{ Name: "default" }]),
@@ -24,7 +23,6 @@ test("what stays in Consul is named, and so is every kind that cannot be listed"
   await nameLeftBehind({ from, differences });
   expect(differences).toEqual([
     expect.stringMatching(/other datacenters .*: "dc2", "dc3", "dc4", "dc5"$/),
-    '1 prepared query was not copied: "nearest"',
     '1 session was not copied: "1"',
     '1 service-defaults config entry was not copied: "web"',
     expect.stringMatching(/: cluster peerings, jwt-provider config entries\. .*--from-token/),

@@ -10,7 +10,6 @@ const CONFIG_KINDS =
 
 /** What Consul stores and the command does not copy, with the route that lists it. */
 const KINDS: readonly (readonly [noun: string, path: string])[] = [
-  ["prepared quer{y|ies}", "query"],
   ["session{|s}", "session/list"],
   ["intention{|s}", "connect/intentions"],
   ["cluster peering{|s}", "peerings"],

@@ -13,12 +13,13 @@ import { EtcdConnection } from "./etcd-connection.ts";
 import { copyFromEtcd, type CopiedLeases } from "./etcd.ts";
 import { copyKeys, keysOfConsul } from "./keys.ts";
 import { nameLeftBehind } from "./left-behind.ts";
+import { copyQueries } from "./queries.ts";
 import { counted, type Migration, type Run } from "./run.ts";
 import { copyServices } from "./services.ts";
 
 /**
- * Copies keys, services and ACLs from a running Consul, or keys and leases from a running etcd, through its API. It can
- * run several times before the clients switch over.
+ * Copies keys, services, prepared queries and ACLs from a running Consul, or keys and leases from a running etcd,
+ * through its API. It can run several times before the clients switch over.
  */
 export async function migrate(args: ParsedArgs): Promise<number> {
   const [consul, etcd] = [args.one("from"), args.one("from-etcd")];
@@ -63,12 +64,13 @@ export async function migrate(args: ParsedArgs): Promise<number> {
   }
 }
 
-const NOTHING = { ...NO_ACLS, services: 0 };
+const NOTHING = { ...NO_ACLS, services: 0, queries: 0 };
 
 function summaryOf(copied: Awaited<ReturnType<typeof copyFromConsul>>): string {
   const kinds = [
     counted(copied.written, "key{|s}"),
     counted(copied.services, "service{|s}"),
+    ...ifAny(copied.queries, "prepared quer{y|ies}"),
     counted(copied.policies, "polic{y|ies}"),
     ...ifAny(copied.roles, "role{|s}"),
     ...ifAny(copied.auth_methods, "auth method{|s}"),
@@ -101,13 +103,15 @@ async function copyFromConsul(migration: Migration, skipsAcls: boolean) {
   const { counts: access, refusal } = skipsAcls ? { counts: NO_ACLS, refusal: undefined } : await copyAcls(migration);
   if (refusal !== undefined) {
     migration.failures.push(`No keys or services were copied, because ${refusal}, or use --skip-acls`);
-    return { ...access, written: 0, same: 0, deleted: 0, services: 0 };
+    return { ...access, written: 0, same: 0, deleted: 0, services: 0, queries: 0 };
   }
   // A run that is killed leaves doubt only about the kind that it was copying.
   await migration.record.save("running");
   const keys = await copyKeys(migration, keysOfConsul(migration.from));
   await migration.record.save("running");
-  return { ...access, ...keys, services: await copyServices(migration) };
+  const services = await copyServices(migration);
+  await migration.record.save("running");
+  return { ...access, ...keys, services, queries: await copyQueries(migration) };
 }
 
 async function datacenterOf(from: ConsulClient, to: ConsulClient): Promise<Datacenter> {
