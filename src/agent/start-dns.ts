@@ -1,5 +1,5 @@
 import { DnsAccess } from "../acl/index.ts";
-import { startDnsServer, type DnsServer } from "../api/dns/index.ts";
+import { startDnsServer, type DnsPermissions, type DnsServer, type Lookups } from "../api/dns/index.ts";
 import { messageOf, type Clock, type PortBudget } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import { OutputGate } from "../fsm/index.ts";
@@ -10,6 +10,9 @@ import type { ClusterInfo } from "./client/cluster-info.ts";
 export interface DnsParts {
   readonly config: Config;
   readonly replica: Replica;
+  readonly lookups: Lookups;
+  /** The name of this agent's node. */
+  readonly ownNode: () => string;
   readonly budget: PortBudget;
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -49,6 +52,7 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
         recursors,
         answersPerAddress,
         onlyPassing,
+        preferredMeta: preferredMeta(parts),
       });
       if (isStopped) return running.stop();
       server = running;
@@ -66,27 +70,51 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
   };
 }
 
-/** The permissions and the freshness of DNS responses. */
-function readOptions({ config, replica, cluster, hasPermissions }: DnsParts) {
-  const access = cluster?.access ?? config.acl;
+/** What DNS may read with this value of `dns.permissions`. */
+export function dnsPermissions(
+  replica: Pick<Replica, "fsm">,
+  access: Readonly<ClusterInfo["access"]>,
+  permissions: Config["dns"]["permissions"],
+): DnsPermissions & { readonly aclVersion: () => number } {
   const allowing = new DnsAccess(() => replica.fsm.acl, true);
   const denying = new DnsAccess(() => replica.fsm.acl, false);
   const current = (): DnsAccess => (access.isAllowedByDefault ? allowing : denying);
-  const isRestricted = (): boolean => access.isEnabled && config.dns.permissions === "anonymous";
+  const isRestricted = (): boolean => access.isEnabled && permissions === "anonymous";
   return {
     // Responses are cached until this number changes.
     aclVersion: () => 4 * current().version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),
-    mayReadNode: (node: string) => !isRestricted() || current().mayReadNode(node),
-    mayReadInstance: (service: string, node: string) => !isRestricted() || current().mayReadInstance(service, node),
+    mayReadNode: (node) => !isRestricted() || current().mayReadNode(node),
+    mayReadInstance: (service, node) => !isRestricted() || current().mayReadInstance(service, node),
     gate: () => (isRestricted() ? current().gate : OutputGate.OPEN),
+  };
+}
+
+/** A client may cache NXDOMAIN, so a state that is still being replayed must not give it. */
+export function hasCatalog(replica: Replica): boolean {
+  if (replica.refusal() !== undefined || replica.isCatchingUp() || replica.mayAwaitRestore()) return false;
+  return replica.fsm.stateIndex > 0;
+}
+
+/** The permissions and the freshness of DNS responses. */
+function readOptions({ config, replica, cluster, hasPermissions }: DnsParts) {
+  const access = cluster?.access ?? config.acl;
+  return {
+    ...dnsPermissions(replica, access, config.dns.permissions),
     isReadable: () => {
-      // A client may cache NXDOMAIN, so a state that is still being replayed must not give it.
-      if (replica.refusal() !== undefined || replica.isCatchingUp() || replica.mayAwaitRestore()) return false;
-      if (isRestricted() && hasPermissions?.() === false) return false;
+      if (!hasCatalog(replica)) return false;
+      if (access.isEnabled && config.dns.permissions === "anonymous" && hasPermissions?.() === false) return false;
       const { hasLeader, lastContactMs } = replica.freshness();
-      return replica.fsm.stateIndex > 0 && (hasLeader || lastContactMs <= config.dns.staleMsMax);
+      return hasLeader || lastContactMs <= config.dns.staleMsMax;
     },
   };
+}
+
+function preferredMeta({ config, logger }: DnsParts): readonly [key: string, value: string] | undefined {
+  const key = config.dns.preferMeta;
+  if (key === "") return undefined;
+  const pair = Object.entries(config.nodeMeta).find(([name]) => name === key);
+  if (pair === undefined) logger.warn("dns.prefer_meta has no effect: add its key to this agent's node_meta", { key });
+  return pair;
 }
 
 /** The longest matching pattern wins: a name, a prefix followed by a star, or a star alone. */

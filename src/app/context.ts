@@ -165,6 +165,8 @@ export interface ServerContext extends Context {
   readonly history?: History;
   /** Missing: `backup.url` is not set. */
   readonly backup?: ContinuousBackup | undefined;
+  /** The setting `dns.prefer_meta`; missing: it is unset. */
+  readonly zoneKey?: string | undefined;
   /** Missing: there are none. */
   readonly datacenters?: LinkedDatacenters;
   /** The first call loads the module of links. */

@@ -168,6 +168,7 @@ export { hashSecret } from "./secret-hash.ts";
 export {
   executeQuery,
   resolveQuery,
+  ttlSecondsOf,
   type QueryContext,
   type QueryFailure,
   type QueryOutcome,
@@ -176,7 +177,12 @@ export {
 } from "./prepared/execute.ts";
 export { readerOf, type QueryReader } from "./prepared/reader.ts";
 export { render as renderQuery } from "./prepared/template.ts";
-export { readRemoteInstances, type RemoteInstances } from "./datacenters/remote-instances.ts";
+export {
+  decodeInstances,
+  decodeNode,
+  readRemoteInstances,
+  type RemoteInstances,
+} from "./datacenters/remote-instances.ts";
 export { checksWithoutNode, visibleInstance } from "./visible-instance.ts";
 export { RateLimit } from "./rate-limit.ts";
 export { notReady } from "./readiness.ts";

@@ -50,6 +50,11 @@ export const DNS = {
     default: "false",
     help: "also omit instances with a warning",
   }),
+  /** Empty: none. */
+  preferMeta: text({
+    key: "dns.prefer_meta",
+    help: "a key of node_meta, such as zone: services resolve to the instances whose node has this agent's value, if there are any",
+  }),
   permissions: choice({
     key: "dns.permissions",
     default: "anonymous",

@@ -185,6 +185,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "dns.ttl": "web=5s",
   "dns.answers_per_address": "1",
   "dns.only_passing": "true",
+  "dns.prefer_meta": "zone",
   "dns.permissions": "all",
   "http.ui": "false",
   "limits.max_watchers_per_address": "1",

@@ -5,7 +5,7 @@ import { withOwnFindings } from "../../api/native/index.ts";
 import type { ClientAgentParts } from "../../app/index.ts";
 import { ok, pause, VERSION, type MemberKey, type Result } from "../../base/index.ts";
 import { isLoopback, type Config } from "../../config/index.ts";
-import { createKonsulFsm } from "../../fsm/index.ts";
+import { commandSince, createKonsulFsm } from "../../fsm/index.ts";
 import { agentNodeFields, Replica } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
 import { auditFileOf, type AuditFile } from "../audit-file.ts";
@@ -21,6 +21,7 @@ import { AclMarker } from "./acl-marker.ts";
 import { initialClusterInfo, updateClusterInfo, type ClusterInfo } from "./cluster-info.ts";
 import { clientContext } from "./context.ts";
 import { depart, leavesCluster } from "./departure.ts";
+import { ClientLookups } from "./dns-lookups.ts";
 import { FollowedNode } from "./followed-node.ts";
 import { clientDialer } from "./identity.ts";
 import { Link } from "./link.ts";
@@ -221,10 +222,13 @@ class ClientAgent implements Agent {
   #startDns(): () => void {
     const { config, clock, logger } = this.#options;
     const parts = { config, clock, logger, replica: this.#replica, metrics: this.#files.metrics };
+    const isSupported = (): boolean => this.#replica.clusterVersion() >= commandSince("query-set");
     return startDns(
       {
         ...parts,
         budget: this.#options.budget.ports.dns,
+        lookups: new ClientLookups({ clock, settings: config.dns, link: this.#link, isSupported }),
+        ownNode: () => config.raft.nodeName,
         cluster: this.#cluster,
         hasPermissions: () => this.#acl.hasAnonymous,
       },

@@ -21,7 +21,6 @@ import { collectEverywhere, Spool } from "../../storage/index.ts";
 import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
 import { auditFileOf } from "../audit-file.ts";
 import { certificateEnds } from "../certificates.ts";
-import { startDns } from "../start-dns.ts";
 import type { NodeStart } from "../start-options.ts";
 import { StickyEvent } from "../sticky-event.ts";
 import { agreeOnTime } from "./agreed-time.ts";
@@ -57,6 +56,7 @@ import { observeRaft } from "./raft-metrics.ts";
 import { recordRemoval } from "./record-removal.ts";
 import { relieveMemory } from "./relieve-memory.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
+import { startServerDns } from "./server-dns.ts";
 import { shrinkHistoryOnFullDisk } from "./shrink-history.ts";
 import { startHistory } from "./start-history.ts";
 import { watchLinks } from "./watch-links.ts";
@@ -116,7 +116,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const machines = acceptClientAgents(parts);
   const links = watchLinks(options, node, peers);
   const { stop: endLinks, ...linked } = startDatacenters(options, replica);
-  const stops = [machines.stop, links.stop, endLinks, ...startBackgroundTasks(parts, clocks, halt.emit)];
+  const stops = [machines.stop, links.stop, endLinks, ...startBackgroundTasks(parts, clocks)];
   const keepers = startKeepers(options, { node, replica, metrics, fullDisks, clocks, links });
   const { hasFullDisk } = keepers;
   const forgetRaft = observeRaft(metrics, { node, replica, config, hasFullDisk, links });
@@ -131,9 +131,10 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const lasting = { ...remembered, ...linked, startedAtMs, insight, stopNode, clocks, fullDisks, links, backup };
   const file = auditFileOf(options);
   const audit = file?.write.bind(file);
-  const serve = (): void =>
-    server.serve(composeHttp(serverContext(parts, keepers, lasting), { config, peers, machines, requests, audit }));
+  let context = serverContext(parts, keepers, lasting);
+  const serve = (): void => server.serve(composeHttp(context, { config, peers, machines, requests, audit }));
   serve();
+  stops.push(startServerDns(options, () => context, machines, halt.emit));
   node.start();
   // Without a snapshot, the next restart would replay the whole restore.
   replica.fsm.onRestored(() => clock.defer(() => void replica.takeSnapshot()));
@@ -144,6 +145,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
       backup?.reload();
       // The history retries by itself.
       history?.finishErasures().catch(() => undefined);
+      context = serverContext(parts, keepers, lasting);
       serve();
     },
     drain: machines.drain,
@@ -170,15 +172,10 @@ export function startApplication(given: ApplicationParts): NodeAgent {
 }
 
 /** Returns functions that stop them. */
-function startBackgroundTasks(
-  parts: ApplicationParts,
-  clocks: ServerClocks,
-  onHalt: (reason: string) => void,
-): readonly ((() => void) | undefined)[] {
+function startBackgroundTasks(parts: ApplicationParts, clocks: ServerClocks): readonly ((() => void) | undefined)[] {
   const { options, replica, history, fullDisks } = parts;
-  const { config, clock, logger, isDev, files, budget } = options;
+  const { config, clock, isDev } = options;
   return [
-    startDns({ config, replica, clock, metrics: files.metrics, logger, budget: budget.ports.dns }, onHalt),
     ...warnOfConditions(parts, clocks),
     startHistory(parts, clocks),
     shareHistory(parts),
@@ -359,6 +356,7 @@ function serverContext(
     version: VERSION,
     dnsPort: config.dns.port.value,
     dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
+    zoneKey: config.dns.preferMeta === "" ? undefined : config.dns.preferMeta,
     random: Math.random,
     clusterId: identity.clusterId,
     datacenter: config.datacenter.value,

@@ -99,7 +99,7 @@ export class Endpoints {
   }
 }
 
-function endpointOf({ instance, node, status }: PlacedInstance): Endpoint {
+export function endpointOf({ instance, node, status }: PlacedInstance): Endpoint {
   const { service, tags, port, weights, address } = instance;
   const host = address === "" ? nodeHost(node) : address;
   const bytes = addressBytes(host);

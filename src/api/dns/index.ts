@@ -1,1 +1,7 @@
 export { startDnsServer, type DnsServer } from "./dns-server.ts";
+export { foundInstances } from "./found-endpoints.ts";
+export { LookupCache } from "./lookup-cache.ts";
+export type { AgentLookup, Found, Lookup, Lookups } from "./lookups.ts";
+export { isProtocol, queryName } from "./readings.ts";
+export { RemoteCatalog } from "./remote-catalog.ts";
+export type { DnsPermissions } from "./zone.ts";

@@ -1,21 +1,23 @@
-import type { NodeRow } from "../../fsm/index.ts";
-import { addressBytes, nodeHost } from "./addresses.ts";
+import { addressBytes } from "./addresses.ts";
 import { addressData, canonical, found, type Answer } from "./answer.ts";
+import type { FoundNode } from "./lookups.ts";
 import { nameOf } from "./names.ts";
 import type { Query } from "./read-query.ts";
 import { TYPE, type Name, type ResourceRecord } from "./record-types.ts";
 
+type Node = Pick<FoundNode, "host" | "meta">;
+
 /** Undefined: the node has no record of the wanted type. */
-export function answerNode(node: NodeRow, { name, type }: Query): Answer | undefined {
-  const host = nodeHost(node);
+export function answerNode(node: Node, { name, type }: Query): Answer | undefined {
+  const { host } = node;
   if (host !== "" && addressBytes(host) === undefined) return canonical(name, nameOf(host), 0);
   const records = nodeRecords(node, name).filter((record) => type === record.type || type === TYPE.any);
   return records.length === 0 ? undefined : found(records);
 }
 
 /** The address of the node, and its metadata. */
-export function nodeRecords(node: NodeRow, name: Name): readonly ResourceRecord[] {
-  const address = addressBytes(nodeHost(node));
+export function nodeRecords(node: Node, name: Name): readonly ResourceRecord[] {
+  const address = addressBytes(node.host);
   // Entries whose key begins with rfc1035- are written without their key, the others as KEY=VALUE.
   const texts = node.meta.map(([key, value]) => (/^rfc1035-/i.test(key) ? value : `${key}=${value}`));
   const txt = texts.map((text): ResourceRecord => ({ name, ttlSeconds: 0, type: TYPE.txt, texts: pieces(text) }));

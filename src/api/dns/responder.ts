@@ -1,4 +1,4 @@
-import { copyBytes, type Clock, type PortBudget } from "../../base/index.ts";
+import { copyBytes, EMPTY_BYTES, type Clock, type PortBudget } from "../../base/index.ts";
 import { OutputDenied } from "../../fsm/index.ts";
 import type { BoundCounter, BoundHistogram, Logger, Metrics } from "../../telemetry/index.ts";
 import { plain, type Answer } from "./answer.ts";
@@ -11,7 +11,8 @@ import { RCODE, TYPE } from "./record-types.ts";
 import { Recursors } from "./recursors.ts";
 import { ResponseCache } from "./response-cache.ts";
 import { AnswerWriter } from "./write-answer.ts";
-import { Zone, type ZoneAnswer, type ZoneOptions } from "./zone.ts";
+import { WriteTurns } from "./write-turns.ts";
+import { Zone, type Deferred, type ZoneAnswer, type ZoneOptions } from "./zone.ts";
 
 export interface ResponderOptions extends Omit<ZoneOptions, "wallMs" | "random"> {
   /** DNS servers for all other domains. */
@@ -61,6 +62,7 @@ export class DnsResponder {
   readonly #zone: Zone;
   readonly #recursors: Recursors;
   readonly #limit: ResponseRateLimit;
+  readonly #turns: WriteTurns;
   readonly #writer = new AnswerWriter();
   readonly #counters = new Map<number, BoundCounter>();
   readonly #durations: BoundHistogram;
@@ -72,6 +74,7 @@ export class DnsResponder {
     this.#durations = options.metrics.histogram("konsul_dns_query_duration_seconds", {});
     this.#zone = new Zone({ ...options, wallMs: () => clock.wall(), random: Math.random });
     this.#recursors = new Recursors(options.recursors, options);
+    this.#turns = new WriteTurns(clock);
     this.#limit = new ResponseRateLimit(options.answersPerAddress, clock);
     options.registry.onChange(({ marks, isReset }) => {
       if (isReset || marks.size > 0) this.#known.forget();
@@ -107,10 +110,14 @@ export class DnsResponder {
     try {
       return this.#answer({ ...question, bytesMax }, this.#zone.answer(query));
     } catch (cause) {
-      if (!(cause instanceof OutputDenied)) throw cause;
-      this.#options.logger.error("A DNS query failed in an unexpected way", { error: cause.message });
-      return this.#write({ ...question, bytesMax }, plain(RCODE.serverFailure));
+      return this.#withhold({ ...question, bytesMax }, cause);
     }
+  }
+
+  #withhold(question: Question, cause: unknown): Uint8Array {
+    if (!(cause instanceof OutputDenied)) throw cause;
+    this.#options.logger.error("A DNS query failed in an unexpected way", { error: cause.message });
+    return this.#write(question, plain(RCODE.serverFailure));
   }
 
   #answer(question: Question, answer: ZoneAnswer): Reply {
@@ -119,13 +126,39 @@ export class DnsResponder {
       if (this.#recursors.isEmpty) return this.#write(question, plain(RCODE.refused));
       return this.#recurse(question);
     }
-    if (answer.alias !== undefined && query.type !== TYPE.cname && !this.#recursors.isEmpty) {
-      const whole = resolveExternalAlias(answer, query.type, this.#recursors);
-      return whole.then((found) => copyBytes(this.#write(question, found)));
-    }
+    if (typeof answer === "function" || this.#hasExternalAlias(answer, query))
+      return this.#answerLater({ ...question, bytes: EMPTY_BYTES }, answer);
     const written = this.#write(question, answer);
     if (transport === "udp" && isFixed(written)) this.#known.keep(bytes, written);
     return written;
+  }
+
+  #hasExternalAlias({ alias }: Answer, { type }: Query): boolean {
+    return alias !== undefined && type !== TYPE.cname && !this.#recursors.isEmpty;
+  }
+
+  /** Never cached, since nothing tells when it changes. By then the query's bytes may belong to another query. */
+  async #answerLater(question: Question, given: Answer | Deferred): Promise<Uint8Array> {
+    const { query } = question;
+    try {
+      let answer = typeof given === "function" ? await given() : given;
+      if (this.#hasExternalAlias(answer, query))
+        answer = await resolveExternalAlias(answer, query.type, this.#recursors);
+      return await new Promise((resolve) => {
+        const write = (one: Answer): void => resolve(copyBytes(this.#writeOrWithhold(question, one)));
+        if (!this.#turns.run(() => write(answer))) write(plain(RCODE.serverFailure));
+      });
+    } catch (cause) {
+      return copyBytes(this.#withhold(question, cause));
+    }
+  }
+
+  #writeOrWithhold(question: Question, answer: Answer): Uint8Array {
+    try {
+      return this.#write(question, answer);
+    } catch (cause) {
+      return this.#withhold(question, cause);
+    }
   }
 
   #write({ query, bytesMax, startedAt }: Question, answer: Answer): Uint8Array {

@@ -12,6 +12,8 @@ export interface ServiceQuestion {
   readonly home: Name;
   readonly ttlSeconds: number;
   readonly mayRead: (endpoint: Endpoint) => boolean;
+  /** Whether the node's own name would resolve; missing: it does. */
+  readonly mayNameNode?: (node: string) => boolean;
   readonly gate: OutputGate;
   /** Addresses of another name, as far as this server knows them. */
   readonly addressesOf: (name: Name) => Iterable<ResourceRecord>;
@@ -82,7 +84,10 @@ function places(endpoints: Endpoint[], question: ServiceQuestion): Answer {
   return found(answers(), additional());
 }
 
-function targetOf({ address, label, host, node, hasAddressOfNode }: Endpoint, { home }: ServiceQuestion): Name {
+function targetOf(
+  { address, label, host, node, hasAddressOfNode }: Endpoint,
+  { home, mayNameNode }: ServiceQuestion,
+): Name {
   if (address === undefined) return nameOf(host);
-  return hasAddressOfNode ? nodeName(node, home) : [label, "addr", ...home];
+  return hasAddressOfNode && mayNameNode?.(node) !== false ? nodeName(node, home) : [label, "addr", ...home];
 }

@@ -49,7 +49,7 @@ export class TcpQueries implements Holder {
   readonly #bytes: Claim;
   #received = NOTHING;
   #unsent = NOTHING;
-  /** Queries that wait for a recursor. */
+  /** Queries that wait for a recursor or a lookup. */
   #pending = 0;
   /** The client has closed its sending side, and still reads. */
   #hasEnded = false;

@@ -83,6 +83,7 @@ function zoneOf(fsm: KonsulFsm, options: Partial<ZoneOptions> = {}): Zone {
     ttlOf: () => 0,
     isReadable: () => true,
     onlyPassing: false,
+    lookups: { mayBeLinked: () => false },
     mayReadInstance: () => true,
     mayReadNode: () => true,
     gate: () => OutputGate.OPEN,
@@ -319,5 +320,40 @@ describe("names of nodes and addresses", () => {
     expect(ask(zone, "consul", TYPE.ns)).toEqual(["noError", "server-1.node.dc1.consul"]);
     expect(ask(zone, "konsul", TYPE.soa)).toEqual(["noError", "ns.konsul 5"]);
     expect(ask(zone, "example.com")).toEqual(["elsewhere"]);
+  });
+});
+
+describe("dns.prefer_meta", () => {
+  const [a, b] = [{ zone: "a" }, { zone: "b" }];
+  function zones(options: Partial<ZoneOptions> = {}) {
+    const fsm = createKonsulFsm();
+    const set = (at: number, more: Partial<Given>): void =>
+      register(fsm, { node: `n${at}`, nodeAddress: `10.0.0.${at}`, ...more });
+    set(1, { meta: a, service: { id: "1" }, status: "passing" });
+    set(2, { meta: b, service: { id: "2", tags: ["v2"] } });
+    set(3, { service: { id: "3", tags: ["v2"] } });
+    const zone = zoneOf(fsm, { preferredMeta: ["zone", "a"], ...options });
+    return { set, addresses: (name = "web") => ask(zone, `${name}.service.consul`).slice(1) };
+  }
+
+  test("a service resolves to its healthy instances in the zone, or else to all", () => {
+    const { set, addresses } = zones();
+    expect(addresses()).toEqual(["10.0.0.1"]);
+    expect(addresses("v2.web")).toEqual(["10.0.0.2", "10.0.0.3"]);
+    set(1, { meta: a, service: { id: "1" }, status: "critical" });
+    expect(addresses()).toEqual(["10.0.0.2", "10.0.0.3"]);
+  });
+
+  test("a node that changes its zone takes its instances along", () => {
+    const { set, addresses } = zones();
+    expect([addresses(), addresses("v2.web")]).toEqual([["10.0.0.1"], ["10.0.0.2", "10.0.0.3"]]);
+    set(2, { meta: a });
+    expect([addresses(), addresses("v2.web")]).toEqual([["10.0.0.1", "10.0.0.2"], ["10.0.0.2"]]);
+    set(1, { meta: b });
+    expect(addresses()).toEqual(["10.0.0.2"]);
+  });
+
+  test("an instance that the client may not read does not count", () => {
+    expect(zones({ mayReadInstance: (_, node) => node !== "n1" }).addresses()).toEqual(["10.0.0.2", "10.0.0.3"]);
   });
 });

@@ -1,13 +1,18 @@
-import { SERVERS, type OutputGate, type PlacedInstance, type RegistryQueries } from "../../fsm/index.ts";
-import { addressText, labelAddress, reversedAddress } from "./addresses.ts";
+import { OutputGate, SERVERS, type PlacedInstance, type RegistryQueries } from "../../fsm/index.ts";
+import { addressText, labelAddress, nodeHost, reversedAddress } from "./addresses.ts";
 import { addressData, found, plain, type Answer } from "./answer.ts";
 import { DottedNames } from "./dotted-names.ts";
 import { Endpoints, type Endpoint } from "./endpoints.ts";
+import { endpointsOf, hostIn } from "./found-endpoints.ts";
+import type { Found, FoundInstances, Lookups } from "./lookups.ts";
+import { datacenterLabels, domainOf, splitPath, type NamePath } from "./name-path.ts";
 import { lower, nameOf, textOf } from "./names.ts";
+import { Nearby, type NearbyOptions } from "./nearby.ts";
 import { answerNode, nodeRecords } from "./node-answers.ts";
 import type { Query } from "./read-query.ts";
+import { isProtocol, readings } from "./readings.ts";
 import { RCODE, TYPE, type Name, type ResourceRecord } from "./record-types.ts";
-import { answerService, nodeName } from "./service-answers.ts";
+import { answerService, nodeName, type ServiceQuestion } from "./service-answers.ts";
 import { shuffled } from "./shuffle.ts";
 
 /** What DNS clients may read. DNS has no tokens, so all have the same permissions. */
@@ -19,8 +24,9 @@ export interface DnsPermissions {
   readonly gate: () => OutputGate;
 }
 
-export interface ZoneOptions extends DnsPermissions {
+export interface ZoneOptions extends DnsPermissions, NearbyOptions {
   readonly registry: RegistryQueries;
+  readonly lookups: Lookups;
   /** Whether the state is available and not too stale. */
   readonly isReadable: () => boolean;
   /** The domains, each as labels in lower case. The first one is used for names that are not from the question. */
@@ -32,12 +38,12 @@ export interface ZoneOptions extends DnsPermissions {
   /** Leaves out instances with a warning. */
   readonly onlyPassing: boolean;
   readonly wallMs: () => number;
-  /** From 0 to below 1. */
-  readonly random: () => number;
 }
 
 /** `elsewhere`: another server may know the name. */
-export type ZoneAnswer = Answer | "elsewhere";
+export type ZoneAnswer = Answer | Deferred | "elsewhere";
+/** An answer that needs a lookup, which begins with the call. */
+export type Deferred = () => Promise<Answer>;
 
 /** The name that a question asks for, as far as it lies in this zone. */
 interface ZoneQuestion {
@@ -48,7 +54,6 @@ interface ZoneQuestion {
   readonly query: Query;
 }
 
-const KINDS: ReadonlySet<string> = new Set(["service", "node", "addr"]);
 const SERVERS_NAMED_MAX = 7;
 /** The longest CNAME chain, which also ends loops. */
 const ALIASES_MAX = 8;
@@ -59,6 +64,8 @@ export class Zone {
   readonly #endpoints: Endpoints;
   readonly #services: DottedNames;
   readonly #nodes: DottedNames;
+  readonly #nearby: Nearby;
+  readonly #prepared = new WeakMap<FoundInstances, Endpoint[]>();
 
   constructor(options: ZoneOptions) {
     const { registry, onlyPassing } = options;
@@ -69,19 +76,23 @@ export class Zone {
     );
     this.#services = DottedNames.ofServices(registry);
     this.#nodes = DottedNames.ofNodes(registry);
+    this.#nearby = new Nearby(options);
   }
 
   /** Follows CNAMEs within this zone. */
   answer(query: Query): ZoneAnswer {
     const first = this.#find(query);
-    if (first === "elsewhere") return first;
-    let answer = first;
-    for (let count = 1; answer.alias !== undefined && query.type !== TYPE.cname; count += 1) {
-      const next = count < ALIASES_MAX ? this.#find({ ...query, name: answer.alias }) : plain(RCODE.serverFailure);
-      if (next === "elsewhere") break;
-      answer = { ...next, answers: both(answer.answers, next.answers) };
-    }
-    return answer;
+    return first === "elsewhere" ? first : this.#follow(first, query, 1);
+  }
+
+  /** `count`: the place of `answer` in its chain. */
+  #follow(answer: Answer | Deferred, query: Query, count: number): Answer | Deferred {
+    if (typeof answer === "function") return async () => settled(this.#follow(await answer(), query, count));
+    if (answer.alias === undefined || query.type === TYPE.cname) return answer;
+    const next = count < ALIASES_MAX ? this.#find({ ...query, name: answer.alias }) : plain(RCODE.serverFailure);
+    if (next === "elsewhere") return answer;
+    const joined = (rest: Answer): Answer => ({ ...rest, answers: both(answer.answers, rest.answers) });
+    return this.#follow(typeof next === "function" ? async () => joined(await next()) : joined(next), query, count + 1);
   }
 
   #find(query: Query): ZoneAnswer {
@@ -89,7 +100,7 @@ export class Zone {
     if (query.class !== 1 && query.class !== 255) return plain(RCODE.refused);
     const { domains, isReadable, hasRecursors } = this.#options;
     const labels = query.name.map(lower);
-    const domain = domains.find((one) => one.every((label, at) => label === labels.at(at - one.length)));
+    const domain = domainOf(labels, domains);
     if (domain === undefined && labels.at(-1) !== "arpa") return "elsewhere";
     // Without the catalog, reverse lookups still work for the addresses that the recursors know.
     if (!isReadable()) return domain === undefined && hasRecursors ? "elsewhere" : plain(RCODE.serverFailure);
@@ -97,11 +108,13 @@ export class Zone {
     const question = this.#questionOf(query, domain.length);
     const path = labels.slice(0, labels.length - domain.length);
     if (path.length === 0) return this.#apex(question);
-    const split = this.#inDatacenter(path);
+    const split = splitPath(path, lower(this.#options.datacenter()));
     if (split === undefined) return this.#missing(question);
-    const [kind, rest] = split;
+    if (split.datacenter !== undefined) return this.#lookUp(split, question);
+    const { kind, labels: rest } = split;
     // Empty non-terminals exist. After NXDOMAIN, a resolver would not query the names below them.
     if (rest.length === 0) return this.#empty(question);
+    if (kind === "query") return this.#lookUp(split, question);
     if (kind === "node") return this.#node(textOf(rest), question);
     if (kind === "addr") return this.#address(rest, question);
     return this.#service(rest, question);
@@ -112,26 +125,61 @@ export class Zone {
     return { query, domain, home: [this.#options.datacenter(), ...domain] };
   }
 
-  /**
-   * Splits a name into its kind and the labels before it. A name ends with `KIND`, `KIND.DC` or `KIND.DC.dc`.
-   * Undefined: unknown kind or data centre.
-   */
-  #inDatacenter(path: readonly string[]): readonly [kind: string, rest: readonly string[]] | undefined {
-    let rest = path.at(-1) === "dc" ? path.slice(0, -1) : path;
-    if (rest.at(-1) === lower(this.#options.datacenter())) rest = rest.slice(0, -1);
-    else if (rest !== path && rest.length > 0) return undefined;
-    if (rest.length === 0) return ["dc", []];
-    // The short form of RFC 2782 has no kind: _web._tcp.consul
-    if (rest.at(-1)?.startsWith("_") === true && rest[0]?.startsWith("_") === true) return ["service", rest];
-    const kind = rest.at(-1) ?? "";
-    return KINDS.has(kind) ? [kind, rest.slice(0, -1)] : undefined;
+  /** A prepared query, or a name in a linked datacenter. */
+  #lookUp({ kind, labels, datacenter = "" }: NamePath, question: ZoneQuestion): Answer | Deferred {
+    const { lookups } = this.#options;
+    if (datacenter !== "" && !lookups.mayBeLinked(datacenter)) return this.#missing(question);
+    if (kind !== undefined && kind !== "addr" && labels.length > 0)
+      return async () => this.#found(await lookups.find({ kind, datacenter, labels }), datacenter, question);
+    // These names exist as long as the link does, even if it is down.
+    return async () => {
+      const link = await lookups.find({ kind: "datacenter", datacenter, labels: [] });
+      const isAddressName = link.kind === "empty" && labels.length > 0;
+      return isAddressName ? this.#address(labels, question) : this.#found(link, datacenter, question);
+    };
+  }
+
+  #found(result: Found, datacenter: string, question: ZoneQuestion): Answer {
+    const { mayReadNode, domains } = this.#options;
+    if (result.kind === "instances") return this.#foundInstances(result, question);
+    if (result.kind === "empty") return this.#empty(question);
+    if (result.kind === "missing") return this.#missing(question);
+    if (result.kind !== "node") return plain(RCODE.serverFailure);
+    if (!mayReadNode(result.name)) return this.#missing(question);
+    const node = { host: hostIn(result.host, datacenter, domains), meta: result.meta };
+    return answerNode(node, question.query) ?? this.#empty(question);
+  }
+
+  #foundInstances(result: FoundInstances, question: ZoneQuestion): Answer {
+    const { domains, ttlOf, mayReadNode } = this.#options;
+    const { datacenter, hasOwnToken, near } = result;
+    const endpoints = this.#prepared.get(result) ?? endpointsOf(result, domains);
+    this.#prepared.set(result, endpoints);
+    const mayRead = (one: Endpoint): boolean => hasOwnToken || this.#mayRead(one);
+    const service = endpoints.find(mayRead)?.service;
+    if (service === undefined) return this.#missing(question);
+    const isSorted = near !== "" && datacenter === "";
+    return this.#instances(isSorted ? this.#nearby.sorted(endpoints, near) : endpoints, question, {
+      ttlSeconds: result.ttlSeconds ?? ttlOf(service),
+      mayRead,
+      mayNameNode: mayReadNode,
+      ...(hasOwnToken ? { gate: OutputGate.OPEN } : {}),
+      ...(datacenter === "" ? {} : { home: [...datacenterLabels(datacenter), ...question.domain] }),
+      // A shuffle without chance keeps the order.
+      ...(isSorted ? { random: () => 0 } : {}),
+    });
   }
 
   #service(labels: readonly string[], question: ZoneQuestion): Answer {
     for (const { name, tag } of readings(labels)) {
       const endpoints = this.#endpointsOf(name, tag);
       const service = endpoints.find((one) => this.#mayRead(one))?.service;
-      if (service !== undefined) return this.#instances(endpoints, this.#options.ttlOf(service), question);
+      if (service === undefined) continue;
+      const preferred = this.#nearby.inZone(endpoints);
+      const isPreferred = preferred?.some((one) => this.#mayRead(one)) === true;
+      return this.#instances(isPreferred ? preferred : endpoints, question, {
+        ttlSeconds: this.#options.ttlOf(service),
+      });
     }
     return this.#isBelow(labels) ? this.#empty(question) : this.#missing(question);
   }
@@ -150,8 +198,7 @@ export class Zone {
 
   /** Whether there are names below this one, which a resolver with QNAME minimisation would query next. */
   #isBelow(labels: readonly string[]): boolean {
-    // On the way to _web._tcp.service, it asks for _tcp.service.
-    if (labels.length === 1 && labels[0]?.startsWith("_") === true) return true;
+    if (isProtocol(labels)) return true;
     const { mayReadInstance } = this.#options;
     const mayRead = (service: string): boolean =>
       this.#endpoints.of(service).some(({ node }) => mayReadInstance(service, node));
@@ -165,18 +212,23 @@ export class Zone {
     );
   }
 
-  #instances(endpoints: Endpoint[], ttlSeconds: number, question: ZoneQuestion): Answer {
+  #instances(
+    endpoints: Endpoint[],
+    question: ZoneQuestion,
+    given: Partial<ServiceQuestion> & { ttlSeconds: number },
+  ): Answer {
     const { query, home } = question;
     const { random } = this.#options;
     const addressesOf = (name: Name): Iterable<ResourceRecord> => {
       const answer = this.answer({ ...query, type: TYPE.any, name });
-      return answer === "elsewhere" ? [] : answer.answers;
+      // Additional records are optional, and not worth a wait.
+      return typeof answer === "object" ? answer.answers : [];
     };
     const mayRead = (one: Endpoint): boolean => this.#mayRead(one);
     const { name, type } = query;
     const gate = this.#options.gate();
     return (
-      answerService(endpoints, { name, type, home, ttlSeconds, mayRead, gate, addressesOf, random }) ??
+      answerService(endpoints, { name, type, home, mayRead, gate, addressesOf, random, ...given }) ??
       this.#empty(question)
     );
   }
@@ -186,7 +238,7 @@ export class Zone {
     const node = registry.node(name);
     if (node === undefined || !mayReadNode(node.name))
       return this.#nodes.hasBelow(name, mayReadNode) ? this.#empty(question) : this.#missing(question);
-    return answerNode(node, question.query) ?? this.#empty(question);
+    return answerNode({ host: nodeHost(node), meta: node.meta }, question.query) ?? this.#empty(question);
   }
 
   #address(labels: readonly string[], question: ZoneQuestion): Answer {
@@ -213,7 +265,7 @@ export class Zone {
       .map(({ node }) => ({ node, target: nodeName(node.name, question.home) }));
     const answers = named.map(({ target }): ResourceRecord => ({ name, ttlSeconds: 0, type: TYPE.ns, target }));
     if (type === TYPE.ns && answers.length === 0) return this.#empty(question);
-    const additional = named.flatMap(({ node, target }) => nodeRecords(node, target)).filter(isAddress);
+    const additional = named.flatMap(({ node, target }) => nodeRecords({ host: nodeHost(node), meta: [] }, target));
     return found(type === TYPE.any ? [soa, ...answers] : answers, additional);
   }
 
@@ -262,25 +314,6 @@ function* both<One>(first: Iterable<One>, second: Iterable<One>): IterableIterat
   yield* second;
 }
 
-function isAddress({ type }: ResourceRecord): boolean {
-  return type === TYPE.a || type === TYPE.aaaa;
-}
-
-interface Reading {
-  readonly name: string;
-  readonly tag?: string;
-}
-
-/**
- * The possible meanings of the labels before `service`, the usual one first. Tags and service names may contain dots,
- * so any label may be the boundary.
- */
-function* readings(labels: readonly string[]): IterableIterator<Reading> {
-  const [first = "", last = ""] = [labels[0], labels.at(-1)];
-  if (labels.length > 1 && first.startsWith("_") && last.startsWith("_")) {
-    const name = textOf(labels.slice(0, -1)).slice(1);
-    yield last === "_tcp" ? { name } : { name, tag: textOf([last.slice(1)]) };
-  }
-  for (let at = labels.length - 1; at >= 0; at -= 1)
-    yield { name: textOf(labels.slice(at)), ...(at === 0 ? {} : { tag: textOf(labels.slice(0, at)) }) };
+async function settled(answer: Answer | Deferred): Promise<Answer> {
+  return typeof answer === "function" ? answer() : answer;
 }

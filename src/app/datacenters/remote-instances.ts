@@ -53,14 +53,27 @@ export async function readRemoteInstances(
 async function readSpelling(links: LinkedDatacenters, datacenter: string, service: string): Promise<RemoteInstances> {
   const answer = await links.read(datacenter, `/v1/health/service/${encodeURIComponent(service)}?stale`);
   if (answer.kind !== "answer") return answer;
-  const { body } = answer;
-  if (!Array.isArray(body)) return MALFORMED;
+  const instances = decodeInstances(answer.body);
+  const isAsked = instances?.every(({ instance }) => asciiLower(instance.service) === asciiLower(service)) === true;
+  return isAsked ? { kind: "instances", instances } : MALFORMED;
+}
+
+/** The rows of `/v1/health/service`. Undefined: the JSON is something else. */
+export function decodeInstances(json: unknown): readonly PlacedInstance[] | undefined {
+  if (!Array.isArray(json)) return undefined;
+  return unlessMalformed(() => DECODED.getOrInsertComputed(json, () => json.map(placedOf)));
+}
+
+/** The `Node` of such a row. Undefined: the JSON is something else. */
+export function decodeNode(json: unknown): NodeRow | undefined {
+  return unlessMalformed(() => nodeOf(objectOf(json)));
+}
+
+function unlessMalformed<Row>(decode: () => Row): Row | undefined {
   try {
-    const instances = DECODED.getOrInsertComputed(body, () => body.map(placedOf));
-    const isAsked = instances.every(({ instance }) => asciiLower(instance.service) === asciiLower(service));
-    return isAsked ? { kind: "instances", instances } : MALFORMED;
+    return decode();
   } catch (cause) {
-    if (cause instanceof MalformedRow) return MALFORMED;
+    if (cause instanceof MalformedRow) return undefined;
     throw cause;
   }
 }

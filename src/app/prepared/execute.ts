@@ -131,8 +131,13 @@ function resultOf(
   { gate }: QueryReader,
   found: Pick<QueryResult, "instances" | "datacenter" | "failoverCount">,
 ): QueryResult {
-  const nanoseconds = query.ttl === "" ? undefined : parseNanoseconds(query.ttl);
+  return { kind: "result", query, ttlSeconds: ttlSecondsOf(query.ttl), gate, ...found };
+}
+
+/** Of a query's `DNS.TTL`; undefined: it has none. */
+export function ttlSecondsOf(text: string): number | undefined {
+  const nanoseconds = text === "" ? undefined : parseNanoseconds(text);
+  if (nanoseconds === undefined || nanoseconds < 0) return undefined;
   // A TTL in DNS has 31 bits.
-  const ttlSeconds = nanoseconds && Math.min(Math.floor(nanoseconds / NANOSECONDS_PER_MS / 1000), 2 ** 31 - 1);
-  return { kind: "result", query, ttlSeconds, gate, ...found };
+  return Math.min(Math.floor(nanoseconds / NANOSECONDS_PER_MS / 1000), 2 ** 31 - 1);
 }

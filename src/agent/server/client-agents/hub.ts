@@ -84,6 +84,8 @@ export class ClientAgentHub {
   #authorize: Authorize | undefined;
   /** False: this server is stopping. */
   isAccepting = true;
+  /** Handles the call `dns`. */
+  resolveName: ((body: Uint8Array) => Promise<Uint8Array>) | undefined;
 
   constructor(options: HubOptions) {
     this.#options = options;
@@ -212,6 +214,7 @@ export class ClientAgentHub {
     const { fsm } = this.#options.replica;
     const session = this.#sessionOfPeer.get(agent);
     if (method === "rights" && session !== undefined) return this.#acl.fetch(session, body);
+    if (method === "dns") return this.resolveName?.(body) ?? EMPTY_BYTES;
     if (method === "depart") return confirmation(this.#depart(agent, format.decode(departureFormat, body).awayMs));
     // It would change the services of the machine whose data directory was copied.
     if (this.#reports.isDuplicate(agent)) return method === "write" ? NOT_WRITTEN : EMPTY_BYTES;

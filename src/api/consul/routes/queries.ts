@@ -231,6 +231,7 @@ async function execute(call: ServerCall): Promise<Reply> {
     agent: isRemote ? "" : localNode(context, call),
     address: isRemote || call.origin.kind !== "client" ? undefined : () => addressOf(call),
     near: query.text("near"),
+    zoneKey: context.zoneKey,
     mayFailOver: !isRemote,
   });
   if (outcome.kind !== "result") throw failureOf(outcome);

@@ -1,0 +1,32 @@
+import { format } from "../../base/index.ts";
+
+const { flag, list, optional, pair, record, text, u16, u32, union, word } = format;
+
+/** The body of the call `dns`. */
+export const lookupFormat = record({
+  kind: word(["linked", "datacenter", "service", "node", "query"]),
+  /** A byte of a label may take two in UTF-8. */
+  datacenter: text(126),
+  labels: list(text(126), 127),
+  isAnonymous: flag,
+  onlyPassing: flag,
+});
+
+/** Its response. */
+export const foundFormat = union({
+  instances: record({
+    datacenter: text(),
+    instances: list(
+      record({ service: text(), node: text(), host: text(), hasAddressOfNode: flag, port: u16, weight: u16 }),
+    ),
+    hasOwnToken: flag,
+    ttlSeconds: optional(u32),
+    near: text(),
+  }),
+  node: record({ name: text(), host: text(), meta: list(pair(text(), text())) }),
+  linked: record({ names: list(text()) }),
+  empty: record({}),
+  missing: record({}),
+  failed: record({}),
+  unavailable: record({}),
+});

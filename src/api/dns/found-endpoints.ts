@@ -1,0 +1,48 @@
+import type { PlacedInstance } from "../../fsm/index.ts";
+import { addressBytes, addressLabel } from "./addresses.ts";
+import { endpointOf, type Endpoint } from "./endpoints.ts";
+import type { FoundInstance, FoundInstances } from "./lookups.ts";
+import { datacenterLabels, domainOf, splitPath } from "./name-path.ts";
+import { lower, nameOf, textOf } from "./names.ts";
+import type { Name } from "./record-types.ts";
+import { shuffled } from "./shuffle.ts";
+
+/** No DNS message holds more. */
+const INSTANCES_MAX = 4096;
+/** Of a name as text. */
+const NAME_BYTES_MAX = 253;
+/** Leaves room in a name for the kind, a datacenter and a domain. */
+const NODE_BYTES_MAX = 128;
+
+/** What DNS needs of instances, and no more of them than an answer can hold. */
+export function foundInstances(all: readonly PlacedInstance[]): readonly FoundInstance[] {
+  const kept = all.length > INSTANCES_MAX ? [...shuffled([...all], Math.random)].slice(0, INSTANCES_MAX) : all;
+  return kept.map((placed) => {
+    const { service, node, host, hasAddressOfNode, port, weight } = endpointOf(placed);
+    const isNamed = hasAddressOfNode && Buffer.byteLength(node) <= NODE_BYTES_MAX;
+    return { service, node, host, hasAddressOfNode: isNamed, port, weight: Math.min(weight, 0xffff) };
+  });
+}
+
+/** The list may be put in another order. */
+export function endpointsOf({ instances, datacenter }: FoundInstances, domains: readonly Name[]): Endpoint[] {
+  return instances.map((instance) => {
+    const address = addressBytes(instance.host);
+    const host = hostIn(instance.host, datacenter, domains);
+    return { ...instance, host, address, label: address === undefined ? "" : addressLabel(address), tags: [] };
+  });
+}
+
+/**
+ * A name such as db.service.consul means the datacenter that registered it, and would mean ours in an answer. Empty: the
+ * host is too long for DNS.
+ */
+export function hostIn(host: string, datacenter: string, domains: readonly Name[]): string {
+  const name = nameOf(host);
+  const labels = name.map(lower);
+  const domain = datacenter === "" ? undefined : domainOf(labels, domains);
+  const split = domain && splitPath(labels.slice(0, -domain.length), undefined);
+  const isRelative = domain !== undefined && split?.kind !== undefined && split.datacenter === undefined;
+  const placed = isRelative ? textOf(name.toSpliced(-domain.length, 0, ...datacenterLabels(datacenter))) : host;
+  return Buffer.byteLength(placed) > NAME_BYTES_MAX ? "" : placed;
+}
