@@ -91,6 +91,7 @@ const SLOW = [
   "test/api/machine-certificates.test.ts",
   "test/api/machine-services.test.ts",
   "test/api/native-permissions.test.ts",
+  "test/api/queries/upgrade.test.ts",
   "test/api/removed-node.test.ts",
   "test/api/second-cluster.test.ts",
   "test/api/shared-lists.test.ts",
