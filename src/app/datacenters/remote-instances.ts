@@ -23,7 +23,9 @@ class MalformedRow extends Error {
   override readonly name = "MalformedRow";
 }
 
-const MALFORMED = { kind: "lost", reason: "its response is no list of this service's instances" } as const;
+const MALFORMED = { kind: "lost", reason: "its response is malformed or too long" } as const;
+/** Of rows and their checks together. Each takes far more memory than the shortest JSON for it. */
+const ROWS_MAX = 100_000;
 /** Many lookups share one response. */
 const DECODED = new WeakMap<object, readonly PlacedInstance[]>();
 
@@ -61,7 +63,7 @@ async function readSpelling(links: LinkedDatacenters, datacenter: string, servic
 /** The rows of `/v1/health/service`. Undefined: the JSON is something else. */
 export function decodeInstances(json: unknown): readonly PlacedInstance[] | undefined {
   if (!Array.isArray(json)) return undefined;
-  return unlessMalformed(() => DECODED.getOrInsertComputed(json, () => json.map(placedOf)));
+  return unlessMalformed(() => DECODED.getOrInsertComputed(json, () => allPlacedOf(json)));
 }
 
 /** The `Node` of such a row. Undefined: the JSON is something else. */
@@ -76,6 +78,13 @@ function unlessMalformed<Row>(decode: () => Row): Row | undefined {
     if (cause instanceof MalformedRow) return undefined;
     throw cause;
   }
+}
+
+/** @throws MalformedRow */
+function allPlacedOf(rows: readonly unknown[]): readonly PlacedInstance[] {
+  const count = rows.reduce((sum: number, row) => sum + 1 + listOf(objectOf(row)["Checks"]).length, 0);
+  if (count > ROWS_MAX) throw new MalformedRow();
+  return rows.map(placedOf);
 }
 
 /** A row of `/v1/health/service`. Only the fields that are read here pass. @throws MalformedRow */

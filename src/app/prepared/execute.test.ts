@@ -22,7 +22,11 @@ const DOWN = { kind: "unsent", reason: "the link is down" };
 const FROZEN = new Promise(() => undefined);
 
 const queryOf = (selection, fields = {}) => ({
-  ...{ id: "id", name: "q", session: "", secretHash: "", ttl: "90s" },
+  id: "id",
+  name: "q",
+  session: "",
+  secretHash: "",
+  ttl: "90s",
   ...fields,
   selection: { ...SELECTION, ...selection },
 });
@@ -151,6 +155,11 @@ test.each(
   expect(summary(await start(queryOf({ nearestCount: 1 }), { west: answer(body) }).run())).toBe("unavailable");
 });
 
+test("so does a response with too many checks", async () => {
+  const body = [{ ...row("w"), Checks: Array.from({ length: 100_000 }, () => ({ Status: "passing" })) }];
+  expect(summary(await start(queryOf({ nearestCount: 1 }), { west: answer(body) }).run())).toBe("unavailable");
+});
+
 test("remote rows are judged by their own names, with the permissions after the wait", async () => {
   const west = (path) =>
     answer(
@@ -169,7 +178,7 @@ test("remote rows are judged by their own names, with the permissions after the 
   allowed = "web";
   expect(summary(await outcome)).toBe("west 1 []");
   const closed = () => ({ ...ALL, gate: new OutputGate(() => false) });
-  await expect(run({ reader: closed })).rejects.toThrow("withheld");
+  expect(await run({ reader: closed }).catch(String)).toContain("withheld");
 });
 
 test("a name stays one segment of the remote path", async () => {
@@ -200,8 +209,13 @@ test("a template is filled in as its parts say, and a value is never read as a v
     const chosen = Array.from({ length: random.between(0, 4) }, () => random.pick(parts));
     const [text, filled] = [0, 1].map((side) => chosen.map((part) => part[side]).join(""));
     const everywhere = (one) => ({
-      ...{ service: one, near: one, tags: [one], ignoredChecks: [one], datacenters: [one] },
-      ...{ nodeMeta: [[text, one]], serviceMeta: [[text, one]] },
+      service: one,
+      near: one,
+      tags: [one],
+      ignoredChecks: [one],
+      datacenters: [one],
+      nodeMeta: [[text, one]],
+      serviceMeta: [[text, one]],
     });
     const template = { pattern: "^Pre([^-]*)(?:-(.*))?$", removesEmptyTags: random.chance(0.5) };
     const tags = filled === "" && template.removesEmptyTags ? [] : [filled];

@@ -83,15 +83,19 @@ async function deleteOutdated(
     const response = await orRejection(from.request(`query/${ID}`));
     return response instanceof CommandFailed && response.message.includes("Query not found");
   };
+  const deleted: string[] = [];
   for (const copy of own) {
     const identity = identityOf(copy);
     if (!record.has(identity) || !record.mayReplace(identity, copy.ModifyIndex)) continue;
     const isInTheWay = wantedIds.has(copy.ID) && (takers.get(copy.Name.toLowerCase()) ?? copy.ID) !== copy.ID;
     if (!isInTheWay && (ids.has(copy.ID) || !(await isGone(copy)))) continue;
     const rejection = await rejectionOf(async () => to.done(`query/${copy.ID}`, { method: "DELETE" }));
-    if (rejection === undefined) record.forget(identity);
-    else failures.push(`The outdated prepared query ${JSON.stringify(nameOf(copy))} was not deleted: ${rejection}`);
+    if (rejection === undefined) {
+      record.forget(identity);
+      if (!isInTheWay) deleted.push(nameOf(copy));
+    } else failures.push(`The outdated prepared query ${JSON.stringify(nameOf(copy))} was not deleted: ${rejection}`);
   }
+  addDifference(migration, deleted, `${NOUN} that Consul no longer has {was|were} deleted in Konsul`);
 }
 
 async function nameUnknownTokens(migration: Migration, copied: readonly Query[]): Promise<void> {

@@ -123,7 +123,7 @@ test("an invalid query is rejected with its cause, and leaves nothing", async ()
   const Template = { Type: "name_prefix_match" };
   const taken = await create({ Name: "Taken", Service });
   const before = await ask("GET query");
-  const cases = [
+  const cases: [object, string][] = [
     [{ Name: "" }, "500 .*Must be bound to a session"],
     [{ Name: "tAKEN" }, "500 .*aliases an existing query name"],
     [{ Name: taken.toUpperCase() }, "500 .*aliases an existing query ID"],

@@ -43,7 +43,8 @@ test("queries are copied with their IDs and tokens, and a repeated run follows t
   await create({ Name: "c" });
   const [old] = await source(`GET query/${template}`);
   await source(`PUT query/${template}`, { ...old, Service: { ...all, NodeMeta: null } });
-  expect(await run()).toMatchObject({ code: 0, queries: 4 });
+  const { code, queries, differences } = await run();
+  expect([code, queries, about(differences)]).toEqual([0, 4, [expect.stringMatching(/deleted in Konsul: "c"$/)]]);
   expect(await contentOf(target)).toEqual(await contentOf(source));
   expect(await run()).toMatchObject({ code: 0, queries: 0 });
 });

@@ -15,7 +15,7 @@ export function queryFields(query: QueryRow, acl: AclQueries | undefined): Json 
     ID: query.id,
     Name: query.name,
     Session: query.session,
-    Token: query.secretHash === "" ? "" : (acl && secretOf(acl, query.secretHash)) || HIDDEN,
+    Token: tokenOf(query, acl),
     Template: {
       Type: query.template === undefined ? "" : TEMPLATE_TYPE,
       Regexp: template?.pattern ?? "",
@@ -59,10 +59,13 @@ export function resultFields({ query, instances, datacenter, failoverCount, gate
 }
 
 /** A query stores only the hash, so the secret is known only if Consul's API has stored it with the token. */
-function secretOf(acl: AclQueries, secretHash: string): string | undefined {
+function tokenOf({ secretHash }: QueryRow, acl: AclQueries | undefined): string {
+  if (secretHash === "") return "";
+  if (acl === undefined) return HIDDEN;
   if (secretHash === hashSecret("anonymous")) return "anonymous";
   const accessor = acl.identify(secretHash)?.accessor;
-  return accessor && tokenDetail(acl, accessor)?.secret;
+  const secret = accessor === undefined ? "" : (tokenDetail(acl, accessor)?.secret ?? "");
+  return secret === "" ? HIDDEN : secret;
 }
 
 function orNull<Item>(items: readonly Item[]): readonly Item[] | null {

@@ -1,8 +1,6 @@
 import type { LocatedInstance } from "../../../fsm/index.ts";
 import type { Call } from "../route.ts";
 
-export { checksWithoutNode, visibleInstance } from "../../../app/index.ts";
-
 /** Whether an instance matches the `tag` and `node-meta` parameters, which may both be repeated. */
 export function instanceMatcher(call: Call): (placed: LocatedInstance) => boolean {
   const tags = call.query.all("tag").filter((tag) => tag !== "");

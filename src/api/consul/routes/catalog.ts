@@ -1,5 +1,5 @@
 import { checkPermission, permissionsToRegister } from "../../../acl/index.ts";
-import { otherName, unexpectedResult, type ApiRequest } from "../../../app/index.ts";
+import { otherName, unexpectedResult, visibleInstance, type ApiRequest } from "../../../app/index.ts";
 import { EMPTY_BYTES, listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
 import { registration, registryScope, type OutputGate, type RegistryMoment } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
@@ -10,7 +10,7 @@ import type { Fields } from "../fields.ts";
 import { filterOf } from "../filter/filter.ts";
 import { readList, type Allows } from "../lists.ts";
 import { INSTANCES, ROWS } from "../parameters.ts";
-import { instanceMatcher, nodeMetaMatcher, visibleInstance } from "../registry/access-filters.ts";
+import { instanceMatcher, nodeMetaMatcher } from "../registry/access-filters.ts";
 import { readCatalogCheck } from "../registry/read-catalog-check.ts";
 import { keyedBy, readRegistry, registryRows, withSnapshot, type Fields as Row } from "../registry/read-registry.ts";
 import { readInstance, readNode } from "../registry/read-service.ts";

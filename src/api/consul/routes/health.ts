@@ -1,4 +1,5 @@
 import { checkPermission } from "../../../acl/index.ts";
+import { checksWithoutNode, visibleInstance } from "../../../app/index.ts";
 import {
   registryScope,
   type CheckRow,
@@ -7,7 +8,7 @@ import {
   type RegistryScope,
 } from "../../../fsm/index.ts";
 import { INSTANCES, ROWS } from "../parameters.ts";
-import { checksWithoutNode, instanceMatcher, nodeMetaMatcher, visibleInstance } from "../registry/access-filters.ts";
+import { instanceMatcher, nodeMetaMatcher } from "../registry/access-filters.ts";
 import { readRegistry } from "../registry/read-registry.ts";
 import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
 import { CHECK, HEALTH } from "../registry/shapes.ts";
