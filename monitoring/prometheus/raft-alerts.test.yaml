@@ -534,6 +534,28 @@ tests:
       - alertname: KonsulMachinesHeld
         eval_time: 10m
         exp_alerts: []
+  - name: KonsulDatacenterLinkDown fires
+    interval: 30s
+    input_series:
+      - { series: 'konsul_datacenter_link_up{job="konsul",instance="a",remote="west"}', values: '0x60' }
+      - { series: 'konsul_datacenter_link_up{job="konsul",instance="a",remote="north"}', values: '1x60' }
+      - { series: 'konsul_datacenter_link_up{job="konsul",instance="b",remote="west"}', values: '1x60' }
+    alert_rule_test:
+      - alertname: KonsulDatacenterLinkDown
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: konsul, instance: a, remote: west }
+            exp_annotations:
+              action: "Run konsul datacenter list, which names the cause and the remedy"
+              summary: "a cannot reach the linked datacenter west, so lookups and failover to it fail"
+  - name: KonsulDatacenterLinkDown is silent
+    interval: 30s
+    input_series:
+      - { series: 'konsul_datacenter_link_up{job="konsul",instance="a",remote="west"}', values: '1x18 0 0 1x40' }
+    alert_rule_test:
+      - alertname: KonsulDatacenterLinkDown
+        eval_time: 10m
+        exp_alerts: []
   - name: KonsulOldCopy fires
     interval: 30s
     input_series:

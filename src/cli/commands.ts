@@ -3,6 +3,7 @@ import { ACL_COMMANDS } from "./commands/acl.ts";
 import { BACKUP_COMMANDS } from "./commands/backup.ts";
 import { CLUSTER_COMMANDS } from "./commands/cluster.ts";
 import { withDatacenterFlag } from "./commands/datacenter-flag.ts";
+import { DATACENTER_COMMANDS } from "./commands/datacenter.ts";
 import { KV_COMMANDS } from "./commands/kv.ts";
 import { AGENT, LOCAL_COMMANDS } from "./commands/local.ts";
 import { LOGIN_COMMANDS } from "./commands/login.ts";
@@ -18,6 +19,7 @@ export const COMMANDS: readonly Command[] = [
   ...SERVICE_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...MACHINE_COMMANDS,
+  ...DATACENTER_COMMANDS,
   ...OPERATIONS_COMMANDS,
   ...BACKUP_COMMANDS,
   ...ACL_COMMANDS,
@@ -43,6 +45,7 @@ export const GROUPS: ReadonlyMap<string, string> = new Map([
   ["cluster", "Inspect the cluster and manage its servers"],
   ["cluster autopilot", "Configure automatic promotion and removal of servers"],
   ["machine", "Manage client agents and node maintenance"],
+  ["datacenter", "Link this cluster with other datacenters"],
   ["snapshot", "Save, inspect and restore backups"],
   ["backup", "Check, restore and prune continuous backups"],
   ["acl", "Manage ACL tokens, policies, roles and auth methods"],

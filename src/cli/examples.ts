@@ -97,6 +97,15 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     notRun: "needs a client agent",
   },
   "machine remove": { lines: ["konsul machine remove app-04"], notRun: "needs a dead client agent" },
+  "datacenter invite": {
+    lines: [
+      "konsul datacenter invite west > invitation",
+      "konsul datacenter invite west --address konsul.east.example.com:8888",
+    ],
+  },
+  "datacenter link": { lines: ["konsul datacenter link invitation"], notRun: "needs a second cluster" },
+  "datacenter list": { lines: ["konsul datacenter list"] },
+  "datacenter unlink": { lines: ["konsul datacenter unlink west"] },
   "snapshot save": { lines: ["konsul snapshot save backup.konsul"] },
   "snapshot inspect": { lines: ["konsul snapshot inspect backup.konsul"] },
   "snapshot restore": {

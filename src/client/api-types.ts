@@ -57,6 +57,8 @@ export interface Attention {
   readonly incidents: ReadonlyArray<Incident>;
   /** Continuous backup, as the leader reports it. */
   readonly backup?: BackupStatus;
+  /** The links and invitations, if there are any. */
+  readonly datacenters?: ReadonlyArray<Datacenter>;
   /** No leader could be reached: this is the local server's view. */
   readonly partial?: boolean;
   /** The name of the datacenter. */
@@ -100,6 +102,8 @@ export interface AttentionItem {
     readonly service?: string;
     /** The node name. */
     readonly machine?: string;
+    /** The linked datacenter. */
+    readonly datacenter?: string;
   };
   /** When it began; null: not known. */
   readonly since: string | null;
@@ -687,6 +691,8 @@ export interface ClusterStatus {
   readonly security?: ReadonlyArray<Finding>;
   /** Continuous backup, as the leader reports it. */
   readonly backup?: BackupStatus;
+  /** The links and invitations, if there are any. */
+  readonly datacenters?: ReadonlyArray<Datacenter>;
   /** Autopilot's view; null: not known. */
   readonly autopilot: {
     /** All servers are healthy. */

@@ -100,6 +100,8 @@ const OTHER_NAMES: ReadonlyMap<string, string> = new Map([
 function unknownKey(key: string): string {
   const [one] = settingsIn(key);
   if (one !== undefined) return `is a section and takes no value: set a key in it, such as ${one}`;
+  if (/join_wan$|^primary_datacenter$/.test(key))
+    return "is not a setting: link datacenters with konsul datacenter invite";
   const keys = SETTINGS.map((setting) => setting.key);
   const meant = OTHER_NAMES.get(key.replace(/^raft\./, "")) ?? keys.find((known) => known === `raft.${key}`);
   return `is not a setting${meant === undefined ? suggestion(key, keys) : ` (did you mean ${meant}?)`}`;

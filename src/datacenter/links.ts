@@ -32,7 +32,7 @@ export class Links implements LinkedDatacenters, Linking {
     this.#options = options;
     this.#endScrapes = metrics.onScrape(() => {
       metrics.reset(GAUGE);
-      for (const [datacenter, { link }] of this.#open) metrics.set(GAUGE, Number(link.state === "up"), { datacenter });
+      for (const [remote, { link }] of this.#open) metrics.set(GAUGE, Number(link.state === "up"), { remote });
     });
   }
 

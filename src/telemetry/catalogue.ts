@@ -146,7 +146,7 @@ export const CATALOGUE = [
     name: "konsul_datacenter_link_up",
     kind: "gauge",
     help: "1 while this server reaches the linked datacenter, otherwise 0",
-    labels: ["datacenter"],
+    labels: ["remote"],
   },
   { name: "konsul_backup_enabled", kind: "gauge", help: "1 on a server that has backup.url" },
   {

@@ -24,6 +24,7 @@ const ON_DEMAND = [
   "/node_modules/prom-client/index.js",
   "/src/app/login/index.ts",
   "/src/backup/",
+  "/src/datacenter/",
   "/src/check/probe-kinds.ts",
 ];
 const [SERVER, CLIENT] = ["/src/agent/server/start-node.ts", "/src/agent/client/start-client.ts"];

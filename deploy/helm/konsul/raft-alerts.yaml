@@ -198,6 +198,13 @@ groups:
         annotations:
           summary: "{{ $value }} machines of {{ $labels.job }} disconnected at once: a network partition is suspected, so their services stay healthy for now"
           action: "Check the network between these client agents and the servers. Run konsul machine list to see what they have in common. They turn critical after agents.hold_time"
+      - alert: KonsulDatacenterLinkDown
+        expr: max by (job, instance, remote) (konsul_datacenter_link_up) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the linked datacenter {{ $labels.remote }}, so lookups and failover to it fail"
+          action: "Run konsul datacenter list, which names the cause and the remedy"
       - alert: KonsulOldCopy
         expr: max by (job, instance) (konsul_copy_age_seconds) > 60
         for: 1m

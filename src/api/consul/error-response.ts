@@ -41,10 +41,13 @@ const CONSUL_ERRORS: Partial<Record<ErrorCode, (error: ApiError, refused: Reject
   permission_denied: () => new ConsulError(403, "Permission denied"),
   rate_limited: ({ headers }) => new ConsulError(429, "Your IP is issuing too many requests", headers),
   overloaded: ({ message, headers }) => new ConsulError(429, message, headers),
-  not_found: () => new ConsulError(404, "404 page not found"),
+  not_found: (_, { pathname }) => new ConsulError(404, `404 page not found${PEERING.test(pathname) ? NO_PEERING : ""}`),
   method_not_allowed: ({ headers }, { request }) => wrongMethod(request.method, headers["Allow"] ?? ""),
   internal: ({ message }, { requestId }) => serverError(`${message} ${requestId}`),
 };
+
+const PEERING = /^\/v1\/(?:peerings?|exported-services)(?:\/|$)/;
+const NO_PEERING = ": Konsul has no cluster peering. Link the clusters with konsul datacenter invite";
 
 const NO_TOKENS =
   "ACL system must be bootstrapped before making any requests that require authorization: ACL not found";

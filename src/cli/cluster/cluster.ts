@@ -64,6 +64,8 @@ function overview(body: Fields, known: Fields): string {
   // The age is measured by the servers' clock.
   const nowMs = typeof known["now"] === "string" ? Date.parse(known["now"]) : Date.now();
   if ((backup["state"] ?? "off") !== "off" || backup["read_only"] === true) lines.push(backupLine(backup, nowMs));
+  const links = rowsOf(body["datacenters"], ["name", "state"]).map((link) => link.join(" is "));
+  if (links.length > 0) lines.push(printable(`Links: ${links.join(", ")}`));
   lines.push(...problems(known), ...namesLine(known["cluster"], toFields(led)["name"]));
   const columns = [
     "id",

@@ -28,7 +28,7 @@ export const AGENT_COMMANDS: readonly Command[] = [
     name: "join",
     summary: "Lets the servers at these addresses join the cluster",
     usage: "ADDRESS...",
-    flags: { wan: ignored(boolean("joins another datacenter"), "there is no WAN pool") },
+    flags: { wan: boolean("not supported: link datacenters with konsul datacenter invite") },
     run: join,
   }),
   apiCommand({
@@ -93,6 +93,10 @@ function sorted<T>(values: Readonly<Record<string, T>>): readonly (readonly [str
 
 /** One successful join is enough, since the addresses belong to one cluster. */
 async function join(client: ConsulClient, args: Args): Promise<void> {
+  if (args.has("wan"))
+    throw new UsageError(
+      "-wan is not supported: Konsul has no WAN pool. Link the clusters with konsul datacenter invite",
+    );
   let joined = 0;
   for (const address of args.positionals) {
     try {

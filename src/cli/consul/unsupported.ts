@@ -1,6 +1,6 @@
 const NO_MESH = "Konsul has no service mesh";
 const NO_ENTERPRISE = "Konsul has nothing like this part of Consul Enterprise";
-const NO_PEERS = "Konsul does not connect clusters with each other";
+const NO_PEERS = "Konsul has no peering: link the clusters with konsul datacenter invite";
 
 /** Consul commands that Konsul lacks, and their alternatives. */
 export const UNSUPPORTED: Readonly<Record<string, string>> = {

@@ -48,6 +48,10 @@ export async function rotate(args: ParsedArgs): Promise<number> {
     `2. client.yaml on every application host${next === old ? "" : ", and the CA of admin.env in every HTTPS client"}`,
   );
   say.info("3. server.yaml on every server, once konsul cluster status lists no agent with old credentials");
+  if (next !== old)
+    say.info(
+      "   With links, first check that konsul datacenter list in each linked datacenter shows two CAs for this one",
+    );
   return 0;
 }
 

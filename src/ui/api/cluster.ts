@@ -48,7 +48,7 @@ export const STALE_SINCE = or(nullable(text), null);
 const ITEM = object({
   ...MESSAGE,
   kind: text,
-  subject: object({ server: or(text, ""), service: or(text, ""), machine: or(text, "") }),
+  subject: object({ server: or(text, ""), service: or(text, ""), machine: or(text, ""), datacenter: or(text, "") }),
   command: nullable(text),
   /** `down`, `hurt` (degraded) or `warning`. Empty: it is not about a failing service. */
   state: or(text, ""),
@@ -110,6 +110,7 @@ const ATTENTION = object({
   incidents: or(list(INCIDENT), []),
   /** Undefined: the token lacks `cluster:read`, or the servers are older than 0.5.0. */
   backup: or(BACKUP_STATUS, undefined),
+  datacenters: or(list(object({ name: text, state: text })), []),
   /** The number of services in each state. `items` may list fewer. */
   counts: or(object({ down: number, hurt: number }), undefined),
   /** The log index of the last change of each kind, as this server has applied it. */

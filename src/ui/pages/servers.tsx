@@ -125,6 +125,7 @@ export function ClusterFacts({ data: { facts, servers } }: { readonly data: Serv
     backup === undefined || backup.state === "off"
       ? ["Last backup", facts.last_backup === null ? "none" : <Time of={Date.parse(facts.last_backup)} />]
       : ["Backup", <BackupState key="backup" of={backup} />],
+    ["Links", attention.value?.datacenters.map(({ name, state }) => `${name}: ${state}`).join(", ") || undefined],
     ["Version", versions.join(", ")],
   ];
   return (

@@ -31,11 +31,11 @@ test.each([{}, ACLS])("unlink on one side ends both directions, and a new invita
   const { east, west } = await startLinked(more);
   expect(await linkAt(west, "east")).toMatchObject({ addresses: [east.url], error: "", invitation_expires_at: null });
   const gauge = async (site) => (await asAdmin(site, "GET /metrics")).text.match(/^konsul_datacenter_link_up.*/gm);
-  expect(await gauge(west)).toEqual(['konsul_datacenter_link_up{datacenter="east"} 1']);
+  expect(await gauge(west)).toEqual(['konsul_datacenter_link_up{remote="east"} 1']);
   expect((await asAdmin(east, "DELETE /datacenters/WEST")).status).toBe(200);
   expect((await asAdmin(east, "DELETE /datacenters/west")).status).toBe(404);
   expect((await untilLink(west, "east", "down")).error).toContain("east has ended the link");
-  expect([await gauge(east), await gauge(west)]).toEqual([null, ['konsul_datacenter_link_up{datacenter="east"} 0']]);
+  expect([await gauge(east), await gauge(west)]).toEqual([null, ['konsul_datacenter_link_up{remote="east"} 0']]);
   await link(west, east);
   if (east.token !== "") expect([(await linkTokensOf(east)).length, (await linkTokensOf(west)).length]).toEqual([1, 1]);
 });

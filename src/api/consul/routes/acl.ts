@@ -14,7 +14,7 @@ import { TOKEN_ROUTES } from "./acl-tokens.ts";
 
 const NEVER = "0001-01-01T00:00:00Z";
 
-/** There is one datacenter. Clients query this incidentally. */
+/** Linked datacenters replicate nothing. Clients query this incidentally. */
 const REPLICATION = {
   Enabled: false,
   Running: false,

@@ -143,6 +143,8 @@ async function setToken({ name, context, request }: Call): Promise<Reply> {
 
 async function join(call: Call): Promise<Reply> {
   const { context, name } = call;
+  if (call.query.has("wan"))
+    throw serverError("?wan is not supported: Konsul has no WAN pool. Link the clusters with konsul datacenter invite");
   if (isServer(context))
     return atLeader({ ...call, context }, async () => {
       await admitMember(context, call, { address: joinAddress(name, ownAddress(call)) });

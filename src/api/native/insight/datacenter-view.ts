@@ -3,6 +3,8 @@ import { isObject } from "../../../base/index.ts";
 import type { Call } from "../route.ts";
 
 export const DATACENTERS_PATH = "/datacenters";
+/** For views that the web UI requests every second. */
+export const DATACENTERS_CACHE_MS = 2000;
 const TIMEOUT_MS = 500;
 
 export interface DatacenterView {

@@ -14,6 +14,7 @@ import { distrustedIds, needsRecovery } from "../../../cluster/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
 import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
+import { datacenterViews, DATACENTERS_CACHE_MS } from "../insight/datacenter-view.ts";
 import { clusterFindings } from "../insight/security.ts";
 import { leaderView, withLeaderView } from "../leader-view.ts";
 import { CLUSTER_READ } from "../permissions.ts";
@@ -104,14 +105,16 @@ function nodeFields(context: ServerContext): Readonly<Record<string, unknown>>[]
 
 /** The leader's view of the cluster, with the statistics of the local log. */
 export async function clusterStatus(context: ServerContext, call: Call): Promise<Response> {
-  const [remote, security, backup] = await Promise.all([
+  const [remote, security, backup, datacenters] = await Promise.all([
     leaderView(context, call),
     clusterFindings(context, call),
     backupView(context, call, BACKUP_CACHE_MS),
+    datacenterViews(context, call, DATACENTERS_CACHE_MS),
   ]);
   const own = ownStatus(context);
   const view = remote === undefined ? own : { ...remote, stats: own["stats"] };
-  return call.respond.json(withShortage({ ...view, security, backup }, await voterShortage(context, call)));
+  const whole = { ...view, security, backup, ...(datacenters.length > 0 && { datacenters }) };
+  return call.respond.json(withShortage(whole, await voterShortage(context, call)));
 }
 
 /** Only the leader reports `healthy`: another server uses its local view only if it cannot reach the leader. */

@@ -18,6 +18,8 @@ import { serverNodeNames } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
 import { withBackupItems } from "../insight/backup-items.ts";
 import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
+import { withDatacenterItems } from "../insight/datacenter-items.ts";
+import { datacenterViews, DATACENTERS_CACHE_MS } from "../insight/datacenter-view.ts";
 import { clusterItems } from "../insight/cluster-items.ts";
 import { incidentFields, iso } from "../insight/incident.ts";
 import { machineItems } from "../insight/machine-items.ts";
@@ -83,13 +85,14 @@ const EXPLAINED_MAX = 10;
 async function attention(context: ServerContext, call: Call): Promise<Response> {
   call.caller.requireTokenOrAnonymousRules();
   const seesCluster = CLUSTER_READ().every((need) => call.caller.may(need));
-  const [remote, findings, backup] = await Promise.all([
+  const [remote, findings, backup, datacenters] = await Promise.all([
     leaderView(context, call),
     seesCluster ? clusterFindings(context, call) : [],
     seesCluster ? backupView(context, call, BACKUP_CACHE_MS) : undefined,
+    seesCluster ? datacenterViews(context, call, DATACENTERS_CACHE_MS) : [],
   ]);
   const secured = withSecurityItems(context, remote ?? (await ownView(context, call)), findings);
-  const view = backup === undefined ? secured : withBackupItems(secured, backup);
+  const view = withDatacenterItems(backup === undefined ? secured : withBackupItems(secured, backup), datacenters);
   const shortage = seesCluster ? await voterShortage(context, call) : undefined;
   const { fsm } = context.replica;
   return call.respond.json({

@@ -1,5 +1,6 @@
 import { AUTOPILOT_BODY } from "../../../app/index.ts";
 import { BACKUP_STATUS } from "./backup.ts";
+import { DATACENTER } from "./datacenters.ts";
 import { WRITE_INDEX } from "./keys.ts";
 import { array, boolean, choice, integer, MESSAGE, model, nullable, object, STRING, string, time } from "./schema.ts";
 
@@ -112,6 +113,7 @@ export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster"
   clocks_disagree: boolean("the servers do not agree on the time"),
   "security?": array(FINDING, "about all reachable servers; they do not affect `state`"),
   "backup?": BACKUP_STATUS,
+  "datacenters?": array(DATACENTER, "the links and invitations, if there are any"),
   autopilot: nullable(
     object("autopilot's view; null: not known", {
       healthy: boolean("all servers are healthy"),

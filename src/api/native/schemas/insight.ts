@@ -1,4 +1,5 @@
 import { BACKUP_STATUS } from "./backup.ts";
+import { DATACENTER } from "./datacenters.ts";
 import { CAUSE_KINDS, CAUSE_NAME, SUSPECT_FIELDS } from "./changes.ts";
 import { CLUSTER_VERSION, FINDING, LAG_ENTRIES, NODE_ID, PARTIAL, PEER_FIELDS, QUORUM_FIELDS } from "./cluster.ts";
 import {
@@ -27,7 +28,12 @@ const ITEM = model("AttentionItem", "a problem that needs an operator", {
   level: choice(["warning", "critical"], "its severity"),
   subject: object(
     "what it is about",
-    optional({ server: NODE_ID, service: SERVICE_NAME, machine: string("the node name") }),
+    optional({
+      server: NODE_ID,
+      service: SERVICE_NAME,
+      machine: string("the node name"),
+      datacenter: string("the linked datacenter"),
+    }),
   ),
   since: SINCE,
   ends: nullable(time("always null")),
@@ -92,6 +98,7 @@ export const ATTENTION = model("Attention", "the overall status, and the current
   items: array(ITEM, "those that put the quorum at risk first, then the other critical ones"),
   incidents: array(INCIDENT, "the current incidents"),
   "backup?": BACKUP_STATUS,
+  "datacenters?": array(DATACENTER, "the links and invitations, if there are any"),
   ...PARTIAL,
   cluster: string("the name of the datacenter"),
   server: string("the node ID of the server that responded"),

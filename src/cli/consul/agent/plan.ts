@@ -95,9 +95,13 @@ export function readConfiguration(args: Args): Configuration {
   for (const text of args.all("hcl")) settings.addFile("-hcl", parseConfig("-hcl", text));
   rejectUnenforceable(settings);
   const ignored = ignoredSettings(settings.names);
+  const federating = ignored.filter((name) => /join_wan$|^primary_|^peering|replication/.test(name));
   const warnings = [
     skipped.length === 0 ? "" : `Not read, as their names do not end in .hcl or .json: ${skipped.join(", ")}`,
     ignored.length === 0 ? "" : `These settings of Consul have no effect in Konsul: ${ignored.join(", ")}`,
+    federating.length === 0
+      ? ""
+      : `Konsul does not federate, peer or replicate (${federating.join(", ")}): link datacenters with konsul datacenter invite`,
   ];
   return { settings, warnings: warnings.filter((note) => note !== "") };
 }
