@@ -1,4 +1,4 @@
-export type { LeftOut } from "../fsm/index.ts";
+export { isLinkAccessor, type LeftOut } from "../fsm/index.ts";
 export { editAcl, refuseLinkToken, type AclEditView, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
 export type { ApiRequest, RequestHeaders } from "./api-request.ts";
 export { AUDIT_HEADER, AuditTrail, type AuditFacts } from "./audit/trail.ts";

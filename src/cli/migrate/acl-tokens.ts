@@ -1,3 +1,4 @@
+import { isLinkAccessor } from "../../app/index.ts";
 import { pick, problemOfFields } from "./acl-fields.ts";
 import {
   GRANT_FIELDS,
@@ -81,6 +82,8 @@ export async function planTokens(
   const onlyHere = new Map(known);
   let isAnonymousSkipped = false;
   for (const { AccessorID, AuthMethod = "" } of await plan.theirs<Token>()) {
+    // It belongs to a link of the source, which no migration copies.
+    if (isLinkAccessor(AccessorID)) continue;
     const token = await readToken(migration, AccessorID);
     if (token === undefined) continue;
     onlyHere.delete(AccessorID);

@@ -4,6 +4,7 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { freePorts } from "../../e2e/free-ports.ts";
 import { unpackFolders } from "../../released/old-folders.ts";
+import { RELEASES } from "../../released/releases.ts";
 import { until } from "../../until.ts";
 import { openAgent, startCluster, startMachine, stopAgents, temporaryFolder, untilBody } from "../agent.ts";
 import { asAdmin, link, linkAt, startDatacenter, untilLink } from "../linked.ts";

@@ -12,6 +12,8 @@ import { tlsSettings } from "../tls-settings.ts";
 
 afterEach(stopAgents);
 
+const ACLS = { "acl.enabled": true };
+
 async function startInit(name: string) {
   const cwd = temporaryFolder();
   await konsul(["init", "--servers", "127.0.0.1", "--datacenter", name], { cwd });
@@ -81,4 +83,15 @@ test("an API with its own certificate is verified by the CA in tls.ca_file, or b
   await link(await startDatacenter("north", more()), west);
   const closed = await startDatacenter("south", { ...more(), "tls.client_auth": "require" });
   expect((await asAdmin(closed, "POST /datacenters/west/invitation")).text).toContain("tls.client_auth: require");
+});
+
+test("a migration copies no token of a link, and leaves the target's", async () => {
+  const [east, west] = [await startDatacenter("east", ACLS), await startDatacenter("west", ACLS)];
+  await link(east, west);
+  const accessors = async () => (await asAdmin(west, "GET /acl/tokens")).text.match(/00000000-0000-0000-0001-\w+/g);
+  const before = await accessors();
+  const words = ["migrate", "--from", east.url, "--from-token", east.token, "--token", west.token];
+  const { out, problems } = await konsul(words, { url: west.url });
+  expect([await accessors(), out + problems]).toEqual([before, expect.not.stringContaining("-0001-")]);
+  expect(out + problems).toMatch(/\d tokens?/);
 });
