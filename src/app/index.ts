@@ -34,8 +34,14 @@ export {
   type RemoteFailure,
   type RemoteRequest,
 } from "./datacenters/linked-datacenters.ts";
-export { LINK_PATH, type Linking, type LinkReport, type OwnRoute } from "./datacenters/linking.ts";
-export { writeDatacenter } from "./datacenters/write-datacenter.ts";
+export {
+  LINK_PATH,
+  type LinkCall,
+  type LinkContext,
+  type Linking,
+  type LinkReport,
+  type OwnRoute,
+} from "./datacenters/linking.ts";
 export { leaveCluster } from "./cluster/leave.ts";
 export {
   admitMember,

@@ -18,7 +18,9 @@ export function mergedAuthorities(bundles: readonly string[]): string {
 }
 
 export function subjectsOf(bundle: string): readonly string[] {
-  const subjects = certificatesIn(bundle).map(({ subject = "" }) => subject.replaceAll("\n", ", ").replace(/^CN=/, ""));
+  const subjects = certificatesIn(bundle).map(({ subject = "" }: { readonly subject?: string }) =>
+    subject.replaceAll("\n", ", ").replace(/^CN=/, ""),
+  );
   return [...new Set(subjects)].toSorted();
 }
 

@@ -30,12 +30,16 @@ const BUFFERED_BYTES = 64 * 1024;
 
 /** Holds the idle connections to one target. */
 export function createPool(keepAlive = true): Agent {
-  const createConnection = (
-    { connect }: { readonly connect: () => Promise<Socket> },
-    done: (error: unknown, socket?: Socket) => void,
-  ): void => void connect().then((socket) => done(null, socket), done);
   const options = { keepAlive, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: IDLE_MS_MAX };
   return Object.assign(new Agent(options), { createConnection });
+}
+
+/** `connect` is an option of the request that needs the connection. */
+function createConnection(
+  { connect }: { readonly connect: () => Promise<Socket> },
+  deliver: (error: unknown, socket?: Socket) => void,
+): void {
+  connect().then((socket) => deliver(null, socket), deliver);
 }
 
 /**

@@ -5,13 +5,11 @@ import {
   badRequest,
   hashSecret,
   tokenChanges,
-  uncancellable,
   untilReadable,
-  writeDatacenter,
   writeFailure,
   type Linking,
-  type ServerContext,
-  type WriteCall,
+  type LinkContext,
+  type LinkCall,
 } from "../app/index.ts";
 import { assert, isObject, messageOf, utf8 } from "../base/index.ts";
 import { commandSince, LINK_ACCESSOR_PREFIX, LINK_LIMITS, type DatacenterCommand } from "../fsm/index.ts";
@@ -27,8 +25,8 @@ const NEW_INVITATION = "Create a new invitation";
 
 /** One request to one of these. */
 export interface Step {
-  readonly context: ServerContext;
-  readonly call: WriteCall;
+  readonly context: LinkContext;
+  readonly call: LinkCall;
   readonly tls: OwnTls;
 }
 
@@ -47,7 +45,7 @@ export async function invite(
     );
   const [secret, expiresAt] = [newSecret(), context.clock.wall() + INVITATION_MS];
   const command = { kind: "datacenter-invite", name: to, secretHash: hashSecret(secret), expiresAt } as const;
-  await writeDatacenter(context, call, command);
+  await call.write(command);
   return { invitation: invitationText({ from, to, secret }), expiresAt, warnings: warningsOf(from) };
 }
 
@@ -67,7 +65,7 @@ export async function link(
   const address = await reach(own, other, "invite");
   const issued = newSecret();
   const body = utf8(JSON.stringify({ from: own, secret, token: issued }));
-  call.caller.confirm();
+  call.confirm();
   const headers = [["content-type", "application/json"] as const];
   const outcome = await callLinkRoute({ address, ca: other.ca }, { method: "POST", headers, body }, REDEEM_TIMEOUT_MS);
   if (outcome.kind === "unsent") throw refusal(`${to} cannot reach ${name} at ${address}: ${outcome.reason}`);
@@ -78,7 +76,7 @@ export async function link(
   const { token } = outcome.fields;
   if (!isSecret(token)) throw halfLinked(name, saidIn(outcome));
   const command = linkCommand(context, other, { seenAt, issued, received: token });
-  const isDone = await writeDatacenter(context, uncancellable(call), command).catch((cause: unknown) => {
+  const isDone = await call.write(command, { isUncancellable: true }).catch((cause: unknown) => {
     throw halfLinked(name, messageOf(cause));
   });
   if (!isDone) throw halfLinked(name, "another command has changed this link meanwhile");
@@ -102,14 +100,14 @@ export async function redeem({ context, call, tls }: Step, body: unknown): Promi
   requireSameAcls(own, other);
   await reach(own, other, "link");
   const issued = newSecret();
-  if (!(await writeDatacenter(context, call, linkCommand(context, other, { seenAt, issued, received: token }))))
+  if (!(await call.write(linkCommand(context, other, { seenAt, issued, received: token }))))
     throw refusal(`The invitation has just been used or replaced. ${NEW_INVITATION}`);
   context.logger.info("A datacenter has redeemed its invitation", { datacenter: other.name });
   return { token: issued };
 }
 
 /** Checks that this cluster can store the link. Returns the index of its present row. @throws ApiError */
-async function prepare({ replica }: ServerContext, name: string): Promise<number> {
+async function prepare({ replica }: LinkContext, name: string): Promise<number> {
   await untilReadable(replica, { isConsistent: true });
   const [needs, has] = [commandSince("datacenter-link"), replica.clusterVersion()];
   if (has < needs) throw writeFailure({ kind: "refused", refusal: { kind: "cluster-version", needs, has } });
@@ -143,7 +141,7 @@ async function reach(own: Site, other: Site, command: "invite" | "link"): Promis
 }
 
 function linkCommand(
-  context: ServerContext,
+  context: LinkContext,
   { name, clusterId, addresses, ca, hasFixedAddresses, hasFixedCa }: Site,
   { seenAt, issued, received }: { readonly seenAt: number; readonly issued: string; readonly received: string },
 ): DatacenterCommand {

@@ -1,4 +1,4 @@
-import { badRequest, type OwnRoute, type ServerContext } from "../app/index.ts";
+import { badRequest, type OwnRoute, type LinkContext } from "../app/index.ts";
 import { LINK_LIMITS } from "../fsm/index.ts";
 import { authoritiesIn, isOnLoopback, isPlain, originOf, problemOfName, refusal, type Site } from "./site.ts";
 
@@ -11,7 +11,7 @@ export interface OwnTls {
 }
 
 /** This cluster, as a poll shows it. */
-export function ownSite({ replica, datacenter, clusterId, access }: ServerContext, tls: OwnTls): Site {
+export function ownSite({ replica, datacenter, clusterId, access }: LinkContext, tls: OwnTls): Site {
   const addresses = [...replica.status().core.membership.members.values()].flatMap(
     ({ httpAddress }) => originOf(withScheme(httpAddress, false)) ?? [],
   );
@@ -27,7 +27,7 @@ export function ownSite({ replica, datacenter, clusterId, access }: ServerContex
 }
 
 /** This cluster, as an operator offers it for a link. @throws ApiError */
-export function offeredSite(context: ServerContext, tls: OwnTls, { addresses, ca }: OwnRoute): Site {
+export function offeredSite(context: LinkContext, tls: OwnTls, { addresses, ca }: OwnRoute): Site {
   const own = ownSite(context, tls);
   const problem = problemOfName(own.name);
   if (problem !== undefined)

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { findInstances, type FoundInstances, readServices, type Service } from "./api/services.ts";
+import { findInstances, type FoundInstances } from "./api/find-instances.ts";
+import { readServices, type Service } from "./api/services.ts";
 import type { Found } from "./api/keys.ts";
 import { readMachines, stateLabel, type Machine } from "./api/machines.ts";
 import { StatusIcon } from "./components/status-icon.tsx";

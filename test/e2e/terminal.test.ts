@@ -141,7 +141,7 @@ const REQUEST_TIMEOUT = AGENT_FLAGS.find(({ name }) => name === "timeout");
 const ADVICE = "To let this command reach its first request, extend GIVEN or GIVEN_FLAGS in test/e2e/terminal.test.ts";
 
 /** These commands check their input first and may end before any request. */
-const EARLIER = new Set(["snapshot save", "snapshot restore", "kv import", "kv txn"]);
+const EARLIER = new Set(["snapshot save", "snapshot restore", "kv import", "kv txn", "datacenter link"]);
 
 test("every command that needs an agent fails without one, and names the address in one line", async () => {
   const asking = COMMANDS.filter(

@@ -1,5 +1,20 @@
-import type { ServerContext } from "../context.ts";
-import type { WriteCall } from "../write.ts";
+import type { DatacenterCommand } from "../../fsm/index.ts";
+import type { Logger } from "../../telemetry/index.ts";
+import type { CallerContext } from "../caller-token.ts";
+
+export interface LinkContext extends CallerContext {
+  readonly datacenter: string;
+  readonly clusterId: string;
+  readonly logger: Logger;
+}
+
+/** The request that makes a link. Both throw a `Failure`. */
+export interface LinkCall {
+  /** Checks the caller's permissions again. */
+  readonly confirm: () => void;
+  /** Returns whether the row was the expected one. `isUncancellable`: also if the client has disconnected. */
+  readonly write: (command: DatacenterCommand, options?: { readonly isUncancellable: true }) => Promise<boolean>;
+}
 
 /** How the other side reaches this cluster, if the operator overrides that. */
 export interface OwnRoute {
@@ -27,19 +42,19 @@ type Warned<Fields> = Promise<Fields & { readonly warnings: readonly string[] }>
 /** The port for making links, and for their state. Its methods reject with an `ApiError`. */
 export interface Linking {
   invite(
-    context: ServerContext,
-    call: WriteCall,
+    context: LinkContext,
+    call: LinkCall,
     terms: OwnRoute & { readonly name: string },
   ): Warned<{ readonly invitation: string; readonly expiresAt: number }>;
   link(
-    context: ServerContext,
-    call: WriteCall,
+    context: LinkContext,
+    call: LinkCall,
     terms: OwnRoute & { readonly invitation: string },
   ): Warned<{ readonly name: string }>;
   /** The inviter's part of `link`. Returns the JSON of the response. */
-  redeem(context: ServerContext, call: WriteCall, body: unknown): Promise<unknown>;
+  redeem(context: LinkContext, call: LinkCall, body: unknown): Promise<unknown>;
   /** Returns the JSON for a poll with this token. */
-  answerPoll(context: ServerContext, secret: string | undefined): Promise<unknown>;
+  answerPoll(context: LinkContext, secret: string | undefined): Promise<unknown>;
   /** Undefined: no link has this name. */
   report(name: string): LinkReport | undefined;
 }

@@ -1,7 +1,7 @@
 import { messageOf } from "../../base/index.ts";
 import type { ConsulClient } from "../index.ts";
 import { CommandFailed, stdout, UsageError } from "../index.ts";
-import { ignored, string, boolean, type Command } from "./declaration.ts";
+import { ignored, rejected, string, boolean, type Command } from "./declaration.ts";
 import { out, printError } from "./output.ts";
 import { localAgent } from "./local-agent.ts";
 import { apiCommand } from "./api-command.ts";
@@ -28,7 +28,12 @@ export const AGENT_COMMANDS: readonly Command[] = [
     name: "join",
     summary: "Lets the servers at these addresses join the cluster",
     usage: "ADDRESS...",
-    flags: { wan: boolean("not supported: link datacenters with konsul datacenter invite") },
+    flags: {
+      wan: rejected(
+        boolean("joins another datacenter"),
+        "Konsul has no WAN pool. Link the clusters with konsul datacenter invite",
+      ),
+    },
     run: join,
   }),
   apiCommand({
@@ -93,10 +98,6 @@ function sorted<T>(values: Readonly<Record<string, T>>): readonly (readonly [str
 
 /** One successful join is enough, since the addresses belong to one cluster. */
 async function join(client: ConsulClient, args: Args): Promise<void> {
-  if (args.has("wan"))
-    throw new UsageError(
-      "-wan is not supported: Konsul has no WAN pool. Link the clusters with konsul datacenter invite",
-    );
   let joined = 0;
   for (const address of args.positionals) {
     try {

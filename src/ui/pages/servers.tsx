@@ -114,7 +114,7 @@ function summary({ day }: Server): string {
 export function ClusterFacts({ data: { facts, servers } }: { readonly data: Servers }): JSX.Element {
   const { keys, state_bytes: state, state_bytes_max: limit, history_since: since, history_bytes: past } = facts;
   const versions = [...new Set(servers.map(({ version }) => version))];
-  const backup = attention.value?.backup;
+  const { backup, datacenters = [] } = attention.value ?? {};
   const rows: readonly (readonly [string, JSX.Element | string | undefined])[] = [
     ["Keys", keys === null ? undefined : <GroupedNumber of={keys} />],
     ["State size", state === null ? undefined : `${bytes(state)}${limit === null ? "" : ` of ${bytes(limit)}`}`],
@@ -125,7 +125,7 @@ export function ClusterFacts({ data: { facts, servers } }: { readonly data: Serv
     backup === undefined || backup.state === "off"
       ? ["Last backup", facts.last_backup === null ? "none" : <Time of={Date.parse(facts.last_backup)} />]
       : ["Backup", <BackupState key="backup" of={backup} />],
-    ["Links", attention.value?.datacenters.map(({ name, state }) => `${name}: ${state}`).join(", ") || undefined],
+    ["Links", datacenters[0] && datacenters.map((one) => `${one.name}: ${one.state}`).join(", ")],
     ["Version", versions.join(", ")],
   ];
   return (

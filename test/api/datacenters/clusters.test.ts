@@ -17,7 +17,10 @@ const ACLS = { "acl.enabled": true };
 async function proxyTo(url: string) {
   const proxy = { address: "", sockets: new Set<any>(), isAccepting: true, [Symbol.dispose]: () => server.close() };
   const server = createServer((socket) => {
-    if (!proxy.isAccepting) return void socket.destroy();
+    if (!proxy.isAccepting) {
+      socket.destroy();
+      return;
+    }
     const upstream = connect(Number(new URL(url).port), "127.0.0.1");
     proxy.sockets.add(socket.on("close", () => proxy.sockets.delete(socket)));
     for (const [from, to] of [

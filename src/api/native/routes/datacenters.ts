@@ -5,7 +5,9 @@ import {
   list,
   object,
   text,
-  writeDatacenter,
+  withoutIdempotency,
+  write,
+  type LinkCall,
   type OwnRoute,
   type ServerContext,
 } from "../../../app/index.ts";
@@ -106,7 +108,7 @@ async function invite(context: ServerContext, call: Call): Promise<Response> {
   const bytes = await readBytes(call.request, BODY_BYTES_MAX);
   const name = nameOf(call);
   const terms = { name, ...ownRouteIn(bytes.length === 0 ? {} : fieldsOf(bytes, INVITE_BODY)) };
-  const { invitation, expiresAt, warnings } = await context.linking().invite(context, call, terms);
+  const { invitation, expiresAt, warnings } = await context.linking().invite(context, linkCall(context, call), terms);
   return call.respond.json({ name, invitation, expires_at: new Date(expiresAt).toISOString(), warnings });
 }
 
@@ -114,13 +116,13 @@ async function link(context: ServerContext, call: Call): Promise<Response> {
   const fields = await readFields(call.request, LINK_BODY, BODY_BYTES_MAX);
   const { invitation } = fields;
   if (typeof invitation !== "string") throw badRequest("invitation", "must be a string");
-  const linked = await context.linking().link(context, call, { invitation, ...ownRouteIn(fields) });
+  const linked = await context.linking().link(context, linkCall(context, call), { invitation, ...ownRouteIn(fields) });
   return call.respond.json({ message: `Linked with ${linked.name}`, ...linked });
 }
 
 async function unlink(context: ServerContext, call: Call): Promise<Response> {
   const name = nameOf(call);
-  if (Buffer.byteLength(name) > 64 || !(await writeDatacenter(context, call, { kind: "datacenter-unlink", name })))
+  if (Buffer.byteLength(name) > 64 || !(await linkCall(context, call).write({ kind: "datacenter-unlink", name })))
     throw new ApiError("not_found", `No datacenter named ${name} is linked or invited`);
   return call.respond.json({ message: `Unlinked ${name}`, name });
 }
@@ -131,7 +133,18 @@ async function answerPoll(context: ServerContext, { request, respond }: Call): P
 
 async function redeem(context: ServerContext, call: Call): Promise<Response> {
   const body = parseJson(await readBytes(call.request, BODY_BYTES_MAX));
-  return call.respond.json(await context.linking().redeem(context, call, body));
+  return call.respond.json(await context.linking().redeem(context, linkCall(context, call), body));
+}
+
+/** A follower never redirects, since the request may already have had an effect in the other datacenter. */
+function linkCall(context: ServerContext, call: Call): LinkCall {
+  return {
+    confirm: () => call.caller.confirm(),
+    write: async (command, more) => {
+      const options = { ...withoutIdempotency(context, { ...call, ...more }), forwards: true };
+      return (await write(context, call, command, options)).kind === "datacenter-changed";
+    },
+  };
 }
 
 function ownRouteIn({ addresses = [], ca }: Readonly<Record<string, unknown>>): OwnRoute {
