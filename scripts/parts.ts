@@ -83,6 +83,8 @@ const LEAKS = ["test/api/leaks.test.ts", "test/api/leaks-lasting.test.ts"];
 /** Too slow for the standard level. */
 const SLOW = [
   "test/api/binary-keys.test.ts",
+  "test/api/cross-datacenter/requests.test.ts",
+  "test/api/cross-datacenter/tokens.test.ts",
   "test/api/datacenters",
   "test/api/etcd-client-auth.test.ts",
   "test/api/every-api.test.ts",

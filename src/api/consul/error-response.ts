@@ -1,4 +1,11 @@
-import { ApiError, DatacenterError, UnlinkedError, type ErrorCode, type Failure } from "../../app/index.ts";
+import {
+  ApiError,
+  DatacenterError,
+  otherDatacenterOf,
+  UnlinkedError,
+  type ErrorCode,
+  type Failure,
+} from "../../app/index.ts";
 import type { RejectedRequest } from "../http/index.ts";
 import { ConsulError, serverError } from "./consul-error.ts";
 import { json } from "./reply.ts";
@@ -14,9 +21,14 @@ const WITHOUT_SERVERS = new Map<string, unknown>([
 export function errorResponse(failure: Failure, refused: RejectedRequest): Response {
   const isShared = failure instanceof ApiError;
   const empty = isShared && failure.code === "no_leader" ? WITHOUT_SERVERS.get(refused.pathname) : undefined;
-  if (empty !== undefined) return respond(json(empty), refused);
+  if (empty !== undefined && !isForOtherDatacenter(refused)) return respond(json(empty), refused);
   const { status, message, headers } = isShared ? toConsulError(failure, refused) : failure;
   return respond({ status, body: { text: message }, headers }, refused);
+}
+
+/** That one may well have servers. */
+function isForOtherDatacenter({ context, request }: RejectedRequest): boolean {
+  return context !== undefined && otherDatacenterOf(context, new URL(request.url)) !== undefined;
 }
 
 /** Codes without a mapping keep the native API's message. */

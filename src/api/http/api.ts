@@ -93,7 +93,7 @@ export interface RejectedRequest {
   readonly pathname: string;
   readonly requestId: string;
   /** Missing: a guard rejects the request, or no node runs yet. */
-  readonly context?: Pick<Context, "replica" | "access">;
+  readonly context?: Pick<Context, "replica" | "access" | "datacenter">;
 }
 
 export function endpointOf({ endpoints }: PathRoutes, method: string): Endpoint | undefined {

@@ -78,7 +78,8 @@ async function fileNamed(client: ConsulClient, file: string, args: Args): Promis
   const { Config } = await client.json<{ readonly Config: { readonly Version: string; readonly Datacenter: string } }>(
     "agent/self",
   );
-  const datacenter = args.one("datacenter") || Config.Datacenter;
+  const named = args.one("datacenter") ?? "";
+  const datacenter = named === "" ? Config.Datacenter : named;
   const added = [["version", Config.Version] as const, ["dc", datacenter] as const]
     .filter(([part]) => parts.includes(part))
     .map(([, value]) => `-${value}`);

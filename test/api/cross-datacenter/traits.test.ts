@@ -16,7 +16,7 @@ const groupOf = (path: string) => /^(?:\/v1)?\/[^/]*/.exec(path)[0];
 test("the groups of routes that are forwarded", () => {
   const forwarded = ROUTES.filter(({ endpoint }) => endpoint.withOtherDatacenter === "forwarded");
   const groups = `/kv /watch /changes /deregister /heartbeat /services /health /sessions /cluster /find /machines /snapshot
-    /backup /datacenters /acl /v1/kv /v1/txn /v1/session /v1/catalog /v1/health /v1/status /v1/operator /v1/snapshot /v1/event /v1/acl
+    /backup /acl /v1/kv /v1/txn /v1/session /v1/catalog /v1/health /v1/status /v1/operator /v1/snapshot /v1/event /v1/acl
     /v1/config /v1/connect /v1/coordinate /v1/query`;
   expectListed(
     "the list of forwarded groups in test/api/cross-datacenter/traits.test.ts",
@@ -29,7 +29,7 @@ test("the routes that are refused, besides those of Consul's agent", () => {
   expectPaths(
     "refused routes",
     ({ path, endpoint }) => endpoint.withOtherDatacenter === "refused" && !path.startsWith("/v1/agent/"),
-    "/register /security /leave /debug /link",
+    "/register /security /leave /debug /link /datacenters /datacenters/:name /datacenters/:name/invitation",
   );
 });
 

@@ -49,17 +49,12 @@ export async function relay(context: ServerContext, links: LinkedDatacenters, re
     isRead: effect === "read",
     timeoutMs: mayTakeLong(endpoint, url) ? undefined : limits.requestTimeoutMs + MARGIN_MS,
   };
-  const send = async (signal: AbortSignal | undefined): Promise<Response> => {
-    const outcome = await links.send(name, { ...outgoing, signal });
-    if (outcome.kind !== "answer") throw failureOf(relayed, outcome);
-    return responseOf(relayed, outcome.response);
-  };
+  const send = async (signal: AbortSignal | undefined): ReturnType<LinkedDatacenters["send"]> =>
+    links.send(name, { ...outgoing, signal }).finally(() => span?.end());
   const { signal } = request;
-  try {
-    return await (credentials.kind === "link" ? whileAllowed(replica, { caller, signal }, send) : send(signal));
-  } finally {
-    span?.end();
-  }
+  const outcome = await (credentials.kind === "link" ? whileAllowed(replica, { caller, signal }, send) : send(signal));
+  if (outcome.kind !== "answer") throw failureOf(relayed, outcome);
+  return responseOf(relayed, outcome.response);
 }
 
 /** @throws Failure */
@@ -85,7 +80,7 @@ async function responseOf(relayed: Relayed, response: Response): Promise<Respons
     const quoted = body instanceof Uint8Array ? ` Its response: ${messageIn(body)}` : "";
     throw new DatacenterError(
       "permission_denied",
-      `Datacenter ${name} got this request without a token, because ${credentials.reason}, and is valid only here. Use a token of ${name}.${quoted}`,
+      `Datacenter ${name} got this request without a token, because ${credentials.reason}. Use a token of ${name}.${quoted}`,
     );
   }
   return sizedResponse(body, { status, headers: responseHeadersOf(response.headers, incoming.requestId) });

@@ -50,12 +50,14 @@ export function datacenterRoutes(router: Router): void {
   router
     .get(DATACENTERS_PATH, listDatacenters, {
       needs: CLUSTER_READ,
+      withOtherDatacenter: "refused",
       summary: "Lists the linked and invited datacenters",
       query: [parameter("own", "boolean", "only this server's local view")],
       responses: { 200: DATACENTER_LIST },
     })
     .post(`${DATACENTERS_PATH}/:name/invitation`, invite, {
       needs: ACL_ADMIN,
+      withOtherDatacenter: "refused",
       summary: "Creates an invitation, with which another datacenter links to this one",
       name: NAME,
       body: jsonBody(INVITE_BODY, { required: false }),
@@ -63,12 +65,14 @@ export function datacenterRoutes(router: Router): void {
     })
     .post(DATACENTERS_PATH, link, {
       needs: ACL_ADMIN,
+      withOtherDatacenter: "refused",
       summary: "Redeems an invitation, which links both datacenters",
       body: jsonBody(LINK_BODY),
       responses: { 200: LINKED, 409: "the link was refused, and nothing was changed", 503: NOT_WRITTEN, 504: UNKNOWN },
     })
     .delete(`${DATACENTERS_PATH}/:name`, unlink, {
       needs: ACL_ADMIN,
+      withOtherDatacenter: "refused",
       summary: "Ends a link in both directions, or withdraws an invitation",
       name: NAME,
       responses: {
