@@ -1,3 +1,4 @@
+import { LINK_LIMITS } from "../fsm/index.ts";
 import { certificatesIn } from "../pki/index.ts";
 
 /**
@@ -7,7 +8,9 @@ import { certificatesIn } from "../pki/index.ts";
 export function authoritiesOf(chain: string, bundles: readonly string[]): string {
   const own = certificatesIn(chain);
   for (const bundle of [...bundles.map((pem) => certificatesIn(pem)), own.filter(isRoot)]) {
-    if (bundle.some((ca) => own.some((one) => one.checkIssued(ca) && one.verify(ca.publicKey)))) return bundle.join("");
+    const issuers = bundle.filter((ca) => own.some((one) => one.checkIssued(ca) && one.verify(ca.publicKey)));
+    // The file may be a copy of all the system's CAs.
+    if (issuers.length > 0) return (bundle.join("").length > LINK_LIMITS.caBytesMax ? issuers : bundle).join("");
   }
   return "";
 }

@@ -25,6 +25,7 @@ test("a poll replaces nothing that an operator gave, and does not turn HTTPS int
 test("an API's CAs are those of the first file that has its issuer, or the root of its chain, or the system's", async () => {
   const cert = await issueForServer(old, ["a"], { publicKey: newKey().publicKey, now: Date.now(), lifetimeMs: 1000 });
   expect(authoritiesOf(cert, [NEXT, "", NEXT + OLD, OLD])).toBe(NEXT + OLD);
+  expect(authoritiesOf(cert, [NEXT.repeat(100) + OLD])).toBe(OLD);
   expect(authoritiesOf(cert + OLD, [NEXT])).toBe(OLD);
   expect(authoritiesOf(cert, [NEXT])).toBe("");
 });

@@ -110,6 +110,15 @@ test("a link's token can be deleted, but not created, changed or cloned", async 
   expect((await untilLink(west, "east", "down")).error).toMatch(/deleted its token.*konsul datacenter invite east/);
 });
 
+test("a backup has the other side's token, so the default policy no longer allows one", async () => {
+  const settings = { ...ACLS, "acl.default_policy": "allow" };
+  const [east, west] = [await startDatacenter("east", settings), await startDatacenter("west", settings)];
+  const backup = async () => (await asAdmin({ url: west.url }, "GET /snapshot")).status === 200;
+  expect(await backup()).toBe(true);
+  await link(east, west);
+  expect(await backup()).toBe(false);
+});
+
 test("a restore keeps the link, and a rehearsal gets neither it nor its token", async () => {
   const { east, west } = await startLinked(ACLS);
   const headers = { "x-konsul-token": east.token };
