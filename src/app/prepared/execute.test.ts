@@ -131,6 +131,13 @@ test("the result is that of the first target with an instance, and never empty w
   });
 });
 
+test("a target is named in any letter case, and is tried once", async () => {
+  const links = { West: answer([]), east: answer([row("e")]) };
+  expect(summary(await start(queryOf({ nearestCount: 1, datacenters: ["west", "EAST"] }), links).run())).toBe(
+    "east 2 [e]",
+  );
+});
+
 test("a slow first target is preferred to a quick second one", async () => {
   const slow = Promise.withResolvers();
   const outcome = start(queryOf({ nearestCount: 2 }), { a: slow.promise, b: answer([row("b")]) }).run();

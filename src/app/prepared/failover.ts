@@ -1,4 +1,4 @@
-import type { QuerySelection, PlacedInstance } from "../../fsm/index.ts";
+import { asciiLower, type PlacedInstance, type QuerySelection } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readRemoteInstances, type RemoteInstances } from "../datacenters/remote-instances.ts";
 
@@ -16,7 +16,7 @@ export interface TargetResponse {
 /** The linked datacenters that a query tries, in order. Other names are skipped. */
 export function targetsOf({ datacenters }: FailoverContext, selection: QuerySelection): readonly string[] {
   const linked = datacenters?.list().map(({ name }) => name) ?? [];
-  const named = selection.datacenters.filter((name) => linked.includes(name));
+  const named = selection.datacenters.flatMap((name) => linked.filter((one) => asciiLower(one) === asciiLower(name)));
   return [...new Set([...linked.slice(0, selection.nearestCount), ...named])];
 }
 
