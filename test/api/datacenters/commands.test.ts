@@ -88,7 +88,7 @@ test("an API with its own certificate is verified by the CA in tls.ca_file, or b
 test("a migration copies no token of a link, and leaves the target's", async () => {
   const [east, west] = [await startDatacenter("east", ACLS), await startDatacenter("west", ACLS)];
   await link(east, west);
-  const accessors = async () => (await asAdmin(west, "GET /acl/tokens")).text.match(/00000000-0000-0000-0001-\w+/g);
+  const accessors = async () => (await asAdmin(west, "GET /acl/tokens")).text.match(/00000000-11c7-4d5a-b3e9-\w+/g);
   const before = await accessors();
   const words = ["migrate", "--from", east.url, "--from-token", east.token, "--token", west.token];
   const { out, problems } = await konsul(words, { url: west.url });

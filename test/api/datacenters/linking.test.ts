@@ -8,7 +8,7 @@ import { asAdmin, link, linkAt, startDatacenter, startLinked, untilLink } from "
 afterEach(stopAgents);
 
 const ACLS = { "acl.enabled": true };
-const PREFIX = "00000000-0000-0000-0001-";
+const PREFIX = "00000000-11c7-4d5a-b3e9-";
 
 const invite = async (site, name = "west", body?) => asAdmin(site, `POST /datacenters/${name}/invitation`, body);
 const redeem = async (site, invitation, more = {}) => asAdmin(site, "POST /datacenters", { invitation, ...more });
