@@ -11,6 +11,8 @@ export interface Network {
   readonly inside: (at: number) => readonly string[];
   /** The host vanishes: no packet reaches it or leaves it, and no peer gets a notice. */
   readonly unplug: (at: number) => void;
+  /** Counts the TCP connections that reach a host from an address, from now on. */
+  readonly countConnections: (at: number, from: string) => () => number;
   /** Plugs all hosts in again. */
   readonly heal: () => void;
   /** Their processes must have ended. */
@@ -32,9 +34,18 @@ export function ip(...words: readonly string[]): void {
   run("ip", ...words);
 }
 
-export function run(...words: readonly string[]): void {
+export function run(...words: readonly string[]): string {
   const ran = Bun.spawnSync([...words]);
   if (!ran.success) throw new Error(`${words.join(" ")}: ${ran.stderr.toString()}`);
+  return ran.stdout.toString();
+}
+
+function countConnections(namespace: string, from: string): () => number {
+  const iptables = (rule: string) => run("ip", "netns", "exec", namespace, "iptables", "--wait", ...rule.split(" "));
+  // A table of its own, so that a test may flush its filters.
+  iptables(`-t mangle -A INPUT -p tcp --syn -s ${from}`);
+  const counter = new RegExp(`-s ${RegExp.escape(from)}/32 .*-c (\\d+)`);
+  return () => Number(counter.exec(iptables("-t mangle -S INPUT -v"))[1]);
 }
 
 /** The kernel removes a namespace's interfaces some time after the namespace, so a process never reuses a name. */
@@ -75,6 +86,7 @@ export function createNetwork(count: number): Network {
       unplugged.add(at);
       ip("link", "set", `kv${tag}-${at}`, "down");
     },
+    countConnections: (at, from) => countConnections(names[at], from),
     heal: () => {
       for (const at of unplugged) ip("link", "set", `kv${tag}-${at}`, "up");
       unplugged.clear();

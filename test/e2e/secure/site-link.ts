@@ -5,18 +5,19 @@ import type { Host } from "./hosts.ts";
 const PEER_PORT = 7000;
 
 /**
- * The link between two sites, which delays every byte of their peer connections. Not every kernel has netem, so each
+ * The link between two sites, which delays every byte of the connections to one port. Not every kernel has netem, so each
  * host redirects its connections to the other site through a proxy at the bridge.
  */
 export class SiteLink {
   readonly #delayMs: number;
+  readonly #port: number;
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
   #isCut = false;
 
   /** @param delayMs in each direction */
-  constructor(delayMs: number) {
-    this.#delayMs = delayMs;
+  constructor(delayMs: number, port = PEER_PORT) {
+    [this.#delayMs, this.#port] = [delayMs, port];
   }
 
   async connect(first: readonly Host[], second: readonly Host[]): Promise<void> {
@@ -41,17 +42,21 @@ export class SiteLink {
     this.heal();
   }
 
-  async #redirect(dialers: readonly Host[], { address }: Host): Promise<void> {
+  /** Returns the `HOST:PORT` of a proxy to this address. */
+  async proxyTo(address: string): Promise<string> {
     const bridge = address.replace(/\d+$/, "1");
     const server = createServer((dialer) => {
-      const target = connect(PEER_PORT, address);
+      const target = connect(this.#port, address);
       this.#carry(dialer, target);
       this.#carry(target, dialer);
     });
     this.#servers.push(server);
     await once(server.listen(0, bridge), "listening");
-    const { port } = server.address() as AddressInfo;
-    const rule = `-t nat -A OUTPUT -p tcp -d ${address} --dport ${PEER_PORT} -j DNAT --to ${bridge}:${port}`;
+    return `${bridge}:${(server.address() as AddressInfo).port}`;
+  }
+
+  async #redirect(dialers: readonly Host[], { address }: Host): Promise<void> {
+    const rule = `-t nat -A OUTPUT -p tcp -d ${address} --dport ${this.#port} -j DNAT --to ${await this.proxyTo(address)}`;
     for (const dialer of dialers) {
       const { code, problems } = await dialer.run(["iptables", "--wait", ...rule.split(" ")]);
       if (code !== 0) throw new Error(`iptables ${rule}: ${problems}`);
