@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { startAgent, temporaryFolder, tracked } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { say, type Bench } from "./bench.ts";
-import { compare, inTurn, warm, type Contender } from "./contest.ts";
+import { compare, inTurn, warm, type Contender, type Shape } from "./contest.ts";
 import { ALLOCATOR } from "./environment.ts";
 import { record } from "./history.ts";
 import { rounds, seconds } from "./options.ts";
@@ -64,12 +64,15 @@ function contender(name: string, port: number, pid: number): Contender {
     name,
     pids: () => [pid],
     term: async () => Promise.resolve(0),
-    load: async (shape) => {
-      const words = [port, shape.clients, shape.seconds, NAMES].map(String);
-      const script = join(import.meta.dir, "dns-load.ts");
-      const child = tracked(Bun.spawn([process.execPath, script, ...words], { stdout: "pipe" }));
-      const done: Load = JSON.parse(await new Response(child.stdout).text());
-      return done;
-    },
+    load: async (shape) => dnsLoad(port, NAMES, shape),
   };
+}
+
+/** Looks up `service-N.service.consul`, with N below `nameCount`. */
+export async function dnsLoad(port: number, nameCount: number, shape: Shape): Promise<Load> {
+  const words = [port, shape.clients, shape.seconds, nameCount].map(String);
+  const child = tracked(
+    Bun.spawn([process.execPath, join(import.meta.dir, "dns-load.ts"), ...words], { stdout: "pipe" }),
+  );
+  return JSON.parse(await new Response(child.stdout).text());
 }

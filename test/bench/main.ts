@@ -5,6 +5,7 @@ import { complain, say, type Bench } from "./bench.ts";
 import { leaveNothingBehind, wasCutShort } from "./cut.ts";
 import { consulApi } from "./consul-api.ts";
 import { continuousBackup } from "./continuous-backup.ts";
+import { datacenters } from "./datacenters.ts";
 import { dns } from "./dns.ts";
 import { etcdApi } from "./etcd-api.ts";
 import { expiry } from "./expiry.ts";
@@ -65,6 +66,7 @@ const ALL: readonly Bench[] = [
   logins,
   tracing,
   dns,
+  datacenters,
 ];
 
 const USAGE = `bun run bench [NAME...] [--open] [--rounds N] [--seconds S] [--warm-up S]
