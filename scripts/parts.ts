@@ -79,7 +79,7 @@ const RUNBOOKS = "test/e2e/runbooks";
 /** They enumerate the commands, so they belong to the standard level. */
 const COMMANDS = ["test/e2e/command-line.test.ts", "test/e2e/terminal.test.ts"];
 /** Long searches in clusters of in-process agents. */
-const LEAKS = ["test/api/leaks.test.ts", "test/api/leaks-lasting.test.ts"];
+const LEAKS = ["test/api/leaks.test.ts", "test/api/leaks-linked.test.ts", "test/api/leaks-lasting.test.ts"];
 /** Too slow for the standard level. */
 const SLOW = [
   "test/api/binary-keys.test.ts",

@@ -21,14 +21,11 @@ import {
   WAYS,
 } from "./leaks/planted.ts";
 import { Generator, ROUTES } from "./leaks/requests.ts";
-import { sendGrpc, sendHttp, type Exchange } from "./leaks/send.ts";
+import { sendAll, sendGrpc, sendHttp } from "./leaks/send.ts";
 import { resolverOf } from "../resolver.ts";
 
 const [SEED] = seedsOf(1);
 const HAS_ALL_ROUTES = !("LEAK_ROUTE" in process.env);
-const AT_ONCE = 32;
-/** Calls that stay open are read for so long before and after a change. No assertion depends on what arrives then. */
-const LISTEN_MS = 30;
 
 const checked = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response("up") });
 const [serverDns, machineDns, etcd] = freePorts(3);
@@ -71,27 +68,6 @@ afterAll(async () => {
   await checked.stop(true);
 });
 
-/** Sends the requests of one route, and has the data change while streams and waiting calls are open. */
-async function exchange(route, requests, send): Promise<Exchange[]> {
-  const all: Exchange[] = [];
-  for (let at = 0; at < requests.length; at += AT_ONCE) {
-    const sent: Exchange[] = requests.slice(at, at + AT_ONCE).map(send);
-    const ended = Promise.all(sent.map((one) => one.ended)).then(() => true);
-    const listen = async () => Promise.race([ended, Bun.sleep(LISTEN_MS)]);
-    // A lock or an observer may send nothing before the change. A watch must be open by then.
-    if (!route.staysOpen || route.path.endsWith("/watch")) await Promise.all(sent.map(({ begun }) => begun));
-    if ((route.staysOpen || sent.some(({ isStream }) => isStream)) && (await listen()) !== true) {
-      await planter.keys();
-      await listen();
-      for (const { abort } of sent) abort();
-    }
-    await ended;
-    all.push(...sent);
-  }
-  if (route.mayWrite && all.some(({ status }) => status === 200)) await planter.repair();
-  return all;
-}
-
 /** By default, half of the tokens call a route at each place. Native routes with many parameters get all at both. */
 function routesFor(place: string, kind: string) {
   const turn = Object.keys(TOKENS).indexOf(kind) + Number(place === "server");
@@ -122,12 +98,12 @@ async function callRoutes(place: string, kind: string, routes, totalName: string
     const [send, simple] = [sendAs(secrets.get(kind)), generator.plain(route)];
     // What is cached for a token with all permissions must not reach the next one.
     if (method === "GET" && !/debug|snapshot|monitor|watch|check\//.test(path))
-      await exchange(route, simple, sendAs(secrets.get("management")));
-    const first = await exchange(route, [...simple, ...generator.combined(route, false)], send);
+      await sendAll(planter, route, simple, sendAs(secrets.get("management")));
+    const first = await sendAll(planter, route, [...simple, ...generator.combined(route, false)], send);
     const isThorough = first.some(
       ({ status, text }) => status === 200 && (route.etcd !== undefined || route.hasBody || markersIn(text).size > 0),
     );
-    const all = [...first, ...(isThorough ? await exchange(route, generator.combined(route, true), send) : [])];
+    const all = [...first, ...(isThorough ? await sendAll(planter, route, generator.combined(route, true), send) : [])];
     for (const { request, status, text } of all) {
       const found = [...markersIn(text)].map((marker) => MARKERS.get(marker));
       const leaked = found.find((marked) => !maySee(token, marked));

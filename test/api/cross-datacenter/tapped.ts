@@ -21,7 +21,7 @@ export async function startTapped(given: Settings = {}, { isInward = false } = {
   return { east, west, machine, tap };
 }
 
-async function startTap(target: string) {
+export async function startTap(target: string) {
   const pass: Handler = (incoming, outgoing) => {
     const { method, url, headers } = incoming;
     const onward = request(`${target}${url}`, { method, headers, agent: false }, (response) => {

@@ -21,7 +21,7 @@ const ETCD = [...METHODS, ...STREAMS.map((stream) => ({ ...stream, paths: [strea
 /** As the agent's route table gets them, hidden routes too. */
 export const ROUTES = apisOf({ acl: {}, etcd: { port: 1 }, tls: {}, hasSwagger: true, hasUi: false }).flatMap((api) => {
   const routes = [];
-  const add = (method, path, { effect, takesLong, isStream, waits }, described) =>
+  const add = (method, path, { effect, takesLong, isStream, waits, withOtherDatacenter }, described) =>
     routes.push({
       api: api.name,
       method,
@@ -29,6 +29,7 @@ export const ROUTES = apisOf({ acl: {}, etcd: { port: 1 }, tls: {}, hasSwagger: 
       mayWrite: method !== "GET" && effect !== "read",
       mayWait: takesLong === true || isStream === true || waits === true,
       staysOpen: waits === true || path.endsWith("/monitor"),
+      isForwarded: withOtherDatacenter === "forwarded",
       query: Array.isArray(described?.query) ? described.query : [],
       hasBody: described?.body !== undefined,
     });

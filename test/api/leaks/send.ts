@@ -1,5 +1,6 @@
 // Sends a request, over HTTP or gRPC, and collects all bytes of its response as text.
 import type { ClientHttp2Session } from "node:http2";
+import type { Planter } from "./planted.ts";
 import type { Generated } from "./requests.ts";
 
 export interface Exchange {
@@ -16,8 +17,32 @@ export interface Exchange {
   readonly abort: () => void;
 }
 
+const AT_ONCE = 32;
+/** Calls that stay open are read for so long before and after a change. No assertion depends on what arrives then. */
+const LISTEN_MS = 30;
 /** Unknown is what elections answer with. */
 const STATUS_OF_CODE = { 0: 200, 7: 403, 13: 500, 16: 401 };
+
+/** Sends the requests of one route, and has the data change while streams and waiting calls are open. */
+export async function sendAll(planter: Planter, route, requests, send): Promise<Exchange[]> {
+  const all: Exchange[] = [];
+  for (let at = 0; at < requests.length; at += AT_ONCE) {
+    const sent: Exchange[] = requests.slice(at, at + AT_ONCE).map(send);
+    const ended = Promise.all(sent.map((one) => one.ended)).then(() => true);
+    const listen = async () => Promise.race([ended, Bun.sleep(LISTEN_MS)]);
+    // A lock or an observer may send nothing before the change. A watch must be open by then.
+    if (!route.staysOpen || route.path.endsWith("/watch")) await Promise.all(sent.map(({ begun }) => begun));
+    if ((route.staysOpen || sent.some(({ isStream }) => isStream)) && (await listen()) !== true) {
+      await planter.keys();
+      await listen();
+      for (const { abort } of sent) abort();
+    }
+    await ended;
+    all.push(...sent);
+  }
+  if (route.mayWrite && all.some(({ status }) => status === 200)) await planter.repair();
+  return all;
+}
 
 export function sendHttp(url: string, method: string, request: Generated, secret: string): Exchange {
   const [controller, begun] = [new AbortController(), Promise.withResolvers<void>()];

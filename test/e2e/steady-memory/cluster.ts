@@ -1,17 +1,19 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { link, startDatacenter } from "../../api/linked.ts";
 import { until, untilLines } from "../../until.ts";
 import { konsul, startAgent, temporaryFolder } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
 import type { Held } from "./heap-owners.ts";
 import { send } from "./operations.ts";
 
-/** Servers and a client agent from the files of `konsul init`: with TLS, ACLs, audit log, history and continuous backup. */
+/** Servers and a client agent from the files of `konsul init`: with TLS, ACLs, audit log, history, continuous backup and a link. */
 export async function startSecured(serverCount: number) {
   const folder = temporaryFolder();
   await konsul(["init", "--servers=127.0.0.1", `--backup=file://${temporaryFolder()}`, `--out=${folder}`]);
   const token = /KONSUL_TOKEN=(\S+)/.exec(readFileSync(join(folder, "admin.env"), "utf8"))[1];
   const peers = freePorts(serverCount).map((port) => `127.0.0.1:${port}`);
+  const neighbour = await startDatacenter("west", { "acl.enabled": true });
   const agents = [];
   for (const [at, role] of [...peers.map((_, place) => `server ${place}`), "client agent"].entries()) {
     const [port, etcdPort, dnsPort] = freePorts(3);
@@ -35,10 +37,17 @@ export async function startSecured(serverCount: number) {
     };
     const { child } = await startAgent(flags, environment, { isReadyAwaited: false });
     const host = isServer ? "https://127.0.0.1" : "http://127.0.0.1";
-    const target = { url: `${host}:${port}`, etcd: `${host}:${etcdPort}`, dnsPort, token };
+    const target = {
+      url: `${host}:${port}`,
+      etcd: `${host}:${etcdPort}`,
+      dnsPort,
+      token,
+      neighbourToken: neighbour.token,
+    };
     await until(`${role} is ready`, async () => send(target, "GET /health/ready").catch(() => false), { everyMs: 250 });
     agents.push({ ...target, role, pid: child.pid, heaps: async () => heapsOf(child, report, isServer ? 6 : 1) });
   }
+  await link(agents[0], neighbour, { addresses: [agents[0].url] });
   return agents;
 }
 

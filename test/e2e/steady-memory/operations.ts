@@ -10,6 +10,8 @@ export interface Target {
   readonly dnsPort: number;
   /** With all permissions. */
   readonly token: string;
+  /** The same in the linked datacenter `west`. */
+  readonly neighbourToken: string;
 }
 
 type Operation = (target: Target, name: string) => Promise<unknown>;
@@ -68,6 +70,21 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     const stream = await open(at, `GET /watch?key=${name}`);
     await Promise.all([send(at, `GET /v1/kv/${name}?index=${index}`, undefined, 404), send(at, `DELETE /kv/${name}`)]);
     for await (const chunk of stream.body) if (Buffer.from(chunk).includes("delete")) break;
+  },
+  datacenters: async (at, name) => {
+    const there = { ...at, token: at.neighbourToken };
+    const { modify_index: index } = await send(there, `PUT /kv/${name}?dc=west`, VALUE);
+    const waiting = send(there, `GET /v1/kv/${name}?index=${index}&dc=west`, undefined, 404);
+    await Promise.all([waiting, send(there, `DELETE /kv/${name}?dc=west`)]);
+    await (await open(there, `GET /watch?key=${name}&dc=west`)).body.cancel();
+    await send(at, `GET /v1/health/service/${name}?dc=west`);
+    const { ID } = await send(at, "POST /v1/query", {
+      Name: name,
+      Service: { Service: name, Failover: { NearestN: 1 } },
+    });
+    await send(at, `GET /v1/query/${name}/execute`);
+    for (const kind of ["query", "service.west"]) await lookUp(at, `${name}.${kind}.consul`);
+    await send(at, `DELETE /v1/query/${ID}`);
   },
   mistakes: async (at, name) => {
     await send(at, `GET /${name}`, undefined, 404);
