@@ -3,6 +3,7 @@ import { Resolver } from "node:dns/promises";
 import { writeFileSync } from "node:fs";
 import type { Cluster } from "./cluster.ts";
 import type { Host } from "./host.ts";
+import type { Link } from "./link.ts";
 import type { Step } from "./plan.ts";
 import { SERVICE } from "./services.ts";
 import type { Workload } from "./workload.ts";
@@ -10,6 +11,7 @@ import type { Workload } from "./workload.ts";
 export interface Life {
   readonly cluster: Cluster;
   readonly workload: Workload;
+  readonly link: Link;
 }
 
 /**
@@ -115,7 +117,7 @@ export async function untilBackedUp(cluster: Cluster): Promise<{ readonly index:
 }
 
 /** "Backed up": a copy on the spare host, made as in the manual's rehearsal, has every write up to the reported index. */
-export async function testBackup({ cluster, workload }: Life): Promise<void> {
+export async function testBackup({ cluster, workload, link }: Life): Promise<void> {
   const { spare } = cluster;
   const { index } = await untilBackedUp(cluster);
   const problemOf = workload.writes.expect(index);
@@ -132,6 +134,7 @@ export async function testBackup({ cluster, workload }: Life): Promise<void> {
   const problem = problemOf(new Set((await keysAt(cluster, spare)).keys()));
   if (problem !== undefined) throw new Error(`"Backed up to index ${index}" is false: in the copy, ${problem}`);
   await cluster.callUntilDone([spare], "PUT /kv/w/copy", "w/copy");
+  await link.testCopy();
   await spare.kill();
   spare.emptyDisk();
 }

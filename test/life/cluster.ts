@@ -32,6 +32,8 @@ export class Cluster {
   readonly hosts: readonly Host[];
   readonly apps: readonly Host[];
   readonly spare: Host;
+  /** The only server of another datacenter. */
+  readonly neighbour: Host;
   readonly relays: ReadonlyMap<Host, Relay>;
   /** The drawn faults that could not be applied. */
   readonly skipped: string[] = [];
@@ -43,12 +45,13 @@ export class Cluster {
   readonly files: string[] = [];
   readonly #patienceMs: number;
   #token = "";
+  #neighbourToken = "";
   #moveCount = 0;
   #leader: Host | undefined;
 
   constructor({ plan, executables, patienceMs, say }: ClusterOptions) {
     [this.say, this.executables, this.#patienceMs] = [say, executables, patienceMs];
-    const names = [...SERVER_HOSTS, ...APP_HOSTS, "spare"];
+    const names = [...SERVER_HOSTS, ...APP_HOSTS, "spare", "west"];
     const [network, executable] = [createNetwork(names.length), plan.isOld ? executables.old : executables.new];
     [this.network, this.cli] = [network, executable];
     this.hosts = names.map(
@@ -56,6 +59,7 @@ export class Cluster {
         new Host({ name, isServer: !APP_HOSTS.includes(name), network, at, directory: name, executable, say }),
     );
     [this.servers, this.apps, this.spare] = [this.named(plan.servers), this.named(APP_HOSTS), this.host("spare")];
+    this.neighbour = this.host("west");
     this.relays = new Map(this.apps.map((app) => [app, new Relay(app)]));
   }
 
@@ -87,9 +91,19 @@ export class Cluster {
     const servers = this.servers.map(({ address }) => address).join();
     await this.must(`mkdir store; konsul init --servers ${servers} --backup file://$PWD/store --out prod-1`);
     this.files.unshift("prod-1");
-    this.#token = /KONSUL_TOKEN=(.+)/.exec(readFileSync("prod-1/admin.env", "utf8"))![1];
+    this.#token = tokenIn("prod-1");
     this.push(this.agents);
     for (const host of this.agents) host.start();
+  }
+
+  /** Its files are in `west-files`. */
+  async initNeighbour(): Promise<void> {
+    const { neighbour } = this;
+    neighbour.executable = this.executables.new;
+    await this.must(`konsul init --servers ${neighbour.address} --datacenter west --out ../west-files`, neighbour);
+    this.#neighbourToken = tokenIn("west-files");
+    neighbour.install("west-files/server.yaml");
+    neighbour.start();
   }
 
   async newAddress(): Promise<string> {
@@ -167,7 +181,7 @@ export class Cluster {
   /** Sends a request such as `GET /kv/a`. Only the operator's commands verify certificates. */
   async call(host: Host, request: string, body?: string | object): Promise<Reply> {
     const [method, path] = request.split(" ");
-    const headers = { Authorization: `Bearer ${this.#token}` };
+    const headers = { Authorization: `Bearer ${host === this.neighbour ? this.#neighbourToken : this.#token}` };
     if (typeof body === "object") headers["Content-Type"] = "application/json";
     try {
       const response = await fetch(`${host.api}${path}`, {
@@ -228,4 +242,8 @@ export class Cluster {
   async #relayTo(address: string): Promise<void> {
     for (const relay of this.relays.values()) await relay.carryTo(address);
   }
+}
+
+function tokenIn(directory: string): string {
+  return /KONSUL_TOKEN=(.+)/.exec(readFileSync(`${directory}/admin.env`, "utf8"))![1];
 }

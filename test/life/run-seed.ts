@@ -3,6 +3,7 @@ import { createPrng } from "../../src/base/index.ts";
 import { ip, run } from "../e2e/network.ts";
 import * as claims from "./claims.ts";
 import { Cluster } from "./cluster.ts";
+import { Link } from "./link.ts";
 import { loseAllDisks, recover, restore, saveBackupFile } from "./operations/disasters.ts";
 import * as faults from "./operations/faults.ts";
 import * as maintenance from "./operations/maintenance.ts";
@@ -34,7 +35,7 @@ const plan = planOf(options.seed, options.operations);
 run("sh", "-c", "mkdir -p /run/netns && mount -t tmpfs life /run/netns");
 ip("link", "set", "lo", "up");
 const cluster = new Cluster({ ...options, plan, say: console.log });
-const life = { cluster, workload: new Workload(cluster, createPrng(options.seed).fork()) };
+const life = { cluster, workload: new Workload(cluster, createPrng(options.seed).fork()), link: new Link(cluster) };
 
 const problems = await live().then(() => [], diagnose);
 await Promise.all(cluster.hosts.map(async (host) => host.end("SIGKILL")));
@@ -69,6 +70,7 @@ async function testClaims({ kills, testsBackup }: Pick<Step, "kills" | "testsBac
   await claims.testWrites(life);
   await claims.testServices(life);
   claims.testLocks(life);
+  await life.link.test();
   if (testsBackup) await claims.testBackup(life);
 }
 

@@ -54,7 +54,7 @@ async function resolveFork(cluster: Cluster): Promise<void> {
 }
 
 /** Writes and locks above the index that the status calls backed up may be lost. */
-export async function loseAllDisks({ cluster, workload }: Life): Promise<void> {
+export async function loseAllDisks({ cluster, workload, link }: Life): Promise<void> {
   const blocksLocks = await isBlockingLocks(cluster);
   const { index } = await untilBackedUp(cluster);
   const from = performance.now();
@@ -63,6 +63,7 @@ export async function loseAllDisks({ cluster, workload }: Life): Promise<void> {
   workload.locks.permitLossAbove(blocksLocks ? index : 0, { from, to: performance.now() });
   for (const server of cluster.servers) server.emptyDisk();
   for (const server of cluster.servers) server.start();
+  link.permitLoss();
 }
 
 export async function restore(life: Life, { from, slip }: Arguments<"restore">): Promise<void> {

@@ -15,7 +15,7 @@ export async function transfer({ cluster }: Life): Promise<void> {
   await cluster.insist("konsul cluster transfer");
 }
 
-export async function rotate({ cluster }: Life, { keepsCa, slip }: Arguments<"rotate">): Promise<void> {
+export async function rotate({ cluster, link }: Life, { keepsCa, slip }: Arguments<"rotate">): Promise<void> {
   const next = cluster.nextDirectory();
   await cluster.must(`konsul tls rotate ${cluster.files[0]} --out ${next}${keepsCa ? " --keep-ca" : ""}`);
   if (slip === "no-transition") await skipTransition(cluster, next);
@@ -29,6 +29,7 @@ export async function rotate({ cluster }: Life, { keepsCa, slip }: Arguments<"ro
   reload(cluster, cluster.apps.slice(missed.length));
   if (missed.length > 0) cluster.say(`# slip: ${missed[0].name} is missed`);
   else await untilServersReport(cluster, "no old credentials", (codes) => !codes.includes("old_credentials"));
+  if (!keepsCa) await link.untilAuthorities(2);
   reload(cluster, cluster.servers);
   await untilServersReport(cluster, "the end of the rotation", (codes) => !codes.includes("unfinished_rotation"));
   reload(cluster, missed);

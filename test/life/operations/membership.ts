@@ -61,7 +61,7 @@ export async function replace({ cluster }: Life, { host, by, slip }: Arguments<"
 }
 
 /** Servers get new addresses: while they are stopped, or while they run, as from DHCP. */
-export async function move({ cluster }: Life, { which, isLive }: Arguments<"move">): Promise<void> {
+export async function move({ cluster, link }: Life, { which, isLive }: Arguments<"move">): Promise<void> {
   cluster.updateFiles();
   const leader = await cluster.leader();
   const followers = cluster.servers.filter((server) => server !== leader);
@@ -70,6 +70,7 @@ export async function move({ cluster }: Life, { which, isLive }: Arguments<"move
   for (const host of hosts) host.moveTo(await cluster.newAddress());
   cluster.updateFiles();
   if (!isLive) for (const host of hosts) host.start();
+  if (hosts.length === cluster.servers.length) link.permitLoss();
   if (which === "all") await Promise.all(cluster.apps.map(async (app) => app.restart()));
 }
 
