@@ -2,7 +2,7 @@ import { isObject } from "../../base/index.ts";
 import { CommandFailed } from "../errors.ts";
 import { rejectionOf, rowsOf } from "./acl-plan.ts";
 import type { Identity } from "./copy-record.ts";
-import { addDifference, listed, orRejection, type Migration } from "./run.ts";
+import { addDifference, orRejection, type Migration } from "./run.ts";
 import { Skipped } from "./skipped.ts";
 
 interface Query {
@@ -15,12 +15,22 @@ interface Query {
 
 const NOUN = "prepared quer{y|ies}";
 const HIDDEN = "<hidden>";
+/** A release or a cluster version without queries has certainly not stored one. */
+const UNSUPPORTED = /code: 501 |needs cluster version/;
 
-/** Copies the prepared queries with their IDs, and returns how many it wrote. @throws Unreachable */
+/**
+ * Copies the prepared queries with their IDs, and returns how many it wrote. One that cannot be copied is a difference,
+ * and no failure: scripts rely on the exit code 0. @throws Unreachable
+ */
 export async function copyQueries(migration: Migration): Promise<number> {
-  const { to, record, failures } = migration;
+  const { to, record } = migration;
   const theirs = await queriesOfSource(migration);
-  const own = new Map((await rowsOf<Query>(to, "query")).map((query) => [query.ID, query]));
+  const rows = await orRejection(rowsOf<Query>(to, "query"));
+  if (rows instanceof CommandFailed) {
+    leaveBehind(migration, theirs, rows.message);
+    return 0;
+  }
+  const own = new Map(rows.map((query) => [query.ID, query]));
   const skipped = new Skipped(migration, NOUN);
   const wanted: Query[] = [];
   for (const query of theirs) {
@@ -32,20 +42,27 @@ export async function copyQueries(migration: Migration): Promise<number> {
   skipped.report();
   await deleteOutdated(migration, [...own.values()], { theirs, wanted });
   const copied: Query[] = [];
+  const rejected = new Map<string, Query[]>();
   for (const query of wanted) {
     const put = async (): Promise<unknown> =>
       to.done(`query/${query.ID}`, { query: { copy: "" }, body: JSON.stringify(query) });
     const rejection = await rejectionOf(put).catch((cause: unknown) => {
+      if (cause instanceof CommandFailed && UNSUPPORTED.test(cause.message)) return cause.message;
       record.noteUnknown(identityOf(query));
       throw cause;
     });
     if (rejection === undefined) {
       record.noteCopied(identityOf(query));
       copied.push(query);
-    } else failures.push(`The prepared query ${JSON.stringify(nameOf(query))} was not copied: ${rejection}`);
+    } else rejected.getOrInsert(rejection, []).push(query);
   }
+  for (const [why, queries] of rejected) leaveBehind(migration, queries, why);
   await nameUnknownTokens(migration, copied);
   return copied.length;
+}
+
+function leaveBehind(migration: Migration, queries: readonly Query[], why: string): void {
+  addDifference(migration, queries.map(nameOf), `${NOUN} {was|were} not copied (${why})`, Infinity);
 }
 
 /** Those that can be copied. The others are reported. */
@@ -64,8 +81,7 @@ async function queriesOfSource(migration: Migration): Promise<readonly Query[]> 
     `${NOUN} {was|were} not copied, because {it ends|they end} with a session`,
   );
   const hidden = all.filter((query) => query.Token === HIDDEN && !bound.includes(query));
-  const why = "because the source hides {its|their} Token: --from-token needs acl:write";
-  if (hidden.length > 0) migration.failures.push(listed(hidden.map(nameOf), `${NOUN} {was|were} not copied, ${why}`));
+  leaveBehind(migration, hidden, "the source hides {its|their} Token: --from-token needs acl:write");
   return all.filter(({ Session = "", Token }) => Session === "" && Token !== HIDDEN);
 }
 
@@ -75,7 +91,7 @@ async function deleteOutdated(
   own: readonly Query[],
   { theirs, wanted }: Readonly<Record<"theirs" | "wanted", readonly Query[]>>,
 ): Promise<void> {
-  const { from, to, record, failures } = migration;
+  const { from, to, record, differences } = migration;
   const [ids, wantedIds] = [new Set(theirs.map(({ ID }) => ID)), new Set(wanted.map(({ ID }) => ID))];
   const takers = new Map(wanted.map(({ ID, Name }) => [Name.toLowerCase(), ID]));
   // A list silently lacks what its token may not read.
@@ -93,7 +109,8 @@ async function deleteOutdated(
     if (rejection === undefined) {
       record.forget(identity);
       if (!isInTheWay) deleted.push(nameOf(copy));
-    } else failures.push(`The outdated prepared query ${JSON.stringify(nameOf(copy))} was not deleted: ${rejection}`);
+    } else
+      differences.push(`The outdated prepared query ${JSON.stringify(nameOf(copy))} was not deleted: ${rejection}`);
   }
   addDifference(migration, deleted, `${NOUN} that Consul no longer has {was|were} deleted in Konsul`);
 }

@@ -1,5 +1,6 @@
 // `konsul migrate` with prepared queries. Another Konsul is the source.
 import { afterEach, expect, test } from "bun:test";
+import { konsul } from "../command.ts";
 import { startAgent, stopAgents } from "../../api/agent.ts";
 import { startTarget } from "./target.ts";
 
@@ -62,9 +63,13 @@ test("what was changed, deleted or created in Konsul stays so", async () => {
   const before = await target("GET query");
   const { code, differences, failures } = await run();
   expect([code, about(differences), about(failures)]).toEqual([
-    1,
-    [expect.stringMatching(/changed in Konsul.*"changed"/), expect.stringMatching(/deleted in Konsul.*"deleted"/)],
-    [expect.stringMatching(/"own" was not copied.*aliases an existing query name/)],
+    0,
+    [
+      expect.stringMatching(/changed in Konsul.*"changed"/),
+      expect.stringMatching(/deleted in Konsul.*"deleted"/),
+      expect.stringMatching(/was not copied.*aliases an existing query name.*"own"$/),
+    ],
+    [],
   ]);
   expect(await target("GET query")).toEqual(before);
 });
@@ -84,9 +89,37 @@ test("a query is never copied without its token or its session, nor deleted for 
   await create({ Name: "seen-session", Session });
   const { code, differences, failures } = await migrate("--from-token", few, "--skip-acls");
   expect([code, about(differences), about(failures)]).toEqual([
-    1,
-    [expect.stringContaining("could not be listed completely"), expect.stringMatching(/a session: "seen-session"/)],
-    [expect.stringMatching(/hides its Token.*"seen-token"/)],
+    0,
+    [
+      expect.stringContaining("could not be listed completely"),
+      expect.stringMatching(/a session: "seen-session"/),
+      expect.stringMatching(/hides its Token.*"seen-token"/),
+    ],
+    [],
   ]);
   expect((await target("GET query")).map(({ Name }) => Name)).toEqual(["unseen"]);
+});
+
+test.each([
+  ["PUT", 400, "Connect is not supported"],
+  ["PUT", 403, "Permission denied"],
+  ["PUT", 404, "404 page not found"],
+  ["PUT", 500, "This needs cluster version 6, and the cluster is at 5"],
+  ["PUT", 501, "Konsul has no prepared queries"],
+  ["GET", 403, "Permission denied"],
+])("a query is named as left behind, with exit code 0, after %s gets %d: %s", async (method, status, text) => {
+  const [old, target] = [await startAgent({ datacenter: "east" }), await startAgent({ datacenter: "east" })];
+  await old.call("POST /v1/query", { Name: "q", Service });
+  using proxy = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: async (request) => {
+      const { pathname, search } = new URL(request.url);
+      if (request.method === method && pathname.startsWith("/v1/query")) return new Response(text, { status });
+      const body = request.method === "GET" ? undefined : await request.bytes();
+      return fetch(`${target.url}${pathname}${search}`, { method: request.method, body, decompress: false });
+    },
+  });
+  const { code, out } = await konsul(["migrate", "--from", old.url, "--json"], { url: proxy.url.origin });
+  expect([code, about(JSON.parse(out).differences)]).toEqual([0, [expect.stringMatching(new RegExp(`${text}.*"q"$`))]]);
 });
