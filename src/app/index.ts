@@ -187,6 +187,7 @@ export {
   decodeInstances,
   decodeNode,
   readRemoteInstances,
+  readRemoteServiceNames,
   type RemoteInstances,
 } from "./datacenters/remote-instances.ts";
 export { checksWithoutNode, visibleInstance } from "./visible-instance.ts";

@@ -23,7 +23,8 @@ export interface Exchange extends Pick<RemoteRequest, "method" | "path" | "heade
   readonly pool?: Agent | undefined;
 }
 
-const IDLE_SOCKETS_MAX = 16;
+/** As many as the reads of one route run at once, so that they need no new handshakes each second. */
+const IDLE_SOCKETS_MAX = 128;
 const IDLE_MS_MAX = 30_000;
 /** How much of a body is read ahead of its consumer. */
 const BUFFERED_BYTES = 64 * 1024;

@@ -228,12 +228,24 @@ test("lookups are shared and cached; a failure, a proxy's 404 and an endless bod
   expect((await reads.read("/200/id")).kind).toBe("answer");
 });
 
-test("waiting lookups have a cap", async () => {
-  const { promise, resolve } = Promise.withResolvers();
-  const reads = new SharedReads({ send: async () => promise }, undefined);
-  const waiting = Array.from({ length: READS_MAX }, async (_, at) => reads.read(`/${at}`));
-  expect((await reads.read("/more")).reason).toContain("already wait");
-  resolve({ kind: "unsent", reason: "down" });
-  await Promise.all(waiting);
-  expect((await reads.read("/more")).reason).toBe("down");
+test("lookups wait for their turn, up to a cap for each route, and are not sent without time to respond", async () => {
+  const [clock, sent] = [{ time: 0, now: () => clock.time }, []];
+  const send = async () => new Promise((resolve) => void sent.push(() => resolve({ kind: "lost", reason: "sent" })));
+  const reads = new SharedReads({ send }, clock);
+  const waiting = Array.from({ length: READS_MAX.waiting }, async (_, at) => reads.read(`/v1/catalog/node/${at}`));
+  expect((await reads.read("/v1/catalog/node/0")).reason).toContain("already wait");
+  waiting.push(reads.read("/v1/health/service/web"));
+  await Bun.sleep(0);
+  expect(sent).toHaveLength(READS_MAX.running + 1);
+  for (const time of [100, 1600]) {
+    clock.time = time;
+    for (const respond of sent.splice(0)) respond();
+    await Bun.sleep(0);
+  }
+  expect((await Promise.all(waiting)).filter(({ reason }) => reason === "sent")).toHaveLength(
+    READS_MAX.running * 2 + 1,
+  );
+  void reads.read("/v1/catalog/node/0");
+  await Bun.sleep(0);
+  sent[0]();
 });

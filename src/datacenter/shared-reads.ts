@@ -8,16 +8,28 @@ type Read = ReturnType<LinkedDatacenters["read"]>;
 
 const TIMEOUT_MS = 2000;
 const CACHE_MS = 1000;
-export const READS_MAX = 256;
+/** For each route: the requests that run at once, and the callers that wait. */
+export const READS_MAX = { running: 128, waiting: 2048 };
 /** Of all responses that are arriving or cached. */
 const BYTES_MAX = 32 * 1024 * 1024;
+const BUSY = { kind: "unsent", reason: "too many lookups already wait for it" } as const;
 
-/** The reads of DNS and failover over one link. They have their own cap, so blocking queries cannot starve them. */
+interface Queue {
+  readonly turns: (() => void)[];
+  /** With those in `turns`. */
+  runningCount: number;
+  waitingCount: number;
+}
+
+/**
+ * The reads of DNS and failover over one link. Each route has its own queue, so that neither blocking queries nor junk
+ * names of nodes starve the reads of services.
+ */
 export class SharedReads {
   readonly #link: Pick<Link, "send">;
   readonly #clock: Clock;
   readonly #reads = new Map<string, Read>();
-  #runningCount = 0;
+  readonly #queues = new Map<string | undefined, Queue>();
   #bytes = 0;
 
   constructor(link: Pick<Link, "send">, clock: Clock) {
@@ -26,9 +38,20 @@ export class SharedReads {
   }
 
   async read(path: string): Read {
-    const shared = this.#reads.get(path);
-    if (shared !== undefined) return shared;
-    if (this.#runningCount >= READS_MAX) return { kind: "unsent", reason: `${READS_MAX} lookups already wait for it` };
+    const route = /^\/v1\/(?:catalog\/)?\w+/.exec(path)?.[0];
+    const queue = this.#queues.getOrInsertComputed(route, () => ({ turns: [], runningCount: 0, waitingCount: 0 }));
+    if (queue.waitingCount >= READS_MAX.waiting) return BUSY;
+    queue.waitingCount += 1;
+    const read = this.#reads.getOrInsertComputed(path, async () => this.#readInTurn(path, queue));
+    return read.finally(() => (queue.waitingCount -= 1));
+  }
+
+  async #readInTurn(path: string, queue: Queue): Read {
+    const endsAt = this.#clock.now() + TIMEOUT_MS;
+    await new Promise<void>((resolve) => {
+      if ((queue.runningCount += 1) <= READS_MAX.running) resolve();
+      else queue.turns.push(resolve);
+    });
     let size = 0;
     const admit = (bytes: number): boolean => {
       size += bytes;
@@ -38,18 +61,18 @@ export class SharedReads {
       this.#reads.delete(path);
       this.#bytes -= size;
     };
-    const read = this.#fetch(path, admit);
-    this.#reads.set(path, read);
-    this.#runningCount += 1;
-    const result = await read;
-    this.#runningCount -= 1;
+    const leftMs = endsAt - this.#clock.now();
+    // A request that runs out of time costs its connection.
+    const result = leftMs < TIMEOUT_MS / 4 ? BUSY : await this.#fetch(path, leftMs, admit);
+    queue.runningCount -= 1;
+    queue.turns.shift()?.();
     if (result.kind === "answer") this.#clock.at(this.#clock.now() + CACHE_MS, forget);
     else forget();
     return result;
   }
 
-  async #fetch(path: string, admit: (bytes: number) => boolean): Read {
-    const { signal, cancel } = deadlineIn(TIMEOUT_MS);
+  async #fetch(path: string, timeoutMs: number, admit: (bytes: number) => boolean): Read {
+    const { signal, cancel } = deadlineIn(timeoutMs);
     const request = {
       method: "GET",
       path,

@@ -1,4 +1,4 @@
-import { LookupCache, type AgentLookup, type Found, type Lookup, type Lookups } from "../../api/dns/index.ts";
+import { inTime, LookupCache, type AgentLookup, type Found, type Lookup, type Lookups } from "../../api/dns/index.ts";
 import { format, MalformedBytes, type Clock } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import { foundFormat, lookupFormat } from "../protocol/dns-lookup.ts";
@@ -8,6 +8,8 @@ import type { Link } from "./link.ts";
 const CALL_MS_MAX = 1800;
 const WAITING_MAX = 1000;
 const MISSES_MAX = 100;
+/** The list of links is read again when a name needs it and it is `fresh` no more. That name waits for `patience`. */
+const LINKS_MS = { fresh: 1000, patience: 100 };
 
 export interface ClientLookupsOptions {
   readonly clock: Clock;
@@ -21,8 +23,11 @@ export interface ClientLookupsOptions {
 export class ClientLookups implements Lookups {
   readonly #options: ClientLookupsOptions;
   readonly #cache: LookupCache;
-  /** One call a second tells of all names in unknown datacenters, which search domains produce in any number. */
-  readonly #linked: AgentLookup;
+  readonly #reader: Pick<AgentLookup, "isAnonymous" | "onlyPassing">;
+  /** The last list. It tells of all names in unknown datacenters, which search domains produce in any number. */
+  #linked: readonly string[] | undefined;
+  #askedAt = -Infinity;
+  #refreshing: Promise<unknown> | undefined;
 
   constructor(options: ClientLookupsOptions) {
     const { clock, settings } = options;
@@ -34,27 +39,38 @@ export class ClientLookups implements Lookups {
       waitingMax: WAITING_MAX,
       missesMax: MISSES_MAX,
     });
-    const reader = { isAnonymous: settings.permissions === "anonymous", onlyPassing: settings.onlyPassing };
-    // No label has this name, so junk queries cannot use up its share.
-    this.#linked = { ...reader, kind: "linked", datacenter: "LINKED", labels: [] };
+    this.#reader = { isAnonymous: settings.permissions === "anonymous", onlyPassing: settings.onlyPassing };
+  }
+
+  /** Reads the list of links in the background, unless it is fresh. */
+  refreshLinks(): void {
+    const { clock, link, isSupported } = this.#options;
+    if (link.server === undefined || !isSupported() || clock.now() - this.#askedAt < LINKS_MS.fresh) return;
+    this.#askedAt = clock.now();
+    const read = async (): Promise<void> => {
+      const found = await this.#call({ ...this.#reader, kind: "linked", datacenter: "", labels: [] });
+      if (found.kind === "linked") this.#linked = found.names;
+    };
+    const patient = inTime(clock, clock.now() + LINKS_MS.patience, read(), undefined);
+    this.#refreshing = patient.finally(() => (this.#refreshing = undefined));
   }
 
   mayBeLinked(datacenter: string): boolean {
-    const last = this.#cache.peek(this.#linked);
-    return this.#options.isSupported() && (last?.isFresh !== true || lists(last.found, datacenter));
+    this.refreshLinks();
+    const isUnlisted = this.#refreshing === undefined && this.#linked?.includes(datacenter) === false;
+    return this.#options.isSupported() && !isUnlisted;
   }
 
   async find(lookup: Lookup): Promise<Found> {
     const { kind, datacenter } = lookup;
     if (!this.#options.isSupported()) return { kind: "missing" };
-    // The server checks a datacenter that was linked, which saves a round trip.
-    if (kind === "datacenter" || (datacenter !== "" && !lists(this.#cache.peek(this.#linked)?.found, datacenter))) {
-      const linked = await this.#cache.find(this.#linked);
-      if (linked.kind !== "linked") return linked;
-      if (!lists(linked, datacenter)) return { kind: "missing" };
-      if (kind === "datacenter") return { kind: "empty" };
+    if (datacenter !== "") {
+      // The server checks a datacenter that was linked, which saves a round trip.
+      if (kind === "datacenter" || this.#linked?.includes(datacenter) !== true) await this.#refreshing;
+      const isLinked = this.#linked?.includes(datacenter);
+      if (kind === "datacenter" || isLinked === false) return { kind: isLinked === true ? "empty" : "missing" };
     }
-    return this.#cache.find({ ...this.#linked, ...lookup });
+    return this.#cache.find({ ...this.#reader, ...lookup });
   }
 
   async #call(lookup: AgentLookup): Promise<Found> {
@@ -70,8 +86,4 @@ export class ClientLookups implements Lookups {
       throw cause;
     }
   }
-}
-
-function lists(linked: Found | undefined, datacenter: string): boolean {
-  return linked?.kind === "linked" && linked.names.includes(datacenter);
 }

@@ -69,6 +69,7 @@ class ClientAgent implements Agent {
   readonly #requests: RequestMetrics;
   readonly #audit: AuditFile | undefined;
   readonly #process: ReturnType<typeof observeProcess>;
+  readonly #lookups: ClientLookups;
   readonly #stopDns: () => void;
   readonly #halt = new StickyEvent<string>();
   readonly #stopRequest = new StickyEvent<undefined>();
@@ -122,6 +123,8 @@ class ClientAgent implements Agent {
     this.#process = observeProcess(files.metrics, clock, clock.wall() - performance.now());
     this.#observeCache();
     this.#serve();
+    const isSupported = (): boolean => this.#replica.clusterVersion() >= commandSince("query-set");
+    this.#lookups = new ClientLookups({ clock, settings: config.dns, link: this.#link, isSupported });
     this.#stopDns = this.#startDns();
     if (config.raft.nodeId !== "")
       logger.warn("raft.node_id has no effect on a client agent: its ID is derived from its key", { id });
@@ -222,12 +225,11 @@ class ClientAgent implements Agent {
   #startDns(): () => void {
     const { config, clock, logger } = this.#options;
     const parts = { config, clock, logger, replica: this.#replica, metrics: this.#files.metrics };
-    const isSupported = (): boolean => this.#replica.clusterVersion() >= commandSince("query-set");
     return startDns(
       {
         ...parts,
         budget: this.#options.budget.ports.dns,
-        lookups: new ClientLookups({ clock, settings: config.dns, link: this.#link, isSupported }),
+        lookups: this.#lookups,
         ownNode: () => config.raft.nodeName,
         cluster: this.#cluster,
         hasPermissions: () => this.#acl.hasAnonymous,
@@ -300,6 +302,8 @@ class ClientAgent implements Agent {
     else if (message.kind === "rights") this.#refreshAcl(message.secretHashes);
     else if (message.kind === "listed") this.#onListed(message);
     else if (message.kind === "rows") this.#onRows(message);
+    // This message follows each welcome, and has the cluster's version.
+    if (message.kind === "members" && this.#options.config.dns.port.value !== 0) this.#lookups.refreshLinks();
   }
 
   #onWelcome(welcome: MessageOf<"welcome">): void {

@@ -3,14 +3,12 @@ import { addressBytes, addressLabel } from "./addresses.ts";
 import { endpointOf, type Endpoint } from "./endpoints.ts";
 import type { FoundInstance, FoundInstances } from "./lookups.ts";
 import { datacenterLabels, domainOf, splitPath } from "./name-path.ts";
-import { lower, nameOf, textOf } from "./names.ts";
+import { lower, NAME_BYTES_MAX, nameOf, textOf } from "./names.ts";
 import type { Name } from "./record-types.ts";
 import { shuffled } from "./shuffle.ts";
 
 /** No DNS message holds more. */
 const INSTANCES_MAX = 4096;
-/** Of a name as text. */
-const NAME_BYTES_MAX = 253;
 /** Leaves room in a name for the kind, a datacenter and a domain. */
 const NODE_BYTES_MAX = 128;
 
@@ -20,8 +18,13 @@ export function foundInstances(all: readonly PlacedInstance[]): readonly FoundIn
   return kept.map((placed) => {
     const { service, node, host, hasAddressOfNode, port, weight } = endpointOf(placed);
     const isNamed = hasAddressOfNode && Buffer.byteLength(node) <= NODE_BYTES_MAX;
-    return { service, node, host, hasAddressOfNode: isNamed, port, weight: Math.min(weight, 0xffff) };
+    return { service, node, host: foundHost(host), hasAddressOfNode: isNamed, port, weight: Math.min(weight, 0xffff) };
   });
+}
+
+/** Empty: it is too long for DNS. */
+export function foundHost(host: string): string {
+  return Buffer.byteLength(host) > NAME_BYTES_MAX ? "" : host;
 }
 
 /** The list may be put in another order. */
@@ -43,6 +46,5 @@ export function hostIn(host: string, datacenter: string, domains: readonly Name[
   const domain = datacenter === "" ? undefined : domainOf(labels, domains);
   const split = domain && splitPath(labels.slice(0, -domain.length), undefined);
   const isRelative = domain !== undefined && split?.kind !== undefined && split.datacenter === undefined;
-  const placed = isRelative ? textOf(name.toSpliced(-domain.length, 0, ...datacenterLabels(datacenter))) : host;
-  return Buffer.byteLength(placed) > NAME_BYTES_MAX ? "" : placed;
+  return isRelative ? foundHost(textOf(name.toSpliced(-domain.length, 0, ...datacenterLabels(datacenter)))) : host;
 }

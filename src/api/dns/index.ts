@@ -1,5 +1,6 @@
 export { startDnsServer, type DnsServer } from "./dns-server.ts";
 export { foundInstances } from "./found-endpoints.ts";
+export { inTime } from "./in-time.ts";
 export { LookupCache } from "./lookup-cache.ts";
 export type { AgentLookup, Found, Lookup, Lookups } from "./lookups.ts";
 export { isProtocol, queryName } from "./readings.ts";

@@ -47,7 +47,7 @@ test("the last result stands in while no server responds, until it is too old", 
   Object.assign(state, { now: 59_999, result: () => UNAVAILABLE });
   expect([await find("a"), await find("b")]).toEqual([NODE, UNAVAILABLE]);
   state.now = 60_000;
-  expect(await find("a")).toBe(UNAVAILABLE);
+  expect(await find("a")).toEqual(UNAVAILABLE);
 });
 
 test("a datacenter that is down ends the last result", async () => {
@@ -72,17 +72,23 @@ test("junk names cause few requests a second, and a name that has resolved befor
   expect(await find("b")).toBe(MISSING);
 });
 
-test("lookups that wait are limited, and take no place of known names or of other datacenters", async () => {
+test("the lookups that wait for one name are limited, get its last result, and take no other name's place", async () => {
   const { state, find } = world();
-  await find("a");
+  await find("frozen");
   const frozen = Promise.withResolvers();
-  Object.assign(state, { now: 1000, result: (name) => (name === "frozen" ? frozen.promise : NODE) });
+  Object.assign(state, { now: 1000, result: (name) => (name === "frozen" ? frozen.promise : MISSING) });
   const waiting = Array.from({ length: 10 }, async () => find("frozen"));
-  expect([await find("frozen"), await find("b")]).toEqual([UNAVAILABLE, UNAVAILABLE]);
-  expect([await find("a"), await find("b", { datacenter: "west" })]).toEqual([NODE, NODE]);
+  expect([await find("frozen"), await find("b")]).toEqual([NODE, MISSING]);
   frozen.resolve(FAILED);
-  await Promise.all(waiting);
-  expect(await find("b")).toBe(NODE);
+  expect(new Set(await Promise.all(waiting))).toEqual(new Set([FAILED]));
+});
+
+test("the instances of the largest cluster stay cached", async () => {
+  const { state, find } = world({ missesMax: Infinity });
+  const instances = Array.from({ length: 100 }, () => ({ service: "service", node: "node-1234", host: "10.0.0.1" }));
+  state.result = () => ({ kind: "instances", instances });
+  for (let at = 0; at < 2000; at += 1) await find(String(at % 1000));
+  expect(state.asked).toBe(1000);
 });
 
 test("junk results are forgotten, and displace no name that has resolved", async () => {

@@ -3,26 +3,26 @@ import type { AgentLookup, Found } from "./lookups.ts";
 
 /** From the start of a lookup. A client agent's cache and its server's add up to 2 s. */
 const FRESH_MS = 1000;
-/** For each of the two maps. The oldest entries make room. */
-const KEPT_BYTES_MAX = 8 * 1024 * 1024;
+/** `known` holds about 200,000 rows: each instance of the largest cluster under several names. */
+const KEPT_BYTES_MAX = { known: 48 * 1024 * 1024, others: 8 * 1024 * 1024 };
+/** Far more than a frozen link lets wait, so only a frozen server reaches it. */
+const PENDING_MAX = 20_000;
 const ENTRY_BYTES = 300;
 const ROW_BYTES = 200;
-/** A new name that resolves counts for this part of one that does not. */
+/** A new name that may exist counts for this part of one that does not. */
 const HIT_COST = 0.1;
 const UNAVAILABLE: Found = { kind: "unavailable" };
 
 export interface LookupCacheOptions {
   readonly clock: Pick<Clock, "now">;
-  /** Never rejects. `isKnown`: the name has resolved before. */
-  readonly source: (lookup: AgentLookup, isKnown: boolean) => Promise<Found>;
+  /** Never rejects. */
+  readonly source: (lookup: AgentLookup) => Promise<Found>;
   /** The oldest result that stands in for `unavailable`. */
   readonly staleMsMax: number;
-  /** For each lane. Further lookups are `unavailable`. */
+  /** For each name. Further lookups are `unavailable`. */
   readonly waitingMax: number;
   /** For each datacenter and second: lookups of names that have never resolved. Further ones are `unavailable`. */
   readonly missesMax: number;
-  /** A result is fresh only until this changes. */
-  readonly versionOf?: (lookup: AgentLookup) => number;
 }
 
 interface Entry {
@@ -32,18 +32,13 @@ interface Entry {
   readonly bytes: number;
 }
 
-/**
- * Shares equal lookups, caches their results, and bounds a flood. Each datacenter has two lanes, one of them for names
- * that have resolved before. So neither junk names nor a frozen datacenter take the place of names in use.
- */
+/** Shares equal lookups, caches their results, and bounds a flood. Junk never takes the place of names in use. */
 export class LookupCache {
   readonly #options: LookupCacheOptions;
   /** Names that have resolved at some time, whatever their last result. */
-  readonly #known = new Entries();
-  readonly #others = new Entries();
-  readonly #pending = new Map<string, Promise<Found>>();
-  /** By lane. */
-  readonly #waiting = new Map<string, number>();
+  readonly #known = new Entries(KEPT_BYTES_MAX.known);
+  readonly #others = new Entries(KEPT_BYTES_MAX.others);
+  readonly #pending = new Map<string, { readonly found: Promise<Found>; readonly version: number; count: number }>();
   /** By datacenter, in the second that began at `#countedSince`. */
   readonly #misses = new Map<string, number>();
   #countedSince = -Infinity;
@@ -52,36 +47,42 @@ export class LookupCache {
     this.#options = options;
   }
 
-  /** The last result, and whether `find` would return it without asking. */
-  peek(lookup: AgentLookup): { readonly found: Found; readonly isFresh: boolean } | undefined {
-    const entry = this.#entry(keyOf(lookup));
-    return entry && { found: entry.found, isFresh: this.#isFresh(entry, lookup) };
-  }
-
-  async find(lookup: AgentLookup): Promise<Found> {
-    const key = keyOf(lookup);
+  /** `version`: the result of a lookup that began with a lower one is not used. */
+  async find(lookup: AgentLookup, version = 0): Promise<Found> {
+    const { clock, source, waitingMax } = this.#options;
+    const [key, startedAt] = [keyOf(lookup), clock.now()];
     const entry = this.#entry(key);
-    if (entry !== undefined && this.#isFresh(entry, lookup)) return entry.found;
+    if (entry !== undefined && startedAt - entry.startedAt < FRESH_MS && entry.version >= version) return entry.found;
+    const shared = this.#pending.get(key);
+    if (shared !== undefined && shared.version >= version)
+      return (shared.count += 1) > waitingMax ? this.#last(key) : shared.found;
     const isKnown = this.#known.get(key) !== undefined;
-    const lane = `${isKnown} ${lookup.datacenter}`;
-    let pending = this.#pending.get(key);
-    if ((this.#waiting.get(lane) ?? 0) >= this.#options.waitingMax) return UNAVAILABLE;
-    if (pending === undefined) {
-      if (!isKnown && this.#hasTooManyMisses(lookup)) return UNAVAILABLE;
-      pending = this.#ask(lookup, key, isKnown).finally(() => this.#pending.delete(key));
-      this.#pending.set(key, pending);
-    }
-    add(this.#waiting, lane, 1);
-    return pending.finally(() => add(this.#waiting, lane, -1));
+    if (!isKnown && (this.#pending.size >= PENDING_MAX || this.#hasTooManyMisses(lookup))) return this.#last(key);
+    const settle = (found: Found): Found => {
+      const isLatest = this.#pending.get(key)?.version === version && this.#pending.delete(key);
+      if (found.kind === "unavailable") return this.#last(key);
+      if (!isLatest) return found;
+      const isHit = found.kind === "instances" || found.kind === "node";
+      const cost = isHit || found.kind === "failed" ? HIT_COST : 1;
+      if (!isKnown) this.#misses.set(lookup.datacenter, (this.#misses.get(lookup.datacenter) ?? 0) + cost);
+      this.#others.delete(key);
+      const bytes = ENTRY_BYTES + key.length + bytesOf(found);
+      (isKnown || isHit ? this.#known : this.#others).set(key, { found, startedAt, version, bytes });
+      return found;
+    };
+    const found = source(lookup).then(settle);
+    this.#pending.set(key, { found, version, count: 1 });
+    return found;
   }
 
   #entry(key: string): Entry | undefined {
     return this.#known.get(key) ?? this.#others.get(key);
   }
 
-  #isFresh({ startedAt, version }: Entry, lookup: AgentLookup): boolean {
-    const { clock, versionOf } = this.#options;
-    return clock.now() - startedAt < FRESH_MS && version === (versionOf?.(lookup) ?? 0);
+  #last(key: string): Found {
+    const { clock, staleMsMax } = this.#options;
+    const last = this.#entry(key);
+    return last !== undefined && clock.now() - last.startedAt < staleMsMax ? last.found : UNAVAILABLE;
   }
 
   #hasTooManyMisses({ datacenter }: AgentLookup): boolean {
@@ -92,28 +93,17 @@ export class LookupCache {
     }
     return (this.#misses.get(datacenter) ?? 0) >= missesMax;
   }
-
-  async #ask(lookup: AgentLookup, key: string, isKnown: boolean): Promise<Found> {
-    const { clock, source, staleMsMax, versionOf } = this.#options;
-    const [startedAt, version] = [clock.now(), versionOf?.(lookup) ?? 0];
-    const found = await source(lookup, isKnown);
-    if (found.kind === "unavailable") {
-      const last = this.#entry(key);
-      return last !== undefined && clock.now() - last.startedAt < staleMsMax ? last.found : found;
-    }
-    const isHit = found.kind === "instances" || found.kind === "node" || found.kind === "linked";
-    if (!isKnown) add(this.#misses, lookup.datacenter, isHit ? HIT_COST : 1);
-    this.#others.delete(key);
-    const entry = { found, startedAt, version, bytes: ENTRY_BYTES + key.length + bytesOf(found) };
-    (isKnown || isHit ? this.#known : this.#others).set(key, entry);
-    return found;
-  }
 }
 
 /** The entries that were set last. */
 class Entries {
   readonly #entries = new Map<string, Entry>();
+  readonly #bytesMax: number;
   #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
 
   get(key: string): Entry | undefined {
     return this.#entries.get(key);
@@ -124,7 +114,7 @@ class Entries {
     this.#entries.set(key, entry);
     this.#bytes += entry.bytes;
     for (const oldest of this.#entries.keys()) {
-      if (this.#bytes <= KEPT_BYTES_MAX) return;
+      if (this.#bytes <= this.#bytesMax) return;
       this.delete(oldest);
     }
   }
@@ -148,10 +138,4 @@ function bytesOf(found: Found): number {
     for (const [key, value] of [[found.name, found.host] as const, ...found.meta])
       bytes += ROW_BYTES + key.length + value.length;
   return bytes;
-}
-
-function add(counts: Map<string, number>, key: string, amount: number): void {
-  const count = (counts.get(key) ?? 0) + amount;
-  if (count === 0) counts.delete(key);
-  else counts.set(key, count);
 }

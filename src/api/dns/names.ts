@@ -1,5 +1,8 @@
 import type { Name } from "./record-types.ts";
 
+/** Of a name as text. */
+export const NAME_BYTES_MAX = 253;
+
 /** A label that is too long is truncated: the name then resolves to nothing, but the message stays valid. */
 export function nameOf(text: string): Name {
   const bytes = Buffer.from(text, "utf8").toString("latin1");

@@ -11,7 +11,8 @@ type Node = Pick<FoundNode, "host" | "meta">;
 export function answerNode(node: Node, { name, type }: Query): Answer | undefined {
   const { host } = node;
   if (host !== "" && addressBytes(host) === undefined) return canonical(name, nameOf(host), 0);
-  const records = nodeRecords(node, name).filter((record) => type === record.type || type === TYPE.any);
+  const meta = type === TYPE.txt || type === TYPE.any ? node.meta : [];
+  const records = nodeRecords({ host, meta }, name).filter((record) => type === record.type || type === TYPE.any);
   return records.length === 0 ? undefined : found(records);
 }
 

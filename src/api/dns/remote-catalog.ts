@@ -1,24 +1,36 @@
 import { isObject } from "../../base/index.ts";
 import type { NodeRow, PlacedInstance } from "../../fsm/index.ts";
 import { addressBytes, nodeHost } from "./addresses.ts";
-import { foundInstances } from "./found-endpoints.ts";
+import { foundHost, foundInstances } from "./found-endpoints.ts";
 import type { AgentLookup, Found, FoundInstances } from "./lookups.ts";
 import { lower, textOf } from "./names.ts";
 import { isProtocol, queryName, readings, type Reading } from "./readings.ts";
 import type { Name } from "./record-types.ts";
 import type { DnsPermissions } from "./zone.ts";
 
-/** Their paths are the same for every name, so the link shares and caches them. */
-const SERVICES = "/v1/catalog/services?stale";
+/** The path is the same for every name, so the link shares and caches it. */
 const DOTTED_NODES = `/v1/catalog/nodes?stale&filter=${encodeURIComponent('Node contains "."')}`;
-/** The most services that one step of a lookup reads. */
+/** The most services that are read to find out whether a name has others below it. */
 const READS_MAX = 4;
+/** No DNS message holds more. */
+const META_BYTES_MAX = 0xffff;
+
+/** A read that failed. */
+type Failure = { readonly kind: "unlinked" | "unsent" | "lost" } | undefined;
 
 export interface RemoteCatalogOptions extends Omit<DnsPermissions, "gate"> {
   readonly datacenter: string;
   readonly onlyPassing: boolean;
-  /** A GET there. `body`: untrusted JSON, undefined after a 404. Undefined: it failed. */
-  readonly read: (path: string) => Promise<{ readonly body: unknown } | undefined>;
+  /** A GET there. `body`: untrusted JSON, undefined after a 404. */
+  readonly read: (path: string) => Promise<{ readonly kind: "answer"; readonly body: unknown } | Failure>;
+  /** The keys are in lower case. */
+  readonly readServiceNames: () => Promise<
+    { readonly kind: "names"; readonly names: ReadonlyMap<string, unknown> } | Failure
+  >;
+  /** Of all spellings of the name. */
+  readonly readInstances: (
+    service: string,
+  ) => Promise<{ readonly kind: "instances"; readonly instances: readonly PlacedInstance[] } | Failure>;
   /** Decode the rows of `/v1/health/service`, and the `Node` of one. Undefined: the JSON is invalid. */
   readonly instancesIn: (json: unknown) => readonly PlacedInstance[] | undefined;
   readonly nodeIn: (json: unknown) => NodeRow | undefined;
@@ -48,24 +60,21 @@ export class RemoteCatalog {
   }
 
   async #service(labels: Name): Promise<Found> {
-    const all = [...readings(labels)];
-    const [usual = { name: "" }] = all;
-    const rows = withTag(await this.#instances([usual.name]), usual);
-    if (rows.length > 0) return this.#found(rows);
-    // Only the list tells of other spellings and of dotted names.
-    const names = await this.#serviceNames();
     let isBelow = false;
-    for (const reading of all) {
-      const instances = await this.#instances(names.filter((name) => lower(name) === reading.name));
+    for (const reading of readings(labels)) {
+      const instances = await this.#instances(reading.name);
       const tagged = withTag(instances, reading);
       if (tagged.length > 0) return this.#found(tagged);
       isBelow ||=
         reading.tag !== undefined &&
         instances.some(({ instance }) => instance.tags.some((tag) => lower(tag).endsWith(`.${reading.tag}`)));
     }
+    const listed = await this.#options.readServiceNames();
+    if (listed?.kind !== "names") throw new Unreadable();
     const end = `.${textOf(labels)}`;
-    const below = names.filter((name) => lower(name).endsWith(end));
-    isBelow ||= below.length > READS_MAX || (await this.#instances(below)).length > 0;
+    const below = [...listed.names.keys()].filter((name) => name.endsWith(end));
+    isBelow ||= below.length > READS_MAX;
+    for (const name of below) isBelow ||= (await this.#instances(name)).length > 0;
     return { kind: isBelow ? "empty" : "missing" };
   }
 
@@ -75,7 +84,7 @@ export class RemoteCatalog {
     const body = isPathSegment(name) ? await this.#read(path) : undefined;
     if (body === undefined) return { kind: "missing" };
     if (!isObject(body)) throw new Unreadable();
-    const rows = this.#readable(body["Nodes"]);
+    const rows = this.#readable(this.#options.instancesIn(body["Nodes"]));
     const ttl = isObject(body["DNS"]) ? body["DNS"]["TTL"] : undefined;
     const ttlSeconds = typeof ttl === "string" ? this.#options.ttlIn(ttl) : undefined;
     return rows.length === 0 ? { kind: "missing" } : { ...this.#found(rows), ttlSeconds };
@@ -88,29 +97,16 @@ export class RemoteCatalog {
   }
 
   /** Those that are healthy, and may be read. */
-  async #instances(services: readonly string[]): Promise<readonly PlacedInstance[]> {
-    const { onlyPassing } = this.#options;
-    const all: PlacedInstance[] = [];
-    for (const name of services.filter(isPathSegment).slice(0, READS_MAX)) {
-      for (const row of this.#readable(await this.#read(`/v1/health/service/${encodeURIComponent(name)}?stale`))) {
-        if (row.instance.service !== name) throw new Unreadable();
-        if (row.status === "passing" || (row.status === "warning" && !onlyPassing)) all.push(row);
-      }
-    }
-    return all;
+  async #instances(service: string): Promise<readonly PlacedInstance[]> {
+    const { readInstances, onlyPassing } = this.#options;
+    const remote = await readInstances(service);
+    const rows = this.#readable(remote?.kind === "instances" ? remote.instances : undefined);
+    return rows.filter(({ status }) => status === "passing" || (status === "warning" && !onlyPassing));
   }
 
-  #readable(json: unknown): readonly PlacedInstance[] {
-    const { instancesIn, mayReadInstance } = this.#options;
-    const rows = instancesIn(json);
+  #readable(rows: readonly PlacedInstance[] | undefined): readonly PlacedInstance[] {
     if (rows === undefined) throw new Unreadable();
-    return rows.filter(({ instance, node }) => mayReadInstance(instance.service, node.name));
-  }
-
-  async #serviceNames(): Promise<readonly string[]> {
-    const body = await this.#read(SERVICES);
-    if (!isObject(body)) throw new Unreadable();
-    return Object.keys(body);
+    return rows.filter(({ instance, node }) => this.#options.mayReadInstance(instance.service, node.name));
   }
 
   async #node(name: string): Promise<Found> {
@@ -120,8 +116,11 @@ export class RemoteCatalog {
       const node = nodeIn(isObject(body) ? body["Node"] : undefined);
       if (node === undefined) throw new Unreadable();
       // The route also finds a node by its ID.
-      if (lower(node.name) === name && mayReadNode(node.name))
-        return { kind: "node", name: node.name, host: withHost(node).address, meta: node.meta };
+      if (lower(node.name) === name && mayReadNode(node.name)) {
+        let bytes = 0;
+        const meta = node.meta.filter(([key, value]) => (bytes += 14 + key.length + value.length) <= META_BYTES_MAX);
+        return { kind: "node", name: node.name, host: foundHost(withHost(node).address), meta };
+      }
     }
     const dotted = await this.#read(DOTTED_NODES);
     if (!Array.isArray(dotted)) throw new Unreadable();
@@ -134,7 +133,7 @@ export class RemoteCatalog {
 
   async #read(path: string): Promise<unknown> {
     const response = await this.#options.read(path);
-    if (response === undefined) throw new Unreadable();
+    if (response?.kind !== "answer") throw new Unreadable();
     return response.body;
   }
 }

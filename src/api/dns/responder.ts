@@ -146,7 +146,9 @@ export class DnsResponder {
         answer = await resolveExternalAlias(answer, query.type, this.#recursors);
       return await new Promise((resolve) => {
         const write = (one: Answer): void => resolve(copyBytes(this.#writeOrWithhold(question, one)));
-        if (!this.#turns.run(() => write(answer))) write(plain(RCODE.serverFailure));
+        // The many failures at a frozen link are cheap, and must leave the turns to other names.
+        if (answer.rcode === RCODE.serverFailure) write(answer);
+        else if (!this.#turns.run(() => write(answer))) write(plain(RCODE.serverFailure));
       });
     } catch (cause) {
       return copyBytes(this.#withhold(question, cause));

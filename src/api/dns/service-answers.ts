@@ -1,7 +1,7 @@
 import type { OutputGate } from "../../fsm/index.ts";
 import { addressData, canonical, found, type Answer } from "./answer.ts";
 import type { Endpoint } from "./endpoints.ts";
-import { isSameName, nameOf } from "./names.ts";
+import { isSameName, NAME_BYTES_MAX, nameOf } from "./names.ts";
 import { TYPE, type Name, type ResourceRecord } from "./record-types.ts";
 import { shuffled } from "./shuffle.ts";
 
@@ -33,7 +33,8 @@ export function answerService(endpoints: Endpoint[], question: ServiceQuestion):
   question.gate.service(named.service);
   const alias = nameOf(named.host);
   // An instance whose address is the name of its own service is on its node.
-  return canonical(name, isSameName(alias, name) ? nodeName(named.node, home) : alias, ttlSeconds);
+  const target = isSameName(alias, name) ? nodeName(named.node, home) : alias;
+  return target.join(".").length > NAME_BYTES_MAX ? undefined : canonical(name, target, ttlSeconds);
 }
 
 export function nodeName(node: string, home: Name): Name {

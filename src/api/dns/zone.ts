@@ -1,9 +1,11 @@
+import type { Clock } from "../../base/index.ts";
 import { OutputGate, SERVERS, type PlacedInstance, type RegistryQueries } from "../../fsm/index.ts";
 import { addressText, labelAddress, nodeHost, reversedAddress } from "./addresses.ts";
 import { addressData, found, plain, type Answer } from "./answer.ts";
 import { DottedNames } from "./dotted-names.ts";
 import { Endpoints, type Endpoint } from "./endpoints.ts";
 import { endpointsOf, hostIn } from "./found-endpoints.ts";
+import { inTime } from "./in-time.ts";
 import type { Found, FoundInstances, Lookups } from "./lookups.ts";
 import { datacenterLabels, domainOf, splitPath, type NamePath } from "./name-path.ts";
 import { lower, nameOf, textOf } from "./names.ts";
@@ -27,6 +29,7 @@ export interface DnsPermissions {
 export interface ZoneOptions extends DnsPermissions, NearbyOptions {
   readonly registry: RegistryQueries;
   readonly lookups: Lookups;
+  readonly clock: Pick<Clock, "now" | "at">;
   /** Whether the state is available and not too stale. */
   readonly isReadable: () => boolean;
   /** The domains, each as labels in lower case. The first one is used for names that are not from the question. */
@@ -57,6 +60,8 @@ interface ZoneQuestion {
 const SERVERS_NAMED_MAX = 7;
 /** The longest CNAME chain, which also ends loops. */
 const ALIASES_MAX = 8;
+/** For all lookups of a chain together. */
+const CHAIN_MS_MAX = 1900;
 
 /** Answers questions from the registry. docs/dns.md explains the names. */
 export class Zone {
@@ -87,7 +92,13 @@ export class Zone {
 
   /** `count`: the place of `answer` in its chain. */
   #follow(answer: Answer | Deferred, query: Query, count: number): Answer | Deferred {
-    if (typeof answer === "function") return async () => settled(this.#follow(await answer(), query, count));
+    if (typeof answer === "function")
+      return async () => {
+        const { clock } = this.#options;
+        const endsAt = clock.now() + CHAIN_MS_MAX;
+        const rest = this.#follow(await answer(), query, count);
+        return typeof rest === "function" ? inTime(clock, endsAt, rest(), plain(RCODE.serverFailure)) : rest;
+      };
     if (answer.alias === undefined || query.type === TYPE.cname) return answer;
     const next = count < ALIASES_MAX ? this.#find({ ...query, name: answer.alias }) : plain(RCODE.serverFailure);
     if (next === "elsewhere") return answer;
@@ -312,8 +323,4 @@ export class Zone {
 function* both<One>(first: Iterable<One>, second: Iterable<One>): IterableIterator<One> {
   yield* first;
   yield* second;
-}
-
-async function settled(answer: Answer | Deferred): Promise<Answer> {
-  return typeof answer === "function" ? answer() : answer;
 }

@@ -23,11 +23,16 @@ class MalformedRow extends Error {
   override readonly name = "MalformedRow";
 }
 
+const UNLINKED = { kind: "unlinked", reason: "no link has this name" } as const;
 const MALFORMED = { kind: "lost", reason: "its response is malformed or too long" } as const;
 /** Of rows and their checks together. Each takes far more memory than the shortest JSON for it. */
 const ROWS_MAX = 100_000;
+const SPELLINGS_MAX = 8;
+/** Of a node or service. DNS keeps these names with each result. */
+const NAME_LENGTH_MAX = 1024;
 /** Many lookups share one response. */
 const DECODED = new WeakMap<object, readonly PlacedInstance[]>();
+const SPELLINGS = new WeakMap<object, ReadonlyMap<string, readonly string[]>>();
 
 /**
  * The instances of a service in a linked datacenter, whatever their health and the letter case of the name. The caller
@@ -38,26 +43,33 @@ export async function readRemoteInstances(
   datacenter: string,
   service: string,
 ): Promise<RemoteInstances> {
-  if (links === undefined) return { kind: "unlinked", reason: "no link has this name" };
-  // No path can name these.
-  if (service === "" || isFolderName(service) || /[\p{Cc}\p{Cs}]/u.test(service))
-    return { kind: "instances", instances: [] };
-  const exact = await readSpelling(links, datacenter, service);
-  if (exact.kind !== "instances" || exact.instances.length > 0) return exact;
-  const names = await links.read(datacenter, "/v1/catalog/services?stale");
-  if (names.kind !== "answer") return names;
-  const like = Object.keys(isObject(names.body) ? names.body : {}).find(
-    (name) => name !== service && asciiLower(name) === asciiLower(service),
-  );
-  return like === undefined ? exact : readSpelling(links, datacenter, like);
+  // The list is shared by all lookups, so a name that does not exist costs no read of its own.
+  const listed = await readRemoteServiceNames(links, datacenter);
+  if (listed.kind !== "names") return listed;
+  let instances: readonly PlacedInstance[] = [];
+  for (const name of listed.names.get(asciiLower(service))?.slice(0, SPELLINGS_MAX) ?? []) {
+    const answer = (await links?.read(datacenter, `/v1/health/service/${encodeURIComponent(name)}?stale`)) ?? UNLINKED;
+    if (answer.kind !== "answer") return answer;
+    const rows = decodeInstances(answer.body);
+    if (rows?.every(({ instance }) => instance.service === name) !== true) return MALFORMED;
+    instances = instances.concat(rows);
+  }
+  return { kind: "instances", instances };
 }
 
-async function readSpelling(links: LinkedDatacenters, datacenter: string, service: string): Promise<RemoteInstances> {
-  const answer = await links.read(datacenter, `/v1/health/service/${encodeURIComponent(service)}?stale`);
+/** The services of a linked datacenter that a path can name: the spellings of each name in lower case. */
+export async function readRemoteServiceNames(
+  links: LinkedDatacenters | undefined,
+  datacenter: string,
+): Promise<{ readonly kind: "names"; readonly names: ReadonlyMap<string, readonly string[]> } | RemoteFailure> {
+  const answer = (await links?.read(datacenter, "/v1/catalog/services?stale")) ?? UNLINKED;
   if (answer.kind !== "answer") return answer;
-  const instances = decodeInstances(answer.body);
-  const isAsked = instances?.every(({ instance }) => asciiLower(instance.service) === asciiLower(service)) === true;
-  return isAsked ? { kind: "instances", instances } : MALFORMED;
+  if (!isObject(answer.body)) return MALFORMED;
+  const names = SPELLINGS.getOrInsertComputed(answer.body, (body) => {
+    const all = Object.keys(body).filter((name) => name !== "" && !isFolderName(name) && !/[\p{Cc}\p{Cs}]/u.test(name));
+    return Map.groupBy(all, (name) => asciiLower(name));
+  });
+  return { kind: "names", names };
 }
 
 /** The rows of `/v1/health/service`. Undefined: the JSON is something else. */
@@ -172,7 +184,7 @@ function textPairsOf(value: unknown): NodeRow["meta"] {
 
 function nameOf(value: unknown): string {
   const name = textOf(value);
-  if (name === "" || name.includes("\0")) throw new MalformedRow();
+  if (name === "" || name.length > NAME_LENGTH_MAX || name.includes("\0")) throw new MalformedRow();
   return name;
 }
 

@@ -53,7 +53,7 @@ function start(query, links = {}, local = {}) {
     read: async (name, path) => {
       paths.push(path);
       if (typeof links[name] === "function") return links[name](path);
-      return path.startsWith("/v1/catalog/") ? answer({}) : links[name];
+      return path.startsWith("/v1/catalog/") ? answer({ web: [] }) : links[name];
     },
   };
   const context = {
@@ -190,9 +190,13 @@ test("remote rows are judged by their own names, with the permissions after the 
 
 test("a name stays one segment of the remote path", async () => {
   const query = queryOf({ service: "${name.full}", nearestCount: 1 }, { name: "", template: TEMPLATE });
-  const { run, paths } = start(query, { west: answer([]) });
-  for (const name of ["../../kv/a?recurse#", "..", ".", "a\nb"]) expect(summary(await run({ name }))).toBe("west 1 []");
-  expect(paths).toEqual(["/v1/health/service/..%2F..%2Fkv%2Fa%3Frecurse%23?stale", "/v1/catalog/services?stale"]);
+  const names = ["../../kv/a?recurse#", "..", ".", "a\nb"];
+  const listed = Object.fromEntries(names.map((name) => [name, []]));
+  const { run, paths } = start(query, { west: (path) => answer(path.startsWith("/v1/catalog/") ? listed : []) });
+  for (const name of [...names, "unlisted"]) expect(summary(await run({ name }))).toBe("west 1 []");
+  expect(paths.filter((path) => path !== "/v1/catalog/services?stale")).toEqual([
+    "/v1/health/service/..%2F..%2Fkv%2Fa%3Frecurse%23?stale",
+  ]);
 });
 
 test("a template is filled in as its parts say, and a value is never read as a variable", async () => {

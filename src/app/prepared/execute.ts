@@ -4,7 +4,6 @@ import type { CallerContext } from "../caller-token.ts";
 import type { ServerContext } from "../context.ts";
 import { ApiError, isDenial } from "../errors.ts";
 import { readTargets, targetsOf } from "./failover.ts";
-import { localInstances } from "./local-instances.ts";
 import { storedReader, type QueryReader } from "./reader.ts";
 import { ordered, select } from "./select.ts";
 import { render } from "./template.ts";
@@ -61,7 +60,8 @@ export function executeQuery(context: QueryContext, request: QueryRequest): Quer
   const reader = readerFor(context, query, request);
   if ("kind" in reader) return reader;
   const { selection } = query;
-  const local = select(localInstances(registry, selection.service), selection, reader);
+  const all = registry.serviceNamesLike(selection.service).flatMap((name) => registry.instancesOf(name));
+  const local = select(all, selection, reader);
   const targets = local.length === 0 && request.mayFailOver ? targetsOf(context, selection) : [];
   if (targets.length > 0) return failOver(context, query, request, targets);
   const near = nearNode(context, request.near ?? selection.near, request);

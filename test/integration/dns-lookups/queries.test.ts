@@ -24,6 +24,26 @@ describe.each(["server", "client"])("at a %s", (role) => {
     expect(await world[role].ask("web.query.consul")).toBe("SERVFAIL");
   });
 
+  test("queries that wait for a frozen datacenter leave one with local instances alone", async () => {
+    const world = createWorld();
+    const { ask } = world[role];
+    for (const service of ["db", "gone"]) world.setQuery(service, { service, nearestCount: 1 });
+    world.setQuery(
+      "",
+      { service: "${name.full}", nearestCount: 1 },
+      { template: { pattern: "", removesEmptyTags: false } },
+    );
+    world.east.state = "frozen";
+    const flood = Array.from({ length: 3000 }, async (_, at) =>
+      ask(at < 200 ? `s${at}.query.consul` : "gone.query.consul"),
+    );
+    await world.clock.settle();
+    expect(await ask("db.query.consul")).toBe("NOERROR 10.1.0.1");
+    await world.clock.pass(1500);
+    expect(new Set(await Promise.all(flood))).toEqual(new Set(["SERVFAIL"]));
+    expect(await ask("_db._tcp.query.consul")).toBe("NOERROR 10.1.0.1");
+  });
+
   test("a remote query has its TTL, and keeps instances whose checks it ignores", async () => {
     const world = createWorld();
     world.east.bodies["query/web"] = {
@@ -61,6 +81,37 @@ test("a server shows a changed query or instance at once", async () => {
   expect(await server.ask("q.query.consul")).toBe("NOERROR 10.1.0.2");
   register("web", "n2", "10.1.0.2", { status: "critical" });
   expect(await server.ask("q.query.consul")).toBe("NXDOMAIN");
+});
+
+test("a server waits for no failover once a local instance is back", async () => {
+  const { server, east, clock, setQuery, register } = createWorld();
+  setQuery("web", { service: "web", nearestCount: 1 });
+  east.state = "frozen";
+  const earlier = server.ask("web.query.consul");
+  register("web", "n2", "10.1.0.2");
+  const later = server.ask("web.query.consul");
+  await clock.settle();
+  await clock.pass(1500);
+  expect([await earlier, await later]).toEqual(["SERVFAIL", "NOERROR 10.1.0.2"]);
+});
+
+test("a client agent finds a new link at once, and its last list stands in for a frozen or missing server", async () => {
+  const { client, clock, east, link } = createWorld([row("web", "n1", "10.2.0.1")]);
+  const { list } = east.links;
+  east.links.list = () => [];
+  expect(await client.ask("web.service.east.consul")).toBe("NXDOMAIN");
+  east.links.list = list;
+  await clock.pass(1000);
+  expect(await client.ask("web.service.east.consul")).toBe("NOERROR 10.2.0.1");
+  link.server.call = async () => new Promise(() => undefined);
+  await clock.pass(1000);
+  const first = client.ask("web.service.typo.consul");
+  await clock.pass(100);
+  expect(client.send("db.consul")).toBeInstanceOf(Uint8Array);
+  expect(await first).toBe("NXDOMAIN");
+  link.server = undefined;
+  await clock.pass(100_000);
+  for (const name of ["db.consul", "web.service.typo.consul"]) expect(await client.ask(name)).toBe("NXDOMAIN");
 });
 
 test("a client agent fails over within 2 s, and comes back as fast", async () => {

@@ -18,6 +18,10 @@ const ROWS = [
   row("self", "n1", "10.2.0.1", { Address: "self.service.consul" }),
   row("named", "n5", "n1.node.consul"),
   row("long", "n1", "10.2.0.1", { Address: "a.".repeat(200) }),
+  row("Both", "n1", "10.2.0.1"),
+  row("both", "n2", "10.2.0.2", { status: "critical" }),
+  row("BOTH", "n4", "10.2.0.4"),
+  row("loop", "n.".repeat(200), "10.2.0.1", { Address: "loop.service.consul" }),
   row("a/b?c#", "n1", "10.2.0.1"),
 ];
 const BOTH = "NOERROR 10.2.0.1 10.2.9.2";
@@ -32,6 +36,8 @@ describe.each(["server", "client"])("at a %s", (role) => {
     ["_web._v2.service.east", "SRV", "NOERROR n1.node.east.consul:80/5"],
     ["web.service.east", "SRV", "NOERROR 0a020902.addr.east.consul:80/2 n1.node.east.consul:80/5"],
     ["mixed.service.east", "A", "NOERROR 10.2.0.4"],
+    ["both.service.east", "A", "NOERROR 10.2.0.1 10.2.0.4"],
+    ["loop.service.east", "A", "NOERROR"],
     ["blue.api.v2.service.east", "A", "NOERROR 10.2.0.1"],
     ["a/b?c#.service.east", "A", "NOERROR 10.2.0.1"],
     ["six.service.east", "AAAA", "NOERROR fd00::5"],
@@ -96,6 +102,16 @@ describe.each(["server", "client"])("at a %s", (role) => {
     expect(await world[role].ask("round.service.consul")).toStartWith("SERVFAIL");
   });
 
+  test("a chain of slow lookups has one deadline", async () => {
+    const hops = [1, 2, 3].map((at) => row(`hop${at}`, "n1", "10.2.0.1", { Address: `hop${at + 1}.service.consul` }));
+    const world = createWorld(hops);
+    world.east.delayMs = 600;
+    let response;
+    void world[role].ask("hop1.service.east.consul").then((text) => (response = text));
+    for (let count = 0; count < 20; count += 1) await world.clock.pass(count === 0 ? 0 : 100);
+    expect(response).toBe("SERVFAIL");
+  });
+
   test("a flood at a frozen datacenter delays no local name, and fails within 2 s", async () => {
     const world = createWorld(ROWS);
     world.setQuery("db", { service: "db" });
@@ -104,11 +120,7 @@ describe.each(["server", "client"])("at a %s", (role) => {
     world.east.state = "frozen";
     const flood = Array.from({ length: 3000 }, async (_, at) => world[role].ask(`s${at}.service.east.consul`));
     await world.clock.settle();
-    expect(world.east.paths.length).toBe(1 + 128);
-    // A name in use still gets its read.
-    flood.push(world[role].ask("web.service.east.consul"));
-    await world.clock.settle();
-    expect(world.east.paths.at(-1)).toStartWith("/v1/health/service/web?");
+    expect(new Set(world.east.paths).size).toBe(2);
     expect(world[role].send("db.service.consul")).toBeInstanceOf(Uint8Array);
     expect(await world[role].ask("db.query.consul")).toBe("NOERROR 10.1.0.1");
     await world.clock.pass(1799);
@@ -133,6 +145,7 @@ describe.each(["server", "client"])("at a %s", (role) => {
     [[7]],
     [[{ ...ROWS[0], Checks: undefined }]],
     [[row("web", "n1", "10.2.0.1", { Port: 70_000 })]],
+    [[row("web", "n".repeat(2000), "10.2.0.1")]],
     [[row("other", "n1", "10.2.0.1")]],
   ])("an invalid response is a failure: %#", async (body) => {
     const world = createWorld(ROWS);
@@ -150,4 +163,14 @@ test("a label that a URL would resolve is in no path", async () => {
       expect(format.decode(foundFormat, body)).toEqual({ kind: "missing" });
     }
   expect(east.paths.filter((path) => !/^\/v1\/catalog\/(?:services|nodes)\?/.test(path))).toEqual([]);
+});
+
+test("a result has no more of a huge row than a DNS message holds", async () => {
+  const huge = "x".repeat(1_000_000);
+  const { link } = createWorld([{ ...row("web", "n1", ""), Node: { Node: "n1", Address: huge, Meta: { huge } } }]);
+  for (const [kind, label] of Object.entries({ service: "web", node: "n1" })) {
+    const lookup = { kind, datacenter: "east", labels: [label], isAnonymous: true, onlyPassing: false };
+    const { body } = await link.server.call("dns", format.encode(lookupFormat, lookup));
+    expect([format.decode(foundFormat, body).kind === "failed", body.length < 100]).toEqual([false, true]);
+  }
 });

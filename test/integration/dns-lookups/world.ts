@@ -31,7 +31,7 @@ export function row(service, node, nodeAddress, { status = "passing", ...more } 
 export function createWorld(rows = [], dns = {}) {
   const [clock, fsm] = [new TestClock(), createKonsulFsm()];
   clock.defer = setImmediate;
-  const east = scriptedDatacenter(rows);
+  const east = scriptedDatacenter(rows, clock);
   const never = () => false;
   const replica = { fsm, refusal: () => undefined, isCatchingUp: never, mayAwaitRestore: never };
   const errors = [];
@@ -68,7 +68,7 @@ export function createWorld(rows = [], dns = {}) {
   return { clock, east, link, connection, errors, server, client, register, setQuery };
 }
 
-function scriptedDatacenter(rows) {
+function scriptedDatacenter(rows, clock) {
   const east = { rows, paths: [], state: "up", bodies: {}, links: undefined };
   const bodyOf = (path) => {
     const [, , first, second, name] = new URL(path, "http://east").pathname.split("/").map(decodeURIComponent);
@@ -80,6 +80,7 @@ function scriptedDatacenter(rows) {
   };
   const read = async (_name, path) => {
     east.paths.push(path);
+    if (east.delayMs !== undefined) await new Promise((resolve) => void clock.at(clock.now() + east.delayMs, resolve));
     if (east.state === "frozen") return new Promise(() => undefined);
     return east.state === "up" ? { kind: "answer", body: bodyOf(path) } : { kind: "unsent", reason: "it is down" };
   };
