@@ -188,7 +188,6 @@ export {
   decodeNode,
   readRemoteInstances,
   readRemoteServiceNames,
-  type RemoteInstances,
 } from "./datacenters/remote-instances.ts";
 export { checksWithoutNode, visibleInstance } from "./visible-instance.ts";
 export { RateLimit } from "./rate-limit.ts";

@@ -6,8 +6,7 @@ import type { Link } from "./link.ts";
 
 /** Longer than a server waits for another datacenter, so that its verdict arrives. */
 const CALL_MS_MAX = 1800;
-const WAITING_MAX = 1000;
-const MISSES_MAX = 100;
+const LIMITS = { waitingMax: 1000, missesMax: 100 };
 /** The list of links is read again when a name needs it and it is `fresh` no more. That name waits for `patience`. */
 const LINKS_MS = { fresh: 1000, patience: 100 };
 
@@ -32,13 +31,7 @@ export class ClientLookups implements Lookups {
   constructor(options: ClientLookupsOptions) {
     const { clock, settings } = options;
     this.#options = options;
-    this.#cache = new LookupCache({
-      clock,
-      source: async (lookup) => this.#call(lookup),
-      staleMsMax: settings.staleMsMax,
-      waitingMax: WAITING_MAX,
-      missesMax: MISSES_MAX,
-    });
+    this.#cache = new LookupCache({ ...LIMITS, clock, source: this.#call.bind(this), staleMsMax: settings.staleMsMax });
     this.#reader = { isAnonymous: settings.permissions === "anonymous", onlyPassing: settings.onlyPassing };
   }
 

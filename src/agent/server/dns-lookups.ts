@@ -28,7 +28,6 @@ import { DnsQueries } from "./dns-queries.ts";
 const LOOKUP_MS_MAX = 1500;
 const LIMITS = { staleMsMax: 0, missesMax: 2000, waitingMax: 5000 };
 const QUERY_INPUTS = [registryScope.everything, { all: "queries" }, { all: "acl" }] as const;
-const UNAVAILABLE: Found = { kind: "unavailable" };
 
 export type LookupContext = QueryContext & Pick<ServerContext, "logger">;
 
@@ -70,16 +69,15 @@ export class ServerLookups implements Lookups {
    */
   async serve(body: Uint8Array): Promise<Uint8Array> {
     const lookup = format.decode(lookupFormat, body);
-    const found = hasCatalog(this.#context().replica) ? await this.#find(lookup) : UNAVAILABLE;
+    const found: Found = hasCatalog(this.#context().replica) ? await this.#find(lookup) : { kind: "unavailable" };
     return this.#encoded.getOrInsertComputed(found, () => format.encode(foundFormat, found));
   }
 
   #find(lookup: AgentLookup, version = 0): Found | Promise<Found> {
     const { kind, datacenter } = lookup;
     if (kind === "linked") return { kind, names: this.#links().map((name) => name.toLowerCase()) };
-    if (kind === "query" && datacenter === "") return this.#cache.find(lookup, version);
-    if (!this.mayBeLinked(datacenter)) return { kind: "missing" };
-    return kind === "datacenter" ? { kind: "empty" } : this.#cache.find(lookup);
+    if ((kind !== "query" || datacenter !== "") && !this.mayBeLinked(datacenter)) return { kind: "missing" };
+    return kind === "datacenter" ? { kind: "empty" } : this.#cache.find(lookup, version);
   }
 
   #links(): readonly string[] {
@@ -101,22 +99,19 @@ export class ServerLookups implements Lookups {
     }
   }
 
-  async #resolve(
-    context: LookupContext,
-    { kind, labels, isAnonymous, onlyPassing, ...lookup }: AgentLookup,
-  ): Promise<Found> {
+  async #resolve(context: LookupContext, lookup: AgentLookup): Promise<Found> {
+    const { kind, labels, isAnonymous, onlyPassing } = lookup;
     const permissions = this.#permissions[isAnonymous ? "anonymous" : "all"];
     if (lookup.datacenter === "") return this.#queries.find(context, labels, permissions);
     const datacenter = this.#linkOf(lookup.datacenter);
     if (datacenter === undefined) return { kind: "missing" };
-    const links = context.datacenters;
     return new RemoteCatalog({
       ...permissions,
       datacenter,
       onlyPassing,
-      read: async (path) => links?.read(datacenter, path),
-      readServiceNames: async () => readRemoteServiceNames(links, datacenter),
-      readInstances: async (service) => readRemoteInstances(links, datacenter, service),
+      read: async (path) => context.datacenters?.read(datacenter, path),
+      readServiceNames: async () => readRemoteServiceNames(context.datacenters, datacenter),
+      readInstances: async (service) => readRemoteInstances(context.datacenters, datacenter, service),
       instancesIn: decodeInstances,
       nodeIn: decodeNode,
       ttlIn: ttlSecondsOf,

@@ -36,8 +36,8 @@ interface Entry {
 export class LookupCache {
   readonly #options: LookupCacheOptions;
   /** Names that have resolved at some time, whatever their last result. */
-  readonly #known = new Entries(KEPT_BYTES_MAX.known);
-  readonly #others = new Entries(KEPT_BYTES_MAX.others);
+  readonly #known = new Entries();
+  readonly #others = new Entries();
   readonly #pending = new Map<string, { readonly found: Promise<Found>; readonly version: number; count: number }>();
   /** By datacenter, in the second that began at `#countedSince`. */
   readonly #misses = new Map<string, number>();
@@ -66,8 +66,9 @@ export class LookupCache {
       const cost = isHit || found.kind === "failed" ? HIT_COST : 1;
       if (!isKnown) this.#misses.set(lookup.datacenter, (this.#misses.get(lookup.datacenter) ?? 0) + cost);
       this.#others.delete(key);
-      const bytes = ENTRY_BYTES + key.length + bytesOf(found);
-      (isKnown || isHit ? this.#known : this.#others).set(key, { found, startedAt, version, bytes });
+      const result = { found, startedAt, version, bytes: ENTRY_BYTES + key.length + bytesOf(found) };
+      if (isKnown || isHit) this.#known.set(key, result, KEPT_BYTES_MAX.known);
+      else this.#others.set(key, result, KEPT_BYTES_MAX.others);
       return found;
     };
     const found = source(lookup).then(settle);
@@ -98,23 +99,18 @@ export class LookupCache {
 /** The entries that were set last. */
 class Entries {
   readonly #entries = new Map<string, Entry>();
-  readonly #bytesMax: number;
   #bytes = 0;
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
 
   get(key: string): Entry | undefined {
     return this.#entries.get(key);
   }
 
-  set(key: string, entry: Entry): void {
+  set(key: string, entry: Entry, bytesMax: number): void {
     this.delete(key);
     this.#entries.set(key, entry);
     this.#bytes += entry.bytes;
     for (const oldest of this.#entries.keys()) {
-      if (this.#bytes <= this.#bytesMax) return;
+      if (this.#bytes <= bytesMax) return;
       this.delete(oldest);
     }
   }

@@ -15,24 +15,18 @@ const READS_MAX = 4;
 /** No DNS message holds more. */
 const META_BYTES_MAX = 0xffff;
 
-/** A read that failed. */
-type Failure = { readonly kind: "unlinked" | "unsent" | "lost" } | undefined;
+type Rows = readonly PlacedInstance[];
 
 export interface RemoteCatalogOptions extends Omit<DnsPermissions, "gate"> {
   readonly datacenter: string;
   readonly onlyPassing: boolean;
-  /** A GET there. `body`: untrusted JSON, undefined after a 404. */
-  readonly read: (path: string) => Promise<{ readonly kind: "answer"; readonly body: unknown } | Failure>;
-  /** The keys are in lower case. */
-  readonly readServiceNames: () => Promise<
-    { readonly kind: "names"; readonly names: ReadonlyMap<string, unknown> } | Failure
-  >;
-  /** Of all spellings of the name. */
-  readonly readInstances: (
-    service: string,
-  ) => Promise<{ readonly kind: "instances"; readonly instances: readonly PlacedInstance[] } | Failure>;
+  /** A GET there. An `answer` has a `body`: untrusted JSON, undefined after a 404. */
+  readonly read: (path: string) => Promise<{ readonly kind: string; readonly body?: unknown } | undefined>;
+  /** The keys of `names` are in lower case. After a failure, it is missing, and so is `instances`. */
+  readonly readServiceNames: () => Promise<{ readonly kind: string; readonly names?: ReadonlyMap<string, unknown> }>;
+  readonly readInstances: (name: string) => Promise<{ readonly kind: string; readonly instances?: Rows }>;
   /** Decode the rows of `/v1/health/service`, and the `Node` of one. Undefined: the JSON is invalid. */
-  readonly instancesIn: (json: unknown) => readonly PlacedInstance[] | undefined;
+  readonly instancesIn: (json: unknown) => Rows | undefined;
   readonly nodeIn: (json: unknown) => NodeRow | undefined;
   /** Decodes the `DNS.TTL` of a query. */
   readonly ttlIn: (text: string) => number | undefined;
@@ -69,12 +63,11 @@ export class RemoteCatalog {
         reading.tag !== undefined &&
         instances.some(({ instance }) => instance.tags.some((tag) => lower(tag).endsWith(`.${reading.tag}`)));
     }
-    const listed = await this.#options.readServiceNames();
-    if (listed?.kind !== "names") throw new Unreadable();
+    const { names } = await this.#options.readServiceNames();
+    if (names === undefined) throw new Unreadable();
     const end = `.${textOf(labels)}`;
-    const below = [...listed.names.keys()].filter((name) => name.endsWith(end));
-    isBelow ||= below.length > READS_MAX;
-    for (const name of below) isBelow ||= (await this.#instances(name)).length > 0;
+    const below = [...names.keys()].filter((name) => name.endsWith(end));
+    for (const name of below) isBelow ||= below.length > READS_MAX || (await this.#instances(name)).length > 0;
     return { kind: isBelow ? "empty" : "missing" };
   }
 
@@ -90,21 +83,20 @@ export class RemoteCatalog {
     return rows.length === 0 ? { kind: "missing" } : { ...this.#found(rows), ttlSeconds };
   }
 
-  #found(rows: readonly PlacedInstance[]): FoundInstances {
+  #found(rows: Rows): FoundInstances {
     const { datacenter } = this.#options;
     const instances = foundInstances(rows.map((row) => ({ ...row, node: withHost(row.node) })));
     return { kind: "instances", datacenter, instances, hasOwnToken: false, near: "" };
   }
 
   /** Those that are healthy, and may be read. */
-  async #instances(service: string): Promise<readonly PlacedInstance[]> {
+  async #instances(service: string): Promise<Rows> {
     const { readInstances, onlyPassing } = this.#options;
-    const remote = await readInstances(service);
-    const rows = this.#readable(remote?.kind === "instances" ? remote.instances : undefined);
+    const rows = this.#readable((await readInstances(service)).instances);
     return rows.filter(({ status }) => status === "passing" || (status === "warning" && !onlyPassing));
   }
 
-  #readable(rows: readonly PlacedInstance[] | undefined): readonly PlacedInstance[] {
+  #readable(rows: Rows | undefined): Rows {
     if (rows === undefined) throw new Unreadable();
     return rows.filter(({ instance, node }) => this.#options.mayReadInstance(instance.service, node.name));
   }
@@ -148,7 +140,7 @@ function withHost(node: NodeRow): NodeRow {
   return addressBytes(node.address) === undefined ? { ...node, address: nodeHost({ ...node, kind: "server" }) } : node;
 }
 
-function withTag(rows: readonly PlacedInstance[], { tag }: Reading): readonly PlacedInstance[] {
+function withTag(rows: Rows, { tag }: Reading): Rows {
   return tag === undefined || tag === ""
     ? rows
     : rows.filter(({ instance }) => instance.tags.some((own) => lower(own) === tag));

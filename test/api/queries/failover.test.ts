@@ -42,6 +42,9 @@ const recipe = readPages().find(({ place, text }) => place.includes("prepared-qu
 for (const site of [hub, east, west]) await ask(site, "POST query", recipe.text.split("'")[1]);
 // Before any lookup caches the list of services.
 await register(west, "w", "Mixed");
+await register(west, "w", "far");
+await register(hub, "h", "near");
+for (const node of ["open", "closed"]) await register(east, node, "db");
 for (const spoke of [east, west]) await link(hub, spoke);
 
 test("a service fails over when its last local instance is critical, and comes back", async () => {
@@ -59,7 +62,6 @@ test("a remote service is found in any letter case", async () => {
 });
 
 test("the local rules filter remote rows, and a stored token replaces the caller's", async () => {
-  for (const node of ["open", "closed"]) await register(east, node, "db");
   const Token = await tokenWith('service "db" { policy = "read" } node "open" { policy = "read" }');
   const spelling = await tokenWith('service "mixed" { policy = "read" } node_prefix "" { policy = "read" }');
   await ask(hub, "POST query", { Name: "stored", Token, Service: { Service: "db", Failover: { NearestN: 2 } } });
@@ -72,8 +74,6 @@ test("the local rules filter remote rows, and a stored token replaces the caller
 });
 
 test("links are not transitive", async () => {
-  await register(west, "w", "far");
-  await register(hub, "h", "near");
   expect([await found(east, "far/execute"), await found(east, "far/execute?dc=hub")]).toEqual(["hub []", "hub []"]);
   expect([await found(east, "near/execute?dc=hub"), await found(hub, "far/execute")]).toEqual(["hub [h]", "west [w]"]);
 });
