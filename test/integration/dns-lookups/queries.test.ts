@@ -35,13 +35,19 @@ describe.each(["server", "client"])("at a %s", (role) => {
     );
     world.east.state = "frozen";
     const flood = Array.from({ length: 3000 }, async (_, at) =>
-      ask(at < 200 ? `s${at}.query.consul` : "gone.query.consul"),
+      ask(at % 15 === 1 ? `s${at}.query.consul` : "gone.query.consul"),
     );
     await world.clock.settle();
     expect(await ask("db.query.consul")).toBe("NOERROR 10.1.0.1");
     await world.clock.pass(1500);
     expect(new Set(await Promise.all(flood))).toEqual(new Set(["SERVFAIL"]));
     expect(await ask("_db._tcp.query.consul")).toBe("NOERROR 10.1.0.1");
+  });
+
+  test("a failover merges the spellings of a service", async () => {
+    const world = createWorld([row("web", "n1", "10.2.0.1", { status: "critical" }), row("Web", "n2", "10.2.0.2")]);
+    world.setQuery("web", { service: "web", nearestCount: 1 });
+    expect(await world[role].ask("web.query.consul")).toBe("NOERROR 10.2.0.2");
   });
 
   test("a remote query has its TTL, and keeps instances whose checks it ignores", async () => {

@@ -19,8 +19,7 @@ const ROWS = [
   row("named", "n5", "n1.node.consul"),
   row("long", "n1", "10.2.0.1", { Address: "a.".repeat(200) }),
   row("Both", "n1", "10.2.0.1"),
-  row("both", "n2", "10.2.0.2", { status: "critical" }),
-  row("BOTH", "n4", "10.2.0.4"),
+  row("both", "n4", "10.2.0.4"),
   row("loop", "n.".repeat(200), "10.2.0.1", { Address: "loop.service.consul" }),
   row("a/b?c#", "n1", "10.2.0.1"),
 ];
