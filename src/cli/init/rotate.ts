@@ -52,6 +52,7 @@ export async function rotate(args: ParsedArgs): Promise<number> {
     say.info(
       "   With links, first check that konsul datacenter list in each linked datacenter shows two CAs for this one",
     );
+  say.info(`Then replace the files in ${from} with the new ones: an agent with an old file can no longer join`);
   return 0;
 }
 
