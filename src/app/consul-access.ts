@@ -33,9 +33,12 @@ export class ConsulDenial extends Failure {
 export class ConsulAccess {
   readonly #context: Pick<Context, "access" | "replica">;
   readonly #caller: Caller;
+  readonly #hidesNodes: boolean;
   #isFiltered = false;
 
-  constructor(context: Pick<Context, "access" | "replica">, caller: Caller) {
+  /** `hidesNodes`: a node may be read only as the place of an instance. */
+  constructor(context: Pick<Context, "access" | "replica">, caller: Caller, hidesNodes = false) {
+    this.#hidesNodes = hidesNodes;
     this.#context = context;
     this.#caller = caller;
   }
@@ -112,8 +115,16 @@ export class ConsulAccess {
   /** The permissions of any token. */
   permissionsOf(identity: TokenPolicies): Permissions {
     const { access, replica } = this.#context;
-    return new RulePermissions(tokenRulesOf(replica.fsm.acl).of(identity), access.isAllowedByDefault);
+    const permissions = new RulePermissions(tokenRulesOf(replica.fsm.acl).of(identity), access.isAllowedByDefault);
+    return this.#hidesNodes ? withoutNodes(permissions) : permissions;
   }
+}
+
+function withoutNodes(permissions: Permissions): Permissions {
+  return {
+    name: `${permissions.name} without nodes`,
+    allows: (one) => (one.resource !== "node" || one.ofService !== undefined) && permissions.allows(one),
+  };
 }
 
 /** A class, because an object literal with a getter costs more than the decision. */

@@ -25,6 +25,7 @@ export { Caller, TOKEN_SOURCE_HEADER } from "./caller.ts";
 export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
 export { changeAutopilot } from "./cluster/autopilot.ts";
 export { isFromLink } from "./datacenters/from-link.ts";
+export * from "./datacenters/link-view.ts";
 export { DatacenterError, UnlinkedError } from "./datacenters/errors.ts";
 export { linkedNames, otherDatacenterOf, otherName } from "./datacenters/other-datacenter.ts";
 export {

@@ -46,6 +46,7 @@ export async function list(args: ParsedArgs): Promise<number> {
 
 export async function unlink(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("DELETE", pathOf(args));
+  warn(body);
   return printResult(args, body, { note: text(body["message"]) });
 }
 
@@ -54,6 +55,7 @@ function notesOf(one: Fields): readonly string[] {
   const [servers, failed] = [listOf(one["failing_servers"]).join(", "), listOf(one["failed_addresses"]).join(", ")];
   return [
     servers !== "" && `${servers} cannot reach ${name}: ${text(one["error"])}`,
+    servers === "" && one["state"] === "degraded" && text(one["error"]),
     servers === "" && failed !== "" && `${name} does not respond at ${failed}`,
     typeof expiresAt === "string" && `The invitation for ${name} is valid until ${expiresAt}`,
   ].filter((note) => note !== false);

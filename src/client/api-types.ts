@@ -741,11 +741,11 @@ export interface CurrentLeader {
 export interface Datacenter {
   /** The other datacenter's name, in lower case. */
   readonly name: string;
-  /** `degraded`: only some of this cluster's servers reach it; `invited`: there is only an invitation. */
+  /** `degraded`: only some of this cluster's servers reach it, or its token was deleted here; `invited`: there is only an invitation. */
   readonly state: "up" | "degraded" | "down" | "connecting" | "invited";
   /** Of the last poll; null: it failed. */
   readonly round_trip_ms: number | null;
-  /** Why a server does not reach it, with the remedy; empty: all do. */
+  /** Why it is down or degraded, with the remedy; otherwise empty. */
   readonly error: string;
   /** The names of this cluster's servers that do not reach it. */
   readonly failing_servers: ReadonlyArray<string>;
@@ -2180,6 +2180,20 @@ export interface RestorePreview {
   }>>;
   /** The token of this request is still valid after the restore. */
   readonly token_stays: boolean;
+  /** Prepared queries that the restore deletes; the name of a template ends in `*`. */
+  readonly lost_queries?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
+  /** Prepared queries that it brings back or changes. */
+  readonly revived_queries?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
 }
 
 /** The cluster no longer waits for a backup. */
@@ -2213,6 +2227,20 @@ export interface Restored {
   }>>;
   /** The token of this request is still valid after the restore. */
   readonly token_stays: boolean;
+  /** Prepared queries that the restore deletes; the name of a template ends in `*`. */
+  readonly lost_queries?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
+  /** Prepared queries that it brings back or changes. */
+  readonly revived_queries?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
 }
 
 /** The parameters that undo this revert; absent if nothing was written. */

@@ -168,7 +168,7 @@ test("an address of another cluster gets no request after a poll, and its respon
   remote.site = { ...SITE, name: "north" };
   await poll();
   expect([(await link.send(READ)).kind, remote.requests.length]).toEqual(["unsent", 1]);
-  expect(link.error).toContain("no longer named west");
+  expect(link.error).toMatch(/no longer named west.*invite north here.*unlink west/);
 });
 
 test("a new link waits a moment for the other side to store its token", async () => {

@@ -207,6 +207,9 @@ function whyDown(name: string, servers: readonly RemoteServer[]): string {
   const repair = `konsul datacenter invite ${name} here, and link there`;
   if (servers.some(({ last }) => last?.kind === "found"))
     return `${name} has ended the link, or deleted its token. Run konsul datacenter unlink ${name}, or repair it: ${repair}`;
+  const [newName] = servers.flatMap(({ last }) => (last?.kind === "foreign" ? (last.newName ?? []) : []));
+  if (newName !== undefined)
+    return `The datacenter is no longer named ${name}, but ${newName}. Run konsul datacenter invite ${newName} here, link there, and then run konsul datacenter unlink ${name} here`;
   const failures = servers.flatMap(({ target, last }) =>
     last === undefined || last.kind === "found" ? [] : [[target.address, last.reason] as const],
   );

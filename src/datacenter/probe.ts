@@ -24,8 +24,8 @@ export type Probed =
       /** Undefined: the other side does not know the token. */
       readonly site: Site | undefined;
     }
-  /** `foreign`: another cluster has responded. */
-  | { readonly kind: "failed" | "foreign"; readonly reason: string };
+  /** `foreign`: another cluster has responded, or the same one with `newName`. */
+  | { readonly kind: "failed" | "foreign"; readonly reason: string; readonly newName?: string };
 
 type Answered = Extract<Outcome, { kind: "answer" }> & { readonly fields: Readonly<Record<string, unknown>> };
 
@@ -43,7 +43,11 @@ export async function probe(
   if (response.status === 404)
     return { kind: "failed", reason: "it has no route for links, so it runs a release before 0.6.0 or is not Konsul" };
   if (response.status !== 200 || fields["clusterId"] !== clusterId) return { kind: "failed", reason: saidIn(outcome) };
-  if (fields["name"] !== name) return { kind: "foreign", reason: `its datacenter is no longer named ${name}` };
+  if (fields["name"] !== name) {
+    // It becomes part of a command.
+    const newName = /^\w[\w.-]{0,63}$/.exec(String(fields["name"]))?.[0] ?? "NEW-NAME";
+    return { kind: "foreign", reason: `its datacenter is no longer named ${name}`, newName };
+  }
   const site = siteIn(fields);
   if (site === undefined && fields["isLinked"] === true) return { kind: "failed", reason: "its response is not valid" };
   const index = Number(response.headers.get("x-konsul-index")) || 0;

@@ -30,6 +30,7 @@ export { KEYS_TABLE, lockCount, readKvRow, type KvRow } from "./kv/kv-row.ts";
 export type * from "./leases/lease-command.ts";
 export * from "./limits.ts";
 export { isNamedQuery } from "./prepared/prepared-queries.ts";
+export { queryRowFormat } from "./prepared/query-command.ts";
 export type * from "./prepared/query-command.ts";
 export {
   checkDefinition,

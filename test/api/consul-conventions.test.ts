@@ -38,11 +38,15 @@ test("answers are indented on request", async () => {
   expect((await agent.call("GET /v1/catalog/datacenters?pretty")).text).toBe('[\n    "dc1"\n]\n');
 });
 
-test("a read that may be answered from a cache says that it was, and other clusters have no services", async () => {
+test("a read that may be answered from a cache says that it was, and a peer is rejected", async () => {
   const cached = await agent.call("GET /v1/health/service/consul?cached");
   expect([cached.headers.get("x-cache"), cached.headers.get("age")]).toEqual(["HIT", "0"]);
   expect((await agent.call("GET /v1/health/service/consul")).headers.get("x-cache")).toBeNull();
-  expect((await agent.call("GET /v1/health/service/consul?peer=other")).body).toEqual([]);
+  for (const path of ["health/service/consul", "catalog/nodes"])
+    expect(await agent.call(`GET /v1/${path}?peer=other`)).toMatchObject({
+      status: 400,
+      text: expect.stringContaining("no cluster peering"),
+    });
 });
 
 test("a path without its name is rejected", async () => {

@@ -38,5 +38,5 @@ export const ROWS: ParameterDescriptions = {
 export const INSTANCES: ParameterDescriptions = {
   ...ROWS,
   tag: "only instances with this tag; may be repeated",
-  peer: "a peer cluster; always gives an empty result",
+  peer: "a peer cluster; rejected, since Konsul has no cluster peering",
 };

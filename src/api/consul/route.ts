@@ -1,4 +1,4 @@
-import type { Level, Resource } from "../../acl/index.ts";
+import type { ConsulPermission, Level, Resource } from "../../acl/index.ts";
 import type { ConsulAccess, Context, RequestContext, ServerContext } from "../../app/index.ts";
 import type { AtClient, RouteTraits } from "../http/index.ts";
 import type { ParameterDescriptions } from "./parameters.ts";
@@ -38,6 +38,8 @@ export interface RouteOptions extends Pick<
    */
   readonly path: string;
   readonly needs: Needs;
+  /** Of a read that ACLs filter: the permissions with which nothing is left out. Default: those of `catalogRead`. */
+  readonly covers?: (call: Call) => readonly ConsulPermission[];
   /** The error for an empty name in the path; missing: the handler accepts one. */
   readonly missingNameError?: string;
   /** Gives the canonical spelling of the name in the path, which the permission check and the handler then get. */

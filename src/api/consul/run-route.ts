@@ -1,6 +1,8 @@
 import type { Resource } from "../../acl/index.ts";
 import {
   ConsulAccess,
+  hasView,
+  permissionsToReadAll,
   isServer,
   localNode,
   refuseIfUntrusted,
@@ -29,10 +31,12 @@ export function runRoute<C extends Context>(
   // Without `stale`, a response promises the leader's state, which a client agent's cache does not have.
   const isCached = route.atClient === "cache" && !isServer(context);
   const query = new Query(url.search.slice(1) + (isCached ? "&stale" : ""));
-  const access = new ConsulAccess(context, caller);
+  const isReduced = route.catalogRead !== undefined && hasView(request, "without-nodes");
+  const access = new ConsulAccess(context, caller, isReduced);
   if (route.isAboutServers !== true) refuseIfUntrusted(context.replica);
   const call: Call<C> = { ...incoming, context, query, access, name: nameOf(route, rawName, context, query) };
   checkScope(call);
+  if (route.catalogRead !== undefined && query.text("peer") !== undefined) throw badRequest(NO_PEER);
   if (call.name === "" && route.missingNameError !== undefined) throw badRequest(route.missingNameError);
   const made = (reply: Reply): Response =>
     respond(reply, { request, requestId, context, query, isFiltered: access.isFiltered });
@@ -65,6 +69,8 @@ function checkScope({ request, query }: Call): void {
   }
 }
 
+const NO_PEER = 'Invalid query parameter: "peer" - Konsul has no cluster peering. For a linked datacenter, use dc';
+
 const ENTERPRISE = [
   ["ns", "X-Consul-Namespace", "Namespaces"],
   ["partition", "X-Consul-Partition", "Partitions"],
@@ -91,6 +97,11 @@ function decodeName(raw: string): string {
 
 function authorizeAndHandle<C extends Context>(route: Route<C>, call: Call<C>): Reply | Promise<Reply> {
   authorize(route, call);
+  const { covers, catalogRead } = route;
+  if ((covers ?? catalogRead) !== undefined && hasView(call.request, "complete")) {
+    const permissions = covers?.(call) ?? permissionsToReadAll(catalogRead ?? "whole-catalog", call.name);
+    for (const permission of permissions) call.access.authorize(permission);
+  }
   return route.handle(call);
 }
 

@@ -1,4 +1,12 @@
-import type { ApiRequest, Context, Effect, RequestContext, RequestUrl, ServerContext } from "../../app/index.ts";
+import type {
+  ApiRequest,
+  CatalogRead,
+  Context,
+  Effect,
+  RequestContext,
+  RequestUrl,
+  ServerContext,
+} from "../../app/index.ts";
 import type { ApiResponse } from "./light.ts";
 
 /** The accessor id of the token whose view an administrator wants to see. */
@@ -59,11 +67,8 @@ export interface RouteTraits {
   readonly datacenterInBody?: ((request: ApiRequest) => Promise<string>) | undefined;
   /** A linked datacenter may call it with its link token: always, or unless the query has this parameter. */
   readonly takesLinkToken?: true | { readonly unless: string } | undefined;
-  /**
-   * It shows only nodes, and the service in its path or all services. If it takes a link token, it is forwarded with
-   * one for a caller that may read all this here.
-   */
-  readonly catalogRead?: "one-service" | "all-services" | undefined;
+  /** If it takes a link token, it is forwarded with one for a caller that may read all this here. */
+  readonly catalogRead?: CatalogRead | undefined;
 }
 
 /** Checks the caller's permissions, and does the work. @throws Failure for every outcome but success */

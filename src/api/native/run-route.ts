@@ -1,5 +1,7 @@
 import {
+  ApiError,
   canForward,
+  hasView,
   forwardsWrites,
   forwardToLeader,
   isForwardable,
@@ -66,7 +68,12 @@ function demand({ needs }: Pick<Route<Context>, "needs">, call: Call): undefined
     caller.open();
     return undefined;
   }
-  return typeof needs === "function" ? caller.demand(needs(call)) : caller.demandSome(needs.checkedByHandler);
+  if (typeof needs !== "function") return caller.demandSome(needs.checkedByHandler);
+  const needed = needs(call);
+  // A read that any token may make is filtered, or is about the token.
+  if (needed.length === 0 && call.effect === "read" && hasView(call.request, "complete"))
+    throw new ApiError("permission_denied", "The result would be that of the anonymous token");
+  return caller.demand(needed);
 }
 
 function handle<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {

@@ -7,6 +7,7 @@ import {
   type BackupDifference,
   type KonsulFsm,
   type KvMoment,
+  type QueryRow,
 } from "../../fsm/index.ts";
 
 export interface NamedToken {
@@ -23,6 +24,8 @@ export interface BackupEffects {
   readonly services: readonly string[];
   /** The keys in which `konsul lock --once-per` has recorded a run that the backup lacks. */
   readonly lastRuns: readonly string[];
+  /** The prepared queries after the restore. */
+  readonly queries: readonly QueryRow[];
 }
 
 type Token = readonly [
@@ -48,6 +51,7 @@ export async function backupEffects(
     lostTokens: tokensOnlyIn(present, restored, nowMs),
     services: await differingServices(fsm, backup, pause),
     lastRuns: await lostRuns(keys, backup, pause),
+    queries: backup.queries,
   };
 }
 

@@ -21,5 +21,15 @@ const FOR_ANY_DATACENTER = [
 export function withDatacenterFlag(command: Command): Command {
   const words = `${command.path.join(" ")} `;
   const takesFlag = FOR_ANY_DATACENTER.some((name) => words.startsWith(`${name} `));
-  return takesFlag ? { ...command, flags: [...command.flags, DATACENTER_FLAG] } : command;
+  if (!takesFlag) return command;
+  const load: Command["load"] = async () => {
+    const [handle, named = ""] = [await command.load(), process.env["KONSUL_DATACENTER"]];
+    if (named === "") return handle;
+    const { warnOfDatacenterVariable } = await import("../agent-api/datacenter-variable.ts");
+    return async (args) => {
+      if (!args.has("datacenter")) await warnOfDatacenterVariable(args, named);
+      return handle(args);
+    };
+  };
+  return { ...command, flags: [...command.flags, DATACENTER_FLAG], load };
 }

@@ -108,7 +108,7 @@ export async function restoreFile(args: ParsedArgs, file: string, more: Fields =
       args,
       { ...changes, ...more },
       {
-        text: `${counts}${acls}. Nothing was changed${lostToken(changes)}${effectLines(changes)}${leftOutLines(changes)}`,
+        text: `${counts}${acls}. Nothing was changed${lostToken(changes)}${effectLines(changes, "would be ")}${leftOutLines(changes)}`,
       },
     );
   }
@@ -125,7 +125,11 @@ export async function restoreFile(args: ParsedArgs, file: string, more: Fields =
   );
   const note = `Restored ${plural(body["keys"], "key")} and ${plural(body["services"], "service")}`;
   const acls = aclSummary(body, "replaced the previous ones");
-  return printResult(args, { ...body, ...more }, { note: `${note}${acls}${lostToken(body)}${leftOutLines(body)}` });
+  return printResult(
+    args,
+    { ...body, ...more },
+    { note: `${note}${acls}${lostToken(body)}${effectLines(body, "")}${leftOutLines(body)}` },
+  );
 }
 
 /** Empty without ACLs. */
@@ -141,15 +145,15 @@ function lostToken({ token_stays: stays }: Readonly<Record<string, unknown>>): s
 }
 
 /** One more line for each kind of damage that the counts hide. Servers before 0.6.0 do not report it. */
-function effectLines(changes: Fields): string {
-  const line = (field: string, unit: string, effect: string): string => {
+function effectLines(changes: Fields, would: string): string {
+  const line = (field: string, unit: string, effect: string, units?: string): string => {
     const found = toFields(changes[field]);
     const { count = 0, names } = found;
     const tokens = listIn(found, "tokens").map(({ accessor_id: id, description }) =>
       description === "" ? id : `${String(id)} (${String(description)})`,
     );
     const shown = namesText(Array.isArray(names) ? names : tokens, Number(count));
-    return count === 0 ? "" : `\n${plural(count, unit)} ${effect}: ${shown}`;
+    return count === 0 ? "" : `\n${plural(count, unit, units)} ${effect}${shown === "" ? "" : ": "}${shown}`;
   };
   const origin = printable(`The backup is of another cluster: ${String(changes["cluster_id"])}`);
   return [
@@ -157,6 +161,8 @@ function effectLines(changes: Fields): string {
     line("revived_tokens", "token", "would be valid again"),
     line("lost_tokens", "token", "would stop working"),
     line("affected_services", "service", "with other instances in the backup"),
+    line("lost_queries", "prepared query", `${would}deleted`, "prepared queries"),
+    line("revived_queries", "prepared query", `${would}brought back or changed`, "prepared queries"),
     line("repeatable_jobs", "job", "of konsul lock --once-per may run again"),
   ].join("");
 }

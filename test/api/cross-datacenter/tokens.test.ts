@@ -43,7 +43,13 @@ describe.each([
         await isAllowed(nodeless),
         await isAllowed(""),
       ];
-      expect([request, ...allowed]).toEqual([request, true, endpoint.catalogRead === "one-service", false, false]);
+      expect([request, ...allowed]).toEqual([
+        request,
+        true,
+        ["one-service", "service-health"].includes(endpoint.catalogRead),
+        false,
+        false,
+      ]);
     }
     expect((await agent.call(`GET /v1/health/service/web?dc=west&token=${one}`)).body).toHaveLength(1);
     expect(JSON.stringify([tap.seen.at(-1).url, tap.seen.at(-1).headers])).not.toContain(one);

@@ -5,9 +5,7 @@ import type { Call } from "../route.ts";
 export function instanceMatcher(call: Call): (placed: LocatedInstance) => boolean {
   const tags = call.query.all("tag").filter((tag) => tag !== "");
   const hasMeta = nodeMetaMatcher(call);
-  // There are no other clusters to import services from.
-  const isElsewhere = call.query.text("peer") !== undefined;
-  return ({ instance, node }) => !isElsewhere && tags.every((tag) => instance.tags.includes(tag)) && hasMeta(node.meta);
+  return ({ instance, node }) => tags.every((tag) => instance.tags.includes(tag)) && hasMeta(node.meta);
 }
 
 /** Whether a node has all of the `node-meta` pairs. */

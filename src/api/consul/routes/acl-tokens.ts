@@ -79,6 +79,8 @@ export const TOKEN_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "acl/token/self",
+    // The anonymous token must not be taken for the caller's.
+    covers: () => [{ resource: "acl", level: "write", name: "" }],
     needs: "nothing",
     summary: "The token of the request",
     handle: ownToken,

@@ -1,5 +1,12 @@
 import { checkPermission, permissionsToRegister } from "../../../acl/index.ts";
-import { otherName, unexpectedResult, visibleInstance, type ApiRequest } from "../../../app/index.ts";
+import {
+  ALL_NODES,
+  ALL_SERVICES,
+  otherName,
+  unexpectedResult,
+  visibleInstance,
+  type ApiRequest,
+} from "../../../app/index.ts";
 import { EMPTY_BYTES, listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
 import { registration, registryScope, type OutputGate, type RegistryMoment } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
@@ -43,7 +50,8 @@ export const CATALOG_ROUTES: readonly Route[] = [
     method: "GET",
     path: "catalog/nodes",
     takesLinkToken: true,
-    catalogRead: "all-services",
+    catalogRead: "whole-catalog",
+    covers: () => [ALL_NODES],
     atClient: "cache",
     needs: "checked-by-handler",
     summary: "All nodes",
@@ -55,6 +63,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
     path: "catalog/services",
     takesLinkToken: true,
     catalogRead: "all-services",
+    covers: () => [ALL_SERVICES],
     atClient: "cache",
     needs: "checked-by-handler",
     summary: "The names of all services, each with the tags of its instances",
@@ -77,7 +86,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
     method: "GET",
     path: "catalog/node/{name}",
     takesLinkToken: true,
-    catalogRead: "all-services",
+    catalogRead: "whole-catalog",
     atClient: "cache",
     needs: "checked-by-handler",
     missingNameError: "Missing node name",
@@ -89,7 +98,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
     method: "GET",
     path: "catalog/node-services/{name}",
     takesLinkToken: true,
-    catalogRead: "all-services",
+    catalogRead: "whole-catalog",
     atClient: "cache",
     needs: "checked-by-handler",
     missingNameError: "Missing node name",

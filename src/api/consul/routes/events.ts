@@ -31,6 +31,9 @@ export const EVENT_ROUTES: readonly Route[] = [
     method: "GET",
     path: "event/list",
     needs: "checked-by-handler",
+    covers: ({ query }) => [
+      { resource: "event", level: "read", name: query.text("name") ?? "", isPrefix: true, isOfPayload: true },
+    ],
     summary: "The last events that this server received for its node, the oldest first",
     query: { ...READ, name: "only events with this name" },
     handle: list,

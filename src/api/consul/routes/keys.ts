@@ -20,6 +20,10 @@ export const KEY_ROUTES: readonly Route[] = [
     path: "kv/{key}",
     canonicalName: (name, context, query) => canonicalName(name, context, query.has("recurse") || query.has("keys")),
     needs: "checked-by-handler",
+    covers: ({ name, query }) =>
+      query.has("keys") || query.has("recurse")
+        ? [{ resource: "key", level: query.has("keys") ? "list" : "read", name, isPrefix: true }]
+        : [],
     summary: "A key, or the keys that begin with the path",
     query: {
       ...READ,

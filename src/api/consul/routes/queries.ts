@@ -45,6 +45,7 @@ export const QUERY_ROUTES: readonly Route[] = [
     method: "GET",
     path: "query",
     needs: "checked-by-handler",
+    covers: () => [SEES_SECRETS],
     summary: "The prepared queries",
     query: READ,
     handle: listQueries,

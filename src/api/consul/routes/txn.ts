@@ -1,4 +1,4 @@
-import { lockLimitProblem, unexpectedResult } from "../../../app/index.ts";
+import { hasView, lockLimitProblem, unexpectedResult } from "../../../app/index.ts";
 import { isOnKey, type TxnOperation } from "../../../fsm/index.ts";
 import { parseBody, readBytes } from "../body.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
@@ -93,8 +93,13 @@ function readOperation(call: Call, fields: Fields): RequestedOperation | string 
 }
 
 /** Why the operation is denied or rejected; undefined: it is allowed. */
-function rejectionOf({ access, context }: Call, { operation, permissions }: RequestedOperation): string | undefined {
+function rejectionOf(
+  { access, context, request }: Call,
+  { operation, permissions }: RequestedOperation,
+): string | undefined {
   const missing = permissions.find((permission) => !access.allows(permission));
+  // The other datacenter explains a 403.
+  if (missing !== undefined && hasView(request, "complete")) access.authorize(missing);
   if (missing !== undefined) return access.denial(missing);
   const isLock = isOnKey(operation) && operation.verb === "lock";
   return isLock ? lockLimitProblem(context.replica.fsm.sessions, operation) : undefined;

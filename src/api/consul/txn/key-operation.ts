@@ -1,3 +1,4 @@
+import { hasView } from "../../../app/index.ts";
 import { keyText, prefixText } from "../../../base/index.ts";
 import { KEY_VERBS, type KeyVerb } from "../../../fsm/index.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
@@ -17,7 +18,7 @@ const READING: ReadonlySet<KeyVerb> = new Set([
 ]);
 
 /** Reads an operation on a key. Returns an error text if it can only fail. @throws ConsulError */
-export function readKeyOperation({ context }: Call, fields: Fields): RequestedOperation | string {
+export function readKeyOperation({ context, request }: Call, fields: Fields): RequestedOperation | string {
   const given = fields.text("Verb");
   const verb = KEY_VERBS.find((one) => one === given);
   if (verb === undefined) return `unknown KV verb "${given}"`;
@@ -41,7 +42,7 @@ export function readKeyOperation({ context }: Call, fields: Fields): RequestedOp
     session: fields.text("Session"),
   };
   // The result of `get-tree` is filtered by ACLs instead.
-  if (verb === "get-tree") return { operation, permissions: [] };
+  if (verb === "get-tree" && !hasView(request, "complete")) return { operation, permissions: [] };
   const level = READING.has(verb) ? "read" : "write";
   return { operation, permissions: [{ resource: "key", level, name, isPrefix, isRemoval: verb.startsWith("delete") }] };
 }

@@ -1,22 +1,30 @@
 import { tokenDetail, type ConsulPermission } from "../../../acl/index.ts";
 import {
+  ALL_NODES,
   configuredTokenHash,
   ConsulAccess,
   DatacenterError,
   hashSecret,
   isDenial,
+  mayDoNothing,
+  permissionsToReadAll,
   TOKEN_SOURCE_HEADER,
   type Context,
   type RequestContext,
 } from "../../../app/index.ts";
+import { messageOf } from "../../../base/index.ts";
 import { MANAGEMENT_POLICY, type AclIdentity } from "../../../fsm/index.ts";
 import { SEEN_AS, takesLinkToken, type Endpoint } from "../endpoint.ts";
 
-/** What a request is sent with. `withheld`: nothing, although its caller has a token. */
+/**
+ * What a request is sent with. `withheld`: nothing, although its caller has a token or permissions here. `lacks`: the
+ * local permission for want of which a catalog read does not get the link token.
+ */
 export type Credentials =
-  | { readonly kind: "link" | "none" }
-  | { readonly kind: "caller"; readonly secret: string }
-  | { readonly kind: "withheld"; readonly reason: string };
+  | { readonly kind: "none" }
+  | { readonly kind: "link"; readonly seesNodes: boolean }
+  | { readonly kind: "caller"; readonly secret: string; readonly lacks: string | undefined }
+  | { readonly kind: "withheld"; readonly reason: string; readonly lacks: string | undefined };
 
 interface Asked {
   readonly endpoint: Endpoint;
@@ -28,38 +36,55 @@ export async function credentialsOf(context: Context, asked: Asked): Promise<Cre
   const { caller, request } = asked.incoming;
   caller.open();
   if (caller.isOff) return { kind: "none" };
-  if (await mayUseLink(context, asked)) return { kind: "link" };
+  const linked = await linkCredentials(context, asked);
+  if (typeof linked === "object") return linked;
   if (request.headers.has(SEEN_AS))
     throw new DatacenterError("permission_denied", `${SEEN_AS} names a token that does not count in other datacenters`);
   const { secret } = caller;
-  if (secret === undefined) return { kind: "none" };
+  const lacks = mayDoNothing(context, caller) ? undefined : linked;
+  if (secret === undefined)
+    return lacks === undefined ? { kind: "none" } : { kind: "withheld", reason: "the caller sent none", lacks };
   const reason = await caller.whenKnown(() => reasonToStay(context, asked.incoming, secret));
-  return reason === undefined ? { kind: "caller", secret } : { kind: "withheld", reason };
+  return reason === undefined ? { kind: "caller", secret, lacks } : { kind: "withheld", reason, lacks };
 }
 
-/** Whether the caller may read all that the link token would. It is then held to these permissions. @throws Failure */
-async function mayUseLink(context: Context, { endpoint, incoming }: Asked): Promise<boolean> {
+/**
+ * The link token, if no row of the read would be hidden from the caller here. It is then held to these permissions.
+ * Otherwise the permission that it lacks; undefined: the route does not take a link token. @throws Failure
+ */
+async function linkCredentials(context: Context, asked: Asked): Promise<Credentials | string | undefined> {
+  const { endpoint, incoming } = asked;
   const { caller, url, rawName } = incoming;
   const { catalogRead } = endpoint;
-  if (catalogRead === undefined || !takesLinkToken(endpoint, url)) return false;
-  const name = catalogRead === "one-service" ? decoded(rawName) : "";
-  if (name === undefined) return false;
-  const permissions: readonly ConsulPermission[] = [
-    { resource: "node", level: "read", name: "", isPrefix: true },
-    { resource: "service", level: "read", name, isPrefix: name === "" },
-  ];
+  const name = decoded(rawName);
+  if (catalogRead === undefined || name === undefined || !takesLinkToken(endpoint, url)) return undefined;
   const access = new ConsulAccess(context, caller);
   const checkCount = caller.checkCount;
+  let lacks: string | undefined;
   try {
-    await caller.whenKnown(() => permissions.forEach((one) => access.authorize(one)));
+    const seesNodes = await caller.whenKnown(() => {
+      for (const permission of permissionsToReadAll(catalogRead, name)) {
+        lacks = permissionText(permission);
+        access.authorize(permission);
+      }
+      if (!access.allows(ALL_NODES)) return false;
+      access.authorize(ALL_NODES);
+      return true;
+    });
+    lacks = undefined;
     await endpoint.authorize?.(context, incoming);
     caller.open();
-    return true;
+    return { kind: "link", seesNodes };
   } catch (cause) {
     if (!isDenial(cause)) throw cause;
     caller.releaseAfter(checkCount);
-    return false;
+    return lacks ?? `the route's own permission (${messageOf(cause)})`;
   }
+}
+
+function permissionText({ resource, name, isPrefix, ofService }: ConsulPermission): string {
+  if (resource === "service") return `service:read on ${isPrefix === true ? "all services" : `"${name}"`}`;
+  return `node:read on all nodes${ofService === undefined ? " (in a native policy: cluster:read)" : ""}`;
 }
 
 /** Undefined: the other side would reject it. */

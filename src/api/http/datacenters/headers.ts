@@ -1,5 +1,5 @@
 // What crosses a link, in either direction. Anything that is not listed is dropped.
-import type { RemoteRequest, RequestContext } from "../../../app/index.ts";
+import { VIEW_HEADER, type LinkView, type RemoteRequest, type RequestContext } from "../../../app/index.ts";
 import type { Credentials } from "./credentials.ts";
 
 const OF_REQUEST = [
@@ -58,6 +58,9 @@ export function requestHeadersOf({ request, requestId }: RequestContext, sent: S
   headers.set("x-konsul-forward", "true");
   if (traceparent !== undefined) headers.set("traceparent", traceparent);
   if (credentials.kind === "caller") headers.set("x-konsul-token", headerText(credentials.secret));
+  if (credentials.kind === "withheld") headers.set(VIEW_HEADER, "complete" satisfies LinkView);
+  if (credentials.kind === "link" && !credentials.seesNodes)
+    headers.set(VIEW_HEADER, "without-nodes" satisfies LinkView);
   return [...headers];
 }
 

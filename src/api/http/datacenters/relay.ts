@@ -75,15 +75,22 @@ async function responseOf(relayed: Relayed, response: Response): Promise<Respons
     throw failureOf(relayed, failure);
   }
   const body = await bodyToReturn(relayed, response);
-  if (credentials.kind === "withheld" && (status === 401 || status === 403)) {
+  const denial = status === 401 || status === 403 ? denialOf(name, credentials) : undefined;
+  if (denial !== undefined) {
     if (body instanceof ReadableStream) void body.cancel().catch(() => undefined);
     const quoted = body instanceof Uint8Array ? ` Its response: ${messageIn(body)}` : "";
-    throw new DatacenterError(
-      "permission_denied",
-      `Datacenter ${name} got this request without a token, because ${credentials.reason}. Use a token of ${name}.${quoted}`,
-    );
+    throw new DatacenterError("permission_denied", denial + quoted);
   }
   return sizedResponse(body, { status, headers: responseHeadersOf(response.headers, incoming.requestId) });
+}
+
+/** Undefined: the other side's own message says it all. */
+function denialOf(name: string, credentials: Credentials): string | undefined {
+  if (credentials.kind === "none" || credentials.kind === "link") return undefined;
+  const { lacks } = credentials;
+  const here = lacks === undefined ? "" : `To read this through the link, the caller needs ${lacks} here. `;
+  if (credentials.kind === "caller") return here === "" ? undefined : `${here}Datacenter ${name} has denied its token.`;
+  return `${here}Datacenter ${name} got this request without a token, because ${credentials.reason}. Use a token of ${name}.`;
 }
 
 /** Undefined: the response is for the client. */
@@ -133,7 +140,7 @@ function withSilentFailure(body: ReadableStream<Uint8Array>): ReadableStream<Uin
 /** The text of Consul's API, or the message in the native API's JSON. */
 function messageIn(body: Uint8Array): string {
   const text = new TextDecoder().decode(body);
-  const message = /"message":"((?:[^"\\]|\\.)*)"/.exec(text)?.[1] ?? text;
+  const message = /"message":"((?:[^"\\]|\\.)*)"/.exec(text)?.[1]?.replaceAll(/\\(["\\])/g, "$1") ?? text;
   return message.slice(0, QUOTED_LENGTH_MAX).replaceAll(/\p{Cc}/gu, " ");
 }
 

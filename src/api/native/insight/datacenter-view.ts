@@ -53,9 +53,19 @@ export async function datacenterViews(
     hasLinks && canForward(context, call)
       ? await context.insight.datacenterViews.get(ageMsMax, async () => otherViews(context, call))
       : [];
-  return ownDatacenterViews(context).map((own) =>
-    merged(own, [[context.ownNodeName(), own], ...others.filter(([, { name }]) => name === own.name)]),
-  );
+  return ownDatacenterViews(context)
+    .map((own) => merged(own, [[context.ownNodeName(), own], ...others.filter(([, { name }]) => name === own.name)]))
+    .map((view) => withOwnToken(context, view));
+}
+
+/** Polls show only the way there. Of the way back, this side knows whether its token still exists. */
+function withOwnToken({ replica: { fsm } }: ServerContext, view: DatacenterView): DatacenterView {
+  const { name, state } = view;
+  const link = fsm.datacenters.get(name)?.link;
+  if (state !== "up" || link === undefined || fsm.acl.token(link.accessor) !== undefined) return view;
+  const remedy = `Run konsul datacenter invite ${name} here and link there, or konsul datacenter unlink ${name}`;
+  const error = `${name} cannot read this datacenter, because its link token was deleted here. ${remedy}`;
+  return { ...view, state: "degraded", error };
 }
 
 function merged(own: DatacenterView, seen: readonly Seen[]): DatacenterView {

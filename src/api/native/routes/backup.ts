@@ -1,4 +1,5 @@
 import {
+  ConsulAccess,
   ApiError,
   compareBackup,
   damagedBackupError,
@@ -14,10 +15,12 @@ import {
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
-import { commandSince, parentClusterOf } from "../../../fsm/index.ts";
+import { ByteWriter } from "../../../base/index.ts";
+import { commandSince, isNamedQuery, parentClusterOf, queryRowFormat, type QueryRow } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import { BACKUP_REQUEST } from "../bodies/request-schemas.ts";
 import { BACKUP_STATUS_PATH, backupView, ownBackupView } from "../insight/backup-view.ts";
+import { queryNames } from "../insight/query-names.ts";
 import { BACKUP, CLUSTER_READ, RESTORE } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
@@ -89,6 +92,7 @@ async function restoreBackup(context: Context, call: Call, query: Query): Promis
   if (replica.status().core.role !== "leader" && !forwards) {
     throw writeFailure({ kind: "refused", refusal: replica.notLeaderRefusal() });
   }
+  const queryFields = queryComparison(context, caller);
   const { modifyIndex, keys, services, leftOut } = await restore(context, call, request.body);
   const { acl } = replica.fsm;
   return respond.json({
@@ -100,6 +104,7 @@ async function restoreBackup(context: Context, call: Call, query: Query): Promis
     tokens: acl.tokenCount,
     policies: acl.policies().length,
     token_stays: caller.isOff || caller.identity !== undefined,
+    ...queryFields([...replica.fsm.queries.list()]),
   });
 }
 
@@ -122,10 +127,37 @@ async function checkBackup(context: Context, { caller, request, respond }: Call)
       token_stays: caller.isOff || tokens.has(caller.actor),
       foreign: clusterId !== context.clusterId && clusterId !== parentClusterOf(context.replica.fsm),
       ...effectFields(effects, caller),
+      ...queryComparison(context, caller)(effects.queries),
     });
   } catch (cause) {
     throw toRestoreError(cause);
   }
+}
+
+/** Compares the prepared queries of this moment with later ones, by the present permissions: a restore replaces both. */
+function queryComparison(context: Context, caller: Caller): (after: readonly QueryRow[]) => object {
+  const before = [...context.replica.fsm.queries.list()];
+  const permissions = new ConsulAccess(context, caller).permissions();
+  const onlyIn = (
+    these: readonly QueryRow[],
+    others: readonly QueryRow[],
+    keyOf: (row: QueryRow) => string,
+  ): object => {
+    const known = new Set(others.map(keyOf));
+    const found = these.filter((row) => !known.has(keyOf(row)));
+    return { count: found.length, names: queryNames(found, permissions).slice(0, NAMES_MAX) };
+  };
+  return (after) => before.length + after.length === 0 ? {} : ({
+    lost_queries: onlyIn(before, after, (row) => (isNamedQuery(row) ? row.name.toLowerCase() : row.id)),
+    revived_queries: onlyIn(after, before, definitionOf),
+  });
+}
+
+/** Equal for queries that do the same. */
+function definitionOf(row: QueryRow): string {
+  const writer = new ByteWriter();
+  queryRowFormat.write(writer, { ...row, createIndex: 0, modifyIndex: 0 });
+  return Buffer.from(writer.finish()).toString("base64");
 }
 
 /** Names of the current state need the permission to read them. All are counted. */

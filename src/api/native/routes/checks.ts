@@ -20,7 +20,7 @@ export function checkRoutes(router: Router): void {
       needs: onNamed("health", "read"),
       atClient: "cache",
       takesLinkToken: true,
-      catalogRead: "one-service",
+      catalogRead: "service-health",
       summary: "Lists the instances of a service with their health checks",
       name: "the name of the service",
       query: [PASSING, ...FILTERS, ...READ],

@@ -1,6 +1,7 @@
 import {
   ApiError,
   badRequest,
+  ConsulAccess,
   LINK_PATH,
   list,
   object,
@@ -16,6 +17,7 @@ import { parameter, parseJson, readBytes } from "../../http/index.ts";
 import { fieldsOf, readFields } from "../bodies/body.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
 import { DATACENTERS_PATH, datacenterViews, ownDatacenterViews } from "../insight/datacenter-view.ts";
+import { queryList } from "../insight/query-names.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { ACL_ADMIN, CLUSTER_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
@@ -126,9 +128,20 @@ async function link(context: ServerContext, call: Call): Promise<Response> {
 
 async function unlink(context: ServerContext, call: Call): Promise<Response> {
   const name = nameOf(call);
+  const warnings = failoverWarnings(context, call, name);
   if (Buffer.byteLength(name) > 64 || !(await linkCall(context, call).write({ kind: "datacenter-unlink", name })))
     throw new ApiError("not_found", `No datacenter named ${name} is linked or invited`);
-  return call.respond.json({ message: `Unlinked ${name}`, name });
+  return call.respond.json({ message: `Unlinked ${name}`, name, warnings });
+}
+
+function failoverWarnings(context: ServerContext, { caller }: Call, name: string): readonly string[] {
+  const { queries, datacenters } = context.replica.fsm;
+  const using = [...queries.list()].filter(
+    ({ selection }) => selection.nearestCount > 0 || selection.datacenters.some((one) => one.toLowerCase() === name),
+  );
+  if (using.length === 0 || datacenters.get(name)?.link === undefined) return [];
+  const names = queryList(using, new ConsulAccess(context, caller).permissions());
+  return [`These prepared queries no longer fail over to ${name}: ${names}`];
 }
 
 async function answerPoll(context: ServerContext, { request, respond }: Call): Promise<Response> {

@@ -18,7 +18,7 @@ import { serverNodeNames } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
 import { withBackupItems } from "../insight/backup-items.ts";
 import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
-import { withDatacenterItems } from "../insight/datacenter-items.ts";
+import { withDatacenterItems, withFailoverItem } from "../insight/datacenter-items.ts";
 import { datacenterViews, DATACENTERS_CACHE_MS } from "../insight/datacenter-view.ts";
 import { clusterItems } from "../insight/cluster-items.ts";
 import { incidentFields, iso } from "../insight/incident.ts";
@@ -92,7 +92,8 @@ async function attention(context: ServerContext, call: Call): Promise<Response> 
     seesCluster ? datacenterViews(context, call, DATACENTERS_CACHE_MS) : [],
   ]);
   const secured = withSecurityItems(context, remote ?? (await ownView(context, call)), findings);
-  const view = withDatacenterItems(backup === undefined ? secured : withBackupItems(secured, backup), datacenters);
+  const linked = withDatacenterItems(backup === undefined ? secured : withBackupItems(secured, backup), datacenters);
+  const view = seesCluster ? withFailoverItem(context, call.caller, linked) : linked;
   const shortage = seesCluster ? await voterShortage(context, call) : undefined;
   const { fsm } = context.replica;
   return call.respond.json({

@@ -22,12 +22,19 @@ const COUNTS = {
   policies: integer("the number of ACL policies"),
 };
 
+const NAME_LIST = {
+  count: integer("how many"),
+  names: array(STRING, "the first 100 that the token of this request can read"),
+};
+
 const OUTCOME_FIELDS = {
   left_out: map(
     object("what is not restored of one kind", { count: integer("how many"), names: array(STRING, "the first names") }),
     "what is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`",
   ),
   token_stays: boolean("the token of this request is still valid after the restore"),
+  "lost_queries?": object("prepared queries that the restore deletes; the name of a template ends in `*`; missing: there are no queries", NAME_LIST),
+  "revived_queries?": object("prepared queries that it brings back or changes", NAME_LIST),
 };
 
 const STATE_COUNTS = model("StateCounts", "the size of the state", {
@@ -41,10 +48,6 @@ const TOKEN_LIST = {
     object("a token", { accessor_id: string("its accessor ID"), description: string("its description") }),
     "the first 100",
   ),
-};
-const NAME_LIST = {
-  count: integer("how many"),
-  names: array(STRING, "the first 100 that the token of this request can read"),
 };
 
 export const RESTORE_SKIPPED = model("RestoreSkipped", "the cluster no longer waits for a backup", {

@@ -7,10 +7,10 @@ export const DATACENTER = model("Datacenter", "a linked or invited datacenter", 
   name: NAME,
   state: choice(
     ["up", "degraded", "down", "connecting", "invited"],
-    "`degraded`: only some of this cluster's servers reach it; `invited`: there is only an invitation",
+    "`degraded`: only some of this cluster's servers reach it, or its token was deleted here; `invited`: there is only an invitation",
   ),
   round_trip_ms: nullable(integer("of the last poll; null: it failed")),
-  error: string("why a server does not reach it, with the remedy; empty: all do"),
+  error: string("why it is down or degraded, with the remedy; otherwise empty"),
   failing_servers: array(STRING, "the names of this cluster's servers that do not reach it"),
   addresses: array(STRING, "the addresses of its API"),
   failed_addresses: array(STRING, "those of them that failed the last poll of the server that responds"),
@@ -32,4 +32,8 @@ export const INVITED = object("the invitation", {
 
 export const LINKED = object("the link was made", { message: MESSAGE, name: NAME, warnings: WARNINGS });
 
-export const UNLINKED = object("the link has ended", { message: MESSAGE, name: NAME });
+export const UNLINKED = object("the link has ended", {
+  message: MESSAGE,
+  name: NAME,
+  warnings: array(STRING, "the prepared queries that lose a failover target"),
+});
