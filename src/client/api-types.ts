@@ -2180,7 +2180,7 @@ export interface RestorePreview {
   }>>;
   /** The token of this request is still valid after the restore. */
   readonly token_stays: boolean;
-  /** Prepared queries that the restore deletes; the name of a template ends in `*`. */
+  /** Prepared queries that the restore deletes; the name of a template ends in `*`; missing: there are no queries. */
   readonly lost_queries?: {
     /** How many. */
     readonly count: number;
@@ -2227,7 +2227,7 @@ export interface Restored {
   }>>;
   /** The token of this request is still valid after the restore. */
   readonly token_stays: boolean;
-  /** Prepared queries that the restore deletes; the name of a template ends in `*`. */
+  /** Prepared queries that the restore deletes; the name of a template ends in `*`; missing: there are no queries. */
   readonly lost_queries?: {
     /** How many. */
     readonly count: number;

@@ -147,10 +147,13 @@ function queryComparison(context: Context, caller: Caller): (after: readonly Que
     const found = these.filter((row) => !known.has(keyOf(row)));
     return { count: found.length, names: queryNames(found, permissions).slice(0, NAMES_MAX) };
   };
-  return (after) => before.length + after.length === 0 ? {} : ({
-    lost_queries: onlyIn(before, after, (row) => (isNamedQuery(row) ? row.name.toLowerCase() : row.id)),
-    revived_queries: onlyIn(after, before, definitionOf),
-  });
+  return (after) =>
+    before.length + after.length === 0
+      ? {}
+      : {
+          lost_queries: onlyIn(before, after, (row) => (isNamedQuery(row) ? row.name.toLowerCase() : row.id)),
+          revived_queries: onlyIn(after, before, definitionOf),
+        };
 }
 
 /** Equal for queries that do the same. */

@@ -33,7 +33,10 @@ const OUTCOME_FIELDS = {
     "what is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`",
   ),
   token_stays: boolean("the token of this request is still valid after the restore"),
-  "lost_queries?": object("prepared queries that the restore deletes; the name of a template ends in `*`; missing: there are no queries", NAME_LIST),
+  "lost_queries?": object(
+    "prepared queries that the restore deletes; the name of a template ends in `*`; missing: there are no queries",
+    NAME_LIST,
+  ),
   "revived_queries?": object("prepared queries that it brings back or changes", NAME_LIST),
 };
 
