@@ -54,8 +54,8 @@ export interface ClientAgentParts {
   readonly serviceAddress: () => string | undefined;
   /** The peer address of any server; undefined: it knows none. */
   readonly serverAddress: () => string | undefined;
-  /** This datacenter and the linked ones, as a server names them. While none responds, its last response. */
-  readonly datacenters: () => Promise<readonly string[]>;
+  /** This datacenter and the linked ones, as a server names them. While none responds, its last response, if any. */
+  readonly datacenters: () => Promise<readonly string[] | undefined>;
   /** Connects to the server at this peer address. Returns why that failed. */
   readonly join: (address: string) => Promise<string | undefined>;
 }

@@ -27,9 +27,16 @@ export { changeAutopilot } from "./cluster/autopilot.ts";
 export { isFromLink } from "./datacenters/from-link.ts";
 export * from "./datacenters/link-view.ts";
 export { DatacenterError, UnlinkedError } from "./datacenters/errors.ts";
-export { linkedNames, otherDatacenterOf, otherName } from "./datacenters/other-datacenter.ts";
+export {
+  allDatacenters,
+  linkedNames,
+  linksWith,
+  otherDatacenterOf,
+  otherName,
+} from "./datacenters/other-datacenter.ts";
 export {
   FORWARDED_HEADER,
+  MISDIRECTED_HEADER,
   type LinkedDatacenters,
   type LinkState,
   type RemoteFailure,

@@ -1,7 +1,7 @@
 import { Agent, request as httpRequest, type ClientRequest, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { Readable } from "node:stream";
-import type { RemoteRequest } from "../app/index.ts";
+import { DatacenterError, type RemoteRequest } from "../app/index.ts";
 import { reasonOf } from "../check/index.ts";
 import { dial, type Target } from "./dial.ts";
 
@@ -145,7 +145,10 @@ function responseOf(message: IncomingMessage): Response {
   const body = new ReadableStream<Uint8Array>(
     {
       pull: async (controller) => {
-        const next = await parts.next();
+        const next = await parts.next().catch((cause: unknown) => {
+          // A relayed response just breaks off at a `Failure`. The runtime would print any other error.
+          throw new DatacenterError("datacenter_unavailable", whyFailed(cause));
+        });
         if (next.done === true) controller.close();
         else controller.enqueue(next.value);
       },

@@ -70,8 +70,9 @@ export async function link(
   const outcome = await callLinkRoute({ address, ca: other.ca }, { method: "POST", headers, body }, REDEEM_TIMEOUT_MS);
   if (outcome.kind === "unsent") throw refusal(`${to} cannot reach ${name} at ${address}: ${outcome.reason}`);
   if (outcome.kind !== "answer") throw halfLinked(name, outcome.reason);
-  const { status } = outcome.response;
-  if (status === 503 || (status >= 400 && status < 500))
+  const { status, headers: answered } = outcome.response;
+  // A load balancer may respond alike after the inviter has written.
+  if (answered.has("x-konsul-cluster") && (status === 503 || (status >= 400 && status < 500)))
     throw refusal(`${name} has refused the link, and nothing was changed: ${saidIn(outcome)}`);
   const { token } = outcome.fields;
   if (!isSecret(token)) throw halfLinked(name, saidIn(outcome));

@@ -4,8 +4,10 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { until } from "../../test/until.ts";
+import { whileAllowed } from "../app/index.ts";
 import { utf8 } from "../base/index.ts";
 import { createAuthority, issueForServer, newKey } from "../pki/index.ts";
+import { dial } from "./dial.ts";
 import { Link, RUNNING_MAX } from "./link.ts";
 import { READS_MAX, SharedReads } from "./shared-reads.ts";
 
@@ -65,7 +67,7 @@ test("a request waits for the first poll, and names its target", async () => {
   const remote = await serve(({ headers }, response) => response.end(JSON.stringify(headers)));
   const { link } = open([remote]);
   expect(link.state).toBe("connecting");
-  const headers = { "x-konsul-forwarded-to": "west", "x-konsul-token": "s" };
+  const headers = { "x-konsul-forwarded-to": "west/c", "x-konsul-token": "s" };
   expect(JSON.parse(await textOf(link.send(READ)))).toMatchObject(headers);
   expect(JSON.parse(await textOf(link.send(WRITE)))["x-konsul-token"]).toBeUndefined();
 });
@@ -116,6 +118,39 @@ test("only the first lookup waits for a frozen server, and the link stays up", a
   for (let count = 0; count < 3; count += 1)
     expect(await textOf(link.send(READ, count === 0 ? 200 : undefined))).toBe("{}");
   expect([frozen.requests.length <= 2, link.state]).toEqual([true, "up"]);
+});
+
+test.each([429, 500, 503])("a read leaves a server that responds with %i, and the next avoids it", async (status) => {
+  const remotes = [await serve(), await serve()];
+  const { link, polled } = open(remotes);
+  await polled();
+  await textOf(link.send(READ));
+  const failing = remotes.find(({ requests }) => requests.length > 0);
+  failing.handle = (_, response) => response.writeHead(status).end("failed");
+  expect([await textOf(link.send(READ)), await textOf(link.send(READ))]).toEqual(["{}", "{}"]);
+  expect(failing.requests).toHaveLength(2);
+  for (const remote of remotes) remote.handle = failing.handle;
+  expect(await textOf(link.send(WRITE))).toBe("failed");
+  expect(remotes.flatMap(({ requests }) => requests).filter(({ method }) => method === "PUT")).toHaveLength(1);
+});
+
+test("a response ends if its caller is rejected after it has arrived", async () => {
+  const remote = await serve((_, response) => response.write("part"));
+  const { link } = open([remote]);
+  const caller = { refresh: async () => undefined, rejection: () => new Error("expired") };
+  const replica = { retractions: { onRevocation: () => () => undefined } };
+  let outcome;
+  const wait = async (signal) => (outcome = await link.forward({ ...READ, signal }));
+  expect(await whileAllowed(replica, { caller }, wait).catch(String)).toContain("expired");
+  await outcome.ended;
+});
+
+test("a metadata address is refused before any connection", async () => {
+  // With this signal nothing is dialled, also without the guard.
+  const refusal = async (host) => dial({ address: `http://${host}`, ca: "" }, AbortSignal.abort()).catch(String);
+  for (const host of ["169.254.169.254", "[::ffff:169.254.169.254]", "[fd00:ec2::254]", "2852039166"])
+    expect(await refusal(host)).toContain("metadata service");
+  expect(await refusal("127.0.0.1")).toContain("no connection");
 });
 
 test("a frozen side is found, and its requests, bodies and connections end", async () => {

@@ -1,4 +1,4 @@
-import { FORWARDED_HEADER, type LinkReport, type RemoteRequest } from "../app/index.ts";
+import { FORWARDED_HEADER, MISDIRECTED_HEADER, type LinkReport, type RemoteRequest } from "../app/index.ts";
 import type { Clock, Timer } from "../base/index.ts";
 import type { StoredLink } from "../fsm/index.ts";
 import { subjectsOf } from "./authorities.ts";
@@ -13,8 +13,13 @@ const GRACE_MS = 5000;
 /** Of forwarded requests, until their bodies have ended. */
 export const RUNNING_MAX = 1024;
 
+/** `refused`: it has arrived, but was not executed. */
+type Attempt = Outcome | { readonly kind: "refused"; readonly reason: string };
+
 export interface LinkOptions {
   readonly name: string;
+  /** Of this side. */
+  readonly hasAcls: boolean;
   readonly clock: Clock;
   /** Gets the results of the addresses, after each poll of all. It delays the next poll, and must not reject. */
   readonly onPolled: (results: readonly Probed[]) => Promise<void>;
@@ -131,7 +136,8 @@ export class Link {
   async #tryInTurn(request: RemoteRequest & { readonly signal: AbortSignal }, patienceMs?: number): Promise<Outcome> {
     const { isRead, body, hasLinkToken } = request;
     const token = hasLinkToken ? [[TOKEN_HEADER, this.#stored.secret] as const] : [];
-    const headers = [...request.headers, [FORWARDED_HEADER, this.#options.name] as const, ...token];
+    const target = [FORWARDED_HEADER, `${this.#options.name}/${this.#stored.clusterId}`] as const;
+    const headers = [...request.headers, target, ...token];
     const mayRepeat = isRead && !(body instanceof ReadableStream);
     const servers = this.#candidates();
     let failure: Exclude<Outcome, { kind: "answer" }> = { kind: "unsent", reason: "none of its addresses responds" };
@@ -141,27 +147,36 @@ export class Link {
       const signal = AbortSignal.any([request.signal, patience.signal]);
       const outcome = await this.#sendTo(server, { ...request, headers, signal });
       patience.cancel();
-      if (outcome.kind === "answer" && (outcome.response.status !== 503 || !hasNext)) return outcome;
       if (outcome.kind === "answer") {
+        // Consul's API has no 503: it reports a server that cannot serve with 500 or 429.
+        const hasFailed = outcome.response.status >= 500 || outcome.response.status === 429;
+        server.isSuspect ||= hasFailed;
+        if (!hasFailed || !hasNext) return outcome;
         await outcome.response.body?.cancel().catch(() => undefined);
         continue;
       }
-      failure = { kind: failure.kind === "lost" ? "lost" : outcome.kind, reason: outcome.reason };
+      failure = {
+        kind: failure.kind === "lost" || outcome.kind === "lost" ? "lost" : "unsent",
+        reason: outcome.reason,
+      };
       // A caller that gives up says nothing about the server.
       if (request.signal.aborted) break;
       server.isSuspect = true;
       this.wake();
-      if ((outcome.kind === "lost" && !mayRepeat) || this.state !== "up") break;
+      if ((outcome.kind !== "unsent" && !mayRepeat) || this.state !== "up") break;
     }
     return failure;
   }
 
-  async #sendTo(server: RemoteServer, request: RemoteRequest & { readonly signal: AbortSignal }): Promise<Outcome> {
+  async #sendTo(server: RemoteServer, request: RemoteRequest & { readonly signal: AbortSignal }): Promise<Attempt> {
     const outcome = await server.send(request, request.isRead);
-    if (outcome.kind === "answer" && request.hasLinkToken && [401, 403].includes(outcome.response.status)) this.wake();
-    if (outcome.kind !== "answer" || !isOfOtherCluster(outcome.response, this.#stored.clusterId)) return outcome;
-    await outcome.response.body?.cancel().catch(() => undefined);
-    return { kind: "lost", reason: `${server.target.address} belongs to another cluster` };
+    if (outcome.kind !== "answer") return outcome;
+    const { response } = outcome;
+    if (request.hasLinkToken && [401, 403].includes(response.status)) this.wake();
+    const isRefused = response.headers.has(MISDIRECTED_HEADER);
+    if (!isRefused && !isOfOtherCluster(response, this.#stored.clusterId)) return outcome;
+    await response.body?.cancel().catch(() => undefined);
+    return { kind: isRefused ? "refused" : "lost", reason: `${server.target.address} belongs to another cluster` };
   }
 
   /** Only addresses that a poll has verified get a request. */
@@ -171,11 +186,11 @@ export class Link {
 
   /** The first success brings the link up, but only the failure of all addresses takes it down. */
   async #poll(): Promise<void> {
-    const { name, clock, onPolled } = this.#options;
+    const { name, hasAcls, clock, onPolled } = this.#options;
     const [servers, { signal }] = [this.#servers, this.#closed];
     [this.#timer, this.#isWoken] = [undefined, false];
     const polls = servers.map(async (server) => {
-      await server.poll({ ...this.#stored, name }, signal);
+      await server.poll({ ...this.#stored, name, hasAcls }, signal);
       if (server.isUp) this.#become("up", "");
     });
     await Promise.all(polls);
@@ -210,6 +225,8 @@ function whyDown(name: string, servers: readonly RemoteServer[]): string {
   const [newName] = servers.flatMap(({ last }) => (last?.kind === "foreign" ? (last.newName ?? []) : []));
   if (newName !== undefined)
     return `The datacenter is no longer named ${name}, but ${newName}. Run konsul datacenter invite ${newName} here, link there, and then run konsul datacenter unlink ${name} here`;
+  for (const { last } of servers)
+    if (last?.kind === "unlike") return `${last.reason}. Set acl.enabled alike in both datacenters`;
   const failures = servers.flatMap(({ target, last }) =>
     last === undefined || last.kind === "found" ? [] : [[target.address, last.reason] as const],
   );

@@ -1,4 +1,11 @@
-import { hashSecret, untilReadable, type LinkedDatacenters, type Linking, type RemoteFailure } from "../app/index.ts";
+import {
+  Caller,
+  hashSecret,
+  untilReadable,
+  type LinkedDatacenters,
+  type Linking,
+  type RemoteFailure,
+} from "../app/index.ts";
 import { type Clock } from "../base/index.ts";
 import type { StoredLink } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
@@ -16,6 +23,7 @@ export interface LinksOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly tls: OwnTls;
+  readonly hasAcls: boolean;
 }
 
 const GAUGE = "konsul_datacenter_link_up";
@@ -94,6 +102,13 @@ export class Links implements LinkedDatacenters, Linking {
       await untilReadable(replica, { isConsistent: true });
     const name = secret === undefined ? undefined : this.#linkOf(secret);
     if (name === undefined) return { name: datacenter.toLowerCase(), clusterId, isLinked: false };
+    // The link is up only where its token can read.
+    await untilReadable(replica, { isConsistent: false });
+    const caller = new Caller(context, secret);
+    if (!caller.isOff) {
+      caller.acceptLinkToken();
+      await caller.whenKnown(() => caller.judged());
+    }
     return { ...ownSite(context, this.#options.tls), isLinked: true };
   };
 
@@ -107,13 +122,13 @@ export class Links implements LinkedDatacenters, Linking {
   }
 
   #start(name: string, stored: StoredLink): void {
-    const { clock, logger } = this.#options;
+    const { clock, logger, hasAcls } = this.#options;
     const onChange = (state: string, reason: string): void => {
       if (state === "up") logger.info("The link to a datacenter is up", { datacenter: name });
       else logger.warn("The link to a datacenter is down", { datacenter: name, reason });
     };
     const onPolled = async (results: readonly Probed[]): Promise<void> => this.#storeRoute(name, stored, results);
-    const link = new Link({ name, clock, onChange, onPolled }, stored);
+    const link = new Link({ name, hasAcls, clock, onChange, onPolled }, stored);
     this.#open.set(name, { link, reads: new SharedReads(link, clock) });
   }
 

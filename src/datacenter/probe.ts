@@ -13,6 +13,8 @@ const BODY_BYTES_MAX = 128 * 1024;
 export interface Expected extends Pick<Site, "name" | "clusterId"> {
   /** Missing: this side has no token yet. */
   readonly secret?: string;
+  /** As this side. Missing: it does not matter. */
+  readonly hasAcls?: boolean;
 }
 
 export type Probed =
@@ -24,15 +26,15 @@ export type Probed =
       /** Undefined: the other side does not know the token. */
       readonly site: Site | undefined;
     }
-  /** `foreign`: another cluster has responded, or the same one with `newName`. */
-  | { readonly kind: "failed" | "foreign"; readonly reason: string; readonly newName?: string };
+  /** `foreign`: another cluster has responded, or the same one with `newName`. `unlike`: only one side has ACLs. */
+  | { readonly kind: "failed" | "foreign" | "unlike"; readonly reason: string; readonly newName?: string };
 
 type Answered = Extract<Outcome, { kind: "answer" }> & { readonly fields: Readonly<Record<string, unknown>> };
 
 /** Polls one address. */
 export async function probe(
   target: Target,
-  { name, clusterId, secret }: Expected,
+  { name, clusterId, secret, hasAcls }: Expected,
   { pool, signal }: Partial<Pick<Exchange, "pool" | "signal">> = {},
 ): Promise<Probed> {
   const headers = secret === undefined ? [] : [[TOKEN_HEADER, secret] as const];
@@ -50,6 +52,8 @@ export async function probe(
   }
   const site = siteIn(fields);
   if (site === undefined && fields["isLinked"] === true) return { kind: "failed", reason: "its response is not valid" };
+  if (site !== undefined && site.hasAcls !== (hasAcls ?? site.hasAcls))
+    return { kind: "unlike", reason: `ACLs are enabled only ${site.hasAcls ? `in ${name}` : "here"}` };
   const index = Number(response.headers.get("x-konsul-index")) || 0;
   const hasLeader = response.headers.get("x-konsul-known-leader") === "true";
   return { kind: "found", roundTripMs, index, hasLeader, site };

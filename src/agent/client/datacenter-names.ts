@@ -1,10 +1,12 @@
 import { forwardToServer, type ForwardOptions } from "./forward.ts";
 
-/** Asks a server for the names of the datacenters. While none responds, it returns the last ones. */
-export function datacenterNames(options: ForwardOptions): () => Promise<readonly string[]> {
-  let names: readonly string[] = [];
-  let asking: Promise<readonly string[]> | undefined;
-  const ask = async (): Promise<readonly string[]> => {
+type Names = readonly string[] | undefined;
+
+/** Asks a server for the names of the datacenters. While none responds, it returns the last ones, if any. */
+export function datacenterNames(options: ForwardOptions): () => Promise<Names> {
+  let names: Names;
+  let asking: Promise<Names> | undefined;
+  const ask = async (): Promise<Names> => {
     const request = new Request("http://agent/v1/catalog/datacenters");
     const outcome = await forwardToServer(options, request, { headers: [], effect: "read", isPolled: true });
     const body: unknown = outcome.kind === "answer" ? await outcome.response.json().catch(() => undefined) : undefined;

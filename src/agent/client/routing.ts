@@ -42,7 +42,7 @@ type Local = Extract<Endpoint, { readonly atClient: AtClient }>;
 
 /** Handles a request where its route's `atClient` says, or forwards it to a server. */
 export class RequestRouter {
-  readonly datacenters: () => Promise<readonly string[]>;
+  readonly datacenters: () => Promise<readonly string[] | undefined>;
   readonly #options: RequestRouterOptions;
   /** The index of the last catalog change that this agent's clients made. */
   #writtenTo = 0;

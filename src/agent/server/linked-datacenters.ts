@@ -54,5 +54,6 @@ function loadLinks({ config, clock, logger, files }: NodeStart, replica: Replica
       ? ""
       : module.authoritiesOf(http.current.cert, [config.autoTls.ca, peer?.current.ca ?? "", http.current.ca]);
   const { isEnabled, areClientsChecked } = config.tls;
-  return new module.Links({ replica, clock, logger, metrics, tls: { isEnabled, areClientsChecked, ca } });
+  const hasAcls = config.acl.isEnabled;
+  return new module.Links({ replica, clock, logger, metrics, hasAcls, tls: { isEnabled, areClientsChecked, ca } });
 }

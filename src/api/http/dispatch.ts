@@ -4,7 +4,9 @@ import {
   Caller,
   Failure,
   isDenial,
+  isServer,
   noRoute,
+  otherDatacenterOf,
   type Context,
   type RequestContext,
 } from "../../app/index.ts";
@@ -49,7 +51,7 @@ export function createDispatch(context: Context, metrics: RequestMetrics, here: 
     if (context.replica.mayAwaitRestore() && endpoint !== undefined && !isServedBeforeRestore(endpoint))
       throw awaitedRestoreError(context.replica);
     const accessor = context.access.isEnabled ? routed.request.headers.get(SEEN_AS) : null;
-    if (accessor === null) return run(execute, routed, incoming);
+    if (accessor === null || isJudgedByServer(context, routed)) return run(execute, routed, incoming);
     return seenAs(incoming, accessor).then(async (other) => run(execute, routed, other));
   };
   /** `work` in a span, which also ends after an exception. */
@@ -136,6 +138,13 @@ function withinBudget(context: Context, routed: Routed, incoming: RequestContext
   const size = sizeOfResponse(response);
   const refusal = size && routed.listener?.admitResponse?.(routed.request, size, routed.effect === "read");
   return refusal === undefined ? response : errorResponse(context, routed, incoming.requestId, refusal);
+}
+
+/** A client agent passes on a request for another datacenter with its headers, and may know neither token. */
+function isJudgedByServer(context: Context, { endpoint, url }: Routed): boolean {
+  return (
+    !isServer(context) && endpoint?.withOtherDatacenter === "forwarded" && otherDatacenterOf(context, url) !== undefined
+  );
 }
 
 /** The same read by the token with this accessor. @throws ApiError */

@@ -56,6 +56,11 @@ export class AuditTrail {
     this.#login = { ...this.#login, ...login };
   }
 
+  /** The request is forwarded to this one, which its path need not name. */
+  noteDatacenter(name: string): void {
+    this.#add(["datacenters", name]);
+  }
+
   /** For `WriteOptions.onWrite`. */
   noteFor(state: KonsulFsm, caller: Pick<Caller, "may" | "isOff" | "identity">): (command: Command) => void {
     this.noteCaller(caller);

@@ -47,5 +47,7 @@ export interface LinkedDatacenters {
   read(name: string, path: string): Promise<{ readonly kind: "answer"; readonly body: unknown } | RemoteFailure>;
 }
 
-/** In every request over a link: the name of the datacenter that it is meant for. */
+/** In every request over a link: `NAME/CLUSTER-ID` of the datacenter that it is meant for. */
 export const FORWARDED_HEADER = "x-konsul-forwarded-to";
+/** In the response of any other cluster, which has done nothing. */
+export const MISDIRECTED_HEADER = "x-konsul-misdirected";

@@ -1,6 +1,9 @@
 import { foldName } from "../../base/index.ts";
-import { isServer, type Context } from "../context.ts";
+import { isServer, type Context, type ServerContext } from "../context.ts";
+import { readFailure } from "../failures.ts";
 import type { RequestUrl } from "../request-context.ts";
+import { DatacenterError, UnlinkedError } from "./errors.ts";
+import type { LinkedDatacenters } from "./linked-datacenters.ts";
 
 /** The name in `?dc=`; undefined: it is missing, empty, or that of this datacenter. */
 export function otherDatacenterOf(context: Pick<Context, "datacenter">, url: RequestUrl): string | undefined {
@@ -16,8 +19,34 @@ export function otherName({ datacenter }: Pick<Context, "datacenter">, name: str
   return name === "" || folded === foldName(datacenter) ? undefined : folded;
 }
 
-/** Nearest first, and those that are down last. */
-export async function linkedNames(context: Context): Promise<readonly string[]> {
+/** As last known: nearest first, and those that are down last. Undefined: no server has told this client agent. */
+export async function linkedNames(context: Context): Promise<readonly string[] | undefined> {
   if (isServer(context)) return context.datacenters?.list().map(({ name }) => name) ?? [];
-  return (await context.clientAgent?.datacenters())?.filter((name) => name !== context.datacenter) ?? [];
+  return (await context.clientAgent?.datacenters())?.filter((name) => name !== context.datacenter);
+}
+
+/** This datacenter and the linked ones. It needs no leader, but waits for the replay of the log. @throws ApiError */
+export async function allDatacenters(context: Context): Promise<readonly string[]> {
+  const { replica, datacenter } = context;
+  const isBehind = (): boolean => isServer(context) && replica.isCatchingUp();
+  if (isBehind()) await replica.prepareRead({ isConsistent: false });
+  const names = isBehind() ? undefined : await linkedNames(context);
+  if (names === undefined) throw linksUnknown("It has not caught up with the servers");
+  return [datacenter, ...names];
+}
+
+/** The links, if one has this name. Clients do not retry "no such link", so the leader confirms it. @throws ApiError */
+export async function linksWith({ datacenters, replica }: ServerContext, name: string): Promise<LinkedDatacenters> {
+  if (datacenters === undefined) throw new UnlinkedError(name);
+  const isLinked = (): boolean => datacenters.list().some((link) => link.name === name);
+  const failure = isLinked() ? undefined : await replica.prepareRead({ isConsistent: true });
+  if (isLinked()) return datacenters;
+  // A cluster that uses no links rejects a wrong name without a leader too.
+  const isUnused = failure?.kind === "no-leader" && replica.hasCaughtUp() && datacenters.list().length === 0;
+  throw failure === undefined || isUnused ? new UnlinkedError(name) : linksUnknown(readFailure(failure).message);
+}
+
+function linksUnknown(why: string): DatacenterError {
+  const message = `This agent cannot tell which datacenters are linked, and nothing was done. ${why}`;
+  return new DatacenterError("datacenter_unavailable", message, { headers: { "Retry-After": "1" } });
 }

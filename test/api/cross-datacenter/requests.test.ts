@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { Konsul, OutcomeUnknownError } from "../../../src/client/package.ts";
 import { until } from "../../until.ts";
 import { call, startCluster } from "../agent.ts";
-import { link, untilLink } from "../linked.ts";
+import { link, startDatacenter, untilLink } from "../linked.ts";
 import { ROUTES } from "./routes.ts";
 import { register, startTapped } from "./tapped.ts";
 
@@ -184,6 +184,16 @@ test("a follower on the other side takes a write, also one without a length, and
   expect((await follower.call("GET /kv/a?consistent")).body.value).toBe("1");
   expect((await follower.call("PUT /kv/from-south?dc=east", "1")).status).toBe(200);
   expect((await follower.call("GET /v1/kv/site?dc=west")).text).toBe("No path to datacenter");
+});
+
+test("another cluster of the same name serves nothing, before a poll has noticed it", async () => {
+  const rebuilt = await startDatacenter("west");
+  tap.instead = (incoming, outgoing) => tap.pass(incoming, outgoing, rebuilt.url);
+  for (const request of ["PUT /kv/a", "PUT /v1/kv/a", "GET /v1/catalog/services"]) {
+    const { text } = await east.call(`${request}?dc=west`, request.startsWith("PUT") ? "1" : undefined);
+    expect(text).toContain("belongs to another cluster): nothing was done");
+  }
+  expect((await rebuilt.call("GET /kv/a")).status).toBe(404);
 });
 
 test("a datacenter that is down gives an error, and ends the requests that wait for it", async () => {

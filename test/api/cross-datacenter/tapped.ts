@@ -22,9 +22,9 @@ export async function startTapped(given: Settings = {}, { isInward = false } = {
 }
 
 export async function startTap(target: string) {
-  const pass: Handler = (incoming, outgoing) => {
+  const pass = (incoming: IncomingMessage, outgoing: ServerResponse, to = target) => {
     const { method, url, headers } = incoming;
-    const onward = request(`${target}${url}`, { method, headers, agent: false }, (response) => {
+    const onward = request(`${to}${url}`, { method, headers, agent: false }, (response) => {
       outgoing.writeHead(response.statusCode, response.headers).flushHeaders();
       response.on("error", () => outgoing.destroy()).pipe(outgoing);
     });
@@ -51,6 +51,7 @@ export async function startTap(target: string) {
     linkToken: "",
     /** Responds in the target's place. */
     instead: undefined as Handler | undefined,
+    pass,
     isCut: false,
     reset: () => void Object.assign(tap, { seen: [], instead: undefined, isCut: false }),
   };

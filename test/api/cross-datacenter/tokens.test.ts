@@ -112,10 +112,14 @@ describe.each([
   });
 });
 
-test("X-Konsul-As counts for discovery alone", async () => {
+test.each([
+  ["a server", east],
+  ["a client agent", machine],
+])("X-Konsul-As counts for discovery alone, at %s", async (_, agent) => {
+  const admin = await tokenWith(east, 'acl = "write"');
   const { AccessorID } = await tokenWith(east, `${NODES}service "web" { policy = "read" }`);
-  const headers = { ...as(east.token), "x-konsul-as": AccessorID };
-  const statusOf = async (path: string) => (await east.call(`GET ${path}?dc=west`, undefined, headers)).status;
+  const headers = { ...as(admin.SecretID), "x-konsul-as": AccessorID };
+  const statusOf = async (path: string) => (await agent.call(`GET ${path}?dc=west`, undefined, headers)).status;
   expect([await statusOf("/services/web"), await statusOf("/services/secret"), await statusOf("/kv/site")]).toEqual([
     200, 403, 403,
   ]);
@@ -131,6 +135,22 @@ test("a bootstrap token of Consul's API stays, also after an edit", async () => 
   await asAdmin({ ...north, token }, `PUT /v1/acl/token/${AccessorID}`, { Policies: [{ Name }] });
   expect((await north.call("GET /kv/site?dc=west", undefined, as(token))).text).toContain("the bootstrap token");
   await asAdmin({ ...north, token }, "DELETE /datacenters/west");
+});
+
+test("after a restore, a management token travels, and the bootstrap token stays", async () => {
+  const site = await startDatacenter("restored", { "acl.enabled": true });
+  await link(west, site);
+  const managing = async (Description: string) =>
+    (await asAdmin(site, "PUT /v1/acl/token", { Description, Policies: [{ Name: "global-management" }] })).body
+      .SecretID;
+  // The second is as an earlier release has stored its bootstrap token.
+  const secrets = [await managing("ops"), await managing("Bootstrap Token (Global Management)"), site.token];
+  const backup = await (await fetch(`${site.url}/snapshot`, { headers: as(site.token) })).bytes();
+  expect((await asAdmin(site, "PUT /snapshot", backup)).status).toBe(200);
+  const read = async (secret) => (await site.call("GET /kv/site?dc=west", undefined, as(secret))).text;
+  expect(await Promise.all(secrets.map(read))).toEqual(
+    ["The token is not known", "the bootstrap token", "without a token"].map((words) => expect.stringContaining(words)),
+  );
 });
 
 test.each(["deny", "allow"])(
@@ -179,6 +199,10 @@ test("both sides audit a write, under one request ID", async () => {
     });
     expect([text.includes("/v1/kv/audited?dc=to"), text.includes(to.token)]).toEqual([true, false]);
   }
+  const node = { Datacenter: "to", Node: "n", Address: "192.0.2.1" };
+  await from.call("PUT /v1/catalog/register", node, { ...as(to.token), "x-request-id": "in-body" });
+  const line = await until("it is there", () => /.*in-body.*\n/.exec(readFileSync(files[0], "utf8"))?.[0]);
+  expect(JSON.parse(line)).toMatchObject({ status: 200, datacenters: ["to"] });
 });
 
 test("a server without a leader calls no token unknown", async () => {

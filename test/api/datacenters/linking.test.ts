@@ -75,6 +75,25 @@ test("a refused attempt names its cause, leaves nothing behind, and can be repea
   expect([await linkTokensOf(east), await linkTokensOf(west)]).toEqual(tokens);
 });
 
+test.each([403, 503])(
+  "a load balancer's %i in place of the inviter's response is an unknown outcome",
+  async (status) => {
+    const [east, west] = [await startDatacenter("east"), await startDatacenter("west")];
+    await using balancer = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch: async (request) => {
+        const body = request.method === "POST" ? await request.bytes() : undefined;
+        const response = await fetch(`${east.url}/link`, { method: request.method, body });
+        return body === undefined ? response : new Response("", { status });
+      },
+    });
+    const { invitation } = (await invite(east, "west", { addresses: [balancer.url.origin] })).body;
+    expect((await redeem(west, invitation)).body.error).toBe("outcome_unknown");
+    expect((await linkAt(east, "west")).state).not.toBe("invited");
+  },
+);
+
 test("names must be DNS labels without another meaning, and differ", async () => {
   const east = await startDatacenter("dc1");
   for (const name of ["a.b", "_tcp", "a-", "x".repeat(64), "service", "Node", "query", "addr", "dc"])

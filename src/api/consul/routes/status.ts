@@ -1,4 +1,4 @@
-import { linkedNames, type Context } from "../../../app/index.ts";
+import { allDatacenters, type Context } from "../../../app/index.ts";
 import { json } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 import { peerAddress } from "../servers.ts";
@@ -38,7 +38,7 @@ export const STATUS_ROUTES: readonly Route[] = [
     needs: "nothing",
     withOtherDatacenter: "served",
     summary: "The names of this datacenter, and then of the linked ones, nearest first",
-    handle: async ({ context }: Call) => json([context.datacenter, ...(await linkedNames(context))]),
+    handle: async ({ context }: Call) => json(await allDatacenters(context)),
   },
 ];
 

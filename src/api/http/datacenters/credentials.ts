@@ -13,7 +13,7 @@ import {
   type RequestContext,
 } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
-import { MANAGEMENT_POLICY, type AclIdentity } from "../../../fsm/index.ts";
+import type { AclIdentity, AclQueries } from "../../../fsm/index.ts";
 import { SEEN_AS, takesLinkToken, type Endpoint } from "../endpoint.ts";
 
 /**
@@ -109,12 +109,18 @@ function reasonToStay(context: Context, { caller, request }: RequestContext, sec
 
 function reasonOfKnown({ replica }: Context, identity: AclIdentity, secret: string): string | undefined {
   const { acl } = replica.fsm;
-  const { accessor, subject, policies } = identity;
+  const { accessor, subject } = identity;
   if (subject !== undefined) return "the token is from a login";
   const detail = tokenDetail(acl, accessor);
-  // Earlier releases did not mark the bootstrap token.
-  const isFirst = acl.token(accessor)?.createIndex === acl.bootstrapIndex && policies.includes(MANAGEMENT_POLICY);
-  if (isFirst || detail?.isBootstrap === true) return "the token is the bootstrap token";
+  if (detail?.isBootstrap === true || isUnmarkedBootstrap(acl, accessor)) return "the token is the bootstrap token";
   if (detail?.secret !== secret) return "the token was created through the native API";
   return detail.isLocal ? "the token is Local" : undefined;
+}
+
+/** Earlier releases set no mark. A restore gives all tokens the bootstrap's index: then only the description tells. */
+function isUnmarkedBootstrap(acl: AclQueries, accessor: string): boolean {
+  const token = acl.token(accessor);
+  if (token === undefined || token.createIndex !== acl.bootstrapIndex) return false;
+  if (token.description === "Bootstrap Token (Global Management)") return true;
+  return !acl.tokens().some(([id, { createIndex }]) => id !== accessor && createIndex === token.createIndex);
 }

@@ -2,6 +2,7 @@ import {
   DatacenterError,
   FORWARDED_HEADER,
   isServer,
+  MISDIRECTED_HEADER,
   otherDatacenterOf,
   otherName,
   type Context,
@@ -21,7 +22,7 @@ export function inNamedDatacenter(context: Context, here: Execute): Execute {
   return (endpoint, incoming) => {
     const { request, url } = incoming;
     const target = request.headers.get(FORWARDED_HEADER);
-    if (target !== null && otherName(context, target) !== undefined) throw misdirected(context, target);
+    if (target !== null) refuseIfMisdirected(context, target);
     const name = otherDatacenterOf(context, url);
     if (name !== undefined) return there(name, endpoint, incoming);
     const { datacenterInBody } = endpoint;
@@ -34,7 +35,11 @@ export function inNamedDatacenter(context: Context, here: Execute): Execute {
   };
 }
 
-function misdirected({ datacenter }: Context, target: string): DatacenterError {
-  const message = `This request is for datacenter ${target}, but has reached ${datacenter}: nothing was done`;
-  return new DatacenterError("datacenter_unavailable", message);
+/** A rebuilt cluster or a rehearsal has the same name, but another ID. @throws DatacenterError */
+function refuseIfMisdirected(context: Context, target: string): void {
+  const { datacenter, clusterId } = context;
+  const [name = "", id = clusterId] = target.split("/");
+  if (otherName(context, name) === undefined && id === clusterId) return;
+  const message = `This request is for datacenter ${target}, but has reached ${datacenter}/${clusterId}: nothing was done`;
+  throw new DatacenterError("datacenter_unavailable", message, { headers: { [MISDIRECTED_HEADER]: "true" } });
 }

@@ -118,23 +118,10 @@ async function bodyToReturn(relayed: Relayed, response: Response): Promise<NonNu
       throw failureOf(relayed, { kind: "lost", reason: messageOf(cause) });
     });
   }
-  return rechecked(withSilentFailure(body), () => {
+  return rechecked(body, () => {
     const rejection = relayed.credentials.kind === "link" ? caller.rejection() : undefined;
     if (rejection !== undefined) throw rejection;
   });
-}
-
-/** `rechecked` cuts the response off at a `Failure`. The runtime would print any other error. */
-function withSilentFailure(body: ReadableStream<Uint8Array>): ReadableStream<Uint8Array> {
-  const reader = body.getReader();
-  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
-    const { value } = await reader.read().catch((cause: unknown) => {
-      throw new DatacenterError("datacenter_unavailable", messageOf(cause));
-    });
-    if (value === undefined) controller.close();
-    else controller.enqueue(value);
-  };
-  return new ReadableStream({ pull, cancel: async () => reader.cancel() }, { highWaterMark: 0 });
 }
 
 /** The text of Consul's API, or the message in the native API's JSON. */

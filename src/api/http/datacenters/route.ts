@@ -3,6 +3,7 @@ import {
   isFromLink,
   isServer,
   linkedNames,
+  linksWith,
   UnlinkedError,
   type Context,
   type RequestContext,
@@ -25,8 +26,8 @@ export async function routeElsewhere(context: Context, execute: Execute, elsewhe
   if (incoming.origin.kind === "peer") throw notTransitive(name);
   if (endpoint.withOtherDatacenter !== "forwarded") return routeHere(context, execute, elsewhere);
   if (!isServer(context)) return execute(throughServer(endpoint), incoming);
-  const { datacenters } = context;
-  if (datacenters?.list().some((link) => link.name === name) !== true) throw new UnlinkedError(name);
+  const datacenters = await linksWith(context, name);
+  incoming.trail?.noteDatacenter(name);
   await incoming.caller.whenKnown(() => {
     if (isFromLink(incoming)) throw notTransitive(name);
   });
@@ -36,7 +37,8 @@ export async function routeElsewhere(context: Context, execute: Execute, elsewhe
 async function routeHere(context: Context, execute: Execute, elsewhere: Elsewhere): Promise<ApiResponse> {
   const { name, endpoint, incoming } = elsewhere;
   const { withOtherDatacenter: handling } = endpoint;
-  const isLinked = (await linkedNames(context)).includes(name);
+  if (handling === "served" && isServer(context)) await linksWith(context, name);
+  const isLinked = (await linkedNames(context))?.includes(name) === true;
   if (!isLinked && handling !== undefined) throw new UnlinkedError(name);
   if (!isLinked || handling === "served") return execute(endpoint, incoming);
   throw new DatacenterError(

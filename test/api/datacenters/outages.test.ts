@@ -1,0 +1,96 @@
+// Links while one side lacks a quorum, is behind, or has changed.
+import { afterEach, expect, test } from "bun:test";
+import { join } from "node:path";
+import { allDatacenters, linksWith, UnlinkedError } from "../../../src/app/index.ts";
+import { konsul } from "../../cli/command.ts";
+import { freePorts } from "../../e2e/free-ports.ts";
+import { until } from "../../until.ts";
+import { SOON_MISSED, startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "../agent.ts";
+import { asAdmin, link, startDatacenter, untilLink } from "../linked.ts";
+
+afterEach(stopAgents);
+
+const lasting = () => ({ datacenter: "west", port: freePorts(1)[0], data_dir: join(temporaryFolder(), "west") });
+
+/** It learns of `west` by catching up, unless that fails. */
+function serverBehind(failure?: string, { isReplaying = true, names = [] } = {}) {
+  const replica = {
+    isCatchingUp: () => isReplaying,
+    hasCaughtUp: () => !isReplaying,
+    prepareRead: async () => {
+      if (failure !== undefined) return { kind: failure };
+      [isReplaying, names] = [false, ["west"]];
+      return undefined;
+    },
+  };
+  return { role: "server", datacenter: "east", replica, datacenters: { list: () => names.map((name) => ({ name })) } };
+}
+
+test("a server catches up before it denies a link, and otherwise asks for a retry", async () => {
+  const outcome = async (server, name = "west") =>
+    linksWith(server, name).then(
+      () => "linked",
+      (error) => (error instanceof UnlinkedError ? "unlinked" : error.status),
+    );
+  const running = { isReplaying: false };
+  expect(await outcome(serverBehind(undefined, running))).toBe("linked");
+  expect(await outcome(serverBehind(), "north")).toBe("unlinked");
+  expect(await outcome(serverBehind("timeout", running))).toBe(503);
+  expect(await outcome(serverBehind("no-leader"))).toBe(503);
+  expect(await outcome(serverBehind("no-leader", { ...running, names: ["north"] }))).toBe(503);
+  expect(await outcome(serverBehind("no-leader", running))).toBe("unlinked");
+  expect(await allDatacenters(serverBehind())).toEqual(["east", "west"]);
+  expect(await allDatacenters(serverBehind("timeout")).catch(({ status }) => status)).toBe(503);
+  expect(await allDatacenters(serverBehind("no-leader", running))).toEqual(["east"]);
+});
+
+test("a client agent that never got the list does not make one up", async () => {
+  const peer = `127.0.0.1:${freePorts(1)[0]}`;
+  const server = await startAgent({ "raft.bootstrap": true, "raft.bind_addr": peer, "raft.join_tokens": ["secret"] });
+  const machine = await startMachine([peer], { "raft.node_name": "machine" });
+  await server.stop();
+  expect((await machine.call("GET /v1/catalog/datacenters")).status).toBe(500);
+  expect((await machine.call("GET /health/live?dc=north")).status).toBe(200);
+});
+
+test("with ACLs, a side without a quorum is down once it refuses reads", async () => {
+  const west = await startCluster(
+    { datacenter: "west", "acl.enabled": true, "acl.max_stale": "1s", ...SOON_MISSED },
+    2,
+  );
+  const east = await startDatacenter("east", { "acl.enabled": true });
+  await link({ url: west.leader.url, token: west.token }, east);
+  await west.leader.stop();
+  expect((await untilLink(east, "west", "down")).error).toContain("acl.max_stale");
+});
+
+test("ACLs on one side alone take the link down, on both sides", async () => {
+  const settings = lasting();
+  const [east, west] = [await startDatacenter("east"), await startDatacenter("west", settings)];
+  await link(east, west);
+  await west.stop();
+  const guarded = await startDatacenter("west", { ...settings, "acl.enabled": true });
+  expect((await untilLink(guarded, "east", "down")).error).toStartWith("ACLs are enabled only here");
+  await until("east names the cause", async () => (await east.call("GET /v1/catalog/nodes?dc=west")).text, {
+    is: (text) => text.includes("ACLs are enabled only in west"),
+  });
+});
+
+test("a recovered cluster keeps its link", async () => {
+  const raft = { "raft.bootstrap": true, "raft.bind_addr": `127.0.0.1:${freePorts(1)[0]}`, "raft.join_tokens": ["s"] };
+  const settings = { ...lasting(), ...raft };
+  const [east, west] = [await startDatacenter("east"), await startDatacenter("west", settings)];
+  await link(east, west);
+  await west.stop();
+  const to = join(temporaryFolder(), "recovered");
+  expect(await konsul(["recover", "--from", settings.data_dir, "--to", to])).toMatchObject({ code: 0 });
+  const recovered = await startAgent({ ...settings, data_dir: to });
+  for (const [site, name] of [
+    [east, "west"],
+    [recovered, "east"],
+  ]) {
+    await until("it writes", async () => asAdmin(site, `PUT /kv/a?dc=${name}`, "1"), {
+      is: ({ status }) => status === 200,
+    });
+  }
+});
