@@ -212,5 +212,7 @@ test("a server without a leader calls no token unknown", async () => {
   expect(await read()).toBe(200);
   await followers[1].stop();
   await leader.stop();
-  await until("it refuses", read, { is: (status) => status === 503 || (expect(status).toBe(504), false) });
+  // It may still have been elected with the last vote of the server that stops.
+  await until("it knows no leader", async () => (await followers[0].call("GET /v1/status/leader")).body === "");
+  expect(await read()).toBe(503);
 });

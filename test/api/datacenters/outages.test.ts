@@ -85,10 +85,7 @@ test("a recovered cluster keeps its link", async () => {
   const to = join(temporaryFolder(), "recovered");
   expect(await konsul(["recover", "--from", settings.data_dir, "--to", to])).toMatchObject({ code: 0 });
   const recovered = await startAgent({ ...settings, data_dir: to });
-  for (const [site, name] of [
-    [east, "west"],
-    [recovered, "east"],
-  ]) {
+  for (const [name, site] of Object.entries({ west: east, east: recovered })) {
     await until("it writes", async () => asAdmin(site, `PUT /kv/a?dc=${name}`, "1"), {
       is: ({ status }) => status === 200,
     });
