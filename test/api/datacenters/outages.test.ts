@@ -48,8 +48,12 @@ test("a client agent that never got the list does not make one up", async () => 
   const peer = `127.0.0.1:${freePorts(1)[0]}`;
   const server = await startAgent({ "raft.bootstrap": true, "raft.bind_addr": peer, "raft.join_tokens": ["secret"] });
   const machine = await startMachine([peer], { "raft.node_name": "machine" });
+  await until("it serves from its cache", async () => (await machine.call("GET /v1/catalog/nodes")).headers, {
+    is: (headers) => headers.get("x-consul-effective-consistency") === "stale",
+  });
   await server.stop();
-  expect((await machine.call("GET /v1/catalog/datacenters")).status).toBe(500);
+  const { status, text } = await machine.call("GET /v1/catalog/datacenters");
+  expect([status, text]).toEqual([500, expect.stringContaining("cannot tell which datacenters are linked")]);
   expect((await machine.call("GET /health/live?dc=north")).status).toBe(200);
 });
 
