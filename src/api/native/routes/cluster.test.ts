@@ -36,7 +36,7 @@ async function statusOf(
     size: { expectedVoters: () => voters.length },
     autopilot: { health: () => ({ isHealthy: true, servers: new Map() }) },
     replica: {
-      fsm: { stateIndex: 5 },
+      fsm: { stateIndex: 5, datacenters: { list: () => [] } },
       pendingRestore: () => undefined,
       status: () => ({ now: NOW, self: A, core }),
       leader: () => ({ ...MEMBER, id: A }),
