@@ -13,7 +13,7 @@ import {
   type RequestContext,
 } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
-import type { AclIdentity, AclQueries } from "../../../fsm/index.ts";
+import { MANAGEMENT_POLICY, type AclIdentity, type AclQueries } from "../../../fsm/index.ts";
 import { SEEN_AS, takesLinkToken, type Endpoint } from "../endpoint.ts";
 
 /**
@@ -120,7 +120,7 @@ function reasonOfKnown({ replica }: Context, identity: AclIdentity, secret: stri
 /** Earlier releases set no mark. A restore gives all tokens the bootstrap's index: then only the description tells. */
 function isUnmarkedBootstrap(acl: AclQueries, accessor: string): boolean {
   const token = acl.token(accessor);
-  if (token === undefined || token.createIndex !== acl.bootstrapIndex) return false;
+  if (token?.createIndex !== acl.bootstrapIndex || !token.policies.includes(MANAGEMENT_POLICY)) return false;
   if (token.description === "Bootstrap Token (Global Management)") return true;
   return !acl.tokens().some(([id, { createIndex }]) => id !== accessor && createIndex === token.createIndex);
 }
