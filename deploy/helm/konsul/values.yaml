@@ -168,7 +168,7 @@ agents:
   extraEnvironment: {}
   #  KONSUL_LOG_LEVEL: debug
   resources:
-    # Resource requests of a client agent, which uses about 110 MiB with 20,000 service instances in the catalog.
+    # Resource requests of a client agent. They suffice for 20,000 service instances in the catalog.
     requests: { cpu: 20m, memory: 192Mi }
   affinity: {}
   priorityClassName: ""
