@@ -120,7 +120,7 @@ function reasonOfKnown({ replica }: Context, identity: AclIdentity, secret: stri
 /** Earlier releases set no mark. A restore gives all tokens the bootstrap's index: then only the description tells. */
 function isUnmarkedBootstrap(acl: AclQueries, accessor: string): boolean {
   const token = acl.token(accessor);
-  if (token?.createIndex !== acl.bootstrapIndex || !token.policies.includes(MANAGEMENT_POLICY)) return false;
+  if (token?.policies.includes(MANAGEMENT_POLICY) !== true || token.createIndex !== acl.bootstrapIndex) return false;
   if (token.description === "Bootstrap Token (Global Management)") return true;
   return !acl.tokens().some(([id, { createIndex }]) => id !== accessor && createIndex === token.createIndex);
 }
