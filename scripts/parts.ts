@@ -110,6 +110,7 @@ const SLOW = [
   "test/cli/migrate/etcd-leases.test.ts",
   "test/cli/migrate/etcd-lock.test.ts",
   "test/cli/migrate/etcd-model.test.ts",
+  "test/cli/migrate/etcd-numbers.test.ts",
 ];
 /** The same among the other directories: they take ten seconds and more, or download a program. */
 const SLOW_INTEGRATION = [

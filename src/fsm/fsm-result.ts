@@ -2,7 +2,7 @@ import type { AccessEdit } from "./acl/access-edit.ts";
 import type { AclCommand, AclResult } from "./acl/acl-command.ts";
 import type { Command } from "./commands.ts";
 import type { DatacenterResult } from "./datacenters/datacenter-command.ts";
-import type { EtcdResult, EtcdTxn } from "./etcd/etcd-txn-command.ts";
+import type { EtcdCommand, EtcdResult } from "./etcd/etcd-txn-command.ts";
 import type { KvCommand } from "./kv/kv-command.ts";
 import type { KvResult } from "./kv/kv-result.ts";
 import type { OnceResult } from "./once/once-command.ts";
@@ -63,6 +63,6 @@ export type ResultOf<C extends Command> = C extends KvCommand
                       ? KvResult
                       : C extends LeaseCommand
                         ? LeaseResult
-                        : C extends EtcdTxn
+                        : C extends EtcdCommand
                           ? EtcdResult
                           : FsmResult;

@@ -17,8 +17,8 @@ import {
 } from "./commands.ts";
 import { commandSince } from "./command-versions.ts";
 import { toResult } from "./decode-entry.ts";
-import { applyEtcdTxn } from "./etcd/etcd-txn-apply.ts";
-import type { EtcdResult, EtcdTxn } from "./etcd/etcd-txn-command.ts";
+import { applyEtcdCopy, applyEtcdTxn } from "./etcd/etcd-txn-apply.ts";
+import type { EtcdCommand, EtcdResult } from "./etcd/etcd-txn-command.ts";
 import type { FsmResult } from "./fsm-result.ts";
 import { applyKv } from "./kv/kv-apply.ts";
 import type { Moment } from "./moment.ts";
@@ -68,7 +68,7 @@ export class Commands {
     const since = commandSince(command.kind);
     const instances = since > 1 ? leaveFirstVersion(state, { index, time }) : 0;
     if (since > 2 && !state.marks.isOfVersion3) state.marks.keepAccess(index);
-    if (command.kind === "etcd-txn") return runEtcdTxn(state, index, command, author);
+    if (command.kind === "etcd-txn" || command.kind === "etcd-copy") return runEtcdTxn(state, index, command, author);
     if (command.kind === "registry-convert") return { kind: "registry-converted", instances };
     if (command.kind === "registry-rename") moveSessions(state.sessions, state.places, command);
     if (isServiceCommand(command) || isRegistryCommand(command)) return state.registry.apply(command, { index, time });
@@ -136,9 +136,10 @@ export function runTxn({ sessions, registry }: StateTables, moment: Moment, txn:
   return applyTxn({ sessions, registry: registry.tables }, moment, txn);
 }
 
-export function runEtcdTxn(state: StateTables, index: LogIndex, txn: EtcdTxn, author?: Authored): EtcdResult {
+export function runEtcdTxn(state: StateTables, index: LogIndex, txn: EtcdCommand, author?: Authored): EtcdResult {
   const { keys, leases } = state;
-  return applyEtcdTxn({ keys, leases, author, index, changedAt: () => state.keysChangedAt(index) }, txn);
+  const etcd = { keys, leases, author, index, changedAt: (): LogIndex => state.keysChangedAt(index) };
+  return txn.kind === "etcd-txn" ? applyEtcdTxn(etcd, txn) : applyEtcdCopy(etcd, txn);
 }
 
 /**

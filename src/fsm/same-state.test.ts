@@ -89,6 +89,11 @@ function otherCommand(prng, index) {
     { kind: "lock-return", key, session: prng.pick(["s1", "s2"]), deletesUnused: prng.chance(0.5) },
     { kind: "lease-grant", id: prng.pick(["l1", "l2"]), ttlMs: 1000 },
     { kind: "lease-put", id: prng.pick(["l1", "l2", "l3"]), ttlMs: 1000, key, value: key, flags: 0n },
+    {
+      kind: "etcd-copy",
+      comparisons: [],
+      copies: [{ key, value: key, lease: index % 2 === 0 ? "" : "l1", createIndex: 1, version: 1 + (index % 3) }],
+    },
     { kind: "lease-grant-owned", id: prng.pick(["l1", "l2"]), ttlMs: 1000, owner: "me" },
     { kind: "authored", by: "me", command: encodeCommand(etcdTxn(prng, key)) },
     { kind: "lease-revoke", ids: ["l1", "l3"] },

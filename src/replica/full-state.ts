@@ -24,6 +24,7 @@ const IS_ACCEPTED: { readonly [Kind in Command["kind"]]: Rule<Kind> } = {
   "kv-txn": ({ operations }) => operations.every(({ op }) => op !== "set"),
   txn: ({ operations }, state) => operations.every((one) => isAcceptedVerb(one, state)),
   "etcd-txn": (txn) => operationsOf(txn).every((one) => one.kind !== "put" || one.put.lease === NO_LEASE),
+  "etcd-copy": false,
   "history-erase": true,
   "history-purge": true,
 

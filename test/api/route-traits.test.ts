@@ -136,7 +136,7 @@ test("the native and Consul routes that only read, although they have a body", (
 test("the calls of etcd's API that write", () => {
   const writes = routesWith((endpoint, method) => effectOf(endpoint, method) === "write");
   const names = `kv/put kv/deleterange kv/txn kv/compaction lease/grant lease/revoke kv/lease/revoke lock/lock lock/unlock
-    election/campaign election/proclaim election/resign`;
+    election/campaign election/proclaim election/resign kv/copy`;
   expectRoutes(
     "etcd's writes",
     [...writes].filter((route) => route.includes(" /v3/")),

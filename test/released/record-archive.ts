@@ -51,6 +51,7 @@ export async function recordArchive(folder: string) {
   await run(`kv put locks/deploy host-1 --acquire=${session}`);
   await etcd("lease/grant", { ID: "77", TTL: "86400" });
   await etcd("kv/put", { key: btoa("leased"), value: btoa("1"), lease: "77" });
+  await etcd("kv/copy", { kvs: [{ key: btoa("migrated/4d"), lease: "77", create_revision: 2, version: 9 }] });
   await run("service register web --port=80 --ttl=24h --tag=blue");
   await run("acl policy set app --rule=kv:prefix:app/:read,list,write");
   const lessee = await run("acl token create --policy=app --json").then((out) => JSON.parse(out).secret);

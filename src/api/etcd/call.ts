@@ -169,6 +169,8 @@ export function doneOrThrow(result: EtcdResult): Extract<EtcdResult, { kind: "et
   if (result.kind === "etcd-done") return result;
   if (result.reason === "no-lease") throw new EtcdError(CODE.notFound, "requested lease not found");
   if (result.reason === "no-key") throw invalid("key not found");
+  if (result.reason === "future")
+    throw invalid("A create_revision is above the present index: advance the index first");
   if (result.reason === "full-lease") {
     const reason = `a lease may have ${HELD_KEYS_MAX} keys, because they all expire in one step: attach the others to another lease`;
     throw new EtcdError(CODE.resourceExhausted, reason);

@@ -102,6 +102,9 @@ export const TxnRequest: Message<TxnRequestValue, unknown> = message({
   failure: list(inner(3, () => RequestOp)),
 });
 
+/** Konsul's own. */
+export const CopyRequest = message({ compare: list(inner(1, () => Compare)), kvs: list(inner(2, () => KeyValue)) });
+
 /** A message, or its bytes. */
 type Sent<M> = GivenOf<M> | Uint8Array;
 

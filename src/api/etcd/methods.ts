@@ -2,6 +2,7 @@ import { authenticate, authStatus } from "./authentication.ts";
 import { alarms, hashOfKeys, listMembers, noOperation, status } from "./cluster.ts";
 import { checkHealth } from "./health.ts";
 import { compact } from "./compaction.ts";
+import { copy } from "./copy.ts";
 import { campaign, leaderOf, lock, proclaim, resign, unlock } from "./elections.ts";
 import { CODE, EtcdError } from "./errors.ts";
 import { deleteRange } from "./delete-range.ts";
@@ -61,6 +62,13 @@ export const METHODS: readonly Method[] = [
     request: M.TxnRequest,
     response: M.TxnResponse,
     handle: txn,
+    needs: SOME_KEYS,
+    effect: "write",
+  }),
+  method("KV/Copy", ["kv/copy"], {
+    request: M.CopyRequest,
+    response: M.TxnResponse,
+    handle: copy,
     needs: SOME_KEYS,
     effect: "write",
   }),

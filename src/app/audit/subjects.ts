@@ -57,6 +57,7 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "kv-delete-prefix": ({ prefix }) => ofPrefix(prefix),
   "kv-txn": ({ operations }) => operations.filter(({ op }) => op === "set" || op === "delete").flatMap(ofKey),
   txn: ({ operations }, state) => operations.flatMap((one) => ofTxnOperation(one, state)),
+  "etcd-copy": ({ copies }) => copies.flatMap((copy) => ofKey(copy)),
   "etcd-txn": ({ success, failure }) => [...success, ...failure].flatMap(ofEtcdOperation),
   "history-erase": ({ key, isPrefix }) => (isPrefix ? ofPrefix(key) : ofKey({ key })),
   "history-purge": ({ key, isPrefix }) => (isPrefix ? ofPrefix(key) : ofKey({ key })),

@@ -1,17 +1,22 @@
 import { batches } from "../../base/index.ts";
 import { hasNoDotSegments, keyPath } from "../consul-api/client.ts";
 import { CommandFailed } from "../errors.ts";
+import { prefixOf, queuesOf } from "./candidates.ts";
 import { NO_LEASE, type EtcdKey } from "./etcd-keys.ts";
 import type { Lease } from "./etcd-leases.ts";
 import type { KeyChange } from "./etcd-target.ts";
+import { takesPlace, type ExactPuts } from "./exact-puts.ts";
 import { compareHolders, type Sides } from "./holders.ts";
 import type { CopiedKeys } from "./keys.ts";
-import { isCandidate, misplacedOf, prefixOf } from "./lock-order.ts";
 import { isRecordKey } from "./record-keys.ts";
 import { addDifference, groupsOf, leftOut, listed, orRejection } from "./run.ts";
 import { Skipped } from "./skipped.ts";
 
 export interface CopyParts extends Sides {
+  /** A text: the copies get new numbers, until the operator does what it says. */
+  readonly exact: ExactPuts | string;
+  /** Konsul's revision is above etcd's. */
+  readonly isAdvanced: boolean;
   /** Tells this etcd from others that were migrated to the same Konsul. */
   readonly source: string;
   /** etcd's revision has fallen since the last run, so nothing is deleted. */
@@ -26,6 +31,10 @@ const TOGETHER = {
   sizeOf: ({ theirs }: KeyChange): number => theirs.value.length,
 };
 const HELD_TWICE = "a client that has switched holds it in Konsul, and another one in etcd";
+const LOCK_IN_USE = "its lock has candidates of Konsul's clients or of another etcd, which a copy could overtake";
+const CHANGED = "it or its lock changed in Konsul during the copy: run the command again";
+const NOT_ADVANCED =
+  "{key has a lease|keys have leases}, and {its client|their clients} cannot switch safely, because revisions do not continue above etcd's";
 const IN_DOUBT = "an interrupted run may have copied it before it was deleted in Konsul: --overwrite copies it";
 
 /** Makes Konsul's keys equal to etcd's, except where a client has changed them in Konsul. */
@@ -47,9 +56,13 @@ export class EtcdCopy {
     const known = new Set<string>();
     const leased = await this.#withLiveLeases(await this.#copyLasting(known), known);
     const others = (await to.names()).filter((name) => !isRecordKey(name) && !known.has(name));
-    const outdated = await this.#outdatedOf(others);
+    const gone = await this.#outdatedOf(others);
+    await this.#copyLeased(leased);
+    const blocked = new Set(this.#leftOut.get(LOCK_IN_USE));
+    const queues = queuesOf(leased);
+    // While etcd's holder has no copy, that of the former holder keeps Konsul's clients waiting.
+    const outdated = gone.filter(({ name }) => !blocked.has(queues.get(prefixOf(name))?.[0]?.name ?? ""));
     const staying = new Set(others).difference(new Set(outdated.map(({ name }) => name)));
-    await this.#copyLeased(leased, staying);
     // Only now, as a client of Konsul could take a lock between its old and its new holder.
     for (const some of groupsOf(outdated, BATCH)) {
       const results = await Promise.all(some.map(async (own) => this.#delete(own)));
@@ -57,9 +70,9 @@ export class EtcdCopy {
       this.#counts.deleted += results.filter(Boolean).length;
       await this.#parts.leases.renewIfDue();
     }
-    const failed = new Set([...this.#leftOut.values()].flat());
-    const copied = leased.filter(({ name }) => !failed.has(name));
-    await compareHolders(this.#parts, copied);
+    const failed = new Set([...this.#leftOut.values()].flat()).difference(blocked);
+    const compared = leased.filter(({ name }) => !failed.has(name));
+    await compareHolders(this.#parts, compared, blocked);
     addDifference(run, [...staying], "{key is|keys are} only in Konsul");
     this.#skipped.report();
     for (const [reason, names] of this.#leftOut) run.failures.push(leftOut(names, "key", reason));
@@ -99,59 +112,36 @@ export class EtcdCopy {
     return live;
   }
 
-  /** Writes them singly, in the order of their creation, which decides who holds a lock. */
-  async #copyLeased(keys: readonly EtcdKey[], ofKonsul: ReadonlySet<string>): Promise<void> {
-    const { run, leases } = this.#parts;
-    const all: KeyChange[] = [];
-    const wanted = new Set<KeyChange>();
-    const inOrder = keys.toSorted((a, b) => a.created - b.created);
+  /** The oldest come first, so that an interrupted run leaves no waiter without its holder. */
+  async #copyLeased(keys: readonly EtcdKey[]): Promise<void> {
+    const { run, leases, exact, isAdvanced } = this.#parts;
+    const names = keys.map(({ name }) => name);
+    if (!isAdvanced && keys.length > 0) run.failures.push(listed(names, NOT_ADVANCED, 3));
+    const inOrder = this.#withoutUnsafeWaiters(keys).toSorted((a, b) => a.created - b.created);
+    const wanted: KeyChange[] = [];
     for (const some of groupsOf(inOrder, BATCH)) {
-      const changes = await this.#withOwn(some);
-      all.push(...changes);
-      for (const change of await this.#wantedOf(changes)) wanted.add(change);
+      wanted.push(...(await this.#wantedOf(await this.#withOwn(some))));
       await leases.renewIfDue();
     }
-    const present = all.filter((change) => change.own !== undefined || wanted.has(change));
-    const removed = await this.#removeMisplaced(present, ofKonsul);
-    for (const [at, change] of present.entries()) {
-      run.progress = `Keys with leases: ${at} of ${present.length}`;
-      if (removed.has(change)) await this.#write([{ theirs: change.theirs, own: undefined }]);
-      else if (wanted.has(change)) await this.#write([change]);
-      if (removed.has(change) && !wanted.has(change)) this.#counts.same -= 1;
+    // Plain puts of one transaction get the same create revision, which a lock of an unknown recipe may compare.
+    const countMax = typeof exact === "string" ? 1 : BATCH;
+    let count = 0;
+    for await (const batch of batches(wanted, { ...TOGETHER, countMax })) {
+      run.progress = `Keys with leases: ${count} of ${wanted.length}`;
+      await this.#write(batch);
+      count += batch.length;
       await leases.renewIfDue();
     }
   }
 
-  /**
-   * Deletes the copies that must be created again to have their place. Not under a prefix that Konsul's clients use:
-   * one that waits there would get the lock.
-   */
-  async #removeMisplaced(
-    changes: readonly KeyChange[],
-    ofKonsul: ReadonlySet<string>,
-  ): Promise<ReadonlySet<KeyChange>> {
-    const { run, leases } = this.#parts;
-    const isSwitched = ({ lease }: EtcdKey): boolean => leases.get(lease)?.isSwitched === true;
-    const used = changes.filter(({ own }) => own !== undefined && (isSwitched(own) || !this.#isCopy(own)));
-    const inUse = new Set([...ofKonsul, ...used.map(({ theirs }) => theirs.name)].map(prefixOf));
-    // A client that has locked again in Konsul has chosen its place.
-    const misplaced = misplacedOf(changes.filter(({ own }) => own === undefined || this.#wasCreatedAsCopy(own)));
-    const movable = misplaced.filter(({ theirs }) => run.record.overwrites || !inUse.has(prefixOf(theirs.name)));
-    // Otherwise the run after a killed one would take them for deleted by a client.
-    for (const { theirs } of movable) this.#forget(theirs.name);
-    if (movable.length > 0) await run.record.save("running");
-    const removed = new Set<KeyChange>();
-    for (const change of movable.toReversed()) {
-      if (change.own !== undefined && (await this.#delete(change.own))) removed.add(change);
-      await leases.renewIfDue();
-    }
-    const wrong = misplaced
-      .filter((one) => !removed.has(one) && isCandidate(one.theirs))
-      .map(({ theirs }) => theirs.name);
-    const sentence =
-      "{key is|keys are} further ahead in Konsul than in etcd, and stay{s|} there, because Konsul's clients use the same lock. It may have two holders";
-    if (wrong.length > 0) run.failures.push(listed(wrong, sentence));
-    return removed;
+  /** A waiter takes the lock if no key is older than the revision that it remembers from etcd. */
+  #withoutUnsafeWaiters(keys: readonly EtcdKey[]): readonly EtcdKey[] {
+    const { exact } = this.#parts;
+    if (typeof exact !== "string") return keys;
+    const waiters = new Set([...queuesOf(keys).values()].flatMap((queue) => queue.slice(1)));
+    const reason = `it waits for a lock, and could take it from the holder: stop the waiter or ${exact}, and run the command again`;
+    for (const { name } of waiters) this.#leaveOut(name, reason);
+    return keys.filter((key) => !waiters.has(key));
   }
 
   /** The copies among these names whose original was deleted in etcd. */
@@ -209,7 +199,7 @@ export class EtcdCopy {
     const { name } = theirs;
     const isNew = !run.record.has(["key", name]);
     if (own !== undefined) this.#noteHolder(theirs, own.lease);
-    if (own !== undefined && isSame(own, theirs)) {
+    if (own !== undefined && this.#isSame(own, theirs)) {
       // A client that has switched may have taken the same lock again.
       if (theirs.lease === NO_LEASE || isNew || this.#isCopy(own)) this.#noteCopy(theirs, own.modified);
       this.#counts.same += 1;
@@ -237,7 +227,7 @@ export class EtcdCopy {
 
   /** If a batch fails, its keys are written one by one. */
   async #write(changes: readonly KeyChange[]): Promise<void> {
-    const index = await orRejection(this.#parts.to.put(changes));
+    const index = await orRejection(this.#put(changes));
     if (typeof index === "number") {
       for (const { theirs } of changes) this.#noteCopy(theirs, index);
       this.#counts.written += changes.length;
@@ -246,8 +236,28 @@ export class EtcdCopy {
     for (const change of changes) {
       const { name } = change.theirs;
       if (changes.length > 1) await this.#write([change]);
-      else this.#leaveOut(name, index?.message ?? "it changed in Konsul during the copy: run the command again");
+      else this.#leaveOut(name, index?.message ?? CHANGED);
     }
+  }
+
+  async #put(changes: readonly KeyChange[]): Promise<number | undefined> {
+    const { to, exact } = this.#parts;
+    if (typeof exact === "string") return to.put(changes);
+    const locks = await exact.readLocks(changes);
+    const queues = queuesOf(locks.candidates);
+    for (const { theirs } of changes.filter(takesPlace))
+      if (queues.get(prefixOf(theirs.name))?.some((own) => this.#isInTheWay(own, theirs)) === true)
+        throw new CommandFailed(LOCK_IN_USE);
+    return exact.put(changes, locks);
+  }
+
+  /** Whether a candidate in Konsul may lose its place to a copy. Only revisions of the same etcd are comparable. */
+  #isInTheWay(own: EtcdKey, theirs: EtcdKey): boolean {
+    const { run, leases, source } = this.#parts;
+    const isUsed = leases.get(own.lease)?.isSwitched === true;
+    if (own.name === theirs.name) return isUsed;
+    const isFromSource = run.record.has([source, own.name]) && run.record.mayReplace(["key", own.name], own.created);
+    return !isFromSource || (own.created >= theirs.created && (isUsed || !this.#isCopy(own)));
   }
 
   async #delete(own: EtcdKey): Promise<boolean> {
@@ -263,8 +273,9 @@ export class EtcdCopy {
     return this.#parts.run.record.mayReplace(["key", name], modified);
   }
 
-  #wasCreatedAsCopy({ name, created }: EtcdKey): boolean {
-    return this.#parts.run.record.mayReplace(["key", name], created);
+  #isSame(a: EtcdKey, b: EtcdKey): boolean {
+    const hasSameNumbers = a.created === b.created && a.version === b.version;
+    return a.value === b.value && a.lease === b.lease && (hasSameNumbers || typeof this.#parts.exact === "string");
   }
 
   #noteCopy(theirs: EtcdKey, index: number): void {
@@ -311,8 +322,4 @@ function isRevokedInKonsul(lease: Lease | undefined): boolean {
 /** The record holds numbers, which a lease's 64 bits exceed. 0: it has no lease. */
 function markOf({ lease }: EtcdKey): number {
   return lease === NO_LEASE ? 0 : 1 + Bun.CryptoHasher.hash("sha256", lease).readUIntBE(0, 6);
-}
-
-function isSame(a: EtcdKey, b: EtcdKey): boolean {
-  return a.value === b.value && a.lease === b.lease;
 }

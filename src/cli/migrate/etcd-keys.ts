@@ -13,6 +13,7 @@ export interface EtcdKey {
   readonly lease: string;
   readonly created: number;
   readonly modified: number;
+  readonly version: number;
 }
 
 export const NO_LEASE = "0";
@@ -76,12 +77,13 @@ export async function namesIn(range: (request: object) => Promise<Json>): Promis
 export function keysOf({ kvs }: Json): readonly EtcdKey[] {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the JSON of etcd's API has all of these as text
   const pairs = Array.isArray(kvs) ? (kvs as readonly Readonly<Record<string, string | undefined>>[]) : [];
-  return pairs.map(({ key = "", value = "", lease = NO_LEASE, create_revision, mod_revision }) => ({
+  return pairs.map(({ key = "", value = "", lease = NO_LEASE, create_revision, mod_revision, version }) => ({
     name: keyText(Buffer.from(key, "base64")),
     value,
     lease,
     created: Number(create_revision),
     modified: Number(mod_revision),
+    version: Number(version),
   }));
 }
 

@@ -27,7 +27,7 @@ export interface EtcdTarget {
 }
 
 /** The gRPC code of a write that needs a higher cluster version. */
-const FAILED_PRECONDITION = 9;
+export const FAILED_PRECONDITION = 9;
 const BINARY_KEYS_SINCE = 6;
 export const NO_PORT =
   "only etcd's API can write this, so set etcd.port on the addressed agent, at cluster version 3 or higher";
@@ -62,10 +62,7 @@ export class EtcdApiTarget implements EtcdTarget {
 
   async read(names: readonly string[]): Promise<readonly EtcdKey[]> {
     const success = names.map((name) => ({ request_range: { key: base64Of(name) } }));
-    const { responses } = await this.call("kv/txn", { success });
-    return Array.isArray(responses)
-      ? responses.flatMap((one) => keysOf(toFields(toFields(one)["response_range"])))
-      : [];
+    return keysOfTxn(await this.call("kv/txn", { success }));
   }
 
   async put(changes: readonly KeyChange[]): Promise<number | undefined> {
@@ -103,7 +100,12 @@ export class EtcdApiTarget implements EtcdTarget {
   }
 }
 
-function isUnchanged(name: string, revision: number): object {
+/** The keys that the ranges of a transaction have found. */
+export function keysOfTxn({ responses }: Json): readonly EtcdKey[] {
+  return Array.isArray(responses) ? responses.flatMap((one) => keysOf(toFields(toFields(one)["response_range"]))) : [];
+}
+
+export function isUnchanged(name: string, revision: number): object {
   return { key: base64Of(name), target: "MOD", result: "EQUAL", mod_revision: revision };
 }
 
@@ -134,6 +136,7 @@ export class ConsulApiTarget implements EtcdTarget {
       lease: NO_LEASE,
       created: 0,
       modified,
+      version: 0,
     }));
   }
 

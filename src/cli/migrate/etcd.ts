@@ -7,6 +7,7 @@ import { EtcdCopy } from "./etcd-copy.ts";
 import { EtcdKeys, ZERO } from "./etcd-keys.ts";
 import { LeaseCopies } from "./etcd-leases.ts";
 import { ConsulApiTarget, EtcdApiTarget } from "./etcd-target.ts";
+import { ExactPuts } from "./exact-puts.ts";
 import type { CopiedKeys } from "./keys.ts";
 import { nameLeftInEtcd } from "./left-in-etcd.ts";
 import { orRejection, type Run } from "./run.ts";
@@ -36,7 +37,8 @@ export async function copyFromEtcd(
     throw new CommandFailed(`${etcd.address} is this Konsul cluster itself. Give the address of etcd`);
   await nameLeftInEtcd(run, etcd);
   const agent = new Client(args);
-  await advanceRevision(agent, run, revision);
+  const isAdvanced = await advanceRevision(agent, run, revision);
+  const exact = await exactPutsOrRemedy(run, api, isAdvanced);
   const source = await sourceOfKeys(run, etcd, cluster);
   const mayHaveLostKeys = revision < (run.record.indexOf([source]) ?? 0);
   run.record.noteSame([source], revision);
@@ -44,11 +46,25 @@ export async function copyFromEtcd(
   await leases.open();
   const from = new EtcdKeys(etcd, run, revision);
   const to = api ?? new ConsulApiTarget(run.to, await clusterVersionOf(agent));
-  const keys = await new EtcdCopy({ run, from, to, leases, source, mayHaveLostKeys }).copy();
+  const keys = await new EtcdCopy({ run, from, to, exact, leases, source, isAdvanced, mayHaveLostKeys }).copy();
+  if (typeof exact === "string" && keys.written + keys.same > 0)
+    run.differences.push(
+      `The copies do not keep etcd's create_revision and version, so a stale comparison may succeed. Restart the clients that compare them, or ${exact}, and run the command again`,
+    );
   if (!mayHaveLostKeys) await leases.revokeEnded();
   const ttls = await leases.finish();
   const shortest = ttls.length === 0 ? null : ttls.reduce((a, b) => Math.min(a, b));
   return { ...keys, leases: ttls.length, shortest_ttl_seconds: shortest };
+}
+
+async function exactPutsOrRemedy(
+  { to }: Run,
+  api: EtcdApiTarget | undefined,
+  isAdvanced: boolean,
+): Promise<ExactPuts | string> {
+  if (api === undefined) return "set etcd.port on the addressed agent, at cluster version 7 or higher";
+  const exact = await ExactPuts.open(to, api);
+  return isAdvanced || typeof exact === "string" ? exact : "remove what keeps the revision from being raised";
 }
 
 /** 0: it cannot be read. */
@@ -72,10 +88,10 @@ async function sourceOfKeys({ record }: Run, etcd: EtcdConnection, cluster: stri
 
 /**
  * Otherwise a client that reconnects would resume its watches at a future revision, and get no events. It compacts, which
- * disturbs clients that have switched, so it leaves room for later runs.
+ * disturbs clients that have switched, so it leaves room for later runs. False: it failed.
  */
-async function advanceRevision(agent: Client, { record, differences }: Run, revision: number): Promise<void> {
-  if (revision + REVISION_MARGIN <= (record.indexOf(["advanced"]) ?? 0)) return;
+async function advanceRevision(agent: Client, { record, differences }: Run, revision: number): Promise<boolean> {
+  if (revision + REVISION_MARGIN <= (record.indexOf(["advanced"]) ?? 0)) return true;
   const to = revision + 2 * REVISION_MARGIN;
   const outcome = await orRejection(agent.json("POST", `/cluster/advance-index?to=${to}`));
   if (outcome instanceof CommandFailed)
@@ -83,4 +99,5 @@ async function advanceRevision(agent: Client, { record, differences }: Run, revi
       `Revisions do not continue above etcd's, so restart every client after the switch, or its watches miss events. The cause: ${outcome.message}`,
     );
   else record.note(["advanced"], to);
+  return !(outcome instanceof CommandFailed);
 }

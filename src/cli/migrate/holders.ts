@@ -1,9 +1,9 @@
 // After a copy: whether a lock or a leased key has one holder in etcd, and another one in Konsul.
 import { CommandFailed } from "../errors.ts";
+import { prefixOf, queuesOf } from "./candidates.ts";
 import { NO_LEASE, type EtcdKey, type EtcdKeys } from "./etcd-keys.ts";
 import type { LeaseCopies } from "./etcd-leases.ts";
 import type { EtcdTarget } from "./etcd-target.ts";
-import { isCandidate, prefixOf } from "./lock-order.ts";
 import { groupsOf, listed, orRejection, type Run } from "./run.ts";
 
 export interface Sides {
@@ -21,14 +21,22 @@ const EXPIRY_SLACK_MS = 3000;
 const POLL_MS = 250;
 const ADVICE = "Stop one of the two, and run the command again";
 
-/** Fails the run for each one. `keys` are etcd's keys with live leases. @throws Unreachable, CommandFailed */
-export async function compareHolders(sides: Sides, keys: readonly EtcdKey[]): Promise<void> {
+/**
+ * Fails the run for each one. `keys` are etcd's keys with live leases, and `blocked` names the candidates among them
+ * that were left out. @throws Unreachable, CommandFailed
+ */
+export async function compareHolders(
+  sides: Sides,
+  keys: readonly EtcdKey[],
+  blocked: ReadonlySet<string>,
+): Promise<void> {
   const { run, to, leases } = sides;
   const queues = queuesOf(keys);
   const rivals = queues.size === 0 ? [] : (await to.names()).filter((name) => queues.has(prefixOf(name)));
   const owns = await readOwn(sides, [...new Set([...keys.map(({ name }) => name), ...rivals])]);
 
   const hasGivenUp = ({ name, lease }: EtcdKey): boolean =>
+    !blocked.has(name) &&
     leases.get(lease)?.isSwitched === true &&
     !run.record.mayReplace(["key", name], owns.get(name)?.created ?? Infinity);
   const locks: string[] = [];
@@ -44,12 +52,6 @@ export async function compareHolders(sides: Sides, keys: readonly EtcdKey[]): Pr
   const held = await stillHeldOf(sides, contested);
   if (held.length > 0)
     run.failures.push(listed(held, `{key is|keys are} on one lease in etcd and on another in Konsul. ${ADVICE}`));
-}
-
-/** The candidates of each lock, the holder first. */
-function queuesOf(keys: readonly EtcdKey[]): ReadonlyMap<string, readonly EtcdKey[]> {
-  const inOrder = keys.filter(isCandidate).toSorted((a, b) => a.created - b.created);
-  return Map.groupBy(inOrder, ({ name }) => prefixOf(name));
 }
 
 async function readOwn({ run, to, leases }: Sides, names: readonly string[]): Promise<ReadonlyMap<string, EtcdKey>> {

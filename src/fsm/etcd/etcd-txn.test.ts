@@ -37,6 +37,31 @@ test("the bytes of a transaction are those of its first release", () => {
   expect(goldenProblems(command, golden)).toEqual([]);
 });
 
+const copy = (more = {}, comparisons = []) => ({
+  kind: "etcd-copy",
+  comparisons,
+  copies: [{ key: utf8("k"), value: utf8("v"), lease: "", createIndex: 2, version: 3, ...more }],
+});
+
+test("the bytes of a copy are those of its first release", () => {
+  expect(goldenProblems(copy(), "01d100000100010000006b01000000760000000002000000000000000300000000000000")).toEqual(
+    [],
+  );
+});
+
+test("a copy replaces both numbers of a key, if its comparisons hold and it is older than its entry", () => {
+  const fsm = createKonsulFsm();
+  for (let count = 0; count < 5; count += 1)
+    applyNext(fsm, { kind: "kv-set", key: utf8("k"), value: EMPTY_BYTES, flags: 7n });
+  const before = fsm.kv.get(utf8("k"));
+  expect(applyNext(fsm, copy({ createIndex: fsm.stateIndex + 1 }))).toEqual({ kind: "etcd-refused", reason: "future" });
+  expect(applyNext(fsm, copy({}, [when("version", "equal", 0n, one("k"))]))).toMatchObject({ hasSucceeded: false });
+  expect(fsm.kv.get(utf8("k"))).toEqual(before);
+  applyNext(fsm, copy());
+  applyNext(fsm, copy({ version: 1 }));
+  expect(fsm.kv.get(utf8("k"))).toEqual({ value: utf8("v"), flags: 7n, createIndex: 2, modifyIndex: fsm.stateIndex });
+});
+
 describe("a transaction of etcd's clients", () => {
   test("sees the state before it in its comparisons, and its own changes in its reads", () => {
     const fsm = createKonsulFsm();

@@ -35,6 +35,12 @@ export class KeyTable extends StateTable<KvRow> {
     return super.set(key, kvRow({ ...row, version }));
   }
 
+  /** Stores the row with the version that it has. */
+  setUncounted(key: Uint8Array, row: KvRow): void {
+    this.#before = this.#terms.wantsBefore() ? this.get(key) : undefined;
+    super.set(key, kvRow(row));
+  }
+
   override delete(key: Uint8Array): boolean {
     this.#before = this.#terms.wantsBefore() ? this.get(key) : undefined;
     return super.delete(key);

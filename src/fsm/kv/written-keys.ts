@@ -13,6 +13,7 @@ export function writtenKeys(command: Command): readonly Uint8Array[] {
   if (kind === "kv-txn") return command.operations.filter(({ op }) => op === "set").map(({ key }) => key);
   if (kind === "txn")
     return command.operations.flatMap((one) => (isOnKey(one) && CREATING_VERBS.has(one.verb) ? [one.key] : NONE));
+  if (kind === "etcd-copy") return command.copies.map(({ key }) => key);
   return kind === "etcd-txn" ? putKeys(command, []) : NONE;
 }
 

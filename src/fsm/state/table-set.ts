@@ -30,10 +30,10 @@ export class TableSet {
   }
 
   /** The same for a subclass. */
-  openAs<Name extends TableName>(
+  openAs<Name extends TableName, Opened extends StateTable<RowOf<Name>>>(
     name: Name,
-    create: (rows: Table, format: StoredRowFormat<RowOf<Name>>) => StateTable<RowOf<Name>>,
-  ): StateTable<RowOf<Name>> {
+    create: (rows: Table, format: StoredRowFormat<RowOf<Name>>) => Opened,
+  ): Opened {
     assert(!(name in this.#opened), () => `The table ${name} must not be opened twice`);
     const table = create(this.lookup(), this.#isStaged ? staged(formatOf(name)) : formatOf(name));
     const opened: { [Each in Name]?: StateTable<RowOf<Each>> } = this.#opened;

@@ -266,6 +266,7 @@ export const OTHERS = linesOf(`
   PUT /v1/acl/role/{id}; PUT /v1/acl/auth-method; PUT /v1/acl/auth-method/{name}; PUT /v1/acl/binding-rule
   PUT /v1/acl/binding-rule/{id}; POST /v1/acl/login; POST /v1/acl/oidc/callback
   POST /v1/query; PUT /v1/query/{id}
+  POST /v3/kv/copy
   POST /v3/kv/put; POST /v3/kv/compaction; POST /v3/lease/grant; POST /v3/lock/lock; POST /v3/election/campaign
   POST /v3/election/proclaim
 `);

@@ -1,25 +1,25 @@
 // Locks and leader keys while some clients use etcd, and others Konsul.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { stopAgents } from "../../api/agent.ts";
-import { afterCopy, holding, startPair } from "./etcd.ts";
+import { afterCopy, hold, holding, startPair } from "./etcd.ts";
 
 afterEach(stopAgents);
 setDefaultTimeout(120_000);
 
 const holdersAt = async (client) => (await client.keys()).map(({ key, lease }) => `${key} ${lease}`);
-const failingFor = (pattern: RegExp) => ({ code: 1, failures: [expect.stringMatching(pattern)] });
-
-async function hold(client, id: string, keys: readonly string[], ttl = 600) {
-  await client.grant(id, ttl);
-  for (const key of keys) await client.put(key, "", id);
-}
+const failingFor = (...patterns: RegExp[]) => ({
+  code: 1,
+  failures: patterns.map((one) => expect.stringMatching(one)),
+});
 
 test("a lock with a holder on each side fails the run, and a service registry does not", async () => {
   await using pair = await startPair();
   const keysOf = (id: number) => [`job/${id.toString(16)}`, `ks/locks/${id}`, `block.rpc/${id}`, `members/host-${id}`];
   await hold(pair.next, "300", keysOf(300));
   await hold(pair.etcd, "100", keysOf(100));
-  expect(await pair.migrate()).toMatchObject(failingFor(/one holder in etcd .*: "job\/", "ks\/locks\/"$/));
+  expect(await pair.migrate()).toMatchObject(
+    failingFor(/one holder in etcd .*: "job\/", "ks\/locks\/"$/, /overtake\): "job\/64", "ks\/locks\/100"$/),
+  );
   for (const key of keysOf(300).slice(0, 2)) await pair.next.delete(key);
   expect(await pair.migrate()).toMatchObject({ code: 0 });
 });

@@ -121,9 +121,13 @@ test(
       await pair.etcd.put(`${prefix}plain`, "1");
       await pair.etcd.put(`${prefix}leased`, "1", "1");
     }
-    const failures = [expect.stringMatching(/permission denied.*"other\/leased", "other\/plain"$/)];
+    const failures = [
+      expect.stringMatching(/have leases.*revisions do not continue/),
+      expect.stringMatching(/permission denied.*"other\/leased", "other\/plain"$/),
+    ];
     expect(await pair.migrate("--token", SecretID)).toMatchObject({ code: 1, written: 2, failures });
-    expect(await pair.migrate("--token", "root")).toMatchObject({ code: 0, written: 2, same: 2 });
+    expect(await pair.migrate("--token", "root")).toMatchObject({ code: 0, written: 4 });
+    expect(await pair.next.keys()).toEqual(await pair.etcd.keys());
   },
   TIMEOUT_MS,
 );
@@ -152,12 +156,12 @@ test(
     expect(result).toMatchObject({
       code: 1,
       failures: [
-        expect.stringMatching(/two holders: "used\/2"$/),
         expect.stringMatching(/one holder in etcd .*: "taken\/", "used\/"$/),
+        expect.stringMatching(/overtake\): "taken\/1", "used\/1"$/),
       ],
     });
     const queueOf = (prefix: string) => result.names.filter((name) => name.startsWith(prefix));
-    expect(queueOf("used/")).toEqual(["used/2", "used/3", "used/1"]);
+    expect(queueOf("used/")).toEqual(["used/2", "used/3"]);
     expect(queueOf("free/")).toEqual(["free/1", "free/2"]);
   },
   3 * TIMEOUT_MS,

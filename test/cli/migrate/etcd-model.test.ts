@@ -12,7 +12,7 @@ const PLAIN = ["config", "leader", "bin\0\xfd"];
 const RUNS = 8;
 
 const hexOf = (id: string) => BigInt(id).toString(16);
-const withoutRevisions = (keys) => keys.map(({ key, value, lease }) => ({ key, value, lease }));
+const quoted = (name: string) => `"${keyText(Buffer.from(name, "latin1"))}"`;
 
 /** One step of a client that still uses etcd. */
 async function act(random, etcd, leases: string[]) {
@@ -37,7 +37,7 @@ async function act(random, etcd, leases: string[]) {
 
 /** Each lock's queue, and the other keys by name. */
 async function stateOf(client) {
-  const keys = withoutRevisions(await client.keys());
+  const keys = await client.keys();
   const plain = PLAIN.map((name) => keys.filter(({ key }) => key === name));
   return [...LOCKS.map((lock) => keys.filter(({ key }) => key.startsWith(lock))), ...plain];
 }
@@ -84,11 +84,14 @@ for (const seed of seedsOf(2))
       if ((await etcd.ttl(silent)) > 0) await etcd.revoke(silent);
       for (let step = 0; step < 6; step += 1) await act(random, etcd, leases);
       const before = [await own(), await Promise.all(switched.map(next.ttl))];
-      await pair.migrate();
+      const { failures } = await pair.migrate();
       expect([await own(), await Promise.all(switched.map(next.ttl))]).toEqual(before);
-      const copies = withoutRevisions(await next.keys());
-      for (const key of withoutRevisions(await etcd.keys()))
-        if (leases.includes(key.lease) && !PLAIN.includes(key.key)) expect(copies).toContainEqual(key);
+      const copies = await next.keys();
+      // A candidate is left out of a lock that switched clients use.
+      const leftOut = failures.find((line) => line.includes("could overtake")) ?? "";
+      for (const key of await etcd.keys())
+        if (leases.includes(key.lease) && !PLAIN.includes(key.key) && !leftOut.includes(quoted(key.key)))
+          expect(copies).toContainEqual(key);
     }
   }, 300_000);
 
@@ -140,16 +143,17 @@ for (const seed of seedsOf(1))
           if (side === next) settled.add(`${name} ${id}`);
         }
       }
-      const ofSwitched = async () => (await next.keys()).filter(({ lease }) => sides.get(lease) === next);
+      // A leader key that was taken again in etcd before the switch gets its new revision.
+      const ofSwitched = async () =>
+        (await next.keys())
+          .filter(({ lease }) => sides.get(lease) === next)
+          .map(({ key, value, lease, created }) => [key, value, lease, LEADERS.includes(key) ? 0 : created]);
       const before = await ofSwitched();
       const { code, failures } = await pair.migrate();
       expect(await ofSwitched()).toEqual(expect.arrayContaining(before));
       const faults = faultsOf(await etcd.keys(), await next.keys(), ({ key, lease }) => settled.has(`${key} ${lease}`));
       for (const name of faults)
-        expect([code, failures.join("\n")]).toEqual([
-          1,
-          expect.stringContaining(`"${keyText(Buffer.from(name, "latin1"))}"`),
-        ]);
+        expect([code, failures.join("\n")]).toEqual([1, expect.stringContaining(quoted(name))]);
       await afterCopy();
     }
   }, 300_000);

@@ -27,13 +27,14 @@ export function clientOf(url: string, token?: string) {
       done("kv/put", { key: btoa(key), value: btoa(value), lease }),
     delete: async (key: string) => done("kv/deleterange", { key: btoa(key) }),
     /** In the order of their creation, without the migration's record. */
-    keys: async (): Promise<{ key: string; value: string; lease: string; created: number }[]> =>
+    keys: async (): Promise<{ key: string; value: string; lease: string; created: number; version: number }[]> =>
       ((await done("kv/range", { key: "AA==", range_end: "AA==" })).kvs ?? [])
-        .map(({ key, value = "", lease = "0", create_revision }) => ({
+        .map(({ key, value = "", lease = "0", create_revision, version }) => ({
           key: atob(key),
           value: atob(value),
           lease,
           created: Number(create_revision),
+          version: Number(version),
         }))
         .filter(({ key }) => !key.startsWith("konsul/last-migrate"))
         .toSorted((a, b) => a.created - b.created),
@@ -63,6 +64,11 @@ export async function startPair(settings: Record<string, unknown> = withPort()) 
 
 /** Also after a stall of the agent, which renews all its leases. */
 export const hasSwitches = ({ differences }) => differences.some((line) => line.includes("as switched"));
+
+export async function hold(client, id: string, keys: readonly string[], ttl = 600) {
+  await client.grant(id, ttl);
+  for (const key of keys) await client.put(key, "", id);
+}
 
 /** Renews a lease as its holder does. */
 export function holding(client, id: string) {
