@@ -111,7 +111,14 @@ const DRAWS = {
       slip: maybe(random, 0.4, "old-directory" as const),
     }),
   },
-  loseAllDisks: { weight: () => 2, draw: () => ({}) },
+  loseAllDisks: {
+    weight: () => 2,
+    draw: (_: Prng, model: Model) => {
+      // The new cluster starts at the highest cluster version, which rules out a rollback.
+      if (model.release === "upgraded") model.release = "new";
+      return {};
+    },
+  },
   restore: {
     weight: () => 2,
     draw: (random: Prng) => {
