@@ -1,0 +1,49 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+
+export interface RunningProcess {
+  readonly pid: number;
+  readonly parent: number;
+  readonly group: number;
+  readonly name: string;
+}
+
+const PS = ["ps", "-A", ...["pid=", "ppid=", "pgid=", "stat=", "comm="].flatMap((column) => ["-o", column])];
+const PS_TIMEOUT_MS = 2000;
+
+/** The processes of this machine, without zombies. Undefined if there is neither /proc nor `ps`. */
+export function runningProcesses(): readonly RunningProcess[] | undefined {
+  if (!existsSync(`/proc/${process.pid}/stat`)) return listedByPs();
+  const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
+  return pids.flatMap((pid) => {
+    const [, name, fields = ""] = /\((.*)\) (.*)/s.exec(procFile(pid, "stat")) ?? [];
+    const { 0: state, 1: parent, 2: group, 17: threadCount } = fields.split(" ");
+    // A process also shows as a zombie if only its main thread has ended.
+    const hasEnded = name === undefined || (state === "Z" && Number(threadCount) <= 1);
+    return hasEnded ? [] : [{ pid, parent: Number(parent), group: Number(group), name }];
+  });
+}
+
+/** Empty if the process has ended, or the file cannot be read. */
+export function procFile(pid: number, name: "stat" | "environ" | "limits"): string {
+  try {
+    return readFileSync(`/proc/${pid}/${name}`, "utf8");
+  } catch {
+    return "";
+  }
+}
+
+function listedByPs(): readonly RunningProcess[] | undefined {
+  try {
+    const { stdout } = Bun.spawnSync(PS, { timeout: PS_TIMEOUT_MS });
+    const rows = [...stdout.toString().matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]\S* +(.*)$/gm)];
+    if (rows.length === 0) return undefined;
+    return rows.map(([, pid, parent, group, name = ""]) => ({
+      pid: Number(pid),
+      parent: Number(parent),
+      group: Number(group),
+      name,
+    }));
+  } catch {
+    return undefined;
+  }
+}

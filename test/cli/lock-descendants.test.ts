@@ -1,0 +1,115 @@
+import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, spyOn, test } from "bun:test";
+import { newLimitMark } from "../../src/cli/processes/limit-mark.ts";
+import { procFile } from "../../src/cli/processes/process-list.ts";
+import { spawnTree } from "../../src/cli/processes/process-tree.ts";
+import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
+import { KONSUL } from "../executable.ts";
+import { requires } from "../requires.ts";
+import { until } from "../until.ts";
+
+const agent = await startAgent();
+afterAll(stopAgents);
+
+const isRunning = (pid: number) => /\) [^ZX]/.test(procFile(pid, "stat"));
+
+const CHILD = "env -i /bin/sh job &";
+const SESSION = "env -i setsid /bin/sh job &";
+const ORPHAN = "(env -i /bin/sh job &)";
+const DAEMON = "(env -i setsid /bin/sh job &)";
+const ALL = [CHILD, SESSION, ORPHAN, DAEMON];
+
+const LOCK = '"$BIN" lock $KEY -- /bin/sh main';
+const CONSUL_LOCK = "./consul lock -shell=false $KEY /bin/sh main";
+const onTerminal = (line: string) => `script -qec '${line}; read end' /dev/null`;
+/** The runtime needs /proc/self. This `ps` sees all processes, as that of macOS does. */
+const withoutProc = (line: string, ps = `unshare -m sh -c 'umount /proc; exec ${Bun.which("ps")} "$@"' ps "$@"`) => `
+cat > ps <<'END'
+#!/bin/sh
+${ps}
+END
+cat > inner <<'END'
+mount --rbind /proc real && mount -t tmpfs none /proc && ln -s $PWD/real/self /proc/self && ${line}
+END
+chmod +x ps; mkdir real; PATH=$PWD:$PATH unshare -m sh inner`;
+
+/** Runs the shell line, whose locked command `main` starts one job in each of the `ways`. */
+async function begin(line: string, ways: readonly string[], executable = KONSUL) {
+  const [cwd, key] = [temporaryFolder(), crypto.randomUUID()];
+  writeFileSync(join(cwd, "job"), "trap '' HUP; echo $$ >> pids; exec sleep 300");
+  writeFileSync(join(cwd, "main"), `export PATH=/usr/bin:/bin; echo $PPID > holder\n${ways.join("\n")}\n. ./job`);
+  const env = {
+    PATH: process.env["PATH"],
+    BIN: executable,
+    KEY: key,
+    KONSUL_HTTP_ADDR: agent.url,
+    CONSUL_HTTP_ADDR: agent.url,
+  };
+  const script = `exec > out 2>&1; ln -s "$BIN" consul; sleep 300 & echo $! > bystander\n${line}`;
+  const shell = Bun.spawn(["sh", "-c", script], { cwd, env, stdin: "pipe", detached: true });
+  const read = (name: string) => (existsSync(join(cwd, name)) ? readFileSync(join(cwd, name), "utf8") : "");
+  const running = () => read("pids").split("\n").map(Number).filter(isRunning);
+  await until("all jobs run", () => running().length, { equals: ways.length + 1 });
+  return {
+    running,
+    hasBystander: () => isRunning(Number(read("bystander"))),
+    kill: async () => {
+      process.kill(Number(read("holder")), "SIGKILL");
+      await until("all jobs have ended", running, { equals: [] });
+    },
+    lose: async () => {
+      const { entries } = (await agent.call(`GET /kv/?prefix=${key}`)).body;
+      await agent.call(`DELETE /sessions/${entries[0].session}`);
+      return until("the loss is reported", () => /while the command ran: (.*)\r?\n/.exec(read("out"))?.[1]);
+    },
+    [Symbol.dispose]: () => {
+      for (const pid of [...running(), -shell.pid]) process.kill(pid, "SIGKILL");
+    },
+  };
+}
+
+const hasTools = requires("linux", "setsid", "script");
+const mayMount = hasTools && requires("permission to mount", "ps");
+const [SURE, UNSURE] = [/^it was stopped$/, /may still run$/];
+
+for (const [name, isPossible, line, ways, message] of [
+  ["konsul lock", hasTools, LOCK, ALL, SURE],
+  ["consul lock", hasTools, CONSUL_LOCK, ALL, SURE],
+  ["konsul lock on a terminal", hasTools, onTerminal(LOCK), ALL, SURE],
+  ["consul lock on a terminal", hasTools, onTerminal(CONSUL_LOCK), ALL, SURE],
+  ["a lock without grep or ps", hasTools, `PATH=/nowhere ${LOCK}`, ALL, SURE],
+  ["a lock around another lock", hasTools, '"$BIN" lock $KEY -- "$BIN" lock in/$KEY -- sh main', ALL, SURE],
+  ["a lock without /proc", mayMount, withoutProc(LOCK), [CHILD, SESSION, ORPHAN], UNSURE],
+  ["a lock on a terminal without /proc", mayMount, withoutProc(onTerminal(LOCK)), [CHILD, SESSION], UNSURE],
+  // A group of zombies that init does not reap looks alive.
+  ["a lock without /proc or ps", mayMount, withoutProc(LOCK, "false"), [CHILD, ORPHAN], /may still run|process group/],
+] as const) {
+  test.if(isPossible)(
+    `${name} stops the descendants and nothing else, when the lock is lost and after kill -9`,
+    async () => {
+      using lost = await begin(line, ways);
+      using killed = await begin(line, ways);
+      expect(await lost.lose()).toMatch(message);
+      expect([lost.running(), killed.running().length]).toEqual([[], ways.length + 1]);
+      await killed.kill();
+      expect([lost.hasBystander(), killed.hasBystander()]).toEqual([true, true]);
+    },
+  );
+}
+
+test.if(hasTools)("the guard works after an upgrade has removed the executable", async () => {
+  const copy = join(temporaryFolder(), "konsul");
+  copyFileSync(KONSUL, copy);
+  using held = await begin(LOCK, ALL, copy);
+  rmSync(copy);
+  await held.kill();
+});
+
+test.if(hasTools)("a process that cannot be signalled is named", async () => {
+  const { child, tree } = spawnTree(["sleep", "300"], { limit: newLimitMark() }, { stdin: "ignore" });
+  const kill = spyOn(process, "kill").mockImplementation(() => true);
+  const survivors = await tree.stop(0).finally(() => kill.mockRestore());
+  child.kill();
+  expect(survivors).toBe(`these processes could not be stopped: ${child.pid} (sleep)`);
+});
