@@ -79,7 +79,7 @@ export function unknownField(
 }
 
 /** @throws ApiError that names a field which the body does not take */
-export function rejectUnknownFields(body: Readonly<Record<string, unknown>>, schema: ObjectSchema): void {
+export function rejectUnknownFields(body: Readonly<Record<string, unknown>>, schema: ObjectSchema, advice = ""): void {
   const field = unknownField(body, schema);
-  if (field !== undefined) throw badRequest(field, `is no field of this body; it takes ${namesOf(schema)}`);
+  if (field !== undefined) throw badRequest(field, `is no field of this body; it takes ${namesOf(schema)}${advice}`);
 }

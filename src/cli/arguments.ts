@@ -2,6 +2,7 @@ import { suggestion } from "../config/index.ts";
 import { ParsedArgs, type Command } from "./command.ts";
 import { UsageError } from "./errors.ts";
 import { checkKeyArgument } from "./key-argument.ts";
+import { isOneDashFlag } from "./one-dash.ts";
 
 /** Parses a command's arguments and flags. Rejects unknown ones, and missing required arguments. @throws UsageError */
 export function parseArguments(command: Command, rest: readonly string[]): ParsedArgs {
@@ -15,6 +16,7 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
       break;
     }
     if (!word.startsWith("--")) {
+      if (isOneDashFlag(command, word, positionals.length)) throw unknownFlag(command, word);
       positionals.push(word);
       continue;
     }
@@ -58,9 +60,29 @@ function checkPositions(command: Command, positionals: readonly string[]): void 
   throw new UsageError(`Unexpected argument "${more}": see ${name} --help`);
 }
 
-function unknownFlag(command: Command, flag: string): UsageError {
-  const name = `konsul ${command.path.join(" ")}`;
+const WITH_VALUES = "konsul kv export PREFIX and konsul kv list PREFIX --json print keys with their values";
+
+/** What replaces a flag of the `consul` command with the same name. */
+const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
+  ["kv get recurse", WITH_VALUES],
+  ["kv list recurse", WITH_VALUES],
+  ["kv get keys", "use konsul kv list PREFIX"],
+  ["kv get detailed", "use --json"],
+  ["kv put modify-index", "use --cas INDEX"],
+  ["kv delete modify-index", "use --cas INDEX"],
+  ["kv put session", "use --acquire SESSION or --release SESSION"],
+]);
+
+function unknownFlag(command: Command, word: string): UsageError {
+  // The value is left out, as it may be a secret.
+  const [flag = ""] = word.split("=");
+  const [path, name] = [command.path.join(" "), flag.replace(/^-+/, "")];
   const names = command.flags.map((one) => one.name);
-  const meant = suggestion(flag.replace(/^-+/, ""), names, "--") || `: see ${name} --help`;
-  return new UsageError(`Unknown flag ${flag} for ${name}${meant}`);
+  const replacement = REPLACEMENTS.get(`${path} ${name}`);
+  const advice =
+    replacement === undefined ? suggestion(name, names, "--") || `: see konsul ${path} --help` : `: ${replacement}`;
+  const mayBeArgument = !flag.startsWith("--") && command.positionals.length > 0;
+  return new UsageError(
+    `Unknown flag ${flag} for konsul ${path}${advice}${mayBeArgument ? ". If it is an argument, put -- before it" : ""}`,
+  );
 }

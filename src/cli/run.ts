@@ -53,7 +53,8 @@ function extractHelpFlag(argv: readonly string[]): { readonly isHelp: boolean; r
   const words = before.filter((word) => word !== "--help" && word !== "-h");
   const isHelp = words.length < before.length;
   const rest = argv.slice(end);
-  if (words[0] === "help") return { isHelp: true, words: [...words.slice(1), ...rest] };
-  if (words[0] === "--version") return { isHelp, words: ["version", ...words.slice(1), ...rest] };
+  if (words[0] === "help" || words[0] === "-help") return { isHelp: true, words: [...words.slice(1), ...rest] };
+  if (["--version", "-version", "-v", "-V"].includes(words[0] ?? ""))
+    return { isHelp, words: ["version", ...words.slice(1), ...rest] };
   return { isHelp, words: [...words, ...rest] };
 }

@@ -75,6 +75,7 @@ export function parseCommandLine(command: Command, argv: readonly string[]): Arg
     const expected = least < most && most > 1 ? `${least} or ${most}` : `${most}`;
     throw new UsageError(`Too many arguments (expected ${expected}, got ${positionals.length})${hint}`);
   }
+  if (!argv.includes("--")) warnOfLateFlags(command, positionals);
   checkKeyArgument(command.usage.split(" ")[0], positionals[0] ?? "");
   for (const name of ["key", "prefix"])
     if (command.flags[name]?.kind === "string") checkKeyArgument(name.toUpperCase(), args.peek(name) ?? "");
@@ -86,6 +87,16 @@ export function parseCommandLine(command: Command, argv: readonly string[]): Arg
     printError(`-${name} has no effect: ${noEffect}`);
   }
   return args;
+}
+
+/** As in Consul, a flag after the first argument is an argument, which is rarely intended. */
+function warnOfLateFlags({ usage, flags }: Command, positionals: readonly string[]): void {
+  // The words after a child's program are that program's flags.
+  const own = usage.includes("COMMAND") ? positionals.slice(0, usage.split(" ").length) : positionals;
+  for (const word of own) {
+    const name = /^--?([^=]+)/.exec(word)?.[1] ?? "";
+    if (Object.hasOwn(flags, name)) printError(`-${name} is used as an argument: flags must precede the arguments`);
+  }
 }
 
 /** Runs a command, and warns about flags that it did not use. @throws UsageError, CommandFailed */

@@ -35,14 +35,16 @@ export function fieldsOf(bytes: Uint8Array, schema: ObjectSchema): Readonly<Reco
   return body;
 }
 
+const AS_DOCUMENT = ". To store the JSON document itself, send it with another Content-Type, such as text/plain";
+
 /** Reads the value for a key: an object with fields if the body is JSON, else the raw bytes. */
 export async function readValue(request: ApiRequest, valueBytesMax: number): Promise<WrittenValue | Uint8Array> {
   if (!isJson(request)) {
     return checkSize(await readBytes(request, valueBytesMax), valueBytesMax);
   }
   const body = parseJson(await readBytes(request, valueBytesMax * JSON_GROWTH + 4096));
-  if (!isObject(body)) throw badRequest("body", 'must be an object such as {"value": "text"}');
-  rejectUnknownFields(body, KEY_BODY);
+  if (!isObject(body)) throw badRequest("body", `must be an object such as {"value": "text"}${AS_DOCUMENT}`);
+  rejectUnknownFields(body, KEY_BODY, AS_DOCUMENT);
   return {
     value: checkSize(valueOf(body), valueBytesMax),
     flags: parseFlags(body["flags"]),

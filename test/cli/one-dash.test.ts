@@ -1,0 +1,55 @@
+import { afterAll, expect, test } from "bun:test";
+import { parseArguments } from "../../src/cli/arguments.ts";
+import { COMMANDS } from "../../src/cli/commands.ts";
+import { COMMANDS as CONSUL_COMMANDS } from "../../src/cli/consul/run.ts";
+import { startAgent, stopAgents } from "../api/agent.ts";
+import { konsul } from "./command.ts";
+
+afterAll(stopAgents);
+
+const parse = (name: string, line: string) =>
+  parseArguments(
+    COMMANDS.find(({ path }) => path.join(" ") === name),
+    line.split(" "),
+  ).positionals;
+
+test("no command takes its own flag with one dash for an argument, and the error has the spelling", () => {
+  for (const command of COMMANDS)
+    for (const at of command.positionals.keys())
+      for (const { name } of command.flags)
+        expect(() => parseArguments(command, [...Array.from({ length: at }, () => "a"), `-${name}=secret`])).toThrow(
+          `Unknown flag -${name} for konsul ${command.path.join(" ")} (did you mean --${name}?)`,
+        );
+});
+
+test("no flag of a consul command with arguments is taken for a key, and none of its kv put for a value", () => {
+  for (const { name, flags } of CONSUL_COMMANDS.filter(({ usage }) => usage !== ""))
+    for (const flag of Object.keys(flags))
+      expect(() => parse("kv put", name === "kv put" ? `k -${flag}` : `-${flag} v`)).toThrow(`Unknown flag -${flag} `);
+  for (const line of ["-recurse", "-recurse web/", "web/ --recurse"])
+    expect(() => parse("kv get", line)).toThrow("konsul kv export PREFIX");
+});
+
+test("other arguments with a dash, a child's flags, and all after -- stay arguments", () => {
+  for (const line of ["-1 -1", "-foo -", "jvm -Xmx1g", "jvm -verbose", "-- -flags=42 -cas"])
+    expect(parse("kv put", line)).toEqual(line.split(" ").slice(-2));
+  expect(parse("lock", "k find -name x --name -ttl")).toEqual(["k", "find", "-name", "x"]);
+  expect(parse("watch", "--key k jq -json")).toEqual(["jq", "-json"]);
+});
+
+test("konsul -v prints the version", async () => {
+  expect(await konsul(["-v"])).toMatchObject({ code: 0, out: expect.stringMatching(/^konsul \d/) });
+});
+
+test("consul names a flag that comes too late, and the API says how to store a JSON document", async () => {
+  const { url, call } = await startAgent();
+  const consul = async (line: string) =>
+    konsul(line.split(" "), { argv0: "consul", environment: { CONSUL_HTTP_ADDR: url } });
+  expect(await consul("kv put a -flags=42")).toMatchObject({
+    code: 0,
+    problems: expect.stringContaining("-flags is used as an argument"),
+  });
+  expect(await consul("lock a echo -n")).toMatchObject({ code: 0, problems: "" });
+  for (const document of [{ db: "x" }, [1]])
+    expect((await call("PUT /kv/cfg", document)).body.message).toContain("another Content-Type");
+});
