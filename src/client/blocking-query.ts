@@ -26,8 +26,8 @@ export interface BlockingQuery<State> extends WatchSettings {
   readonly from?: "consistent" | number | undefined;
   /** Further parameters of each query that has an index. */
   readonly whileBlocking?: Parameters;
-  /** Repeat the query every few seconds instead of holding a connection. */
-  readonly isPolled?: boolean | undefined;
+  /** Whether to repeat the query every few seconds instead of holding a connection. */
+  readonly isPolled?: (() => boolean) | undefined;
 }
 
 export interface Reading<State> {
@@ -41,7 +41,7 @@ export interface Reading<State> {
  * responds at once with a lower one. @throws KonsulError that is not transient
  */
 export async function* follow<State>(transport: Transport, query: BlockingQuery<State>): AsyncGenerator<State> {
-  const { path, read, from, isPolled = false, signal, onError } = query;
+  const { path, read, from, isPolled = () => false, signal, onError } = query;
   const { attemptMs, timeoutMs } = transport.options;
   let index = typeof from === "number" ? String(from) : undefined;
   let consistent = from === "consistent";
@@ -51,7 +51,7 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     let reading: Reading<State> | undefined;
     try {
       // After a failure, the agent may belong to another cluster, where the index would hide changes: do not wait.
-      const waitMs = isPolled || failures.count > 0 || index === undefined ? 1 : Math.ceil(timeoutMs / 2);
+      const waitMs = isPolled() || failures.count > 0 || index === undefined ? 1 : Math.ceil(timeoutMs / 2);
       const parameters = index === undefined ? { consistent } : { ...query.whileBlocking, index, wait: `${waitMs}ms` };
       const sentAt = performance.now();
       const reply = await transport.attempt({
@@ -82,7 +82,7 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
       continue;
     }
     yield reading.state;
-    if (isPolled || index === undefined) await sleep(POLL_MS, signal);
+    if (isPolled() || index === undefined) await sleep(POLL_MS, signal);
   }
 }
 

@@ -276,12 +276,7 @@ export class Transport {
     try {
       bytes = new Uint8Array(await response.arrayBuffer());
       // A response that ends with its connection has no other sign of being complete.
-      if (
-        ok &&
-        isJson(headers) &&
-        !/(?:[}\]]|^(?:null|true|false))\s*$/.test(new TextDecoder().decode(bytes.subarray(-8)))
-      )
-        throw new Error("the response is truncated");
+      if (ok && isJson(headers) && !endsLikeJson(bytes)) throw new Error("the response is truncated");
     } catch (cause) {
       throw this.#failed(request, { address, url, cause, hasBegun: true }, scope);
     }
@@ -313,6 +308,13 @@ export class Transport {
     const why: unknown = signal.aborted ? signal.reason : cause;
     return new ConnectionError({ ...failure, cause: why, requestId: id, timeoutMs: exceededMs });
   }
+}
+
+function endsLikeJson(bytes: Uint8Array): boolean {
+  const isString = bytes[0] === 0x22;
+  return (isString ? /."\s*$/ : /(?:[}\]]|^(?:null|true|false))\s*$/).test(
+    new TextDecoder().decode(bytes.subarray(-8)),
+  );
 }
 
 function retryOf({ method = "GET", retry }: AgentRequest): Retry {

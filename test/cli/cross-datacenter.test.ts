@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { expect, test } from "bun:test";
 import { temporaryFolder } from "../api/agent.ts";
 import { register, startTapped } from "../api/cross-datacenter/tapped.ts";
-import { konsul as run } from "./command.ts";
+import { until } from "../until.ts";
+import { konsul as run, startCommand } from "./command.ts";
 
 const { east, west, machine, tap } = await startTapped();
 for (const [site, agent] of Object.entries({ east, west })) {
@@ -75,4 +76,21 @@ test("no command repeats a write whose outcome is unknown", async () => {
   for (const result of [await konsul("kv put a 1 --datacenter west"), await consul("kv put -datacenter west a 1")])
     expect(result).toMatchObject({ code: 1, problems: expect.stringContaining("outcome is unknown") });
   expect(tap.seen).toHaveLength(2);
+});
+
+test("datacenters true omits a datacenter while it is down", async () => {
+  tap.reset();
+  writeFileSync(
+    join(folder, "up.in"),
+    '{{ datacenters }}{{ range datacenters true }} {{ key (print "app/site@" .) }}{{ end }}',
+  );
+  writeFileSync(join(folder, "up"), "");
+  await using _ = startCommand(["watch", "--template", "up.in:up"], { url: machine.url, cwd: folder });
+  const untilRendered = async (equals: string) =>
+    until("the file is rendered", () => readFileSync(join(folder, "up"), "utf8"), { equals });
+  await untilRendered("[east west] east west");
+  tap.instead = (incoming) => incoming.socket.destroy();
+  await untilRendered("[east west] east");
+  tap.reset();
+  await untilRendered("[east west] east west");
 });

@@ -169,7 +169,12 @@ export const KV_COMMANDS: readonly Command[] = [
       {
         name: "wait",
         value: "MIN:MAX",
-        help: "with --template: render once there was no change for MIN, but at the latest after MAX (default: 100ms:100ms)",
+        help: "with --template: render once there was no change for MIN, but at the latest after MAX (default: at once)",
+      },
+      {
+        name: "command-timeout",
+        value: "DURATION",
+        help: "stop a command that runs longer, with its descendants; it has then failed with exit code 124 (default: no limit)",
       },
       { name: "once", help: "exit after the first run" },
     ],
@@ -213,7 +218,7 @@ export const KV_COMMANDS: readonly Command[] = [
         help: "a label for the holder, which replaces the key's value (default: an existing key keeps its value)",
       },
     ],
-    note: "The command gets the key, the fencing token and the session in KONSUL_LOCK_KEY, KONSUL_LOCK_INDEX and KONSUL_LOCK_SESSION. If konsul lock gets SIGKILL, its command is also killed on systems with /proc (Linux). Elsewhere it keeps running, and a second one may start after the TTL and lock delay.",
+    note: "The command gets the key, the fencing token and the session in KONSUL_LOCK_KEY, KONSUL_LOCK_INDEX and KONSUL_LOCK_SESSION. If the lock is lost or konsul lock gets SIGKILL, the command is stopped with its descendants.",
     load: async () => (await import("../lock/lock.ts")).lock,
   }),
 ];

@@ -1,9 +1,12 @@
 import { readFileSync } from "node:fs";
 import {
   distinct,
+  errorOf,
   follow as followQuery,
   followPrefix,
   ForeignResponseError,
+  hasCode,
+  isTransient,
   KonsulError,
   type Reply,
 } from "../../client/index.ts";
@@ -14,18 +17,22 @@ import { say } from "../terminal/messages.ts";
 import { checkAclFiltering } from "./acl-filtering.ts";
 import { pathOf, type RemoteSource, type Source, type State } from "./source.ts";
 
-/**
- * The current state, then every later one. States in quick succession may be skipped. `isPolled`: reads do not block,
- * but are repeated every few seconds. @throws CommandFailed
- */
-export async function* follow(client: Client, source: Source, isPolled = false): AsyncGenerator<State> {
+interface FollowOptions {
+  readonly signal: AbortSignal;
+  /** Whether reads do not block for now, but are repeated every few seconds. */
+  readonly isPolled: () => boolean;
+}
+
+/** The current state, then every later one. States in quick succession may be skipped. @throws CommandFailed */
+export async function* follow(client: Client, source: Source, options: FollowOptions): AsyncGenerator<State> {
   if (source.kind === "file") {
-    yield* followFile(source.path);
+    yield* followFile(source.path, options.signal);
     return;
   }
   try {
+    const target = client.in(source.datacenter);
     yield* distinct(
-      states(client.in(source.datacenter), source, isPolled),
+      source.kind === "leader" ? followLeader(target, options.signal) : states(target, source, options),
       ({ exists, bytes }) => `${exists} ${Bun.hash(bytes)}`,
     );
   } catch (cause) {
@@ -35,8 +42,8 @@ export async function* follow(client: Client, source: Source, isPolled = false):
   }
 }
 
-async function* states(client: Client, source: RemoteSource, isPolled: boolean): AsyncGenerator<State> {
-  const settings = { isPolled, onError: reportWaiting };
+async function* states(client: Client, source: RemoteSource, options: FollowOptions): AsyncGenerator<State> {
+  const settings = { ...options, onError: reportWaiting };
   if (source.kind !== "prefix" && source.kind !== "pairs") {
     const read = async (reply: Reply): Promise<{ state: State }> => {
       if (reply.status === 404) return { state: { exists: false, bytes: new Uint8Array() } };
@@ -62,14 +69,38 @@ function reportWaiting(error: KonsulError): void {
 }
 
 const POLL_MS = 1000;
+const LEADER_POLL_MS = 2000;
+
+async function* followLeader(client: Client, signal: AbortSignal): AsyncGenerator<State> {
+  for (let hasReported = false; !signal.aborted; await Bun.sleep(LEADER_POLL_MS)) {
+    try {
+      yield { exists: await hasLeader(client, signal), bytes: new Uint8Array() };
+      hasReported = false;
+    } catch (cause) {
+      if (!isTransient(cause)) throw cause;
+      if (!hasReported) reportWaiting(cause);
+      hasReported = true;
+    }
+  }
+}
+
+/** Needs no permission, unlike the list of links. @throws KonsulError if the local cluster cannot tell */
+async function hasLeader({ transport }: Client, signal: AbortSignal): Promise<boolean> {
+  const reply = await transport.attempt({ path: "/v1/status/leader", signal });
+  if (reply.status === 200) return new TextDecoder().decode(reply.bytes).trim() !== '""';
+  // Only the native API tells a link that is down from a local outage.
+  const native = await transport.attempt({ path: "/cluster/leader", signal });
+  if (native.status >= 500 && hasCode(errorOf(native), "datacenter_unavailable")) return false;
+  throw errorOf(reply);
+}
 
 /**
  * The current content of a file, then every later one. A file that vanishes keeps its last content: many programs
  * remove a file before they write it again. @throws CommandFailed if it cannot be read at first
  */
-export async function* followFile(path: string): AsyncGenerator<State> {
+async function* followFile(path: string, signal: AbortSignal): AsyncGenerator<State> {
   let last: Buffer | undefined;
-  for (let hasReported = false; ;) {
+  for (let hasReported = false; !signal.aborted;) {
     try {
       const bytes = readFileSync(path);
       const isNew = last?.equals(bytes) !== true;

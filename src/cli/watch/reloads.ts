@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path";
 import { messageOf } from "../../base/index.ts";
 import { say } from "../terminal/messages.ts";
-import { retryPauseMs, type RunCommand } from "./run-on-change.ts";
+import { endsWithin, retryPauseMs, SLOW_COMMAND_MS, type RunCommand } from "./run-on-change.ts";
 
 /** A command, and the new files for which it has not succeeded yet. */
 interface PendingReload {
@@ -10,18 +10,29 @@ interface PendingReload {
   failures: number;
   /** Exit code of the last attempt. */
   code: number;
-  dueAt: number;
+  isRunning: boolean;
+  /** A file has changed since the last attempt began, or the pause after a failure is over. */
+  isDue: boolean;
+  retry?: Timer;
 }
 
 /**
- * The reload commands of rendered files. Each runs once for all its changed files, and is retried until it succeeds.
+ * The reload commands of rendered files, which run in the background. Each runs once for all its changed files, and is
+ * retried until it succeeds. They run in order, but the next one does not wait for a slow one.
  */
 export class Reloads {
   readonly #run: RunCommand;
+  readonly #isOnce: boolean;
   readonly #pending = new Map<string, PendingReload>();
+  /** The due commands that are not running. */
+  readonly #queue = new Map<string, PendingReload>();
+  #working: Promise<void> = Promise.resolve();
+  #isWorking = false;
+  #isFinishing = false;
 
-  constructor(run: RunCommand) {
-    this.#run = run;
+  /** With `isOnce`, each command waits for the one before it, however slow that is. */
+  constructor(run: RunCommand, isOnce: boolean) {
+    [this.#run, this.#isOnce] = [run, isOnce];
   }
 
   /** Whether an earlier process ended before its reload succeeded. */
@@ -31,33 +42,62 @@ export class Reloads {
 
   /** To be called before the file changes, as this process may be killed at any moment. */
   schedule(output: string, command: string): void {
-    const pending = this.#pending.get(command) ?? { outputs: new Set(), failures: 0, code: 0, dueAt: 0 };
+    const pending = this.#pending.get(command) ?? {
+      outputs: new Set(),
+      failures: 0,
+      code: 0,
+      isRunning: false,
+      isDue: false,
+    };
     pending.outputs.add(output);
-    pending.dueAt = 0;
+    this.#makeDue(command, pending);
     this.#pending.set(command, pending);
     mark(output);
   }
 
-  /** Runs the commands that are due. Returns the exit code of one that has not succeeded yet, or 0. */
-  async run(): Promise<number> {
-    for (const [command, pending] of this.#pending) {
-      if (performance.now() < pending.dueAt) continue;
-      pending.code = await this.#run(["/bin/sh", "-c", command]);
-      if (pending.code === 0) {
-        this.#pending.delete(command);
-        for (const output of pending.outputs) unmark(output);
-      } else {
-        pending.failures += 1;
-        pending.dueAt = performance.now() + retryPauseMs(pending.failures);
-      }
-    }
+  /** Starts the commands that are due. To be called when all their files are written. */
+  start(): void {
+    if (!this.#isWorking) this.#working = this.#work();
+  }
+
+  /** Waits for the started commands, and retries none. Returns the exit code of one that has failed, or 0. */
+  async finish(): Promise<number> {
+    this.#isFinishing = true;
+    await this.#working;
     return [...this.#pending.values()].at(-1)?.code ?? 0;
   }
 
-  /** The time until the next attempt; undefined: nothing is pending. */
-  get pauseMs(): number | undefined {
-    const times = [...this.#pending.values()].map(({ dueAt }) => dueAt);
-    return times.length === 0 ? undefined : Math.max(0, Math.min(...times) - performance.now());
+  #makeDue(command: string, pending: PendingReload): void {
+    clearTimeout(pending.retry);
+    pending.isDue = true;
+    if (!pending.isRunning) this.#queue.set(command, pending);
+  }
+
+  async #work(): Promise<void> {
+    this.#isWorking = true;
+    for (const [command, pending] of this.#queue) {
+      this.#queue.delete(command);
+      [pending.isRunning, pending.isDue] = [true, false];
+      const attempt = this.#attempt(command, pending);
+      await (this.#isOnce ? attempt : endsWithin(SLOW_COMMAND_MS, attempt));
+    }
+    this.#isWorking = false;
+  }
+
+  async #attempt(command: string, pending: PendingReload): Promise<void> {
+    pending.code = await this.#run(["/bin/sh", "-c", command]);
+    pending.isRunning = false;
+    pending.failures = pending.code === 0 ? 0 : pending.failures + 1;
+    const repeat = (): void => {
+      if (this.#isFinishing && !pending.isDue) return;
+      this.#makeDue(command, pending);
+      this.start();
+    };
+    if (pending.isDue) repeat();
+    else if (pending.code === 0) {
+      this.#pending.delete(command);
+      for (const output of pending.outputs) unmark(output);
+    } else pending.retry = setTimeout(repeat, retryPauseMs(pending.failures));
   }
 }
 
@@ -69,11 +109,11 @@ function markOf(output: string): string {
   return join(dirname(output), `.${basename(output)}.reload`);
 }
 
-export function isMarked(output: string): boolean {
+function isMarked(output: string): boolean {
   return existsSync(markOf(output));
 }
 
-export function mark(output: string): void {
+function mark(output: string): void {
   // A device or pipe has no directory for the marker.
   if (statSync(output, { throwIfNoEntry: false })?.isFile() === false) return;
   try {

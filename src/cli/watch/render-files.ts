@@ -11,10 +11,7 @@ import { say } from "../terminal/messages.ts";
 import { Reloads, unmark } from "./reloads.ts";
 import { hasContent, replace } from "./replace-file.ts";
 import type { RunCommand } from "./run-on-change.ts";
-import { SourceCache, type Debounce } from "./source-cache.ts";
-
-/** Related changes arrive in quick succession, and are rendered together. */
-const DEFAULT_DEBOUNCE: Debounce = { minMs: 100, maxMs: 100 };
+import { SourceCache, type Debounce, type Watched } from "./source-cache.ts";
 
 /** A file that is rendered from a template. */
 export interface Target {
@@ -39,28 +36,37 @@ interface RenderOptions {
   readonly run: RunCommand;
 }
 
+interface RenderedFile {
+  readonly target: Target;
+  readonly template: Template;
+  /** What the last complete evaluation has read. An evaluation that lacks data may not reach all of it. */
+  sources: ReadonlySet<Watched>;
+}
+
 /** Keeps the files up to date. Returns the exit code of a failed command. @throws CommandFailed */
 export async function renderFiles(client: Client, targets: readonly Target[], options: RenderOptions): Promise<number> {
-  const { isOnce, debounce = DEFAULT_DEBOUNCE, run } = options;
-  const templates = targets.map((target) => ({ target, template: parsed(target.input) }));
+  const { isOnce, debounce, run } = options;
+  const files = targets.map((target): RenderedFile => ({ target, template: parsed(target.input), sources: new Set() }));
   const known = new SourceCache(client);
-  const reloads = new Reloads(run);
+  const reloads = new Reloads(run, isOnce);
   let reported: ReadonlySet<string> = new Set();
   for (;;) {
     const unresolved: (readonly string[])[] = [];
-    for (const { target, template } of templates) {
-      const rendered = render(template, target.input, known);
-      if (rendered instanceof Uint8Array) writeOutput(target, rendered, reloads);
+    const used = new Set<Watched>();
+    for (const file of files) {
+      const { rendered, sources, isLoading } = render(file, known);
+      if (!isLoading) file.sources = sources;
+      for (const source of sources.union(file.sources)) used.add(source);
+      if (rendered instanceof Uint8Array) writeOutput(file.target, rendered, reloads);
       else unresolved.push(rendered);
     }
+    known.keepOnly(used);
     const missing = new Set(unresolved.flat());
     for (const what of missing) if (!reported.has(what)) say.info(`There is no ${what}: waiting for it`);
     reported = missing;
-    const code = await reloads.run();
-    if (isOnce && unresolved.length === 0) return code;
-    // A template's dependencies are discovered step by step. That is not a change, so --wait does not apply.
-    const isKnown = unresolved.every((names) => names.length > 0);
-    await known.changed(isKnown ? debounce : DEFAULT_DEBOUNCE, reloads.pauseMs);
+    reloads.start();
+    if (isOnce && unresolved.length === 0) return reloads.finish();
+    await known.nextBatch(debounce);
   }
 }
 
@@ -72,26 +78,41 @@ function writeOutput({ output, command }: Target, bytes: Uint8Array, reloads: Re
   if (isNew) replace(output, bytes);
 }
 
-/** The rendered file, or the names of its missing dependencies. An empty list means that some are still loading. */
-function render(template: Template, input: string, known: SourceCache): Uint8Array | readonly string[] {
+interface Evaluation {
+  /** The file's content, or the names of its missing dependencies. The list is empty while some are loading. */
+  readonly rendered: Uint8Array | readonly string[];
+  readonly sources: ReadonlySet<Watched>;
+  readonly isLoading: boolean;
+}
+
+/** @throws CommandFailed for an error of the template, or of a source that it needs */
+function render({ template, target }: RenderedFile, known: SourceCache): Evaluation {
   const missing: string[] = [];
+  const sources = new Set<Watched>();
   let isKnown = true;
   let text = "";
+  let failure: Error | undefined;
   try {
     text = evaluate(template, {
       state: (source) => {
-        const state = known.get(source);
-        if (state === undefined) isKnown = false;
-        return state;
+        const watched = known.get(source);
+        const { state } = watched;
+        sources.add(watched);
+        if (state !== undefined && !(state instanceof Error)) return state;
+        // After a source that is loading, the template may be in a branch that it will not take.
+        if (isKnown) failure = state;
+        isKnown = false;
+        return undefined;
       },
       wait: (what) => void missing.push(what),
     });
   } catch (cause) {
     // Functions get nil in place of missing data, and may reject it.
-    if (isKnown && missing.length === 0) throw failureOf(input, cause);
+    if (isKnown && missing.length === 0) throw failureOf(target.input, cause);
   }
-  if (!isKnown) return [];
-  return missing.length > 0 ? missing : toBytes(text);
+  if (failure !== undefined) throw failure;
+  if (!isKnown) return { rendered: [], sources, isLoading: true };
+  return { rendered: missing.length > 0 ? missing : toBytes(text), sources, isLoading: false };
 }
 
 function parsed(input: string): Template {

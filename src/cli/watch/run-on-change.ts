@@ -1,8 +1,16 @@
 import { constants } from "node:os";
 import { backoffMs, messageOf } from "../../base/index.ts";
+import { newLimitMark } from "../processes/limit-mark.ts";
+import { spawnTree, type SpawnedTree } from "../processes/process-tree.ts";
 import { say } from "../terminal/messages.ts";
 
 const NOT_FOUND_CODE = 127;
+/** The exit code of timeout(1). */
+const TIMED_OUT_CODE = 124;
+/** How long a command may take to end after SIGTERM. */
+const GRACE_MS = 5000;
+/** A command that runs longer is reported. */
+export const SLOW_COMMAND_MS = 5000;
 
 /** The pause before a command that failed runs again: a second, then twice as long each time, up to a minute. */
 export function retryPauseMs(failures: number): number {
@@ -13,26 +21,75 @@ export function retryPauseMs(failures: number): number {
 export type RunCommand = (command: readonly string[], input?: Uint8Array) => Promise<number>;
 
 /**
- * A signal that ends this process ends the running command first. The listeners are never removed: a signal that came just
+ * A signal that ends this process ends the running commands first. The listeners are never removed: a signal that came just
  * after their removal would be lost, and this process would keep running.
  */
-export function commandRunner(): RunCommand {
-  let child: Bun.Subprocess | undefined;
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+export function commandRunner(timeoutMs: number | undefined): RunCommand {
+  const children = new Set<Bun.Subprocess>();
+  let exiting: Promise<never> | undefined;
+  const exit = async (signal: "SIGINT" | "SIGTERM" | "SIGHUP"): Promise<never> => {
+    for (const child of children) child.kill(signal);
+    await Promise.all([...children].map(async ({ exited }) => exited));
+    // A command that has just succeeded is first recorded as done.
+    await Bun.sleep(0);
+    return process.exit(128 + constants.signals[signal]);
+  };
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
     process.on(signal, () => {
-      child?.kill(signal);
-      void Promise.resolve(child?.exited).then(() => process.exit(128 + constants.signals[signal]));
+      exiting = exit(signal);
     });
-  }
   return async (command, input) => {
-    try {
-      child = Bun.spawn([...command], { stdin: input ?? "ignore", stdout: "inherit", stderr: "inherit" });
-    } catch (cause) {
-      say.error(`Cannot run ${command[0]}: ${messageOf(cause)}`);
-      return NOT_FOUND_CODE;
-    }
-    const code = await child.exited;
-    if (code !== 0) say.error(`${command.join(" ")} exited with ${code}`);
+    if (exiting !== undefined) return exiting;
+    const started = start(command, input ?? "ignore", timeoutMs);
+    if (started === undefined) return NOT_FOUND_CODE;
+    const line = command.join(" ");
+    const advice = timeoutMs === undefined ? ": --command-timeout sets a limit" : "";
+    const slow = setTimeout(
+      () => say.warn(`${line} is still running after ${SLOW_COMMAND_MS / 1000} s${advice}`),
+      SLOW_COMMAND_MS,
+    );
+    children.add(started.child);
+    const code = await started.exited;
+    children.delete(started.child);
+    clearTimeout(slow);
+    if (code !== 0) say.error(`${line} exited with ${code}`);
     return code;
   };
+}
+
+interface StartedCommand {
+  readonly child: Bun.Subprocess;
+  readonly exited: Promise<number>;
+}
+
+function start(
+  command: readonly string[],
+  stdin: Uint8Array | "ignore",
+  timeoutMs: number | undefined,
+): StartedCommand | undefined {
+  try {
+    if (timeoutMs === undefined) {
+      const child = Bun.spawn([...command], { stdin, stdout: "inherit", stderr: "inherit" });
+      return { child, exited: child.exited };
+    }
+    const spawned = spawnTree(command, { limit: newLimitMark() }, { stdin });
+    return { child: spawned.child, exited: exitWithin(timeoutMs, spawned, command.join(" ")) };
+  } catch (cause) {
+    say.error(`Cannot run ${command[0]}: ${messageOf(cause)}`);
+    return undefined;
+  }
+}
+
+async function exitWithin(timeoutMs: number, { child, tree }: SpawnedTree, line: string): Promise<number> {
+  if (await endsWithin(timeoutMs, child.exited)) return child.exited;
+  say.warn(`${line} has exceeded --command-timeout: stopping it`);
+  const survivors = await tree.stop(GRACE_MS);
+  if (survivors !== undefined) say.warn(`${line}: ${survivors}`);
+  return TIMED_OUT_CODE;
+}
+
+export async function endsWithin(waitMs: number, work: Promise<unknown>): Promise<boolean> {
+  const { promise, resolve } = Promise.withResolvers<false>();
+  const timer = setTimeout(() => resolve(false), waitMs);
+  return Promise.race([work.then(() => true), promise]).finally(() => clearTimeout(timer));
 }

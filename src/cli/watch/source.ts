@@ -13,6 +13,8 @@ type Part =
   | { readonly kind: "pairs"; readonly prefix: string }
   /** A list of Consul's API, which also shows nodes: path and query below `/v1/`. */
   | { readonly kind: "catalog"; readonly path: string }
+  /** It exists while its datacenter is reachable and has a leader. */
+  | { readonly kind: "leader" }
   /** On this machine. */
   | { readonly kind: "file"; readonly path: string };
 
@@ -24,7 +26,7 @@ export interface State {
   readonly bytes: Uint8Array;
 }
 
-export type RemoteSource = Exclude<Source, { readonly kind: "file" }>;
+export type RemoteSource = Exclude<Source, { readonly kind: "file" | "leader" }>;
 
 /** Its name in messages. */
 export function nameOf(source: Source): string {
@@ -41,7 +43,8 @@ export function nameOf(source: Source): string {
     case "service":
       return `service ${source.name}`;
     case "services":
-      return "services";
+    case "leader":
+      return source.kind;
     default:
       return unreachable(source);
   }

@@ -5,11 +5,11 @@ import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { write } from "../terminal/standard-output.ts";
 import { renderFiles, targetOf } from "./render-files.ts";
-import { commandRunner, retryPauseMs } from "./run-on-change.ts";
+import { commandRunner, retryPauseMs, type RunCommand } from "./run-on-change.ts";
 import { SourceCache, type Debounce } from "./source-cache.ts";
 import { nameOf, type Source, type State } from "./source.ts";
 
-const NO_DEBOUNCE: Debounce = { minMs: 0, maxMs: 0 };
+const COMMAND_TIMEOUT_MS_MAX = 24 * 3_600_000;
 
 /** Runs a command with the current state of a source and after each change, or keeps rendered templates up to date. */
 export async function watch(args: ParsedArgs): Promise<number> {
@@ -21,15 +21,17 @@ export async function watch(args: ParsedArgs): Promise<number> {
   const debounce = parseDebounce(args.one("wait"));
   if (debounce !== undefined && templates.length === 0) throw new UsageError("--wait needs --template");
   if (args.has("passing") && !args.has("service")) say.warn("--passing has no effect without --service");
+  const timeoutMs = parseCommandTimeout(args.one("command-timeout"));
   const client = new Client(args);
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
   // Consul's API reports a name without a link like an outage, for which a template would wait.
   if (args.has("datacenter")) await checkDatacenter(client);
-  if (source !== undefined) return watchSource(args, client, source);
+  const run = commandRunner(timeoutMs);
+  if (source !== undefined) return watchSource(args, client, source, run);
   if (args.positionals.length > 0)
     throw new UsageError("With --template, put the command into the flag: --template IN:OUT:COMMAND");
-  return renderFiles(client, templates.map(targetOf), { isOnce: args.has("once"), debounce, run: commandRunner() });
+  return renderFiles(client, templates.map(targetOf), { isOnce: args.has("once"), debounce, run });
 }
 
 /** `MIN:MAX` or `MIN`, as in consul-template. @throws UsageError */
@@ -41,6 +43,14 @@ function parseDebounce(written: string | undefined): Debounce | undefined {
   const maxMs = max === undefined ? min.value * 4 : max.value;
   if (maxMs < min.value) throw new UsageError(`--wait must be MIN:MAX with MIN at most MAX: it is "${written}"`);
   return { minMs: min.value, maxMs };
+}
+
+/** As in consul-template, 0 means no limit. @throws UsageError */
+function parseCommandTimeout(written = "0s"): number | undefined {
+  const parsed = parseDuration(written);
+  if (!parsed.ok || parsed.value > COMMAND_TIMEOUT_MS_MAX)
+    throw new UsageError(`--command-timeout must be a duration of at most 24h, such as 30s: it is "${written}"`);
+  return parsed.value === 0 ? undefined : parsed.value;
 }
 
 /** @throws CommandFailed if the client's datacenter is not linked */
@@ -63,11 +73,12 @@ function sourcesOf(args: ParsedArgs): readonly Source[] {
  * Changes are coalesced while the command runs, and it next gets the newest state. A failed command is retried with the
  * same state.
  */
-async function watchSource(args: ParsedArgs, client: Client, source: Source): Promise<number> {
-  const [run, known] = [commandRunner(), new SourceCache(client)];
+async function watchSource(args: ParsedArgs, client: Client, source: Source, run: RunCommand): Promise<number> {
+  const known = new SourceCache(client);
   let seen: State | undefined;
   for (let failures = 0; ;) {
-    const state = known.get(source);
+    const { state } = known.get(source);
+    if (state instanceof Error) throw state;
     if (state?.exists === false && state !== seen) {
       // Replacing a good configuration with an empty one would do harm.
       say.info(`There is no ${nameOf(source)}: waiting for it`);
@@ -78,7 +89,7 @@ async function watchSource(args: ParsedArgs, client: Client, source: Source): Pr
       failures = code === 0 ? 0 : failures + 1;
     }
     seen = state;
-    await known.changed(NO_DEBOUNCE, failures === 0 ? undefined : retryPauseMs(failures));
+    await known.changed(failures === 0 ? undefined : retryPauseMs(failures));
   }
 }
 

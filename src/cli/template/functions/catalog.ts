@@ -33,8 +33,12 @@ export const CATALOG: Functions = {
       ordered(rowsOf(bytes).map(node), "Node", "Address"),
     );
   }),
-  /** The argument, which would omit unreachable datacenters, has no effect. */
-  datacenters: variadic(aBoolean, { most: 1 }, (_, context) => stringList((readDatacenters(context) ?? []).toSorted())),
+  datacenters: variadic(aBoolean, { most: 1 }, ([omitsDown], context) => {
+    // The first datacenter is the agent's own.
+    const isListed = (datacenter: string, at: number): boolean =>
+      omitsDown !== true || at === 0 || context.data.state({ kind: "leader", datacenter })?.exists === true;
+    return stringList((readDatacenters(context) ?? []).filter(isListed).toSorted());
+  }),
 };
 
 const made = new WeakMap<State, readonly Struct[]>();
