@@ -30,6 +30,7 @@ export * from "./datacenters/link-view.ts";
 export { DatacenterError, UnlinkedError } from "./datacenters/errors.ts";
 export {
   allDatacenters,
+  datacentersIn,
   linkedNames,
   linksWith,
   otherDatacenterOf,

@@ -16,6 +16,7 @@ import { Query } from "./query.ts";
 import type { Reply } from "./reply.ts";
 import { respond } from "./respond.ts";
 import type { Call, RouteOptions } from "./route.ts";
+import { rejectOtherScope } from "./scopes.ts";
 
 type Route<C extends Context> = RouteOptions & {
   readonly atClient?: AtClient | undefined;
@@ -39,8 +40,7 @@ export function runRoute<C extends Context>(
   if (context.replica.isBehind() && route.method === "GET" && route.atClient === "local")
     throw readFailure({ kind: "behind" });
   const call: Call<C> = { ...incoming, context, query, access, name: nameOf(route, rawName, context, query) };
-  checkScope(call);
-  if (route.catalogRead !== undefined && query.text("peer") !== undefined) throw badRequest(NO_PEER);
+  rejectOtherScope(request, query);
   if (call.name === "" && route.missingNameError !== undefined) throw badRequest(route.missingNameError);
   const made = (reply: Reply): Response =>
     respond(reply, { request, requestId, context, query, isFiltered: access.isFiltered });
@@ -59,26 +59,6 @@ export function authorizeRoute(
   const call: Call = { ...incoming, context, query, access, name: nameOf(route, rawName, context, query) };
   return caller.whenKnown(() => authorize(route, call));
 }
-
-/** There is one namespace and one partition. @throws ConsulError */
-function checkScope({ request, query }: Call): void {
-  for (const [name, header, feature] of ENTERPRISE) {
-    const incoming = request.headers.get(header) ?? "";
-    if (incoming !== "" && incoming !== "default") {
-      throw badRequest(`Invalid header: "${header}" - ${feature} are a Consul Enterprise feature`);
-    }
-    const text = query.text(name) ?? "default";
-    if (text !== "default")
-      throw badRequest(`Invalid query parameter: "${name}" - ${feature} are a Consul Enterprise feature`);
-  }
-}
-
-const NO_PEER = 'Invalid query parameter: "peer" - Konsul has no cluster peering. For a linked datacenter, use dc';
-
-const ENTERPRISE = [
-  ["ns", "X-Consul-Namespace", "Namespaces"],
-  ["partition", "X-Consul-Partition", "Partitions"],
-] as const;
 
 function nameOf({ canonicalName }: RouteOptions, raw: string, context: Context, query: Query): string {
   const name = decodeName(raw);

@@ -2,6 +2,7 @@ import {
   ApiError,
   awaitedRestoreError,
   Caller,
+  datacentersIn,
   Failure,
   isDenial,
   isServer,
@@ -188,7 +189,7 @@ function logFields({ method, url, requestId: request_id, caller }: RequestContex
   const key = url.searchParams.get("key")?.slice(0, LOGGED_KEY_LENGTH_MAX);
   const subject = caller.isOff ? undefined : caller.identity?.subject;
   const actor = { actor: caller.actor, ...(subject && { auth_method: subject.method, subject: subject.name }) };
-  const dc = url.searchParams.get("dc")?.slice(0, LOGGED_KEY_LENGTH_MAX);
+  const dc = datacentersIn(url)[0]?.slice(0, LOGGED_KEY_LENGTH_MAX);
   const named = { ...(key === undefined ? {} : { key }), ...(dc === undefined ? {} : { dc }) };
   return { method, path: url.pathname, ...named, ...actor, status, request_id };
 }

@@ -59,7 +59,7 @@ export interface RouteTraits {
   readonly takesOptions?: true | undefined;
   /**
    * What becomes of a request whose `?dc=` names a linked datacenter. `served`: here, as the response cannot be taken
-   * for that datacenter's. A name without a link is an error. Missing: the route is refused too, but ignores a name
+   * for that datacenter's. A name without a link is an error. Missing: the route is refused too, but a GET ignores a name
    * without a link, as it does any unknown parameter.
    */
   readonly withOtherDatacenter?: "forwarded" | "refused" | "served" | undefined;

@@ -5,12 +5,21 @@ import type { RequestUrl } from "../request-context.ts";
 import { DatacenterError, UnlinkedError } from "./errors.ts";
 import type { LinkedDatacenters } from "./linked-datacenters.ts";
 
-/** The name in `?dc=`; undefined: it is missing, empty, or that of this datacenter. */
+const NO_NAMES: readonly string[] = [];
+
+/** The first datacenter that the query names, other than this one. */
 export function otherDatacenterOf(context: Pick<Context, "datacenter">, url: RequestUrl): string | undefined {
-  const { search } = url;
+  for (const name of datacentersIn(url)) if (name !== foldName(context.datacenter)) return name;
+  return undefined;
+}
+
+/** The distinct names in `?dc=`, as links spell them. `?datacenter=` counts too, except in the native API, which rejects it. */
+export function datacentersIn(url: RequestUrl): readonly string[] {
   // Most requests need not be parsed. The parameter's name may be percent-encoded.
-  if (search === "" || !(search.includes("dc=") || search.includes("%"))) return undefined;
-  return otherName(context, url.searchParams.get("dc") ?? "");
+  if (url.search === "" || !/dc=|datacenter=|%/.test(url.search)) return NO_NAMES;
+  const parameters = /^\/v\d/.test(url.pathname) ? ["dc", "datacenter"] : ["dc"];
+  const names = parameters.flatMap((parameter) => url.searchParams.getAll(parameter));
+  return [...new Set(names.filter((name) => name !== "").map(foldName))];
 }
 
 /** The name as links spell it, since letter case does not matter; undefined: it is empty, or that of this datacenter. */

@@ -15,7 +15,7 @@ export const AGENT_COMMANDS: readonly Command[] = [
     usage: "NODE",
     flags: {
       prune: ignored(boolean("removes the node immediately"), "it is always removed immediately"),
-      wan: ignored(boolean("only from the WAN pool"), "there is no WAN pool"),
+      wan: rejected(boolean("only from the WAN pool"), "Konsul has no WAN pool"),
     },
     run: forceLeave,
   }),

@@ -92,6 +92,9 @@ function consulEntry(fields: Fields, key: string, named: string): Entry {
     throw new CommandFailed(
       `${named}: "${unknown}" is not a field of a Consul export${suggestion(unknown, CONSUL_FIELDS)}`,
     );
+  const scope = ["namespace", "partition"].find((name) => (fields[name] ?? "") !== "" && fields[name] !== "default");
+  if (scope !== undefined)
+    throw new CommandFailed(`${named}: Konsul has only the default ${scope}. Remove the field to import the key there`);
   // Consul writes null for a key without a value, such as a folder.
   return entryOf({ value_base64: fields["value"] ?? "", flags: fields["flags"] }, key, named);
 }

@@ -10,10 +10,10 @@ export function readDefinition(
   definition: object,
   node: string,
 ): readonly RegistryRegister[] | string {
-  const fields = Fields.of(definition);
-  if (fields === undefined) return "must be an object";
   const place = nodeInput(node, { kind: "derived" });
   try {
+    const fields = Fields.of(definition);
+    if (fields === undefined) return "must be an object";
     if (kind === "service") return readServices(fields).map((read) => registration(place, read));
     const name = fields.text("Name");
     if (name === "") throw badRequest("Missing check name");

@@ -234,6 +234,7 @@ async function leave(call: Call): Promise<Reply> {
 }
 
 async function forceLeave(call: ServerCall): Promise<Reply> {
+  if (call.query.has("wan")) throw serverError("?wan is not supported: Konsul has no WAN pool");
   const found = memberNamed(call, call.name);
   if (found === undefined) throw serverError(`agent: No node found with name '${call.name}'`);
   // It may have failed a moment ago. As in Consul, it is "leaving" until that is known.

@@ -1,9 +1,10 @@
 import {
+  badRequest,
   DatacenterError,
+  datacentersIn,
   FORWARDED_HEADER,
   isServer,
   MISDIRECTED_HEADER,
-  otherDatacenterOf,
   otherName,
   type Context,
   type RequestContext,
@@ -23,11 +24,12 @@ export function inNamedDatacenter(context: Context, here: Execute): Execute {
     const { request, url } = incoming;
     const target = request.headers.get(FORWARDED_HEADER);
     if (target !== null) refuseIfMisdirected(context, target);
-    const name = otherDatacenterOf(context, url);
+    const names = datacentersIn(url);
+    if (names.length > 1) throw badRequest("dc", `names both ${names[0]} and ${names[1]}: nothing was done`);
+    const name = names[0] === undefined ? undefined : otherName(context, names[0]);
     if (name !== undefined) return there(name, endpoint, incoming);
     const { datacenterInBody } = endpoint;
-    if (datacenterInBody === undefined || !hasLinks() || (url.searchParams.get("dc") ?? "") !== "")
-      return here(endpoint, incoming);
+    if (datacenterInBody === undefined || !hasLinks() || names.length > 0) return here(endpoint, incoming);
     return datacenterInBody(request).then(async (given) => {
       const other = otherName(context, given);
       return other === undefined ? here(endpoint, incoming) : there(other, endpoint, incoming);

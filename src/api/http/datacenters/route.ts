@@ -8,7 +8,7 @@ import {
   type Context,
   type RequestContext,
 } from "../../../app/index.ts";
-import type { Endpoint, Execute } from "../endpoint.ts";
+import { hasBody, type Endpoint, type Execute } from "../endpoint.ts";
 import type { ApiResponse } from "../light.ts";
 import { credentialsOf } from "./credentials.ts";
 import { relay } from "./relay.ts";
@@ -39,7 +39,7 @@ async function routeHere(context: Context, execute: Execute, elsewhere: Elsewher
   const { withOtherDatacenter: handling } = endpoint;
   if (handling === "served" && isServer(context)) await linksWith(context, name);
   const isLinked = (await linkedNames(context))?.includes(name) === true;
-  if (!isLinked && handling !== undefined) throw new UnlinkedError(name);
+  if (!isLinked && (handling !== undefined || hasBody(incoming.method))) throw new UnlinkedError(name);
   if (!isLinked || handling === "served") return execute(endpoint, incoming);
   throw new DatacenterError(
     "bad_request",
