@@ -9,7 +9,8 @@ import { until } from "../until.ts";
 import { konsul } from "./command.ts";
 
 const DATACENTER = ["dc=X", "datacenter=X", "%64atacenter=X", "dc=&dc=X", "dc=&datacenter=X", "dc=X&datacenter=X"];
-const PARAMETERS = `dc=east&dc=X dc=east&datacenter=X dc=X&datacenter=east ns=X ns=&ns=X namespace=X authmethod-ns=X
+const PARAMETERS =
+  `dc=e_ast dc=east&dc=X dc=east&datacenter=X dc=X&datacenter=east ns=X ns=&ns=X namespace=X authmethod-ns=X
   partition=X ap=X peer=X sameness-group=X sg=X segment=X`.split(/\s+/);
 const HEADERS = ["X-Consul-Namespace", "X-Consul-Partition"];
 const FIELDS = ["Namespace", "namespace", "Partition", "PeerName", "peer_name"];
@@ -20,7 +21,7 @@ const VARIABLES = ["CONSUL_NAMESPACE", "CONSUL_PARTITION"];
 const [dnsPort, etcdPort] = freePorts(2);
 const { leader, followers, peers } = await startCluster({ datacenter: "east" });
 const machine = await startMachine(peers, { datacenter: "east", "dns.port": dnsPort, "etcd.port": etcdPort });
-const west = await startDatacenter("west");
+const west = await startDatacenter("us_west");
 await link(west, leader);
 const NODE = { Node: "n", Address: "192.0.2.1" };
 await leader.call("PUT /v1/kv/kept", "east");
@@ -43,7 +44,7 @@ describe.each([
 ])("at %s", (_, url) => {
   test.each(DATACENTER)("?%s acts on the linked datacenter", async (query) => {
     await west.call("PUT /v1/kv/kept", "west");
-    await call(url, `DELETE /v1/kv/?recurse&${query.replaceAll("X", "west")}`);
+    await call(url, `DELETE /v1/kv/?recurse&${query.replaceAll("X", "US_west")}`);
     expect([(await west.call("GET /v1/kv/kept")).status, await state()]).toEqual([404, before]);
   });
 

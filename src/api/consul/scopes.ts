@@ -45,11 +45,12 @@ export function rejectOtherScope({ headers }: ApiRequest, query: Query): void {
 }
 
 /** The same for an object in a body. @throws ConsulError */
-export function rejectOtherScopeIn(fields: { text(name: string): string }): void {
+export function rejectOtherScopeIn(fields: { value(name: string): unknown }): void {
   for (const { field, own, reason } of SCOPES)
-    if (field !== undefined && isOther(fields.text(field), own)) throw badRequest(`Invalid ${field}: ${reason}`);
+    if (field !== undefined && isOther(fields.value(field), own)) throw badRequest(`Invalid ${field}: ${reason}`);
 }
 
-function isOther(name: string | null, own: string | undefined): boolean {
-  return name !== null && name !== "" && name !== own;
+/** An object is an entry of a map with the user's keys, such as `TaggedAddresses`. */
+function isOther(name: unknown, own: string | undefined): boolean {
+  return name !== undefined && typeof name !== "object" && name !== "" && name !== own;
 }

@@ -1,4 +1,3 @@
-import { foldName } from "../../base/index.ts";
 import { isServer, type Context, type ServerContext } from "../context.ts";
 import { readFailure } from "../failures.ts";
 import type { RequestUrl } from "../request-context.ts";
@@ -9,7 +8,7 @@ const NO_NAMES: readonly string[] = [];
 
 /** The first datacenter that the query names, other than this one. */
 export function otherDatacenterOf(context: Pick<Context, "datacenter">, url: RequestUrl): string | undefined {
-  for (const name of datacentersIn(url)) if (name !== foldName(context.datacenter)) return name;
+  for (const name of datacentersIn(url)) if (name !== context.datacenter.toLowerCase()) return name;
   return undefined;
 }
 
@@ -19,13 +18,13 @@ export function datacentersIn(url: RequestUrl): readonly string[] {
   if (url.search === "" || !/dc=|datacenter=|%/.test(url.search)) return NO_NAMES;
   const parameters = /^\/v\d/.test(url.pathname) ? ["dc", "datacenter"] : ["dc"];
   const names = parameters.flatMap((parameter) => url.searchParams.getAll(parameter));
-  return [...new Set(names.filter((name) => name !== "").map(foldName))];
+  return [...new Set(names.filter((name) => name !== "").map((name) => name.toLowerCase()))];
 }
 
 /** The name as links spell it, since letter case does not matter; undefined: it is empty, or that of this datacenter. */
 export function otherName({ datacenter }: Pick<Context, "datacenter">, name: string): string | undefined {
-  const folded = foldName(name);
-  return name === "" || folded === foldName(datacenter) ? undefined : folded;
+  const folded = name.toLowerCase();
+  return name === "" || folded === datacenter.toLowerCase() ? undefined : folded;
 }
 
 /** As last known: nearest first, and those that are down last. Undefined: no server has told this client agent. */
