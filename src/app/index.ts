@@ -43,6 +43,7 @@ export {
   type LinkState,
   type RemoteFailure,
   type RemoteRequest,
+  type SecretVerdict,
 } from "./datacenters/linked-datacenters.ts";
 export {
   LINK_PATH,

@@ -751,6 +751,8 @@ export interface Datacenter {
   readonly state: "up" | "degraded" | "down" | "connecting" | "invited";
   /** All of its servers that respond have an old state, as after the loss of its quorum. */
   readonly stale: boolean;
+  /** It runs release 0.6.0, so it also gets tokens that are valid only here. */
+  readonly unverified_tokens: boolean;
   /** Of the last poll; null: it failed. */
   readonly round_trip_ms: number | null;
   /** Why it is down or degraded, with the remedy; otherwise empty. */

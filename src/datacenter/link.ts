@@ -1,4 +1,4 @@
-import { FORWARDED_HEADER, MISDIRECTED_HEADER, type LinkReport, type RemoteRequest } from "../app/index.ts";
+import { FORWARDED_HEADER, LINK_PATH, MISDIRECTED_HEADER, type LinkReport, type RemoteRequest } from "../app/index.ts";
 import type { Clock, Timer } from "../base/index.ts";
 import type { StoredLink } from "../fsm/index.ts";
 import { subjectsOf } from "./authorities.ts";
@@ -10,7 +10,7 @@ import { RemoteServer } from "./remote-server.ts";
 const REST_MS = { up: 5000, down: 1000, connecting: 100, soon: 100 } as const;
 /** The inviter stores a link first, so for a moment the other side does not know its token. */
 const GRACE_MS = 5000;
-/** Of forwarded requests, until their bodies have ended. */
+/** The limit of forwarded requests that do not wait for a change. Each counts until its body has ended. */
 export const RUNNING_MAX = 1024;
 
 /** `refused`: it has arrived, but was not executed. */
@@ -32,7 +32,9 @@ export class Link {
   error = "";
   #stored: StoredLink;
   #servers: readonly RemoteServer[] = [];
-  #runningCount = 0;
+  readonly #counts = { running: 0, waiting: 0 };
+  /** The other side has finalized an upgrade beyond release 0.6.0, so it is not believed if it claims that one again. */
+  #needsProofs = false;
   /** Undefined: a poll is running. */
   #timer: Timer | undefined;
   #isWoken = false;
@@ -59,12 +61,25 @@ export class Link {
     return times.length === 0 ? undefined : Math.min(...times);
   }
 
+  get lacksProofs(): boolean {
+    const servers = this.#candidates();
+    return !this.#needsProofs && servers.length > 0 && !servers.some(({ hasProofs }) => hasProofs);
+  }
+
   report(): LinkReport {
-    const { state, error, roundTripMs } = this;
+    const { state, error, roundTripMs, lacksProofs } = this;
     const failed = this.#servers.filter(({ last, isUp }) => last !== undefined && !isUp);
     const failedAddresses = failed.map(({ target }) => target.address).toSorted();
     const isStale = state === "up" && this.#candidates().every((server) => server.isStale);
-    return { state, isStale, error, roundTripMs, failedAddresses, authorities: subjectsOf(this.#stored.ca) };
+    return {
+      state,
+      isStale,
+      lacksProofs,
+      error,
+      roundTripMs,
+      failedAddresses,
+      authorities: subjectsOf(this.#stored.ca),
+    };
   }
 
   /** Takes new addresses and CAs. Requests to an address that stays go on. */
@@ -101,12 +116,16 @@ export class Link {
 
   /** As `send`, within the cap. */
   async forward(request: RemoteRequest): Promise<Outcome> {
-    if (this.#runningCount >= RUNNING_MAX)
-      return { kind: "unsent", reason: `${RUNNING_MAX} requests of this server already wait for it` };
-    this.#runningCount += 1;
+    const { waitingMax } = request;
+    const kind = waitingMax === undefined ? "running" : "waiting";
+    if (this.#counts[kind] >= (waitingMax ?? RUNNING_MAX)) {
+      const limit = waitingMax === undefined ? "" : ", which is limits.max_watchers";
+      return { kind: "unsent", reason: `${this.#counts[kind]} requests of this server already wait for it${limit}` };
+    }
+    this.#counts[kind] += 1;
     const outcome = await this.send(request);
-    if (outcome.kind === "answer") void outcome.ended.then(() => (this.#runningCount -= 1));
-    else this.#runningCount -= 1;
+    if (outcome.kind === "answer") void outcome.ended.then(() => (this.#counts[kind] -= 1));
+    else this.#counts[kind] -= 1;
     return outcome;
   }
 
@@ -140,7 +159,8 @@ export class Link {
     const target = [FORWARDED_HEADER, `${this.#options.name}/${this.#stored.clusterId}`] as const;
     const headers = [...request.headers, target, ...token];
     const mayRepeat = isRead && !(body instanceof ReadableStream);
-    const servers = this.#candidates();
+    const isChallenge = request.path === LINK_PATH;
+    const servers = this.#candidates().filter(({ hasProofs }) => hasProofs || !isChallenge);
     let failure: Exclude<Outcome, { kind: "answer" }> = { kind: "unsent", reason: "none of its addresses responds" };
     for (const [at, server] of servers.entries()) {
       const hasNext = mayRepeat && at < servers.length - 1;
@@ -192,6 +212,7 @@ export class Link {
     [this.#timer, this.#isWoken] = [undefined, false];
     const polls = servers.map(async (server) => {
       await server.poll({ ...this.#stored, name, hasAcls }, signal);
+      this.#needsProofs ||= server.last?.kind === "found" && server.last.proofs === "always";
       if (server.isUp) this.#become("up", "");
     });
     await Promise.all(polls);

@@ -14,7 +14,8 @@ import { invite, link as makeLink, redeem } from "./handshake.ts";
 import { Link } from "./link.ts";
 import { nextRoute } from "./next-route.ts";
 import { ownSite, type OwnTls } from "./own-site.ts";
-import { POLL_TIMEOUT_MS, type Probed } from "./probe.ts";
+import { POLL_TIMEOUT_MS, TOKEN_HEADER, type Probed } from "./probe.ts";
+import { CHALLENGE_HEADER, SecretProver, SecretVerifier } from "./secret-proof.ts";
 import { SharedReads } from "./shared-reads.ts";
 
 export interface LinksOptions {
@@ -26,13 +27,19 @@ export interface LinksOptions {
   readonly hasAcls: boolean;
 }
 
+/** From this cluster version on, every server answers challenges. */
+const PROOFS_SINCE = 7;
 const GAUGE = "konsul_datacenter_link_up";
 const UNLINKED: RemoteFailure = { kind: "unlinked", reason: "no linked datacenter has this name" };
 
 /** All links of this server. They follow the replicated table. */
 export class Links implements LinkedDatacenters, Linking {
   readonly #options: LinksOptions;
-  readonly #open = new Map<string, { readonly link: Link; readonly reads: SharedReads }>();
+  readonly #open = new Map<
+    string,
+    { readonly link: Link; readonly reads: SharedReads; readonly verifier: SecretVerifier }
+  >();
+  #prover: SecretProver | undefined;
   readonly #endScrapes: () => void;
 
   constructor(options: LinksOptions) {
@@ -62,6 +69,7 @@ export class Links implements LinkedDatacenters, Linking {
   stop(): void {
     for (const { link } of this.#open.values()) link.close("this server is shutting down");
     this.#endScrapes();
+    this.#prover?.stop();
   }
 
   list: LinkedDatacenters["list"] = () =>
@@ -77,6 +85,9 @@ export class Links implements LinkedDatacenters, Linking {
 
   send: LinkedDatacenters["send"] = async (name, request) =>
     this.#open.get(name.toLowerCase())?.link.forward(request) ?? UNLINKED;
+
+  verifySecret: LinkedDatacenters["verifySecret"] = async (name, secret) =>
+    this.#open.get(name.toLowerCase())?.verifier.verify(secret) ?? UNLINKED;
 
   read: LinkedDatacenters["read"] = async (name, path) =>
     this.#open.get(name.toLowerCase())?.reads.read(path) ?? UNLINKED;
@@ -95,7 +106,8 @@ export class Links implements LinkedDatacenters, Linking {
   redeem: Linking["redeem"] = async (context, call, body) => redeem({ context, call, tls: this.#options.tls }, body);
 
   /** Without a link's token it shows only what every response and Consul's API show anyway. */
-  answerPoll: Linking["answerPoll"] = async (context, secret) => {
+  answerPoll: Linking["answerPoll"] = async (context, headers) => {
+    const [secret, challenge] = [headers.get(TOKEN_HEADER) ?? undefined, headers.get(CHALLENGE_HEADER)];
     const { replica, datacenter, clusterId } = context;
     // Only an up-to-date server may say that a link has ended.
     if (secret !== undefined && this.#linkOf(secret) === undefined)
@@ -109,7 +121,9 @@ export class Links implements LinkedDatacenters, Linking {
       caller.acceptLinkToken();
       await caller.whenKnown(() => caller.judged());
     }
-    return { ...ownSite(context, this.#options.tls), isLinked: true };
+    if (challenge !== null) return { proof: await (this.#prover ??= new SecretProver(context)).prove(challenge) };
+    const proofs = replica.clusterVersion() >= PROOFS_SINCE ? "always" : "now";
+    return { ...ownSite(context, this.#options.tls), isLinked: true, proofs };
   };
 
   /** The datacenter that has this token. It has one also while ACLs are disabled. */
@@ -129,7 +143,11 @@ export class Links implements LinkedDatacenters, Linking {
     };
     const onPolled = async (results: readonly Probed[]): Promise<void> => this.#storeRoute(name, stored, results);
     const link = new Link({ name, hasAcls, clock, onChange, onPolled }, stored);
-    this.#open.set(name, { link, reads: new SharedReads(link, clock) });
+    this.#open.set(name, {
+      link,
+      reads: new SharedReads(link, clock),
+      verifier: new SecretVerifier(name, link, clock),
+    });
   }
 
   /** On the leader. A write that fails is repeated after the next poll. */

@@ -7,7 +7,7 @@ import { siteIn, type Site } from "./site.ts";
 export const TOKEN_HEADER = "x-konsul-token";
 /** A server that is silent for this long is down. */
 export const POLL_TIMEOUT_MS = 4000;
-const BODY_BYTES_MAX = 128 * 1024;
+export const BODY_BYTES_MAX = 128 * 1024;
 
 /** The cluster that an address must belong to. */
 export interface Expected extends Pick<Site, "name" | "clusterId"> {
@@ -23,6 +23,8 @@ export type Probed =
       readonly roundTripMs: number;
       readonly index: number;
       readonly ageMs: number;
+      /** Whether the server answers challenges. `always`: its cluster can no longer have one that does not. */
+      readonly proofs: "never" | "now" | "always";
       /** Undefined: the other side does not know the token. */
       readonly site: Site | undefined;
     }
@@ -55,7 +57,8 @@ export async function probe(
   if (site !== undefined && site.hasAcls !== (hasAcls ?? site.hasAcls))
     return { kind: "unlike", reason: `ACLs are enabled only ${site.hasAcls ? `in ${name}` : "here"}` };
   const index = Number(response.headers.get("x-konsul-index")) || 0;
-  return { kind: "found", roundTripMs, index, ageMs: stateAgeMs(response.headers), site };
+  const proofs = (["now", "always"] as const).find((one) => one === fields["proofs"]) ?? "never";
+  return { kind: "found", roundTripMs, index, proofs, ageMs: stateAgeMs(response.headers), site };
 }
 
 /** A request to the other side's route for links, with the fields of its whole response. */

@@ -34,6 +34,7 @@ export function startDatacenters(options: NodeStart, replica: Replica): RunningD
     datacenters: {
       list: () => current()?.list() ?? [],
       send: async (name, request) => current()?.send(name, request) ?? UNLINKED,
+      verifySecret: async (name, secret) => current()?.verifySecret(name, secret) ?? UNLINKED,
       read: async (name, path) => current()?.read(name, path) ?? UNLINKED,
     },
     linking: () => current() ?? loaded(),

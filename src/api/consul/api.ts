@@ -34,6 +34,7 @@ export const CONSUL_API: Api = {
         takesLong,
         withOtherDatacenter: withOtherDatacenter(route),
         datacenterInBody: route.datacenterInBody,
+        hasTokenFields: route.body !== undefined && "json" in route.body,
         takesLinkToken: route.takesLinkToken,
         catalogRead: route.catalogRead,
         isOperatorAction: isOperatorAction(route),

@@ -65,6 +65,8 @@ export interface RouteTraits {
   readonly withOtherDatacenter?: "forwarded" | "refused" | "served" | undefined;
   /** Reads the datacenter that the body names; empty: none. The handler can still read the body. @throws Failure */
   readonly datacenterInBody?: ((request: ApiRequest) => Promise<string>) | undefined;
+  /** The body is JSON in which clients may put the secret of a token. */
+  readonly hasTokenFields?: boolean | undefined;
   /** A linked datacenter may call it with its link token: always, or unless the query has this parameter. */
   readonly takesLinkToken?: true | { readonly unless: string } | undefined;
   /** If it takes a link token, it is forwarded with one for a caller that may read all this here. */

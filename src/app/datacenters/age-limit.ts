@@ -12,8 +12,7 @@ export function withAgeLimit<Context extends Pick<ServerContext, "clock" | "data
   const { clock, datacenters } = context;
   if (datacenters === undefined) return context;
   const limited: LinkedDatacenters = {
-    list: () => datacenters.list(),
-    send: async (name, request) => datacenters.send(name, request),
+    ...datacenters,
     read: async (name, path) => {
       const answer = await datacenters.read(name, path);
       const isTooOld = answer.kind === "answer" && clock.now() - answer.currentAt > Math.max(ageMsMax, STALE_MS);

@@ -20,6 +20,8 @@ export interface RemoteRequest {
   readonly isRead: boolean;
   /** The longest wait for the response's headers; undefined: until the link goes down. */
   readonly timeoutMs: number | undefined;
+  /** For a request that may wait: how many of these a link carries. They do not count against its other requests. */
+  readonly waitingMax?: number | undefined;
   /** Also ends the response's body. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -37,6 +39,9 @@ export interface RemoteAnswer {
   readonly currentAt: number;
 }
 
+/** Whether a secret is valid in a linked datacenter. `unprovable`: it runs release 0.6.0, which has no proofs. */
+export type SecretVerdict = { readonly kind: "valid" | "invalid" | "unprovable" } | RemoteFailure;
+
 /** The port to other datacenters. No method rejects. */
 export interface LinkedDatacenters {
   /** Nearest first, and those that are down last. */
@@ -46,6 +51,8 @@ export interface LinkedDatacenters {
     name: string,
     request: RemoteRequest,
   ): Promise<{ readonly kind: "answer"; readonly response: Response } | RemoteFailure>;
+  /** Has the datacenter prove that a secret is valid there, without disclosing it. */
+  verifySecret(name: string, secret: string): Promise<SecretVerdict>;
   /**
    * A GET with the link token, for DNS and failover. It is shared between callers, cached for a second, limited in size,
    * and waits at most 2 s. `body` is the untrusted JSON of a 200 or undefined after a 404, and must not be changed. Any

@@ -30,6 +30,8 @@ export interface LinkReport {
   readonly state: "up" | "down" | "connecting";
   /** It is up, but only to servers with an old state. */
   readonly isStale: boolean;
+  /** It is up, but only to servers of release 0.6.0, so secrets are sent without a proof. */
+  readonly lacksProofs: boolean;
   readonly roundTripMs: number | undefined;
   /** Why it is down, with the remedy; otherwise empty. */
   readonly error: string;
@@ -55,8 +57,8 @@ export interface Linking {
   ): Warned<{ readonly name: string }>;
   /** The inviter's part of `link`. Returns the JSON of the response. */
   redeem(context: LinkContext, call: LinkCall, body: unknown): Promise<unknown>;
-  /** Returns the JSON for a poll with this token. */
-  answerPoll(context: LinkContext, secret: string | undefined): Promise<unknown>;
+  /** Returns the JSON for a poll with these headers. */
+  answerPoll(context: LinkContext, headers: Pick<Headers, "get">): Promise<unknown>;
   /** Undefined: no link has this name. */
   report(name: string): LinkReport | undefined;
 }

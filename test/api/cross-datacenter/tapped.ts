@@ -36,7 +36,7 @@ export async function startTap(target: string) {
     const isOfLink = incoming.url === "/link";
     if (isOfLink) tap.linkToken = String(incoming.headers["x-konsul-token"] ?? tap.linkToken);
     else tap.seen.push(incoming);
-    return (isOfLink ? pass : (tap.instead ?? pass))(incoming, outgoing);
+    return ((isOfLink ? tap.insteadOfLink : tap.instead) ?? pass)(incoming, outgoing);
   });
   await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
   afterTests(() => {
@@ -51,9 +51,11 @@ export async function startTap(target: string) {
     linkToken: "",
     /** Responds in the target's place. */
     instead: undefined as Handler | undefined,
+    /** The same for the link's own requests. */
+    insteadOfLink: undefined as Handler | undefined,
     pass,
     isCut: false,
-    reset: () => void Object.assign(tap, { seen: [], instead: undefined, isCut: false }),
+    reset: () => void Object.assign(tap, { seen: [], instead: undefined, insteadOfLink: undefined, isCut: false }),
   };
   return tap;
 }

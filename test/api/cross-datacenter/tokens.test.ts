@@ -6,7 +6,7 @@ import { until } from "../../until.ts";
 import { call, startAgent, startCluster, temporaryFolder } from "../agent.ts";
 import { asAdmin, link, startDatacenter } from "../linked.ts";
 import { ROUTES } from "./routes.ts";
-import { register, startTapped } from "./tapped.ts";
+import { register, startTap, startTapped } from "./tapped.ts";
 
 const { east, west, machine, tap } = await startTapped({ "acl.enabled": true });
 for (const service of ["web", "secret"]) await register(west, service, "in-west");
@@ -79,7 +79,7 @@ describe.each([
     expect((await waiting).status).toBe(403);
   });
 
-  test("a token travels if it is unknown here, or global", async () => {
+  test("a token travels if it is valid there, and unknown here or global", async () => {
     const theirs = await tokenWith(west, KEYS);
     const global = await tokenWith(east, KEYS);
     await tokenWith(west, KEYS, { SecretID: global.SecretID });
@@ -91,8 +91,39 @@ describe.each([
     expect((await agent.call("PUT /v1/catalog/register", node, as(west.token))).body).toBe(true);
     const native = (await asAdmin(east, "POST /acl/tokens", { policies: [] })).body;
     const clone = (await asAdmin(east, `PUT /v1/acl/token/${native.accessor_id}/clone`, {})).body;
+    await tokenWith(west, KEYS, { SecretID: clone.SecretID });
     await agent.call("GET /kv/site?dc=west", undefined, as(clone.SecretID));
     expect(sentToken()).toBe(clone.SecretID);
+  });
+
+  test("a secret that is valid only here is in nothing that the other side gets, until it is copied", async () => {
+    const { SecretID: secret } = await tokenWith(east, KEYS);
+    let wire = "";
+    tap.instead = tap.insteadOfLink = (incoming, outgoing) => {
+      wire += incoming.url + JSON.stringify(incoming.headers);
+      tap.pass(
+        incoming.on("data", (part) => (wire += part)),
+        outgoing,
+      );
+    };
+    const query = { Name: `q${agent.url.split(":")[2]}`, Token: secret, Service: { Service: "web" } };
+    for (const [request, headers, body] of [
+      ["GET /v1/kv/site?dc=west", { "x-consul-token": secret }],
+      ["GET /v1/health/service/web?datacenter=west", { authorization: `Bearer ${secret}` }],
+      ["GET /v1/kv/site?dc=west", as(`Bearer ${secret}`)],
+      [`GET /v1/kv/site?dc=west&token=${secret}`],
+      [`GET /v1/kv/site?dc=west&token=${secret}%0A`],
+      [`GET /v1/kv/site?dc=west&Token=${secret}`],
+      [`GET /v1/acl/token/${secret}?dc=west`, as(west.token)],
+      ["PUT /v1/catalog/deregister", as(west.token), { Datacenter: "west", WriteRequest: { Token: secret } }],
+      ["POST /v1/acl/login?dc=west", {}, { AuthMethod: "a", BearerToken: secret }],
+      ["POST /v1/query?dc=west", as(west.token), query],
+    ])
+      expect((await agent.call(request, body, headers)).status, request).toBe(403);
+    expect([secret, Bun.SHA256.hash(secret, "hex")].filter((text) => wire.includes(text))).toEqual([]);
+    expect((await agent.call("PUT /v1/acl/token?dc=west", { SecretID: secret }, as(west.token))).status).toBe(200);
+    expect((await agent.call("GET /v1/acl/token/self?dc=west", undefined, as(secret))).status).toBe(200);
+    expect((await agent.call("POST /v1/query?dc=west", query, as(west.token))).status).toBe(200);
   });
 
   test("any other token stays, and the denial says why", async () => {
@@ -101,6 +132,7 @@ describe.each([
       [as(east.token), "the bootstrap token"],
       [as((await tokenWith(east, KEYS, { Local: true })).SecretID), "is Local"],
       [as((await asAdmin(east, "POST /acl/tokens", { policies: [] })).body.secret), "the native API"],
+      [as((await tokenWith(east, KEYS)).SecretID), "not valid there"],
       [supplied, "an agent supplied"],
     ] as const) {
       for (const path of ["/kv/a", "/v1/kv/a"]) {
@@ -126,6 +158,52 @@ test.each([
   expect(tap.seen.map((one) => one.headers["x-konsul-as"])).toEqual([undefined]);
 });
 
+test("a proof counts only for its challenge, from the datacenter that was asked, while the token exists", async () => {
+  const third = await startDatacenter("third", { "acl.enabled": true });
+  const toThird = await startTap(third.url);
+  await link(third, west, { addresses: [toThird.url] });
+  const { SecretID } = await tokenWith(east, KEYS);
+  await tokenWith(third, KEYS, { SecretID });
+  const proofAt = async (site, token, challenge) =>
+    (await site.call("GET /link", undefined, { ...as(token), "x-konsul-challenge": challenge })).body.proof;
+  let last;
+  const sentWith = async (prove) => {
+    tap.insteadOfLink = async (incoming, outgoing) => {
+      const challenge = incoming.headers["x-konsul-challenge"];
+      if (challenge === undefined) tap.pass(incoming, outgoing);
+      else outgoing.end(JSON.stringify({ proof: await prove((last = challenge)) }));
+    };
+    expect((await east.call("GET /kv/site?dc=west", undefined, as(SecretID))).status).toBe(403);
+    return sentToken();
+  };
+  expect(await sentWith((challenge) => challenge.split(".")[0])).toBeUndefined();
+  expect(await sentWith((challenge) => proofAt(third, toThird.linkToken, challenge))).toBeUndefined();
+  const { AccessorID } = await tokenWith(west, KEYS, { SecretID });
+  const earlier = await proofAt(west, tap.linkToken, last);
+  expect([earlier, await proofAt(west, west.token, last)]).toEqual([expect.any(String), undefined]);
+  expect(await sentWith(() => earlier)).toBeUndefined();
+  await asAdmin(west, `DELETE /v1/acl/token/${AccessorID}`);
+  expect(await proofAt(west, tap.linkToken, last)).toBeNull();
+});
+
+test("a datacenter of release 0.6.0 gets a global token without a proof, and the status says so", async () => {
+  const old = await startDatacenter("old", { "acl.enabled": true });
+  const toOld = await startTap(old.url);
+  toOld.insteadOfLink = async (incoming, outgoing) => {
+    if (incoming.method !== "GET") return toOld.pass(incoming, outgoing);
+    const poll = call(old.url, "GET /link", undefined, as(toOld.linkToken)).catch(() => ({}));
+    return outgoing.end(JSON.stringify({ ...(await poll).body, proofs: undefined }));
+  };
+  await link(old, east, { addresses: [toOld.url] });
+  const { SecretID } = await tokenWith(east, KEYS);
+  await tokenWith(old, KEYS, { SecretID });
+  expect((await east.call("PUT /v1/kv/a?dc=old", "1", as(SecretID))).body).toBe(true);
+  const { items } = (await asAdmin(east, "GET /cluster/attention")).body;
+  expect(items.filter(({ kind }) => kind === "datacenter_unverified_tokens")).toMatchObject([
+    { subject: { datacenter: "old" } },
+  ]);
+});
+
 test("a bootstrap token of Consul's API stays, also after an edit", async () => {
   const north = await startAgent({ datacenter: "north", "acl.enabled": true });
   const { SecretID: token, AccessorID } = (await north.call("PUT /v1/acl/bootstrap")).body;
@@ -137,7 +215,7 @@ test("a bootstrap token of Consul's API stays, also after an edit", async () => 
   await asAdmin({ ...north, token }, "DELETE /datacenters/west");
 });
 
-test("after a restore, a management token travels, and the bootstrap token stays", async () => {
+test("after a restore, a management token may travel, and the bootstrap token stays", async () => {
   const site = await startDatacenter("restored", { "acl.enabled": true });
   await link(west, site);
   const managing = async (Description: string) =>
@@ -149,7 +227,7 @@ test("after a restore, a management token travels, and the bootstrap token stays
   expect((await asAdmin(site, "PUT /snapshot", backup)).status).toBe(200);
   const read = async (secret) => (await site.call("GET /kv/site?dc=west", undefined, as(secret))).text;
   expect(await Promise.all(secrets.map(read))).toEqual(
-    ["The token is not known", "the bootstrap token", "without a token"].map((words) => expect.stringContaining(words)),
+    ["not valid there", "the bootstrap token", "without a token"].map((words) => expect.stringContaining(words)),
   );
 });
 

@@ -96,7 +96,7 @@ function decoded(rawName: string): string | undefined {
   }
 }
 
-/** Undefined: the token may travel. @throws ApiError if this server cannot tell */
+/** Undefined: the token may travel if it is valid there. @throws ApiError if this server cannot tell */
 function reasonToStay(context: Context, { caller, request }: RequestContext, secret: string): string | undefined {
   if (request.headers.has(TOKEN_SOURCE_HEADER)) return "an agent supplied the token in the caller's place";
   if (hashSecret(secret) === configuredTokenHash(context.access)) return "the token is the initial management token";

@@ -4,6 +4,7 @@ import type { Credentials } from "./credentials.ts";
 
 const OF_REQUEST = [
   "accept",
+  "accept-encoding",
   "content-type",
   "idempotency-key",
   "last-event-id",
@@ -15,6 +16,7 @@ const OF_REQUEST = [
 const OF_RESPONSE = [
   "age",
   "allow",
+  "content-encoding",
   "retry-after",
   "x-accel-buffering",
   "x-cache",

@@ -16,6 +16,7 @@ import { sizedResponse } from "../budget/response-size.ts";
 import { hasBody, mayTakeLong, type Endpoint } from "../endpoint.ts";
 import type { Credentials } from "./credentials.ts";
 import { requestHeadersOf, responseHeadersOf, withoutToken } from "./headers.ts";
+import { verifiedCredentials } from "./secrets.ts";
 
 /** Longer than a server needs to report its own timeout, or the lack of a leader. */
 const MARGIN_MS = 10_000;
@@ -34,11 +35,14 @@ export interface Relayed {
 
 /** Sends a request to a linked datacenter, and returns its response. @throws Failure */
 export async function relay(context: ServerContext, links: LinkedDatacenters, relayed: Relayed): Promise<Response> {
-  const { name, endpoint, incoming, credentials } = relayed;
+  const { name, endpoint, incoming } = relayed;
   const { request, method, url, effect, caller } = incoming;
   const { tracing, limits, replica } = context;
   const body = await bodyToSend(relayed);
+  const credentials = await verifiedCredentials(context, links, { ...relayed, body });
+  if ("failure" in credentials) throw failureOf(relayed, { ...credentials.failure, kind: "unsent" });
   refuseIfCancelled(request);
+  const isLong = mayTakeLong(endpoint, url);
   const span = tracing?.start("konsul.forward", { parent: tracing.active()?.traceparent, kind: "client" });
   const outgoing: RemoteRequest = {
     method,
@@ -47,14 +51,15 @@ export async function relay(context: ServerContext, links: LinkedDatacenters, re
     body,
     hasLinkToken: credentials.kind === "link",
     isRead: effect === "read",
-    timeoutMs: mayTakeLong(endpoint, url) ? undefined : limits.requestTimeoutMs + MARGIN_MS,
+    waitingMax: isLong ? limits.watchersMax : undefined,
+    timeoutMs: isLong ? undefined : limits.requestTimeoutMs + MARGIN_MS,
   };
   const send = async (signal: AbortSignal | undefined): ReturnType<LinkedDatacenters["send"]> =>
     links.send(name, { ...outgoing, signal }).finally(() => span?.end());
   const { signal } = request;
   const outcome = await (credentials.kind === "link" ? whileAllowed(replica, { caller, signal }, send) : send(signal));
   if (outcome.kind !== "answer") throw failureOf(relayed, outcome);
-  return responseOf(relayed, outcome.response);
+  return responseOf({ ...relayed, credentials }, outcome.response);
 }
 
 /** @throws Failure */

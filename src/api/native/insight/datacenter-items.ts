@@ -10,7 +10,8 @@ type Fields = Readonly<Record<string, unknown>>;
 export function withDatacenterItems(view: Fields, datacenters: readonly DatacenterView[]): Fields {
   if (datacenters.length === 0) return view;
   const failing = datacenters.filter(({ state }) => state === "down" || state === "degraded");
-  return { ...withItems(view, failing.map(itemOf)), datacenters };
+  const unverified = datacenters.filter((one) => one.unverified_tokens);
+  return { ...withItems(view, [...failing.map(itemOf), ...unverified.map(unverifiedItemOf)]), datacenters };
 }
 
 /** Adds a problem for the prepared queries whose failover skips a name without a link. The overall status stays. */
@@ -57,5 +58,14 @@ function itemOf({ name, state, error, failing_servers: servers }: DatacenterView
     title: `The link to ${name} is down${state === "down" ? "" : where}`,
     text: `${error}.`,
     command: "konsul datacenter list",
+  };
+}
+
+function unverifiedItemOf(view: DatacenterView): Fields {
+  return {
+    ...itemOf(view),
+    kind: "datacenter_unverified_tokens",
+    title: `${view.name} gets tokens that may be valid only here`,
+    text: "It runs release 0.6.0, which cannot prove that a token is valid there. Upgrade it, and until then use Local tokens.",
   };
 }

@@ -11,6 +11,7 @@ export interface DatacenterView {
   readonly name: string;
   readonly state: "up" | "degraded" | "down" | "connecting" | "invited";
   readonly stale: boolean;
+  readonly unverified_tokens: boolean;
   readonly round_trip_ms: number | null;
   readonly error: string;
   readonly failing_servers: readonly string[];
@@ -23,13 +24,19 @@ export interface DatacenterView {
 type Seen = readonly [server: string, view: Readonly<Partial<Record<keyof DatacenterView, unknown>>>];
 
 /** As this server sees them. */
-export function ownDatacenterViews({ replica, linking, ownNodeName }: ServerContext): readonly DatacenterView[] {
+export function ownDatacenterViews({
+  replica,
+  linking,
+  ownNodeName,
+  access,
+}: ServerContext): readonly DatacenterView[] {
   return replica.fsm.datacenters.list().map(([name, { link, invitation }]) => {
     const report = link && linking().report(name);
     return {
       name,
       state: link === undefined ? "invited" : (report?.state ?? "connecting"),
       stale: report?.isStale === true,
+      unverified_tokens: access.isEnabled && report?.lacksProofs === true,
       round_trip_ms: report?.roundTripMs === undefined ? null : Math.round(report.roundTripMs),
       error: report?.error ?? "",
       failing_servers: report?.state === "down" ? [ownNodeName()] : [],
@@ -79,6 +86,7 @@ function merged(own: DatacenterView, seen: readonly Seen[]): DatacenterView {
   return {
     ...own,
     state: down.length > 0 ? ofFailing : up === undefined ? "connecting" : "up",
+    unverified_tokens: seen.some(([, view]) => view.unverified_tokens === true),
     round_trip_ms: typeof roundTripMs === "number" ? roundTripMs : null,
     error: typeof error === "string" ? error : "",
     failing_servers: down.map(([server]) => server).toSorted(),

@@ -145,7 +145,7 @@ function failoverWarnings(context: ServerContext, { caller }: Call, name: string
 }
 
 async function answerPoll(context: ServerContext, { request, respond }: Call): Promise<Response> {
-  return respond.json(await context.linking().answerPoll(context, request.headers.get("x-konsul-token") ?? undefined));
+  return respond.json(await context.linking().answerPoll(context, request.headers));
 }
 
 async function redeem(context: ServerContext, call: Call): Promise<Response> {
