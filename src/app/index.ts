@@ -39,6 +39,7 @@ export {
 export {
   FORWARDED_HEADER,
   MISDIRECTED_HEADER,
+  RESULT_INDEX_HEADER,
   type LinkedDatacenters,
   type LinkState,
   type RemoteFailure,
@@ -187,6 +188,7 @@ export { configuredTokenHash, hasInitialToken, settledBootstrapIndex, initialTok
 export { hashSecret } from "./secret-hash.ts";
 export {
   executeQuery,
+  resultIndexOf,
   resolveQuery,
   ttlSecondsOf,
   type QueryContext,

@@ -1,6 +1,7 @@
 import { Agent, request as httpRequest, type ClientRequest, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import { Readable } from "node:stream";
+import { pipeline, Readable } from "node:stream";
+import { createGunzip } from "node:zlib";
 import { DatacenterError, type RemoteRequest } from "../app/index.ts";
 import { reasonOf } from "../check/index.ts";
 import { dial, type Target } from "./dial.ts";
@@ -98,12 +99,15 @@ export async function exchange(target: Target, given: Exchange): Promise<Outcome
   return outcome === "again" ? exchange(target, { ...given, pool: undefined }) : outcome;
 }
 
-/** The JSON of a body; undefined: it is none. `admit` gets the size of each part. @throws Error */
-export async function jsonOf({ body }: Response, admit: (bytes: number) => boolean): Promise<unknown> {
+/** The JSON of a body; undefined: it is none. `admit` gets each part after decompression. @throws Error */
+export async function jsonOf({ body, headers }: Response, admit: (part: Uint8Array) => boolean): Promise<unknown> {
   const parts: Uint8Array[] = [];
-  const stream: AsyncIterable<Uint8Array> | null = body;
+  const stream: AsyncIterable<Uint8Array> | null =
+    body !== null && headers.get("content-encoding") === "gzip"
+      ? pipeline(Readable.from(body), createGunzip({ chunkSize: BUFFERED_BYTES }), () => undefined)
+      : body;
   for await (const part of stream ?? []) {
-    if (!admit(part.length)) throw new Error("its response is too large");
+    if (!admit(part)) throw new Error("its response is too large");
     parts.push(part);
   }
   try {

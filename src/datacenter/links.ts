@@ -25,6 +25,8 @@ export interface LinksOptions {
   readonly metrics: Metrics;
   readonly tls: OwnTls;
   readonly hasAcls: boolean;
+  /** As the listeners of `LinkedDatacenters.onChange`. */
+  readonly onReadChange: () => void;
 }
 
 /** From this cluster version on, every server answers challenges. */
@@ -33,7 +35,7 @@ const GAUGE = "konsul_datacenter_link_up";
 const UNLINKED: RemoteFailure = { kind: "unlinked", reason: "no linked datacenter has this name" };
 
 /** All links of this server. They follow the replicated table. */
-export class Links implements LinkedDatacenters, Linking {
+export class Links implements Omit<LinkedDatacenters, "onChange">, Linking {
   readonly #options: LinksOptions;
   readonly #open = new Map<
     string,
@@ -54,11 +56,12 @@ export class Links implements LinkedDatacenters, Linking {
   /** Call it after the table has changed. */
   follow(): void {
     const { datacenters } = this.#options.replica.fsm;
-    for (const [name, { link }] of this.#open) {
+    for (const [name, { link, reads }] of this.#open) {
       const stored = datacenters.get(name)?.link;
       if (stored?.accessor === link.stored.accessor) link.follow(stored);
       else {
         link.close(stored === undefined ? "the link was ended" : "the link was replaced");
+        reads.close();
         this.#open.delete(name);
       }
     }
@@ -67,7 +70,10 @@ export class Links implements LinkedDatacenters, Linking {
   }
 
   stop(): void {
-    for (const { link } of this.#open.values()) link.close("this server is shutting down");
+    for (const { link, reads } of this.#open.values()) {
+      link.close("this server is shutting down");
+      reads.close();
+    }
     this.#endScrapes();
     this.#prover?.stop();
   }
@@ -136,7 +142,7 @@ export class Links implements LinkedDatacenters, Linking {
   }
 
   #start(name: string, stored: StoredLink): void {
-    const { clock, logger, hasAcls } = this.#options;
+    const { clock, logger, hasAcls, onReadChange } = this.#options;
     const onChange = (state: string, reason: string): void => {
       if (state === "up") logger.info("The link to a datacenter is up", { datacenter: name });
       else logger.warn("The link to a datacenter is down", { datacenter: name, reason });
@@ -145,7 +151,7 @@ export class Links implements LinkedDatacenters, Linking {
     const link = new Link({ name, hasAcls, clock, onChange, onPolled }, stored);
     this.#open.set(name, {
       link,
-      reads: new SharedReads(link, clock),
+      reads: new SharedReads(link, clock, onReadChange),
       verifier: new SecretVerifier(name, link, clock),
     });
   }

@@ -74,7 +74,7 @@ export async function callLinkRoute(
   try {
     const outcome = await exchange(target, { ...request, path: LINK_PATH, signal });
     if (outcome.kind !== "answer") return outcome;
-    const body = await jsonOf(outcome.response, (bytes) => (size += bytes) <= BODY_BYTES_MAX);
+    const body = await jsonOf(outcome.response, ({ length }) => (size += length) <= BODY_BYTES_MAX);
     return { ...outcome, fields: isObject(body) ? body : {} };
   } catch (cause) {
     return { kind: "lost", reason: whyFailed(cause) };

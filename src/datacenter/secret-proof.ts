@@ -55,7 +55,7 @@ export class SecretVerifier {
       const outcome = await this.#link.forward({ ...request, headers: [[CHALLENGE_HEADER, challenge]] });
       if (outcome.kind !== "answer") return outcome;
       let size = 0;
-      const body = await jsonOf(outcome.response, (bytes) => (size += bytes) <= BODY_BYTES_MAX);
+      const body = await jsonOf(outcome.response, ({ length }) => (size += length) <= BODY_BYTES_MAX);
       const fields = isObject(body) ? body : {};
       if (fields["proof"] === undefined)
         return { kind: "lost", reason: `it cannot check the token: ${saidIn({ ...outcome, fields })}` };

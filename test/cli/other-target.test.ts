@@ -68,7 +68,7 @@ describe.each([
         ["catalog/register", { ...NODE, Service: { Service: "db", ...named } }],
         ["agent/service/register", { Name: "db", ...named }],
         ["session/create", named],
-      ])
+      ] as const)
         await expectRejected(url, `PUT /v1/${path}`, body);
     await expectRejected(url, "PUT /v1/catalog/deregister", { Node: "n", Datacenter: "X" });
     expect(await state()).toEqual(before);

@@ -1,7 +1,7 @@
 import { inTime, LookupCache, type AgentLookup, type Found, type Lookup, type Lookups } from "../../api/dns/index.ts";
-import { format, MalformedBytes, type Clock } from "../../base/index.ts";
+import { EMPTY_BYTES, format, MalformedBytes, type Clock } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
-import { foundFormat, lookupFormat } from "../protocol/dns-lookup.ts";
+import { CHANGE_WAIT_MS, foundFormat, lookupFormat, resultDigest } from "../protocol/dns-lookup.ts";
 import type { Link } from "./link.ts";
 
 /** Longer than a server waits for another datacenter, so that its verdict arrives. */
@@ -27,6 +27,10 @@ export class ClientLookups implements Lookups {
   #linked: readonly string[] | undefined;
   #askedAt = -Infinity;
   #refreshing: Promise<unknown> | undefined;
+  readonly #digests = new WeakMap<Found, string>();
+  /** The connection with a waiting call `dns-change`, or whose server does not know that call. */
+  #watched: Link["server"];
+  #remoteChangeCount = 0;
 
   constructor(options: ClientLookupsOptions) {
     const { clock, settings } = options;
@@ -63,17 +67,35 @@ export class ClientLookups implements Lookups {
       const isLinked = this.#linked?.includes(datacenter);
       if (kind === "datacenter" || isLinked === false) return { kind: isLinked === true ? "empty" : "missing" };
     }
-    return this.#cache.find({ ...this.#reader, ...lookup });
+    // A local query may fail over, perhaps through a link that this agent has yet to learn of.
+    void this.#watchRemoteNames();
+    return this.#cache.find({ ...this.#reader, ...lookup }, this.#remoteChangeCount);
   }
 
-  async #call(lookup: AgentLookup): Promise<Found> {
+  /** Outdates the cache at the next change in a linked datacenter. The lookup after that watches again. */
+  async #watchRemoteNames(): Promise<void> {
+    const { server } = this.#options.link;
+    if (server === undefined || server === this.#watched) return;
+    this.#watched = server;
+    const outcome = await server.call("dns-change", EMPTY_BYTES, 2 * CHANGE_WAIT_MS);
+    if (server !== this.#watched || (outcome.kind === "answer" && outcome.body.length === 0)) return;
+    this.#watched = undefined;
+    this.#remoteChangeCount += 1;
+  }
+
+  async #call(lookup: AgentLookup, last?: Found): Promise<Found> {
     const { link } = this.#options;
     const { server } = link;
     if (server === undefined) return { kind: "unavailable" };
     const stopWatching = link.watch(server);
-    const outcome = await server.call("dns", format.encode(lookupFormat, lookup), CALL_MS_MAX).finally(stopWatching);
+    const body = format.encode(lookupFormat, { ...lookup, digest: (last && this.#digests.get(last)) ?? "" });
+    const outcome = await server.call("dns", body, CALL_MS_MAX).finally(stopWatching);
+    if (outcome.kind !== "answer") return { kind: "unavailable" };
     try {
-      return outcome.kind === "answer" ? format.decode(foundFormat, outcome.body) : { kind: "unavailable" };
+      const found = format.decode(foundFormat, outcome.body);
+      if (found.kind === "unchanged") return last ?? { kind: "unavailable" };
+      this.#digests.set(found, resultDigest(outcome.body));
+      return found;
     } catch (cause) {
       if (cause instanceof MalformedBytes) return { kind: "unavailable" };
       throw cause;

@@ -1,6 +1,6 @@
 import { format } from "../../base/index.ts";
 
-const { flag, list, optional, pair, record, text, u16, u32, union, word } = format;
+const { added, flag, list, optional, pair, record, text, u16, u32, union, word } = format;
 
 /** The body of the call `dns`. */
 export const lookupFormat = record({
@@ -10,6 +10,8 @@ export const lookupFormat = record({
   labels: list(text(126), 127),
   isAnonymous: flag,
   onlyPassing: flag,
+  /** The digest of the agent's last result; empty: it has none. Servers of release 0.6.0 ignore it. */
+  digest: added(text(64)),
 });
 
 /** Its response. */
@@ -29,4 +31,13 @@ export const foundFormat = union({
   missing: record({}),
   failed: record({}),
   unavailable: record({}),
+  /** The result has the digest in the call. */
+  unchanged: record({}),
 });
+
+/** A server responds to the call `dns-change` after this time at the latest. */
+export const CHANGE_WAIT_MS = 30_000;
+
+export function resultDigest(encoded: Uint8Array): string {
+  return Bun.hash(encoded).toString(36);
+}

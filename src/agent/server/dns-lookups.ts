@@ -21,7 +21,7 @@ import {
 import { format, messageOf } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import { registryScope } from "../../fsm/index.ts";
-import { foundFormat, lookupFormat } from "../protocol/dns-lookup.ts";
+import { CHANGE_WAIT_MS, foundFormat, lookupFormat, resultDigest } from "../protocol/dns-lookup.ts";
 import { dnsPermissions, hasCatalog } from "../start-dns.ts";
 import { DnsQueries } from "./dns-queries.ts";
 
@@ -29,6 +29,9 @@ import { DnsQueries } from "./dns-queries.ts";
 const LOOKUP_MS_MAX = 1500;
 const LIMITS = { staleMsMax: 0, missesMax: 2000, waitingMax: 5000 };
 const QUERY_INPUTS = [registryScope.everything, { all: "queries" }, { all: "acl" }] as const;
+const UNCHANGED = format.encode(foundFormat, { kind: "unchanged" });
+/** Client agents repeat their lookups after a change, so the next change waits in proportion to their number. */
+const REST_MS = { perAgent: 1, max: 1000 };
 
 export type LookupContext = QueryContext & Pick<ServerContext, "logger">;
 
@@ -40,7 +43,14 @@ export class ServerLookups implements Lookups {
   readonly #staleMsMax: number;
   readonly #cache: LookupCache;
   readonly #queries = new DnsQueries();
-  readonly #encoded = new WeakMap<Found, Uint8Array>();
+  readonly #encoded = new WeakMap<Found, { readonly bytes: Uint8Array; readonly digest: string }>();
+  /** The calls `dns-change` that wait. */
+  readonly #waiting = new Set<() => void>();
+  #restsUntil = -Infinity;
+  #isWakeDue = false;
+  #remoteChangeCount = 0;
+  /** `#version()` at the last change in a linked datacenter. */
+  #remoteVersion = 0;
 
   /** `context`: a reload replaces it. */
   constructor(
@@ -63,9 +73,8 @@ export class ServerLookups implements Lookups {
   }
 
   async find(lookup: Lookup): Promise<Found> {
-    const { fsm } = this.#context().replica;
     // A local query shows each change at once. For client agents it does not, so that they cost one execution a second.
-    const version = lookup.datacenter === "" ? Math.max(...QUERY_INPUTS.map((scope) => fsm.indexOf(scope))) : 0;
+    const version = lookup.datacenter === "" ? this.#version() : this.#remoteVersion;
     return this.#find({ ...lookup, ...this.#reader }, version);
   }
 
@@ -76,10 +85,46 @@ export class ServerLookups implements Lookups {
   async serve(body: Uint8Array): Promise<Uint8Array> {
     const lookup = format.decode(lookupFormat, body);
     const found: Found = hasCatalog(this.#context().replica) ? await this.#find(lookup) : { kind: "unavailable" };
-    return this.#encoded.getOrInsertComputed(found, () => format.encode(foundFormat, found));
+    const { bytes, digest } = this.#encoded.getOrInsertComputed(found, () => {
+      const encoded = format.encode<Found | { readonly kind: "unchanged" }>(foundFormat, found);
+      return { bytes: encoded, digest: resultDigest(encoded) };
+    });
+    return digest === lookup.digest ? UNCHANGED : bytes;
   }
 
-  #find(lookup: AgentLookup, version = 0): Found | Promise<Found> {
+  /** The call `dns-change`. */
+  async untilChange(): Promise<Uint8Array> {
+    const { clock } = this.#context();
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#waiting.add(resolve);
+    await inTime(clock, clock.now() + CHANGE_WAIT_MS, promise, undefined);
+    this.#waiting.delete(resolve);
+    return Uint8Array.of(1);
+  }
+
+  /** Outdates the cached results, here and at client agents. */
+  noteRemoteChange(): void {
+    const { clock } = this.#context();
+    this.#remoteChangeCount += 1;
+    this.#remoteVersion = this.#version();
+    if (this.#isWakeDue) return;
+    const wake = (): void => {
+      this.#isWakeDue = false;
+      this.#restsUntil = clock.now() + Math.min(this.#waiting.size * REST_MS.perAgent, REST_MS.max);
+      for (const resume of this.#waiting) resume();
+    };
+    this.#isWakeDue = true;
+    if (clock.now() >= this.#restsUntil) wake();
+    else clock.at(this.#restsUntil, wake);
+  }
+
+  /** Rises with each change that may affect a result. */
+  #version(): number {
+    const { fsm } = this.#context().replica;
+    return this.#remoteChangeCount + Math.max(...QUERY_INPUTS.map((scope) => fsm.indexOf(scope)));
+  }
+
+  #find(lookup: AgentLookup, version = this.#remoteVersion): Found | Promise<Found> {
     const { kind, datacenter } = lookup;
     if (kind === "linked") return { kind, names: this.#links().map((name) => name.toLowerCase()) };
     if ((kind !== "query" || datacenter !== "") && !this.mayBeLinked(datacenter)) return { kind: "missing" };

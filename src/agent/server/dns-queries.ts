@@ -16,7 +16,9 @@ export class DnsQueries {
     if (outcome?.kind === "unavailable" || outcome?.kind === "denied") return { kind: "failed" };
     if (outcome?.kind !== "result" || outcome.instances.length === 0)
       return { kind: outcome === undefined || this.#hasNameBelow(context, name) ? "empty" : "missing" };
-    const { query, instances, datacenter, ttlSeconds, gate } = outcome;
+    const { query, selected, datacenter, ttlSeconds, gate } = outcome;
+    // In a fixed order, an unchanged result keeps its digest. Each answer is shuffled.
+    const { instances } = selected;
     for (const { instance } of instances) gate.service(instance.service);
     return {
       kind: "instances",

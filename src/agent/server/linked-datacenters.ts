@@ -17,7 +17,9 @@ export function startDatacenters(options: NodeStart, replica: Replica): RunningD
   const { fsm } = replica;
   let links: Links | undefined;
   let [isOutdated, isStopped] = [true, false];
-  const loaded = (): Links => (links ??= loadLinks(options, replica));
+  const listeners: (() => void)[] = [];
+  const onReadChange = (): void => listeners.forEach((listener) => listener());
+  const loaded = (): Links => (links ??= loadLinks(options, replica, onReadChange));
   const current = (): Links | undefined => {
     // At index 0 a snapshot is replacing the state.
     if (!isOutdated || isStopped || fsm.stateIndex === 0) return links;
@@ -36,6 +38,7 @@ export function startDatacenters(options: NodeStart, replica: Replica): RunningD
       send: async (name, request) => current()?.send(name, request) ?? UNLINKED,
       verifySecret: async (name, secret) => current()?.verifySecret(name, secret) ?? UNLINKED,
       read: async (name, path) => current()?.read(name, path) ?? UNLINKED,
+      onChange: (listener) => void listeners.push(listener),
     },
     linking: () => current() ?? loaded(),
     stop: () => {
@@ -46,7 +49,7 @@ export function startDatacenters(options: NodeStart, replica: Replica): RunningD
   };
 }
 
-function loadLinks({ config, clock, logger, files }: NodeStart, replica: Replica): Links {
+function loadLinks({ config, clock, logger, files }: NodeStart, replica: Replica, onReadChange: () => void): Links {
   const module = require("../../datacenter/index.ts");
   const { http, peer, metrics } = files;
   // `auto_tls.ca` says nothing about an API that has the operator's own certificate.
@@ -56,5 +59,13 @@ function loadLinks({ config, clock, logger, files }: NodeStart, replica: Replica
       : module.authoritiesOf(http.current.cert, [config.autoTls.ca, peer?.current.ca ?? "", http.current.ca]);
   const { isEnabled, areClientsChecked } = config.tls;
   const hasAcls = config.acl.isEnabled;
-  return new module.Links({ replica, clock, logger, metrics, hasAcls, tls: { isEnabled, areClientsChecked, ca } });
+  return new module.Links({
+    replica,
+    clock,
+    logger,
+    metrics,
+    hasAcls,
+    onReadChange,
+    tls: { isEnabled, areClientsChecked, ca },
+  });
 }

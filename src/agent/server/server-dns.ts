@@ -12,7 +12,11 @@ export function startServerDns(
   onHalt: (reason: string) => void,
 ): () => void {
   const lookups = new ServerLookups(context, config.dns);
-  if (hub !== undefined) hub.resolveName = async (body) => lookups.serve(body);
+  context().datacenters?.onChange(() => lookups.noteRemoteChange());
+  if (hub !== undefined) {
+    hub.resolveName = async (body) => lookups.serve(body);
+    hub.untilNameChanges = async () => lookups.untilChange();
+  }
   const { replica, ownNodeName: ownNode } = context();
   const parts = { config, replica, clock, logger, metrics: files.metrics, budget: budget.ports.dns };
   return startDns({ ...parts, lookups, ownNode }, onHalt);

@@ -5,7 +5,6 @@ import type { FoundInstance, FoundInstances } from "./lookups.ts";
 import { datacenterLabels, domainOf, splitPath } from "./name-path.ts";
 import { lower, NAME_BYTES_MAX, nameOf, textOf } from "./names.ts";
 import type { Name } from "./record-types.ts";
-import { shuffled } from "./shuffle.ts";
 
 /** No DNS message holds more. */
 const INSTANCES_MAX = 4096;
@@ -14,7 +13,9 @@ const NODE_BYTES_MAX = 128;
 
 /** What DNS needs of instances, and no more of them than an answer can hold. */
 export function foundInstances(all: readonly PlacedInstance[]): readonly FoundInstance[] {
-  const kept = all.length > INSTANCES_MAX ? [...shuffled([...all], Math.random)].slice(0, INSTANCES_MAX) : all;
+  // The choice lasts for a minute, so that a client agent need not fetch an unchanged service again.
+  const first = (Math.floor(Date.now() / 60_000) * INSTANCES_MAX) % all.length;
+  const kept = all.length > INSTANCES_MAX ? [...all.slice(first), ...all].slice(0, INSTANCES_MAX) : all;
   return kept.map((placed) => {
     const { service, node, host, hasAddressOfNode, port, weight } = endpointOf(placed);
     const isNamed = hasAddressOfNode && Buffer.byteLength(node) <= NODE_BYTES_MAX;

@@ -15,8 +15,8 @@ const UNAVAILABLE: Found = { kind: "unavailable" };
 
 export interface LookupCacheOptions {
   readonly clock: Pick<Clock, "now">;
-  /** Never rejects. */
-  readonly source: (lookup: AgentLookup) => Promise<Found>;
+  /** Never rejects. `last`: the previous result. */
+  readonly source: (lookup: AgentLookup, last: Found | undefined) => Promise<Found>;
   /** The oldest result that stands in for `unavailable`. */
   readonly staleMsMax: number;
   /** For each name. Further lookups are `unavailable`. */
@@ -71,7 +71,7 @@ export class LookupCache {
       else this.#others.set(key, result, KEPT_BYTES_MAX.others);
       return found;
     };
-    const found = source(lookup).then(settle);
+    const found = source(lookup, entry?.found).then(settle);
     this.#pending.set(key, { found, version, count: 1 });
     return found;
   }

@@ -54,14 +54,18 @@ export interface LinkedDatacenters {
   /** Has the datacenter prove that a secret is valid there, without disclosing it. */
   verifySecret(name: string, secret: string): Promise<SecretVerdict>;
   /**
-   * A GET with the link token, for DNS and failover. It is shared between callers, cached for a second, limited in size,
+   * A GET with the link token, for DNS and failover. It is shared between callers, watched while in use, limited in size,
    * and waits at most 2 s. `body` is the untrusted JSON of a 200 or undefined after a 404, and must not be changed. Any
    * other status is a failure.
    */
   read(name: string, path: string): Promise<RemoteAnswer | RemoteFailure>;
+  /** Calls back when the result of a recent `read` has changed. */
+  onChange(listener: () => void): void;
 }
 
 /** In every request over a link: `NAME/CLUSTER-ID` of the datacenter that it is meant for. */
 export const FORWARDED_HEADER = "x-konsul-forwarded-to";
 /** In the response of any other cluster, which has done nothing. */
 export const MISDIRECTED_HEADER = "x-konsul-misdirected";
+/** In the response to a link that executes a prepared query: changes with the result, which `X-Consul-Index` does not. */
+export const RESULT_INDEX_HEADER = "x-konsul-result-index";

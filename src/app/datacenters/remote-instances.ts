@@ -53,7 +53,8 @@ export async function readRemoteInstances(
     if (answer.kind !== "answer") return answer;
     const rows = decodeInstances(answer.body);
     if (rows?.every(({ instance }) => instance.service === name) !== true) return MALFORMED;
-    instances = instances.concat(rows);
+    // Executions share their selection by the identity of the list.
+    instances = instances.length === 0 ? rows : instances.concat(rows);
     ({ currentAt } = answer);
   }
   return { kind: "instances", instances, currentAt };

@@ -1,11 +1,18 @@
 import { NANOSECONDS_PER_MS, parseNanoseconds } from "../../base/index.ts";
-import { asciiLower, type NodeRow, type OutputGate, type PlacedInstance, type QueryRow } from "../../fsm/index.ts";
+import {
+  asciiLower,
+  registryScope,
+  type NodeRow,
+  type OutputGate,
+  type PlacedInstance,
+  type QueryRow,
+} from "../../fsm/index.ts";
 import type { CallerContext } from "../caller-token.ts";
 import type { ServerContext } from "../context.ts";
 import { ApiError, isDenial } from "../errors.ts";
 import { readTargets, targetsOf } from "./failover.ts";
 import { storedReader, type QueryReader } from "./reader.ts";
-import { ordered, select } from "./select.ts";
+import { ordered, select, type Selected } from "./select.ts";
 import { render } from "./template.ts";
 
 export type QueryContext = CallerContext & Pick<ServerContext, "datacenter" | "datacenters" | "random">;
@@ -32,6 +39,10 @@ export interface QueryResult {
   readonly query: QueryRow;
   /** In the order for the client. Empty: neither this datacenter nor any target has one. */
   readonly instances: readonly PlacedInstance[];
+  /** The same in a fixed order, shared with other executions. */
+  readonly selected: Selected;
+  /** False: the permissions that filtered the instances have changed since. Throws as `reader` does. */
+  readonly isStillAllowed: () => boolean;
   /** The one that has the instances. */
   readonly datacenter: string;
   readonly failoverCount: number;
@@ -62,13 +73,31 @@ export function executeQuery(context: QueryContext, request: QueryRequest): Quer
   const reader = readerFor(context, query, request);
   if ("kind" in reader) return reader;
   const { selection } = query;
-  const all = registry.serviceNamesLike(selection.service).flatMap((name) => registry.instancesOf(name));
-  const local = select(all, selection, reader);
-  const targets = local.length === 0 && request.mayFailOver ? targetsOf(context, selection) : [];
+  const load = (): readonly PlacedInstance[] =>
+    registry.serviceNamesLike(selection.service).flatMap((name) => registry.instancesOf(name));
+  const version = serviceIndexes(context, query).join();
+  const selected = select({ owner: context.replica.fsm, version, load }, selection, reader);
+  const targets = selected.instances.length === 0 && request.mayFailOver ? targetsOf(context, selection) : [];
   if (targets.length > 0) return failOver(context, query, request, targets);
   const near = nearNode(context, request.near ?? selection.near, request);
-  const instances = ordered(local, context.random, near, request.zoneKey);
-  return resultOf(query, reader, { instances, datacenter: context.datacenter, failoverCount: 0 });
+  const instances = ordered(selected.instances, context.random, near, request.zoneKey);
+  return resultOf({ context, query, request }, reader, {
+    instances,
+    selected,
+    datacenter: context.datacenter,
+    failoverCount: 0,
+  });
+}
+
+/** A number that changes with the query's result in this datacenter, for a caller whose permissions are fixed. */
+export function resultIndexOf(context: QueryContext, query: QueryRow): number {
+  const aclIndex = query.secretHash === "" ? 0 : context.replica.fsm.indexOf({ all: "acl" });
+  return serviceIndexes(context, query).reduce((sum, index) => sum + index, query.modifyIndex + aclIndex);
+}
+
+/** The index of each spelling of the query's service. */
+function serviceIndexes({ replica: { fsm } }: QueryContext, { selection }: QueryRow): readonly number[] {
+  return fsm.registry.serviceNamesLike(selection.service).map((name) => fsm.indexOf(registryScope.serviceHealth(name)));
 }
 
 /** The query that an ID or name means, with its template filled in. */
@@ -86,9 +115,11 @@ async function failOver(
   targets: readonly string[],
 ): Promise<QueryOutcome> {
   const { selection } = query;
+  const selectFrom = (all: readonly PlacedInstance[], reader: QueryReader): Selected =>
+    select({ owner: all, version: "", load: () => all }, selection, reader);
   const responses = await readTargets(context, { targets, service: selection.service }, (instances) => {
     const reader = readerFor(context, query, request);
-    return "kind" in reader || select(instances, selection, reader).length > 0;
+    return "kind" in reader || selectFrom(instances, reader).instances.length > 0;
   });
   const reader = readerFor(context, query, request);
   if ("kind" in reader) return reader;
@@ -98,9 +129,11 @@ async function failOver(
       problems.push(`datacenter ${datacenter} is unreachable (${remote.reason})`);
       continue;
     }
-    const instances = select(remote.instances, selection, reader);
+    const selected = selectFrom(remote.instances, reader);
+    const { instances } = selected;
     if (instances.length > 0 || (at === responses.length - 1 && problems.length === 0))
-      return resultOf(query, reader, {
+      return resultOf({ context, query, request }, reader, {
+        selected,
         instances: ordered(instances, context.random),
         datacenter,
         failoverCount: Math.max(at, targets.indexOf(datacenter)) + 1,
@@ -132,11 +165,19 @@ function nearNode({ replica }: QueryContext, near: string, { agent, address }: Q
 }
 
 function resultOf(
-  query: QueryRow,
-  { gate }: QueryReader,
-  found: Pick<QueryResult, "instances" | "datacenter" | "failoverCount" | "remoteAgeMs">,
+  {
+    context,
+    query,
+    request,
+  }: { readonly context: QueryContext; readonly query: QueryRow; readonly request: QueryRequest },
+  { gate, key }: QueryReader,
+  found: Pick<QueryResult, "instances" | "selected" | "datacenter" | "failoverCount" | "remoteAgeMs">,
 ): QueryResult {
-  return { kind: "result", query, ttlSeconds: ttlSecondsOf(query.ttl), gate, ...found };
+  const isStillAllowed = (): boolean => {
+    const reader = readerFor(context, query, request);
+    return !("kind" in reader) && reader.key === key;
+  };
+  return { kind: "result", query, isStillAllowed, ttlSeconds: ttlSecondsOf(query.ttl), gate, ...found };
 }
 
 /** Of a query's `DNS.TTL`; undefined: it has none. */

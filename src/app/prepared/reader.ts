@@ -10,6 +10,10 @@ export interface QueryReader {
   /** The instance as the reader may see it; undefined: not at all. */
   readonly visible: (placed: PlacedInstance) => PlacedInstance | undefined;
   readonly gate: OutputGate;
+  /** Readers with the same key see the same, and share their selections. Missing: this one shares none. */
+  readonly key?: string;
+  /** The reader's permissions have hidden an instance. */
+  readonly onFiltered?: () => void;
 }
 
 /** Sees what the caller sees in `/v1/health/service` now. @throws Failure for a bad token */
@@ -17,10 +21,11 @@ export function readerOf(caller: Caller, access: ConsulAccess): QueryReader {
   const permissions = access.permissions();
   return {
     gate: caller.gateOfRules,
+    key: permissions.name,
+    onFiltered: () => access.noteFiltered(),
     visible: (placed) => {
       const seen = visibleInstance((permission) => permissions.allows(permission), placed, true);
       if (seen === placed) return placed;
-      if (seen === undefined) access.noteFiltered();
       return seen && { ...placed, ...seen, checks: checksWithoutNode(placed) };
     },
   };

@@ -5,7 +5,7 @@ import { freePorts } from "../../e2e/free-ports.ts";
 import { startMachine, type Settings } from "../agent.ts";
 import { link, startDatacenter } from "../linked.ts";
 
-type Handler = (incoming: IncomingMessage, outgoing: ServerResponse) => void;
+type Handler = (incoming: IncomingMessage, outgoing: ServerResponse) => unknown;
 
 /** `machine` is a client agent of east. `isInward`: the proxy is on the way to east instead. */
 export async function startTapped(given: Settings = {}, { isInward = false } = {}) {

@@ -39,10 +39,13 @@ export function createWorld(rows = [], dns = {}) {
   const context = { replica, clock, logger, access: { isEnabled: false }, datacenter: "west", random: Math.random };
   const settings = { permissions: "anonymous", onlyPassing: dns.onlyPassing ?? false, staleMsMax: 60_000 };
   const lookups = new ServerLookups(() => ({ ...context, datacenters: east.links }), settings);
-  const connection = { callCount: 0, isSupported: true };
-  const call = async (_method, body) => {
+  const connection = { callCount: 0, bytes: 0, isSupported: true };
+  const call = async (method, body) => {
+    if (method === "dns-change") return { kind: "answer", body: await lookups.untilChange() };
     connection.callCount += 1;
-    return { kind: "answer", body: await lookups.serve(body) };
+    const response = await lookups.serve(body);
+    connection.bytes += response.length;
+    return { kind: "answer", body: response };
   };
   const link = { server: { call }, watch: () => never };
   const ofClient = new ClientLookups({ clock, settings, link, isSupported: () => connection.isSupported });
@@ -65,7 +68,7 @@ export function createWorld(rows = [], dns = {}) {
   };
   register("db", "local", "10.1.0.1");
   const [server, client] = [lookups, ofClient].map((one) => resolverOf({ ...common, lookups: one }));
-  return { clock, east, link, connection, errors, server, client, register, setQuery };
+  return { clock, east, lookups, link, connection, errors, server, client, register, setQuery };
 }
 
 function scriptedDatacenter(rows, clock) {

@@ -87,6 +87,8 @@ export class ClientAgentHub {
   isAccepting = true;
   /** Handles the call `dns`. */
   resolveName: ((body: Uint8Array) => Promise<Uint8Array>) | undefined;
+  /** Handles the call `dns-change`. */
+  untilNameChanges: (() => Promise<Uint8Array>) | undefined;
 
   constructor(options: HubOptions) {
     this.#options = options;
@@ -217,6 +219,7 @@ export class ClientAgentHub {
     const session = this.#sessionOfPeer.get(agent);
     if (method === "rights" && session !== undefined) return this.#acl.fetch(session, body);
     if (method === "dns") return this.resolveName?.(body) ?? EMPTY_BYTES;
+    if (method === "dns-change") return this.untilNameChanges?.() ?? EMPTY_BYTES;
     if (method === "is-removed") return confirmation(this.#isRemoved(body));
     if (method === "depart") return confirmation(this.#depart(agent, format.decode(departureFormat, body).awayMs));
     // It would change the services of the machine whose data directory was copied.

@@ -1,7 +1,6 @@
 import { tokenDetail } from "../../../acl/index.ts";
-import { hashSecret, type QueryResult } from "../../../app/index.ts";
+import { hashSecret } from "../../../app/index.ts";
 import type { AclQueries, QueryRow } from "../../../fsm/index.ts";
-import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
 import { HIDDEN, TEMPLATE_TYPE } from "./query-body.ts";
 
 type Json = Readonly<Record<string, unknown>>;
@@ -41,20 +40,6 @@ export function queryFields(query: QueryRow, acl: AclQueries | undefined): Json 
     DNS: { TTL: query.ttl },
     CreateIndex: query.createIndex,
     ModifyIndex: query.modifyIndex,
-  };
-}
-
-export function resultFields({ query, instances, datacenter, failoverCount, gate }: QueryResult): Json {
-  return {
-    Service: query.selection.service,
-    Nodes: instances.map(({ node, instance, checks }) => ({
-      Node: nodeFields(node, datacenter),
-      Service: serviceFields(instance, gate),
-      Checks: checks.map((check) => checkFields(check, check.service === "" ? [] : instance.tags, gate)),
-    })),
-    DNS: { TTL: query.ttl },
-    Datacenter: datacenter,
-    Failovers: failoverCount,
   };
 }
 

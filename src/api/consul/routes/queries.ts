@@ -7,14 +7,18 @@ import {
   localNode,
   readerOf,
   resolveQuery,
+  RESULT_INDEX_HEADER,
+  resultIndexOf,
   retryOnConflict,
   type QueryFailure,
+  type QueryOutcome,
 } from "../../../app/index.ts";
 import { listText, STALE_MS } from "../../../base/index.ts";
 import {
   commandSince,
   isNamedQuery,
   QUERY_LIMITS,
+  registryScope,
   type QueryCommand,
   type QueryDefinition,
   type QueryRefusal,
@@ -26,8 +30,9 @@ import type { Fields } from "../fields.ts";
 import { readList } from "../lists.ts";
 import { CONSISTENCY, READ } from "../parameters.ts";
 import { checkTemplate, invalid, queryIn } from "../prepared/query-body.ts";
-import { queryFields, resultFields } from "../prepared/query-fields.ts";
-import { awaitConsistency, consistencyOf, maxStaleOf, read } from "../reads.ts";
+import { queryFields } from "../prepared/query-fields.ts";
+import { resultReply } from "../prepared/result-reply.ts";
+import { awaitConsistency, consistencyOf, maxStaleOf, minIndexOf, read, readUntil } from "../reads.ts";
 import { EMPTY, json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";
@@ -224,15 +229,37 @@ function shown({ access, context }: Call, query: QueryRow, needsPermission: bool
 }
 
 async function execute(call: ServerCall): Promise<Reply> {
-  const { context, caller, access, query } = call;
+  const { context, caller, method, query } = call;
   const limit = query.index("limit", (text) => serverError(`Bad limit: ${JSON.stringify(text)} is no whole number`));
   if (query.boolean("connect") === true) throw badRequest("?connect is not supported: Konsul has no service mesh");
   await awaitConsistency(call);
   caller.open();
+  const isWatch = method === "HEAD" && isFromLink(call);
+  if (isWatch) await untilResultChanges(call);
+  // An index from before the execution is never newer than the result.
+  const ofLink = isFromLink(call) && { [RESULT_INDEX_HEADER]: String(presentResultIndex(call)) };
+  for (;;) {
+    const outcome = await context.replica.lists.run(execution(call));
+    if (outcome.kind !== "result") throw failureOf(outcome);
+    const instances = isWatch ? [] : outcome.instances.slice(0, limit === 0 ? undefined : limit);
+    const { body, headers } = await resultReply(call, { ...outcome, instances });
+    const { remoteAgeMs } = outcome;
+    const ofFailover = remoteAgeMs !== undefined && {
+      "X-Consul-LastContact": String(Math.round(remoteAgeMs)),
+      "X-Consul-KnownLeader": String(remoteAgeMs <= STALE_MS),
+    };
+    if (outcome.isStillAllowed()) return { ...stateOf(call), body, headers: { ...headers, ...ofLink, ...ofFailover } };
+  }
+}
+
+/** As a step, since a selection that is not yet shared takes long. */
+function* execution(call: ServerCall): Generator<undefined, QueryOutcome | Promise<QueryOutcome>> {
+  const { context, caller, access, query } = call;
+  yield;
   // The caller of another datacenter is near no node of this one.
   const isRemote = isFromLink(call);
   const limited = withAgeLimit(context, consistencyOf(call) === "consistent" ? 0 : maxStaleOf(call));
-  const outcome = await executeQuery(limited, {
+  return executeQuery(limited, {
     name: call.name,
     reader: () => readerOf(caller, access),
     agent: isRemote ? "" : localNode(context, call),
@@ -241,17 +268,21 @@ async function execute(call: ServerCall): Promise<Reply> {
     zoneKey: context.zoneKey,
     mayFailOver: !isRemote,
   });
-  if (outcome.kind !== "result") throw failureOf(outcome);
-  const instances = outcome.instances.slice(0, limit === 0 ? undefined : limit);
-  const { remoteAgeMs } = outcome;
-  const headers =
-    remoteAgeMs === undefined
-      ? {}
-      : {
-          "X-Consul-LastContact": String(Math.round(remoteAgeMs)),
-          "X-Consul-KnownLeader": String(remoteAgeMs <= STALE_MS),
-        };
-  return json(resultFields({ ...outcome, instances }), { ...stateOf(call), headers });
+}
+
+/** A linked datacenter watches a result with HEAD. A change of the query itself shows at the end of its short wait. */
+async function untilResultChanges(call: ServerCall): Promise<void> {
+  const query = resolveQuery(call.context, call.name);
+  if ("kind" in query) return;
+  const [service = query.selection.service] = call.context.replica.fsm.registry.serviceNamesLike(
+    query.selection.service,
+  );
+  await readUntil(call, registryScope.serviceHealth(service), () => presentResultIndex(call) !== minIndexOf(call));
+}
+
+function presentResultIndex({ context, name }: ServerCall): number {
+  const query = resolveQuery(context, name);
+  return "kind" in query ? 0 : resultIndexOf(context, query);
 }
 
 /** These reads do not block, but clients expect an index. */
