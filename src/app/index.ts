@@ -136,6 +136,7 @@ export {
   checkPrefix,
   checkWrittenKey,
   keyOfText,
+  largeValueBytesMax,
   longKeyBytesMax,
   requireBinaryKeys,
 } from "./keys/key.ts";

@@ -7,10 +7,18 @@ export { createCa, type Name } from "../pki/index.ts";
 export { issueCertificate } from "./certificates.ts";
 export { ConsulClient, keyPath, requireBody, withErrorContext, type ConsulResponse } from "./consul-api/client.ts";
 export { VARIABLES, type Target } from "./consul-api/target.ts";
-export { CommandFailed, readOrFail, Unreachable, unreadable, UsageError, valueOrFail } from "./errors.ts";
+export {
+  CommandFailed,
+  failedResponseOf,
+  readOrFail,
+  Unreachable,
+  unreadable,
+  UsageError,
+  valueOrFail,
+} from "./errors.ts";
 export { readBytes, readText } from "./input.ts";
 export { checkKeyArgument } from "./key-argument.ts";
-export { readEntry, SEMAPHORE_FLAGS, type Entry } from "./kv/entry.ts";
+export { isNativeLine, readEntry, SEMAPHORE_FLAGS, type Entry } from "./kv/entry.ts";
 export { jsonObjects } from "./kv/json-values.ts";
 export { runUnderLock, type LockedCommand } from "./lock/locked-command.ts";
 export { RETRY_MS, retryUntilLeader, unlessUnreachable } from "./lock/retry.ts";

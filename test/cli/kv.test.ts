@@ -67,7 +67,7 @@ describe("kv import", () => {
       ['{"key":"u/b","value"}', "FILE: line 2: a colon must follow the name"],
       ["nonsense", "Line 2 of FILE is not JSON"],
       ['{"key":"u/b",', "truncated"],
-      [`{"key":"u/b","value":"${"x".repeat(600_000)}"}`, 'Line 2 of FILE, key "u/b": The value has 600000 bytes'],
+      [`{"key":"u/b","value":"${"x".repeat(3_200_000)}"}`, 'Line 2 of FILE, key "u/b": The value has 3200000 bytes'],
     ] as const) {
       const path = file(good + wrong);
       const { code, problems } = await konsul(["kv", "import", path], { url: agent.url });

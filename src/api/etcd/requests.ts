@@ -1,5 +1,5 @@
 // Converts requests to operations of the state machine, and rejects what etcd rejects.
-import { checkKey, checkWrittenKey, longKeyBytesMax, type ServerContext } from "../../app/index.ts";
+import { checkKey, checkWrittenKey, largeValueBytesMax, longKeyBytesMax, type ServerContext } from "../../app/index.ts";
 import { compareBytes, type LogIndex } from "../../base/index.ts";
 import type { EtcdBranches, EtcdComparison, EtcdOperation, KeyRead } from "../../fsm/index.ts";
 import { CODE, EtcdError, invalid } from "./errors.ts";
@@ -9,10 +9,6 @@ import type * as M from "./messages.ts";
 export type RangeRequest = ValueOf<typeof M.RangeRequest>;
 export type PutRequest = ValueOf<typeof M.PutRequest>;
 export type DeleteRequest = ValueOf<typeof M.DeleteRangeRequest>;
-
-const DEFAULT_VALUE_BYTES_MAX = 512 * 1024;
-/** Before cluster version 4, a backup with a row above 1 MiB cannot be restored. */
-const RESTORABLE = { since: 4, valueBytesMax: 1016 * 1024 } as const;
 
 type Limited = Pick<ServerContext, "limits" | "replica">;
 
@@ -79,7 +75,7 @@ export function toPut(request: PutRequest, context: Limited): EtcdOperation {
   if (ignore_value && value.length > 0) throw invalid("value is provided");
   if (ignore_lease && lease !== 0n) throw invalid("lease is provided");
   checkWrittenKey(context, checkKey(key), longKeyBytesMax(limits.keyBytesMax));
-  if (value.length > limits.valueBytesMax && value.length > valueBytesMaxOf(context))
+  if (value.length > limits.valueBytesMax && value.length > largeValueBytesMax(context))
     throw invalid("request is too large");
   const leaseId = lease === 0n ? "" : String(lease);
   if (!ignore_value && !ignore_lease) return { kind: "put", put: { key, value, lease: leaseId, wantsBefore: prev_kv } };
@@ -92,12 +88,6 @@ export function toPut(request: PutRequest, context: Limited): EtcdOperation {
       wantsBefore: prev_kv,
     },
   };
-}
-
-/** Clients rely on etcd's limit for a whole request, so `limits.max_value_bytes` applies only where it was lowered. */
-function valueBytesMaxOf({ limits, replica }: Limited): number {
-  if (limits.valueBytesMax < DEFAULT_VALUE_BYTES_MAX) return limits.valueBytesMax;
-  return replica.clusterVersion() < RESTORABLE.since ? RESTORABLE.valueBytesMax : Infinity;
 }
 
 /** @throws EtcdError */

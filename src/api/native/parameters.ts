@@ -33,3 +33,9 @@ export const FILTERS: readonly QueryParameter[] = [
   parameter("tag", "string", "only instances with this tag; if repeated, with all of them"),
   parameter("meta", "string", "only instances with this NAME:VALUE in their metadata; may be repeated"),
 ];
+
+export const LARGE = parameter(
+  "large",
+  "boolean",
+  "for restores and copies: accepts a value as large as etcd's API does",
+);

@@ -6,6 +6,10 @@ import { writeFailure } from "../failures.ts";
 
 /** The default of `limits.max_key_bytes`, which is also its maximum. */
 const SETTING_DEFAULT = 1024;
+/** `etcd`: the most that fits into a request to etcd's JSON gateway, which takes more than gRPC does. */
+const VALUE_BYTES = { default: 512 * 1024, etcd: 3 * 1024 * 1024 } as const;
+/** Before cluster version 4, a backup with a row above 1 MiB cannot be restored. */
+const RESTORABLE = { since: 4, valueBytesMax: 1016 * 1024 } as const;
 
 /** The bytes of a key or prefix in its text form. @throws ApiError invalid_key */
 export function keyOfText(text: string): Uint8Array {
@@ -41,6 +45,16 @@ export function checkWrittenKey(context: Pick<Context, "replica">, key: Uint8Arr
  */
 export function longKeyBytesMax(configured = SETTING_DEFAULT): number {
   return configured < SETTING_DEFAULT ? configured : COMMAND_LIMITS.keyBytesMax;
+}
+
+/**
+ * The largest value that any API stores. etcd's clients rely on etcd's limit for a whole request, so
+ * `limits.max_value_bytes` applies only where it was lowered.
+ */
+export function largeValueBytesMax({ limits, replica }: Pick<Context, "limits" | "replica">): number {
+  if (limits.valueBytesMax < VALUE_BYTES.default) return limits.valueBytesMax;
+  if (replica.clusterVersion() >= RESTORABLE.since) return VALUE_BYTES.etcd;
+  return Math.max(limits.valueBytesMax, RESTORABLE.valueBytesMax);
 }
 
 /** @throws ApiError if the cluster version is too low to write a binary key */

@@ -1,4 +1,15 @@
-import { jsonObjects, keyPath, readEntry, withErrorContext, type ConsulClient, type Entry } from "../index.ts";
+import { messageOf } from "../../base/index.ts";
+import {
+  CommandFailed,
+  failedResponseOf,
+  isNativeLine,
+  jsonObjects,
+  keyPath,
+  readEntry,
+  withErrorContext,
+  type ConsulClient,
+  type Entry,
+} from "../index.ts";
 import { apiCommand } from "./api-command.ts";
 import { string, type Command } from "./declaration.ts";
 import { argumentText } from "./argument-data.ts";
@@ -41,8 +52,13 @@ async function exportKeys(client: ConsulClient, args: Args): Promise<void> {
 async function exportedIn(data: string): Promise<readonly Entry[]> {
   const file = data === "-" ? "standard input" : data.startsWith("@") ? data.slice(1) : "the data";
   const entries: Entry[] = [];
-  for await (const object of jsonObjects(new Blob([argumentText(data)]).stream(), file))
+  for await (const object of jsonObjects(new Blob([argumentText(data)]).stream(), file)) {
+    if (isNativeLine(object))
+      throw new CommandFailed(
+        `Line ${object.line} of ${file} has the format of konsul kv export: use konsul kv import`,
+      );
     entries.push(readEntry(object, { file, isConsul: true }));
+  }
   return entries;
 }
 
@@ -54,7 +70,11 @@ async function importKeys(client: ConsulClient, args: Args): Promise<void> {
   }));
   for (const { key, flags, value_base64: value = "" } of entries) {
     const request = { body: new Blob([Buffer.from(value, "base64")]), query: { flags } };
-    await withErrorContext(`Error! Failed writing data for key ${key}`, client.done(keyPath(key), request));
+    const written = client.done(keyPath(key), request).catch((cause: unknown) => {
+      if (failedResponseOf(cause)?.status !== 413) throw cause;
+      throw new CommandFailed(`${messageOf(cause)}. For a large value from etcd's API, use konsul kv import`);
+    });
+    await withErrorContext(`Error! Failed writing data for key ${key}`, written);
     out(`Imported: ${key}`);
   }
 }

@@ -20,6 +20,7 @@ const VERBS = {
   move: ["Moving", "Moved"],
   restore: ["Restoring", "Restored"],
   revert: ["Reverting", "Reverted"],
+  sync: ["Syncing", "Synced"],
 } as const;
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -32,6 +33,8 @@ const REASONS: Readonly<Record<string, string>> = {
   consul_ttl: "it has a TTL, which Consul's format cannot hold",
   left: "it is locked or has changed since",
 };
+
+export const NO_UNDO = "This cannot be undone: the server retains no history";
 
 export function warnSkipped({ key, reason }: Skipped): void {
   say.warn(`Skipped ${printable(key)}: ${REASONS[reason] ?? printable(reason)}`);
@@ -47,6 +50,8 @@ export class BulkChange {
   keyCount = 0;
   /** False: the server does not say which keys existed. */
   hasCounts = true;
+  /** False: the server is known to retain no history. */
+  canUndo = true;
   #isInterrupted = false;
   #restoreInterrupt: (() => void) | undefined;
   readonly #args: ParsedArgs;
@@ -115,17 +120,16 @@ export class BulkChange {
   /** Prints the result. `fields` are added to the JSON, and `notes` follow the summary. Returns the exit code. */
   async report(client: Client, fields: Fields, notes: readonly string[] = []): Promise<number> {
     const command = this.undo.command(this.#args);
-    const canUndo = command !== undefined && (await hasHistory(client));
+    this.canUndo &&= command !== undefined && (await hasHistory(client));
     const json = {
       ...fields,
       ...(this.hasCounts ? this.counts : {}),
       skipped: this.skipped,
       ...(this.isDryRun ? { dry_run: true } : {}),
-      ...(canUndo ? { undo_command: command } : {}),
+      ...(this.canUndo ? { undo_command: command } : {}),
     };
     if (!this.#args.has("json")) for (const one of this.skipped) warnSkipped(one);
-    const noUndo = command === undefined ? [] : ["This cannot be undone: the server retains no history"];
-    const end = this.isDryRun ? ["Dry run: nothing was changed"] : canUndo ? this.#undoLines() : noUndo;
+    const end = this.isDryRun ? ["Dry run: nothing was changed"] : this.#undoLines();
     const fails = this.#args.has("strict") && this.skipped.length > 0;
     const failed = fails
       ? ["Failed because of --strict. Check the skipped keys before running any further revert"]
@@ -137,6 +141,7 @@ export class BulkChange {
   #undoLines(): readonly string[] {
     const command = this.undo.command(this.#args);
     if (command === undefined) return [];
+    if (!this.canUndo) return [NO_UNDO];
     const warning = "The undo also reverts what other clients wrote to its prefix while this command ran";
     return [
       ...(this.undo.isInterleaved && command.includes("--prefix") ? [warning] : []),
@@ -157,7 +162,7 @@ function takeOverInterrupt(listener: () => void): () => void {
   };
 }
 
-async function hasHistory(client: Client): Promise<boolean> {
+export async function hasHistory(client: Client): Promise<boolean> {
   const response = await client.attempt("GET", "/changes?counts=true&since=1s").catch(() => undefined);
   return response?.status !== 410;
 }

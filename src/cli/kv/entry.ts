@@ -72,16 +72,25 @@ function ttlOf({ ttl }: Fields, named: string): Pick<Entry, "ttl"> {
  * Only the order of the fields tells them apart. @throws CommandFailed if the order does not decide it
  */
 function isFromConsul(fields: Fields, { isListed }: JsonObject, named: string): boolean {
-  if (!isListed || ["value_base64", "ttl", "leased"].some((name) => name in fields)) return false;
+  if (["value_base64", "ttl", "leased", "modify_index"].some((name) => name in fields)) return false;
+  // Lines that people write have only key and value, and every export has flags.
+  if (!isListed && !("flags" in fields)) return false;
   if ("namespace" in fields || "partition" in fields || fields["value"] === null) return true;
   const order = Object.keys(fields)
     .filter((name) => !IGNORED_FIELDS.includes(name))
     .join();
-  if (order === "key,flags,value") return true;
-  if (order === "key,value,flags" || typeof fields["value"] !== "string" || !isBase64(fields["value"])) return false;
+  if (isListed && order === "key,flags,value") return true;
+  const { value } = fields;
+  if (order === "key,value,flags" || typeof value !== "string" || value === "" || !isBase64(value)) return false;
   throw new CommandFailed(
-    `${named}: this value may be text, or base64 as Consul writes it. Add --consul if it is base64, or write one object per line`,
+    `${named}: this value may be text, or base64 as Consul writes it. Add --consul if it is base64, or order the fields as key, value, flags if it is text`,
   );
+}
+
+/** Whether an object is a line of `konsul kv export`, whose text must not be decoded as base64. */
+export function isNativeLine({ text, isListed }: JsonObject): boolean {
+  if (isListed || jsonProblem(text) !== undefined) return false;
+  return /^key,value(_base64)?,flags/.test(Object.keys(toFields(JSON.parse(text))).join());
 }
 
 function consulEntry(fields: Fields, key: string, named: string): Entry {
@@ -127,6 +136,10 @@ export function toEntry(listed: unknown): Entry {
     ...(typeof base64 === "string" ? { value_base64: base64 } : { value: String(value) }),
     flags: String(flags),
   };
+}
+
+export function valueBytes({ value, value_base64: base64 = "" }: Entry): Buffer {
+  return value === undefined ? Buffer.from(base64, "base64") : Buffer.from(value);
 }
 
 /** An entry as a line of an export. */

@@ -9,7 +9,7 @@ import { withProgress } from "../terminal/progress.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { readEntry, sizeOf, type Entry } from "./entry.ts";
 import { jsonObjects } from "./json-values.ts";
-import { KeyWriter, operationsOf } from "./key-writer.ts";
+import { allowingLargeValues, KeyWriter, operationsOf } from "./key-writer.ts";
 
 const BATCH = {
   countMax: 64,
@@ -103,7 +103,8 @@ function isLarge({ key, value, value_base64: base64 = "" }: Entry): boolean {
  */
 async function checkAtAgent(client: Client, { entry, line }: InputEntry, name: string): Promise<void> {
   const failing = { op: "check-index", key: entry.key, index: Number.MAX_SAFE_INTEGER };
-  const reply = await client.request("POST", "/kv/txn", { operations: [...operationsOf({ entry }), failing] });
+  const send = allowingLargeValues(async (...request) => client.request(...request));
+  const reply = await send("POST", "/kv/txn", { operations: [...operationsOf({ entry }), failing] });
   if (reply.status === 400 || reply.status === 413)
     throw new CommandFailed(`Line ${line} of ${name}, key ${shortened(entry.key)}: ${failure(reply).message}`);
 }

@@ -3,7 +3,7 @@ import { failure, isUnknownParameter, type ApiResponse } from "../agent-api/clie
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import { CommandFailed } from "../errors.ts";
 import type { BulkChange } from "./bulk-change.ts";
-import type { Entry } from "./entry.ts";
+import { valueBytes, type Entry } from "./entry.ts";
 import { pathOf } from "./keys.ts";
 
 export interface KeyWrite {
@@ -14,6 +14,19 @@ export interface KeyWrite {
 }
 
 export type Send = (method: string, path: string, body?: unknown) => Promise<ApiResponse>;
+
+/**
+ * Repeats a write that is too large with `?large`, as its value may come from etcd's API. Servers before 0.7.0 reject
+ * that parameter, so the first request goes without it.
+ */
+export function allowingLargeValues(send: Send): Send {
+  return async (method, path, body) => {
+    const first = await send(method, path, body);
+    if (first.status !== 413) return first;
+    const second = await send(method, `${path}${path.includes("?") ? "&" : "?"}large=true`, body);
+    return isUnknownParameter(second) ? first : second;
+  };
+}
 
 interface Previewed extends KeyWrite {
   readonly effect: unknown;
@@ -27,7 +40,7 @@ export class KeyWriter {
   readonly #created = new Set<string>();
 
   constructor(send: Send, change: BulkChange) {
-    this.#send = send;
+    this.#send = allowingLargeValues(send);
     this.#change = change;
   }
 
@@ -76,12 +89,11 @@ export class KeyWriter {
   /** The copy is written before its source is deleted, so a failure in between loses nothing. */
   async #writeWithTtl(write: Previewed): Promise<void> {
     const { entry, mustBeNew = false, source } = write;
-    const { key, flags, ttl, value, value_base64: base64 = "" } = entry;
-    const bytes = value === undefined ? Buffer.from(base64, "base64") : Buffer.from(value);
+    const { key, flags, ttl } = entry;
     const stored = await this.#send(
       "PUT",
       pathOf(urlKey(key), { flags, ttl, cas: mustBeNew ? "0" : undefined }),
-      bytes,
+      valueBytes(entry),
     );
     if (toRecord(stored.bytes)["error"] === "cas_conflict") throw exists(key);
     this.#wrote(stored);

@@ -5,13 +5,14 @@ import { Client } from "../agent-api/client.ts";
 import { listIn, toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
-import { inputFileName, spoolToTempFile, streamInput } from "../input.ts";
+import { streamInput } from "../input.ts";
 import { restoreKeys } from "../kv/restore.ts";
 import { say } from "../terminal/messages.ts";
 import { fieldTable, namesText, plural, printResult } from "../terminal/output.ts";
 import { sizeText, withProgress } from "../terminal/progress.ts";
 import { stdout, write } from "../terminal/standard-output.ts";
 import { writeVerified } from "../verified-file.ts";
+import { backupFile, streamBackup } from "./backup-input.ts";
 import { renameNoReplace } from "./rename-no-replace.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -77,21 +78,20 @@ export async function inspect(args: ParsedArgs): Promise<number> {
 
 export async function restore(args: ParsedArgs): Promise<number> {
   const [given = ""] = args.positionals;
-  const { file, remove } =
-    given === "-" ? await spoolToTempFile(given) : { file: inputFileName(given), remove: () => undefined };
+  const { file, remove } = await backupFile(given);
   try {
-    return await restoreFile(args, file);
+    return await restoreFile(args, file, {}, given === "-" ? "Standard input" : given);
   } finally {
     remove();
   }
 }
 
 /** Checks the whole backup before sending it. `more`: further fields of the JSON. */
-export async function restoreFile(args: ParsedArgs, file: string, more: Fields = {}): Promise<number> {
+export async function restoreFile(args: ParsedArgs, file: string, more: Fields = {}, name = file): Promise<number> {
   const checked = async (onRow?: OnRow): Promise<BackupSummary> =>
     withProgress(
       () => "Checking the backup",
-      async () => check(streamInput(file), file, onRow),
+      async () => check(streamInput(file), name, onRow),
     );
   const prefix = args.one("prefix");
   if (prefix !== undefined) {
@@ -168,7 +168,7 @@ function effectLines(changes: Fields, would: string): string {
 }
 
 async function read(given: string): Promise<BackupSummary> {
-  return check(streamInput(given), given);
+  return check(streamBackup(given), given);
 }
 
 /** @throws CommandFailed */

@@ -51,3 +51,8 @@ test("a file is read as editors save it", async () => {
 test.each(["", "no json", "[1]", '{"key":"a","flags":-1}', '{"a":{"b":1}}'])("%p is rejected", async (content) => {
   expect(await read(content).catch((cause) => cause)).toBeInstanceOf(Error);
 });
+
+test("a Consul export that was cut into lines is still decoded", async () => {
+  expect((await read('{"key":"a","flags":0,"value":"ZGIx"}')).entries).toMatchObject([{ value_base64: "ZGIx" }]);
+  expect((await read('{"key":"a","value":"ZGIx","flags":0}')).entries).toMatchObject([{ value: "ZGIx" }]);
+});

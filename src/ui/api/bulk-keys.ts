@@ -226,7 +226,10 @@ export function readImport(content: string): ImportFile {
   const found = explained(content, () => (isList ? withTextFlags(file) : linesOf(file)));
   const given = list(ENTRY)(found, "the file");
   if (given.some(({ key }) => key === "")) throw new Error("A key in the file has no name");
-  const isConsul = isList && given.every(({ value, ttl }) => ttl === undefined && (value === null || isBase64(value)));
+  // `jq -c '.[]'` turns Consul's list into lines, which keep the order of its fields.
+  const mayBeConsul = isList || /^[^\n]*"flags":\s*\d+,[^\n]*"value":/.test(file);
+  const isConsul =
+    mayBeConsul && given.every(({ value, ttl }) => ttl === undefined && (value === null || isBase64(value)));
   const entries = given
     .filter(isPortable)
     .map(({ key, value, value_base64: encoded, flags, ttl }) =>

@@ -1,6 +1,5 @@
 import { isObject } from "../../../base/index.ts";
-import { readTar } from "./tar.ts";
-import { STATE_FILE, pipeThroughCodec } from "./snapshot-archive.ts";
+import { archiveParts, STATE_FILE } from "./snapshot-archive.ts";
 
 /** A snapshot's metadata. */
 export interface ArchiveSummary {
@@ -24,7 +23,7 @@ export async function readArchive(
   const texts = new Map<string, string>();
   let size = 0;
   async function* state(): AsyncGenerator<Uint8Array> {
-    for await (const { name, bytes } of readTar(pipeThroughCodec(archive, new DecompressionStream("gzip")))) {
+    for await (const { name, bytes } of archiveParts(archive)) {
       const hash = hashes.get(name) ?? new Bun.CryptoHasher("sha256");
       hashes.set(name, hash.update(bytes));
       if (!name.startsWith(STATE_FILE)) {

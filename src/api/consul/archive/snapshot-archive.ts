@@ -2,7 +2,7 @@ import { Failure, type ServerContext } from "../../../app/index.ts";
 import { EMPTY_BYTES, utf8, messageOf } from "../../../base/index.ts";
 import { serverError } from "../consul-error.ts";
 import { byteStream } from "./byte-stream.ts";
-import { readTar, TAR_END, tarEntry, tarHeader, tarPadding } from "./tar.ts";
+import { readTar, TAR_END, tarEntry, tarHeader, tarPadding, type TarPart } from "./tar.ts";
 
 /** A reader must also accept its continuation in numbered files, which archives of 0.5.0 have. */
 export const STATE_FILE = "state.bin";
@@ -61,14 +61,13 @@ const OTHER_BYTES_MAX = 16 * 1024 * 1024;
  * `onCorrupt` gets the reason, and the stream aborts as if the client had disconnected.
  */
 export function fromSnapshotArchive(
-  archive: ReadableStream<Uint8Array>,
+  archive: AsyncIterable<Uint8Array>,
   onCorrupt: (reason: string) => void,
 ): ReadableStream<Uint8Array> {
   async function* state(): AsyncGenerator<Uint8Array> {
     try {
-      const unzipped = pipeThroughCodec(archive, new DecompressionStream("gzip"));
       let otherBytes = 0;
-      for await (const { name, bytes } of readTar(unzipped)) {
+      for await (const { name, bytes } of archiveParts(archive)) {
         if (name.startsWith(STATE_FILE)) yield bytes;
         else if ((otherBytes += bytes.length) > OTHER_BYTES_MAX) throw new RangeError("its metadata is too large");
       }
@@ -81,8 +80,27 @@ export function fromSnapshotArchive(
   return byteStream(state());
 }
 
+/** How a native backup and the objects of a continuous backup begin. */
+const NATIVE_MAGIC = /^(KONSUL|age-encr)/;
+
+/** The files of an archive, in chunks. @throws RangeError, or another error, if it is corrupt */
+export function archiveParts(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarPart> {
+  async function* checked(): AsyncGenerator<Uint8Array> {
+    let isFirst = true;
+    for await (const chunk of archive) {
+      if (isFirst && NATIVE_MAGIC.test(String.fromCodePoint(...chunk.subarray(0, 8))))
+        throw new RangeError(
+          "it is a backup in Konsul's own format: use konsul snapshot restore or konsul snapshot inspect",
+        );
+      isFirst = false;
+      yield chunk;
+    }
+  }
+  return readTar(pipeThroughCodec(byteStream(checked()), new DecompressionStream("gzip")));
+}
+
 /** Copies each chunk, because the runtime's types reject buffers that could be shared memory. */
-export function pipeThroughCodec(
+function pipeThroughCodec(
   stream: ReadableStream<Uint8Array>,
   transform: CompressionStream | DecompressionStream,
 ): ReadableStream<Uint8Array> {

@@ -5,6 +5,7 @@ import {
   checkPrefix,
   checkWrittenKey,
   keyAt,
+  largeValueBytesMax,
   putOnLease,
   putWithTtl,
   rejectErased,
@@ -28,7 +29,7 @@ import { parseKey, rawParameter, rejectAmbiguous, type NamedKey } from "../keys/
 import { prepareQueuedRead, QUEUE } from "../keys/queued-read.ts";
 import { remotePage } from "../keys/remote-page.ts";
 import { listResponse, MAX_AGE } from "../lists.ts";
-import { CAS, READ } from "../parameters.ts";
+import { CAS, LARGE, READ } from "../parameters.ts";
 import { HISTORY_FAILURES, indexParameter, POINT_IN_TIME } from "../past/time-parameter.ts";
 import { versionsOf } from "../past/versions.ts";
 import { toDelete, toList, toListAll, toRevert } from "../permissions.ts";
@@ -199,6 +200,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
         ),
         parameter("revert", "string", `instead of a value, reverts the key to a point in time: ${POINT_IN_TIME}`),
         DRY_RUN,
+        LARGE,
         ...LOCK,
       ],
       body: KEY_REQUEST,
@@ -238,7 +240,8 @@ async function putKey(context: ServerContext, call: KvCall, query: Query): Promi
   if (query.has("dry_run")) throw badRequest("dry_run", "requires revert");
   rejectAmbiguous(call);
   const key = checkWrittenKey(context, call.key, context.limits.keyBytesMax);
-  const body = await readValue(call.request, context.limits.valueBytesMax);
+  const valueBytesMax = query.flag("large") ? largeValueBytesMax(context) : context.limits.valueBytesMax;
+  const body = await readValue(call.request, valueBytesMax);
   const written =
     body instanceof Uint8Array ? { value: body, flags: parseFlags(query.raw("flags")), cas: undefined } : body;
   const cas = query.index("cas") ?? written.cas;

@@ -4,6 +4,7 @@ import {
   checkKey,
   checkWrittenKey,
   keyOfText,
+  largeValueBytesMax,
   longKeyBytesMax,
   namesOf,
   rejectUnknownFields,
@@ -23,6 +24,7 @@ import { checkSize, JSON_GROWTH, parseFlags, valueOf } from "../bodies/body.ts";
 import { jsonBody, OPERATION_BODIES, TXN_BODY } from "../bodies/request-schemas.ts";
 import { keyFields } from "../keys/key-fields.ts";
 import { previewOf } from "../keys/txn-preview.ts";
+import { LARGE } from "../parameters.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
@@ -35,7 +37,10 @@ export function transactionRoute(router: Router): void {
   router.post("/kv/txn", transact, {
     needs: { checkedByHandler: { resource: "kv", capability: "write" } },
     summary: "Applies up to 128 operations atomically",
-    query: [parameter("dry_run", "boolean", "writes nothing, and reports the effect of each `set` and `delete`")],
+    query: [
+      parameter("dry_run", "boolean", "writes nothing, and reports the effect of each `set` and `delete`"),
+      LARGE,
+    ],
     body: jsonBody(TXN_BODY),
     idempotencyKey: "accepted",
     responses: {
@@ -51,8 +56,11 @@ const CAPABILITY = { set: "write", delete: "delete", get: "read", "check-index":
 /** Up to 128 operations, all or nothing. */
 export async function transact(context: ServerContext, call: Call, query: Query): Promise<Response> {
   const bytesMax = context.limits.txnBytesMax;
+  const isLarge = query.flag("large");
+  const valueBytesMax = isLarge ? largeValueBytesMax(context) : context.limits.valueBytesMax;
+  const contentBytesMax = isLarge ? Math.max(bytesMax, valueBytesMax) : bytesMax;
   if (!isJson(call.request)) throw new ApiError("unsupported_media_type", "A transaction is sent as application/json");
-  const body = parseJson(await readBytes(call.request, JSON_GROWTH * bytesMax + 65_536));
+  const body = parseJson(await readBytes(call.request, JSON_GROWTH * contentBytesMax + 65_536));
   if (isObject(body)) rejectUnknownFields(body, TXN_BODY);
   const list: unknown = isObject(body) ? body["operations"] : undefined;
   if (!Array.isArray(list) || list.length === 0)
@@ -62,12 +70,13 @@ export async function transact(context: ServerContext, call: Call, query: Query)
       "too_large",
       `The transaction has ${list.length} operations, where at most ${OPERATIONS_MAX} are allowed`,
     );
-  const operations = list.map((one: unknown, at) => operation(context, one, at));
+  const operations = list.map((one: unknown, at) => operation(context, one, at, valueBytesMax));
   await call.caller.demand(
     operations.map(({ op, key }) => ({ resource: "kv", capability: CAPABILITY[op], scope: { exact: keyText(key) } })),
   );
   const size = operations.reduce((sum, one) => sum + one.key.length + (one.op === "set" ? one.value.length : 0), 0);
-  if (size > bytesMax)
+  const isOneLargeValue = isLarge && operations.filter(({ op }) => op === "set").length === 1;
+  if (size > bytesMax && !isOneLargeValue)
     throw new ApiError(
       "too_large",
       `The transaction has ${size} bytes of keys and values, where at most ${bytesMax} are allowed`,
@@ -110,7 +119,7 @@ export async function transact(context: ServerContext, call: Call, query: Query)
   });
 }
 
-function operation(context: Context, one: unknown, at: number): KvOperation {
+function operation(context: Context, one: unknown, at: number, valueBytesMax: number): KvOperation {
   const field = `operations[${at}]`;
   if (!isObject(one)) throw badRequest(field, "must be an object");
   const { op, key: text } = one;
@@ -128,7 +137,7 @@ function operation(context: Context, one: unknown, at: number): KvOperation {
   if (op === "set") {
     // An import must be able to write the keys of every API.
     checkWrittenKey(context, key, longKeyBytesMax(context.limits.keyBytesMax));
-    return { op, key, value: checkSize(valueOf(one), context.limits.valueBytesMax), flags: parseFlags(one["flags"]) };
+    return { op, key, value: checkSize(valueOf(one), valueBytesMax), flags: parseFlags(one["flags"]) };
   }
   const { index } = one;
   if (typeof index === "number" && Number.isSafeInteger(index) && index >= 0) return { op, key, index };
