@@ -28,6 +28,17 @@ test("konsul's commands take --datacenter, and so do those that they suggest", a
   expect(tap.seen.some(({ url }) => url.startsWith("/sessions"))).toBe(true);
 });
 
+test("keys of another datacenter are exported to files, and synced from them", async () => {
+  await konsul("kv export app --dir config --datacenter west");
+  expect((await konsul("kv sync config synced --yes --datacenter west")).problems).toMatch(
+    /Undo: .* --datacenter west/,
+  );
+  expect([(await west.call("GET /kv/synced/site?raw")).text, (await east.call("GET /kv/synced/site")).status]).toEqual([
+    "west",
+    404,
+  ]);
+});
+
 test("a name without a link, an empty one, and a command about the agent are rejected", async () => {
   for (const line of ["kv get app/site", "watch --template in:out --once"])
     expect(await konsul(`${line} --datacenter north`)).toMatchObject({

@@ -127,9 +127,14 @@ export const KV_COMMANDS: readonly Command[] = [
     flags: [{ name: "prefix", value: "PREFIX", help: "all keys under this prefix" }],
     load: async () => (await import("../watch/kv-watch.ts")).watch,
   }),
-  agentCommand("kv export", "Print all keys under a prefix as JSON lines", {
+  agentCommand("kv export", "Print all keys under a prefix as JSON lines, or write them as files", {
     positionals: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
-    flags: [{ name: "consul", help: "in Consul's format, which cannot hold keys with a TTL" }, CONSISTENT_FLAG],
+    flags: [
+      { name: "consul", help: "in Consul's format, which cannot hold keys with a TTL" },
+      { name: "dir", value: "DIR", help: "write a file for each key without a TTL into this directory, for kv sync" },
+      { ...OVERWRITE, help: "with --dir: also replace files that differ" },
+      CONSISTENT_FLAG,
+    ],
     note: TTL_NOTE,
     load: async () => (await import("../kv/export.ts")).exportKeys,
   }),
@@ -144,6 +149,25 @@ export const KV_COMMANDS: readonly Command[] = [
     ],
     note: TTL_NOTE,
     load: async () => (await import("../kv/import.ts")).importKeys,
+  }),
+  agentCommand("kv sync", "Make the keys under a prefix equal to the files of a directory", {
+    positionals: [
+      { name: "DIR", help: "each file is a key, and its bytes are the value; dot files are skipped" },
+      { name: "PREFIX", help: "the prefix of the keys; app means app/" },
+    ],
+    flags: [
+      { name: "prune", help: "also delete the keys that have no file" },
+      { ...DRY_RUN, help: "print the plan, and change nothing" },
+      {
+        name: "check",
+        help: "print the keys that differ, with their last change, and exit with 1 if there are any; change nothing",
+      },
+      { name: "atomic", help: "refuse a sync that does not fit one transaction" },
+      { name: "trim-newline", help: "remove one final newline from each text file's value" },
+      { ...YES, help: "apply the plan without asking; required unless on a terminal" },
+    ],
+    note: "Locks, keys with a TTL or lease, and keys that cannot be files are left alone and named. A key that changes between plan and write is not overwritten, and the exit code is 1.",
+    load: async () => (await import("../kv/sync.ts")).sync,
   }),
   agentCommand("watch", "Run a command or render templates whenever keys or services change", {
     positionals: [

@@ -31,6 +31,12 @@ const REASONS: Readonly<Record<string, string>> = {
   excluded: "history.exclude covers it",
   unknown_ttl: "it has a TTL or lease that has just expired, or that a server before 0.4.0 does not report",
   consul_ttl: "it has a TTL, which Consul's format cannot hold",
+  ttl: "it has a TTL",
+  file_name: "no file can have its name",
+  dot_file: "it would be a dot file, or inside one",
+  file_and_directory: "a name in its path would be both a file and a directory",
+  file_differs: "its file exists with other content, which --overwrite replaces",
+  path_taken: "a symbolic link, or a file of another type, is in its path",
   left: "it is locked or has changed since",
 };
 

@@ -1,15 +1,21 @@
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { stdout, write } from "../terminal/standard-output.ts";
 import { warnSkipped } from "./bulk-change.ts";
 import { consulTextOf, lineOf } from "./entry.ts";
+import { exportDirectory } from "./export-directory.ts";
 import { portableKeys } from "./portable-keys.ts";
 
 /** All keys under a prefix as of one point in time, page by page. */
 export async function exportKeys(args: ParsedArgs): Promise<number> {
   const [prefix = ""] = args.positionals;
   const isConsul = args.has("consul");
+  const directory = args.one("dir");
+  if (directory !== undefined && isConsul) throw new UsageError("Use either --dir or --consul");
+  if (directory !== undefined) return exportDirectory(args, directory);
+  if (args.has("overwrite")) throw new UsageError("--overwrite needs --dir");
   const reading = { prefix, isConsistent: args.has("consistent"), onSkip: warnSkipped };
   let count = 0;
   const print = async (): Promise<void> => {

@@ -81,11 +81,15 @@ export async function diff(args: ParsedArgs): Promise<number> {
     for await (const page of differencePages(new Client(args), query)) found.push(...listIn(page, "differences"));
   };
   await withProgress(() => `Comparing: ${found.length} keys differ`, read);
-  const lines = found.flatMap(({ key, before, after }) => [
+  const lines = found.flatMap(differenceLines);
+  return printResult(args, found, lines.length === 0 ? { note: "No differences" } : { text: lines.join("\n") });
+}
+
+export function differenceLines({ key, before, after }: Fields): readonly string[] {
+  return [
     ...(before === null ? [] : [`- ${printable(String(key))} ${valueText(toFields(before))}`]),
     ...(after === null ? [] : [`+ ${printable(String(key))} ${valueText(toFields(after))}`]),
-  ]);
-  return printResult(args, found, lines.length === 0 ? { note: "No differences" } : { text: lines.join("\n") });
+  ];
 }
 
 /** All pages compare the two indexes of the first. @throws CommandFailed */
@@ -101,7 +105,7 @@ export async function* differencePages(client: Client, parameters: Record<string
 }
 
 /** Time, index, kind and author. */
-function columnsOf({
+export function columnsOf({
   time,
   before,
   modify_index: index,

@@ -1,0 +1,76 @@
+import { lstatSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { messageOf, printable } from "../../base/index.ts";
+import { Client } from "../agent-api/client.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed } from "../errors.ts";
+import { plural, printResult } from "../terminal/output.ts";
+import { withProgress } from "../terminal/progress.ts";
+import { warnSkipped, type Skipped } from "./bulk-change.ts";
+import { toEntry, valueBytes } from "./entry.ts";
+import { directoriesOf, directoryPrefix, readFileKeys } from "./file-keys.ts";
+import { FILES_PER_TURN, pathBytes, realDirectory } from "./read-directory.ts";
+
+/** Writes a file for each key under a prefix, for `kv sync`. */
+export async function exportDirectory(args: ParsedArgs, directory: string): Promise<number> {
+  const prefix = directoryPrefix(args.positionals[0] ?? "");
+  const { keys, parents, skipped: unfit } = await readFileKeys(new Client(args), prefix);
+  writeOrFail(directory, () => mkdirSync(directory, { recursive: true }));
+  const root = realDirectory(directory);
+  const blocked: Skipped[] = [];
+  let exported = 0;
+  const writeAll = async (): Promise<void> => {
+    for (const [key, fields] of keys) {
+      if (parents.has(key)) continue;
+      const [path, value] = [key.slice(prefix.length), valueBytes(toEntry(fields))];
+      const outcome = writeOrFail(join(directory, path), () => writeFile(root, path, value, args.has("overwrite")));
+      if (outcome !== "written") blocked.push({ key, reason: outcome });
+      else if ((exported += 1) % FILES_PER_TURN === 0) await setImmediate();
+    }
+  };
+  await withProgress(() => `Exporting: ${exported} of ${keys.size} keys`, writeAll);
+  const skipped = [...unfit, ...Array.from(parents, (key) => ({ key, reason: "file_and_directory" })), ...blocked];
+  if (!args.has("json")) skipped.forEach(warnSkipped);
+  printResult(args, { prefix, exported, skipped }, { note: `Exported ${plural(exported, "key")} to ${directory}` });
+  if (blocked.length === 0) return 0;
+  throw new CommandFailed(`The export lacks ${plural(blocked.length, "key")}, as existing files are in the way`);
+}
+
+/** Follows no symbolic link, so that nothing is written outside `root`. */
+function writeFile(
+  root: string,
+  path: string,
+  value: Buffer,
+  mayOverwrite: boolean,
+): "written" | "file_differs" | "path_taken" {
+  for (const directory of directoriesOf(path).map((one) => pathBytes(join(root, one)))) {
+    const found = lstatSync(directory, { throwIfNoEntry: false });
+    if (found === undefined) mkdirSync(directory);
+    else if (!found.isDirectory()) return "path_taken";
+  }
+  const file = pathBytes(join(root, path));
+  const old = lstatSync(file, { throwIfNoEntry: false });
+  if (old !== undefined) {
+    if (!old.isFile()) return "path_taken";
+    if (old.size === value.length && readFileSync(file).equals(value)) return "written";
+    if (!mayOverwrite) return "file_differs";
+  }
+  // A sync would upload a file that a full disk has cut short, but skips a dot file.
+  const unfinished = pathBytes(join(root, dirname(path), `.konsul-${crypto.randomUUID()}`));
+  try {
+    writeFileSync(unfinished, value, { flag: "wx", mode: (old?.mode ?? 0o666) & 0o777 });
+    renameSync(unfinished, file);
+  } finally {
+    rmSync(unfinished, { force: true });
+  }
+  return "written";
+}
+
+function writeOrFail<T>(path: string, write: () => T): T {
+  try {
+    return write();
+  } catch (cause) {
+    throw new CommandFailed(printable(`Cannot write ${path}, so the export is incomplete: ${messageOf(cause)}`));
+  }
+}

@@ -1,0 +1,82 @@
+// Paths are in the text form of keys, which keeps the bytes of a name that is not UTF-8.
+import { lstatSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { isAbsolute, join, normalize, relative } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { keyBytes, keyText, printable } from "../../base/index.ts";
+import { CommandFailed, readOrFail, UsageError } from "../errors.ts";
+import { withProgress } from "../terminal/progress.ts";
+
+/** No cluster stores a larger value. The agent checks its own, lower limit. */
+const FILE_BYTES_MAX = 4 * 1024 * 1024;
+/** A few links to directories with further links can stand for billions of files. */
+const VISITS_MAX = 1000;
+/** So many files are read or written before the progress line gets a turn. */
+export const FILES_PER_TURN = 256;
+
+export function pathBytes(path: string): Buffer {
+  return Buffer.from(keyBytes(path));
+}
+
+/** The real path of DIR. A relative DIR may itself be a repository's link, and has the same rule. @throws CommandFailed */
+export function realDirectory(given: string): string {
+  if (given === "") throw new UsageError("DIR is empty");
+  const [real, here] = readOrFail(given, () => [realPath(given), realPath(".")]);
+  const isBelowHere = !isAbsolute(given) && normalize(given).split("/")[0] !== "..";
+  if (isBelowHere && relative(join(here, given), real) !== "" && !isAllowedTarget(here, real))
+    throw rejected(
+      given,
+      "leads out of the current directory, or into a dot file. To allow that, give its absolute path",
+    );
+  return real;
+}
+
+/** The content of all files but dot files, by their relative paths. @throws CommandFailed unless it has read them all */
+export async function readDirectory(given: string): Promise<ReadonlyMap<string, Buffer>> {
+  const root = realDirectory(given);
+  const [files, visits] = [new Map<string, Buffer>(), new Map<string, number>()];
+  const visit = async (path: string, found: string, above: readonly string[]): Promise<void> => {
+    const shown = printable(join(given, path));
+    const real = readOrFail(shown, () => (lstatSync(pathBytes(found)).isSymbolicLink() ? realPath(found) : found));
+    if (real !== found && !isAllowedTarget(root, real))
+      throw rejected(shown, "is a symbolic link out of the directory, or into a dot file");
+    const stats = readOrFail(shown, () => statSync(pathBytes(real)));
+    if (stats.isFile() && path !== "") {
+      if (stats.size > FILE_BYTES_MAX) throw rejected(shown, `has ${stats.size} bytes, which is too large for a value`);
+      files.set(
+        path,
+        readOrFail(shown, () => readFileSync(pathBytes(real))),
+      );
+      if (files.size % FILES_PER_TURN === 0) await setImmediate();
+      return;
+    }
+    if (!stats.isDirectory()) throw rejected(shown, `is not a ${path === "" ? "directory" : "regular file"}`);
+    if (above.includes(real)) throw rejected(shown, "is in a cycle of symbolic links");
+    const visitCount = (visits.get(real) ?? 0) + 1;
+    if (visitCount > VISITS_MAX) throw rejected(shown, `is reached by more than ${VISITS_MAX} paths of symbolic links`);
+    visits.set(real, visitCount);
+    for (const name of readOrFail(shown, () => readdirSync(pathBytes(real), "buffer"))
+      .map(keyText)
+      .toSorted())
+      if (!name.startsWith(".")) await visit(join(path, name), join(real, name), [...above, real]);
+  };
+  await withProgress(
+    () => `Reading: ${files.size} files`,
+    async () => visit("", root, []),
+  );
+  return files;
+}
+
+function realPath(path: string): string {
+  return keyText(realpathSync.native(pathBytes(path), "buffer"));
+}
+
+/** `.git/config` may hold a CI job's credentials. The files of a mounted ConfigMap are below a name like `..2026_01_31`. */
+function isAllowedTarget(root: string, target: string): boolean {
+  return relative(root, target)
+    .split("/")
+    .every((name) => !name.startsWith(".") || /^\.\../.test(name));
+}
+
+function rejected(path: string, problem: string): CommandFailed {
+  return new CommandFailed(`Nothing was changed, as ${path} ${problem}`);
+}

@@ -1,0 +1,118 @@
+import { isUtf8 } from "node:buffer";
+import { printable } from "../../base/index.ts";
+import { Client } from "../agent-api/client.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { say } from "../terminal/messages.ts";
+import { namesText } from "../terminal/output.ts";
+import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
+import { hasHistory, NO_UNDO, type BulkChange } from "./bulk-change.ts";
+import { toEntry } from "./entry.ts";
+import { directoriesOf, directoryPrefix, readFileKeys, type FileKeys } from "./file-keys.ts";
+import { PlanWriter } from "./plan-writer.ts";
+import { readDirectory } from "./read-directory.ts";
+import { planRestore, type KeyStep, type RestorePlan } from "./restore-plan.ts";
+import { showDifferences } from "./sync-differences.ts";
+
+const LARGE = "This sync does not fit one transaction (64 keys, and limits.max_txn_bytes)";
+
+/** Makes the keys under a prefix equal to the files of a directory. */
+export async function sync(args: ParsedArgs): Promise<number> {
+  const [directory = "", given = ""] = args.positionals;
+  const [client, prefix] = [new Client(args), directoryPrefix(given)];
+  // An unset shell variable must not empty the store.
+  if (prefix === "" && args.has("prune")) throw new UsageError("--prune needs a PREFIX that is not empty");
+  const current = await readFileKeys(client, prefix);
+  const files = await readDirectory(directory);
+  const { plan, notes } = await planSync(args, prefix, files, current);
+  if (files.size === 0 && plan.steps.length > 0)
+    throw new CommandFailed(
+      `Nothing was changed, as ${directory} has no files. To delete all keys, use konsul kv delete --recurse`,
+    );
+  const writer = new PlanWriter(args, client, { verb: "sync", prefix, plan });
+  const report = async (change: BulkChange, fields: object): Promise<number> =>
+    change.report(client, { prefix, synced: change.keyCount, ...fields }, notes);
+  const show = async (): Promise<unknown> => showDifferences(args, client, plan.steps, current.keys);
+  if (args.has("check")) {
+    await report(writer.preview(), { differences: await show() });
+    return plan.steps.length === 0 ? 0 : 1;
+  }
+  const isAtomic = await checkPlan(args, writer);
+  if (args.has("dry-run")) return report(writer.preview(), { atomic: isAtomic, differences: await show() });
+  const canUndo = plan.steps.length === 0 || (await hasHistory(client));
+  if (plan.steps.length > 0 && !args.has("yes")) {
+    await show();
+    const summary = [writer.preview().summary(), ...(canUndo ? [] : [NO_UNDO])].join(". ");
+    if (!shouldPrompt(args)) throw new CommandFailed(`${summary}. Nothing was changed. Add --yes to confirm`);
+    await confirmOrCancel(`${summary}. Continue?`);
+  }
+  const change = await writer.write({ isAtomic, canUndo });
+  await report(change, { atomic: isAtomic });
+  const conflicts = change.skipped.filter(({ reason }) => reason === "changed").map(({ key }) => key);
+  if (conflicts.length === 0) return 0;
+  const outcome = isAtomic ? "Nothing was changed" : "The other keys are synced";
+  throw new CommandFailed(
+    `Conflict: ${namesText(conflicts)} changed after the plan was made. ${outcome}. --check shows who changed what`,
+  );
+}
+
+/** The files are restored like a backup, and then the deletions are narrowed. */
+async function planSync(
+  args: ParsedArgs,
+  prefix: string,
+  files: ReadonlyMap<string, Buffer>,
+  { keys, parents, skipped }: FileKeys,
+): Promise<{ readonly plan: RestorePlan; readonly notes: readonly string[] }> {
+  const leftAlone = new Set(skipped.map(({ key }) => key));
+  const wanted = Array.from(files, ([path, content]) => {
+    const key = prefix + path;
+    const value = args.has("trim-newline") ? withoutFinalNewline(content) : content;
+    const flags = keys.has(key) ? BigInt(toEntry(keys.get(key)).flags) : 0n;
+    return { key, value, flags, ttlMs: undefined, holder: undefined };
+  }).filter(({ key }) => !leftAlone.has(key));
+  const { steps, unchanged } = await planRestore(keys.values(), wanted);
+  const writes = steps.filter(({ effect }) => effect !== "deleted");
+  const directories = new Set(wanted.flatMap(({ key }) => directoriesOf(key)));
+  // Of `a` and `a/b`, only one can be a file. `a/b` counts as removed only while `a` is a directory with other files.
+  const clashes = ({ key }: KeyStep): boolean =>
+    parents.has(key) || directoriesOf(key).some((one) => parents.has(one) && !directories.has(one));
+  const deletions = steps.filter(({ effect }) => effect === "deleted");
+  const kept = deletions.filter(clashes).map(({ key }) => ({ key, reason: "file_and_directory" }));
+  const extra = deletions.filter((step) => !clashes(step));
+  const notes = [
+    ...namedNote("Only --prune deletes the keys without a file", args.has("prune") ? [] : extra),
+    ...namedNote("A byte order mark is part of the value of", writes.filter(hasByteOrderMark)),
+  ];
+  return {
+    plan: { steps: args.has("prune") ? [...writes, ...extra] : writes, skipped: [...skipped, ...kept], unchanged },
+    notes,
+  };
+}
+
+/** Returns whether the plan fits one transaction. @throws CommandFailed if it cannot be applied */
+async function checkPlan(args: ParsedArgs, writer: PlanWriter): Promise<boolean> {
+  // The plan for a pull request is made with a token that can only read.
+  const denials: string[] = [];
+  await writer.check(args.has("dry-run") ? (reason) => void denials.push(reason) : undefined);
+  if (denials.length > 0) say.warn(printable(`This token could not apply the plan: ${denials[0]}`));
+  if (await writer.fitsOneTransaction()) return true;
+  if (args.has("atomic"))
+    throw new CommandFailed(`${LARGE}. Nothing was changed. Split the change, or leave out --atomic`);
+  say.warn(`${LARGE}, so readers may see a part of it`);
+  return false;
+}
+
+/** The last byte of a binary file is no newline. */
+function withoutFinalNewline(content: Buffer): Buffer {
+  if (content.at(-1) !== 0x0a || content.includes(0) || !isUtf8(content)) return content;
+  return content.subarray(0, content.at(-2) === 0x0d ? -2 : -1);
+}
+
+/** Some editors add one, and few readers of a value expect it. */
+function hasByteOrderMark({ wanted }: KeyStep): boolean {
+  return wanted !== undefined && /^(efbbbf|fffe|feff)/.test(Buffer.from(wanted.value.subarray(0, 3)).toString("hex"));
+}
+
+function namedNote(text: string, steps: readonly KeyStep[]): readonly string[] {
+  return steps.length === 0 ? [] : [`${text}: ${namesText(steps.map(({ key }) => key))}`];
+}

@@ -1,0 +1,247 @@
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { afterAll, afterEach, beforeAll, expect, spyOn, test } from "bun:test";
+import { keyBytes } from "../../src/base/index.ts";
+import { Client } from "../../src/cli/agent-api/client.ts";
+import { run } from "../../src/cli/run.ts";
+import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "../api/agent.ts";
+import { forSeeds } from "../fuzz.ts";
+import { captured } from "./in-process.ts";
+
+const [HERE, WRITE] = [process.cwd(), Object.getOwnPropertyDescriptors(Client.prototype).write.value];
+let agent, spy;
+beforeAll(async () => void (agent = await startAgent()));
+afterEach(() => {
+  spy?.mockRestore();
+  process.chdir(HERE);
+});
+afterAll(stopAgents);
+
+async function konsul(line: string, at = agent) {
+  const [code, out, problems] = await captured(async () => run([...line.split(" "), "--http-addr", at.url]));
+  return { code, out, problems };
+}
+
+function tree(files = {}, links = {}) {
+  const root = temporaryFolder();
+  const at = (path) => Buffer.from(keyBytes(join(root, path)));
+  for (const path of Object.keys({ ...files, ...links })) mkdirSync(at(dirname(path)), { recursive: true });
+  for (const [path, value] of Object.entries(files)) writeFileSync(at(path), value);
+  for (const [path, target] of Object.entries(links)) symlinkSync(target, at(path));
+  return root;
+}
+
+const many = (count, value = "1") => Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, value]));
+const put = async (key, value, query = "") =>
+  expect((await agent.call(`PUT /kv?key=${encodeURIComponent(key)}${query}`, value)).status).toBe(200);
+const entries = async (prefix) => (await agent.call(`GET /kv/?prefix=${prefix}`)).body.entries;
+const values = async (prefix) =>
+  Object.fromEntries(
+    (await entries(prefix)).map((one) => [
+      one.key.slice(prefix.length),
+      one.value ?? Buffer.from(one.value_base64, "base64"),
+    ]),
+  );
+const failed = (text) => ({ code: 1, problems: expect.stringContaining(text) });
+const undo = async (text, at = agent, more = "") =>
+  expect((await konsul(/kv revert .* --keep-since \d+/.exec(text)[0] + more, at)).code).toBe(0);
+
+test("random trees and keys agree after a sync, round-trip, and the undo restores the former state", async () => {
+  await forSeeds(5, async (random) => {
+    const top = crypto.randomUUID();
+    const name = () => random.pick(["a", "é", "a b", "%2F?#", "-x\\y", "\n", "\uFFFDFF", "\uFFFDz", "\uFEFF"]);
+    const path = () => `${Array.from({ length: random.between(1, 4) }, name).join("/")}.txt`;
+    const value = () => random.pick(["", "1\n", "é\r\n", "\uFEFFa", Buffer.from([255, 0])]);
+    const content = () => Object.fromEntries(Array.from({ length: random.pick([10, 90]) }, () => [path(), value()]));
+    const [keys, files, prune] = [content(), content(), random.pick([" --prune", " --prune", ""])];
+    const operations = Object.entries(keys).map(([key, one]) => ({
+      op: "set",
+      key: `${top}/${key}`,
+      value_base64: Buffer.from(one).toString("base64"),
+      flags: "18446744073709551615",
+    }));
+    await agent.call("POST /kv/txn", { operations });
+    for (const key of [top, `${top}2/a`]) await put(key, "neighbour");
+    const [before, line] = [await konsul(`kv export ${top}`), `kv sync ${tree(files)} ${top}${prune}`];
+    for (const [flags, code] of [
+      ["", 1],
+      [" --dry-run --yes", 0],
+      [" --check --yes", 1],
+    ])
+      expect((await konsul(line + flags)).code).toBe(code);
+    expect(await konsul(`kv export ${top}`)).toEqual(before);
+    const { undo_command } = JSON.parse((await konsul(`${line} --yes --json`)).out);
+    const expected = prune === "" ? { ...keys, ...files } : files;
+    expect(await values(`${top}/`)).toEqual(expected);
+    expect(await values(top)).toMatchObject({ "": "neighbour", "2/a": "neighbour" });
+    const synced = await entries(`${top}/`);
+    for (const { key, flags } of synced) expect(flags > 0).toBe(key.slice(top.length + 1) in keys);
+    for (const flag of ["--yes", "--check"]) expect((await konsul(`${line} ${flag}`)).code).toBe(0);
+    expect(await entries(`${top}/`)).toEqual(synced);
+    const copy = join(tree(), "new");
+    await konsul(`kv export ${top} --dir ${copy}`);
+    await konsul(`kv sync ${copy} copy/${top} --yes`);
+    expect(await values(`copy/${top}/`)).toEqual(expected);
+    await undo(undo_command);
+    expect(await konsul(`kv export ${top}`)).toEqual(before);
+  });
+});
+
+test("keys that cannot be files, locks and keys with a TTL are named, not exported and never changed", async () => {
+  const odd = [
+    "",
+    "../out",
+    "x/../../out",
+    "./x",
+    "dir/",
+    "/abs",
+    "x//y",
+    ".env",
+    ".git/config",
+    "é".repeat(128),
+    "n\uFFFD00",
+    "a",
+  ];
+  for (const name of [...odd, "a/b"]) await put(`odd/${name}`, "1");
+  await put("odd/ttl", "1", "&ttl=1h");
+  await put("odd/lock", "1", `&acquire=${(await agent.call("POST /sessions", { ttl: "1h" })).body.id}`);
+  const [root, before] = [tree(), await values("odd/")];
+  for (const line of [`kv export odd --dir ${root}/in`, `kv sync ${root}/in odd --prune --yes`]) {
+    const { skipped } = JSON.parse((await konsul(`${line} --json`)).out);
+    expect(skipped.map(({ key }) => key.slice(4)).toSorted()).toEqual([...odd, "ttl", "lock"].toSorted());
+  }
+  expect(readdirSync(root, { recursive: true, encoding: "utf8" }).toSorted()).toEqual(["in", "in/a", "in/a/b"]);
+  for (const files of [{ a: "1" }, { ttl: "2", lock: "2", ".env": "2" }])
+    expect((await konsul(`kv sync ${tree(files)} odd --prune --yes`)).code).toBe(0);
+  expect(await values("odd/")).toEqual(before);
+});
+
+test("a file can become a directory, and the reverse", async () => {
+  for (const files of [{ a: "1" }, { "a/b": "2" }, { a: "3" }]) {
+    await konsul(`kv sync ${tree(files)} turn --prune --yes`);
+    expect(await values("turn/")).toEqual(files);
+  }
+});
+
+test("an export replaces a file only with --overwrite, and writes through no link", async () => {
+  for (const name of ["edited", "link", "dangling", "dir/a"]) await put(`out/${name}`, "key");
+  const outside = tree({ a: "outside" });
+  const root = tree({ edited: "file" }, { link: `${outside}/a`, dangling: `${outside}/b`, dir: outside });
+  for (const [flag, count, edited] of [
+    ["", 4, "file"],
+    [" --overwrite", 3, "key"],
+  ]) {
+    expect(await konsul(`kv export out --dir ${root}${flag}`)).toMatchObject(failed(`lacks ${count} keys`));
+    expect(readFileSync(`${root}/edited`, "utf8")).toBe(edited);
+  }
+  expect([readdirSync(outside), readFileSync(`${outside}/a`, "utf8")]).toEqual([["a"], "outside"]);
+});
+
+test("a directory that cannot be synced as a whole changes nothing", async () => {
+  await put("bad/old", "1");
+  const [outside, fifo] = [tree({ a: "1" }), tree({ a: "1" })];
+  Bun.spawnSync(["mkfifo", `${fifo}/z`]);
+  const linked = (z) => tree({ a: "1", ".git/config": "1" }, { z });
+  const doubling = Array.from({ length: 60 }, (_, at) => [`d${at >> 1}/${at}`, `../d${(at >> 1) + 1}`]);
+  process.chdir(linked(outside));
+  for (const [root, problem] of [
+    [`${outside}/missing`, "Cannot read"],
+    [`${outside}/a`, "not a directory"],
+    [tree({ ".git/config": "1" }), "has no files"],
+    [fifo, "z is not a regular file"],
+    ...[outside, `${outside}/a`, "..", ".git/config"].map((target) => [linked(target), "z is a symbolic link"]),
+    ...["z", "missing"].map((target) => [linked(target), "Cannot read"]),
+    [linked("."), "cycle"],
+    [tree({ "d30/a": "1" }, Object.fromEntries(doubling)), "more than 1000 paths"],
+    ["z", "absolute path"],
+    [tree({ ...many(70), z: Buffer.alloc(512 * 1024 + 1) }), "bad/z cannot be synced"],
+  ])
+    expect(await konsul(`kv sync ${root} bad --prune --yes`)).toMatchObject(failed(problem));
+  expect((await konsul(`kv sync ${outside}  --prune --yes`)).code).toBe(2);
+  expect(await values("bad/")).toEqual({ old: "1" });
+});
+
+test("a mounted ConfigMap is synced, and --trim-newline removes one line end of text", async () => {
+  const binary = Buffer.from([255, 10]);
+  const files = { "..2026/a": "1\n\n", "..2026/sub/b": "\uFEFF2\r\n", binary };
+  process.chdir(tree(files, { "..data": "..2026", a: "..data/a", sub: "..data/sub" }));
+  expect((await konsul("kv sync . map --yes --trim-newline")).problems).toMatch(/byte order mark.*: "map\/sub\/b"/);
+  expect(await values("map/")).toEqual({ a: "1\n", "sub/b": "\uFEFF2", binary });
+});
+
+test("a sync is one transaction up to the last byte that fits, and --atomic refuses more", async () => {
+  // A key of 5 bytes counts for its condition and for its write.
+  const sized = (extra) => ({ a: Buffer.alloc(2 ** 19), b: Buffer.alloc(2 ** 19 - 20 + extra) });
+  for (const [prefix, fitting, larger] of [
+    ["num", many(64), many(65)],
+    ["big", sized(0), sized(1)],
+  ] as const) {
+    expect(await konsul(`kv sync ${tree(larger)} ${prefix} --yes --atomic`)).toMatchObject(failed("one transaction"));
+    expect(await entries(prefix)).toEqual([]);
+    await konsul(`kv sync ${tree(fitting)} ${prefix} --yes`);
+    expect(new Set((await entries(prefix)).map((one) => one.modify_index)).size).toBe(1);
+  }
+});
+
+test.each([
+  [3, 1],
+  [70, 70],
+])("a key that changes during a sync of %d files is a conflict, and %d keys result", async (count, left) => {
+  spy = spyOn(Client.prototype, "write").mockImplementationOnce(async function (...request) {
+    await put(`race${count}/k1`, "manual");
+    return WRITE.apply(this, request);
+  });
+  expect(await konsul(`kv sync ${tree(many(count))} race${count} --yes`)).toMatchObject(
+    failed(`Conflict: "race${count}/k1"`),
+  );
+  const found = await values(`race${count}/`);
+  expect([found.k1, Object.keys(found).length]).toEqual(["manual", left]);
+});
+
+test("a sync that fails halfway can be undone or repeated, and offers no undo without a history", async () => {
+  const full = { status: 507, headers: new Headers(), bytes: Buffer.from('{"error":"disk_full","message":"Full"}') };
+  const line = `kv sync ${tree(many(70))} half --yes`;
+  const halfway = async (at) => {
+    spy = spyOn(Client.prototype, "write").mockImplementationOnce(WRITE).mockResolvedValueOnce(full);
+    return (await konsul(line, at)).problems;
+  };
+  await undo(await halfway(agent));
+  expect(await entries("half/")).toEqual([]);
+  const forgetful = await startAgent({ "history.keep": "0" });
+  expect(await halfway(forgetful)).toMatch(/^This sync does not fit.*\n.*Synced 64 keys.*\nThis cannot be undone/);
+  expect(await konsul(`${line} --check`, forgetful)).toMatchObject(failed("6 created"));
+  expect((await konsul(line, forgetful)).problems).toMatch(/6 created.*\nThis cannot be undone/);
+});
+
+test("10,000 files take one write for every 64, and none when they are unchanged", async () => {
+  const line = `kv sync ${tree(many(10_000))} wide --prune --yes --json`;
+  spy = spyOn(Client.prototype, "write");
+  for (const counts of [{ created: 10_000 }, { unchanged: 10_000 }]) {
+    expect(JSON.parse((await konsul(line)).out)).toMatchObject(counts);
+    expect(spy.mock.calls.length).toBe(Math.ceil(10_000 / 64));
+  }
+});
+
+test("a token for the prefix suffices at a follower and a client agent, and --check names who made the drift", async () => {
+  const { leader, followers, peers, token: root, untilApplied } = await startCluster({ "acl.enabled": true });
+  const tokenFor = async (name, capabilities) => {
+    await konsul(`acl policy set ${name} --rule kv:prefix:app/:${capabilities} --token ${root}`, leader);
+    const { out } = await konsul(`acl token create --policy ${name} --description ${name} --token ${root}`, leader);
+    return ` --token ${out.trim()}`;
+  };
+  const [alice, ci] = [await tokenFor("alice", "list,read,write"), await tokenFor("ci", "list,read,write,delete")];
+  const long = "x".repeat(100);
+  for (const key of ["a", "extra"]) await konsul(`kv put app/${key} ${long}old${alice}`, leader);
+  await untilApplied();
+  const line = `kv sync ${tree({ a: `${long}new` })} app --prune`;
+  for (const [at, author] of [
+    [followers[0], "alice"],
+    [await startMachine(peers), "ci"],
+  ] as const) {
+    expect(await konsul(`${line} --yes${alice}`, at)).toMatchObject(failed("app/extra cannot be synced"));
+    const { code, out } = await konsul(`${line} --check${ci}`, at);
+    expect(code).toBe(1);
+    expect(out).toMatch(new RegExp(`^- app/a "…x+old"\n\\+ app/a "…x+new"\n  last change: \\w+ by ${author}, \\d{4}-`));
+    await undo((await konsul(`${line} --yes${ci}`, at)).problems, at, ci);
+  }
+});
