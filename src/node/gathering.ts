@@ -13,6 +13,9 @@ const IN_VAIN = 0.25;
 /** After useless waits, at most this many batches leave at once before the next wait. */
 const REST_BATCHES_MAX = 63;
 
+/** Clients that have not written again this long after their last response are no longer expected. */
+const IDLE_MS = 10;
+
 interface Wait {
   /** 0: the wait is over. The timer sets it, as it may fire a little early. */
   until: number;
@@ -27,7 +30,7 @@ interface Wait {
  * Each batch costs every node a transaction, a message and the wake-ups of its threads, whatever its size. Clients that
  * have just got an answer often write again at once. So a batch waits a moment until as many proposals are there as
  * were unanswered at the same time before. Without this wait, the clients would stay split into groups whose batches
- * leave one after the other. A single client never waits.
+ * leave one after the other. A single client never waits, nor does the first write after a pause.
  *
  * If a wait was useless, because the clients did not write again in time, the next batches leave at once. Each further
  * useless wait doubles their number. (PostgreSQL has the settings `commit_delay` and `commit_siblings` for the same
@@ -38,6 +41,7 @@ export class Gathering {
   readonly #askAgain: () => void;
   /** The most proposals that were unanswered at the same time, since the last wait that ended by time. */
   #expected = 0;
+  #answeredAt = Infinity;
   #wait: Wait | undefined;
   /** Number of further batches that leave at once, and that number after the last useless wait. */
   #rest = 0;
@@ -54,6 +58,7 @@ export class Gathering {
    * `underWayCount`: proposals that left earlier and are still unanswered.
    */
   holds(waitingCount: number, underWayCount: number): boolean {
+    if (underWayCount === 0 && this.#clock.now() - this.#answeredAt > IDLE_MS) this.#expected = 0;
     this.#expected = Math.max(this.#expected, waitingCount + underWayCount);
     if (waitingCount >= this.#expected * ENOUGH || this.#rest > 0) return false;
     this.#wait ??= this.#begin(waitingCount);
@@ -71,6 +76,11 @@ export class Gathering {
     } else this.#lastRest = 0;
     this.#rest = this.#lastRest;
     this.cancel();
+  }
+
+  /** Called when proposals have got their outcomes. */
+  onAnswered(): void {
+    this.#answeredAt = this.#clock.now();
   }
 
   /** Forgets a wait that has begun. */

@@ -143,8 +143,6 @@ export interface RaftNode {
   transfer(to: MemberKey | undefined, deadline: number, done: (outcome: ChangeOutcome) => void): void;
   /** Until this time, the core promotes no learners by itself, because the caller decides about voters. */
   holdPromotions(until: number): void;
-  /** As the leader: tells this follower the commit index at once, as a client waits there until an entry is applied. */
-  tellCommit(to: MemberKey): void;
   /** Ends each `readPoint` and `waitApplied` as if its deadline had passed. */
   expireReads(): void;
   takeSnapshot(done: (outcome: SnapshotOutcome) => void): void;

@@ -174,12 +174,6 @@ class Node implements RaftNode {
     this.#operate(deadline, done, (id) => ({ kind: "transfer", now, request: id, ...target }));
   }
 
-  tellCommit(to: MemberKey): void {
-    if (this.#condition.kind === "running") {
-      this.#turn.submit({ kind: "tell-commit", now: this.#options.clock.now(), to });
-    }
-  }
-
   holdPromotions(until: number): void {
     const { kind } = this.#condition;
     // Events are accepted even before the start, because a single node leads at once. A stopped node takes none.

@@ -3,7 +3,7 @@ import { commitTo } from "./commit.ts";
 import { chainAfter, type Entry, type EntryId } from "./entry.ts";
 import { diverged, heardLeader } from "./follower.ts";
 import { decodeMembership } from "./membership-codec.ts";
-import type { Append } from "./message.ts";
+import { NO_ROUND, type Append } from "./message.ts";
 import { decodeCheck } from "./pair-seq.ts";
 import { publishMembership } from "./role.ts";
 import { learnSeq } from "./rollback.ts";
@@ -38,7 +38,7 @@ export function onAppend(s: State, from: From, append: Append): void {
   const matched = prevIndex + entries.length;
   // planted: commits-uncompared
   commitTo(s, Math.min(append.commit, matched));
-  accept(s, from.key, append, matched);
+  if (append.round !== NO_ROUND || entries.length > 0) accept(s, from.key, append, matched);
 }
 
 /** False: the logs have diverged, or an entry needs an unknown version. No entry was stored then. */

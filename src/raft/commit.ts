@@ -27,7 +27,6 @@ export function advanceCommit(s: State, leading: Leading): void {
   // planted: old-terms-counted
   if (index <= s.commit || s.log.termAt(index) !== s.hard.term) return;
   commitTo(s, index);
-  leading.commitNoticeAt = Math.min(leading.commitNoticeAt, s.now + s.options.timing.heartbeatTimeoutMs / 100);
 }
 
 /**

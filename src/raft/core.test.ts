@@ -50,38 +50,21 @@ test("a follower asks again for a read whose question was lost, also while write
   expect(follower?.reads).toHaveLength(1);
 });
 
-test.each([3, 2])("with %d of 3 nodes up, followers learn what is committed by the next append", (up) => {
+test.each([3, 2])("with %d of 3 nodes up, a follower learns of each commit at once, for one more message", (up) => {
   const cluster = new Cluster(["a", "b", "c"]);
   const leader = cluster.elect();
   const [follower, other] = cluster.followers();
   if (up === 2 && other !== undefined) cluster.crash(other.id);
   cluster.delivered.splice(0);
-  const emptyAppends = (): number =>
-    cluster.delivered.filter((message) => message.kind === "append" && message.entries.length === 0).length;
 
   for (let request = 1; request <= 50; request += 1) {
     leader.propose(request, 1);
     cluster.run(1);
+    expect(follower?.status.commit).toBe(leader.status.lastIndex);
   }
-  // Only a heartbeat may fall into these 50 ms.
-  expect(emptyAppends()).toBeLessThanOrEqual(2);
-  expect(follower?.status.commit).toBe(leader.status.commit - 1);
-
-  // Without an append, a notice carries the commit index.
-  cluster.run(10);
-  expect(follower?.status.commit).toBe(leader.status.commit);
-});
-
-test("a follower that waits for an entry learns at once that it is committed", () => {
-  const cluster = new Cluster(["a", "b", "c"]);
-  const leader = cluster.elect();
-  const [follower] = cluster.followers();
-  leader.propose(1, 1);
-  cluster.run(1);
-  expect(follower?.status.commit).toBe(leader.status.commit - 1);
-  leader.step({ kind: "tell-commit", to: follower?.key ?? "" });
-  cluster.run(1);
-  expect(follower?.status.commit).toBe(leader.status.commit);
+  // The entries, their acknowledgement and the notice. One heartbeat and its reply may fall into these 50 ms.
+  const messages = cluster.delivered.filter(({ from, to }) => from === follower?.key || to === follower?.key);
+  expect(messages.length).toBeLessThanOrEqual(3 * 50 + 2);
 });
 
 test("a leader whose entries are long on their way keeps its office, but not for ever", () => {

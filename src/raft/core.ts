@@ -20,7 +20,7 @@ import { onCancelRead, onRead } from "./read-index.ts";
 import { onReceive } from "./receive.ts";
 import { isSoleVoter, shownRole } from "./role.ts";
 import { memberSeqs, onConfession } from "./rollback.ts";
-import { settleLeader, tellCommitTo } from "./settle.ts";
+import { settleLeader } from "./settle.ts";
 import { onSnapshotInstalled, onSnapshotReceived } from "./snapshot-follower.ts";
 import { onSnapshotSent, onSnapshotTaken } from "./snapshot-leader.ts";
 import { createState, type State } from "./state.ts";
@@ -130,8 +130,6 @@ function dispatch(s: State, event: RaftEvent): void {
     case "hold-promotions":
       s.promotionsHeldUntil = event.until;
       return;
-    case "tell-commit":
-      return tellCommitTo(s, event.to);
     case "stop":
       return onStop(s);
     case "disk-full":

@@ -93,7 +93,5 @@ export type RaftEvent =
   | { readonly kind: "duplicate-pair"; readonly now: number; readonly key: MemberKey; readonly present: boolean }
   /** Until this time, the core promotes no learners by itself, because autopilot decides about voters. */
   | { readonly kind: "hold-promotions"; readonly now: number; readonly until: number }
-  /** Tells this follower the commit index at once instead of with the next message, because a client waits there. */
-  | { readonly kind: "tell-commit"; readonly now: number; readonly to: MemberKey }
   /** The process is stopping: refuse proposals, and hand leadership over. */
   | { readonly kind: "stop"; readonly now: number };

@@ -23,7 +23,6 @@ export function becomeLeader(s: State): void {
     rounds: new RoundClock(),
     isCommitDirty: true,
     heartbeatAt: s.now,
-    commitNoticeAt: Infinity,
     time: s.log.lastTime,
     timeAt: s.now,
     reads: [],

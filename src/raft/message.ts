@@ -45,6 +45,12 @@ export interface VoteReply {
   readonly granted: boolean;
 }
 
+/**
+ * The round of a commit notice: an empty append that only carries the commit index. It needs no reply, and the reply of
+ * an earlier release confirms nothing, as real rounds begin at 1.
+ */
+export const NO_ROUND = 0;
+
 /** AppendEntries; empty = heartbeat and read round. @see Raft §5.3 */
 export interface Append {
   readonly kind: "append";

@@ -21,6 +21,8 @@ export class Progress {
   match: LogIndex = 0;
   /** The next entry to send. */
   next: LogIndex;
+  /** The commit index that the member can take from the last append. */
+  sentCommit: LogIndex = 0;
   state: ProgressState = "probe";
   /** Names (leadership, connection): answers of another session are ignored. Never used twice in a leadership. */
   session: number;

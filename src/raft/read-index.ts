@@ -3,7 +3,6 @@ import { hasCommittedOwnTerm } from "./commit.ts";
 import type { RequestId } from "./event.ts";
 import type { ReadIndexReply } from "./message.ts";
 import { committedIndex } from "./quorum.ts";
-import { sendEmpty } from "./replicate.ts";
 import { send } from "./send.ts";
 import type { Leading, PendingRead, State } from "./state.ts";
 import { isCounted } from "./trust.ts";
@@ -121,9 +120,6 @@ function answer(s: State, leading: Leading, { from, request, index = s.commit }:
   }
   leading.remoteReads.delete(nameOf(from, request));
   send(s, { to: from.key }, { kind: "read-index-reply", request, ok: true, index, commit: s.commit });
-  // The follower serves when it has applied so far: it learns the commit index now, not with the next heartbeat.
-  const progress = leading.progress.get(from.key);
-  if (progress !== undefined) sendEmpty(s, leading, progress);
 }
 
 function nameOf(from: { readonly key: MemberKey; readonly boot: BootId }, request: number): string {

@@ -1,5 +1,6 @@
 import { assert, type LogIndex } from "../base/index.ts";
 import { entrySize, type Entry } from "./entry.ts";
+import { NO_ROUND } from "./message.ts";
 import type { Progress } from "./progress.ts";
 import { send } from "./send.ts";
 import type { Leading, State } from "./state.ts";
@@ -9,7 +10,8 @@ const NO_ENTRIES: readonly Entry[] = [];
 const STALL_TIMEOUTS = 10;
 
 /**
- * Sends each follower its missing entries. When a round is due, followers without missing entries get an empty append.
+ * Sends each follower its missing entries. A follower without missing entries gets an empty append when a round is due,
+ * or when the commit index has risen: its watchers must not wait for the next heartbeat.
  */
 export function replicate(s: State, leading: Leading): void {
   const isRound = leading.wantsRound;
@@ -19,7 +21,6 @@ export function replicate(s: State, leading: Leading): void {
     leading.rounds.record(leading.round, s.now);
     leading.heartbeatAt = s.now + s.options.timing.heartbeatTimeoutMs / 10;
   }
-  let areAllTold = true;
   for (const progress of leading.progress.values()) {
     progress.isLoading = false;
     // `send` drops its appends, but a snapshot or a load from disk would still be ordered.
@@ -27,10 +28,9 @@ export function replicate(s: State, leading: Leading): void {
     if (isRound && isHeldUp(s, progress)) sendAppend(s, leading, progress, { prevIndex: 0, entries: NO_ENTRIES });
     if (sendEntries(s, leading, progress)) continue;
     if (isRound) sendEmpty(s, leading, progress);
-    else if (progress.state === "replicate") areAllTold = false;
+    else if (progress.state === "replicate" && progress.next > s.log.lastIndex && progress.sentCommit < s.commit)
+      sendAppend(s, leading, progress, { prevIndex: s.log.lastIndex, entries: NO_ENTRIES, round: NO_ROUND });
   }
-  // Every append contains the commit index, so no extra message is needed during writes.
-  if (areAllTold) leading.commitNoticeAt = Infinity;
 }
 
 /**
@@ -46,7 +46,7 @@ function isHeldUp(s: State, progress: Progress): boolean {
   );
 }
 
-/** Tells one follower the commit index without waiting for a round. */
+/** Sends a heartbeat to one follower. */
 export function sendEmpty(s: State, leading: Leading, progress: Progress): void {
   // A follower that gets a snapshot has no known entry to attach to, but index 0 always fits.
   const wanted = progress.state === "snapshot" ? progress.match : progress.next - 1;
@@ -94,9 +94,11 @@ function mayHaveMore(s: State, progress: Progress): boolean {
 interface Batch {
   readonly prevIndex: LogIndex;
   readonly entries: readonly Entry[];
+  readonly round?: number;
 }
 
-function sendAppend(s: State, leading: Leading, progress: Progress, { prevIndex, entries }: Batch): void {
+function sendAppend(s: State, leading: Leading, progress: Progress, batch: Batch): void {
+  const { prevIndex, entries, round = leading.round } = batch;
   const { log } = s;
   // Index 0 fits every log, compacted or not. Its term and chain have no meaning.
   const prevTerm = prevIndex === 0 ? 0 : log.termAt(prevIndex);
@@ -105,7 +107,7 @@ function sendAppend(s: State, leading: Leading, progress: Progress, { prevIndex,
     prevTerm !== undefined && prevChain !== undefined,
     () => `The entry ${prevIndex} before an append must be known`,
   );
-  const { round } = leading;
+  progress.sentCommit = Math.min(s.commit, prevIndex + entries.length);
   const { session } = progress;
   send(
     s,

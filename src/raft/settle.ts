@@ -1,10 +1,9 @@
-import type { MemberKey } from "../base/index.ts";
 import { advanceCommit } from "./commit.ts";
 import { settleMembership, tellRemoved } from "./membership-leader.ts";
 import { confirmReads } from "./read-index.ts";
-import { replicate, sendEmpty } from "./replicate.ts";
+import { replicate } from "./replicate.ts";
 import { logSeqs } from "./rollback.ts";
-import type { Leading, State } from "./state.ts";
+import type { State } from "./state.ts";
 import { advanceTransfer } from "./transfer.ts";
 
 /**
@@ -23,23 +22,5 @@ export function settleLeader(s: State): void {
   advanceTransfer(s, leading);
   if (s.leading === undefined) return;
   logSeqs(s, leading);
-  tellCommit(s, leading);
   replicate(s, leading);
-}
-
-/** Sends the commit index to a follower at once, unless new entries for it are about to carry the index. */
-export function tellCommitTo(s: State, to: MemberKey): void {
-  const progress = s.leading?.progress.get(to);
-  if (s.leading === undefined || progress === undefined) return;
-  if (progress.state === "replicate" && progress.next > s.log.lastIndex) sendEmpty(s, s.leading, progress);
-}
-
-/** Sends the commit index to followers without entries on their way, because the next heartbeat may be far off. */
-function tellCommit(s: State, leading: Leading): void {
-  if (s.now < leading.commitNoticeAt) return;
-  leading.commitNoticeAt = Infinity;
-  if (leading.wantsRound) return;
-  for (const progress of leading.progress.values()) {
-    if (progress.state === "replicate" && progress.next > s.log.lastIndex) sendEmpty(s, leading, progress);
-  }
 }

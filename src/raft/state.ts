@@ -52,8 +52,6 @@ export interface Leading {
   /** An acknowledgement, a ticket or a membership changed since the commit index was computed. */
   isCommitDirty: boolean;
   heartbeatAt: number;
-  /** Idle followers are told the commit index then. */
-  commitNoticeAt: number;
   /** Cluster time in ms, and the monotonic time up to which it has advanced. */
   time: number;
   timeAt: number;

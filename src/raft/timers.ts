@@ -27,8 +27,8 @@ export function nextWake(s: State): number {
   let at = transferRequest?.deadline ?? Infinity;
   if (s.loadRetryAt > s.now) at = Math.min(at, s.loadRetryAt);
   if (leading !== undefined) {
-    const { heartbeatAt, commitNoticeAt, transfer } = leading;
-    return Math.min(at, heartbeatAt, commitNoticeAt, nextTimeStep(leading), transfer?.deadline ?? Infinity);
+    const { heartbeatAt, transfer } = leading;
+    return Math.min(at, heartbeatAt, nextTimeStep(leading), transfer?.deadline ?? Infinity);
   }
   if (fast !== undefined) at = Math.min(at, fast.at);
   at = Math.min(at, nextResend(s));

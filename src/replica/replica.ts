@@ -160,8 +160,8 @@ export class Replica {
   }
 
   /** On the leader: proposes the writes that a follower has forwarded. */
-  proposeForwarded(from: MemberKey, body: Uint8Array, answer: (body: Uint8Array) => void): void {
-    this.#writes.proposeForwarded(from, body, answer);
+  proposeForwarded(body: Uint8Array, answer: (body: Uint8Array) => void): void {
+    this.#writes.proposeForwarded(body, answer);
   }
 
   /** Waits until the state may be read with the requested consistency. Undefined: it may be read now, synchronously. */

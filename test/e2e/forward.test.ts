@@ -21,7 +21,7 @@ describe("with follower_writes forward", () => {
   test("a leader that takes no proposals of followers gets the request itself", async () => {
     const old = buildSabotaged({
       file: "src/agent/server/start-node.ts",
-      line: 'peers.serve("propose", ({ from, body }, answer) => replica.proposeForwarded(from, body, answer));',
+      line: 'peers.serve("propose", ({ body }, answer) => replica.proposeForwarded(body, answer));',
       broken: "",
     });
     const { leader, followers } = await startThreeNodes(["--follower-writes=forward"], undefined, old);

@@ -34,14 +34,13 @@ async function acceptedAfter(change) {
   const node = {
     observe: () => undefined,
     status: () => ({ core: { leader: "leader", membership, committedMembership: membership } }),
-    tellCommit: () => undefined,
     waitApplied: (_index, _deadline, done) => done(false),
     propose: (_command, _deadline, done) => done({ kind: "applied", index: 1, result: { kind: "applied" } }),
   };
   const shared = { clock, limits: { requestTimeoutMs: 1000, stateBytesMax: Infinity } };
   const leader = new Writes({ ...shared, fsm: ahead, node: { ...node, leadingTerm: () => 1 } });
   const callMember = (_to, { body }, done) =>
-    leader.proposeForwarded("follower", body, (answer) => done({ kind: "answer", body: answer }));
+    leader.proposeForwarded(body, (answer) => done({ kind: "answer", body: answer }));
   const follower = new Writes({ ...shared, fsm: behind, node: { ...node, leadingTerm: () => undefined }, callMember });
   const accepted = [];
   for (const [name, options] of Object.entries(WRITERS)) {

@@ -166,7 +166,6 @@ export class FollowedNode implements RaftNode {
   // Only Raft members do these.
   start(): void {}
   holdPromotions(): void {}
-  tellCommit(): void {}
   expireReads(): void {}
   distrust(): void {}
   onConfession(): void {}

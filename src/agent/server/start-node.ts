@@ -166,7 +166,7 @@ function createReplica(
   if (peers === undefined) return { replica: new Replica(options), fullDisks };
   const { transport } = peers;
   const replica = new Replica({ ...options, callMember: transport.call.bind(transport) });
-  peers.serve("propose", ({ from, body }, answer) => replica.proposeForwarded(from, body, answer));
+  peers.serve("propose", ({ body }, answer) => replica.proposeForwarded(body, answer));
   return { replica, fullDisks };
 }
 

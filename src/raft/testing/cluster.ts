@@ -4,7 +4,7 @@ import type { CoreOptions, CoreStatus, RaftCore } from "../core-types.ts";
 import type { Effects, Observation, Persist, RequestOutcome } from "../effects.ts";
 import type { Entry } from "../entry.ts";
 import type { RaftEvent } from "../event.ts";
-import type { Message, MessageBody } from "../message.ts";
+import { NO_ROUND, type Message, type MessageBody } from "../message.ts";
 import {
   bootOf,
   bootstrappedDisk,
@@ -86,7 +86,7 @@ export class TestNode {
     const ready: Message[] = [];
     for (const { message, after } of effects.send) {
       if (message.kind === "pre-vote") this.preVoteRound = message.round;
-      if (message.kind === "append") this.lastRound = message.round;
+      if (message.kind === "append" && message.round !== NO_ROUND) this.lastRound = message.round;
       if (after === undefined || after <= this.#durable) ready.push(message);
       else this.#held.push({ message, after });
     }

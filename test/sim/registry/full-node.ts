@@ -75,7 +75,6 @@ function guard(gate: Gate, node: RaftNode): RaftNode {
     transfer: (...given) => gate.enter(() => node.transfer(...given)),
     takeSnapshot: (...given) => gate.enter(() => node.takeSnapshot(...given)),
     holdPromotions: (until) => gate.enter(() => node.holdPromotions(until)),
-    tellCommit: (to) => gate.enter(() => node.tellCommit(to)),
     status: () => node.status(),
     leadingTerm: () => node.leadingTerm(),
     isDiskFull: () => node.isDiskFull(),

@@ -57,9 +57,7 @@ export function createMemberCalls(world: Members, from: Member, random: Prng): C
           return;
         }
         marks.hit("writes handed to the leader");
-        member.full?.replica.proposeForwarded(from.key, body, (answer) =>
-          arrive(() => finish({ kind: "answer", body: answer })),
-        );
+        member.full?.replica.proposeForwarded(body, (answer) => arrive(() => finish({ kind: "answer", body: answer })));
       });
     });
   };
