@@ -1,4 +1,4 @@
-import type { Clock } from "./clock.ts";
+import type { Clock, Timer } from "./clock.ts";
 
 /**
  * Calls `look` again and again, and rests between the end of one call and the next. `lateMs` is the delay of the call:
@@ -28,6 +28,14 @@ export function repeat(
     isOver = true;
     timer?.cancel();
   };
+}
+
+/** Like `clock.at`, but a task that is due runs at the end of this turn, since even the shortest timer takes a millisecond. */
+export function whenDue(clock: Clock, at: number, task: () => void): Timer {
+  if (at > clock.now()) return clock.at(at, task);
+  let isCancelled = false;
+  clock.defer(() => (isCancelled ? undefined : task()));
+  return { cancel: () => void (isCancelled = true) };
 }
 
 /** Resolves after this time. */

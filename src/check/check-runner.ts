@@ -137,7 +137,7 @@ export class CheckRunner {
       // Skip checks that have been removed since they were scheduled.
       if (this.#isCurrent(running)) this.#start(running);
     }
-    if (this.#changed.length > 0 && !this.#isWriting) void this.#flush();
+    void this.#flush();
   }
 
   #hostWithoutLeader(node: string): string | undefined {
@@ -289,6 +289,7 @@ export class CheckRunner {
     if (running.notRunSince !== undefined) this.#setUnrun(this.#unrun.count - 1, this.#unrun.reason);
     running.notRunSince = undefined;
     this.#judge(running, result);
+    await this.#flush();
   }
 
   /**
@@ -322,8 +323,12 @@ export class CheckRunner {
     if (change !== undefined && isKept) this.#changed.push({ row, ...change, isExpiry: false });
   }
 
-  /** Writes the changes. If that fails, the next run of the check finds the difference again. */
+  /**
+   * Writes the changes, behind a write that is in flight. If that fails, the next run of the check finds the difference
+   * again.
+   */
   async #flush(): Promise<void> {
+    if (this.#changed.length === 0 || this.#isWriting || this.#isStopped) return;
     this.#isWriting = true;
     const changes = this.#changed.slice(0, UPDATES_MAX);
     this.#changed = this.#changed.slice(UPDATES_MAX);
@@ -340,6 +345,7 @@ export class CheckRunner {
       }
     } finally {
       this.#isWriting = false;
+      void this.#flush();
     }
   }
 }

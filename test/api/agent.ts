@@ -65,6 +65,11 @@ export function speedUpClocks(speed: number) {
   time = { clock: fastClock(realClock, speed), speed };
 }
 
+/** Gives this clock to all agents that start until `stopAgents`. */
+export function useClock(clock: typeof realClock) {
+  time = { clock, speed: 1 };
+}
+
 /** A folder that `stopAgents` removes. */
 export function temporaryFolder() {
   const folder = mkdtempSync(join(tmpdir(), "konsul-api-"));

@@ -10,6 +10,8 @@ import { randomRegistryCommand } from "../../src/fsm/testing/registry-commands.t
 import { FrameParser } from "../../src/transport/frame.ts";
 import { seedsOf } from "../fuzz.ts";
 
+const turn = async () => new Promise((resolve) => void setImmediate(resolve));
+
 /** A clock in the test's hand. */
 function manualClock() {
   let [now, due] = [0, [] as { at: number; task: () => void }[]];
@@ -64,7 +66,7 @@ test("caches that come, go to another server and come back have the servers' reg
       const fsm = createKonsulFsm();
       applyNext(fsm, { kind: "registry-convert" });
       const live = new Set<(frame: Uint8Array) => void>();
-      const send = (frame) => live.forEach((take) => take(frame));
+      const send = (frame) => Array.from(live, (take) => take(frame)).length;
       return { fsm, live, feed: new RegistryFeed({ clock, fsm, send, onReset: () => undefined }) };
     });
     const copies = Array.from({ length: 4 }, createCopy);
@@ -74,6 +76,7 @@ test("caches that come, go to another server and come back have the servers' reg
         for (const { fsm } of servers) applyNext(fsm, command);
       }
       pass(prng.between(0, 300));
+      if (prng.between(0, 1) === 0) await turn();
       const [copy, server] = [prng.pick(copies), prng.pick(servers)];
       for (const { live } of servers) live.delete(copy.take);
       if (prng.between(0, 4) > 0)
@@ -85,6 +88,7 @@ test("caches that come, go to another server and come back have the servers' reg
       if (!servers.some(({ live }) => live.has(copy.take)))
         await servers[0].feed.catchUp(copy.fsm.stateIndex, copy.take, () => void servers[0].live.add(copy.take));
     pass(1000);
+    await turn();
     for (const { fsm } of copies) {
       const [is, wanted] = [registryOf(fsm), registryOf(servers[0].fsm)];
       expect([seed, is.registry, is.services]).toEqual([seed, wanted.registry, wanted.services]);
@@ -92,30 +96,49 @@ test("caches that come, go to another server and come back have the servers' reg
   }
 });
 
-test("one change leaves at once, many share a batch, and all machines get the same bytes", () => {
+async function feedFor(agents: { count: number }) {
   const { clock, pass } = manualClock();
   const fsm = createKonsulFsm();
-  const frames: Uint8Array[] = [];
-  const feed = new RegistryFeed({ clock, fsm, send: (frame) => void frames.push(frame), onReset: () => undefined });
   applyNext(fsm, { kind: "registry-convert" });
-  pass(5000);
-  frames.length = 0;
-  let address = 0;
-  const change = () => {
-    address += 1;
-    applyNext(fsm, registration(nodeInput("n", { address: `${address}` })));
+  const delays: number[] = [];
+  const send = (_, since) => {
+    delays.push(clock.now() - since);
+    return agents.count;
   };
-  change();
-  pass(100);
-  expect(frames).toHaveLength(1);
-  for (let at = 0; at < 10; at += 1) {
-    change();
-    pass(30);
+  const feed = new RegistryFeed({ clock, fsm, send, onReset: () => undefined });
+  const change = async () => {
+    applyNext(fsm, registration(nodeInput("n", { address: `${fsm.stateIndex}` })));
+    await turn();
+  };
+  return { feed, delays, change, pass };
+}
+
+test.each([
+  [1, 200, 0],
+  [33, 200, 0],
+  [100, 82, 25],
+  [1667, 6, 400],
+  [10_000, 6, 400],
+  [0, 6, 400],
+])("with %d client agents, 200 changes in 2 s take %d batches and wait up to %d ms", async (count, batches, waitMs) => {
+  const { delays, change, pass } = await feedFor({ count });
+  for (let ms = 0; ms < 2000; ms += 1) {
+    if (ms % 10 === 0) await change();
+    pass(1);
   }
-  expect(frames).toHaveLength(1);
-  pass(100);
-  expect(frames).toHaveLength(2);
-  feed.stop();
+  expect(delays).toHaveLength(batches);
+  expect(delays[0]).toBe(0);
+  expect(Math.max(...delays)).toBeLessThanOrEqual(waitMs);
+});
+
+test("the first client agent does not wait for a batch that was held while there was none", async () => {
+  const { feed, delays, change } = await feedFor({ count: 0 });
+  await change();
+  await change();
+  expect(delays).toEqual([0]);
+  await feed.catchUp(0, createCopy().take, () => undefined);
+  await turn();
+  expect(delays).toEqual([0, 0]);
 });
 
 test("a change that no frame can hold reaches the machines as a full sync", async () => {
@@ -130,14 +153,15 @@ test("a change that no frame can hold reaches the machines as a full sync", asyn
   });
   applyNext(fsm, { kind: "registry-convert" });
   pass(5000);
-  await new Promise((resolve) => void setImmediate(resolve));
+  await turn();
   frames.length = resets.length = 0;
   const prng = createPrng(1);
   const noise = () => String.fromCharCode(...Array.from({ length: 500 }, () => prng.between(0x4e00, 0x9f00)));
   const meta = () => Array.from({ length: 60 }, (_, at) => [`k${at}`, noise()] as const);
   for (let at = 0; at < 200; at += 1) applyNext(fsm, registration(nodeInput(`n${at}`, { address: "a", meta: meta() })));
   pass(5000);
-  await new Promise((resolve) => void setImmediate(resolve));
+  await turn();
+  await turn();
   expect([frames.length, resets.length]).toEqual([0, 1]);
   const copy = createCopy();
   await feed.catchUp(0, copy.take, () => undefined);

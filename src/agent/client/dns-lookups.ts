@@ -30,7 +30,7 @@ export class ClientLookups implements Lookups {
   readonly #digests = new WeakMap<Found, string>();
   /** The connection with a waiting call `dns-change`, or whose server does not know that call. */
   #watched: Link["server"];
-  #remoteChangeCount = 0;
+  #changeCount = 0;
 
   constructor(options: ClientLookupsOptions) {
     const { clock, settings } = options;
@@ -67,20 +67,19 @@ export class ClientLookups implements Lookups {
       const isLinked = this.#linked?.includes(datacenter);
       if (kind === "datacenter" || isLinked === false) return { kind: isLinked === true ? "empty" : "missing" };
     }
-    // A local query may fail over, perhaps through a link that this agent has yet to learn of.
-    void this.#watchRemoteNames();
-    return this.#cache.find({ ...this.#reader, ...lookup }, this.#remoteChangeCount);
+    void this.#watchChanges();
+    return this.#cache.find({ ...this.#reader, ...lookup }, this.#changeCount);
   }
 
-  /** Outdates the cache at the next change in a linked datacenter. The lookup after that watches again. */
-  async #watchRemoteNames(): Promise<void> {
+  /** Outdates the cache at the next change, here or in a linked datacenter. The lookup after that watches again. */
+  async #watchChanges(): Promise<void> {
     const { server } = this.#options.link;
     if (server === undefined || server === this.#watched) return;
     this.#watched = server;
     const outcome = await server.call("dns-change", EMPTY_BYTES, 2 * CHANGE_WAIT_MS);
     if (server !== this.#watched || (outcome.kind === "answer" && outcome.body.length === 0)) return;
     this.#watched = undefined;
-    this.#remoteChangeCount += 1;
+    this.#changeCount += 1;
   }
 
   async #call(lookup: AgentLookup, last?: Found): Promise<Found> {

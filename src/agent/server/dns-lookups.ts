@@ -18,7 +18,7 @@ import {
   type QueryContext,
   type ServerContext,
 } from "../../app/index.ts";
-import { format, messageOf } from "../../base/index.ts";
+import { format, messageOf, whenDue } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import { registryScope } from "../../fsm/index.ts";
 import { CHANGE_WAIT_MS, foundFormat, lookupFormat, resultDigest } from "../protocol/dns-lookup.ts";
@@ -51,6 +51,9 @@ export class ServerLookups implements Lookups {
   #remoteChangeCount = 0;
   /** `#version()` at the last change in a linked datacenter. */
   #remoteVersion = 0;
+  /** `#version()` when client agents were last told of a change. They share the executions since then. */
+  #toldVersion = 0;
+  #isListening = false;
 
   /** `context`: a reload replaces it. */
   constructor(
@@ -73,9 +76,7 @@ export class ServerLookups implements Lookups {
   }
 
   async find(lookup: Lookup): Promise<Found> {
-    // A local query shows each change at once. For client agents it does not, so that they cost one execution a second.
-    const version = lookup.datacenter === "" ? this.#version() : this.#remoteVersion;
-    return this.#find({ ...lookup, ...this.#reader }, version);
+    return this.#find({ ...lookup, ...this.#reader }, this.#version());
   }
 
   /**
@@ -84,7 +85,9 @@ export class ServerLookups implements Lookups {
    */
   async serve(body: Uint8Array): Promise<Uint8Array> {
     const lookup = format.decode(lookupFormat, body);
-    const found: Found = hasCatalog(this.#context().replica) ? await this.#find(lookup) : { kind: "unavailable" };
+    const found: Found = hasCatalog(this.#context().replica)
+      ? await this.#find(lookup, this.#toldVersion)
+      : { kind: "unavailable" };
     const { bytes, digest } = this.#encoded.getOrInsertComputed(found, () => {
       const encoded = format.encode<Found | { readonly kind: "unchanged" }>(foundFormat, found);
       return { bytes: encoded, digest: resultDigest(encoded) };
@@ -97,6 +100,7 @@ export class ServerLookups implements Lookups {
     const { clock } = this.#context();
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#waiting.add(resolve);
+    this.#listen();
     await inTime(clock, clock.now() + CHANGE_WAIT_MS, promise, undefined);
     this.#waiting.delete(resolve);
     return Uint8Array.of(1);
@@ -104,18 +108,29 @@ export class ServerLookups implements Lookups {
 
   /** Outdates the cached results, here and at client agents. */
   noteRemoteChange(): void {
-    const { clock } = this.#context();
     this.#remoteChangeCount += 1;
     this.#remoteVersion = this.#version();
-    if (this.#isWakeDue) return;
-    const wake = (): void => {
-      this.#isWakeDue = false;
-      this.#restsUntil = clock.now() + Math.min(this.#waiting.size * REST_MS.perAgent, REST_MS.max);
-      for (const resume of this.#waiting) resume();
-    };
+    this.#tellAgents();
+  }
+
+  /** Local changes cost nothing until a client agent has made a lookup. */
+  #listen(): void {
+    if (this.#isListening) return;
+    [this.#isListening, this.#toldVersion] = [true, this.#version()];
+    const { registry, queries, acl } = this.#context().replica.fsm;
+    for (const table of [registry, queries, acl]) table.onChange(() => this.#tellAgents());
+  }
+
+  #tellAgents(): void {
+    // So many agents would be told no sooner than their caches expire.
+    if (this.#isWakeDue || this.#waiting.size * REST_MS.perAgent > REST_MS.max) return;
+    const { clock } = this.#context();
     this.#isWakeDue = true;
-    if (clock.now() >= this.#restsUntil) wake();
-    else clock.at(this.#restsUntil, wake);
+    whenDue(clock, this.#restsUntil, () => {
+      [this.#isWakeDue, this.#toldVersion] = [false, this.#version()];
+      this.#restsUntil = clock.now() + this.#waiting.size * REST_MS.perAgent;
+      for (const resume of this.#waiting) resume();
+    });
   }
 
   /** Rises with each change that may affect a result. */
@@ -124,8 +139,9 @@ export class ServerLookups implements Lookups {
     return this.#remoteChangeCount + Math.max(...QUERY_INPUTS.map((scope) => fsm.indexOf(scope)));
   }
 
-  #find(lookup: AgentLookup, version = this.#remoteVersion): Found | Promise<Found> {
+  #find(lookup: AgentLookup, localVersion: number): Found | Promise<Found> {
     const { kind, datacenter } = lookup;
+    const version = datacenter === "" ? localVersion : this.#remoteVersion;
     if (kind === "linked") return { kind, names: this.#links().map((name) => name.toLowerCase()) };
     if ((kind !== "query" || datacenter !== "") && !this.mayBeLinked(datacenter)) return { kind: "missing" };
     return kind === "datacenter" ? { kind: "empty" } : this.#cache.find(lookup, version);

@@ -1,5 +1,5 @@
 import { inTime } from "../../../api/dns/index.ts";
-import { EMPTY_BYTES, fromUtf8, type Clock, type Timer } from "../../../base/index.ts";
+import { EMPTY_BYTES, fromUtf8, whenDue, type Clock, type Timer } from "../../../base/index.ts";
 import type { AclNotice } from "../../../fsm/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import type { StreamMessage } from "../../protocol/messages.ts";
@@ -97,8 +97,7 @@ export class AclFeed {
     if (notice === "all" || !("token" in notice)) this.#changed = "all";
     else if (!this.#holders.has(notice.token)) return;
     else if (this.#changed !== "all") this.#changed.add(notice.token);
-    const { clock } = this.#options;
-    this.#timer ??= clock.at(Math.max(clock.now(), this.#broadcastAt + GATHER_MS), () => this.flush());
+    this.#timer ??= whenDue(this.#options.clock, this.#broadcastAt + GATHER_MS, () => this.flush());
   }
 
   #track(agent: Agent, accessor: string, secretHash: string): void {

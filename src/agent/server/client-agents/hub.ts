@@ -113,7 +113,7 @@ export class ClientAgentHub {
       send: (frame, since) => {
         // A client agent must learn of a revocation before the changes that follow it.
         this.#acl.flush();
-        this.#sendToAll(
+        return this.#sendToAll(
           frame,
           ({ isLive }) => isLive,
           () => options.onDelay?.(Math.max(0, clock.wall() - since) / 1000),
@@ -372,7 +372,8 @@ export class ClientAgentHub {
     this.#sendToAll(prepareMessage(message, new ByteWriter()), ({ hello }) => hello !== undefined);
   }
 
-  #sendToAll(frame: Uint8Array, isMeant: (session: Session) => boolean, done?: () => void): void {
+  /** Returns the number of recipients. */
+  #sendToAll(frame: Uint8Array, isMeant: (session: Session) => boolean, done?: () => void): number {
     const targets = [...this.#sessions].filter(([, session]) => isMeant(session)).map(([connection]) => connection);
     const next = (): void => {
       for (const connection of targets.splice(0, SENDS_IN_TURN))
@@ -381,7 +382,9 @@ export class ClientAgentHub {
       if (targets.length > 0) this.#options.clock.defer(next);
       else done?.();
     };
+    const { length } = targets;
     next();
+    return length;
   }
 
   #send(connection: Connection, frame: Uint8Array): void {

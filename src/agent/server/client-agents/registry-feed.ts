@@ -1,18 +1,19 @@
-import { ByteWriter, type Clock } from "../../../base/index.ts";
+import { ByteWriter, whenDue, type Clock, type Timer } from "../../../base/index.ts";
 import type { ChangedKeys, CopiedRow, KonsulFsm, RegistryChange } from "../../../fsm/index.ts";
 import { StepQueue } from "../../../replica/index.ts";
 import { FRAME_BYTES_MAX } from "../../../transport/index.ts";
 import { prepareMessage } from "../../protocol/messages.ts";
 import { packRows } from "../../protocol/packed-rows.ts";
 
-/** A single change is sent soon. While changes keep coming, more of them share a batch. */
-const GATHER_MS = 100;
-const GATHER_BUSY_MS = 400;
-const BUSY_MS = 1_000;
-/** This many bytes of batches are retained for client agents that switch from another server. */
-const KEPT_BYTES_MAX = 16 * 1024 * 1024;
-/** The memory of a retained batch besides its frame, which is often smaller. */
-const BATCH_OVERHEAD_BYTES = 160;
+/**
+ * The pause that a batch earns, during which further changes share the next one. A send takes about 10 µs, so sending
+ * takes a twenty-fifth of the main thread. `min` covers the encoding, and the work at each client agent.
+ */
+const PAUSE_MS = { perAgent: 0.25, min: 5, max: 400 };
+/** Batches may be ahead of their pauses by this much, so that a few changes in a row wait for no timer. */
+const BURST_MS = 25;
+/** Batches are retained for client agents that switch from another server. */
+const KEPT_MAX = { bytes: 16 * 1024 * 1024, batches: 4096 };
 const ROWS_IN_FRAME = 2_000;
 /** Before compression. With one more row it still fits into a frame. */
 const ROW_BYTES_IN_FRAME = FRAME_BYTES_MAX / 2;
@@ -23,9 +24,10 @@ export interface RegistryFeedOptions {
   /** There are no ACLs. */
   readonly isPublic?: boolean;
   /**
-   * Sends a frame to every client agent whose cache is up to date. `since`: the wall clock time of its first change.
+   * Sends a frame to every client agent whose cache is up to date, and returns their number. `since`: the
+   * wall clock time of its first change.
    */
-  readonly send: (frame: Uint8Array, since: number) => void;
+  readonly send: (frame: Uint8Array, since: number) => number;
   /** The state was replaced, so every client agent needs a full sync. */
   readonly onReset: () => void;
 }
@@ -49,7 +51,11 @@ export class RegistryFeed {
   #changed = new ChangedRows();
   /** The wall clock time of the first unsent change. */
   #since: number | undefined;
-  #sentAt = -Infinity;
+  #timer: Timer | undefined;
+  /** The end of the pauses that earlier batches have earned. */
+  #pausedUntil = -Infinity;
+  /** False: nobody got the last batch, so batches are only retained, and are as large as possible. */
+  #hasAgents = false;
   /** The index of a cache that has received everything. */
   #sentTo: number;
   #kept: Batch[] = [];
@@ -82,13 +88,17 @@ export class RegistryFeed {
     let at = index;
     for (;;) {
       const { to, frames } = this.#missing(at);
-      if (to === at) return live();
+      if (to === at) break;
       for (const frame of await frames) {
         const isRead = send(frame);
         if (isRead !== undefined) await isRead;
       }
       at = to;
     }
+    live();
+    if (this.#hasAgents) return;
+    [this.#hasAgents, this.#pausedUntil] = [true, -Infinity];
+    if (this.#since !== undefined) this.#schedule();
   }
 
   /** The frames that follow this index, as far as they exist now. */
@@ -105,8 +115,12 @@ export class RegistryFeed {
     this.#changed.add(change);
     if (this.#since !== undefined) return;
     this.#since = clock.wall();
-    const isBusy = clock.now() - this.#sentAt < BUSY_MS;
-    clock.at(clock.now() + (isBusy ? GATHER_BUSY_MS : GATHER_MS), () => this.#flush());
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    this.#timer?.cancel();
+    this.#timer = whenDue(this.#options.clock, this.#pausedUntil - BURST_MS, () => this.#flush());
   }
 
   #reset(): void {
@@ -119,21 +133,25 @@ export class RegistryFeed {
   #flush(): void {
     const { clock, fsm, send } = this.#options;
     const [from, since, changed] = [this.#sentTo, this.#since ?? 0, this.#changed];
-    [this.#changed, this.#since, this.#sentAt] = [new ChangedRows(), undefined, clock.now()];
+    [this.#changed, this.#since] = [new ChangedRows(), undefined];
     this.#sentTo = fsm.stateIndex;
     const terms = { from, to: this.#sentTo, since, hasMore: false };
     const frame = rowsFrame([...fsm.registry.rows.changed(changed, this.#options.isPublic)], terms);
     // No client agent accepts a longer frame. A full sync is sent in parts.
     if (frame.length > FRAME_BYTES_MAX) return this.#reset();
     this.#keep({ ...terms, frame });
-    send(frame, since);
+    const agentCount = send(frame, since);
+    const { perAgent, min, max } = PAUSE_MS;
+    this.#hasAgents = agentCount > 0;
+    const pauseMs = this.#hasAgents ? Math.min(max, Math.max(min, agentCount * perAgent)) : max;
+    this.#pausedUntil = Math.max(this.#pausedUntil, clock.now()) + pauseMs;
   }
 
   #keep(batch: Batch): void {
     this.#kept.push(batch);
-    this.#keptBytes += batch.frame.length + BATCH_OVERHEAD_BYTES;
-    while (this.#keptBytes > KEPT_BYTES_MAX)
-      this.#keptBytes -= (this.#kept.shift()?.frame.length ?? 0) + BATCH_OVERHEAD_BYTES;
+    this.#keptBytes += batch.frame.length;
+    while (this.#keptBytes > KEPT_MAX.bytes || this.#kept.length > KEPT_MAX.batches)
+      this.#keptBytes -= this.#kept.shift()?.frame.length ?? 0;
   }
 
   /** Whether the retained batches cover everything after this index. */
