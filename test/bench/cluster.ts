@@ -15,7 +15,7 @@ export type Inside = (directory: string) => readonly string[];
 
 export interface Cluster extends Running {
   readonly grpcUrls: readonly string[];
-  /** With authentication, their client has a role that may list, read and write the keys that begin with `k`. */
+  /** With authentication, their client has a role that may list, read, write and delete the keys that begin with `k`. */
   readonly calls: Calls;
   /** For the same client over gRPC, at the leader. */
   clientFlags(): Promise<GoFlags>;

@@ -14,12 +14,19 @@ export const SECURED: readonly Feature[] = ["acls", "tls", "audit", "backup"];
 
 const ROOT_TOKEN = "00000000-0000-4000-8000-000000000001";
 
+export const JOIN_TOKEN = "agents";
+
+export interface KonsulCluster extends Cluster {
+  readonly peers: readonly string[];
+  readonly admin: Access;
+}
+
 /** What all servers of a cluster share. */
 export interface Setup {
   readonly flags: readonly string[];
   readonly caFile: string | undefined;
   readonly admin: Access;
-  /** Creates a token whose role may list, read and write the keys that begin with `k`. */
+  /** Creates a token whose role may list, read, write and delete the keys that begin with `k`. */
   readonly createClient: (url: string) => Promise<Access>;
 }
 
@@ -36,7 +43,7 @@ export async function setUp(features: readonly Feature[]): Promise<Setup> {
   const admin = features.includes("acls") ? accessWith(ROOT_TOKEN) : { tls };
   const createClient = async (url: string): Promise<Access> => {
     if (!features.includes("acls")) return admin;
-    const rules = [{ resource: "kv", prefix: "k", capabilities: ["list", "read", "write"] }];
+    const rules = [{ resource: "kv", prefix: "k", capabilities: ["list", "read", "write", "delete"] }];
     await sent(`${url}/acl/policies/app`, { rules }, admin, "PUT");
     await sent(`${url}/acl/roles/app`, { policies: ["app"] }, admin, "PUT");
     return accessWith((await sent(`${url}/acl/tokens`, { roles: ["app"] }, admin)).secret);
@@ -55,11 +62,12 @@ export async function startKonsulCluster(
   features: readonly Feature[],
   executable = KONSUL,
   inside?: Inside,
-): Promise<Cluster> {
+): Promise<KonsulCluster> {
   const { flags, caFile, admin, createClient } = await setUp(features);
   const hasTls = features.includes("tls");
   const folder = temporaryFolder("konsul-bench");
   const ports = freePorts(9);
+  const peers = NODES.map((at) => `127.0.0.1:${ports[6 + at]}`);
   const commands = NODES.map((at) => [
     ...(inside?.(join(folder, `n${at}`)) ?? []),
     executable,
@@ -68,9 +76,9 @@ export async function startKonsulCluster(
     `--data-dir=${join(folder, `n${at}`)}`,
     `--port=${ports[at]}`,
     ...(features.includes("etcd port") ? [`--etcd-port=${ports[3 + at]}`] : []),
-    `--raft-bind-addr=127.0.0.1:${ports[6 + at]}`,
-    `--join=${NODES.map((other) => `127.0.0.1:${ports[6 + other]}`).join()}`,
-    "--join-token=benchmark",
+    `--raft-bind-addr=${peers[at]}`,
+    `--join=${peers.join()}`,
+    `--join-token=${JOIN_TOKEN}`,
     "--bootstrap-expect=3",
     "--dns-port=0",
     "--log-level=warn",
@@ -93,6 +101,8 @@ export async function startKonsulCluster(
   return {
     ...running,
     grpcUrls,
+    peers,
+    admin,
     calls: konsulCalls(client),
     clientFlags: async () => ({
       endpoints: grpcUrls[await running.leaderAt()],

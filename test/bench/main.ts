@@ -23,6 +23,7 @@ import { logins } from "./logins.ts";
 import { machines } from "./machines.ts";
 import { mistakes, options } from "./options.ts";
 import { past } from "./past.ts";
+import { reaction } from "./reaction.ts";
 import { revert } from "./revert.ts";
 import { prototype } from "./prototype.ts";
 import { security } from "./security.ts";
@@ -46,6 +47,7 @@ const ALL: readonly Bench[] = [
   etcdApi,
   etcdCalls,
   steady,
+  reaction,
   prototype,
   floor,
   handedWrites,

@@ -3,13 +3,13 @@ import { ETCD } from "../conformance/etcd/server.ts";
 import { say } from "./bench.ts";
 import type { Cluster } from "./cluster.ts";
 import { hasHttpPort, startEtcdCluster } from "./etcd-cluster.ts";
-import { SECURED, startKonsulCluster, type Feature } from "./konsul-cluster.ts";
+import { SECURED, startKonsulCluster, type Feature, type KonsulCluster } from "./konsul-cluster.ts";
 import { options } from "./options.ts";
 import { missingTools } from "./tools.ts";
 
 export const FEATURES: readonly Feature[] = options.isSecured ? SECURED : [];
 
-export async function startOwn(...more: readonly Feature[]): Promise<Cluster> {
+export async function startOwn(...more: readonly Feature[]): Promise<KonsulCluster> {
   return startKonsulCluster([...FEATURES, ...more]);
 }
 

@@ -18,6 +18,8 @@ export interface PlayedMachineOptions {
   readonly name: string;
   /** The servers' peer ports. */
   readonly servers: readonly string[];
+  /** For automatic certificates. */
+  readonly ca?: string;
   /** The copy with which it begins, instead of one that the server would have to send. */
   readonly standing: Standing;
   /** Changes up to this index came from this server, in so many bytes. */
@@ -43,16 +45,18 @@ export class PlayedMachine {
   #standing: Standing;
 
   constructor(options: PlayedMachineOptions) {
-    const { clock, name, servers, standing } = options;
+    const { clock, name, servers, standing, ca = "" } = options;
     [this.name, this.#options, this.#standing] = [name, options, standing];
-    const config = configOf(name);
-    const {
-      dialer: { connections },
-    } = clientDialer({ config, clock, logger, isDev: true, tokens: () => config.raft.joinTokens }, {});
+    const config = configOf(name, ca);
+    const files = ca === "" ? {} : { peer: { isAutomatic: true, current: { ca, cert: "", key: "" } } };
+    const { dialer } = clientDialer(
+      { config, clock, logger, isDev: true, tokens: () => config.raft.joinTokens },
+      files,
+    );
     this.#link = new Link({
       clock,
       random: Math.random,
-      connections,
+      ...dialer,
       addresses: () => servers,
       hello: () => ({ protocol: STREAM_PROTOCOL, version: "0.3.0", address: "10.0.0.1", meta: [], ...this.#standing }),
       onMessage: (message) => this.#onMessage(message),
@@ -130,6 +134,6 @@ const { value: config } = loadConfig({
   file: { name: "", text: JSON.stringify(settings) },
 });
 
-function configOf(nodeName: string): typeof config {
-  return { ...config, raft: { ...config.raft, nodeName } };
+function configOf(nodeName: string, ca: string): typeof config {
+  return { ...config, raft: { ...config.raft, nodeName }, autoTls: { ...config.autoTls, ca, isEnabled: ca !== "" } };
 }

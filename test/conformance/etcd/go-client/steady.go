@@ -37,7 +37,7 @@ func init() {
 	cases["steady-grpc"] = func(c *clientv3.Client) any { return steady(overGrpc(c)) }
 	cases["steady-native"] = func(unused *clientv3.Client) any {
 		check(unused.Close())
-		return steady(overNativeAPI())
+		return steady(overNativeAPI(*endpoints))
 	}
 }
 
@@ -100,14 +100,14 @@ func overGrpc(c *clientv3.Client) store {
 	}
 }
 
-// overNativeAPI has a connection for each watch, and for each request in flight.
-func overNativeAPI() store {
+// httpSender has a connection for each watch, and for each request in flight.
+func httpSender(url string) func(method, path, body string) *http.Response {
 	pool := &http.Transport{MaxIdleConnsPerHost: 64, MaxConnsPerHost: watchCount + 64}
 	if *ca != "" {
 		pool.TLSClientConfig = must(transport.TLSInfo{TrustedCAFile: *ca}.ClientConfig())
 	}
-	send := func(method, path, body string) io.ReadCloser {
-		request := must(http.NewRequestWithContext(ctx, method, *endpoints+path, strings.NewReader(body)))
+	return func(method, path, body string) *http.Response {
+		request := must(http.NewRequestWithContext(ctx, method, url+path, strings.NewReader(body)))
 		if *token != "" {
 			request.Header.Set("X-Konsul-Token", *token)
 		}
@@ -115,17 +115,23 @@ func overNativeAPI() store {
 		if response.StatusCode != http.StatusOK {
 			check(fmt.Errorf("%s %s: %s", method, path, response.Status))
 		}
-		return response.Body
+		return response
 	}
-	drain := func(body io.ReadCloser) {
-		must(io.Copy(io.Discard, body))
-		check(body.Close())
-	}
+}
+
+func drain(response *http.Response) http.Header {
+	must(io.Copy(io.Discard, response.Body))
+	check(response.Body.Close())
+	return response.Header
+}
+
+func overNativeAPI(url string) store {
+	send := httpSender(url)
 	return store{
 		put: func(key, value string) { drain(send("PUT", "/kv/"+key, value)) },
 		get: func(key string) { drain(send("GET", "/kv/"+key+"?consistent", "")) },
 		watch: func(prefix string, onEvent func()) {
-			lines := bufio.NewScanner(send("GET", "/watch?prefix="+prefix, ""))
+			lines := bufio.NewScanner(send("GET", "/watch?prefix="+prefix, "").Body)
 			go func() {
 				for lines.Scan() {
 					if lines.Text() == "event: put" {
