@@ -11,7 +11,7 @@ export interface SnapshotPolicy {
   /**
    * A snapshot is taken when this many bytes of log were applied since the last one. The number limits the log that a
    * start has to replay. A random factor of up to two keeps the nodes from taking their snapshots at the same time. The
-   * limit is never less than half the size of the state.
+   * limit is never less than half the size of the state. When writes pause, a sixteenth is enough.
    */
   readonly thresholdBytes: number;
   /** Entries kept behind the newest one for followers that are a little late. */

@@ -149,3 +149,20 @@ test("the rows of a restore make no snapshot before they are the state, and one 
   propose({ kind: "restore-finish", id: "r", count: batches.length });
   expect(one.snapshots.list()).toMatchObject([{ index: one.node.status().core.lastIndex }]);
 });
+
+test("when writes pause, a snapshot replaces a log of more than half the state", () => {
+  const { node, clock, snapshots } = given({ thresholdBytes: 32 * 2 ** 20 });
+  const snapshotsAfter = (count: number, valueBytes: number, prefix = "k"): number => {
+    for (let at = 0; at < count; at++) {
+      const [key, value] = [utf8(`${prefix}${at}`), new Uint8Array(valueBytes)];
+      node.propose(encodeCommand({ kind: "kv-set", key, value, flags: 0n }), clock.now() + 2000, () => undefined);
+      clock.advance(100);
+    }
+    return snapshots.list().length;
+  };
+  const burstThenTrickle = (megabytes: number) => [snapshotsAfter(10 * megabytes, 1e5), snapshotsAfter(30, 100, "t")];
+  expect(burstThenTrickle(1)).toEqual([0, 0]);
+  expect(burstThenTrickle(8)).toEqual([0, 1]);
+  expect(burstThenTrickle(3)).toEqual([1, 1]);
+  expect(burstThenTrickle(2)).toEqual([1, 2]);
+});
