@@ -18,7 +18,7 @@ const EXCEPTIONS = {
     ...["blank-cluster", "formation-file", "lost-membership", "open-history"].map((name) => `agent/server/${name}`),
     ...["files", "folder-mark", "member-record", "quarantine"].map((name) => `storage/${name}`),
   ],
-  "/proc, /dev, and files in the executable": [
+  "/proc, /sys, /dev, and files in the executable": [
     "agent/server/memory-guard",
     "api/http/budget/kernel-sockets",
     "api/native/routes/swagger",
@@ -26,6 +26,7 @@ const EXCEPTIONS = {
     "check/probe",
     "cluster/autopilot/leader-health",
     "config/consul/interface-addresses",
+    "config/memory",
     "storage/thread-priority",
     "telemetry/process-gauges",
   ],

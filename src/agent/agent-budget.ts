@@ -35,7 +35,7 @@ export interface BudgetParts {
 export function createBudget(
   parts: BudgetParts,
   metrics: Metrics,
-  machine = { memoryBytes: availableMemoryBytes(), filesMax: openFilesMax() },
+  machine = { memoryBytes: availableMemoryBytes(parts.config.limits.memoryBytes), filesMax: openFilesMax() },
 ): Budget {
   const warn = rejectionLog(parts);
   const limitOf = budgetLimits(parts.config.limits, machine, () => lightCount(budget));

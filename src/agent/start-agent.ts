@@ -104,7 +104,8 @@ class RestartingAgent implements Agent {
     this.#server = server;
     this.#files = files;
     this.address = new (require("./address-keeper.ts").AddressKeeper)({ ...options, peerTls: files.peer });
-    this.memory = new (require("./server/memory-guard.ts").MemoryGuard)(options.clock, availableMemoryBytes());
+    const memoryBytes = availableMemoryBytes(options.config.limits.memoryBytes);
+    this.memory = new (require("./server/memory-guard.ts").MemoryGuard)(options.clock, memoryBytes);
     if (!options.isDev) logMemory(options.logger, this.memory.limitBytes, options.config.limits.stateBytesMax);
   }
 

@@ -4,6 +4,13 @@ import { availableMemoryBytes, stateLimitFor } from "./memory.ts";
 const MINUTE_MS = 60_000;
 const DAY_MS = 1440 * MINUTE_MS;
 
+const MEMORY_BYTES = size({
+  key: "limits.memory_bytes",
+  default: "0",
+  check: (bytes) => (bytes === 0 || bytes >= 64 * 2 ** 20 ? undefined : "must be 0, or at least 64MiB"),
+  help: "memory that this agent may use, from which other limits are derived; 0: the limit of its container or systemd unit, or the host's memory",
+});
+
 export const LIMITS = {
   keyBytesMax: size({
     key: "limits.max_key_bytes",
@@ -36,12 +43,13 @@ export const LIMITS = {
     max: 2 ** 32,
     help: "maximum size of pending writes; further ones are rejected as overloaded",
   }),
+  memoryBytes: MEMORY_BYTES,
   stateBytesMax: size({
     key: "limits.max_state_bytes",
     isReloadable: true,
     default: "2GiB",
     min: 2 ** 20,
-    computeDefault: () => stateLimitFor(availableMemoryBytes()),
+    computeDefault: (of) => stateLimitFor(availableMemoryBytes(of(MEMORY_BYTES))),
     help: "state size above which writes that add data are rejected; deletes still work. With less than 5.3 GiB of memory, the default is 40% of the memory above 256 MiB",
   }),
   recursiveDeleteMax: integer({

@@ -126,6 +126,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "limits.max_etcd_watches": "1",
   "limits.max_connections": "1",
   "limits.max_streams": "1",
+  "limits.memory_bytes": "8GiB",
   "limits.max_buffered_bytes": "1MiB",
   "limits.max_wait": "1s",
   "limits.request_timeout": "1s",

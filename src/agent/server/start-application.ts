@@ -187,11 +187,12 @@ function startBackup(
     config,
     clock,
     logger,
+    memory,
     files: { metrics },
   } = options;
   const live = { isTimeAgreed: () => clocks.areAgreed, trailingEntries: () => config.raft.trailingLogs };
   return startContinuousBackup(
-    { settings: config.backup, node, fsm, identity, clock, logger, metrics, ...live },
+    { settings: config.backup, node, fsm, identity, clock, logger, metrics, memoryBytes: memory.limitBytes, ...live },
     peers,
   );
 }

@@ -1,6 +1,6 @@
 import { BACKUP_PROBLEM_KINDS, type ContinuousBackup } from "../../app/index.ts";
 import { isObject, repeat, utf8, type Clock, type MemberKey } from "../../base/index.ts";
-import { availableMemoryBytes, readBackupKeys, type Config } from "../../config/index.ts";
+import { readBackupKeys, type Config } from "../../config/index.ts";
 import { readInBackground } from "../../disk/index.ts";
 import type { KonsulFsm } from "../../fsm/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
@@ -31,6 +31,7 @@ export interface StartShipperOptions {
   /** With the time of day that the servers agree on. */
   readonly clock: Clock;
   readonly isTimeAgreed: () => boolean;
+  readonly memoryBytes: number;
   readonly trailingEntries: () => number;
   /** Returns what `report` of that member does. Undefined: it does not respond. */
   readonly askForReport: (member: MemberKey) => Promise<Uint8Array | undefined>;
@@ -67,7 +68,7 @@ export function startShipper(options: StartShipperOptions): RunningShipper {
     keyIds: keys.ids,
     policy: {
       ...SHIPPER_POLICY,
-      segmentBytes: Math.min(SHIPPER_POLICY.segmentBytes, Math.ceil(availableMemoryBytes() / MEMORY_PER_SEGMENT_BYTE)),
+      segmentBytes: Math.min(SHIPPER_POLICY.segmentBytes, Math.ceil(options.memoryBytes / MEMORY_PER_SEGMENT_BYTE)),
     },
     events,
   });
