@@ -23,8 +23,6 @@ COPY --from=build /konsul/dist/konsul /usr/local/bin/konsul
 COPY --from=build /usr/bin/tini-static /usr/local/bin/tini
 # An executable compiled by Bun reads these two variables, which would change how it runs.
 ENV BUN_OPTIONS= BUN_BE_BUN=
-# The allocator retains freed memory for 10 s. Returning it to the system at once and faulting it in again slows writes.
-ENV MIMALLOC_PURGE_DELAY=10000 MIMALLOC_PURGE_HOLES=0
 ENV KONSUL_DATA_DIR=/data KONSUL_LOG_FORMAT=json
 USER konsul
 VOLUME /data

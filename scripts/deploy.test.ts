@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
 import { parse } from "yaml";
 import { loadConfig, SETTINGS, variableOf } from "../src/config/index.ts";
-import { ALLOCATOR } from "../test/bench/environment.ts";
 import { requires } from "../test/requires.ts";
 
 const TOP = join(import.meta.dir, "..");
@@ -41,15 +40,10 @@ test("the image's own settings are ones that there are", () => {
   expect(named.filter((name) => !known.has(name))).toEqual([]);
 });
 
-test("unit and image have the same allocator settings as the benchmarks", () => {
-  const allocator = Object.entries(ALLOCATOR)
-    .map(([name, value]) => `${name}=${value}`)
-    .join(" ");
-  expect(read("deploy", "Dockerfile")).toContain(`\nENV ${allocator}\n`);
-  const unit = read("deploy", "systemd", "konsul.service");
-  const [own, file] = [`\nEnvironment=${allocator}\n`, "\nEnvironmentFile="].map((line) => unit.indexOf(line));
-  // What the operator's file says comes later, and holds.
-  expect([own !== -1, Number(own) < Number(file)]).toEqual([true, true]);
+test("no deployment overrides the runtime options that an agent sets itself", () => {
+  const files = [...new Bun.Glob("deploy/**").scanSync(TOP), "docker-compose-cluster.yml"];
+  expect(files).toContain("deploy/Dockerfile");
+  expect(files.filter((file) => /MIMALLOC_|BUN_JSC_/.test(read(file)))).toEqual([]);
 });
 
 describe("the systemd unit", () => {

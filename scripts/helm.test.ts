@@ -251,8 +251,7 @@ describe("the Helm chart", () => {
       const [set] = pick(manifests, "DaemonSet");
       const variables = set?.spec?.template?.spec.containers[0].env ?? [];
       const given = Object.entries(environmentOf(manifests, set)).filter(([name]) => !name.endsWith("_FILE"));
-      const ofRuntime = ["MIMALLOC_PURGE_DELAY", "MIMALLOC_PURGE_HOLES"];
-      const known = new Set([...SETTINGS.map(variableOf), "HOST_IP", ...ofRuntime]);
+      const known = new Set([...SETTINGS.map(variableOf), "HOST_IP"]);
       expect(variables.filter(({ name }) => !known.has(name))).toEqual([]);
       const environment = { ...Object.fromEntries(given), KONSUL_RAFT_JOIN_TOKEN: "token" };
       const loaded = loadConfig({ flags: new Map([["client", ["true"]]]), environment });

@@ -206,7 +206,7 @@ export const PARTS: readonly Part[] = [
   { name: "types", command: types(".", "types"), levels: EVERY, counts: "check" },
   { name: "types-ui", command: types("src/ui", "types-ui"), levels: EVERY, counts: "check" },
   standard("api", SHORT_TEST, { processes: 4, paths: ["test/api"], except: [...SLOW, ...LEAKS, ...TIMEOUTS] }),
-  // Every test file that no other part has. With KEEP_MEMORY, the test of the benchmarks' allocator could not fail.
+  // Every test file that no other part has.
   standard("integration", [...NO_FTL, ...SHARED_TEST], {
     processes: 3,
     paths: ["test", "scripts"],

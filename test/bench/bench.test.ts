@@ -1,13 +1,11 @@
 import { afterAll, describe, expect, test } from "bun:test";
-import { join } from "node:path";
 import { median, percentile } from "./bench.ts";
 import { firstSuccess } from "./first-success.ts";
 import { lastLike, ratiosOf } from "./history.ts";
 import { parseOptions } from "./options.ts";
 import { HUNDREDFOLD } from "./tracing.ts";
-import { runNodes } from "./running.ts";
 import { countedIn } from "./wrk.ts";
-import { cleanUp, temporaryFolder } from "../e2e/agent-process.ts";
+import { cleanUp } from "../e2e/agent-process.ts";
 import { patchedSource } from "../e2e/sabotage/sabotaged-build.ts";
 
 afterAll(cleanUp);
@@ -116,15 +114,4 @@ describe("the history", () => {
 
 test("the hooks that the benchmark of tracing repeats are where it looks for them", () => {
   expect(() => patchedSource(HUNDREDFOLD)).not.toThrow();
-});
-
-test("servers that are measured get the environment of those that are deployed", async () => {
-  const folder = temporaryFolder("konsul-bench-environment");
-  const seen = join(folder, "seen");
-  const commands = [["sh", "-c", `printf %s "$MIMALLOC_PURGE_DELAY" > ${seen}; exec sleep 60`]];
-  const leaderAt = async (): Promise<number | undefined> => ((await Bun.file(seen).exists()) ? 0 : undefined);
-  const running = await runNodes({ folder, commands, urls: [""], readyPath: "", leaderAt, term: async () => 0 });
-  const delay = await Bun.file(seen).text();
-  await running.stop();
-  expect(delay).toBe("10000");
 });

@@ -1,7 +1,6 @@
 import { startAgent } from "../e2e/agent-process.ts";
 import { say, type Bench } from "./bench.ts";
 import { compare, inTurn, warm, type Contender } from "./contest.ts";
-import { ALLOCATOR } from "./environment.ts";
 import { record } from "./history.ts";
 import { rounds, seconds } from "./options.ts";
 import type { Requests } from "./systems.ts";
@@ -41,7 +40,7 @@ export const consulApi: Bench = {
   summary: "Consul's API beside the native one, 64 clients, one node",
   run: async () => {
     if (missingTools(["wrk"]).length > 0) return say("consul-api: SKIPPED, there is no wrk");
-    const node = await startAgent(["--dev"], ALLOCATOR);
+    const node = await startAgent(["--dev"]);
     await fetch(`${node.url}/kv/k`, { method: "PUT", body: "v".repeat(100) });
     const web = { name: "web", address: "127.10.0.5", port: 80 };
     await fetch(`${node.url}/register`, { method: "PUT", body: JSON.stringify(web) });

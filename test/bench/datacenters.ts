@@ -6,7 +6,6 @@ import { until } from "../until.ts";
 import { say, spread, type Bench } from "./bench.ts";
 import { compare, inTurn, warm, type Contender } from "./contest.ts";
 import { dnsLoad } from "./dns.ts";
-import { ALLOCATOR } from "./environment.ts";
 import { record } from "./history.ts";
 import { rounds, seconds } from "./options.ts";
 import { sent } from "./systems.ts";
@@ -62,7 +61,7 @@ async function startLinked(): Promise<Linked> {
   const [peerPort, ...dnsPorts] = freePorts(4);
   const start = async (name: string, flags: readonly string[]): Promise<Agent> => {
     const dnsPort = dnsPorts.pop();
-    return { ...(await startAgent([`--datacenter=${name}`, `--dns-port=${dnsPort}`, ...flags], ALLOCATOR)), dnsPort };
+    return { ...(await startAgent([`--datacenter=${name}`, `--dns-port=${dnsPort}`, ...flags])), dnsPort };
   };
   const [peer, token] = [`127.0.0.1:${peerPort}`, "--join-token=benchmark"];
   const east = await start("east", ["--dev"]);

@@ -4,7 +4,6 @@ import { startAgent, temporaryFolder, tracked } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { say, type Bench } from "./bench.ts";
 import { compare, inTurn, warm, type Contender, type Shape } from "./contest.ts";
-import { ALLOCATOR } from "./environment.ts";
 import { record } from "./history.ts";
 import { rounds, seconds } from "./options.ts";
 import { missingTools } from "./tools.ts";
@@ -19,7 +18,7 @@ export const dns: Bench = {
   run: async () => {
     if (missingTools(["dnsmasq"]).length > 0) return say("dns: SKIPPED, there is no dnsmasq");
     const [own = 0, other = 0] = freePorts(2);
-    const node = await startAgent(["--dev", `--dns-port=${own}`], ALLOCATOR);
+    const node = await startAgent(["--dev", `--dns-port=${own}`]);
     for (let at = 0; at < NAMES; at += 100) {
       await Promise.all(Array.from({ length: 100 }, async (_, offset) => register(node.url, at + offset)));
     }

@@ -8,7 +8,6 @@ import type { GoFlags } from "../conformance/etcd/go-client.ts";
 import { KONSUL, temporaryFolder, tracked } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
-import { SERVER_ENVIRONMENT } from "./environment.ts";
 
 const ROOT_TOKEN = "00000000-0000-4000-8000-000000000001";
 
@@ -97,7 +96,7 @@ function createCertificates() {
 }
 
 function spawn(command: string[]): number {
-  return tracked(Bun.spawn(command, { env: SERVER_ENVIRONMENT, stdout: "ignore", stderr: "inherit" })).pid;
+  return tracked(Bun.spawn(command, { stdout: "ignore", stderr: "inherit" })).pid;
 }
 
 async function untilServed(ask: () => Promise<unknown>): Promise<void> {

@@ -2,7 +2,6 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryFolder, tracked } from "../e2e/agent-process.ts";
 import { percentile } from "./bench.ts";
-import { SERVER_ENVIRONMENT } from "./environment.ts";
 import { konsulSystem } from "./systems.ts";
 import { wrk } from "./wrk.ts";
 
@@ -75,7 +74,7 @@ export async function peerRoundTrip(seconds: number): Promise<number> {
 
 /** Starts a program in its own process and waits for its first line. */
 async function started(program: string): Promise<{ readonly child: Bun.Subprocess; readonly line: string }> {
-  const child = tracked(Bun.spawn([process.execPath, "-e", program], { env: SERVER_ENVIRONMENT, stdout: "pipe" }));
+  const child = tracked(Bun.spawn([process.execPath, "-e", program], { stdout: "pipe" }));
   const { value } = await child.stdout.getReader().read();
   return { child, line: new TextDecoder().decode(value).trim() };
 }

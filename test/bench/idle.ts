@@ -5,7 +5,6 @@ import { freePorts } from "../e2e/free-ports.ts";
 import { run } from "../e2e/network.ts";
 import { median, say, type Bench } from "./bench.ts";
 import type { Cluster } from "./cluster.ts";
-import { ALLOCATOR } from "./environment.ts";
 import { record } from "./history.ts";
 import { startKonsulCluster } from "./konsul-cluster.ts";
 import { setting } from "./options.ts";
@@ -29,9 +28,8 @@ export const idle: Bench = {
     const { configuration } = announce("idle");
     const [konsul, etcd] = [await startKonsulCluster(FEATURES, uncachedCopy(KONSUL)), await startRival()];
     const processes: Processes = {
-      ...(await startPair("features off", KONSUL, ALLOCATOR)),
-      ...(await startPair("features off, default allocator", KONSUL, {})),
-      ...(BASELINE === undefined ? {} : await startPair("baseline", BASELINE, ALLOCATOR)),
+      ...(await startPair("features off", KONSUL)),
+      ...(BASELINE === undefined ? {} : await startPair("baseline", BASELINE)),
       [`leader of three, ${configuration}`]: konsul.pidOf(await konsul.leaderAt()),
       [`leader of three, ${configuration}, etcd`]: etcd.pidOf(await etcd.leaderAt()),
     };
@@ -58,16 +56,12 @@ function uncachedCopy(executable: string): string {
   return copy;
 }
 
-async function startPair(
-  label: string,
-  original: string,
-  environment: Readonly<Record<string, string>>,
-): Promise<Processes> {
+async function startPair(label: string, original: string): Promise<Processes> {
   const executable = uncachedCopy(original);
   const [peer, ...dns] = freePorts(3);
   const start = async (name: string, ...more: readonly string[]): Promise<number> => {
     const flags = [`--node-name=${name}`, `--data-dir=${temporaryFolder()}`, `--dns-port=${dns.pop()}`, ...more];
-    const agent = await startAgent([...flags, "--join-token=idle"], environment, { isReadyAwaited: true, executable });
+    const agent = await startAgent([...flags, "--join-token=idle"], {}, { isReadyAwaited: true, executable });
     return agent.child.pid;
   };
   return {

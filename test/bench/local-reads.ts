@@ -1,6 +1,5 @@
 import { startAgent, tracked } from "../e2e/agent-process.ts";
 import { say, type Bench } from "./bench.ts";
-import { ALLOCATOR, SERVER_ENVIRONMENT } from "./environment.ts";
 import { compare, inTurn, warm, type Contender, type Sample } from "./contest.ts";
 import { record } from "./history.ts";
 import { rounds, seconds } from "./options.ts";
@@ -40,7 +39,7 @@ interface Both {
 }
 
 async function startBoth(): Promise<Both> {
-  const node = await startAgent(["--dev"], ALLOCATOR);
+  const node = await startAgent(["--dev"]);
   await fetch(`${node.url}/kv/k`, { method: "PUT", body: "v".repeat(100) });
   const sample = await fetch(`${node.url}/kv/k`);
   const headers = JSON.stringify(Object.fromEntries(sample.headers));
@@ -48,7 +47,7 @@ async function startBoth(): Promise<Both> {
   const program = `const headers = ${headers}; delete headers["content-length"]; delete headers.date;
     const server = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Response(${body}, { headers }) });
     console.log(server.port);`;
-  const bare = tracked(Bun.spawn([process.execPath, "-e", program], { env: SERVER_ENVIRONMENT, stdout: "pipe" }));
+  const bare = tracked(Bun.spawn([process.execPath, "-e", program], { stdout: "pipe" }));
   const { value } = await bare.stdout.getReader().read();
   const url = `http://127.0.0.1:${new TextDecoder().decode(value).trim()}`;
   const contender = (name: string, at: string, pid: number): Contender => ({

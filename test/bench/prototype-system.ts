@@ -2,7 +2,6 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryFolder, tracked } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
-import { SERVER_ENVIRONMENT } from "./environment.ts";
 
 export interface Prototype {
   readonly leader: string;
@@ -24,7 +23,7 @@ export async function startPrototype(): Promise<Prototype> {
           join(folder, `${at}.db`),
           ...more.map(String),
         ],
-        { env: { ...SERVER_ENVIRONMENT, NODE_ENV: "production" }, stdio: ["ignore", "inherit", "inherit"] },
+        { env: { ...process.env, NODE_ENV: "production" }, stdio: ["ignore", "inherit", "inherit"] },
       ),
     );
   const followers = [1, 2].map((at) => spawn("follower", at));

@@ -1,7 +1,6 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { tracked } from "../e2e/agent-process.ts";
-import { SERVER_ENVIRONMENT } from "./environment.ts";
 
 /** Serving nodes, three by default. */
 export interface Running {
@@ -46,7 +45,6 @@ export async function runNodes({ folder, commands, urls, readyPath, leaderAt, te
     tracked(
       Bun.spawn([...command], {
         cwd: folder,
-        env: SERVER_ENVIRONMENT,
         stdio: ["ignore", "ignore", Bun.file(logOf(at))],
       }),
     );

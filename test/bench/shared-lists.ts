@@ -1,7 +1,6 @@
 import { startAgent } from "../e2e/agent-process.ts";
 import { median, say, spread, type Bench } from "./bench.ts";
 import { cpuOf } from "./cpu.ts";
-import { ALLOCATOR } from "./environment.ts";
 import { record } from "./history.ts";
 import { rounds, setting } from "./options.ts";
 import { pauseSinceLast } from "./pause.ts";
@@ -18,7 +17,7 @@ export const sharedLists: Bench = {
   name: "shared-lists",
   summary: "event-loop pauses while 50 readers wait for a list of 10,000 services; SERVICES=10000 READERS=50",
   run: async () => {
-    const { url, child } = await startAgent(["--dev"], ALLOCATOR);
+    const { url, child } = await startAgent(["--dev"]);
     for (let from = 0; from < SERVICES; from += IN_TXN) await change(url, from, Math.min(SERVICES, from + IN_TXN));
     const calm = await measured(url, child.pid);
     const end = new AbortController();

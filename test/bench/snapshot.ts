@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { KONSUL, temporaryFolder, tracked } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { median, say, spread, type Bench } from "./bench.ts";
-import { SERVER_ENVIRONMENT } from "./environment.ts";
 import { record } from "./history.ts";
 import { loadKeys } from "./load-keys.ts";
 import { rounds, seconds, setting, warmUp } from "./options.ts";
@@ -138,7 +137,6 @@ function joinerOf(cluster: { readonly leader: string; readonly joinAddresses: st
       child = tracked(
         Bun.spawn([KONSUL, "agent", ...where, ...flags], {
           cwd: folder,
-          env: SERVER_ENVIRONMENT,
           stdio: ["ignore", "ignore", Bun.file(log)],
         }),
       );

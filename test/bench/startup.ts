@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import { KONSUL, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
 import { median, say, type Bench } from "./bench.ts";
-import { ALLOCATOR } from "./environment.ts";
 import { record } from "./history.ts";
 
 const ROUNDS = 20;
@@ -19,7 +18,7 @@ export const startup: Bench = {
     for (let round = 0; round < ROUNDS; round += 1) {
       const folder = temporaryFolder();
       let at = performance.now();
-      const started = await startAgent(["--data-dir", join(folder, "data")], ALLOCATOR);
+      const started = await startAgent(["--data-dir", join(folder, "data")]);
       agent.push(performance.now() - at);
       await started.end("SIGTERM");
       at = performance.now();

@@ -2,7 +2,6 @@ import { join } from "node:path";
 import { tracked } from "../e2e/agent-process.ts";
 import { patchedSource, type Patch } from "../e2e/sabotage/sabotaged-build.ts";
 import { median, say, type Bench } from "./bench.ts";
-import { SERVER_ENVIRONMENT } from "./environment.ts";
 import { record } from "./history.ts";
 import { setting } from "./options.ts";
 
@@ -93,7 +92,7 @@ interface Slices {
 
 async function slices(roots: readonly string[]): Promise<readonly Slices[]> {
   const command = [process.execPath, join(import.meta.dir, "tracing-slices.ts"), String(SLICES), ...roots];
-  const child = tracked(Bun.spawn(command, { env: SERVER_ENVIRONMENT, stdout: "pipe", stderr: "inherit" }));
+  const child = tracked(Bun.spawn(command, { stdout: "pipe", stderr: "inherit" }));
   const text = await new Response(child.stdout).text();
   return text
     .trim()

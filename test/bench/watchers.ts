@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { startAgent } from "../e2e/agent-process.ts";
 import { percentile, say, type Bench } from "./bench.ts";
-import { ALLOCATOR } from "./environment.ts";
 import { record } from "./history.ts";
 import { setting } from "./options.ts";
 
@@ -17,7 +16,7 @@ export const watchers: Bench = {
   summary:
     "10,000 idle blocking reads: memory of each, and time from a write to the wake-up of its one reader; WATCHERS=10000",
   run: async () => {
-    const agent = await startAgent(["--dev"], { ...ALLOCATOR, KONSUL_LIMITS_MAX_WATCHERS: String(WATCHERS + 10) });
+    const agent = await startAgent(["--dev"], { KONSUL_LIMITS_MAX_WATCHERS: String(WATCHERS + 10) });
     const url = new URL(agent.url);
     for (let from = 0; from < WATCHERS; from += 128) await writeKeys(agent.url, from, Math.min(128, WATCHERS - from));
     const before = memoryOf(agent.child.pid);

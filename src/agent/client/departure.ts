@@ -68,6 +68,8 @@ async function isShuttingDown(logger: Logger): Promise<boolean> {
 
 async function querySystemState(attempts: number): Promise<readonly [output: string, errors: string]> {
   const query = Bun.spawn(["systemctl", "is-system-running"], {
+    // The default is the environment at the start, with the variables that the agent has removed since.
+    env: process.env,
     stdin: "ignore",
     stdout: "pipe",
     stderr: "pipe",

@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
-import { ALLOCATOR } from "../../bench/environment.ts";
 import { setUp, type Setup } from "../../bench/konsul-cluster.ts";
 import { until } from "../../until.ts";
 import { PATIENT, startAgent, stopAtCleanUp, temporaryFolder, type AgentProcess } from "../agent-process.ts";
@@ -17,7 +16,7 @@ export const ON_DISK = "/var/tmp";
 
 type Server = Omit<AgentProcess, "url">;
 
-/** Three secured servers, each under its own memory limit, with the default limits and the unit's allocator settings. */
+/** Three secured servers, each under its own memory limit, with the default limits. */
 export class CappedCluster {
   readonly #folder = temporaryFolder("konsul-memory", ON_DISK);
   readonly #ports = freePorts(6);
@@ -54,7 +53,7 @@ export class CappedCluster {
       ...this.#flags,
     ];
     const more = { isReadyAwaited: false, executable: this.#cap.executableIn(at) };
-    this.#servers[at] = await startAgent(flags, { ...ALLOCATOR, ...PATIENT }, more);
+    this.#servers[at] = await startAgent(flags, PATIENT, more);
   }
 
   async kill(at: number): Promise<void> {

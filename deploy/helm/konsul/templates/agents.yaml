@@ -91,11 +91,6 @@ spec:
               value: "8888"
             - name: KONSUL_DNS_PORT
               value: "8600"
-            # The image retains freed memory for 10 s to speed up writes. A client agent writes little, so it uses the allocator's defaults.
-            - name: MIMALLOC_PURGE_DELAY
-              value: "100"
-            - name: MIMALLOC_PURGE_HOLES
-              value: "1"
             {{- /* /proc is not writable, so the agent derives its key from the node's boot ID and its join token. */}}
             - name: KONSUL_DATA_DIR
               value: {{ if $directory }}/data{{ else }}/proc/konsul{{ end }}
