@@ -87,7 +87,7 @@ export interface LogStore {
 
 /** The state at one index, produced in slices. Later entries do not change it. */
 export interface FrozenState {
-  /** The next part of the encoded state, about `bytesMax` long; undefined at the end. */
+  /** The next part of the encoded state, about `bytesMax` long, in a buffer that the caller owns; undefined at the end. */
   next(bytesMax: number): Uint8Array | undefined;
   /** The hash over the logical rows that were handed out so far; complete at the end. */
   readonly stateHash: string;
@@ -100,7 +100,7 @@ export interface FrozenState {
 export type SnapshotDraft = Omit<SnapshotMeta, "sizeBytes" | "sha256">;
 
 export interface SnapshotWriter {
-  /** Uncompressed bytes of the encoded state, in order. `ready` asks for the next part. */
+  /** Uncompressed bytes of the encoded state, in order. `ready` frees this part, and asks for the next. */
   write(part: Uint8Array, ready: (failure: StorageFailure | undefined) => void): void;
   /**
    * Makes it durable, reads it back and checks it; only then it is complete. Older than the last two (and not pinned)

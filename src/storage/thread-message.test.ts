@@ -15,7 +15,7 @@ describe("messages of a disk's thread", () => {
     const bytes = new Uint8Array(300_000).map((_, at) => at);
     const grown = endMessage(startMessage(new ArrayBuffer(8192)).raw(bytes));
     expect(openMessage(grown).rest()).toEqual(bytes);
-    expect(kept(grown)).toBeUndefined();
+    expect([kept(grown), grown.detached]).toEqual([undefined, true]);
     expect(kept(new ArrayBuffer(8192))?.byteLength).toBe(8192);
   });
 

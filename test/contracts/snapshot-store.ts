@@ -59,7 +59,9 @@ export async function takeSnapshot(
 ): Promise<SnapshotMeta> {
   const writer = store.create();
   for (const part of parts) {
-    const failure = await new Promise((resolve) => writer.write(part, resolve));
+    const lent = new Uint8Array(part);
+    const failure = await new Promise((resolve) => writer.write(lent, resolve));
+    lent.buffer.transfer(0);
     expect(failure).toBeUndefined();
   }
   return value((done) => writer.complete(snapshotDraft(index), done));

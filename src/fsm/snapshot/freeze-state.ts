@@ -6,6 +6,7 @@ import { FRAME_TAGS, SNAPSHOT_FORMAT } from "./format.ts";
 
 /** Satisfies the port of the same name of the node. */
 export interface FrozenState {
+  /** Each part has a new buffer, which the caller owns. */
   next(bytesMax: number): Uint8Array | undefined;
   readonly stateHash: string;
   readonly hashVersion: number;

@@ -179,7 +179,7 @@ export class SnapshotDisk {
     let isAborted = false;
     return {
       write: (part, ready) => {
-        parts.push(part);
+        parts.push(new Uint8Array(part));
         this.#later(gate, () => ready(undefined));
       },
       complete: (draft: SnapshotDraft, done) => {
