@@ -5,7 +5,7 @@ import { compare, inTurn, warm } from "./contest.ts";
 import { goContender } from "./etcd-calls.ts";
 import { record } from "./history.ts";
 import { rounds, seconds } from "./options.ts";
-import { announce, canUseGrpc, startOwn, startRival } from "./rivals.ts";
+import { announce, canUseGrpc, startBaseline, startOwn, startRival } from "./rivals.ts";
 import { seed } from "./systems.ts";
 import { missingTools } from "./tools.ts";
 
@@ -24,14 +24,17 @@ export const grpc: Bench = {
     if (missingTools(["wrk"]).length > 0) return say("grpc: SKIPPED, there is no wrk");
     if (!canUseGrpc("grpc")) return;
     const line: Record<string, unknown> = { ...announce("grpc"), rounds: rounds(), seconds: seconds() };
-    const [konsul, etcd] = [await startOwn(), await startRival()];
-    for (const cluster of [konsul, etcd]) await seed(cluster.calls, cluster);
+    const [konsul, etcd, baseline] = [await startOwn(), await startRival(), await startBaseline()];
+    for (const cluster of [konsul, etcd, baseline]) if (cluster !== undefined) await seed(cluster.calls, cluster);
     for (const [place, figure] of FIGURES.entries()) {
       const load = figure.kind === "write" ? "load-put" : "load-range";
       const pair = [httpContender(konsul, figure), goContender(etcd, load)] as const;
-      if (place === 0 || figure.kind !== "write") await warm(pair);
-      const samples = await inTurn(pair, { clients: figure.clients, seconds: seconds(), rounds: rounds() });
+      const before = baseline && httpContender(baseline, figure);
+      const all = before === undefined ? pair : [...pair, before];
+      if (place === 0 || figure.kind !== "write") await warm(all);
+      const samples = await inTurn(all, { clients: figure.clients, seconds: seconds(), rounds: rounds() });
       line[figure.name] = compare(figure.name, { pair, samples, aim: figure.aim }).line;
+      if (before !== undefined) compare(figure.name, { pair: [pair[0], before], samples, aim: 1 });
     }
     record("grpc", line);
   },

@@ -8,11 +8,10 @@ import type { Cluster } from "./cluster.ts";
 import { record } from "./history.ts";
 import { startKonsulCluster } from "./konsul-cluster.ts";
 import { setting } from "./options.ts";
-import { announce, FEATURES, hasEtcd, startRival } from "./rivals.ts";
+import { announce, BASELINE, FEATURES, hasEtcd, startRival } from "./rivals.ts";
 import { missingTools } from "./tools.ts";
 
 const IDLE_SECONDS = setting("IDLE_SECONDS", 45);
-const BASELINE = process.env["BASELINE"];
 const COMMAND_ROUNDS = 41;
 
 /** Process IDs by the name of their row. */

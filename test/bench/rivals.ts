@@ -13,6 +13,15 @@ export async function startOwn(...more: readonly Feature[]): Promise<KonsulClust
   return startKonsulCluster([...FEATURES, ...more]);
 }
 
+/** Another build of Konsul, to measure in the same run. */
+export const BASELINE = process.env["BASELINE"];
+
+export async function startBaseline(): Promise<Cluster | undefined> {
+  if (BASELINE === undefined) return undefined;
+  const cluster = await startKonsulCluster(FEATURES, BASELINE);
+  return { ...cluster, calls: { ...cluster.calls, name: "baseline" } };
+}
+
 export async function startRival(): Promise<Cluster> {
   return startEtcdCluster(options.isSecured);
 }

@@ -5,7 +5,7 @@ import type { Cluster } from "./cluster.ts";
 import { cpuOf } from "./cpu.ts";
 import { record } from "./history.ts";
 import { rounds, seconds, setting, warmUp } from "./options.ts";
-import { announce, canUseGrpc, startOwn, startRival } from "./rivals.ts";
+import { announce, canUseGrpc, startBaseline, startOwn, startRival } from "./rivals.ts";
 import { seed } from "./systems.ts";
 
 const RATES = { writes: setting("WRITES", 100, 0), reads: setting("READS", 500, 0) };
@@ -25,6 +25,11 @@ export const steady: Bench = {
     const configuration = announce("steady");
     // At this pace, code becomes hot slowly, and the runtime compiles for minutes.
     const own = await measure(await startOwn(), "steady-native", nativeFlags, warmUp(180));
+    const baseline = await startBaseline();
+    if (baseline !== undefined) {
+      const before = await measure(baseline, "steady-native", nativeFlags, warmUp(180));
+      say(`baseline ${spread(before)} % of a core, ratio to it ${(median(own) / median(before)).toFixed(2)}`);
+    }
     const other = await measure(await startRival(), "steady-grpc", async (etcd) => etcd.clientFlags(), warmUp(10));
     const ratio = median(own) / median(other);
     say(`CPU time of three servers, % of a core: konsul ${spread(own)}, etcd ${spread(other)}`);
