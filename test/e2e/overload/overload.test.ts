@@ -23,7 +23,11 @@ const JOIN_TOKEN = "for-client-agents";
 /** `startThreeNodes` chooses these. */
 const GIVEN = new Set(["port", "raft.bind_addr"]);
 /** The allocator's defaults, which docs/limits.md asks for with so little memory. */
-const RETURN_MEMORY = { MIMALLOC_PURGE_DELAY: "100", MIMALLOC_PURGE_HOLES: "1" };
+const RETURN_MEMORY = {
+  MIMALLOC_PURGE_DELAY: "100",
+  MIMALLOC_PURGE_HOLES: "1",
+  MIMALLOC_PURGE_HOLES_MIN_INTERVAL: "100",
+};
 
 let cap: MemoryCap | undefined;
 let cluster: ThreeNodes;
