@@ -15,7 +15,7 @@ export function execSelf(variables: Readonly<Record<string, string>>): void {
   const libc = openLibc();
   // The kernel names a process after the path that started it, which may be the symbolic link `consul`.
   const path = libc.getauxval(AT_EXECFN);
-  if (path === null || realpathSync(new CString(path).toString()) !== process.execPath) return;
+  if (path === null || realpathSync(new CString(path)) !== process.execPath) return;
   const words = readFileSync("/proc/self/cmdline", "latin1").split("\0").slice(0, -1);
   const argv = BigUint64Array.from([...words.map((word) => libc.strdup(cString(word))), 0n]);
   for (const [name, value] of Object.entries(variables)) libc.setenv(cString(name), cString(value), 1);

@@ -13,7 +13,7 @@ afterEach(cleanUp);
 const DEV = ["--dev", "--dns-port=0"];
 const OPTION = `BUN_JSC_gcMaxHeapSize=${RUNTIME_OPTIONS["BUN_JSC_gcMaxHeapSize"]}`;
 
-const ofProcess = (pid, file) => readFileSync(`/proc/${pid}/${file}`, "latin1").trim().split("\0");
+const ofProcess = (pid, file) => readFileSync(`/proc/${pid}/${file}`, "latin1").slice(0, -1).split("\0");
 
 /** In the script, `$0` is the executable, and `$@` its arguments. */
 const startByShell = async (script, executable = KONSUL) =>
