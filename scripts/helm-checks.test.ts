@@ -19,7 +19,8 @@ const DISCOVERY = {
   versions: ["v1"],
   groups: ["apps", "policy"].map((name) => ({ name, versions: [{ groupVersion: `${name}/v1`, version: "v1" }] })),
 };
-const AGENTS = "agents.enabled=true,agents.joinTokenSecret.name=agents";
+const PLAIN_AGENTS = "agents.enabled=true,agents.joinTokenSecret.name=agents";
+const AGENTS = `${PLAIN_AGENTS},agents.dataDirectory=/var/lib/konsul-agent`;
 const SCALE_DOWN = "scaleDown.enabled=true,scaleDown.tokenSecret.name=admin";
 const RESTART = "podLabels.a=b";
 
@@ -150,6 +151,21 @@ test("client agents may gain a directory and nodes", async () => {
   expect((await render(release, `${AGENTS},agents.nodeSelector.a=b`)).problems).toBe("");
 });
 
+test.each([
+  [PLAIN_AGENTS, ""],
+  [AGENTS, ""],
+  [`${PLAIN_AGENTS},agents.dataDirectory=/other`, "agents.dataDirectory=null,safetyChecks.enabled=false"],
+])("client agents with %s stay as they are if an upgrade names no directory", async (before, values) => {
+  const release = await running("+++", before);
+  const { problems, manifests } = await render(release, `${PLAIN_AGENTS},${values}`);
+  expect([problems, agentsIn(manifests)]).toEqual(["", agentsIn(release)]);
+});
+
+const agentsIn = (manifests) => [
+  manifests.find(({ kind }) => kind === "DaemonSet").spec,
+  manifests.find(({ metadata }) => metadata.name === "k-revision").data.AGENT_DIRECTORY,
+];
+
 test("a terminating server is down, although its StatefulSet counts it as ready", async () => {
   const release = await running("+++");
   release.find(({ kind }) => kind === "StatefulSet").status.updatedReplicas = 2;
@@ -248,6 +264,7 @@ test.each([
   ["---", "", RESTART, ""],
   ["+", "", `replicas=1,${RESTART}`, ""],
   ["+++", "", AGENTS, ""],
+  ["+++", AGENTS, PLAIN_AGENTS, "Set it to /var/lib/konsul-agent"],
   ["+++", AGENTS, "agents.enabled=false", "would leave discovery"],
   ["+++", AGENTS, `${AGENTS},agents.dataDirectory=`, "in /var/lib/konsul-agent/ns/k,"],
   ["+++", AGENTS, `${AGENTS},agents.dataDirectory=/var/lib/konsul-agent/`, ""],

@@ -1,13 +1,16 @@
 // What the chart's pods have in common. scripts/test-kubernetes runs them.
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { parseAllDocuments } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
+import { RELEASES } from "../test/released/releases.ts";
+import { requires } from "../test/requires.ts";
 import { helm } from "./helm.ts";
 
 const CHART = join(import.meta.dir, "..", "deploy", "helm", "konsul");
 const ALL_PODS = ["init.secret=files,agents.enabled=true,backup.enabled=true,backup.claim=c,backup.tokenSecret.name=t"];
+const DIRECTORY = "agents.dataDirectory=/var/lib/konsul-agent";
 const NO_IDS = ["runAsUser", "runAsGroup", "fsGroup"].map((id) => `podSecurityContext.${id}=null`);
 /** As `helm upgrade --reuse-values` gives them after 0.5.0. */
 const OF_OLD_CHART = [
@@ -47,8 +50,69 @@ test("the templates have the defaults of values.yaml, for an upgrade that reuses
   expect(render([...ALL_PODS, ...OF_OLD_CHART])).toEqual(render(ALL_PODS));
 });
 
+/** What the Pod Security level restricted forbids, by the kind of workload. */
+function privilegesIn(manifests) {
+  const harmless = new Set([
+    "name",
+    "configMap",
+    "secret",
+    "emptyDir",
+    "projected",
+    "downwardAPI",
+    "persistentVolumeClaim",
+  ]);
+  return Object.entries(podsIn(manifests)).flatMap(([kind, { spec }]) => {
+    const ofContainers = containersOf({ spec }).flatMap(({ securityContext, ports = [] }) => {
+      const context = { ...spec.securityContext, ...securityContext };
+      return [
+        (context.runAsNonRoot !== true || context.runAsUser === 0) && "root",
+        context.privileged && "privileged",
+        context.allowPrivilegeEscalation !== false && "escalation",
+        context.seccompProfile?.type !== "RuntimeDefault" && "no seccomp",
+        !context.capabilities?.drop?.includes("ALL") && "default capabilities",
+      ].concat(
+        context.capabilities?.add,
+        ports.map(({ hostPort }) => hostPort),
+      );
+    });
+    const volumes = (spec.volumes ?? []).flatMap(Object.keys).filter((type) => !harmless.has(type));
+    const ofHost = ["hostNetwork", "hostPID", "hostIPC"].filter((name) => spec[name]);
+    return [...ofContainers, ...volumes, ...ofHost].filter(Boolean).map((privilege) => `${kind}: ${privilege}`);
+  });
+}
+
+const hasHistory = Bun.spawnSync(["git", "cat-file", "-e", RELEASES[0].commit], { cwd: CHART }).success;
+
+test.if(requires(["a clone with the history of the releases", hasHistory])).each([...RELEASES])(
+  "with the values of $version, no pod gains a privilege",
+  ({ commit }) => {
+    const folder = mkdtempSync(join(parent, "release-"));
+    const archive = Bun.spawnSync(["git", "archive", `${commit}:deploy/helm`], { cwd: join(import.meta.dir, "..") });
+    Bun.spawnSync(["tar", "-x", "-C", folder], { stdin: archive.stdout });
+    const [old, reusing] = [join(folder, "konsul"), join(folder, "reusing")];
+    // With --reuse-values, the old chart's defaults replace those of the new chart.
+    cpSync(CHART, reusing, { recursive: true });
+    cpSync(join(old, "values.yaml"), join(reusing, "values.yaml"));
+    const defaults = parse(readFileSync(join(old, "values.yaml"), "utf8"));
+    const values = [
+      "agents.enabled=true,agents.joinTokenSecret.name=j",
+      "backup.enabled=true,backup.claim=c,backup.tokenSecret.name=t",
+      "scaleDown.enabled=true,scaleDown.tokenSecret.name=t",
+    ].filter((value) => value.split(".")[0] in defaults);
+    const before = new Set(privilegesIn(render(values, old)));
+    for (const chart of [CHART, reusing])
+      expect(privilegesIn(render(values, chart)).filter((privilege) => !before.has(privilege))).toEqual([]);
+    rmSync(folder, { recursive: true });
+  },
+);
+
 test("every container can have all that a quota requires", () => {
-  const pods = podsOf("resources.limits.cpu=2", "agents.resources.limits.cpu=1", "agents.resources.limits.memory=1Gi");
+  const pods = podsOf(
+    DIRECTORY,
+    "resources.limits.cpu=2",
+    "agents.resources.limits.cpu=1",
+    "agents.resources.limits.memory=1Gi",
+  );
   expect(Object.keys(pods).toSorted()).toEqual(["CronJob", "DaemonSet", "Job", "StatefulSet", "test"]);
   const both = { cpu: expect.anything(), memory: expect.anything() };
   for (const container of Object.values(pods).flatMap(containersOf))
@@ -56,7 +120,7 @@ test("every container can have all that a quota requires", () => {
 });
 
 test("without fixed IDs and the agents' directory, every pod has the security context of the level restricted", () => {
-  for (const pod of Object.values(podsOf(...NO_IDS, "agents.dataDirectory="))) {
+  for (const pod of Object.values(podsOf(...NO_IDS))) {
     expect(pod.spec.securityContext).toEqual({ runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } });
     expect(JSON.stringify(pod)).not.toContain("hostPath");
     for (const { securityContext } of containersOf(pod))
@@ -69,7 +133,7 @@ test("without fixed IDs and the agents' directory, every pod has the security co
 });
 
 test("a client agent's directory is its release's own, and belongs to the agent's user", () => {
-  const { spec } = podsOf("podSecurityContext.runAsUser=1000670000").DaemonSet;
+  const { spec } = podsOf(DIRECTORY, "podSecurityContext.runAsUser=1000670000").DaemonSet;
   expect(spec.volumes[0].hostPath.path).toBe("/var/lib/konsul-agent/ns/k");
   expect(spec.initContainers[0].args[0]).toContain("chown -R 1000670000 /data");
   expect(spec.containers[0].env).toContainEqual({ name: "KONSUL_DATA_DIR", value: "/data" });

@@ -157,9 +157,10 @@ agents:
   # TLS secret that turns on HTTPS for the client agents' API. The certificate must be valid for 127.0.0.1 and for the name that
   # applications verify. Required with tls.api.requireClientCertificate, which then also applies to client agents.
   apiTlsSecret: ""
-  # Directory on each node below which the agent keeps its identity and services. If empty, it has no hostPath volume and no init container
-  # that runs as root, but a new join token deregisters its services, and a new pod runs checks without their headers and bodies.
-  dataDirectory: /var/lib/konsul-agent
+  # Directory on each node below which the agent keeps its identity and services, such as /var/lib/konsul-agent. It adds a hostPath volume
+  # and an init container that runs as root. Without one, a new join token deregisters the agent's services, and a new pod runs checks without
+  # their headers and bodies. If null, an upgrade keeps the directory of the running agents. If empty, they have none.
+  dataDirectory: null
   # Host port of a client agent's HTTP API.
   httpPort: 8500
   # Host port of a client agent's DNS. Delete the DaemonSet before you change it: an upgrade would move only the UDP port.

@@ -51,15 +51,25 @@ async function stopServers(release: Release, pods: string): Promise<() => Promis
 scenario("upgrade: a release of 0.5.0 keeps its volumes and services, also in a rollback", async (release) => {
   const { commit } = RELEASES.find(({ version }) => version === "0.5.0");
   await release.sh(`mkdir old; git -C '${TOP}' archive ${commit} deploy/helm | tar -x -C old`);
-  const install = release.block("kubernetes.md", "install").replace("deploy/helm", "old/deploy/helm");
+  // That release has neither the record limits of today's `konsul init` nor the agents' directory.
+  const install = release
+    .block("kubernetes.md", "install")
+    .replace("deploy/helm", "old/deploy/helm")
+    .replace("kubectl create secret", "sed -i '/max_addresses:/d; /max_srv_records:/d' prod/*.yaml; $&");
+  const { dataDirectory, ...agents } = release.agents;
   const { repository, tag } = PREVIOUS_IMAGE;
-  await release.install({ image: { repository, tag }, dns: { enabled: true }, extraEnvironment: TIMEOUTS }, install);
+  await release.install(
+    { image: { repository, tag }, agents, dns: { enabled: true }, extraEnvironment: TIMEOUTS },
+    install,
+  );
   await release.registerService({ Name: "db", Port: 5432 });
   const volumes = "kubectl get pvc -o jsonpath='{.items[*].metadata.uid}'";
   const before = await release.sh(volumes);
 
   // The new chart with the old image, and without its own defaults.
   await release.sh(`helm upgrade konsul deploy/helm/konsul --reuse-values; ${ROLLED_OUT}`);
+  await release.expectService("db");
+  await release.sh(`helm upgrade konsul deploy/helm/konsul --reuse-values --set agents.dataDirectory=${dataDirectory}`);
   await release.expectService("db");
   await release.register();
   await release.sh(

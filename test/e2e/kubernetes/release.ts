@@ -29,7 +29,12 @@ export const RESTRICTED_POD = { runAsNonRoot: true, runAsUser: 10001, seccompPro
 let nextPort = 20_000 + 100 * Math.floor(Math.random() * 100);
 
 export class Release extends Namespace {
-  readonly agents = { enabled: true, httpPort: (nextPort += 1), dnsPort: (nextPort += 1) };
+  readonly agents = {
+    enabled: true,
+    dataDirectory: "/var/lib/konsul-agent",
+    httpPort: (nextPort += 1),
+    dnsPort: (nextPort += 1),
+  };
   #nodeId = "";
 
   /** Installs as the manual does, with konsul init. */

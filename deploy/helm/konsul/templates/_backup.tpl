@@ -1,7 +1,7 @@
 {{/* The settings of continuous backup, as YAML. An empty value sets nothing, so that server.yaml of konsul init can. */}}
 {{- define "konsul.backupEnvironment" -}}
 {{- include "konsul.checkBackup" . -}}
-{{- with .Values.backup.continuous -}}
+{{- with (.Values.backup).continuous -}}
 {{- $all := dict
   "KONSUL_BACKUP_URL" .url
   "KONSUL_BACKUP_KEY_FILE" (and (.keySecret).name "/etc/konsul/backup/key")
@@ -24,7 +24,7 @@
 
 {{/* The Secrets of continuous backup, as the sources of one volume. The default keys are for `helm upgrade --reuse-values`. */}}
 {{- define "konsul.backupSources" -}}
-{{- with .Values.backup.continuous -}}
+{{- with (.Values.backup).continuous -}}
 {{- $files := list (list .keySecret "backup.key" "key") (list (.s3).credentialsSecret "credentials" "credentials") (list (.s3).caSecret "ca.crt" "ca.crt") -}}
 {{- range $files }}
 {{- $secret := first . }}
@@ -40,7 +40,7 @@
 {{/* Rejects values with which the release would look backed up, and is not. */}}
 {{- define "konsul.checkBackup" -}}
 {{- $hasFile := (.Values.init).secret -}}
-{{- with .Values.backup.continuous -}}
+{{- with (.Values.backup).continuous -}}
 {{- if and (not .url) (not $hasFile) (or (include "konsul.backupSources" $) .keep (.s3).endpoint (.s3).region (.s3).serviceAccountName (.s3).serverSideEncryption (.s3).kmsKeyId) -}}
 {{- fail "backup.continuous.url: required, or the other values of backup.continuous have no effect" -}}
 {{- end -}}

@@ -109,8 +109,7 @@ fullnameOverride: the servers are named {{ .metadata.name }}. With another name,
 {{- $running := lookup "apps/v1" "DaemonSet" $root.Release.Namespace (print (include "konsul.name" $root) "-agent") -}}
 {{- if eq (dig "metadata" "labels" "app.kubernetes.io/name" "" $running) "konsul-agent" -}}
 {{- $pod := $running.spec.template.spec -}}
-{{- $directory := "" -}}
-{{- range $pod.volumes }}{{ if and (eq .name "data") .hostPath }}{{ $directory = .hostPath.path }}{{ end }}{{ end -}}
+{{- $directory := include "konsul.runningAgentDirectory" $root -}}
 {{- $added := list -}}
 {{- range $label, $value := $agents.nodeSelector -}}
 {{- if ne (toString $value) (dig "nodeSelector" $label "<absent>" $pod) }}{{ $added = append $added $label }}{{ end -}}

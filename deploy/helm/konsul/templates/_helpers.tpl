@@ -47,11 +47,18 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
     defaultMode: 0440
 {{- end -}}
 
-{{/* The client agents' directory on each node. Empty if they have none. */}}
+{{/* The client agents' directory on each node. Empty if they have none. It needs root and a hostPath, so it has no default. */}}
 {{- define "konsul.agentDirectory" -}}
-{{- with dig "dataDirectory" "/var/lib/konsul-agent" .Values.agents -}}
-{{ . }}/{{ $.Release.Namespace }}/{{ include "konsul.name" $ }}
+{{- if .Values.agents.dataDirectory -}}
+{{ .Values.agents.dataDirectory }}/{{ .Release.Namespace }}/{{ include "konsul.name" . }}
+{{- else if not (kindIs "string" .Values.agents.dataDirectory) -}}
+{{ include "konsul.runningAgentDirectory" . }}
 {{- end -}}
+{{- end -}}
+
+{{- define "konsul.runningAgentDirectory" -}}
+{{- $running := lookup "apps/v1" "DaemonSet" .Release.Namespace (print (include "konsul.name" .) "-agent") -}}
+{{- range dig "spec" "template" "spec" "volumes" list $running }}{{ if and (eq .name "data") .hostPath }}{{ .hostPath.path }}{{ end }}{{ end -}}
 {{- end -}}
 
 {{- define "konsul.image" -}}

@@ -23,7 +23,7 @@ AGENT_SELECTOR: "{{ range $label, $value := .Values.agents.nodeSelector }}{{ $la
 if [ -n "${RUNNING_AGENT_DIRECTORY:-}" ]; then
   [ -n "${AGENT_DIRECTORY:-}" ] || fail "agents.enabled: without the client agents, the services that are registered at them would leave discovery"
   [ "$RUNNING_AGENT_DIRECTORY" = . ] || [ "$RUNNING_AGENT_DIRECTORY" = "$AGENT_DIRECTORY" ] ||
-    fail "agents.dataDirectory: the client agents have their identity and services in $RUNNING_AGENT_DIRECTORY, and could lose them"
+    fail "agents.dataDirectory: the client agents have their identity and services in $RUNNING_AGENT_DIRECTORY, and could lose them. Set it to ${RUNNING_AGENT_DIRECTORY%/*/*}"
   for label in ${AGENT_SELECTOR:-}; do
     case " ${RUNNING_AGENT_SELECTOR:-}" in *" $label "*) ;; *) fail "agents.nodeSelector: nodes that do not match $label would lose their client agent" ;; esac
   done

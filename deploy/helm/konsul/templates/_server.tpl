@@ -9,7 +9,7 @@ metadata:
 spec:
   terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
   automountServiceAccountToken: false
-  {{- with ((.Values.backup.continuous).s3).serviceAccountName }}
+  {{- with (((.Values.backup).continuous).s3).serviceAccountName }}
   serviceAccountName: {{ . | quote }}
   {{- end }}
   # The agent would mistake service link variables such as KONSUL_HTTP_PORT for settings.
@@ -21,7 +21,7 @@ spec:
   {{- with merge (deepCopy (.Values.affinity | default dict)) (include "konsul.antiAffinity" . | fromYaml) }}
   affinity: {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- if .Values.zones.enabled }}
+  {{- if (.Values.zones).enabled }}
   topologySpreadConstraints:
     - maxSkew: 1
       topologyKey: topology.kubernetes.io/zone

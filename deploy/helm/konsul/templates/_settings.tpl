@@ -87,7 +87,7 @@ KONSUL_ETCD_PORT: "2379"
 # For DNS answers: resolvers apply no search domain to the target of a CNAME.
 - name: KONSUL_NODE_IP
   valueFrom: { fieldRef: { fieldPath: status.podIP } }
-{{- if .Values.zones.enabled }}
+{{- if (.Values.zones).enabled }}
 - name: KONSUL_RAFT_ZONE
   valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
 {{- end }}

@@ -1,4 +1,4 @@
-{{- if .Values.backup.enabled }}
+{{- if (.Values.backup).enabled }}
 {{- $name := include "konsul.name" . }}
 apiVersion: batch/v1
 kind: CronJob
