@@ -1,4 +1,5 @@
 import { defined, type LogIndex } from "../../base/index.ts";
+import { extendSummary } from "./extend-summary.ts";
 import { highestIndex } from "./index-marks.ts";
 import {
   afterLog,
@@ -33,6 +34,8 @@ export interface Catalog {
 export interface CatalogOptions {
   /** Otherwise only the end of each timeline is listed, which is all that the latest backup depends on. */
   readonly isWhole: boolean;
+  /** An earlier catalog with the same `isWhole`. Its long logs are listed only from their ends. */
+  readonly known?: Catalog | undefined;
 }
 
 interface Findings {
@@ -41,12 +44,12 @@ interface Findings {
 }
 
 /** Lists the store, and authenticates the names that decide what is latest. @throws StoreError */
-export async function readCatalog(reader: ArchiveReader, { isWhole }: CatalogOptions): Promise<Catalog> {
+export async function readCatalog(reader: ArchiveReader, options: CatalogOptions): Promise<Catalog> {
   const findings: Findings = { ignored: [], leftovers: [] };
   const timelines: Timeline[] = [];
   for (const name of await reader.store.listDirectories("", reader.signal)) {
     if (parseTimelineName(name) === undefined) continue;
-    const timeline = await readTimeline(reader, name, isWhole, findings);
+    const timeline = await readTimeline(reader, name, options, findings);
     if (timeline !== undefined) timelines.push(timeline);
   }
   let authentic = 0;
@@ -75,7 +78,7 @@ export async function foreignObjects(source: ArchiveSource): Promise<{ count: nu
 async function readTimeline(
   reader: ArchiveReader,
   name: string,
-  isWhole: boolean,
+  { isWhole, known }: CatalogOptions,
   { ignored, leftovers }: Findings,
 ): Promise<Timeline | undefined> {
   const listed: Listed<SnapshotName>[] = [];
@@ -109,7 +112,9 @@ async function readTimeline(
   const counted = isWhole ? snapshots : snapshots.slice(-1);
   // From the one before it, so that the check that follows each snapshot finds a fork before a later one hides it.
   const from = isWhole ? 0 : (snapshots.slice(-2)[0]?.index ?? 0);
-  const summary = await summarizeLog(reader, { timeline: name, snapshots: counted, from });
+  const before = known?.timelines.find((one) => one.name === name && Bun.deepEquals(one.snapshots, snapshots));
+  const extended = before && (await extendSummary(reader, before));
+  const summary = extended ?? (await summarizeLog(reader, { timeline: name, snapshots: counted, from }));
   if (summary === undefined) return void leftovers.push(...recordNames);
   const endFault = await reader.faultOf(summary.end);
   if (snapshots.length === 0 && endFault?.fault === "copy") return void ignored.push(endFault.problem);

@@ -60,10 +60,10 @@ export async function* inLogOrder(
   yield* waiting.toReversed();
 }
 
-/** The segments that lead from a snapshot to a later index. Each may overlap the one before it. @throws ArchiveError */
+/** The segments that lead from an object to a later index. Each may overlap the one before it. @throws ArchiveError */
 export async function* segmentsAfter(
   source: ArchiveSource,
-  base: SnapshotName,
+  base: ObjectName,
   to: LogIndex,
 ): AsyncGenerator<NextSegment, void> {
   let follows = { index: base.index, chain: base.chain };

@@ -1,7 +1,7 @@
 import { defined, type LogIndex } from "../../base/index.ts";
 import type { ObjectStore, StoredObject } from "../store/object-store.ts";
 import { UnreadableObject, type ObjectFault } from "./archive-error.ts";
-import type { SegmentName, SnapshotName } from "./layout.ts";
+import type { ObjectName, SegmentName, SnapshotName } from "./layout.ts";
 import { segmentsAfter, type ArchiveSource, type Listed, type NextSegment } from "./listing.ts";
 import { readAhead } from "./read-ahead.ts";
 import { checkSnapshot, readHeader, readSegment, readText } from "./read-object.ts";
@@ -58,7 +58,7 @@ export class ArchiveReader implements ArchiveSource {
   }
 
   /** Reads the segments that a replay from `base` to `to` would. @throws ArchiveError */
-  async checkLog(base: SnapshotName, to: LogIndex): Promise<void> {
+  async checkLog(base: ObjectName, to: LogIndex): Promise<void> {
     for await (const { name } of readAhead(this, this.#unread(segmentsAfter(this, base, to))))
       this.readings.set(logKeyOf(name), "");
   }

@@ -32,6 +32,8 @@ export interface LogSummary {
   readonly segmentBytes: number;
   /** Of the segments after the newest snapshot. */
   readonly tailBytes: number;
+  /** The objects before this one were not listed, but taken from an earlier summary. */
+  readonly extendedFrom?: Listed;
 }
 
 /** Unless its catalog is whole, its only range begins at the newest snapshot. */

@@ -21,6 +21,8 @@ export interface InspectRequest {
   readonly depth: "ends" | "latest" | "whole";
   /** What this server has read before. */
   readonly readings: Readings;
+  /** With `latest`: the previous such inspection, if it had no failure. This one continues from its ends. */
+  readonly proven?: Pick<Inspection, "catalog" | "latest"> | undefined;
   /** With `whole`. */
   readonly retention?: RetentionOptions | undefined;
 }
@@ -50,8 +52,9 @@ export async function inspect(store: ObjectStore, request: InspectRequest, signa
   let former: string | undefined;
   // A listing may miss a segment that arrives meanwhile, and a prune deletes what is being read. Damage stays put.
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
-    const catalog = await readCatalog(reader, { isWhole: depth === "whole" });
-    const { message, ...proof } = await prove(reader, catalog);
+    const proven = attempt === 1 && depth === "latest" ? request.proven : undefined;
+    const catalog = await readCatalog(reader, { isWhole: depth === "whole", known: proven?.catalog });
+    const { message, ...proof } = await prove(reader, catalog, proven?.latest);
     if (message === undefined || message === former) {
       const mayExpire = retention !== undefined && (proof.failure?.kind ?? "ambiguous") === "ambiguous";
       return {
@@ -70,6 +73,7 @@ export async function inspect(store: ObjectStore, request: InspectRequest, signa
 async function prove(
   reader: ArchiveReader,
   catalog: Catalog,
+  provenTimeline: string | undefined,
 ): Promise<Pick<Inspection, "latest" | "failure"> & { readonly message?: string }> {
   let chosen: Pick<Inspection, "latest"> = {};
   try {
@@ -78,7 +82,8 @@ async function prove(
     const { range } = endOf(catalog, timeline);
     const snapshot = range.snapshots.at(-1) ?? range.from;
     await reader.checkSnapshot(snapshot);
-    await reader.checkLog(snapshot, range.to.index);
+    const provenEnd = timeline.name === provenTimeline ? timeline.extendedFrom : undefined;
+    await reader.checkLog(provenEnd ?? snapshot, range.to.index);
     // They do not affect this restore, but the leader would take them for damage.
     const [gap] = timeline.gaps;
     return gap === undefined ? chosen : { ...chosen, message: `It has a gap before ${gap.before.name}` };

@@ -11,11 +11,18 @@ export interface Proof {
   readonly index: number;
 }
 
+interface Known {
+  readonly since: number;
+  readings: Readings;
+  /** `listedAt`: when an inspection last listed all that a restore needs. */
+  proven?: (NonNullable<InspectRequest["proven"]> & { readonly listedAt: number }) | undefined;
+}
+
 /** What one server has read of the store with its own settings and keys, as the leader or as a follower. */
 export class StoreReader {
   proof: Proof | undefined;
   readonly #options: Pick<ShipperOptions, "inspector" | "clock" | "policy">;
-  #known: { readonly since: number; readings: Readings };
+  #known: Known;
 
   constructor(options: Pick<ShipperOptions, "inspector" | "clock" | "policy">) {
     this.#options = options;
@@ -23,11 +30,16 @@ export class StoreReader {
   }
 
   /** @throws Error if the store fails */
-  async inspect(request: Omit<InspectRequest, "readings">, signal: AbortSignal): Promise<Inspection> {
+  async inspect(request: Omit<InspectRequest, "readings" | "proven">, signal: AbortSignal): Promise<Inspection> {
     const { inspector, clock, policy } = this.#options;
     if (clock.now() - this.#known.since >= policy.rereadEveryMs) this.forget();
     const known = this.#known;
-    const inspection = await inspector({ ...request, readings: known.readings }, signal);
+    const now = clock.now();
+    const proven = now - (known.proven?.listedAt ?? now) < policy.checkEveryMs ? known.proven : undefined;
+    const inspection = await inspector({ ...request, readings: known.readings, proven }, signal);
+    const { catalog, latest, failure } = inspection;
+    const isProven = request.depth === "latest" && latest !== undefined && failure === undefined;
+    known.proven = isProven ? { catalog, latest, listedAt: proven?.listedAt ?? now } : undefined;
     known.readings = inspection.readings;
     return inspection;
   }
