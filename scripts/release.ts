@@ -42,7 +42,7 @@ const TARGETS: readonly Target[] = [
   { name: "linux-x64-musl", bun: "bun-linux-x64-musl", holder: "@oven/bun-linux-x64-musl", ...MUSL, ...X64 },
   { name: "linux-arm64-musl", bun: "bun-linux-arm64-musl", holder: "@oven/bun-linux-aarch64-musl", ...MUSL, ...ARM64 },
   { name: "darwin-arm64", bun: "bun-darwin-arm64", holder: "@oven/bun-darwin-aarch64", ...DARWIN, ...ARM64 },
-  { name: "darwin-x64", bun: "bun-darwin-x64", holder: "@oven/bun-darwin-x64", ...DARWIN, ...X64 },
+  // Not darwin-x64: Bun leaves the runtime's signature in that executable, where it is invalid.
   {
     name: "windows-x64",
     bun: "bun-windows-x64",

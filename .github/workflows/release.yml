@@ -34,9 +34,43 @@ jobs:
             dist/release
             dist/notes.md
           if-no-files-found: error
+  start:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { target: linux-x64, runner: ubuntu-24.04 }
+          - { target: linux-arm64, runner: ubuntu-24.04-arm }
+          - { target: linux-x64-musl, runner: ubuntu-24.04 }
+          - { target: linux-arm64-musl, runner: ubuntu-24.04-arm }
+          - { target: darwin-arm64, runner: macos-15 }
+          - { target: windows-x64, runner: windows-2025 }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        if: runner.os != 'Windows'
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - name: Start the executable on its platform
+        shell: bash
+        env:
+          TARGET: ${{ matrix.target }}
+        run: |
+          file=release/konsul-${GITHUB_REF_NAME#v}-$TARGET
+          case $TARGET in
+            windows-*) "$file.exe" version ;;
+            *-musl) docker run --rm --volume "$PWD:/src:ro" --workdir /src alpine:3 sh -c "apk add libstdc++ curl && scripts/test-executable $file" ;;
+            darwin-*) codesign --verify "$file"; scripts/test-executable "$file" ;;
+            *) scripts/test-executable "$file" ;;
+          esac
   # A separate job, so that no dependency runs with permission to write to the repository.
   publish:
-    needs: [test, build]
+    needs: [test, build, start]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
