@@ -52,6 +52,7 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
         recursors,
         answersPerAddress,
         onlyPassing,
+        recordLimits: config.dns,
         preferredMeta: preferredMeta(parts),
       });
       if (isStopped) return running.stop();

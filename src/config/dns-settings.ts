@@ -50,6 +50,18 @@ export const DNS = {
     default: "false",
     help: "also omit instances with a warning",
   }),
+  addressesMax: integer({
+    key: "dns.max_addresses",
+    default: "0",
+    max: 65_535,
+    help: "A and AAAA records of a service or query in one response, chosen at random; 0: no limit",
+  }),
+  srvRecordsMax: integer({
+    key: "dns.max_srv_records",
+    default: "0",
+    max: 65_535,
+    help: "SRV records in one response, chosen at random; 0: no limit",
+  }),
   /** Empty: none. */
   preferMeta: text({
     key: "dns.prefer_meta",

@@ -185,6 +185,8 @@ const OTHER: Readonly<Record<string, string>> = {
   "dns.max_stale": "1m",
   "dns.ttl": "web=5s",
   "dns.answers_per_address": "1",
+  "dns.max_addresses": "1",
+  "dns.max_srv_records": "1",
   "dns.only_passing": "true",
   "dns.prefer_meta": "zone",
   "dns.permissions": "all",

@@ -5,6 +5,12 @@ import { isSameName, NAME_BYTES_MAX, nameOf } from "./names.ts";
 import { TYPE, type Name, type ResourceRecord } from "./record-types.ts";
 import { shuffled } from "./shuffle.ts";
 
+/** The most records in one answer. 0: no limit. */
+export interface RecordLimits {
+  readonly addressesMax: number;
+  readonly srvRecordsMax: number;
+}
+
 export interface ServiceQuestion {
   readonly name: Name;
   readonly type: number;
@@ -14,6 +20,7 @@ export interface ServiceQuestion {
   readonly mayRead: (endpoint: Endpoint) => boolean;
   /** Whether the node's own name would resolve; missing: it does. */
   readonly mayNameNode?: (node: string) => boolean;
+  readonly recordLimits: RecordLimits;
   readonly gate: OutputGate;
   /** Addresses of another name, as far as this server knows them. */
   readonly addressesOf: (name: Name) => Iterable<ResourceRecord>;
@@ -47,7 +54,7 @@ function hasType({ address }: Endpoint, type: number): boolean {
 
 function* addresses(
   endpoints: Endpoint[],
-  { name, type, ttlSeconds, mayRead, gate, random }: ServiceQuestion,
+  { name, type, ttlSeconds, mayRead, gate, random, recordLimits }: ServiceQuestion,
 ): IterableIterator<ResourceRecord> {
   const seen = new Set<string>();
   for (const endpoint of shuffled(endpoints, random)) {
@@ -56,12 +63,13 @@ function* addresses(
     seen.add(label);
     gate.service(endpoint.service);
     yield { name, ttlSeconds, ...addressData(address) };
+    if (seen.size === recordLimits.addressesMax) return;
   }
 }
 
 /** The SRV records, each target and port once, and the targets' addresses. */
 function places(endpoints: Endpoint[], question: ServiceQuestion): Answer {
-  const { name, ttlSeconds, mayRead, gate, addressesOf, random } = question;
+  const { name, ttlSeconds, mayRead, gate, addressesOf, random, recordLimits } = question;
   const targets = new Map<string, { readonly target: Name; readonly address: Uint8Array | undefined }>();
   function* answers(): IterableIterator<ResourceRecord> {
     const seen = new Set<string>();
@@ -74,6 +82,7 @@ function places(endpoints: Endpoint[], question: ServiceQuestion): Answer {
       gate.service(endpoint.service);
       targets.set(key, { target, address });
       yield { name, ttlSeconds, type: TYPE.srv, weight, port, target };
+      if (seen.size === recordLimits.srvRecordsMax) return;
     }
   }
   function* additional(): IterableIterator<ResourceRecord> {

@@ -87,6 +87,7 @@ function zoneOf(fsm: KonsulFsm, options: Partial<ZoneOptions> = {}): Zone {
     mayReadInstance: () => true,
     mayReadNode: () => true,
     gate: () => OutputGate.OPEN,
+    recordLimits: { addressesMax: 0, srvRecordsMax: 0 },
     wallMs: () => 5000,
     random: () => prng.next() / 2 ** 32,
     ...options,

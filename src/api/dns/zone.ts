@@ -14,7 +14,7 @@ import { answerNode, nodeRecords } from "./node-answers.ts";
 import type { Query } from "./read-query.ts";
 import { isProtocol, readings } from "./readings.ts";
 import { RCODE, TYPE, type Name, type ResourceRecord } from "./record-types.ts";
-import { answerService, nodeName, type ServiceQuestion } from "./service-answers.ts";
+import { answerService, nodeName, type RecordLimits, type ServiceQuestion } from "./service-answers.ts";
 import { shuffled } from "./shuffle.ts";
 
 /** What DNS clients may read. DNS has no tokens, so all have the same permissions. */
@@ -40,6 +40,7 @@ export interface ZoneOptions extends DnsPermissions, NearbyOptions {
   readonly ttlOf: (service: string) => number;
   /** Leaves out instances with a warning. */
   readonly onlyPassing: boolean;
+  readonly recordLimits: RecordLimits;
   readonly wallMs: () => number;
 }
 
@@ -229,7 +230,7 @@ export class Zone {
     given: Partial<ServiceQuestion> & { ttlSeconds: number },
   ): Answer {
     const { query, home } = question;
-    const { random } = this.#options;
+    const { random, recordLimits } = this.#options;
     const addressesOf = (name: Name): Iterable<ResourceRecord> => {
       const answer = this.answer({ ...query, type: TYPE.any, name });
       // Additional records are optional, and not worth a wait.
@@ -239,7 +240,7 @@ export class Zone {
     const { name, type } = query;
     const gate = this.#options.gate();
     return (
-      answerService(endpoints, { name, type, home, mayRead, gate, addressesOf, random, ...given }) ??
+      answerService(endpoints, { name, type, home, mayRead, gate, addressesOf, random, recordLimits, ...given }) ??
       this.#empty(question)
     );
   }

@@ -131,7 +131,7 @@ function nodeOf(json: Json): NodeRow {
 }
 
 function instanceOf(json: Json, node: string): InstanceRow {
-  const { Service, ID, Address, Port, Tags, Meta, TaggedAddresses, Weights, EnableTagOverride } = json;
+  const { Service, ID, Address, Port, Ports, Tags, Meta, TaggedAddresses, Weights, EnableTagOverride } = json;
   const { Passing = 1, Warning = 1 } = objectOf(Weights);
   const input = instanceInput(nameOf(Service), {
     id: textOf(ID),
@@ -146,6 +146,7 @@ function instanceOf(json: Json, node: string): InstanceRow {
     })),
     weights: { passing: numberOf(Passing, 0xffff_ffff), warning: numberOf(Warning, 0xffff_ffff) },
     enableTagOverride: EnableTagOverride === true,
+    extra: Array.isArray(Ports) ? JSON.stringify({ Ports }) : "",
   });
   return { ...input, node, instance: input.id, ...indexesOf(json) };
 }

@@ -61,7 +61,7 @@ acl:
   default_policy: deny
   # The token itself is only in admin.env.
   initial_management_token_hash: "${plan.managementTokenHash}"
-  # Creates the policies read-only, operator, monitoring and backup.
+  # Creates the policies read-only, daily-work, operator, monitoring and backup.
   initial_policies: true
 
 ${DNS}
@@ -134,7 +134,10 @@ const ALONE = `  # Before you add servers, list them all here and raise this num
 const DNS = `dns:
   # DNS on port 8600 resolves every service for whoever reaches it. The HTTP API shows nothing without a token.
   permissions: all
-  host: 127.0.0.1`;
+  host: 127.0.0.1
+  # BIND rejects larger responses. Set 0 if a program must list all instances of a larger service through DNS.
+  max_addresses: 100
+  max_srv_records: 100`;
 
 const ETCD_CERTIFICATES = `
   # For clients that have only a certificate, such as Kubernetes: konsul tls ca create, konsul tls cert create --client

@@ -38,7 +38,7 @@ const BY_GROUP: Readonly<Record<string, string>> = {
   "consul.coordinate": "update_batch_size update_max_batches update_period",
   "consul.raft": "election_timeout heartbeat_timeout leader_lease_timeout",
   "consul.server": "health_interval",
-  dns_config: `a_record_limit cache_max_age disable_compression enable_additional_node_meta_txt enable_truncate
+  dns_config: `cache_max_age disable_compression enable_additional_node_meta_txt enable_truncate
     node_ttl prefer_namespace recursor_strategy recursor_timeout udp_answer_limit use_cache`,
   "dns_config.soa": "expire min_ttl refresh retry",
   gossip_lan: "gossip_interval gossip_nodes probe_interval probe_timeout retransmit_mult suspicion_mult",

@@ -33,6 +33,7 @@ export const MAPPED: Readonly<Record<string, string>> = {
   client_addr: "host",
   data_dir: "data_dir",
   datacenter: "datacenter",
+  "dns_config.a_record_limit": "dns.max_addresses",
   "dns_config.allow_stale": "dns.max_stale",
   "dns_config.max_stale": "dns.max_stale",
   "dns_config.only_passing": "dns.only_passing",

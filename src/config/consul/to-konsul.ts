@@ -75,6 +75,7 @@ export function toKonsul(
       insecure: true,
       datacenter: datacenterOf(settings),
       "dns.domain": domainOf(settings),
+      "dns.max_addresses": addressLimitOf(settings),
       ...(settings.boolean("dns_config.allow_stale") === false ? { "dns.max_stale": "0s" } : {}),
       data_dir: isDev ? undefined : settings.text("data_dir"),
       log_level: level === undefined ? undefined : (LEVELS[level] ?? level),
@@ -97,6 +98,12 @@ export function toKonsul(
 function domainOf(settings: Settings): string | undefined {
   const domain = settings.text("domain");
   return domain === undefined || /^consul\.?$/i.test(domain) ? (settings.text("alt_domain") ?? domain) : domain;
+}
+
+/** No value prevents a start, as releases before 0.7.0 ignored the setting. */
+function addressLimitOf(settings: Settings): number | undefined {
+  const limit = Number(settings.value("dns_config.a_record_limit"));
+  return Number.isInteger(limit) && limit > 0 && limit <= 65_535 ? limit : undefined;
 }
 
 /**

@@ -104,6 +104,7 @@ function resolverOf(options) {
     aclVersion: () => 0,
     recursors: [],
     answersPerAddress: 0,
+    recordLimits: { addressesMax: 0, srvRecordsMax: 0 },
     budget: new Budget({ clock: options.clock, limitOf: () => Infinity }).ports.dns,
     metrics: new Metrics(),
     ...options,
