@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { runConsul } from "../../src/cli/consul/run.ts";
 import { startAgent, stopAgents } from "../api/agent.ts";
-import { createKey, pemOf } from "../jwt-provider.ts";
+import { createKey, pemOf, signJwt } from "../jwt-provider.ts";
 import { captured } from "./in-process.ts";
 
 let connection: string[];
@@ -114,4 +114,11 @@ test.each([
   ["templated-policy preview -name=builtin/node", "Name is missing"],
 ])("acl %s says what is wrong", async (line, text) => {
   expect(await acl(line)).toEqual([1, "", expect.stringContaining(text)]);
+});
+
+test("a flag replaces a field that was written in another spelling", async () => {
+  const config = { host: "https://127.0.0.1:1", service_account_jwt: signJwt(createKey("ES256"), {}) };
+  await printed(`auth-method create -name=spelled -type=kubernetes -config=${JSON.stringify(config)}`);
+  const updated = await printed("auth-method update -name=spelled -kubernetes-host=https://127.0.0.1:2 -format=json");
+  expect(JSON.parse(updated).Config).toEqual({ ...config, host: undefined, Host: "https://127.0.0.1:2" });
 });

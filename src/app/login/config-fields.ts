@@ -1,11 +1,17 @@
 // What both APIs need without loading the rest of this directory.
-import { formatGoDuration, isObject } from "../../base/index.ts";
+import { foldName, formatGoDuration, isObject } from "../../base/index.ts";
 
 export const AUTH_METHOD_TYPES = ["jwt", "kubernetes", "oidc"] as const;
 export type AuthMethodType = (typeof AUTH_METHOD_TYPES)[number];
 
 /** Takes the place of a secret. A configuration that is written with it keeps the stored secret. */
 export const HIDDEN_SECRET = "<hidden>";
+
+/**
+ * The key, in a stored configuration, of the fields that Consul's API got in another spelling or without a value. Earlier
+ * releases ignore it. A field that is stored under its own name is null here.
+ */
+export const AS_WRITTEN = "AsWritten";
 
 /** A login needs no token, so its limit is low. */
 export const LOGIN_BODY_BYTES_MAX = 64 * 1024;
@@ -78,7 +84,7 @@ export function spelled(name: keyof MethodConfig, casing: Casing): string {
   return casing === "consul" ? name : (FIELDS.find((field) => field.name === name)?.native ?? name);
 }
 
-/** The fields that were set, as they were written. */
+/** The fields that were set, by their names in `CONFIG_FIELDS`. */
 export function storedConfig({ config }: { readonly config: string }): Readonly<Record<string, unknown>> {
   const stored: unknown = JSON.parse(config);
   return isObject(stored) ? stored : {};
@@ -90,14 +96,17 @@ export function visibleConfig(
   { mayWrite, casing }: { readonly mayWrite: boolean; readonly casing: Casing },
 ): Record<string, unknown> {
   const stored = storedConfig(method);
-  const visible: Record<string, unknown> = {};
+  // Tools such as Ansible compare the response with what they wrote.
+  const written = casing === "consul" && isObject(stored[AS_WRITTEN]) ? stored[AS_WRITTEN] : {};
+  const visible: Record<string, unknown> = { ...written };
   for (const { name, native, kind, isSecret } of CONFIG_FIELDS) {
     const value = stored[name];
     if (value === undefined) continue;
     const isHidden = isSecret === true && !mayWrite && value !== "";
     const isNanoseconds = casing === "native" && kind === "duration" && typeof value === "number";
     const shown = isNanoseconds ? formatGoDuration(value) : value;
-    visible[casing === "consul" ? name : native] = isHidden ? HIDDEN_SECRET : shown;
+    const spelling = Object.keys(written).find((key) => foldName(key) === foldName(name)) ?? name;
+    visible[casing === "consul" ? spelling : native] = isHidden ? HIDDEN_SECRET : shown;
   }
   return visible;
 }

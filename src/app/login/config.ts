@@ -1,6 +1,7 @@
 import { durationProblem, foldName, isObject, NANOSECONDS_PER_MS, parseNanoseconds } from "../../base/index.ts";
 import { badRequest } from "../errors.ts";
 import {
+  AS_WRITTEN,
   CONFIG_FIELDS,
   HIDDEN_SECRET,
   storedConfig,
@@ -28,9 +29,11 @@ export function readConfig(given: unknown, reading: Reading): string {
   const { type, casing, previous } = reading;
   if (!isObject(given)) throw badRequest(casing === "consul" ? "Config" : "config", "must be an object");
   const stored: Record<string, unknown> = {};
+  const written: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(given)) {
     const field = CONFIG_FIELDS.find(({ name }) => foldName(name) === foldName(key));
     if (field?.types.includes(type) !== true) {
+      written[key] = value;
       // Clients that share one structure between the types send the others' fields empty.
       if (field !== undefined && isEmpty(value)) continue;
       const names = CONFIG_FIELDS.filter(({ types }) => types.includes(type)).map((one) => nameOf(one, casing));
@@ -38,7 +41,9 @@ export function readConfig(given: unknown, reading: Reading): string {
     }
     if (field.name in stored) throw badRequest(nameOf(field, casing), "is given twice");
     if (value !== null) stored[field.name] = readValue(field, value, casing);
+    if (value === null || key !== field.name) written[key] = null;
   }
+  if (casing === "consul" && !isEmpty(written)) stored[AS_WRITTEN] = written;
   for (const field of CONFIG_FIELDS.filter(({ isSecret }) => isSecret)) {
     const { name } = field;
     if (stored[name] === HIDDEN_SECRET && previous[name] === undefined)

@@ -1,4 +1,4 @@
-import { isObject, repetitionIn } from "../../base/index.ts";
+import { foldName, isObject, repetitionIn } from "../../base/index.ts";
 import { UsageError, type ConsulClient } from "../index.ts";
 import { givenFields, put, required } from "./acl-find.ts";
 import { methodRow, methodText, printList, printTextOrJson, SHOWN, type Fields } from "./acl-format.ts";
@@ -97,7 +97,11 @@ function configOf(args: Args, { Type, Config }: Fields): unknown {
   if (text !== "") return parsedConfig(argumentText(text));
   if (Type !== "kubernetes") return Config;
   if (!isObject(Config)) for (const flag of flags) required(args, flag);
-  const fields = { ...(isObject(Config) ? Config : {}), ...givenFields(args, KUBERNETES_FIELDS) };
+  const changes = givenFields(args, KUBERNETES_FIELDS);
+  // A stored field has the spelling in which it was written.
+  const replaced = new Set(Object.keys(changes).map(foldName));
+  const kept = Object.entries(isObject(Config) ? Config : {}).filter(([name]) => !replaced.has(foldName(name)));
+  const fields = { ...Object.fromEntries(kept), ...changes };
   const certificate = args.one(KUBERNETES_FIELDS.CACert);
   return certificate === undefined ? fields : { ...fields, CACert: argumentText(certificate) };
 }
