@@ -1,3 +1,4 @@
+export { BackupExposure } from "./backup-exposure.ts";
 export { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetail } from "./consul-details.ts";
 export { toNativePermission, type ConsulPermission, type Level, type Resource } from "./consul-permission.ts";
 export { Denials } from "./denials.ts";
@@ -40,7 +41,7 @@ export {
   type Capability,
   type TokenScope,
 } from "./native-permissions.ts";
-export { addsBackups, isExpressedNatively, toNativeRules } from "./native-rules.ts";
+export { addsBackups, isExpressedNatively, problemOfPattern, toNativeRules } from "./native-rules.ts";
 export {
   checkPermission,
   permissionsForCheck,

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { createKonsulFsm, encodeCommand } from "../fsm/index.ts";
 import { isAllowedBy } from "./native-permissions.ts";
-import { TokenRules } from "./token-rules.ts";
+import { isExpressedNatively } from "./native-rules.ts";
+import { HeldRules, TokenRules } from "./token-rules.ts";
 
 function start(sizeMax?: number) {
   const fsm = createKonsulFsm();
@@ -92,4 +93,16 @@ test("the rules of a policy are parsed once, until it changes", () => {
   expect(manages()).toBe(false);
   setPolicy("admin");
   expect(manages()).toBe(true);
+});
+
+test("a stored rule whose prefix ends inside a character still applies, in both languages", () => {
+  const [fsm, pattern] = [createKonsulFsm(), "t/\uFFFDC3"];
+  const rules = [{ resource: "kv", match: { kind: "prefix", pattern }, capabilities: ["deny"] }];
+  const data = encodeCommand({ kind: "acl-policy-set", name: "old", description: "", rules });
+  fsm.apply({ kind: "command", index: 1, time: 0, data });
+  const text = `key_prefix "${pattern}" { policy = "deny" }`;
+  const need = { resource: "kv", capability: "write", scope: { exact: `${pattern}x` } };
+  for (const held of [new TokenRules(fsm.acl).ofPolicy("old"), new HeldRules([text], [])])
+    expect(isAllowedBy(held, need, true)).toBe(false);
+  expect(isExpressedNatively(text, false)).toBe(true);
 });

@@ -209,7 +209,7 @@ export const SETTING_TREE = {
     hasInitialPolicies: flag({
       key: "acl.initial_policies",
       default: "false",
-      help: "create the policies read-only, operator, monitoring and backup together with the configured bootstrap token",
+      help: "create the policies read-only, daily-work, operator, monitoring and backup together with the configured bootstrap token",
     }),
   },
   tls: API_TLS,

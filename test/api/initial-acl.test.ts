@@ -13,7 +13,7 @@ const SECRET = "0b9c2f64-5f0e-4a55-9d3c-7f6a1c8e2b41";
 const ROOT = { "x-konsul-token": SECRET };
 const HASHED = { "acl.enabled": true, "acl.initial_management_token_hash": initialTokenHashOf(SECRET) };
 const WITH_POLICIES = { ...HASHED, "acl.initial_policies": true };
-const ALL = ["backup", "monitoring", "operator", "read-only"];
+const ALL = ["backup", "daily-work", "monitoring", "operator", "read-only"];
 
 async function policyNames(agent: TestAgent) {
   const { body } = await agent.call("GET /acl/policies?consistent", undefined, ROOT);
@@ -148,10 +148,11 @@ test("each initial policy permits its job and no more", async () => {
   const { call } = await startAgent(WITH_POLICIES);
   const reads = ["/kv/", "/services/", "/health/checks", "/sessions"].map((path) => `GET ${path}`);
   const cluster = ["/metrics", "/cluster/status", "/cluster/backups", "/machines"].map((path) => `GET ${path}`);
-  const writes = ["PUT /kv/a", "DELETE /kv/a", "DELETE /deregister/a", "DELETE /sessions/a", "POST /cluster/snapshot"];
+  const writes = ["PUT /kv/a", "DELETE /kv/a", "DELETE /deregister/a", "DELETE /sessions/a"];
   const permitted = {
     "read-only": [...reads, ...cluster],
-    operator: [...reads, ...cluster, ...writes, "GET /snapshot"],
+    "daily-work": [...reads, ...cluster, ...writes],
+    operator: [...reads, ...cluster, ...writes, "POST /cluster/snapshot", "GET /snapshot"],
     monitoring: cluster,
     backup: ["GET /snapshot"],
   };

@@ -8,22 +8,24 @@ const READ = [
   onAll("cluster", "read"),
 ];
 
-const OPERATE = [
+const EDIT = [
   onAll("kv", "read", "list", "write", "delete"),
   onAll("service", "read", "register", "deregister"),
   onAll("health", "read"),
   onAll("session", "read", "write"),
-  onAll("cluster", "read", "admin"),
 ];
 
 /** The policies of `acl.initial_policies`. */
 export const INITIAL_POLICIES: readonly AclCommand<"acl-policy-set">[] = [
   policy("read-only", "Reads all keys, services, sessions and the state of the cluster", READ),
-  policy(
-    "operator",
-    "Changes keys, services, sessions and the cluster. Takes backups, which may contain secrets",
-    OPERATE,
-  ),
+  policy("daily-work", "Changes keys, services and sessions, and reads the state of the cluster", [
+    ...EDIT,
+    onAll("cluster", "read"),
+  ]),
+  policy("operator", "Changes keys, services, sessions and the cluster. Takes backups, which may contain secrets", [
+    ...EDIT,
+    onAll("cluster", "read", "admin"),
+  ]),
   policy("monitoring", "Reads the metrics and the state of the cluster", [onAll("cluster", "read")]),
   policy("backup", "Takes backups, which contain all data and may contain secrets", [onAll("cluster", "backup")]),
 ];

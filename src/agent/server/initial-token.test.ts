@@ -38,7 +38,7 @@ test.each([2, 5])(
       apply({ kind: "acl-policy-set", name: "backup", description: "mine", rules: [] });
       await serve(writeCount);
       await serve(Infinity);
-      expect([...fsm.acl.policyNames()]).toEqual(["backup", "monitoring", "operator", "read-only"]);
+      expect([...fsm.acl.policyNames()]).toEqual(["backup", "daily-work", "monitoring", "operator", "read-only"]);
       expect([fsm.acl.tokenCount, fsm.acl.policy("backup")?.description]).toEqual([1, "mine"]);
     }
   },

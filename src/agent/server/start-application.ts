@@ -1,3 +1,4 @@
+import { BackupExposure } from "../../acl/index.ts";
 import { ReceivedEvents } from "../../api/consul/index.ts";
 import { RequestMetrics } from "../../api/http/index.ts";
 import {
@@ -26,6 +27,7 @@ import { aclResetFile } from "./acl-reset-file.ts";
 import { agreeOnTime } from "./agreed-time.ts";
 import { awaitRestore } from "./await-restore.ts";
 import { backfillHistory, serveBackfill } from "./backfill-history.ts";
+import { backupFindings } from "./backup-findings.ts";
 import { bootstrapFindings } from "./bootstrap-findings.ts";
 import { acceptClientAgents, type ClientAgents } from "./client-agents/accept.ts";
 import { composeHttp } from "./compose-app.ts";
@@ -267,12 +269,14 @@ function rememberForClients(
     const { core, self } = replica.status();
     return serverNodeNames(core.membership.members).get(self) ?? config.raft.nodeName;
   };
+  const exposure = new BackupExposure(replica.fsm.acl);
   return {
     machines: keeper,
     security: async () => {
       const own = await security();
       const outgrown = isDev ? [] : bootstrapFindings(config.raft, replica.status().core.membership);
-      return { ...own, findings: [...own.findings, ...findings(), ...outgrown] };
+      const exposed = config.acl.isEnabled ? await backupFindings(exposure, clock.wall()) : [];
+      return { ...own, findings: [...own.findings, ...findings(), ...outgrown, ...exposed] };
     },
     pagingSnapshots: new PagingSnapshots(clock),
     confirmErasure: confirmErasures(replica, peers),

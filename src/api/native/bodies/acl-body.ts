@@ -1,4 +1,4 @@
-import { CHOSEN_SECRET, isChosenSecretValid, toNativeRules } from "../../../acl/index.ts";
+import { CHOSEN_SECRET, isChosenSecretValid, problemOfPattern, toNativeRules } from "../../../acl/index.ts";
 import { badRequest, unknownField, type ObjectSchema, type ApiRequest } from "../../../app/index.ts";
 import { fromUtf8, isObject, repetitionIn } from "../../../base/index.ts";
 import {
@@ -123,6 +123,8 @@ function ruleOf(rule: unknown, at: number): AclRule {
   if (!isText || Buffer.byteLength(pattern) > ACL_LIMITS.patternBytesMax) {
     throw badRequest(where, `must have text of at most ${ACL_LIMITS.patternBytesMax} bytes as ${kind}`);
   }
+  const problem = problemOfPattern({ resource, match: { kind, pattern } });
+  if (problem !== undefined) throw badRequest(where, problem);
   return { resource, match: { kind, pattern }, capabilities: capabilitiesOf(where, resource, capabilities) };
 }
 

@@ -20,6 +20,8 @@ export const SECURITY_PATH = "/security";
 const TIMEOUT_MS = 500;
 /** The web UI asks every second, and each time all servers would be asked. */
 const CACHE_MS = 2000;
+/** This finding is about the replicated state, so one server's report of it suffices. */
+const REPLICATED_CODE = "secret_in_backup";
 const KIND = "insecure_configuration";
 
 /** This agent's effective security settings, and the findings about its configuration. */
@@ -45,7 +47,11 @@ export async function clusterFindings(context: ServerContext, call: Call): Promi
   );
   return [
     ...Object.keys(own.settings).flatMap((setting) => difference(setting, reports)),
-    ...reports.flatMap(({ server, findings }) => objectsIn(findings).map((one) => Object.assign({ server }, one))),
+    ...reports.flatMap(({ server, findings }) =>
+      objectsIn(findings)
+        .filter(({ code }) => code !== REPLICATED_CODE || server === own["server"])
+        .map((one) => Object.assign({ server }, one)),
+    ),
   ];
 }
 
