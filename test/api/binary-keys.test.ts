@@ -2,7 +2,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, spyOn, test } from "bun:test";
+import * as nativeRules from "../../src/acl/native-rules.ts";
 import { MAGIC, nextRecord, TAGS } from "../../src/app/backup/backup-format.ts";
 import { writeBackup } from "../../src/app/index.ts";
 import { compareBytes, createPrng, keyBytes, keyText, urlKey, utf8 } from "../../src/base/index.ts";
@@ -188,7 +189,9 @@ describe("binary keys", () => {
         [`${R}FD`]: { policy: "write" },
       },
     });
-    await agent.call("PUT /v1/acl/policy", { Name: "p", Rules }, admin);
+    // Only an earlier release accepts a prefix with half a character.
+    const validation = spyOn(nativeRules, "toNativeRules").mockReturnValue([]);
+    await agent.call("PUT /v1/acl/policy", { Name: "p", Rules }, admin).finally(() => validation.mockRestore());
     const { SecretID } = (await agent.call("PUT /v1/acl/token", { Policies: [{ Name: "p" }] }, admin)).body;
     const as = { "x-konsul-token": SecretID, authorization: SecretID };
     const statuses = async (name: string) => [
