@@ -59,7 +59,9 @@ async function compare(row: Row, konsul: Cluster, etcd: Cluster) {
   const [own, other] = [0, 1].map((side): number[] => all.flatMap((pair) => pair[side]));
   const ratio = percentile(own, 0.5) / percentile(other, 0.5);
   const aim = row.aim === undefined ? "" : ` (aim ≤ ${row.aim})`;
-  say(`${row.title.padEnd(38)} konsul ${figures(own)}; etcd ${figures(other)}; ratio of p50 ${ratio.toFixed(2)}${aim}`);
+  say(
+    `${row.title.padEnd(38)} konsul ${figures(own)}; etcd ${figures(other)}; ratio of p50 ${ratio.toFixed(2)}, of the mean ${(mean(own) / mean(other)).toFixed(2)}${aim}`,
+  );
   return { konsul: percentile(own, 0.5), etcd: percentile(other, 0.5), ratio };
 }
 
@@ -75,7 +77,11 @@ async function delaysOf(cluster: Cluster, { load, writers, watchAt, watchers = 1
   return delays;
 }
 
+/** A median hides that etcd's lock waiters stall for up to 100 ms at some handovers. */
+function mean(delays: readonly number[]): number {
+  return delays.reduce((sum, one) => sum + one) / delays.length;
+}
+
 function figures(delays: readonly number[]): string {
-  const mean = delays.reduce((sum, one) => sum + one) / delays.length;
-  return `p50 ${percentile(delays, 0.5).toFixed(2)}, p99 ${percentile(delays, 0.99).toFixed(2)}, mean ${mean.toFixed(2)} ms`;
+  return `p50 ${percentile(delays, 0.5).toFixed(2)}, p99 ${percentile(delays, 0.99).toFixed(2)}, mean ${mean(delays).toFixed(2)} ms`;
 }

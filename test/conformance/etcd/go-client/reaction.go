@@ -17,8 +17,6 @@ var (
 	period   = flag.Duration("period", 30*time.Millisecond, "reaction: between the starts of two writes")
 )
 
-const contenders = 6
-
 func init() {
 	cases["reaction-grpc"] = func(c *clientv3.Client) any { return reaction(overGrpc(c), overGrpc(connectTo(*watchAt))) }
 	cases["reaction-native"] = func(unused *clientv3.Client) any {
@@ -65,16 +63,16 @@ func reaction(writer, watcher store) []float64 {
 	return delays
 }
 
-// handovers measures from the start of an unlock until the next contender has the lock. The contenders are spread over
-// the endpoints, and each unlocks at once and queues again.
+// handovers measures from the start of an unlock until the next contender has the lock. Each endpoint has one
+// contender, which unlocks at once and queues again.
 func handovers(*clientv3.Client) any {
 	urls := strings.Split(*endpoints, ",")
 	var guard sync.Mutex
 	var delays []float64
 	var unlockedAt time.Time
 	end := time.Now().Add(*duration)
-	inParallel(contenders, func(at int) {
-		session := must(concurrency.NewSession(connectTo(urls[at%len(urls)])))
+	inParallel(len(urls), func(at int) {
+		session := must(concurrency.NewSession(connectTo(urls[at])))
 		defer session.Close()
 		for mutex := concurrency.NewMutex(session, "k-lock"); time.Now().Before(end); {
 			check(mutex.Lock(ctx))
