@@ -75,6 +75,7 @@ function guard(gate: Gate, node: RaftNode): RaftNode {
     transfer: (...given) => gate.enter(() => node.transfer(...given)),
     takeSnapshot: (...given) => gate.enter(() => node.takeSnapshot(...given)),
     holdPromotions: (until) => gate.enter(() => node.holdPromotions(until)),
+    expireReads: () => gate.enter(() => node.expireReads()),
     status: () => node.status(),
     leadingTerm: () => node.leadingTerm(),
     isDiskFull: () => node.isDiskFull(),

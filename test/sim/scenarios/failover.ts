@@ -88,6 +88,8 @@ export const FAILOVER: readonly Scenario[] = [
       // wait for the timers.
       scene.isolate(2);
       scene.mustWrite(0, 3);
+      // A process is known gone only after its connections have closed, so no commit notice may still be in transit.
+      scene.run(20);
       scene.heal();
       const gone = scene.host(0).process;
       if (gone === undefined) throw new RangeError("The leader must run");
