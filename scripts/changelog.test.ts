@@ -3,10 +3,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
 
-const FIRST_RELEASE = "0.5.0";
+const FIRST_RELEASE = "0.2.0";
 const HIGHLIGHTS_MAX = 5;
 const ENTRY_WORDS_MAX = 45;
-const AREA_ENTRIES_MAX = 20;
 
 const sections = readFileSync(join(import.meta.dir, "..", "CHANGELOG.md"), "utf8").split(/^## /m);
 const releases = sections
@@ -33,10 +32,8 @@ describe.each(releases)("%s", (_, text) => {
     expect(entries.filter((entry) => entry.split(/\s+/).length > ENTRY_WORDS_MAX)).toEqual([]);
   });
 
-  test("groups them by area", () => {
-    const mixed = groups
-      .slice(2)
-      .filter(({ title, entries }) => /^(?:Added|Changed|Fixed)$/.test(title) || entries.length > AREA_ENTRIES_MAX);
-    expect(mixed.map(({ title }) => title)).toEqual([]);
+  test("has nothing else but security fixes and formats", () => {
+    const titles = groups.slice(2).map(({ title }) => title);
+    expect(titles).toEqual(["Security", "Formats"].filter((title) => titles.includes(title)));
   });
 });
