@@ -1,4 +1,4 @@
-import { foldName, printable } from "../../base/index.ts";
+import { printable } from "../../base/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { say } from "../terminal/messages.ts";
 import { Client } from "./client.ts";
@@ -6,7 +6,7 @@ import { Client } from "./client.ts";
 /** `KONSUL_DATACENTER` is a setting of the agent, and selects nothing. Warns if it may be meant to. */
 export async function warnOfDatacenterVariable(args: ParsedArgs, named: string): Promise<void> {
   const own = await ownDatacenter(args).catch(() => undefined);
-  if (typeof own !== "string" || foldName(own) === foldName(named)) return;
+  if (typeof own !== "string" || own.toLowerCase() === named.toLowerCase()) return;
   const advice = `To use ${named}, add --datacenter ${named}`;
   say.warn(printable(`KONSUL_DATACENTER only names an agent's own datacenter: this command uses ${own}. ${advice}`));
 }

@@ -1,4 +1,3 @@
-import { foldName } from "../../base/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import type { Context } from "./signature.ts";
 
@@ -37,7 +36,7 @@ export function readQuery(kind: keyof typeof FORMS, text: string, context: Conte
   if (datacenter !== undefined) {
     const datacenters = readDatacenters(context);
     if (datacenters === undefined) return undefined;
-    if (!datacenters.map(foldName).includes(foldName(datacenter)))
+    if (!datacenters.some((one) => one.toLowerCase() === datacenter.toLowerCase()))
       throw new TypeError(
         `"${text}" names the datacenter ${datacenter}, but this cluster is ${datacenters[0] ?? ""}, and has no link to it`,
       );

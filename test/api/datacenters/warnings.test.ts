@@ -18,6 +18,7 @@ test("KONSUL_DATACENTER selects nothing, and a command warns if it names another
   const put = async (name: string) => (await run("kv put a 1", { KONSUL_DATACENTER: name })).problems;
   expect(await put("west")).toContain("this command uses east");
   expect(await put("East")).not.toContain("KONSUL_DATACENTER");
+  expect(await put("e_ast")).toContain("KONSUL_DATACENTER");
   expect((await asAdmin(west, "GET /kv/a")).status).toBe(404);
 });
 
