@@ -30,8 +30,8 @@ const LOOKUP_MS_MAX = 1500;
 const LIMITS = { staleMsMax: 0, missesMax: 2000, waitingMax: 5000 };
 const QUERY_INPUTS = [registryScope.everything, { all: "queries" }, { all: "acl" }] as const;
 const UNCHANGED = format.encode(foundFormat, { kind: "unchanged" });
-/** Client agents repeat their lookups after a change, so the next change waits in proportion to their number. */
-const REST_MS = { perAgent: 1, max: 1000 };
+/** Client agents repeat their lookups after a change, so the next change waits in proportion to the cost of that. */
+const REST_MS = { perAgent: 1, perInstance: 0.02, max: 1000 };
 
 export type LookupContext = QueryContext & Pick<ServerContext, "logger">;
 
@@ -89,6 +89,7 @@ export class ServerLookups implements Lookups {
       ? await this.#find(lookup, this.#toldVersion)
       : { kind: "unavailable" };
     const { bytes, digest } = this.#encoded.getOrInsertComputed(found, () => {
+      if (found.kind === "instances") this.#addRest(Math.floor(found.instances.length * REST_MS.perInstance));
       const encoded = format.encode<Found | { readonly kind: "unchanged" }>(foundFormat, found);
       return { bytes: encoded, digest: resultDigest(encoded) };
     });
@@ -128,9 +129,14 @@ export class ServerLookups implements Lookups {
     this.#isWakeDue = true;
     whenDue(clock, this.#restsUntil, () => {
       [this.#isWakeDue, this.#toldVersion] = [false, this.#version()];
-      this.#restsUntil = clock.now() + this.#waiting.size * REST_MS.perAgent;
+      this.#addRest(this.#waiting.size * REST_MS.perAgent);
       for (const resume of this.#waiting) resume();
     });
+  }
+
+  #addRest(ms: number): void {
+    const now = this.#context().clock.now();
+    this.#restsUntil = Math.min(Math.max(this.#restsUntil, now) + ms, now + REST_MS.max);
   }
 
   /** Rises with each change that may affect a result. */
@@ -141,7 +147,7 @@ export class ServerLookups implements Lookups {
 
   #find(lookup: AgentLookup, localVersion: number): Found | Promise<Found> {
     const { kind, datacenter } = lookup;
-    const version = datacenter === "" ? localVersion : this.#remoteVersion;
+    const version = datacenter === "" ? localVersion : Math.min(localVersion, this.#remoteVersion);
     if (kind === "linked") return { kind, names: this.#links().map((name) => name.toLowerCase()) };
     if ((kind !== "query" || datacenter !== "") && !this.mayBeLinked(datacenter)) return { kind: "missing" };
     return kind === "datacenter" ? { kind: "empty" } : this.#cache.find(lookup, version);
