@@ -14,7 +14,8 @@ const DOWNLOAD_MS = { headers: 5000, whole: 30_000 };
 /** The main thread parses a response at once, in a time that follows the number of its values. */
 const LIMITS = {
   names: { bytesMax: 4 * 1024 * 1024, valuesMax: 200_000 },
-  rows: { bytesMax: 32 * 1024 * 1024, valuesMax: 1_000_000 },
+  // Real rows have about 11 bytes for each value, so they reach both limits together.
+  rows: { bytesMax: 32 * 1024 * 1024, valuesMax: 3_000_000 },
 };
 const READ = { hasLinkToken: true, isRead: true };
 

@@ -24,6 +24,8 @@ export interface LinkOptions {
   /** Gets the results of the addresses, after each poll of all. It delays the next poll, and must not reject. */
   readonly onPolled: (results: readonly Probed[]) => Promise<void>;
   readonly onChange: (state: LinkReport["state"], error: string) => void;
+  /** A request was not sent, as the link is at a limit. */
+  readonly onRejection?: (callerAddress: string, reason: string) => void;
 }
 
 /** One link on this server: polls each of the other side's addresses, and chooses one for each request. */
@@ -120,7 +122,9 @@ export class Link {
     const kind = waitingMax === undefined ? "running" : "waiting";
     if (this.#counts[kind] >= (waitingMax ?? RUNNING_MAX)) {
       const limit = waitingMax === undefined ? "" : ", which is limits.max_watchers";
-      return { kind: "unsent", reason: `${this.#counts[kind]} requests of this server already wait for it${limit}` };
+      const reason = `${this.#counts[kind]} requests of this server already wait for it${limit}`;
+      this.#options.onRejection?.(request.callerAddress?.() ?? "", `datacenter ${this.#options.name}: ${reason}`);
+      return { kind: "unsent", reason };
     }
     this.#counts[kind] += 1;
     const outcome = await this.send(request);

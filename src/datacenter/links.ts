@@ -25,6 +25,7 @@ export interface LinksOptions {
   readonly metrics: Metrics;
   readonly tls: OwnTls;
   readonly hasAcls: boolean;
+  readonly onRejection: (callerAddress: string, reason: string) => void;
   /** As the listeners of `LinkedDatacenters.onChange`. */
   readonly onReadChange: () => void;
 }
@@ -142,13 +143,13 @@ export class Links implements Omit<LinkedDatacenters, "onChange">, Linking {
   }
 
   #start(name: string, stored: StoredLink): void {
-    const { clock, logger, hasAcls, onReadChange } = this.#options;
+    const { clock, logger, hasAcls, onReadChange, onRejection } = this.#options;
     const onChange = (state: string, reason: string): void => {
       if (state === "up") logger.info("The link to a datacenter is up", { datacenter: name });
       else logger.warn("The link to a datacenter is down", { datacenter: name, reason });
     };
     const onPolled = async (results: readonly Probed[]): Promise<void> => this.#storeRoute(name, stored, results);
-    const link = new Link({ name, hasAcls, clock, onChange, onPolled }, stored);
+    const link = new Link({ name, hasAcls, clock, onChange, onPolled, onRejection }, stored);
     this.#open.set(name, {
       link,
       reads: new SharedReads(link, clock, onReadChange),

@@ -72,3 +72,20 @@ test.each([
   await until("the download has ended", () => west.waiting.length > 0);
   expect([(await read()).kind, west.downloadCount]).toEqual([kind, 1]);
 });
+
+test("a body that is too large and keeps changing is not downloaded without a rest", async () => {
+  const { west, reads, endWait } = start({ web: Array.from({ length: 200_000 }, () => "") });
+  await reads.read("/v1/catalog/services?stale");
+  await until("the watch waits", () => west.waiting.length > 0);
+  west.index = 2;
+  await endWait(0);
+  await until("the change is announced", () => west.changeCount, { equals: 1 });
+  expect(west.waiting).toEqual([]);
+});
+
+test("a service may have the values of 20,000 instances, as in release 0.6.0", async () => {
+  const { west, reads } = start(Array.from({ length: 20_000 * 65 }, () => 0));
+  await reads.read(PATH);
+  await until("the download has ended", () => west.waiting.length > 0);
+  expect((await reads.read(PATH)).kind).toBe("answer");
+});

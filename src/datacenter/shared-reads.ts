@@ -122,7 +122,8 @@ export class SharedReads {
       if (hasChanged) this.#onChange?.();
       // A server that does not block is polled.
       const earlyMs = waits ? startedAt + WATCH_WAIT_MS - clock.now() : 0;
-      restMs = hasChanged ? Math.min(entry.bytes / REST_BYTES_PER_MS, WATCH_WAIT_MS) : earlyMs;
+      const bytes = entry.last.result.kind === "answer" ? entry.bytes : BYTES_MAX;
+      restMs = hasChanged ? Math.min(bytes / REST_BYTES_PER_MS, WATCH_WAIT_MS) : earlyMs;
     }
     // The next read starts another watch.
     entry.validUntil = 0;

@@ -49,7 +49,11 @@ export function startDatacenters(options: NodeStart, replica: Replica): RunningD
   };
 }
 
-function loadLinks({ config, clock, logger, files }: NodeStart, replica: Replica, onReadChange: () => void): Links {
+function loadLinks(
+  { config, clock, logger, files, budget }: NodeStart,
+  replica: Replica,
+  onReadChange: () => void,
+): Links {
   const module = require("../../datacenter/index.ts");
   const { http, peer, metrics } = files;
   // `auto_tls.ca` says nothing about an API that has the operator's own certificate.
@@ -66,6 +70,7 @@ function loadLinks({ config, clock, logger, files }: NodeStart, replica: Replica
     metrics,
     hasAcls,
     onReadChange,
+    onRejection: (address, reason) => void budget.ports.http.streams.report("streams", address, reason),
     tls: { isEnabled, areClientsChecked, ca },
   });
 }

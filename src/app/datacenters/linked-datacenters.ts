@@ -22,6 +22,8 @@ export interface RemoteRequest {
   readonly timeoutMs: number | undefined;
   /** For a request that may wait: how many of these a link carries. They do not count against its other requests. */
   readonly waitingMax?: number | undefined;
+  /** For the log of a rejection. */
+  readonly callerAddress?: () => string;
   /** Also ends the response's body. */
   readonly signal?: AbortSignal | undefined;
 }

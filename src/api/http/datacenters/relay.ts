@@ -1,4 +1,5 @@
 import {
+  addressOf,
   DatacenterError,
   rechecked,
   refuseIfCancelled,
@@ -51,6 +52,7 @@ export async function relay(context: ServerContext, links: LinkedDatacenters, re
     body,
     hasLinkToken: credentials.kind === "link",
     isRead: effect === "read",
+    callerAddress: () => addressOf(incoming),
     waitingMax: isLong ? limits.watchersMax : undefined,
     timeoutMs: isLong ? undefined : limits.requestTimeoutMs + MARGIN_MS,
   };
