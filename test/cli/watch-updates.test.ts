@@ -86,26 +86,69 @@ test("a template watches only what it reads, and a polled source takes a place t
   await untilWatchers(3);
 });
 
-test("a change needs no timer, and only the error of a source that is read ends the watch", async () => {
+async function settle() {
+  for (let step = 0; step < 500; step += 1) await Promise.resolve();
+}
+
+/** Renders from an agent whose responses the test gives. No timer can fire between them. */
+function scripted(texts: readonly string[]) {
   const waiting = new Map<string, (reply: object) => void>();
-  const attempt = async ({ path }) => {
-    const key = new URLSearchParams(path.split("?")[1]).get("key");
-    return key === null ? {} : new Promise((resolve) => void waiting.set(key, resolve));
+  const headers = new Headers({ "x-konsul-index": "1" });
+  const [runs, queue] = [[], { end: Promise.resolve() }];
+  const attempt = async ({ path, attemptMs }) => {
+    const query = new URLSearchParams(path.split("?")[1]);
+    if (attemptMs !== undefined) return new Promise((resolve) => void waiting.set(query.get("key"), resolve));
+    if (query.has("wait")) await queue.end;
+    return { headers };
   };
   const respond = async (key: string, text: string, status = 200) => {
-    waiting.get(key)({ status, bytes: Buffer.from(text), headers: new Headers({ "x-konsul-index": "1" }) });
-    for (let step = 0; step < 500; step += 1) await Promise.resolve();
+    waiting.get(key)({ status, bytes: Buffer.from(text), headers });
+    await settle();
   };
   const client = { in: () => client, transport: { attempt, options: { attemptMs: 1000, timeoutMs: 1000 } } };
-  const [input, output] = ["in", "out"].map((name) => join(temporaryFolder(), name));
-  writeFileSync(input, '{{ key (print "in/" (key "which")) }}');
-  const ended = renderFiles(client, [{ input, output }], { isOnce: false }).catch(String);
+  const targets = texts.map((text) => {
+    const [input, output] = ["in", "out"].map((name) => join(temporaryFolder(), name));
+    writeFileSync(input, text);
+    writeFileSync(output, "");
+    return { input, output, command: "reload" };
+  });
+  const read = () => targets.map(({ output }) => readFileSync(output, "utf8")).join();
+  const run = async () => {
+    runs.push(read());
+    return 0;
+  };
+  return { respond, read, runs, queue, ended: renderFiles(client, targets, { isOnce: false, run }).catch(String) };
+}
+
+test("a shared command finds all its files at the start, and a burst causes one more run", async () => {
+  const { respond, read, runs } = scripted(['{{ key "a" }}', '{{ key "b" }}']);
+  for (const key of ["a", "b"]) await respond(key, "1");
+  for (const value of ["2", "3", "4"]) await respond("a", value);
+  expect([read(), runs]).toEqual(["4,1", ["1,1"]]);
+  await until("the command runs again", () => runs, { equals: ["1,1", "4,1"] });
+});
+
+test("a transaction is rendered whole, although other clients' responses come between its keys", async () => {
+  const { respond, read, queue } = scripted(['{{ key "a" }}{{ key "b" }}']);
+  for (const key of ["a", "b"]) await respond(key, "1");
+  const { promise, resolve } = Promise.withResolvers<void>();
+  queue.end = promise;
+  await respond("a", "2");
+  expect(read()).toBe("11");
+  await respond("b", "2");
+  resolve();
+  await settle();
+  expect(read()).toBe("22");
+});
+
+test("a change needs no timer, and only the error of a source that is read ends the watch", async () => {
+  const { respond, read, ended } = scripted(['{{ key (print "in/" (key "which")) }}']);
   const denial = (message: string) => JSON.stringify({ error: "forbidden", message });
   await respond("in/", denial("never needed"), 403);
   for (const name of ["a", "b"]) {
     await respond("which", name);
     await respond(`in/${name}`, `of ${name}`);
-    expect(readFileSync(output, "utf8")).toBe(`of ${name}`);
+    expect(read()).toBe(`of ${name}`);
   }
   await respond("in/a", denial("no longer needed"), 403);
   await respond("in/b", denial("in use"), 403);

@@ -4,6 +4,9 @@ import { messageOf } from "../../base/index.ts";
 import { say } from "../terminal/messages.ts";
 import { endsWithin, retryPauseMs, SLOW_COMMAND_MS, type RunCommand } from "./run-on-change.ts";
 
+/** A command often only signals a service, whose reload is still under way when a burst's next write arrives. */
+const ROUND_PAUSE_MS = 100;
+
 /** A command, and the new files for which it has not succeeded yet. */
 interface PendingReload {
   readonly outputs: Set<string>;
@@ -75,11 +78,14 @@ export class Reloads {
 
   async #work(): Promise<void> {
     this.#isWorking = true;
-    for (const [command, pending] of this.#queue) {
-      this.#queue.delete(command);
-      [pending.isRunning, pending.isDue] = [true, false];
-      const attempt = this.#attempt(command, pending);
-      await (this.#isOnce ? attempt : endsWithin(SLOW_COMMAND_MS, attempt));
+    while (this.#queue.size > 0) {
+      for (const [command, pending] of new Map(this.#queue)) {
+        this.#queue.delete(command);
+        [pending.isRunning, pending.isDue] = [true, false];
+        const attempt = this.#attempt(command, pending);
+        await (this.#isOnce ? attempt : endsWithin(SLOW_COMMAND_MS, attempt));
+      }
+      if (!this.#isOnce) await Bun.sleep(ROUND_PAUSE_MS);
     }
     this.#isWorking = false;
   }

@@ -1,12 +1,15 @@
+import { withQuery } from "../../client/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { CommandFailed } from "../errors.ts";
 import { follow } from "./follow.ts";
-import type { Source, State } from "./source.ts";
+import { pathOf, type Source, type State } from "./source.ts";
 
 /** The runtime allows 256 concurrent requests, so further sources are polled instead of using blocking queries. */
 const BLOCKING_QUERIES_MAX = 200;
 /** The longest that a change waits for those that are under way. */
-const DRAIN_MS_MAX = 100;
+const DRAIN_MS_MAX = 1000;
+/** How long loaded sources wait for the next one, whose datacenter may be down. */
+const LOAD_GAP_MS_MAX = 100;
 
 /** Changes are batched until there was none for `minMs`, but for at most `maxMs`. */
 export interface Debounce {
@@ -16,6 +19,7 @@ export interface Debounce {
 
 /** A source that is being watched. */
 export interface Watched {
+  readonly source: Source;
   /** Undefined while it loads. An error, such as a denial, has ended the watch. */
   state: State | Error | undefined;
   readonly stop: AbortController;
@@ -26,6 +30,8 @@ export class SourceCache {
   readonly #client: Client;
   readonly #watched = new Map<string, Watched>();
   readonly #blocking = new Set<Watched>();
+  /** The sources that have changed since the last batch. */
+  readonly #batch = new Set<Watched>();
   #hasChanged = false;
   /** Whether a source has got its first state since the last batch. */
   #hasLoaded = false;
@@ -39,7 +45,7 @@ export class SourceCache {
     const id = JSON.stringify(source);
     const known = this.#watched.get(id);
     if (known !== undefined) return known;
-    const watched: Watched = { state: undefined, stop: new AbortController() };
+    const watched: Watched = { source, state: undefined, stop: new AbortController() };
     this.#watched.set(id, watched);
     this.#follow(source, watched).catch((cause: unknown) => {
       this.#update(watched, cause instanceof Error ? cause : new CommandFailed(String(cause)));
@@ -65,7 +71,9 @@ export class SourceCache {
       await promise;
       clearTimeout(timer);
     }
-    return this.#takeChange();
+    const hasChanged = this.#hasChanged;
+    this.#hasChanged = false;
+    return hasChanged;
   }
 
   /** Waits for a change, and for those that belong to its batch. */
@@ -76,25 +84,32 @@ export class SourceCache {
     // A template's sources are discovered step by step. That is not a change, so it is not debounced.
     while (!this.#hasLoaded && performance.now() < end)
       if (!(await this.changed(Math.min(minMs, end - performance.now())))) break;
+    if (this.#hasLoaded) await this.#untilLoaded();
     if (this.#hasLoaded || debounce === undefined) await this.#drain();
     this.#hasLoaded = false;
+    this.#batch.clear();
+  }
+
+  /** Files whose sources were requested together are rendered together, so that their command finds them all. */
+  async #untilLoaded(): Promise<void> {
+    for (let count = 0; count < this.#batch.size;) {
+      count = this.#batch.size;
+      if (this.#watched.values().some(({ state }) => state === undefined)) await this.changed(LOAD_GAP_MS_MAX);
+    }
   }
 
   /**
    * Waits for the changes that are under way. A transaction reaches each source in a response of its own. A round trip
-   * to the agent lets those responses arrive, so that they are rendered together without a timer.
+   * on the same route lets those responses arrive, so that they are rendered together without a timer.
    */
   async #drain(): Promise<void> {
-    if (this.#blocking.size < 2) return;
     const signal = AbortSignal.timeout(DRAIN_MS_MAX);
-    do await this.#client.transport.attempt({ path: "/health/live", signal }).catch(() => undefined);
-    while (this.#takeChange() && !signal.aborted);
-  }
-
-  #takeChange(): boolean {
-    const hasChanged = this.#hasChanged;
+    for (let count = 0; count < this.#batch.size && !signal.aborted;) {
+      count = this.#batch.size;
+      if (this.#blocking.values().every((one) => this.#batch.has(one))) break;
+      await roundTrip(this.#client, this.#batch, signal).catch(() => undefined);
+    }
     this.#hasChanged = false;
-    return hasChanged;
   }
 
   async #follow(source: Source, watched: Watched): Promise<void> {
@@ -110,7 +125,23 @@ export class SourceCache {
     if (watched.stop.signal.aborted) return;
     this.#hasLoaded ||= watched.state === undefined;
     watched.state = state;
+    this.#batch.add(watched);
     this.#hasChanged = true;
     this.#onChange?.();
   }
+}
+
+/**
+ * Keys may come from a server behind the agent, which responds to the woken queries in order, over several turns. Only
+ * another blocking query for a key cannot overtake them.
+ */
+async function roundTrip(client: Client, changed: Iterable<Watched>, signal: AbortSignal): Promise<unknown> {
+  for (const { source } of changed) {
+    if (source.kind !== "key" && source.kind !== "pairs") continue;
+    const { transport } = client.in(source.datacenter);
+    const path = source.kind === "key" ? pathOf(source) : withQuery("/kv/", { prefix: source.prefix, limit: 1 });
+    const index = (await transport.attempt({ path, signal })).headers.get("x-konsul-index") ?? 0;
+    return transport.attempt({ path: withQuery(path, { index, wait: "1ms" }), signal });
+  }
+  return client.transport.attempt({ path: "/health/live", signal });
 }
