@@ -42,6 +42,7 @@ const values = async (prefix) =>
       one.value ?? Buffer.from(one.value_base64, "base64"),
     ]),
   );
+const full = { status: 507, headers: new Headers(), bytes: Buffer.from('{"error":"disk_full","message":"Full"}') };
 const failed = (text) => ({ code: 1, problems: expect.stringContaining(text) });
 const undo = async (text, at = agent, more = "") =>
   expect((await konsul(/kv revert .* --keep-since \d+/.exec(text)[0] + more, at)).code).toBe(0);
@@ -123,6 +124,16 @@ test("a file can become a directory, and the reverse", async () => {
   }
 });
 
+test("an interrupted sync in which a file and a directory replace each other can be repeated", async () => {
+  for (const [round, name] of ["a", "a/b/c", "a"].entries()) {
+    const files = { [name]: "1", ...many(63, String(round)), [`z${round}`]: "1" };
+    const line = `kv sync ${tree(files)} cut --prune --yes`;
+    spy = spyOn(Client.prototype, "write").mockImplementationOnce(WRITE).mockResolvedValueOnce(full);
+    expect([(await konsul(line)).code, (await konsul(line)).code]).toEqual([1, 0]);
+    expect(await values("cut/")).toEqual(files);
+  }
+});
+
 test("an export replaces a file only with --overwrite, and writes through no link", async () => {
   for (const name of ["edited", "link", "dangling", "dir/a"]) await put(`out/${name}`, "key");
   const outside = tree({ a: "outside" });
@@ -199,7 +210,6 @@ test.each([
 });
 
 test("a sync that fails halfway can be undone or repeated, and offers no undo without a history", async () => {
-  const full = { status: 507, headers: new Headers(), bytes: Buffer.from('{"error":"disk_full","message":"Full"}') };
   const line = `kv sync ${tree(many(70))} half --yes`;
   const halfway = async (at) => {
     spy = spyOn(Client.prototype, "write").mockImplementationOnce(WRITE).mockResolvedValueOnce(full);

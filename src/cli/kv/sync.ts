@@ -84,9 +84,25 @@ async function planSync(
     ...namedNote("A byte order mark is part of the value of", writes.filter(hasByteOrderMark)),
   ];
   return {
-    plan: { steps: args.has("prune") ? [...writes, ...extra] : writes, skipped: [...skipped, ...kept], unchanged },
+    plan: {
+      steps: args.has("prune") ? inRepeatableOrder(writes, extra) : writes,
+      skipped: [...skipped, ...kept],
+      unchanged,
+    },
     notes,
   };
+}
+
+/**
+ * Deletions follow the writes, unless a file becomes a directory or the reverse: an interruption would leave both `a`
+ * and `a/b`, which no later sync prunes.
+ */
+function inRepeatableOrder(writes: readonly KeyStep[], deletions: readonly KeyStep[]): readonly KeyStep[] {
+  const files = new Set(deletions.map(({ key }) => key));
+  const directories = new Set([...files].flatMap(directoriesOf));
+  const replaces = ({ key }: KeyStep): boolean =>
+    directories.has(key) || directoriesOf(key).some((one) => files.has(one));
+  return [...writes.filter((step) => !replaces(step)), ...deletions, ...writes.filter(replaces)];
 }
 
 /** Returns whether the plan fits one transaction. @throws CommandFailed if it cannot be applied */
