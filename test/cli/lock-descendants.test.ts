@@ -2,7 +2,7 @@ import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "n
 import { join } from "node:path";
 import { afterAll, expect, spyOn, test } from "bun:test";
 import { newLimitMark } from "../../src/cli/processes/limit-mark.ts";
-import { procFile } from "../../src/cli/processes/process-list.ts";
+import * as processList from "../../src/cli/processes/process-list.ts";
 import { spawnTree } from "../../src/cli/processes/process-tree.ts";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { KONSUL } from "../executable.ts";
@@ -12,7 +12,7 @@ import { until } from "../until.ts";
 const agent = await startAgent();
 afterAll(stopAgents);
 
-const isRunning = (pid: number) => /\) [^ZX]/.test(procFile(pid, "stat"));
+const isRunning = (pid: number) => /\) [^ZX]/.test(processList.procFile(pid, "stat"));
 
 const CHILD = "env -i /bin/sh job &";
 const SESSION = "env -i setsid /bin/sh job &";
@@ -112,4 +112,19 @@ test.if(hasTools)("a process that cannot be signalled is named", async () => {
   const survivors = await tree.stop(0).finally(() => kill.mockRestore());
   child.kill();
   expect(survivors).toBe(`these processes could not be stopped: ${child.pid} (sleep)`);
+});
+
+test.if(hasTools)("a command that /proc hides is stopped", async () => {
+  const { child, tree } = spawnTree(["sleep", "300"], { limit: newLimitMark() }, { stdin: "ignore" });
+  const hidden = spyOn(processList, "procFile").mockReturnValue("");
+  await tree.stop(60_000).finally(() => hidden.mockRestore());
+  child.kill("SIGKILL");
+  await child.exited;
+  expect(child.signalCode).toBe("SIGTERM");
+});
+
+test.if(mayMount)("the /proc of another PID namespace is not used", async () => {
+  const script = 'typeof require("../../src/cli/processes/process-list.ts").runningProcesses()';
+  const child = Bun.spawn(["unshare", "--pid", "--fork", process.execPath, "-p", script], { cwd: import.meta.dir });
+  expect(await child.stdout.text()).toBe("undefined\n");
 });

@@ -12,6 +12,9 @@ const PS_TIMEOUT_MS = 2000;
 
 /** The processes of this machine, without zombies. Undefined if there is neither /proc nor `ps`. */
 export function runningProcesses(): readonly RunningProcess[] | undefined {
+  // The /proc of another PID namespace, which `ps` reads too, has IDs that mean unrelated processes here.
+  const own = procFile("self", "stat");
+  if (own !== "" && !own.startsWith(`${process.pid} `)) return undefined;
   if (!existsSync(`/proc/${process.pid}/stat`)) return listedByPs();
   const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
   return pids.flatMap((pid) => {
@@ -24,7 +27,7 @@ export function runningProcesses(): readonly RunningProcess[] | undefined {
 }
 
 /** Empty if the process has ended, or the file cannot be read. */
-export function procFile(pid: number, name: "stat" | "environ" | "limits"): string {
+export function procFile(pid: number | "self", name: "stat" | "environ" | "limits"): string {
   try {
     return readFileSync(`/proc/${pid}/${name}`, "utf8");
   } catch {

@@ -42,6 +42,8 @@ export function spawnTree(command: readonly string[], marks: Marks, options: Spa
 
 /** A command and all its descendants, which are found by their marks, parents and process groups. */
 export class ProcessTree {
+  /** The command, until it has ended. */
+  #pid: number | undefined;
   readonly #variable: string | undefined;
   /** The command's limit mark, and those of nested commands, which replace it. */
   readonly #limits: Set<string>;
@@ -50,6 +52,7 @@ export class ProcessTree {
   readonly #terminated = new Set<number>();
 
   constructor(pid: number | undefined, { limit, variable }: Marks) {
+    this.#pid = pid;
     this.#variable = variable;
     this.#limits = new Set([limit]);
     this.#ids = new Set(pid === undefined ? [] : [pid]);
@@ -94,7 +97,16 @@ export class ProcessTree {
     }
     // The ID of an ended process may be given to an unrelated one.
     this.#ids = this.#ids.intersection(new Set(found.flatMap(({ pid, group }) => [pid, group])));
-    return found;
+    return [...found, ...this.#hiddenCommand(found)];
+  }
+
+  /** With `hidepid`, /proc omits a command that has changed its user, such as `sudo`. */
+  #hiddenCommand(found: readonly NamedProcess[]): readonly NamedProcess[] {
+    const pid = this.#pid;
+    if (pid === undefined || found.some((one) => one.pid === pid)) return [];
+    if (procFile(pid, "stat") === "" && sendSignal(pid, 0)) return [{ pid, name: "the command" }];
+    this.#pid = undefined;
+    return [];
   }
 
   #hasVariable(pid: number): boolean {
