@@ -129,6 +129,7 @@ export interface Context {
 /** The parts of a server. A route with `atClient` cannot use them. */
 export interface ServerContext extends Context {
   readonly role: "server";
+  readonly hasEtcdPort: boolean;
   readonly sessions: LeaseKeeper;
   /** Of keys that expire. */
   readonly leases: LeaseKeeper;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { runConsul } from "../../src/cli/consul/run.ts";
 import { run } from "../../src/cli/run.ts";
-import { call, startCluster, startMachine, stopAgents, temporaryFolder } from "../api/agent.ts";
+import { call, startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { captured } from "./in-process.ts";
 
@@ -25,7 +25,7 @@ async function perform(line: string, file = "", { url } = cluster.leader) {
     const out = await response.bytes();
     return { out, problem: response.ok ? undefined : Buffer.from(out).toString() };
   }
-  const all = words.toSpliced(2, 0, `--http-addr=${url}`);
+  const all = words.toSpliced(program === "consul" ? 2 : words.length, 0, `--http-addr=${url}`);
   const [code, out, problems] = await captured(async () =>
     (program === "consul" ? runConsul : run)(words[1] === "inspect" ? words : all),
   );
@@ -117,6 +117,17 @@ test("lines that cannot be from Consul stay text, and a damaged archive is rejec
   ]);
 });
 
+test("one value that is not base64 shows that all lines with its order of fields are text", async () => {
+  const file = join(temporaryFolder(), "file");
+  const port = '{"flags":0,"key":"s/port","value":"8080"}';
+  writeFileSync(file, `${port}\n{"key":"s/host","flags":0,"value":"db.local"}`);
+  expect((await perform("konsul kv import FILE", file)).problem).toMatch(/Line 1 .*--consul/);
+  expect((await cluster.leader.call("GET /kv/?prefix=s/")).body.entries).toEqual([]);
+  writeFileSync(file, `${port}\n{"flags":0,"key":"s/host","value":"db.local"}\n${port}`);
+  expect((await perform("konsul kv import FILE", file)).problem).toBeUndefined();
+  expect((await cluster.leader.call("GET /kv/s/port?raw")).text).toBe("8080");
+});
+
 test("the largest value of etcd's API is restored, imported and moved, but no ordinary put takes it", async () => {
   const { leader, followers } = cluster;
   const value = Buffer.alloc(3 * 1024 * 1024 - 32, 0xfe);
@@ -145,4 +156,23 @@ test("the largest value of etcd's API is restored, imported and moved, but no or
   expect((await leader.call("PUT /kv/k", set.value)).status).toBe(413);
   expect((await leader.call("POST /kv/txn", { operations: [set] })).status).toBe(413);
   expect((await leader.call("POST /kv/txn?large", { operations: [set, set] })).status).toBe(413);
+});
+
+test.each([
+  ["without etcd's API", () => ({}), [413, 200]],
+  ["with etcd's API", () => ({ "etcd.port": freePorts(1)[0] }), [200, 200]],
+  ["with a lowered limit", () => ({ "limits.max_value_bytes": "500KiB" }), [413, 413]],
+])("%s, ?large gives no token more than another route does", async (_, settings, statuses) => {
+  const agent = await startAgent({ "acl.enabled": true, ...settings() });
+  const root = (await agent.call("POST /acl/bootstrap")).body.secret;
+  const asRoot = async (line) => String((await perform(`${line} --token ${root}`, "", agent)).out).trim();
+  await asRoot("konsul acl policy set writer --rule kv:prefix:k:write");
+  const tokens = [await asRoot("konsul acl token create --policy writer"), root];
+  const value = "x".repeat(600_000);
+  for (const [at, token] of tokens.entries())
+    for (const [line, body] of [
+      ["PUT /kv/k?large", value],
+      ["POST /kv/txn?large", { operations: [{ op: "set", key: "k", value }] }],
+    ] as const)
+      expect((await call(agent.url, line, body, { authorization: `Bearer ${token}` })).status).toBe(statuses[at]);
 });

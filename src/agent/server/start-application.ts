@@ -329,6 +329,7 @@ function serverContext(
       ),
     debug: { settings: redact(config), recentLines, collect: collectEverywhere },
     version: VERSION,
+    hasEtcdPort: config.etcd.port !== 0,
     dnsPort: config.dns.port.value,
     dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
     zoneKey: config.dns.preferMeta === "" ? undefined : config.dns.preferMeta,

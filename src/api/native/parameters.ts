@@ -37,5 +37,5 @@ export const FILTERS: readonly QueryParameter[] = [
 export const LARGE = parameter(
   "large",
   "boolean",
-  "for restores and copies: accepts a value as large as etcd's API does",
+  "for restores and copies: accepts a value as large as etcd's API does, if the server has `etcd.port` or the token may restore a backup",
 );

@@ -24,10 +24,20 @@ const TTL_MS = { min: 1000, max: 366 * 86_400_000 };
 const CONSUL_FIELDS = ["key", "flags", "value", "namespace", "partition"];
 const FLAGS_MAX = 2n ** 64n - 1n;
 
+export interface EntryInput {
+  readonly file: string;
+  readonly isConsul: boolean;
+  /**
+   * For each order of fields, the error for the first line whose value may be base64. A line in that order whose value
+   * can only be text clears it, so the caller throws what remains after the last line.
+   */
+  readonly doubts?: Map<string, string | undefined>;
+}
+
 /** `holder`: as `holderOf` gives it. @throws CommandFailed that names line, key and field */
 export function readEntry(
   object: JsonObject,
-  { file, isConsul }: { readonly file: string; readonly isConsul: boolean },
+  { file, isConsul, doubts }: EntryInput,
 ): Entry & { readonly holder?: string } {
   const place = `Line ${object.line} of ${file}`;
   const problem = jsonProblem(object.text, object.line);
@@ -41,7 +51,7 @@ export function readEntry(
   if (!key.isWellFormed()) throw new CommandFailed(`${named}: the key is not valid Unicode`);
   const holder = holderOf(consul);
   const held = holder === undefined ? {} : { holder };
-  if (isConsul || consul !== fields || isFromConsul(fields, object, named))
+  if (isConsul || consul !== fields || isFromConsul(fields, object, named, doubts))
     return { ...consulEntry(consul, key, named), ...held };
   // Alone, `expires` would be a TTL that is lost.
   const known = [...OWN_FIELDS, ...IGNORED_FIELDS, ...("ttl" in fields || holder !== undefined ? ["expires"] : [])];
@@ -71,20 +81,22 @@ function ttlOf({ ttl }: Fields, named: string): Pick<Entry, "ttl"> {
  * Both kinds of export have the fields key, value and flags, but Consul's values are base64, and Konsul's are text.
  * Only the order of the fields tells them apart. @throws CommandFailed if the order does not decide it
  */
-function isFromConsul(fields: Fields, { isListed }: JsonObject, named: string): boolean {
-  if (["value_base64", "ttl", "leased", "modify_index"].some((name) => name in fields)) return false;
-  // Lines that people write have only key and value, and every export has flags.
-  if (!isListed && !("flags" in fields)) return false;
+function isFromConsul(fields: Fields, { isListed }: JsonObject, named: string, doubts: EntryInput["doubts"]): boolean {
+  if (["value_base64", "ttl", "leased"].some((name) => name in fields)) return false;
+  // Lines that people write have only key and value, and Consul's export has flags but no index.
+  if (!isListed && (!("flags" in fields) || "modify_index" in fields)) return false;
   if ("namespace" in fields || "partition" in fields || fields["value"] === null) return true;
   const order = Object.keys(fields)
     .filter((name) => !IGNORED_FIELDS.includes(name))
     .join();
   if (isListed && order === "key,flags,value") return true;
   const { value } = fields;
-  if (order === "key,value,flags" || typeof value !== "string" || value === "" || !isBase64(value)) return false;
-  throw new CommandFailed(
-    `${named}: this value may be text, or base64 as Consul writes it. Add --consul if it is base64, or order the fields as key, value, flags if it is text`,
-  );
+  if (order === "key,value,flags" || typeof value !== "string" || value === "") return false;
+  const doubt = `${named}: this value may be text, or base64 as Consul writes it. Add --consul if it is base64, or order the fields as key, value, flags if it is text`;
+  if (!isBase64(value)) doubts?.set(order, undefined);
+  else if (isListed || doubts === undefined) throw new CommandFailed(doubt);
+  else if (!doubts.has(order)) doubts.set(order, doubt);
+  return false;
 }
 
 /** Whether an object is a line of `konsul kv export`, whose text must not be decoded as base64. */

@@ -86,10 +86,12 @@ async function* entriesOf(
   args: ParsedArgs,
   { file, name }: { readonly file: string; readonly name: string },
 ): AsyncGenerator<InputEntry> {
+  const doubts = new Map<string, string | undefined>();
   for await (const object of jsonObjects(streamInput(file), name)) {
-    const { holder, ...entry } = readEntry(object, { file: name, isConsul: args.has("consul") });
+    const { holder, ...entry } = readEntry(object, { file: name, isConsul: args.has("consul"), doubts });
     yield { entry, holder, line: object.line };
   }
+  for (const doubt of doubts.values()) if (doubt !== undefined) throw new CommandFailed(doubt);
 }
 
 function isLarge({ key, value, value_base64: base64 = "" }: Entry): boolean {

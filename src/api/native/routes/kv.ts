@@ -5,7 +5,6 @@ import {
   checkPrefix,
   checkWrittenKey,
   keyAt,
-  largeValueBytesMax,
   putOnLease,
   putWithTtl,
   rejectErased,
@@ -28,6 +27,7 @@ import { keyList } from "../keys/key-list.ts";
 import { parseKey, rawParameter, rejectAmbiguous, type NamedKey } from "../keys/key-path.ts";
 import { prepareQueuedRead, QUEUE } from "../keys/queued-read.ts";
 import { remotePage } from "../keys/remote-page.ts";
+import { valueBytesMaxOf } from "../keys/value-limit.ts";
 import { listResponse, MAX_AGE } from "../lists.ts";
 import { CAS, LARGE, READ } from "../parameters.ts";
 import { HISTORY_FAILURES, indexParameter, POINT_IN_TIME } from "../past/time-parameter.ts";
@@ -240,8 +240,7 @@ async function putKey(context: ServerContext, call: KvCall, query: Query): Promi
   if (query.has("dry_run")) throw badRequest("dry_run", "requires revert");
   rejectAmbiguous(call);
   const key = checkWrittenKey(context, call.key, context.limits.keyBytesMax);
-  const valueBytesMax = query.flag("large") ? largeValueBytesMax(context) : context.limits.valueBytesMax;
-  const body = await readValue(call.request, valueBytesMax);
+  const body = await readValue(call.request, valueBytesMaxOf(context, call.caller, query));
   const written =
     body instanceof Uint8Array ? { value: body, flags: parseFlags(query.raw("flags")), cas: undefined } : body;
   const cas = query.index("cas") ?? written.cas;

@@ -4,7 +4,6 @@ import {
   checkKey,
   checkWrittenKey,
   keyOfText,
-  largeValueBytesMax,
   longKeyBytesMax,
   namesOf,
   rejectUnknownFields,
@@ -24,6 +23,7 @@ import { checkSize, JSON_GROWTH, parseFlags, valueOf } from "../bodies/body.ts";
 import { jsonBody, OPERATION_BODIES, TXN_BODY } from "../bodies/request-schemas.ts";
 import { keyFields } from "../keys/key-fields.ts";
 import { previewOf } from "../keys/txn-preview.ts";
+import { valueBytesMaxOf } from "../keys/value-limit.ts";
 import { LARGE } from "../parameters.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
@@ -56,8 +56,8 @@ const CAPABILITY = { set: "write", delete: "delete", get: "read", "check-index":
 /** Up to 128 operations, all or nothing. */
 export async function transact(context: ServerContext, call: Call, query: Query): Promise<Response> {
   const bytesMax = context.limits.txnBytesMax;
-  const isLarge = query.flag("large");
-  const valueBytesMax = isLarge ? largeValueBytesMax(context) : context.limits.valueBytesMax;
+  const valueBytesMax = valueBytesMaxOf(context, call.caller, query);
+  const isLarge = valueBytesMax > context.limits.valueBytesMax;
   const contentBytesMax = isLarge ? Math.max(bytesMax, valueBytesMax) : bytesMax;
   if (!isJson(call.request)) throw new ApiError("unsupported_media_type", "A transaction is sent as application/json");
   const body = parseJson(await readBytes(call.request, JSON_GROWTH * contentBytesMax + 65_536));
