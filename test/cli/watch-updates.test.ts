@@ -91,7 +91,7 @@ async function settle() {
 }
 
 /** Renders from an agent whose responses the test gives. No timer can fire between them. */
-function scripted(texts: readonly string[]) {
+function scripted(texts: readonly string[], command?: string) {
   const waiting = new Map<string, (reply: object) => void>();
   const headers = new Headers({ "x-konsul-index": "1" });
   const [runs, queue] = [[], { end: Promise.resolve() }];
@@ -110,7 +110,7 @@ function scripted(texts: readonly string[]) {
     const [input, output] = ["in", "out"].map((name) => join(temporaryFolder(), name));
     writeFileSync(input, text);
     writeFileSync(output, "");
-    return { input, output, command: "reload" };
+    return { input, output, command };
   });
   const read = () => targets.map(({ output }) => readFileSync(output, "utf8")).join();
   const run = async () => {
@@ -121,7 +121,7 @@ function scripted(texts: readonly string[]) {
 }
 
 test("a shared command finds all its files at the start, and a burst causes one more run", async () => {
-  const { respond, read, runs } = scripted(['{{ key "a" }}', '{{ key "b" }}']);
+  const { respond, read, runs } = scripted(['{{ key "a" }}', '{{ key "b" }}'], "reload");
   for (const key of ["a", "b"]) await respond(key, "1");
   for (const value of ["2", "3", "4"]) await respond("a", value);
   expect([read(), runs]).toEqual(["4,1", ["1,1"]]);
