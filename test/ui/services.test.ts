@@ -22,6 +22,15 @@ describe.if(requires(BROWSER))("services in the browser", () => {
   });
   afterAll(closeBrowser);
 
+  test("each instance shows its own tags", async () => {
+    await node.call("PUT /register", { name: "web", id: "web-2", address: "127.10.0.2", port: 80, tags: ["canary"] });
+    const page = await openTab();
+    await page.goto(`${node.url}/ui/service?name=web`);
+    const tagsAt = async (address) =>
+      (await page.locator("tr", { hasText: address }).getByTitle("Tags").textContent())?.trim();
+    expect([await tagsAt("127.10.0.1"), await tagsAt("127.10.0.2")]).toEqual(["http, v2", "canary"]);
+  });
+
   test("a filter by name, tag, metadata and status is part of the address", async () => {
     const page = await openTab();
     await page.goto(`${node.url}/ui/services`);

@@ -126,6 +126,7 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
         <th class="with-icon">
           <StatusIcon of={status === "warning" ? "notice" : status} />
           {isOnMachine ? <ServiceLink instance={instance} /> : id}
+          {instance.tags.length > 0 && <Tags text={instance.tags.join(", ")} />}
           <span class="narrow-detail">
             {status}
             {since !== undefined && ` since ${when(since)}`} <span class="code block">{endpoint}</span>
@@ -178,6 +179,10 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
       ))}
     </>
   );
+}
+
+function Tags({ text }: { readonly text: string }): JSX.Element {
+  return <span class="instance-tags" title={`Tags: ${text}`}>{` ${text}`}</span>;
 }
 
 function ServiceLink({ instance: { service, id } }: { readonly instance: NamedInstance }): JSX.Element {

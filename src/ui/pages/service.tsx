@@ -137,7 +137,6 @@ function NotFound({ name }: { readonly name: string }): JSX.Element {
 }
 
 function Details({ data: { instances, events } }: { readonly data: ServiceDetail }): JSX.Element {
-  const tags = [...new Set(instances.flatMap((one) => one.tags))].toSorted();
   // The names of maintenance checks begin with an underscore.
   const checks = [
     ...new Set(instances.flatMap((one) => one.checks.filter(({ name }) => !name.startsWith("_")).map(checkText))),
@@ -153,7 +152,6 @@ function Details({ data: { instances, events } }: { readonly data: ServiceDetail
         </header>
         <PropertyList
           of={[
-            ["Tags", tags.length === 0 ? "none" : tags.join(", ")],
             ["Checks", checks.length === 0 ? "none" : checks.slice(0, 4).join(", ")],
             ...[...meta].map(([name, values]) => [name, [...values].toSorted().slice(0, 8).join(", ")] as const),
           ]}
