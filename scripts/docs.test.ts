@@ -17,6 +17,8 @@ import { apiFields, identifyingFields } from "./docs/api-fields.ts";
 import { apiTypes } from "./docs/api-types.ts";
 import { anchorOf } from "./docs/markdown.ts";
 import { MODULES } from "./lint/modules.js";
+import { versionOf } from "./executable.ts";
+import { releaseOf } from "./screenshots/release-mark.ts";
 
 const TOP = join(import.meta.dir, "..");
 const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...path), "utf8");
@@ -308,4 +310,9 @@ test("every module of src/ has a README", () => {
   const modules = Object.keys(MODULES).filter((name) => name !== "main");
   expect(modules.length).toBeGreaterThan(10);
   for (const name of modules) expect([name, existsSync(join(TOP, "src", name, "README.md"))]).toEqual([name, true]);
+});
+
+test("the README's picture shows this minor release (renew it with bun scripts/screenshots.ts)", () => {
+  const shown = releaseOf(readFileSync(join(TOP, "docs", "page.png")));
+  expect(shown?.split(".", 2)).toEqual(versionOf(TOP).split(".", 2));
 });

@@ -1,14 +1,21 @@
 // Takes screenshots of dist/konsul: `bun scripts/screenshots.ts DIR [much|incident|none|errors|access] [PICTURES]`.
-// PICTURES is a regular expression, such as `.*-390-light`. docs/page.png is overview-1440-light of the scene much.
-import { mkdirSync } from "node:fs";
+// PICTURES is a regular expression, such as `.*-390-light`.
+// Without arguments, it builds the executable and renews docs/page.png, the picture of the README.
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { chromium, type Browser, type Page } from "playwright-core";
 import { EXECUTABLE, hasBrowser } from "../test/ui/browser.ts";
+import { versionOf } from "./executable.ts";
 import { fill, fillAccess, fillIncident } from "./screenshots/fill.ts";
 import { fillLogins } from "./screenshots/logins.ts";
 import { startNodes, type Nodes } from "./screenshots/nodes.ts";
+import { withRelease } from "./screenshots/release-mark.ts";
 
-const [directory = "screenshots", only, onlyPicture] = process.argv.slice(2);
+const ROOT = join(import.meta.dir, "..");
+const isForReadme = process.argv.length === 2;
+const [directory = "", only, onlyPicture] = isForReadme
+  ? [join(ROOT, "dist", "screenshots"), "much", "overview-1440-light"]
+  : process.argv.slice(2);
 const WIDTHS = [1440, 1000, 390];
 const COLOURS = ["light", "dark"] as const;
 const HEIGHT = 900;
@@ -156,6 +163,7 @@ async function takeAll(browser: Browser, name: string, { nodes, views, isFullPag
 }
 
 if (!hasBrowser) throw new Error("There is no browser: install chromium, or name one in KONSUL_BROWSER");
+if (isForReadme) await Bun.$`${process.execPath} ${join(ROOT, "scripts", "build.ts")}`;
 mkdirSync(resolve(directory), { recursive: true });
 const browser = await chromium.launch({ executablePath: EXECUTABLE, args: ["--no-sandbox"] });
 try {
@@ -170,4 +178,8 @@ try {
   }
 } finally {
   await browser.close();
+}
+if (isForReadme) {
+  const picture = readFileSync(join(directory, `${only}-${onlyPicture}.png`));
+  writeFileSync(join(ROOT, "docs", "page.png"), withRelease(picture, versionOf(ROOT)));
 }

@@ -43,6 +43,8 @@ export async function startNodes(count: number, token = ""): Promise<Nodes> {
       const own = [
         "--node-id",
         id,
+        "--node-name",
+        `server-${at + 1}`,
         "--data-dir",
         join(directory, id),
         "--raft-bind-addr",
