@@ -11,7 +11,7 @@ export function openApiDocument(version: string): string {
   const described: Routes["described"][number][] = [];
   for (const api of [nativeApi({ isMetricsPublic: false, hasSwagger: true, hasUi: true }), CONSUL_API]) {
     const add: Routes["add"] = (method, path, _, route) => {
-      if (route !== undefined) described.push({ api, method, path, described: route });
+      if (route !== undefined) described.push({ method, path, described: route });
     };
     api.addRoutes({ add, described });
   }

@@ -5,7 +5,6 @@ declare function require(name: "../ui/index.ts"): typeof import("../ui/index.ts"
 
 /** The web UI. Its files reveal nothing about the cluster, and a browser that loads it has no token to send. */
 export const UI_API: Api = {
-  name: "The page",
   prefix: "/ui/",
   addRoutes: (routes) =>
     routes.add("GET", "/ui/*", {

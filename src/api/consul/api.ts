@@ -20,7 +20,6 @@ const JOIN = /^\/v1\/agent\/join\/((?:[^/%]|%[\da-f]{2})+)$/i;
 
 /** Consul's HTTP API. */
 export const CONSUL_API: Api = {
-  name: "Consul's API",
   prefix: PREFIX,
   addRoutes: (routes) => {
     for (const route of CONSUL_ROUTES) {

@@ -32,7 +32,6 @@ const PREFIX = "/v3/";
 /** etcd's API, version 3. gRPC's calls arrive here, too: `grpc.ts` makes a request of each. */
 export function etcdApi(options: ApiOptions): Api {
   return {
-    name: "etcd's API",
     prefix: PREFIX,
     addRoutes: (routes) => {
       for (const { path, handle, effect, waits } of STREAMS)

@@ -24,8 +24,6 @@ export interface Joining {
  * identity, the log of denials and of operators' actions, metrics and traces.
  */
 export interface Api {
-  /** As the OpenAPI document calls it. */
-  readonly name: string;
   /** All paths below it belong to the API. Ends with a slash. */
   readonly prefix: `/${string}`;
   readonly addRoutes: (routes: Routes) => void;
@@ -54,7 +52,6 @@ export interface Routes {
 }
 
 export interface DescribedRoute {
-  readonly api: Api;
   readonly method: Method;
   readonly path: string;
   readonly described: RouteDescription;

@@ -36,7 +36,7 @@ export interface DescribedResponse {
 /** The schema of a body, by media type. */
 type Content = Readonly<Record<string, { readonly schema: object }>>;
 
-/** An operation of OpenAPI. `tag`: the name of the API. */
+/** An operation of OpenAPI. `tag`: its group. */
 export function describeOperation(tag: string, method: Method, path: string, described: RouteDescription): object {
   const { summary, query = [], name, body, idempotencyKey } = described;
   const inPath = /:(\w+)/.exec(path)?.[1];

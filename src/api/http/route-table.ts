@@ -54,7 +54,7 @@ export class RouteTable implements Routes {
     const target = this.target(path);
     assert(target.endpoints[method] === undefined, () => `${method} ${path} must not have two routes`);
     target.endpoints[method] = endpoint;
-    if (described !== undefined) this.described.push({ api: target.api, method, path, described });
+    if (described !== undefined) this.described.push({ method, path, described });
   }
 
   /** The endpoints of a path, created at the first call. */

@@ -8,7 +8,6 @@ import { nativeApi } from "./native-api.ts";
 /** A minimal API beside the native one. */
 function apiWith(routes: Readonly<Record<string, Endpoint["handle"]>>): Api {
   return {
-    name: "Small",
     prefix: "/v3/",
     addRoutes: (table) => {
       for (const [path, handle] of Object.entries(routes))

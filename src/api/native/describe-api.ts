@@ -2,15 +2,16 @@ import { Elysia, t } from "elysia";
 import { toOpenAPISchema } from "@elysiajs/openapi/openapi";
 import { assert, isObject } from "../../base/index.ts";
 import { describeOperation, type Routes } from "../http/index.ts";
+import { groupOf, GROUPS } from "./operation-groups.ts";
 
 /** The OpenAPI document of all APIs. */
 export function describeApi({ described }: Pick<Routes, "described">, version: string): object {
   const components = new Components();
   // The plugin reads the routes from a router.
   const elysia = new Elysia({ strictPath: true });
-  for (const { api, method, path: written, described: route } of described) {
+  for (const { method, path: written, described: route } of described) {
     const path = written.replace(/\{(\w+)\}/, ":$1");
-    const detail = components.extractFrom(describeOperation(api.name, method, path, route));
+    const detail = components.extractFrom(describeOperation(groupOf(path), method, path, route));
     elysia.route(method, path, () => "", { config: {}, detail });
   }
   // Without these, the plugin would replace the declared parameters with the bare names from the path.
@@ -28,6 +29,9 @@ export function describeApi({ described }: Pick<Routes, "described">, version: s
       description:
         "Reads are local by default: fast, and possibly stale. Add ?consistent to any read, on any node, for a linearizable one.",
     },
+    tags: Object.keys(GROUPS)
+      .filter((name) => described.some(({ path }) => groupOf(path) === name))
+      .map((name) => ({ name })),
     paths,
     components: { schemas: components.schemas, securitySchemes: { token: { type: "http", scheme: "bearer" } } },
     // No token is needed if ACLs are disabled.

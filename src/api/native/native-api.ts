@@ -21,7 +21,6 @@ export interface NativeApiOptions {
 /** Konsul's own API: all paths that belong to no other. */
 export function nativeApi(options: NativeApiOptions): Api {
   return {
-    name: "Konsul",
     prefix: "/",
     forgivesSlashes: true,
     addRoutes: (routes) => {

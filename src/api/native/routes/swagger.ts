@@ -13,7 +13,12 @@ const PAGE = `<!doctype html>
 <link rel="stylesheet" href="/swagger/ui.css"></head>
 <body><div id="ui"></div><script src="/swagger/ui.js"></script><script src="/swagger/start.js"></script></body></html>`;
 
-const START = `SwaggerUIBundle({ url: "/swagger/json", dom_id: "#ui", validatorUrl: null });`;
+/** The page hides the operations on the key `txn`. The document keeps them, as generated clients may call them. */
+const START = `fetch("/swagger/json").then((response) => response.json()).then((spec) => {
+  spec.paths["/kv/txn"] = { post: spec.paths["/kv/txn"].post };
+  spec.externalDocs = { url: location.origin + "/swagger/json", description: "OpenAPI document" };
+  SwaggerUIBundle({ spec, dom_id: "#ui", validatorUrl: null });
+});`;
 
 /** The page may load files from this server only. */
 const POLICY = "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'";
