@@ -131,6 +131,13 @@ tests:
       - alertname: KonsulFrequentElections
         eval_time: 5m
         exp_alerts: []
+  - name: KonsulFrequentElections is silent after three changes and a restart
+    interval: 45s
+    input_series:
+      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="a"}', values: '5 5 6 7 8x5' }
+      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="b"}', values: '5 5 6 7 8 0x4' }
+    alert_rule_test:
+      - { alertname: KonsulFrequentElections, eval_time: 5m, exp_alerts: [] }
   - name: KonsulReplicationLag fires
     interval: 30s
     input_series:
@@ -345,7 +352,7 @@ tests:
   - name: KonsulOldBackup is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="a"}', values: '0x20' }
+      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="a"}', values: '1x20' }
     alert_rule_test:
       - alertname: KonsulOldBackup
         eval_time: 5m

@@ -69,7 +69,8 @@ groups:
           summary: "{{ $labels.instance }} sees two processes with the same member ID: neither counts towards the quorum"
           action: "Find the cloned data directory in the log. Stop one of the two servers, and restart it with an empty data directory and its own ID"
       - alert: KonsulFrequentElections
-        expr: max by (job) (increase(konsul_raft_leader_changes_total[5m])) > 3
+        # increase() extrapolates, which turns 3 changes into more than 3.
+        expr: floor(max by (job) (increase(konsul_raft_leader_changes_total[5m]))) > 3
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} has frequent leader elections"
@@ -138,13 +139,17 @@ groups:
           action: "Free disk space or delete keys. A server with a full disk rejects writes that add data"
       - alert: KonsulOldBackup
         # Continuous backup takes no snapshot of an idle cluster, and has its own alerts.
+        # The timestamp 0 means never. Such a cluster has two days, by its servers' uptime or by Prometheus' history.
         expr: >-
-          time() - max by (job) (konsul_last_backup_timestamp_seconds) > 2 * 86400
+          (time() - max by (job) (konsul_last_backup_timestamp_seconds != 0) > 2 * 86400
+          or max by (job) (konsul_last_backup_timestamp_seconds) == 0
+          and (time() - min by (job) (konsul_process_start_time_seconds and konsul_raft_quorum_size > 0) > 2 * 86400
+          or max by (job) (max_over_time(konsul_last_backup_timestamp_seconds[1h] offset 2d)) == 0))
           unless max by (job) (konsul_backup_enabled) == 1
           unless max by (job) (konsul_raft_quorum_size) == 0
         labels: { severity: warning }
         annotations:
-          summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
+          summary: "{{ if $value }}The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old{{ else }}{{ $labels.job }} has never been backed up{{ end }}"
           action: "Check the job that runs konsul snapshot save"
       - alert: KonsulBackupLag
         # A new leader counts from its election, so the range bridges the 5 minutes until it reports the lag itself.

@@ -27,6 +27,7 @@ export function alertsReference(): string {
 
 function sectionOf({ alert, expr, for: duration, labels, annotations }: Rule): string {
   const meaning = annotations.summary
+    .replace(/\{\{ if [^}]*\}\}(.*)\{\{ else \}\}(.*)\{\{ end \}\}/, "$1, or $2")
     .replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => code(label.toUpperCase()))
     .replaceAll(/\{\{ \$value[^}]*\}\}/g, code("VALUE"));
   const lines = [

@@ -8,7 +8,11 @@ export interface MetricEntry {
 
 export const CATALOGUE = [
   { name: "konsul_raft_state", kind: "gauge", help: "Role of this node: leader 1, follower 0, candidate 2, learner 3" },
-  { name: "konsul_raft_leader_changes_total", kind: "counter", help: "Leader changes seen by this node" },
+  {
+    name: "konsul_raft_leader_changes_total",
+    kind: "counter",
+    help: "Leader changes that this process has seen after its first leader",
+  },
   { name: "konsul_raft_elections_total", kind: "counter", help: "Elections that this node started" },
   {
     name: "konsul_raft_commit_time_seconds",
@@ -64,7 +68,7 @@ export const CATALOGUE = [
   {
     name: "konsul_http_request_duration_seconds",
     kind: "histogram",
-    help: "HTTP request latency",
+    help: "Request latency, without requests that may wait: blocking queries, streams, locks and backups",
     labels: ["method", "route"],
   },
   { name: "konsul_http_requests_in_flight", kind: "gauge", help: "HTTP requests in progress" },
@@ -145,7 +149,7 @@ export const CATALOGUE = [
   {
     name: "konsul_last_backup_timestamp_seconds",
     kind: "gauge",
-    help: "Unix time of the last complete backup: a download, or a snapshot of continuous backup",
+    help: "Unix time of the last complete backup: a download, or a snapshot of continuous backup; 0 if there is none",
   },
   {
     name: "konsul_datacenter_link_up",

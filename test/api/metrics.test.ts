@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { CATALOGUE, type MetricEntry } from "../../src/telemetry/index.ts";
+import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
-import { startAgent, startCluster, startMachine, stopAgents, type TestAgent } from "./agent.ts";
+import { call, startAgent, startCluster, startMachine, stopAgents, type TestAgent } from "./agent.ts";
 
 let cluster: Awaited<ReturnType<typeof startCluster>>;
 
@@ -88,6 +89,16 @@ describe("/metrics", () => {
     await until("another server leads and reports", transfer, { is: (after) => after !== before });
   });
 
+  test("a new leader is a leader change, but the first that a process sees is not", async () => {
+    const changes = async (node) => valueOf(await scrape(node), "konsul_raft_leader_changes_total");
+    expect(await changes(await startAgent())).toBe(0);
+    // The previous test has transferred the leadership. The first term with a leader does not count.
+    for (const node of cluster.nodes) {
+      const count = await until("the change is counted", () => changes(node), { is: (seen) => seen > 0 });
+      expect(count).toBeLessThan(valueOf(await scrape(node), "konsul_raft_term"));
+    }
+  });
+
   test("a write is counted by its operation, its outcome and its time", async () => {
     const node = await startAgent();
     await fetch(`${node.url}/kv/a`, { method: "PUT", body: "v" });
@@ -119,4 +130,25 @@ describe("/metrics", () => {
     const age = valueOf(alone, "konsul_copy_age_seconds");
     await untilScraped([machine], ([one]) => valueOf(one, "konsul_copy_age_seconds") > age);
   });
+});
+
+test("a request that may wait is counted, but is no latency, in any API and at any agent", async () => {
+  const { nodes, leader, peers } = await startCluster({ "etcd.port": 1 });
+  const machine = await startMachine(peers, { "raft.node_name": "m2", "etcd.port": freePorts(1)[0] });
+  for (const agent of [nodes.find((node) => node !== leader), machine]) {
+    const index = (await agent.call("PUT /kv/a", "v")).body.modify_index;
+    const lease = (await call(agent.etcd, "POST /v3/lease/grant", { TTL: 600 })).body.ID;
+    await call(agent.etcd, "POST /v3/lock/lock", { name: btoa(agent.url), lease });
+    await agent.call(`GET /kv/a?min_index=${index}`);
+    for (const path of ["/kv/a", "/v1/kv/a", "/v1/catalog/nodes"])
+      await agent.call(`GET ${path}?index=${index}&wait=10ms`);
+    const text = await scrape(agent);
+    const timed = (labels) => valueOf(text, `konsul_http_request_duration_seconds_count{${labels}}`);
+    for (const request of ["GET /kv/*", "GET /v1/kv/{key}", "GET /v1/catalog/nodes", "POST /v3/lock/lock"]) {
+      const labels = request.replace(/(\S+) (\S+)/, 'method="$1",route="$2"');
+      expect(valueOf(text, `konsul_http_requests_total{${labels},status="200"}`), request).toBeGreaterThan(0);
+      expect(timed(labels), request).toBe(0);
+    }
+    expect(timed('method="PUT",route="/kv/*"')).toBe(1);
+  }
 });

@@ -1,9 +1,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { link } from "../api/linked.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
-import { cleanUp, temporaryFolder } from "./agent-process.ts";
+import { cleanUp, konsul, startAgent, temporaryFolder } from "./agent-process.ts";
 import { startPrometheus, type PrometheusServer } from "./prometheus-server.ts";
 import { startThreeNodes, type ThreeNodes } from "./three-nodes.ts";
 
@@ -17,7 +18,7 @@ interface Dashboard {
   readonly panels: readonly {
     readonly title: string;
     readonly type: string;
-    readonly targets: readonly { readonly refId: string; readonly expr: string; readonly instant?: boolean }[];
+    readonly targets?: readonly { readonly refId: string; readonly expr: string; readonly instant?: boolean }[];
   }[];
 }
 
@@ -29,11 +30,41 @@ function filledIn(query: string): string {
 }
 
 const QUERIES: readonly (readonly [string, string])[] = [
-  ...dashboard.panels.flatMap(({ title, targets }) =>
+  ...dashboard.panels.flatMap(({ title, targets = [] }) =>
     targets.map(({ refId, expr }) => [`${title}: ${refId}`, expr] as const),
   ),
   ...dashboard.annotations.list.map(({ name, expr }) => [`annotation ${name}`, expr] as const),
 ];
+
+/** These show only trouble. Without their condition, they must find series in a healthy cluster too. */
+const CONDITIONS: Readonly<Record<string, string>> = {
+  "Rejected callers: A": " > 0",
+  "Client agents by state: B": " >= 1e9",
+  "Continuous backup: problems (1), and errors per minute: A": " > 0",
+};
+
+/** Creates a CA and a certificate for each node, and returns each one's flags. */
+async function peerTls(names: readonly string[]): Promise<string[][]> {
+  const out = temporaryFolder();
+  const ca = `${out}/konsul-ca`;
+  await konsul(["tls", "ca", "create", `--out=${out}`]);
+  for (const name of names)
+    await konsul([
+      "tls",
+      "cert",
+      "create",
+      `--node=${name}`,
+      `--ca=${ca}.pem`,
+      `--ca-key=${ca}-key.pem`,
+      `--out=${out}`,
+    ]);
+  return names.map((name) => [
+    "--raft-tls-enabled",
+    `--raft-tls-ca-file=${ca}.pem`,
+    `--raft-tls-cert-file=${out}/${name}.pem`,
+    `--raft-tls-key-file=${out}/${name}-key.pem`,
+  ]);
+}
 
 let prometheus: PrometheusServer | undefined;
 afterEach(async () => {
@@ -71,18 +102,24 @@ async function unanswered(scraped: PrometheusServer, queries: typeof QUERIES): P
   );
 }
 
-describe.if(requires("prometheus"))("a Prometheus that scrapes three nodes", () => {
+describe.if(requires("prometheus"))("a Prometheus that scrapes three linked servers and a client agent", () => {
   test("finds data for every query of the dashboard, and evaluates every alert", async () => {
-    const cluster = await startThreeNodes([
+    const tls = await peerTls(["node-0", "node-1", "node-2", "app"]);
+    const backups = temporaryFolder();
+    const cluster = await startThreeNodes((at) => [
+      ...tls[at],
       "--checks-allow=127.0.0.0/8",
-      `--backup-url=file://${temporaryFolder()}`,
+      `--backup-url=file://${backups}`,
       "--backup-encrypt=false",
     ]);
-    prometheus = await startPrometheus({ job: JOB, nodes: cluster.urls, ruleFiles: [RULES] });
+    const joining = ["--join-token=secret", `--join=127.0.0.1:${cluster.peerPorts[0]}`, ...tls[3]];
+    const client = await startAgent(["--client", "--node-name=app", `--data-dir=${temporaryFolder()}`, ...joining]);
+    await link(cluster.leader, await startAgent(["--dev", "--datacenter=west"]));
+    prometheus = await startPrometheus({ job: JOB, nodes: [...cluster.urls, client.url], ruleFiles: [RULES] });
     const scraped = prometheus;
     expect(QUERIES.length).toBeGreaterThan(25);
     // The leader must live until its metrics are scraped.
-    let left = QUERIES;
+    let left: typeof QUERIES = QUERIES.map(([name, query]) => [name, query.replace(CONDITIONS[name] ?? "", "")]);
     await until(
       "the queries have results",
       async () => {
@@ -96,6 +133,11 @@ describe.if(requires("prometheus"))("a Prometheus that scrapes three nodes", () 
       equals: [],
       everyMs: 250,
     });
+    for (const [name, query] of QUERIES) {
+      const values = (await scraped.range(filledIn(query), 60)).flatMap((one) => one.values.map(([, value]) => value));
+      if (name in CONDITIONS) expect(values, name).not.toContain("0");
+      if (/^(?:Leader changes|Elections|Snapshots taken)/.test(name)) expect(values.join(), name).not.toContain(".");
+    }
     // Grafana fills its list of jobs by this request.
     expect(await scraped.get(`/api/v1/label/job/values?match[]=konsul_raft_state`)).toEqual([JOB]);
     await expectAlerts(scraped);
@@ -104,10 +146,17 @@ describe.if(requires("prometheus"))("a Prometheus that scrapes three nodes", () 
   });
 });
 
+test.if(requires("prometheus"))("a new cluster's last backup is -1, which Grafana shows as never", async () => {
+  const { url } = await startAgent(["--dev"]);
+  const scraped = (prometheus = await startPrometheus({ job: JOB, nodes: [url], ruleFiles: [] }));
+  const query = filledIn(new Map(QUERIES).get("Time since the last backup: A") ?? "");
+  await until("the panel says never", async () => (await scraped.range(query, 0))[0]?.values[0]?.[1], { equals: "-1" });
+});
+
 /** Without servers, each single value must keep its cluster, with the NaN that Grafana shows as a red "no data". */
 async function expectNoData(scraped: PrometheusServer): Promise<void> {
-  const targets = dashboard.panels.filter(({ type }) => type === "stat").flatMap((panel) => panel.targets);
-  expect(targets.map(({ instant }) => instant)).toEqual([true, true, true, true]);
+  const targets = dashboard.panels.filter(({ type }) => type === "stat").flatMap((panel) => panel.targets ?? []);
+  expect(targets.map(({ instant }) => instant)).toEqual([true, true, true, true, true]);
   for (const { expr } of targets) {
     const shown = async (): Promise<unknown> =>
       (await scraped.range(filledIn(expr), 0)).map(({ metric, values }) => [metric["job"], values[0]?.[1]]);

@@ -36,10 +36,15 @@ export function observeRaft(metrics: Metrics, observed: Observed): () => void {
     refused: metrics.counter("konsul_raft_proposals_total", { outcome: "refused" }),
     unknown: metrics.counter("konsul_raft_proposals_total", { outcome: "unknown" }),
   };
+  const atStart = node.status().core;
+  let ledTerm = atStart.leader === undefined ? undefined : atStart.term;
   node.observe({
     onObservation: (observation) => {
-      if (observation.kind === "leader" && observation.leader !== undefined)
-        metrics.increase("konsul_raft_leader_changes_total");
+      if (observation.kind === "leader" && observation.leader !== undefined) {
+        // Neither the first leader that a process sees is a change, nor one that it finds again in the same term.
+        if (ledTerm !== undefined && observation.term > ledTerm) metrics.increase("konsul_raft_leader_changes_total");
+        ledTerm = observation.term;
+      }
       if (observation.kind === "role" && observation.role === "candidate")
         metrics.increase("konsul_raft_elections_total");
     },

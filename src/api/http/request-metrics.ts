@@ -34,11 +34,12 @@ export class RouteMetrics {
     this.#route = route;
   }
 
-  answered(method: string, status: number, seconds: number): void {
+  /** Without `seconds`, the request is counted but stays out of the latency histogram. */
+  answered(method: string, status: number, seconds?: number): void {
     const answers = this.#byMethod.get(method) ?? this.#add(method);
     const counter = answers.byStatus.get(status) ?? this.#addStatus(answers, method, status);
     counter.increase();
-    answers.durations.observe(seconds);
+    if (seconds !== undefined) answers.durations.observe(seconds);
   }
 
   #add(method: string): Answers {
