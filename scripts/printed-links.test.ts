@@ -24,7 +24,8 @@ const RELEASED = [
 
 const SOURCES = [
   "{src,deploy,monitoring}/**/*",
-  "scripts/{man-page.ts,pack-client.ts,packages.ts,rolling-upgrade.sh}",
+  "scripts/{man-page.ts,pack-client.ts,packages.ts}",
+  "src/cli/scripts/*.sh",
   "docker-compose-cluster.yml",
 ];
 

@@ -215,6 +215,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     lines: ["konsul tls cert create --node node-10 --host 10.0.1.10", "konsul tls cert create --client kube-apiserver"],
   },
   "config validate": { lines: ["echo 'log_level: debug' > konsul.yaml", "konsul config validate konsul.yaml"] },
+  scripts: { lines: ["konsul scripts"] },
   completion: { lines: ["source <(konsul completion bash)"] },
   version: { lines: ["konsul version"] },
 };

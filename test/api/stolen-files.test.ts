@@ -28,6 +28,7 @@ const [[, ...ABILITIES], , ...ROWS] = (/### Stolen files[^|]*((?:\|.*\n)+)/.exec
       .map((cell) => cell.trim()),
   );
 
+const VALUE = "the value of a key";
 const store = temporaryFolder();
 let folder: string;
 let server: Awaited<ReturnType<typeof startInitServer>>;
@@ -61,7 +62,7 @@ beforeAll(async () => {
   ca = settingsIn(join(folder, "client.yaml"))["auto_tls.ca"];
   const dataDir = temporaryFolder();
   const client = await openInitClient(folder, server.peer, { data_dir: dataDir, "raft.node_name": "app" });
-  const write = async () => client.call("PUT /kv/secret", "value", { "x-konsul-token": server.token });
+  const write = async () => client.call("PUT /kv/secret", VALUE, { "x-konsul-token": server.token });
   await until("the client agent forwards a write", write, { is: ({ status }) => status === 200 });
   await server.asAdmin("PUT /register", { name: "web", address: "10.0.0.1", port: 80 });
   const { epoch } = (await server.asAdmin("GET /cluster/config")).body;
@@ -80,10 +81,8 @@ beforeAll(async () => {
     "A server's data directory": textsIn(server.dataDir),
     "A backup file": (await Array.fromAsync(readBackup(backup.body))).map(textOfPart).join(""),
     "The backup store": textsIn(store),
-    "`client.yaml` or `server.yaml` after a rotation": textOf(
-      join(top, "old/client.yaml"),
-      join(top, "old/server.yaml"),
-    ),
+    "`client.yaml` after a rotation": textOf(join(top, "old/client.yaml")),
+    "`server.yaml` after a rotation": textOf(join(top, "old/server.yaml")),
   };
   expect(loot["A backup file"]).toContain("secret");
 });
@@ -171,7 +170,7 @@ test.each(ROWS)("%s permits what the manual says", async (file, ...cells) => {
       );
     const found = {
       "Read the catalog": (await reads("/v1/catalog/services", '"web"')) || (await anyOf(attempts, getsCatalog)),
-      "Use keys in the API": await reads("/kv/secret?raw", "value"),
+      "Use keys in the API": await reads("/kv/secret?raw", VALUE),
       "Join as a server": await anyOf(attempts, async (attempt) =>
         anyOf(["ask", "peer", "snapshot"] as const, async (purpose) =>
           passesAsServer({ ...attempt, claims: cluster }, purpose),
@@ -181,7 +180,8 @@ test.each(ROWS)("%s permits what the manual says", async (file, ...cells) => {
       "Impersonate the API": await anyOf(certificates, deceivesApiClient),
       "Decrypt the backup store": await anyOf(backupKeys, decryptsSnapshot),
     };
-    expect(found).toEqual(Object.fromEntries(ABILITIES.map((ability, at) => [ability, cells[at] === "Yes"])));
+    const readsAll = loot[file].includes(VALUE) || found["Use keys in the API"] || found["Join as a server"] || found["Decrypt the backup store"];
+    expect({ ...found, "Read all data": readsAll }).toEqual(Object.fromEntries(ABILITIES.map((ability, at) => [ability, cells[at] === "Yes"])));
   });
 });
 

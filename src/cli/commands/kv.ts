@@ -13,7 +13,7 @@ const PREFIX: Flag = { name: "prefix", value: "PREFIX", help: "all keys under th
 const DRY_RUN: Flag = { name: "dry-run", help: "count what would be created, changed and deleted, and change nothing" };
 const YES: Flag = { name: "yes", help: "on a terminal, do not ask for confirmation" };
 const TTL_NOTE =
-  "A key keeps its TTL, which starts again. Locks and keys attached to an etcd lease are skipped and named; a single held key is reverted if it keeps its lock.";
+  "A key keeps its TTL, which starts again. Locks and keys attached to an etcd lease are skipped and named.";
 const COPIED: readonly Positional[] = [
   { name: "FROM", help: "a key, or a prefix that ends with /" },
   { name: "TO", help: "the new key or prefix" },
@@ -93,7 +93,7 @@ export const KV_COMMANDS: readonly Command[] = [
       DRY_RUN,
       YES,
     ],
-    note: `Keys that did not exist at that time are deleted. ${TTL_NOTE}`,
+    note: `Keys that did not exist at that time are deleted. ${TTL_NOTE} A single held key is reverted if it keeps its lock.`,
     load: async () => (await import("../kv/revert.ts")).revert,
   }),
   agentCommand("kv erase", "Erase the past values of a key from the history of all servers", {

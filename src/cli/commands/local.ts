@@ -64,6 +64,11 @@ export const LOCAL_COMMANDS: readonly Command[] = [
     note: "It needs no network, and overwrites no file.",
     load: async () => (await import("../init/init.ts")).init,
   }),
+  command("scripts", "Write the shell scripts that the runbooks use", {
+    flags: [{ name: "out", value: "DIR", help: "directory for the scripts (default: the current one)" }, JSON_FLAG],
+    note: "push.sh installs a configuration file on hosts, roll.sh does so with a rolling restart, set-servers.sh changes the servers in the files of konsul init, and konsul-rolling-upgrade upgrades the servers. No file is overwritten.",
+    load: async () => (await import("../scripts/scripts.ts")).writeScripts,
+  }),
   command("tls rotate", "Create the files of konsul init anew, with a new CA and new join tokens", {
     positionals: [{ name: "DIR", help: "directory with the current server.yaml, client.yaml and admin.env" }],
     flags: [

@@ -50,7 +50,7 @@ postgresql:
 const writeConfig = (section: string) => `cat > /etc/patroni/config.yml <<END\n${CONFIG}\n${section}\nEND`;
 
 const CLUSTER = [
-  ...readPages().filter(({ tags }) => tags.get("file") === "push.sh"),
+  ...readPages().filter(({ tags }) => tags.get("tested") === "scripts"),
   step(`konsul init --servers 10.0.1.10,10.0.1.11,10.0.1.12 --etcd --out prod
     sh push.sh prod/server.yaml restart 10.0.1.10 10.0.1.11 10.0.1.12
     sh push.sh prod/client.yaml restart ${PRIMARY} ${REPLICA}

@@ -17,7 +17,7 @@ function step(text: string, on = ""): Block {
 }
 
 const STEPS = [
-  ...readPages().filter(({ tags }) => tags.get("file") === "push.sh"),
+  ...readPages().filter(({ tags }) => tags.get("tested") === "scripts"),
   step(`konsul init --servers ${SERVERS.replaceAll(" ", ",")} --datacenter prod --out prod
     sh push.sh prod/server.yaml restart ${SERVERS}
     . prod/admin.env

@@ -92,7 +92,7 @@ const REVERT_FIELDS = {
 
 export const KEY_REVERTED = model("KeyReverted", "with `revert`: the key was reverted, or would be in a dry run", {
   key: KEY,
-  "modify_index?": integer("the Raft index of this write; absent in a dry run"),
+  "modify_index?": integer("the index of this write; absent in a dry run"),
   "ttl?": string("the TTL that the key has again"),
   ...REVERT_FIELDS,
 });

@@ -14,7 +14,7 @@ import {
 } from "./schema.ts";
 
 export const KEY = string("the key");
-export const WRITE_INDEX = integer("the Raft index of this write");
+export const WRITE_INDEX = integer("the index of this write");
 
 export const ENTRY_FIELDS = {
   key: KEY,
@@ -126,7 +126,7 @@ export const KEY_SEARCH = model("KeySearch", "with `search`: the matches", {
 });
 
 export const TRANSACTION_RESULT = model("TransactionResult", "all operations were applied", {
-  modify_index: integer("the Raft index of the transaction"),
+  modify_index: integer("the index of the transaction"),
   results: array(
     anyOf(
       [
