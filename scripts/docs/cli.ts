@@ -1,13 +1,35 @@
-import { AGENT_FLAGS, JSON_FLAG, synopsisOf, type Command, type Flag } from "../../src/cli/command.ts";
+import { AGENT_FLAGS, DATACENTER_FLAG, JSON_FLAG, synopsisOf, type Command, type Flag } from "../../src/cli/command.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
+import { STORE_FLAGS } from "../../src/cli/commands/backup.ts";
+import { FOR_ANY_DATACENTER } from "../../src/cli/commands/datacenter-flag.ts";
 import { EXAMPLES } from "../../src/cli/examples.ts";
 import { anchorOf, blocks, code, plain, sentence, table } from "./markdown.ts";
 
-const COMMON_FLAGS = [JSON_FLAG, ...AGENT_FLAGS];
+const SHARED_FLAGS = [[JSON_FLAG], AGENT_FLAGS, [DATACENTER_FLAG], STORE_FLAGS];
+/** A description that the command's usage already gives, as in `konsul acl role get NAME`. */
+const SELF_EVIDENT = /^(?:name|ID) of the [a-z ]+$/;
 
-/** The flags of every command that calls an agent. */
+/** The flags that many commands share, and which commands those are. */
 export function commonFlagsReference(): string {
-  return table(["Flag", "Description"], COMMON_FLAGS.map(cellsOf));
+  const head = ["Flag", "Description"];
+  return blocks(
+    table(head, [JSON_FLAG, ...AGENT_FLAGS, DATACENTER_FLAG].map(cellsOf)),
+    [
+      `- \`--json\`: all commands but ${namesOf((one) => !accepts(one, [JSON_FLAG]))}.`,
+      `- \`--datacenter\`: ${FOR_ANY_DATACENTER.map(code).join(", ")}.`,
+      `- The others: all but ${namesOf((one) => !accepts(one, AGENT_FLAGS))}.`,
+    ].join("\n"),
+    "### Flags of the backup store",
+    table(head, STORE_FLAGS.map(cellsOf)),
+  );
+}
+
+function accepts({ flags }: Command, group: readonly Flag[]): boolean {
+  return group.every(({ name }) => flags.some((flag) => flag.name === name && flag.isSetting !== true));
+}
+
+function namesOf(isListed: (command: Command) => boolean): string {
+  return COMMANDS.filter(isListed).map(({ path }) => code(path.join(" "))).join(", ");
 }
 
 /** An index of all commands, and a section for each. */
@@ -24,13 +46,14 @@ function linkTo({ path }: Command): string {
 function sectionOf(command: Command): string {
   const { path, summary, positionals, flags, note } = command;
   const name = path.join(" ");
-  const callsAgent = COMMON_FLAGS.every((common) => flags.some((flag) => flag.name === common.name));
-  const own = flags.filter((flag) => flag.isSetting !== true && !(callsAgent && COMMON_FLAGS.includes(flag)));
-  const rows = [...positionals.map((one) => [code(one.name), plain(one.help)]), ...own.map(cellsOf)];
+  const shared = new Set(SHARED_FLAGS.filter((group) => accepts(command, group)).flat());
+  const own = flags.filter((flag) => flag.isSetting !== true && !shared.has(flag));
+  const described = positionals.filter(({ help }) => !SELF_EVIDENT.test(help));
+  const rows = [...described.map((one) => [code(one.name), plain(one.help)]), ...own.map(cellsOf)];
   const facts = [
     sentence(summary),
     ...(positionals.length === 0 ? [] : [`Usage: ${code(synopsisOf(command))}.`]),
-    ...(callsAgent ? ["Accepts the [common flags](#common-flags)."] : []),
+    ...(accepts(command, STORE_FLAGS) ? ["Accepts the [store's flags](#flags-of-the-backup-store)."] : []),
     ...(flags.some(({ isSetting }) => isSetting === true) ? ["Every [setting](settings.md) is also a flag."] : []),
   ];
   return blocks(

@@ -224,7 +224,7 @@ export interface AuthMethodStored {
   readonly message: string;
   /** The name of the auth method. */
   readonly name: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -310,7 +310,7 @@ export interface AutopilotState {
 export interface AutopilotStored {
   /** A summary for operators; the wording may change. */
   readonly message: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -846,7 +846,7 @@ export interface Deregistered {
   readonly name: string;
   /** The number of removed instances. */
   readonly count: number;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -1094,7 +1094,7 @@ export interface HistoryErased {
   readonly message: string;
   /** The key or prefix. */
   readonly key: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
   /** A current value still exists; it was not erased. */
   readonly current: boolean;
@@ -1147,7 +1147,7 @@ export interface Incident {
 export interface IndexAdvanced {
   /** A summary for operators; the wording may change. */
   readonly message: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -1223,7 +1223,7 @@ export interface KeyDeleted {
   readonly message: string;
   /** The key. */
   readonly key: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -1370,7 +1370,7 @@ export interface KeyPreviewPage {
 export interface KeyReverted {
   /** The key. */
   readonly key: string;
-  /** The Raft index of this write; absent in a dry run. */
+  /** The index of this write; absent in a dry run. */
   readonly modify_index?: number;
   /** The TTL that the key has again. */
   readonly ttl?: string;
@@ -1491,7 +1491,7 @@ export interface KeyWritten {
   readonly message: string;
   /** The key. */
   readonly key: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
   /** Advice, if the body looks like JSON that was sent without its content type. */
   readonly hint?: string;
@@ -1529,7 +1529,7 @@ export interface LockWritten {
   readonly message: string;
   /** The key. */
   readonly key: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
   /** The fencing token: it increases with each new holder. */
   readonly lock_index: number;
@@ -1936,7 +1936,7 @@ export interface PolicyChanged {
   readonly message: string;
   /** The name of the policy. */
   readonly name: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
   /** What the policy allows in addition, since native rules have replaced Consul's. */
   readonly warning?: string;
@@ -1984,7 +1984,7 @@ export interface PrefixDeleted {
   readonly deleted: number;
   /** Keys remain under the prefix: repeat the request. */
   readonly more: boolean;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -2210,7 +2210,7 @@ export interface RestorePreview {
 export interface RestoreSkipped {
   /** A summary for operators; the wording may change. */
   readonly message: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -2218,7 +2218,7 @@ export interface RestoreSkipped {
 export interface Restored {
   /** A summary for operators; the wording may change. */
   readonly message: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
   /** The number of keys. */
   readonly keys: number;
@@ -2291,7 +2291,7 @@ export interface RoleChanged {
   readonly message: string;
   /** The name of the role. */
   readonly name: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -2541,7 +2541,7 @@ export interface SetResult {
   readonly op: "set";
   /** The key. */
   readonly key: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -2660,7 +2660,7 @@ export interface TokenChanged {
   readonly message: string;
   /** The public ID of the token. */
   readonly accessor_id: string;
-  /** The Raft index of this write. */
+  /** The index of this write. */
   readonly modify_index: number;
 }
 
@@ -2725,7 +2725,7 @@ export interface TransactionPreview {
 
 /** All operations were applied. */
 export interface TransactionResult {
-  /** The Raft index of the transaction. */
+  /** The index of the transaction. */
   readonly modify_index: number;
   /** In the order of the operations. */
   readonly results: ReadonlyArray<SetResult | DeleteResult | GetResult | CheckIndexResult>;

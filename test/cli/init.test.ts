@@ -185,3 +185,22 @@ test("a reload that could apply only half of a change of certificates is rejecte
   ])
     expect(reloadProblem(configOf(from), configOf(to))).toContain("needs a restart");
 });
+
+test("the shipped scripts change the servers in the files, and reject wrong arguments", async () => {
+  const { cwd, run, read, write, settings } = await initialized();
+  const sh = (...words: string[]) => Bun.spawnSync(["sh", ...words], { cwd }).exitCode;
+  expect((await run("scripts")).code).toBe(0);
+  expect(sh("set-servers.sh", "a-1.example.com", "[fd00::2]")).toBe(0);
+  for (const words of [[], ["--help"], ["a,b"], ["https://a"]]) expect(sh("set-servers.sh", ...words)).toBe(2);
+  const joined = { "raft.join_addresses": ["a-1.example.com:7000", "[fd00::2]:7000"] };
+  expect(settings("prod/client.yaml")).toMatchObject(joined);
+  expect(configOf(read("prod/server.yaml"))).toBeDefined();
+  expect(read("prod/server.yaml")).toContain("bootstrap_expect: 2\n");
+  expect(read("prod/admin.env")).toContain("='https://a-1.example.com:8888,https://[fd00::2]:8888'");
+  const modes = readdirSync(join(cwd, "prod")).map((name) => statSync(join(cwd, "prod", name)).mode & 0o777);
+  expect(modes).toEqual([0o600, 0o600, 0o600]);
+  expect([sh("push.sh", "prod/server.yaml", "reload"), sh("roll.sh", "prod/server.yaml")]).toEqual([2, 2]);
+
+  write("push.sh", "# edited");
+  expect([(await run("scripts")).code, read("push.sh")]).toEqual([1, "# edited"]);
+});

@@ -11,7 +11,7 @@ export const STORE_SETTING_FLAGS: readonly Flag[] = SETTINGS.filter(({ key }) =>
   help: `the setting ${setting.key}`,
 }));
 
-const STORE_FLAGS: readonly Flag[] = [
+export const STORE_FLAGS: readonly Flag[] = [
   {
     name: "config",
     value: "FILE",

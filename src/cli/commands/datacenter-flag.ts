@@ -1,7 +1,7 @@
 import { DATACENTER_FLAG, type Command } from "../command.ts";
 
 /** Commands, and groups of them, that are about a cluster's data and not about the agent that they call. */
-const FOR_ANY_DATACENTER = [
+export const FOR_ANY_DATACENTER = [
   "kv",
   "watch",
   "lock",
