@@ -180,8 +180,14 @@ test.each(ROWS)("%s permits what the manual says", async (file, ...cells) => {
       "Impersonate the API": await anyOf(certificates, deceivesApiClient),
       "Decrypt the backup store": await anyOf(backupKeys, decryptsSnapshot),
     };
-    const readsAll = loot[file].includes(VALUE) || found["Use keys in the API"] || found["Join as a server"] || found["Decrypt the backup store"];
-    expect({ ...found, "Read all data": readsAll }).toEqual(Object.fromEntries(ABILITIES.map((ability, at) => [ability, cells[at] === "Yes"])));
+    const readsAll =
+      loot[file].includes(VALUE) ||
+      found["Use keys in the API"] ||
+      found["Join as a server"] ||
+      found["Decrypt the backup store"];
+    expect({ ...found, "Read all data": readsAll }).toEqual(
+      Object.fromEntries(ABILITIES.map((ability, at) => [ability, cells[at] === "Yes"])),
+    );
   });
 });
 

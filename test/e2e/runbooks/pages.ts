@@ -21,7 +21,10 @@ const LAST_PAGE = "first-month.md";
 /** All fenced blocks of the README and of docs/, in order. */
 export function readPages(): readonly Block[] {
   const docs = readdirSync(join(TOP, "docs")).filter((name) => name.endsWith(".md") && name !== LAST_PAGE);
-  const pages = ["README.md", ...[...new Set([...FIRST_PAGES, ...docs.toSorted(), LAST_PAGE])].map((name) => `docs/${name}`)];
+  const pages = [
+    "README.md",
+    ...[...new Set([...FIRST_PAGES, ...docs.toSorted(), LAST_PAGE])].map((name) => `docs/${name}`),
+  ];
   return pages.flatMap((page) => blocksOf(page, readFileSync(join(TOP, page), "utf8")));
 }
 
