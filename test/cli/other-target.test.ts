@@ -71,9 +71,6 @@ describe.each([
       ] as const)
         await expectRejected(url, `PUT /v1/${path}`, body);
     await expectRejected(url, "PUT /v1/catalog/deregister", { Node: "n", Datacenter: "X" });
-    for (const Datacenter of ["X", "us_west"])
-      for (const Verb of ["get", "set", "delete"])
-        await expectRejected(url, "PUT /v1/txn", [{ Node: { Verb, Node: { ...NODE, Datacenter } } }]);
     expect(await state()).toEqual(before);
   });
 });

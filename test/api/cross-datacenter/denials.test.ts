@@ -101,7 +101,7 @@ test("the commands print a denial, not the anonymous token's result", async () =
   });
 });
 
-test("a transaction does not write here what names another datacenter", async () => {
+test("a transaction does not write here what names a linked datacenter", async () => {
   const set = async (Datacenter: string, query = "") =>
     (
       await asAdmin({ ...east, token: query === "" ? east.token : west.token }, `PUT /v1/txn${query}`, [
@@ -109,6 +109,6 @@ test("a transaction does not write here what names another datacenter", async ()
       ])
     ).status;
   expect([await set("West"), await set("west", "?dc=west"), await set("east"), await set("dc1")]).toEqual([
-    409, 200, 200, 409,
+    409, 200, 200, 200,
   ]);
 });

@@ -4,7 +4,7 @@ import {
   permissionsForService,
   type ConsulPermission,
 } from "../../../acl/index.ts";
-import { otherName } from "../../../app/index.ts";
+import { isServer, otherName } from "../../../app/index.ts";
 import {
   nodeInput,
   registration,
@@ -50,7 +50,7 @@ export function readRegistryOperation(
   const object = operation.object(kind);
   if (object === undefined) return `Must provide ${kind.toLowerCase()}`;
   try {
-    rejectOtherDatacenter(call, object);
+    if (verb !== "get") rejectLinkedName(call, object);
     const isPut = verb === "set" || verb === "cas";
     const { place, permissions } = READERS[kind](call, { verb, isPut, operation, object });
     const level = verb === "get" ? "read" : "write";
@@ -66,9 +66,9 @@ export function readRegistryOperation(
 }
 
 /** As in Consul, only `?dc=` selects the datacenter of a transaction. @throws ConsulError */
-function rejectOtherDatacenter({ context }: Call, object: Fields): void {
+function rejectLinkedName({ context }: Call, object: Fields): void {
   const name = otherName(context, object.text("Datacenter"));
-  if (name !== undefined)
+  if (name !== undefined && isServer(context) && context.replica.fsm.datacenters.get(name)?.link !== undefined)
     throw badRequest(
       `Datacenter is ${name}, but the transaction runs in ${context.datacenter}: use ?dc=${name}, or omit the field`,
     );
