@@ -181,6 +181,8 @@ export interface StateMachine {
   stateHash(): string;
   /** Bytes of the state that only wait to replace the rest of it. */
   stagedBytes(): number;
+  /** About how much memory the state takes. */
+  stateBytes?(): number;
 }
 
 /** A snapshot on its way to a follower. */

@@ -129,6 +129,18 @@ test("snapshots are in proportion to the state: a small log beside a large state
   }
 });
 
+test("a state that has shrunk no longer waits for a log of its former size", () => {
+  const one = given({});
+  for (const value of [new Uint8Array(200_000), new Uint8Array(1)]) {
+    const command = encodeCommand({ kind: "kv-set", key: utf8("large"), value, flags: 0n });
+    one.node.propose(command, one.clock.now() + 2000, () => undefined);
+    one.clock.advance(1000);
+  }
+  expect(one.snapshots.list()).toHaveLength(1);
+  write(one, 12_000);
+  expect(one.snapshots.list()).toHaveLength(2);
+});
+
 test("the rows of a restore make no snapshot before they are the state, and one at once then", () => {
   const source = createKonsulFsm();
   for (let at = 0; at < 60; at += 1)
