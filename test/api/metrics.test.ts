@@ -79,7 +79,10 @@ describe("/metrics", () => {
   });
 
   test("only the present leader reports the figures of a leader", async () => {
-    const { nodes } = cluster;
+    await transferLeadership(cluster.nodes);
+  });
+
+  async function transferLeadership(nodes) {
     const before = await untilOnlyLeaderKnows(nodes);
     // A busy machine may refuse or undo a transfer, so the request is repeated.
     const transfer = async () => {
@@ -87,12 +90,13 @@ describe("/metrics", () => {
       return untilOnlyLeaderKnows(nodes);
     };
     await until("another server leads and reports", transfer, { is: (after) => after !== before });
-  });
+  }
 
   test("a new leader is a leader change, but the first that a process sees is not", async () => {
     const changes = async (node) => valueOf(await scrape(node), "konsul_raft_leader_changes_total");
     expect(await changes(await startAgent())).toBe(0);
-    // The previous test has transferred the leadership. The first term with a leader does not count.
+    await cluster.untilApplied();
+    await transferLeadership(cluster.nodes);
     for (const node of cluster.nodes) {
       const count = await until("the change is counted", () => changes(node), { is: (seen) => seen > 0 });
       expect(count).toBeLessThan(valueOf(await scrape(node), "konsul_raft_term"));

@@ -191,7 +191,8 @@ test("the shipped scripts change the servers in the files, and reject wrong argu
   const sh = (...words: string[]) => Bun.spawnSync(["sh", ...words], { cwd }).exitCode;
   expect((await run("scripts")).code).toBe(0);
   expect(sh("set-servers.sh", "a-1.example.com", "[fd00::2]")).toBe(0);
-  for (const words of [[], ["--help"], ["a,b"], ["https://a"]]) expect(sh("set-servers.sh", ...words)).toBe(2);
+  for (const words of [[], ["--help"], ["a,b"], ["https://a"], ["a:7000"], ["a", "fd00::1"]])
+    expect(sh("set-servers.sh", ...words)).toBe(2);
   const joined = { "raft.join_addresses": ["a-1.example.com:7000", "[fd00::2]:7000"] };
   expect(settings("prod/client.yaml")).toMatchObject(joined);
   expect(configOf(read("prod/server.yaml"))).toBeDefined();
@@ -200,6 +201,9 @@ test("the shipped scripts change the servers in the files, and reject wrong argu
   const modes = readdirSync(join(cwd, "prod")).map((name) => statSync(join(cwd, "prod", name)).mode & 0o777);
   expect(modes).toEqual([0o600, 0o600, 0o600]);
   expect([sh("push.sh", "prod/server.yaml", "reload"), sh("roll.sh", "prod/server.yaml")]).toEqual([2, 2]);
+
+  write("prod/client.yaml", "raft:\n  join_addresses:\n    - a:7000\n");
+  expect([sh("set-servers.sh", "b"), settings("prod/server.yaml")]).toMatchObject([1, joined]);
 
   write("push.sh", "# edited");
   expect([(await run("scripts")).code, read("push.sh")]).toEqual([1, "# edited"]);
