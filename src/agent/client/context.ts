@@ -52,7 +52,7 @@ export function clientContext(
     logger,
     clock,
     limits: config.limits,
-    debug: { settings: redact(config), recentLines, collect: () => Bun.gc(true) },
+    debug: { settings: redact(config), recentLines },
     version: VERSION,
     startedAtMs: clock.wall() - performance.now(),
     ownNodeName: () => config.raft.nodeName,

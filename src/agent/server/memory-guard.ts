@@ -1,7 +1,6 @@
 import { heapSize } from "bun:jsc";
 import { readFileSync } from "node:fs";
 import type { Clock, Timer } from "../../base/index.ts";
-import { collectEverywhere } from "../../storage/index.ts";
 
 const MIB = 1024 * 1024;
 /** What a busy server needs beside its main thread's live heap: Workers, compiled code, buffers and garbage. */
@@ -19,7 +18,7 @@ const RECHECK_MS = 2000;
 export interface ProcessMemory {
   /** What the kernel cannot reclaim. */
   readonly used: () => number;
-  /** Collects the garbage of all threads, and returns the size of the main thread's live heap. */
+  /** Collects the main thread's garbage, and returns the size of its live heap. Workers hold little garbage. */
   readonly collect: () => number;
 }
 
@@ -113,7 +112,7 @@ const OWN_MEMORY: ProcessMemory = {
     }
   },
   collect: () => {
-    collectEverywhere();
+    Bun.gc(true);
     // `process.memoryUsage` throws without a free file descriptor.
     return heapSize();
   },

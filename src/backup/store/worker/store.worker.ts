@@ -1,5 +1,4 @@
 import { messageOf } from "../../../base/index.ts";
-import { collectOnRequest } from "../../../storage/index.ts";
 import type { Config } from "../../../config/index.ts";
 import { abortable, type Part } from "../chunks.ts";
 import { StoreError, type ObjectStore } from "../object-store.ts";
@@ -8,8 +7,6 @@ import type { Opening, Reply, WorkerReply, WorkerRequest } from "./worker-protoc
 
 // The Worker that encrypts and transfers objects, so that neither delays the agent's event loop.
 declare const self: Worker;
-
-collectOnRequest();
 
 /** One call of the store, from its opening to its last reply. */
 class Call {
