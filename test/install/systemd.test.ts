@@ -75,7 +75,9 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     expect(await state("show --property=NRestarts,ActiveState")).toBe("NRestarts=0\nActiveState=active");
     expect(await inside("journalctl -u konsul")).toContain("Configuration reloaded");
     // The unit's sandbox lets the agent execute itself with the runtime's options.
-    expect(await inside("runuser -u konsul cat /proc/$(systemctl show -P MainPID konsul)/environ")).toContain("BUN_JSC_");
+    expect(await inside("runuser -u konsul cat /proc/$(systemctl show -P MainPID konsul)/environ")).toContain(
+      "BUN_JSC_",
+    );
   });
 
   test("its agent runs scripts and asks servers, and the timer's job saves a backup", async () => {

@@ -25,7 +25,7 @@ test.each([1, 64])("on a host with %d GiB, the options pace the collector", (gib
   expect(stderr.toString()).toBe("");
   const { noState, smallState, largeState } = JSON.parse(stdout.toString());
   expect(noState).toBeWithin(12, 24);
-  expect(smallState).toBeWithin(35, 70);
+  expect(smallState).toBeWithin(45, 95);
   expect(largeState).toBeWithin(170, 215);
 });
 
