@@ -70,6 +70,17 @@ test.if(requires("linux"))(
   },
 );
 
+test.if(requires("linux"))("a signal stops the descendants of a running command, but no earlier daemon", async () => {
+  const stubborn = "(trap '' TERM; touch ready; exec sleep 300) & echo $! > child; touch known; wait";
+  using watching = watch({ a: ["", "sleep 300 & echo $! > daemon"], b: ["", stubborn] }, ["--once"]);
+  for (const name of ["ready", "known"]) await watching.untilFile(name, "");
+  watching.child.kill();
+  const code = await watching.child.exited;
+  const alive = ["daemon", "child"].filter((name) => /\) [^ZX]/.test(procFile(Number(watching.read(name)), "stat")));
+  for (const name of alive) process.kill(Number(watching.read(name)), "SIGKILL");
+  expect([code, alive, watching.read(".b.reload")]).toEqual([143, ["daemon"], ""]);
+});
+
 test("a template watches only what it reads, and a polled source takes a place that has become free", async () => {
   const untilWatchers = async (count: number) =>
     until(

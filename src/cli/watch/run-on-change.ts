@@ -21,71 +21,70 @@ export function retryPauseMs(failures: number): number {
 export type RunCommand = (command: readonly string[], input?: Uint8Array) => Promise<number>;
 
 /**
- * A signal that ends this process ends the running commands first. The listeners are never removed: a signal that came just
- * after their removal would be lost, and this process would keep running.
+ * A signal that ends this process first stops the running commands and their descendants. The listeners are never
+ * removed: a signal that came just after their removal would be lost, and this process would keep running.
  */
 export function commandRunner(timeoutMs: number | undefined): RunCommand {
-  const children = new Set<Bun.Subprocess>();
+  const running = new Set<StartedCommand>();
+  let stopping: Promise<unknown> | undefined;
   let exiting: Promise<never> | undefined;
   const exit = async (signal: "SIGINT" | "SIGTERM" | "SIGHUP"): Promise<never> => {
-    for (const child of children) child.kill(signal);
-    await Promise.all([...children].map(async ({ exited }) => exited));
+    stopping = Promise.all([...running].map(stop));
+    await stopping;
     // A command that has just succeeded is first recorded as done.
     await Bun.sleep(0);
     return process.exit(128 + constants.signals[signal]);
   };
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
     process.on(signal, () => {
-      exiting = exit(signal);
+      exiting ??= exit(signal);
     });
   return async (command, input) => {
     if (exiting !== undefined) return exiting;
-    const started = start(command, input ?? "ignore", timeoutMs);
+    const started = start(command, input ?? "ignore");
     if (started === undefined) return NOT_FOUND_CODE;
-    const line = command.join(" ");
+    const { line, child } = started;
     const advice = timeoutMs === undefined ? ": --command-timeout sets a limit" : "";
     const slow = setTimeout(
       () => say.warn(`${line} is still running after ${SLOW_COMMAND_MS / 1000} s${advice}`),
       SLOW_COMMAND_MS,
     );
-    children.add(started.child);
-    const code = await started.exited;
-    children.delete(started.child);
+    running.add(started);
+    const code = await (timeoutMs === undefined ? child.exited : exitWithin(timeoutMs, started));
+    running.delete(started);
     clearTimeout(slow);
+    // With --once, the caller would exit before the descendants are gone.
+    await stopping;
     if (code !== 0) say.error(`${line} exited with ${code}`);
     return code;
   };
 }
 
-interface StartedCommand {
-  readonly child: Bun.Subprocess;
-  readonly exited: Promise<number>;
+interface StartedCommand extends SpawnedTree {
+  readonly line: string;
 }
 
-function start(
-  command: readonly string[],
-  stdin: Uint8Array | "ignore",
-  timeoutMs: number | undefined,
-): StartedCommand | undefined {
+function start(command: readonly string[], stdin: Uint8Array | "ignore"): StartedCommand | undefined {
   try {
-    if (timeoutMs === undefined) {
-      const child = Bun.spawn([...command], { stdin, stdout: "inherit", stderr: "inherit" });
-      return { child, exited: child.exited };
-    }
-    const spawned = spawnTree(command, { limit: newLimitMark() }, { stdin });
-    return { child: spawned.child, exited: exitWithin(timeoutMs, spawned, command.join(" ")) };
+    return { ...spawnTree(command, { limit: newLimitMark() }, { stdin }), line: command.join(" ") };
   } catch (cause) {
     say.error(`Cannot run ${command[0]}: ${messageOf(cause)}`);
     return undefined;
   }
 }
 
-async function exitWithin(timeoutMs: number, { child, tree }: SpawnedTree, line: string): Promise<number> {
+async function exitWithin(timeoutMs: number, started: StartedCommand): Promise<number> {
+  const { line, child } = started;
   if (await endsWithin(timeoutMs, child.exited)) return child.exited;
   say.warn(`${line} has exceeded --command-timeout: stopping it`);
-  const survivors = await tree.stop(GRACE_MS);
-  if (survivors !== undefined) say.warn(`${line}: ${survivors}`);
+  await stop(started);
   return TIMED_OUT_CODE;
+}
+
+async function stop({ line, child, tree }: StartedCommand): Promise<void> {
+  const survivors = await tree.stop(GRACE_MS);
+  if (survivors === undefined) await child.exited;
+  else say.warn(`${line}: ${survivors}`);
 }
 
 export async function endsWithin(waitMs: number, work: Promise<unknown>): Promise<boolean> {
