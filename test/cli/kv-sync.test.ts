@@ -3,6 +3,9 @@ import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { keyBytes } from "../../src/base/index.ts";
 import { Client } from "../../src/cli/agent-api/client.ts";
+import { ParsedArgs } from "../../src/cli/command.ts";
+import { ownLabel } from "../../src/cli/lock/label.ts";
+import { LastRun } from "../../src/cli/lock/once-per.ts";
 import { run } from "../../src/cli/run.ts";
 import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { forSeeds } from "../fuzz.ts";
@@ -115,6 +118,27 @@ test("keys that cannot be files, locks and keys with a TTL are named, not export
   for (const files of [{ a: "1" }, { ttl: "2", lock: "2", ".env": "2" }])
     expect((await konsul(`kv sync ${tree(files)} odd --prune --yes`)).code).toBe(0);
   expect(await values("odd/")).toEqual(before);
+  for (const name of ["ttl", "lock"]) {
+    const check = async (value) => konsul(`kv sync ${tree({ [name]: value })} odd --check --trim-newline`);
+    expect((await check("1\n")).code).toBe(0);
+    expect(await check("2")).toMatchObject({ code: 1, out: expect.stringContaining(`+ odd/${name} "2"`) });
+  }
+});
+
+test("the keys that konsul lock leaves are neither pruned nor drift, unlike similar ones", async () => {
+  const client = new Client(new ParsedArgs([], new Map([["http-addr", [agent.url]]])));
+  await new LastRun(client, "jobs/daily").store(new Date());
+  await put("jobs/lost", ownLabel());
+  await put("jobs/other/last-run", "1");
+  await put("jobs/time", new Date().toISOString());
+  for (const flag of ["--yes", "--check"])
+    expect((await konsul(`kv sync ${tree({ a: "1" })} jobs --prune ${flag}`)).code).toBe(0);
+  expect(Object.keys(await values("jobs/"))).toEqual(["a", "daily/last-run", "lost"]);
+});
+
+test("an export of no keys warns, and a sync says what its undo needs", async () => {
+  expect((await konsul(`kv export typo --dir ${tree()}`)).problems).toContain('no keys under "typo/"');
+  expect((await konsul(`kv sync ${tree({ a: "1" })} needs --yes`)).problems).toMatch(/needs kv:delete.*\nUndo: /);
 });
 
 test("a file can become a directory, and the reverse", async () => {

@@ -25,6 +25,7 @@ const VERBS = {
 
 const REASONS: Readonly<Record<string, string>> = {
   locked: "it is or was a lock of a session",
+  lock_record: "konsul lock wrote it",
   leased: "it is or was attached to an etcd lease",
   changed: "it has changed since",
   erased: "its old value was erased",

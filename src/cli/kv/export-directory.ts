@@ -5,6 +5,7 @@ import { messageOf, printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
+import { say } from "../terminal/messages.ts";
 import { plural, printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { warnSkipped, type Skipped } from "./bulk-change.ts";
@@ -16,6 +17,7 @@ import { FILES_PER_TURN, pathBytes, realDirectory } from "./read-directory.ts";
 export async function exportDirectory(args: ParsedArgs, directory: string): Promise<number> {
   const prefix = directoryPrefix(args.positionals[0] ?? "");
   const { keys, parents, skipped: unfit } = await readFileKeys(new Client(args), prefix);
+  if (keys.size + unfit.length === 0) say.warn(printable(`There are no keys under "${prefix}"`));
   writeOrFail(directory, () => mkdirSync(directory, { recursive: true }));
   const root = realDirectory(directory);
   const blocked: Skipped[] = [];

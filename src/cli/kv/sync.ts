@@ -7,7 +7,7 @@ import { say } from "../terminal/messages.ts";
 import { namesText } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { hasHistory, NO_UNDO, type BulkChange } from "./bulk-change.ts";
-import { toEntry } from "./entry.ts";
+import { toEntry, valueBytes } from "./entry.ts";
 import { directoriesOf, directoryPrefix, readFileKeys, type FileKeys } from "./file-keys.ts";
 import { PlanWriter } from "./plan-writer.ts";
 import { readDirectory } from "./read-directory.ts";
@@ -24,18 +24,19 @@ export async function sync(args: ParsedArgs): Promise<number> {
   if (prefix === "" && args.has("prune")) throw new UsageError("--prune needs a PREFIX that is not empty");
   const current = await readFileKeys(client, prefix);
   const files = await readDirectory(directory);
-  const { plan, notes } = await planSync(args, prefix, files, current);
+  const { plan, blocked, notes } = await planSync(args, prefix, files, current);
   if (files.size === 0 && plan.steps.length > 0)
     throw new CommandFailed(
       `Nothing was changed, as ${directory} has no files. To delete all keys, use konsul kv delete --recurse`,
     );
   const writer = new PlanWriter(args, client, { verb: "sync", prefix, plan });
-  const report = async (change: BulkChange, fields: object): Promise<number> =>
-    change.report(client, { prefix, synced: change.keyCount, ...fields }, notes);
+  const report = async (change: BulkChange, fields: object, more: readonly string[] = []): Promise<number> =>
+    change.report(client, { prefix, synced: change.keyCount, ...fields }, [...notes, ...more]);
   const show = async (): Promise<unknown> => showDifferences(args, client, plan.steps, current.keys);
   if (args.has("check")) {
-    await report(writer.preview(), { differences: await show() });
-    return plan.steps.length === 0 ? 0 : 1;
+    const [drift, keys] = [[...plan.steps, ...blocked], new Map([...current.keys, ...current.leftAlone])];
+    await report(writer.preview(), { differences: await showDifferences(args, client, drift, keys) });
+    return drift.length === 0 ? 0 : 1;
   }
   const isAtomic = await checkPlan(args, writer);
   if (args.has("dry-run")) return report(writer.preview(), { atomic: isAtomic, differences: await show() });
@@ -47,7 +48,8 @@ export async function sync(args: ParsedArgs): Promise<number> {
     await confirmOrCancel(`${summary}. Continue?`);
   }
   const change = await writer.write({ isAtomic, canUndo });
-  await report(change, { atomic: isAtomic });
+  const needs = canUndo && change.keyCount > 0 ? ["With ACLs, the undo also needs kv:delete on the prefix"] : [];
+  await report(change, { atomic: isAtomic }, needs);
   const conflicts = change.skipped.filter(({ reason }) => reason === "changed").map(({ key }) => key);
   if (conflicts.length === 0) return 0;
   const outcome = isAtomic ? "Nothing was changed" : "The other keys are synced";
@@ -56,20 +58,25 @@ export async function sync(args: ParsedArgs): Promise<number> {
   );
 }
 
-/** The files are restored like a backup, and then the deletions are narrowed. */
+/** The files are restored like a backup, and then the deletions are narrowed. `blocked`: writes to skipped keys. */
 async function planSync(
   args: ParsedArgs,
   prefix: string,
   files: ReadonlyMap<string, Buffer>,
-  { keys, parents, skipped }: FileKeys,
-): Promise<{ readonly plan: RestorePlan; readonly notes: readonly string[] }> {
-  const leftAlone = new Set(skipped.map(({ key }) => key));
-  const wanted = Array.from(files, ([path, content]) => {
+  { keys, parents, skipped, leftAlone }: FileKeys,
+): Promise<{ readonly plan: RestorePlan; readonly blocked: readonly KeyStep[]; readonly notes: readonly string[] }> {
+  const all = Array.from(files, ([path, content]) => {
     const key = prefix + path;
     const value = args.has("trim-newline") ? withoutFinalNewline(content) : content;
     const flags = keys.has(key) ? BigInt(toEntry(keys.get(key)).flags) : 0n;
     return { key, value, flags, ttlMs: undefined, holder: undefined };
-  }).filter(({ key }) => !leftAlone.has(key));
+  });
+  const wanted = all.filter(({ key }) => !leftAlone.has(key));
+  const blocked = all.flatMap((file): KeyStep[] => {
+    const found = leftAlone.get(file.key);
+    if (found === undefined || valueBytes(toEntry(found)).equals(file.value)) return [];
+    return [{ key: file.key, effect: "changed", index: Number(found["modify_index"]), wanted: file }];
+  });
   const { steps, unchanged } = await planRestore(keys.values(), wanted);
   const writes = steps.filter(({ effect }) => effect !== "deleted");
   const directories = new Set(wanted.flatMap(({ key }) => directoriesOf(key)));
@@ -80,6 +87,7 @@ async function planSync(
   const kept = deletions.filter(clashes).map(({ key }) => ({ key, reason: "file_and_directory" }));
   const extra = deletions.filter((step) => !clashes(step));
   const notes = [
+    ...namedNote("Skipped keys that differ from their files", blocked),
     ...namedNote("Only --prune deletes the keys without a file", args.has("prune") ? [] : extra),
     ...namedNote("A byte order mark is part of the value of", writes.filter(hasByteOrderMark)),
   ];
@@ -89,6 +97,7 @@ async function planSync(
       skipped: [...skipped, ...kept],
       unchanged,
     },
+    blocked,
     notes,
   };
 }

@@ -4,7 +4,7 @@ import { withQuery } from "../../client/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 
-const LABEL = /^konsul lock on \S+ \(pid \d+\)$/;
+export const LABEL = /^konsul lock on \S+ \(pid \d+\)$/;
 
 /** The name of a holder without `--name`. */
 export function ownLabel(): string {

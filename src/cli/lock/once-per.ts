@@ -8,6 +8,11 @@ const SLACK = 0.1;
 /** A run further in the future than this was recorded with a wrong clock. */
 const AHEAD_MS_MAX = 5 * 60_000;
 
+/** Whether a key and its value look like those that `LastRun` stores. */
+export function isLastRun(key: string, value: string): boolean {
+  return key.endsWith("/last-run") && new Date(value).toJSON() === value;
+}
+
 /**
  * When a job last succeeded, in a key beside its lock. Only the lock's holder reads and writes it. It uses the servers'
  * time, so that one machine's wrong clock cannot stop the job everywhere.
