@@ -8,7 +8,7 @@ const MEMORY_BYTES = size({
   key: "limits.memory_bytes",
   default: "0",
   check: (bytes) => (bytes === 0 || bytes >= 64 * 2 ** 20 ? undefined : "must be 0, or at least 64MiB"),
-  help: "memory that this agent may use, from which other limits are derived; 0: the limit of its container or systemd unit, or the host's memory",
+  help: "memory that this agent may use, at least 64MiB, from which other limits are derived; 0: the limit of its container or systemd unit, or the host's memory",
 });
 
 export const LIMITS = {
