@@ -79,8 +79,9 @@ function unknownFlag(command: Command, word: string): UsageError {
   const [path, name] = [command.path.join(" "), flag.replace(/^-+/, "")];
   const names = command.flags.map((one) => one.name);
   const replacement = REPLACEMENTS.get(`${path} ${name}`);
+  const meant = name === "dc" ? "datacenter" : name;
   const advice =
-    replacement === undefined ? suggestion(name, names, "--") || `: see konsul ${path} --help` : `: ${replacement}`;
+    replacement === undefined ? suggestion(meant, names, "--") || `: see konsul ${path} --help` : `: ${replacement}`;
   const mayBeArgument = !flag.startsWith("--") && command.positionals.length > 0;
   return new UsageError(
     `Unknown flag ${flag} for konsul ${path}${advice}${mayBeArgument ? ". If it is an argument, put -- before it" : ""}`,

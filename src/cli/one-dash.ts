@@ -16,7 +16,7 @@ export function isOneDashFlag(command: Command, word: string, position: number):
   // These are another program's flags, as in `konsul lock job find . -name core`.
   if (position >= positionals.length && positionals.at(-1)?.name === "-- COMMAND") return false;
   const hasFlag = ({ flags }: Command): boolean => flags.some((flag) => flag.name === name);
-  if (hasFlag(command) || CONSUL_PUT_FLAGS.includes(name)) return true;
+  if (hasFlag(command) || name === "dc" || CONSUL_PUT_FLAGS.includes(name)) return true;
   // A value such as `-verbose` is data, although another command has that flag.
   return positionals[position]?.name !== "VALUE" && (OTHER_FLAGS.includes(name) || COMMANDS.some(hasFlag));
 }

@@ -30,6 +30,11 @@ test("no flag of a consul command with arguments is taken for a key, and none of
     expect(() => parse("kv get", line)).toThrow("konsul kv export PREFIX");
 });
 
+test("dc suggests --datacenter, and is neither a key nor a value", () => {
+  for (const line of ["-dc=west k", "k -dc=west", "k v -dc west", "k v --dc west"])
+    expect(() => parse("kv put", line)).toThrow("did you mean --datacenter?");
+});
+
 test("other arguments with a dash, a child's flags, and all after -- stay arguments", () => {
   for (const line of ["-1 -1", "-foo -", "jvm -Xmx1g", "jvm -verbose", "-- -flags=42 -cas"])
     expect(parse("kv put", line)).toEqual(line.split(" ").slice(-2));
