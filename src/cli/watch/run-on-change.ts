@@ -29,7 +29,7 @@ export function commandRunner(timeoutMs: number | undefined): RunCommand {
   let stopping: Promise<unknown> | undefined;
   let exiting: Promise<never> | undefined;
   const exit = async (signal: "SIGINT" | "SIGTERM" | "SIGHUP"): Promise<never> => {
-    stopping = Promise.all([...running].map(stop));
+    stopping = Promise.all([stopping, ...[...running].map(async (started) => interrupt(started, signal))]);
     await stopping;
     // A command that has just succeeded is first recorded as done.
     await Bun.sleep(0);
@@ -37,7 +37,7 @@ export function commandRunner(timeoutMs: number | undefined): RunCommand {
   };
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
     process.on(signal, () => {
-      exiting ??= exit(signal);
+      exiting = exit(signal);
     });
   return async (command, input) => {
     if (exiting !== undefined) return exiting;
@@ -79,6 +79,12 @@ async function exitWithin(timeoutMs: number, started: StartedCommand): Promise<n
   say.warn(`${line} has exceeded --command-timeout: stopping it`);
   await stop(started);
   return TIMED_OUT_CODE;
+}
+
+/** The command may take its time. Unless it still succeeds, what it leaves behind is stopped. */
+async function interrupt(started: StartedCommand, signal: NodeJS.Signals): Promise<void> {
+  started.child.kill(signal);
+  if ((await started.child.exited) !== 0) await stop(started);
 }
 
 async function stop({ line, child, tree }: StartedCommand): Promise<void> {

@@ -16,6 +16,7 @@ export interface Generated {
   readonly grpc?: string;
 }
 
+const API_NAMES = { "/": "Konsul", "/v1/": "Consul's API", "/v3/": "etcd's API" };
 const ETCD = [...METHODS, ...STREAMS.map((stream) => ({ ...stream, paths: [stream.path] }))];
 
 /** As the agent's route table gets them, hidden routes too. */
@@ -23,7 +24,7 @@ export const ROUTES = apisOf({ acl: {}, etcd: { port: 1 }, tls: {}, hasSwagger: 
   const routes = [];
   const add = (method, path, { effect, takesLong, isStream, waits, withOtherDatacenter }, described) =>
     routes.push({
-      api: api.name,
+      api: API_NAMES[api.prefix] ?? api.prefix,
       method,
       path,
       mayWrite: method !== "GET" && effect !== "read",
