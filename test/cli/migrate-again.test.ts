@@ -181,7 +181,11 @@ test("keys from etcd stay deleted, too, also where the record has several parts"
   await call(old.url, "PUT /kv/new", "1");
   expect(await migrate()).toMatchObject({
     written: 1,
-    differences: [expect.stringContaining("users, roles"), expect.stringMatching(/"k10\/0", "k50\/99"$/)],
+    differences: [
+      expect.stringContaining("users, roles"),
+      expect.stringMatching(/"k10\/0", "k50\/99"$/),
+      expect.stringContaining("set etcd.port"),
+    ],
   });
 });
 
