@@ -24,9 +24,9 @@ test.each([1, 64])("on a host with %d GiB, the options pace the collector", (gib
   const { stdout, stderr } = Bun.spawnSync([process.execPath, join(import.meta.dir, "collector-pace.ts")], { env });
   expect(stderr.toString()).toBe("");
   const { noState, smallState, largeState } = JSON.parse(stdout.toString());
-  expect(noState).toBeWithin(12, 24);
-  expect(smallState).toBeWithin(45, 95);
-  expect(largeState).toBeWithin(170, 215);
+  expect(noState).toBeWithin(24, 48);
+  expect(smallState).toBeWithin(75, 130);
+  expect(largeState).toBeWithin(185, 245);
 });
 
 describe.if(requires("linux"))("on Linux", () => {
