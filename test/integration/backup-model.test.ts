@@ -189,18 +189,24 @@ async function simulate(random: Prng, scenario: Scenario): Promise<Run> {
 }
 
 const COVERED = ["lost put", "late put", "delete", "timeline continued", "timeline compacted"];
+/** A scenario takes about 15 s of CPU time, and gets a twentieth of a core while the tests with timeouts run. */
+const TIME_LIMIT_MS = 900_000;
 
 test.each([
   ["elections, pauses, crashes, compaction and a failing store", {}, COVERED],
   ["clock steps as well", { hasClockSteps: true }, COVERED],
   ["a clone of the cluster as well", { hasClone: true }, [...COVERED, "timeline fork"]],
-])("every offered point restores the state that the cluster had, with %s", async (_, scenario, covered) => {
-  const seen = new Set<string>();
-  await forSeeds(6, async (random) => {
-    for (const event of (await simulate(random, scenario)).events) seen.add(event);
-  });
-  if (HAS_USUAL_SEEDS) expect(covered.filter((event) => !seen.has(event))).toEqual([]);
-});
+])(
+  "every offered point restores the state that the cluster had, with %s",
+  async (_, scenario, covered) => {
+    const seen = new Set<string>();
+    await forSeeds(6, async (random) => {
+      for (const event of (await simulate(random, scenario)).events) seen.add(event);
+    });
+    if (HAS_USUAL_SEEDS) expect(covered.filter((event) => !seen.has(event))).toEqual([]);
+  },
+  TIME_LIMIT_MS,
+);
 
 test.each([196, 330])("clock steps cause no alarm with seed %d", async (seed) => {
   await simulate(createPrng(seed), { hasClockSteps: true });
