@@ -38,10 +38,9 @@ export class EntryCache {
     this.#bytes += entrySize(entry);
   }
 
-  /** Keeps within the bound by forgetting the oldest entries, up to `last` at most. */
-  evict(last: LogIndex): void {
-    if (this.#bytes <= this.#bytesMax) return;
-    while (this.#bytes > this.#bytesMax && this.#first <= last && this.#dropFirst());
+  /** Keeps within `share` of the bound by forgetting the oldest entries, up to `last` at most. */
+  evict(last: LogIndex, share = 1): void {
+    while (this.#bytes > share * this.#bytesMax && this.#first <= last && this.#dropFirst());
   }
 
   compact(index: LogIndex): void {

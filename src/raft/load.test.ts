@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Effects } from "./effects.ts";
-import type { Happening } from "./testing/cluster.ts";
+import { Cluster, type Happening } from "./testing/cluster.ts";
 import { bootOf, CLUSTER_ID, EPOCH, keyOf, LIMITS } from "./testing/fixtures.ts";
 import { appendReply, leaderOf, metaAt } from "./testing/messages.ts";
 
@@ -33,4 +33,27 @@ test("nothing is loaded for a follower that cannot be trusted, also when it says
   const meta = metaAt(last, term, node.status.membership, { chain, origin: "local" });
 
   expect(step({ kind: "snapshot-taken", meta, compactTo: 50 }).load).toBeUndefined();
+});
+
+test("applied entries stay in memory only for a follower that lacks them, and a new leader loads them", () => {
+  const cluster = new Cluster(["a", "b", "c"], 1, { limits: { ...LIMITS, cacheBytesMax: 16_000 } });
+  const leader = cluster.electNode("a");
+  let request = 0;
+  /** The servers that still hold the first of some new entries. */
+  const holdersAfterWrites = (...ids: string[]): string[] => {
+    const first = leader.status.lastIndex + 1;
+    for (let count = 0; count < 20; count++) {
+      leader.propose(++request, count);
+      cluster.run(10);
+    }
+    return ids.filter((id) => cluster.node(id).core.committedEntries(first, 1) !== "loading");
+  };
+  expect(holdersAfterWrites("a", "b", "c")).toEqual([]);
+  cluster.isolate("c");
+  expect(holdersAfterWrites("a", "b")).toEqual(["a"]);
+
+  cluster.crash("a");
+  cluster.heal();
+  cluster.run(10_000);
+  expect(cluster.node("c").status.applied).toBeGreaterThan(leader.status.lastIndex);
 });

@@ -6,6 +6,16 @@ import type { State } from "./state.ts";
 const LOAD_COUNT_MAX = 4096;
 /** After an empty answer the disk is not asked again at once. */
 const RETRY_MS = 20;
+/** Of the cache, for entries that only a new leader may need. Those that stay longer cause full garbage collections. */
+const SPARE_SHARE = 1 / 64;
+
+/** Entries that are applied and durable fill the cache only while a follower lacks them. */
+export function evictEntries(s: State): void {
+  let last = Math.min(s.applied, s.durability.index);
+  s.log.cache.evict(last);
+  for (const { match } of s.leading?.progress.values() ?? []) last = Math.min(last, match);
+  s.log.cache.evict(last, SPARE_SHARE);
+}
 
 /** Asks for entries that applying or a follower needs and that are not in memory: one load at a time, in turns. */
 export function orderLoad(s: State): void {

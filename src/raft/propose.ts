@@ -3,6 +3,7 @@ import type { Refusal } from "./effects.ts";
 import type { RaftEvent } from "./event.ts";
 import { isForming } from "./forming.ts";
 import { appendOwn } from "./leader.ts";
+import { evictEntries } from "./load.ts";
 import type { Leading, State } from "./state.ts";
 
 /**
@@ -28,7 +29,7 @@ export function onApplied(s: State, index: LogIndex): void {
   if (index <= s.applied) return;
   s.applied = index;
   s.announcements.onApplied(index, s.log.termAt(index) ?? 0);
-  s.log.cache.evict(Math.min(s.applied, s.durability.index));
+  evictEntries(s);
   const { leading } = s;
   if (leading === undefined) return;
   let freed = 0;
