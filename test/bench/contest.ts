@@ -131,8 +131,15 @@ export function compare(figure: string, { pair, samples, aim }: Measured): Verdi
     );
     line[name] = { perSecond: median(perSecond), cpuMicros: cpu, generatorMicros: generator, failures };
   }
-  say(row([figure, "ratio", spread(each), `aim ≥ ${aim}: ${ratio >= aim ? "met" : "NOT met"}`]));
+  const cpu = `${(meanCpu(own) / meanCpu(other)).toFixed(2)} times the CPU of all rounds`;
+  say(row([figure, "ratio", spread(each), `aim ≥ ${aim}: ${ratio >= aim ? "met" : "NOT met"}`, "", cpu]));
   return { ratio, line };
+}
+
+/** Unlike the median of short rounds, it includes rare work, such as a snapshot or a full collection. */
+function meanCpu(samples: readonly Sample[]): number {
+  const micros = samples.reduce((sum, { cpuEach, requests }) => sum + cpuEach * requests, 0);
+  return micros / samples.reduce((sum, { requests }) => sum + requests, 0);
 }
 
 const WIDTHS = [30, 14, 24, 26, 12, 32];
