@@ -22,12 +22,6 @@ const AUTHORIZED = { Authorization: `Bearer ${TOKEN}` };
 const JOIN_TOKEN = "for-client-agents";
 /** `startThreeNodes` chooses these. */
 const GIVEN = new Set(["port", "raft.bind_addr"]);
-/** The allocator's defaults, which docs/limits.md asks for with so little memory. */
-const RETURN_MEMORY = {
-  MIMALLOC_PURGE_DELAY: "100",
-  MIMALLOC_PURGE_HOLES: "1",
-  MIMALLOC_PURGE_HOLES_MIN_INTERVAL: "100",
-};
 
 let cap: MemoryCap | undefined;
 let cluster: ThreeNodes;
@@ -78,7 +72,6 @@ async function start(): Promise<void> {
   ];
   const environment = {
     KONSUL_AGENTS_JOIN_TOKENS: JOIN_TOKEN,
-    ...RETURN_MEMORY,
     ...(cap === undefined ? { BUN_JSC_forceRAMSize: String(CAP_MIB * MIB) } : {}),
   };
   cluster = await startThreeNodes(flagsOf, async () => TOKEN, cap?.executable, environment);
