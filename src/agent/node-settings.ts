@@ -58,7 +58,7 @@ export function raftSettings(
       // With large values, a longer message would keep its receiver busy for too long.
       messageBytesMax: MIB,
       unappliedBytesMax: limits.inflightBytesMax,
-      // Some seconds of writes. More would only burden the garbage collector, and a disk read is cheap.
+      // Some seconds of a follower's lag. More would only burden the garbage collector, and a disk read is cheap.
       cacheBytesMax: 8 * MIB,
       snapshotSendsMax: config.snapshots.sendsMax,
     },

@@ -4,9 +4,10 @@ import { Cluster, type Happening } from "./testing/cluster.ts";
 import { bootOf, CLUSTER_ID, EPOCH, keyOf, LIMITS } from "./testing/fixtures.ts";
 import { appendReply, leaderOf, metaAt } from "./testing/messages.ts";
 
-test("nothing is loaded for a follower that cannot be trusted, also when it says so while its entries are on their way", () => {
-  const terms = Array.from({ length: 100 }, () => 1);
-  const { node, disk, term } = leaderOf(["a", "b", "c"], terms, { limits: { ...LIMITS, cacheBytesMax: 400 } });
+/** A leader that has applied 300 entries, and holds few of them. `current` are the followers that have them. */
+function leaderWithLongLog(voters: string[], current: string[]) {
+  const terms = Array.from({ length: 300 }, () => 1);
+  const { node, disk, term } = leaderOf(voters, terms, { limits: { ...LIMITS, cacheBytesMax: 400 } });
   const { core } = node;
   const last = node.status.lastIndex;
   // As in production, the disk answers after the step.
@@ -20,11 +21,25 @@ test("nothing is loaded for a follower that cannot be trusted, also when it says
     return step({ kind: "receive", message: { ...header, ...appendReply(reply) } });
   };
 
-  let effects = hear("c", { match: last, session: 2 });
+  let effects = current.map((id) => hear(id, { match: last, session: voters.indexOf(id) })).at(-1);
   while (core.status().applied < last) {
     const entries = core.committedEntries(core.status().applied + 1, Infinity);
     effects = entries === "loading" ? answer(effects) : step({ kind: "applied", index: entries.at(-1)?.index ?? 0 });
   }
+  return { node, core, term, last, step, answer, hear };
+}
+
+test("the follower that is least behind gets the next load", () => {
+  const { last, answer, hear } = leaderWithLongLog([..."abcdefg"], [..."efg"]);
+  const ordered = hear("b", { ok: false, match: last - 1 });
+  hear("c", { ok: false, match: last - 1, session: 2, hintIndex: 60, hintTerm: 1 });
+  hear("d", { ok: false, match: last - 1, session: 3, hintIndex: 180, hintTerm: 1 });
+  const second = answer(ordered);
+  expect([second.load?.from, answer(second).load?.from]).toEqual([181, 61]);
+});
+
+test("nothing is loaded for a follower that cannot be trusted, also when it says so while its entries are on their way", () => {
+  const { node, core, term, last, step, answer, hear } = leaderWithLongLog(["a", "b", "c"], ["c"]);
   const ordered = hear("b", { ok: false, match: last - 1 });
   expect(ordered.load?.from).toBe(1);
   step({ kind: "confession", key: keyOf("b"), boot: bootOf("b") });

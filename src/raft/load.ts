@@ -9,7 +9,7 @@ const RETRY_MS = 20;
 /** Of the cache, for entries that only a new leader may need. Those that stay longer cause full garbage collections. */
 const SPARE_SHARE = 1 / 64;
 
-/** Entries that are applied and durable fill the cache only while a follower lacks them. */
+/** Evicts entries that are applied and durable. Only those that a follower lacks may fill the cache. */
 export function evictEntries(s: State): void {
   let last = Math.min(s.applied, s.durability.index);
   s.log.cache.evict(last);
@@ -50,12 +50,12 @@ function wantedByApply(s: State): LogIndex | undefined {
   return next >= s.log.cache.first || s.log.cache.get(next) !== undefined ? undefined : next;
 }
 
+/** The follower that is least behind comes first, as the next commit may depend on it. */
 function wantedByFollower(s: State): LogIndex | undefined {
   if (s.leading === undefined) return undefined;
-  for (const progress of s.leading.progress.values()) {
-    if (progress.isLoading && progress.next < s.log.cache.first && s.log.cache.get(progress.next) === undefined) {
-      return progress.next;
-    }
-  }
-  return undefined;
+  let wanted: LogIndex | undefined;
+  for (const { isLoading, next } of s.leading.progress.values())
+    if (isLoading && next < s.log.cache.first && s.log.cache.get(next) === undefined)
+      wanted = Math.max(wanted ?? 0, next);
+  return wanted;
 }

@@ -13,7 +13,7 @@ const PHASES_MAX = 4;
 
 /** They are still filling when the test ends. An owner that grows needs a bound, and a line here. */
 const BOUNDED = {
-  "EntryCache.#tail": "8 MiB of log entries",
+  "EntryCache.#tail": "128 KiB of log entries",
   "RecentLines.#lines": "1,000 lines",
   "RegistryFeed.#kept": "16 MiB",
   "SharedLists.#cached": "16 MiB",
