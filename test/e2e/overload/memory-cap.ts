@@ -38,10 +38,11 @@ export function createMemoryCap(bytes: number, count: number): MemoryCap | undef
   return { executable: launcher(groups), executableIn, remove };
 }
 
-/** A script that runs the agent in the first of these groups that is empty. */
+/** A script that runs the agent in the first of these groups that is empty, with its own options of the allocator. */
 function launcher(groups: readonly string[]): string {
   const executable = join(temporaryFolder(), "konsul");
   const script = `#!/bin/sh
+unset MIMALLOC_PURGE_DELAY MIMALLOC_PURGE_HOLES
 for group in ${groups.map((group) => `'${group}'`).join(" ")}; do
   [ -z "$(cat "$group/cgroup.procs")" ] && echo $$ > "$group/cgroup.procs" && exec '${KONSUL}' "$@"
 done
