@@ -30,7 +30,7 @@ function leaderWithLongLog(voters: string[], current: string[]) {
 }
 
 test("the follower that is least behind gets the next load", () => {
-  const { last, answer, hear } = leaderWithLongLog([..."abcdefg"], [..."efg"]);
+  const { last, answer, hear } = leaderWithLongLog(["a", "b", "c", "d", "e", "f", "g"], ["e", "f", "g"]);
   const ordered = hear("b", { ok: false, match: last - 1 });
   hear("c", { ok: false, match: last - 1, session: 2, hintIndex: 60, hintTerm: 1 });
   hear("d", { ok: false, match: last - 1, session: 3, hintIndex: 180, hintTerm: 1 });

@@ -1,3 +1,4 @@
+import { WATCH_WAIT_MS } from "../../src/datacenter/catalog-read.ts";
 import { startAgent, stopAtCleanUp, type AgentProcess } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { SiteLink } from "../e2e/secure/site-link.ts";
@@ -18,6 +19,8 @@ const NAMES = 1000;
 const BLOCKING_QUERIES = 100;
 const LOOKUPS_A_SECOND = 20;
 const FAILOVER_MS_MAX = 3000;
+/** Until then, lookups get the last result of the link's watch, and do not wait. */
+const WATCHED_VALID_MS = 2 * WATCH_WAIT_MS + 2 * DELAY_MS;
 const WEB = { east: "192.0.2.1", west: "192.0.2.2" };
 
 type Agent = AgentProcess & { readonly dnsPort: number };
@@ -128,7 +131,10 @@ function contender({ west, east }: Linked, name: "frozen" | "healthy", load: Con
         readEast(query, ended.signal).then(() => (waitingCount -= 1), String);
       // Behind the blocking queries, so that these are on their way.
       await readEast("");
-      if (name === "frozen") east.child.kill("SIGSTOP");
+      if (name === "frozen") {
+        east.child.kill("SIGSTOP");
+        await Bun.sleep(WATCHED_VALID_MS);
+      }
       const lookups: Promise<string[] | string>[] = [];
       const timer = setInterval(() => lookups.push(lookUp(west, `${name}-${serial++}.query`)), 1000 / LOOKUPS_A_SECOND);
       const done = await load(shape).finally(() => clearInterval(timer));
