@@ -99,6 +99,8 @@ export interface Context {
   readonly debug: {
     readonly settings: unknown;
     readonly recentLines: () => readonly string[];
+    /** Collects garbage in every thread of this process. */
+    readonly collect: () => void;
   };
   readonly version: string;
   /** When this process started, by the wall clock at that time. */

@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { SQLiteError } from "bun:sqlite";
 import { messageOf } from "../base/index.ts";
-import { goBehindOtherThreads } from "../storage/index.ts";
+import { collectOnRequest, goBehindOtherThreads } from "../storage/index.ts";
 import { UnsupportedFormat } from "./history-file.ts";
 import { RetainedHistory } from "./retention.ts";
 import { findBatches } from "./scan.ts";
@@ -10,6 +10,8 @@ import type { Op, WorkerCalls, WorkerRequest, WorkerResponse } from "./worker-pr
 
 // The Worker that owns `history.db`. It accepts new changes between the steps of a search.
 declare const self: Worker;
+
+collectOnRequest();
 
 type Handlers = {
   readonly [K in Op]: (

@@ -1,4 +1,5 @@
 import { MalformedBytes, type ByteReader, type ByteWriter } from "../base/index.ts";
+import { collectOnRequest } from "./collect-garbage.ts";
 import { LogService } from "./log-service.ts";
 import { SnapshotService } from "./snapshot-service.ts";
 import { endMessage, kept, openMessage, startMessage } from "./thread-message.ts";
@@ -7,6 +8,8 @@ import { encodeFailure, EVENT_ID, OPS, STATUS, type DiskService, type Request } 
 // The thread of one store. It is separate because a slow disk must not stop heartbeats. Any exception ends the thread,
 // and the main thread treats every end of it as a failure of the disk.
 declare const self: Worker;
+
+collectOnRequest();
 
 /** Size of an answer without the bytes that its service announces. */
 const ANSWER_BYTES = 64;

@@ -1,3 +1,4 @@
+export { collectEverywhere, collectOnRequest } from "./collect-garbage.ts";
 export { lockFolder } from "./dir-lock.ts";
 export { readEntries, writeEntries } from "./entry-codec.ts";
 export { replaceFile, storePaths, syncDirectory, type DataFolders, type StorePaths } from "./files.ts";

@@ -52,7 +52,7 @@ export function clientContext(
     logger,
     clock,
     limits: config.limits,
-    debug: { settings: redact(config), recentLines },
+    debug: { settings: redact(config), recentLines, collect: () => Bun.gc(true) },
     version: VERSION,
     startedAtMs: clock.wall() - performance.now(),
     ownNodeName: () => config.raft.nodeName,

@@ -1,6 +1,7 @@
 import { heapSize } from "bun:jsc";
 import { readFileSync } from "node:fs";
 import type { Clock, Timer } from "../../base/index.ts";
+import { collectEverywhere } from "../../storage/index.ts";
 
 const MIB = 1024 * 1024;
 /** What a busy server needs beside its main thread's live heap: Workers, compiled code, buffers and garbage. */
@@ -18,7 +19,7 @@ const RECHECK_MS = 2000;
 export interface ProcessMemory {
   /** What the kernel cannot reclaim. */
   readonly used: () => number;
-  /** Collects the main thread's garbage, and returns the size of its live heap. Workers hold little garbage. */
+  /** Collects the garbage of all threads, and returns the size of the main thread's live heap. */
   readonly collect: () => number;
 }
 
@@ -112,7 +113,7 @@ const OWN_MEMORY: ProcessMemory = {
     }
   },
   collect: () => {
-    Bun.gc(true);
+    collectEverywhere();
     // `process.memoryUsage` throws without a free file descriptor.
     return heapSize();
   },

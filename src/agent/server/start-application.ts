@@ -17,7 +17,7 @@ import type { MirroredFile } from "../../disk/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
-import { Spool } from "../../storage/index.ts";
+import { collectEverywhere, Spool } from "../../storage/index.ts";
 import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
 import { auditFileOf } from "../audit-file.ts";
 import { certificateEnds } from "../certificates.ts";
@@ -327,7 +327,7 @@ function serverContext(
         options.isDev ? undefined : { directory: config.dataDir, reserveBytes: config.limits.diskReserveBytes },
         () => options.memory.isNearlyFull,
       ),
-    debug: { settings: redact(config), recentLines },
+    debug: { settings: redact(config), recentLines, collect: collectEverywhere },
     version: VERSION,
     hasEtcdPort: config.etcd.port !== 0,
     dnsPort: config.dns.port.value,

@@ -1,10 +1,13 @@
 import { messageOf } from "../../base/index.ts";
+import { collectOnRequest } from "../../storage/index.ts";
 import { openStore } from "../store/open-store.ts";
 import { findWriters, replayLatest } from "./replay-latest.ts";
 import type { ReplayRequest, ReplayResponse } from "./replay-protocol.ts";
 
 // The Worker that replays the latest backup for a new cluster, and hands it out part by part.
 declare const self: Worker;
+
+collectOnRequest();
 
 let parts: AsyncIterator<Uint8Array, undefined> | undefined;
 

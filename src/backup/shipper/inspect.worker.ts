@@ -1,5 +1,5 @@
 import { messageOf } from "../../base/index.ts";
-import { goBehindOtherThreads } from "../../storage/index.ts";
+import { collectOnRequest, goBehindOtherThreads } from "../../storage/index.ts";
 import { openStore } from "../store/open-store.ts";
 import { inspect } from "./inspect.ts";
 import type { InspectJob, InspectReply } from "./worker-inspector.ts";
@@ -7,6 +7,7 @@ import type { InspectJob, InspectReply } from "./worker-inspector.ts";
 // The Worker of one inspection. Its memory goes with it.
 declare const self: Worker;
 
+collectOnRequest();
 goBehindOtherThreads();
 
 self.addEventListener("message", ({ data: { settings, request } }: MessageEvent<InspectJob>) => {

@@ -1,10 +1,13 @@
 import { messageOf } from "../../base/index.ts";
+import { collectOnRequest } from "../../storage/index.ts";
 import { codeOf } from "./code-of.ts";
 import * as steps from "./directory-files.ts";
 import type { StepReply, StepRequest, Steps } from "./directory-thread.ts";
 
 // The Worker that makes all system calls of one directory store.
 declare const self: Worker;
+
+collectOnRequest();
 
 const STEPS: Steps = steps;
 

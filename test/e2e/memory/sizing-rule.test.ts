@@ -200,6 +200,12 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
     for (const at of SERVERS) await cluster.kill(at);
     for (const at of SERVERS) cluster.wipe(at);
     for (const at of SERVERS) await cluster.start(at);
+    // A later attempt may succeed, and would hide that the leader abandoned the first.
+    const outcome = async () => {
+      const response = await cluster.call(0, "GET", "/health/ready");
+      return response?.ok ? "ready" : /too little memory/.exec((await response?.text()) ?? "")?.[0];
+    };
+    expect(await until("the restore ends", outcome, PATIENCE)).toBe("ready");
     await cluster.untilReady();
     await keys.expectEverywhere();
     await untilBackedUp();

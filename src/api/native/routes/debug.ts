@@ -36,7 +36,7 @@ async function debug(context: Context, { respond }: Call, query: Query): Promise
   const profile = seconds === 0 ? null : await takeProfile(seconds);
   // Without a collection, a leak and uncollected garbage look the same.
   const isCollected = query.flag("collect");
-  if (isCollected) Bun.gc(true);
+  if (isCollected) context.debug.collect();
   const { settings, recentLines } = context.debug;
   return respond.json({
     version: context.version,

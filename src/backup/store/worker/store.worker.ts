@@ -1,4 +1,5 @@
 import { messageOf } from "../../../base/index.ts";
+import { collectOnRequest } from "../../../storage/index.ts";
 import type { Config } from "../../../config/index.ts";
 import { abortable, type Part } from "../chunks.ts";
 import { StoreError, type ObjectStore } from "../object-store.ts";
@@ -7,6 +8,8 @@ import type { Opening, Reply, WorkerReply, WorkerRequest } from "./worker-protoc
 
 // The Worker that encrypts and transfers objects, so that neither delays the agent's event loop.
 declare const self: Worker;
+
+collectOnRequest();
 
 /** One call of the store, from its opening to its last reply. */
 class Call {
