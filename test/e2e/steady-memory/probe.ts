@@ -2,7 +2,9 @@
 import { appendFileSync } from "node:fs";
 import { basename } from "node:path";
 import { threadId } from "node:worker_threads";
-import { heapByOwner } from "./heap-owners.ts";
+import { heapByOwner, trackCollections } from "./heap-owners.ts";
+
+trackCollections();
 
 const channel = new BroadcastChannel("heap");
 channel.addEventListener("message", report);

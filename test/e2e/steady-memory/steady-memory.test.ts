@@ -17,11 +17,24 @@ const BOUNDED = {
   "RecentLines.#lines": "1,000 lines",
   "RegistryFeed.#kept": "16 MiB",
   "SharedLists.#cached": "16 MiB",
+  "Entries.#entries": "56 MiB of DNS lookups",
   "Segments.#buffered": "until the history's next segment is written",
   "LeaderHealth.#writes": "10 s",
   "LeaderHealth.#delays": "10 s",
   "RoundClock.#points": "512 rounds",
 };
+
+test("the probe finds the owner of what an array, a Map or a Set holds", () => {
+  const script = `
+    import { heapByOwner, trackCollections } from "./heap-owners.ts";
+    trackCollections();
+    const pairs = () => Array.from({ length: 100 }, (_, at) => [at, at]);
+    globalThis.leak = new (class Leak { array = pairs(); map = new Map(pairs()); set = new Set(pairs().flat()); })();
+    await Bun.sleep(0);
+    console.log(JSON.stringify([...heapByOwner()].filter(([, { objects }]) => objects >= 100).map(([owner]) => owner)));`;
+  const { stdout } = Bun.spawnSync([process.execPath, "-e", script], { cwd: import.meta.dir });
+  expect(JSON.parse(stdout.toString())).toContainValues(["Leak.array", "Leak.map", "Leak.set"]);
+});
 
 test.if(requires("--long"))(
   "while the state keeps its size, only bounded caches grow, in every thread of every agent",
