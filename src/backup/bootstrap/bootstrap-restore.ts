@@ -18,6 +18,8 @@ export interface BootstrapRestoreOptions {
 }
 
 const POLL_MS = 100;
+/** A replay can take what is left of a nearly full memory in less than `POLL_MS`. */
+const MEMORY_POLL_MS = 10;
 /** The pause after a failure doubles. A failed attempt may have downloaded everything. */
 const RETRY_MS = { min: 500, max: 30_000 };
 /** It tells these restores from those of operators. */
@@ -54,9 +56,7 @@ export class BootstrapRestore {
     // A replay may wait long for its store.
     this.#stopCancelling = repeat(clock, POLL_MS, () => {
       const attempt = this.#attempt;
-      if (attempt === undefined) return;
-      if (!this.#isDue(attempt.term)) attempt.thread.end();
-      else if (replica.memory.isNearlyFull) attempt.thread.end(TOO_LARGE);
+      if (attempt !== undefined && !this.#isDue(attempt.term)) attempt.thread.end();
     });
   }
 
@@ -75,6 +75,9 @@ export class BootstrapRestore {
     const thread = new ReplayThread();
     const startedAt = clock.now();
     this.#attempt = { term, thread };
+    const stopGuarding = repeat(clock, MEMORY_POLL_MS, () => {
+      if (replica.memory.isNearlyFull) thread.end(TOO_LARGE);
+    });
     try {
       await this.#restoreLatest(thread, term);
     } catch (cause) {
@@ -84,6 +87,7 @@ export class BootstrapRestore {
       this.#retryAt = clock.now() + Math.min(RETRY_MS.max, pauseMs);
       this.#failures += 1;
     } finally {
+      stopGuarding();
       thread.end();
       this.#attempt = undefined;
     }
