@@ -7,6 +7,7 @@ import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
 import { cleanUp, KONSUL, startAgent, temporaryFolder } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
+import { createMemoryCap } from "../overload/memory-cap.ts";
 
 afterEach(cleanUp);
 
@@ -68,6 +69,16 @@ describe.if(requires("linux"))("on Linux", () => {
     const agent = await startByShell(`BUN_OPTIONS=--preload=${preload} exec "$0" "$@"`, copy);
     expect(ofProcess(agent.child.pid, "environ")).not.toContain(OPTION);
     expect(await agent.end("SIGTERM")).toBe(0);
+  });
+
+  test("under a small memory limit, an agent collects sooner", async () => {
+    const cap = createMemoryCap(512 * 2 ** 20, 1);
+    if (!requires(["a writable control group", cap !== undefined])) return;
+    const { child } = await startAgent(DEV, {}, { isReadyAwaited: true, executable: cap.executable });
+    const environment = ofProcess(child.pid, "environ");
+    await cleanUp();
+    cap.remove();
+    expect(environment).toContainValues(["BUN_JSC_gcMaxHeapSize=16000000", "MIMALLOC_PURGE_DELAY=100"]);
   });
 
   test.if(requires("tini"))("under tini, an agent has the options, and stops gracefully", async () => {
