@@ -12,7 +12,7 @@ import { createMemoryCap } from "../overload/memory-cap.ts";
 afterEach(cleanUp);
 
 const DEV = ["--dev", "--dns-port=0"];
-const OPTION = `BUN_JSC_gcMaxHeapSize=${RUNTIME_OPTIONS["BUN_JSC_gcMaxHeapSize"]}`;
+const OPTION = `BUN_JSC_smallHeapSize=${RUNTIME_OPTIONS["BUN_JSC_smallHeapSize"]}`;
 
 const ofProcess = (pid, file) => readFileSync(`/proc/${pid}/${file}`, "latin1").slice(0, -1).split("\0");
 

@@ -16,7 +16,7 @@ const MIB = 2 ** 20;
 const IS_LONG = process.env["KONSUL_LONG"] === "1";
 const SHORT = "512:8000";
 /** Values of 1,000 bytes fill their pages worst. Random values make snapshots and backups as large as the state. */
-const LONG = "512:100,512:1000,512:8000:6000,2048:100,2048:8000";
+const LONG = "512:100,512:1000,512:8000:6000,1024:1000,2048:100,2048:8000";
 const RAISED_LIMIT = "--limit-max-state-bytes=2GiB";
 const JSON_TYPE = { "Content-Type": "application/json" };
 const CASES = process.env["MEMORY_CASES"] ?? (IS_LONG ? LONG : SHORT);
