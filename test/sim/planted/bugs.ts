@@ -157,7 +157,7 @@ export const BUGS: readonly Bug[] = [
     rule: 55,
     breaks: "a log that contains the last entry of a snapshot keeps the entries after it",
     change: never,
-    caughtBy: { seed: 521, nemesis: "slow follower" },
+    caughtBy: { seed: 5342, nemesis: "slow follower" },
   },
   {
     name: "restored-before-reset",
