@@ -39,12 +39,16 @@ test("a server with much room is hardly ever polled, and its garbage is left to 
   expect(now.polls).toBeLessThan(8);
 });
 
-for (const [limit, state] of [
-  [512, 140],
-  [2048, 800],
+for (const [limit, state, holes] of [
+  [512, 140, 0],
+  [2048, 800, 0],
+  // More than the guard expects beside the heap.
+  [1024, 340, 280],
+  [4096, 1700, 1000],
 ]) {
   test(`garbage and stalled readers stay below a limit of ${limit} MiB, and cost no write`, () => {
     const { guard, now, run } = given(limit, state);
+    now.holes = holes;
     let wasShort = false;
     run(30_000, () => {
       now.garbage += 0.8;

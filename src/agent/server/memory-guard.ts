@@ -88,14 +88,16 @@ export class MemoryGuard {
   #collect(): void {
     const limit = this.limitBytes;
     let live = this.#memory.collect();
-    if (live > Math.max(this.#liveBytesMax, this.#leastLiveBytes + limit / 16)) {
+    // Fragmentation and Workers may take more than `#liveBytesMax` leaves them.
+    const isTight = (): boolean => this.#memory.used() > SHORT_SHARE * limit;
+    if ((live > this.#liveBytesMax || isTight()) && live > this.#leastLiveBytes + limit / 16) {
       for (const drop of this.#listeners) drop();
       live = this.#memory.collect();
       this.#leastLiveBytes = live;
     }
     this.#leastLiveBytes = Math.min(this.#leastLiveBytes, live);
     // With less live data, most of the process is free memory that the allocator will reuse.
-    const isShort = this.#memory.used() > SHORT_SHARE * limit && live > Math.max(this.#liveBytesMax, limit / 2);
+    const isShort = isTight() && live > Math.max(this.#liveBytesMax, limit / 2);
     this.#shortAt = isShort ? this.#clock.now() : undefined;
   }
 }
