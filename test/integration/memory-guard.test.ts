@@ -7,9 +7,9 @@ import { requires } from "../requires.ts";
 const MIB = 1024 * 1024;
 
 /** A process, in MiB. `views` is the live data that the listener drops, and `holes` what the allocator keeps. */
-function given(limit: number, state: number) {
+function given(limit: number, state: number, holes = 0) {
   const clock = createManualClock();
-  const now = { state, views: 0, garbage: 0, holes: 0, polls: 0, collections: 0, drops: 0, peak: 0 };
+  const now = { state, views: 0, garbage: 0, holes, polls: 0, collections: 0, drops: 0, peak: 0 };
   const used = (): number => 100 + now.state + now.views + now.garbage + now.holes;
   const guard = new MemoryGuard(clock, limit * MIB, {
     used: () => {
@@ -47,8 +47,7 @@ for (const [limit, state, holes] of [
   [4096, 1700, 1000],
 ]) {
   test(`garbage and stalled readers stay below a limit of ${limit} MiB, and cost no write`, () => {
-    const { guard, now, run } = given(limit, state);
-    now.holes = holes;
+    const { guard, now, run } = given(limit, state, holes);
     let wasShort = false;
     run(30_000, () => {
       now.garbage += 0.8;
@@ -67,6 +66,15 @@ test("a state that fills the memory makes it short, until data is deleted", () =
   [now.state, now.holes] = [now.state - 150, 150];
   run(3000);
   expect(guard.isShort).toBe(false);
+});
+
+test.each([1024, 2048, 8192])("values that the allocator rounds up make %d MiB short before they fill it", (limit) => {
+  const { guard, now, run } = given(limit, limit / 2, 0.15 * limit);
+  run(20_000, () => {
+    now.state += guard.isShort ? 0 : 0.2;
+    now.holes = 0.3 * now.state;
+  });
+  expect([guard.isShort, now.peak < limit]).toEqual([true, true]);
 });
 
 test("a large state that does not grow lets backups finish", () => {

@@ -19,7 +19,7 @@ const RECHECK_MS = 2000;
 export interface ProcessMemory {
   /** What the kernel cannot reclaim. */
   readonly used: () => number;
-  /** Collects the garbage of all threads, and returns the size of the main thread's live heap. */
+  /** Collects garbage, asks the Workers to do so too, and returns the size of the main thread's live heap. */
   readonly collect: () => number;
 }
 
@@ -88,7 +88,7 @@ export class MemoryGuard {
   #collect(): void {
     const limit = this.limitBytes;
     let live = this.#memory.collect();
-    // Fragmentation and Workers may take more than `#liveBytesMax` leaves them.
+    // `#liveBytesMax` may be too high: the allocator rounds a value's size up by as much as a quarter.
     const isTight = (): boolean => this.#memory.used() > SHORT_SHARE * limit;
     if ((live > this.#liveBytesMax || isTight()) && live > this.#leastLiveBytes + limit / 16) {
       for (const drop of this.#listeners) drop();
@@ -97,7 +97,7 @@ export class MemoryGuard {
     }
     this.#leastLiveBytes = Math.min(this.#leastLiveBytes, live);
     // With less live data, most of the process is free memory that the allocator will reuse.
-    const isShort = isTight() && live > Math.max(this.#liveBytesMax, limit / 2);
+    const isShort = live > limit / 2 && (live > this.#liveBytesMax ? isTight() : this.isNearlyFull);
     this.#shortAt = isShort ? this.#clock.now() : undefined;
   }
 }
