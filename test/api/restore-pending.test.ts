@@ -1,7 +1,10 @@
 // A new cluster that waits for its backup. Its store is a directory that does not exist.
+import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, spyOn, test } from "bun:test";
+import { MemoryGuard } from "../../src/agent/server/memory-guard.ts";
+import { Spool } from "../../src/storage/index.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { resolverOf } from "../resolver.ts";
 import { until, untilLogged } from "../until.ts";
@@ -190,6 +193,46 @@ test("a server that ran unconfigured and has stored nothing restores, once", asy
   const restored = await startAgent({ data_dir: dataDir, ...store.settings });
   expect((await restored.call("GET /kv/a?raw")).text).toBe("1");
   expect(readdirSync(dataDir).filter((name) => name.startsWith("raft.unused-"))).toHaveLength(1);
+});
+
+/** A server whose restore has staged all but the end of a backup with 30 keys. */
+async function openStaging() {
+  const store = storeAt();
+  const lost = await startAgent(store.settings);
+  for (let at = 0; at < 30; at++) await lost.call(`PUT /v1/kv/k${at}`, randomBytes(400_000));
+  await untilBackedUp(lost);
+  await lost.stop();
+  const [staged, resumed] = [Promise.withResolvers(), Promise.withResolvers()];
+  const read = spyOn(Spool.prototype, "read").mockImplementation(async function* () {
+    read.mockRestore();
+    const parts = await Array.fromAsync(this.read());
+    yield* parts.slice(0, -1);
+    staged.resolve();
+    await resumed.promise;
+    yield parts.at(-1);
+  });
+  const settings = { data_dir: temporaryFolder(), ...store.settings };
+  const agent = await openAgent(settings);
+  await staged.promise;
+  return { agent, settings, resume: resumed.resolve };
+}
+
+test("a leader begins again over the rows that were staged in an earlier term", async () => {
+  const { agent, settings, resume } = await openStaging();
+  await agent.stop();
+  resume();
+  expect((await (await startAgent(settings)).call("GET /v1/kv/?keys")).body).toHaveLength(30);
+});
+
+test("a restore is abandoned if its staged rows fill the memory, and succeeds once there is room", async () => {
+  const { agent, resume } = await openStaging();
+  const real = Object.getOwnPropertyDescriptor(MemoryGuard.prototype, "isNearlyFull");
+  Object.defineProperty(MemoryGuard.prototype, "isNearlyFull", { get: () => true, configurable: true });
+  resume();
+  const cause = causeOfWait(agent).finally(() => Object.defineProperty(MemoryGuard.prototype, "isNearlyFull", real));
+  expect(await cause).toContain("too little memory");
+  await untilReady(agent);
+  expect((await agent.call("GET /v1/kv/?keys")).body).toHaveLength(30);
 });
 
 test.each([

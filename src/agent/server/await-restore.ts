@@ -4,6 +4,7 @@ import { RestoreMarker } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { NodeStart } from "../start-options.ts";
 import { clusterAt } from "./cluster-at.ts";
+import { createSpool } from "./create-spool.ts";
 import type { Peers } from "./peers.ts";
 
 const POLL_MS = 100;
@@ -14,11 +15,12 @@ const REPEAT_MS = 60_000;
  * once the marker is gone. Returns a function that stops it sooner.
  */
 export function awaitRestore(
-  { config, clock, logger }: Pick<NodeStart, "config" | "clock" | "logger">,
+  options: NodeStart,
   replica: Replica,
   clusterId: string,
   peers: Peers | undefined,
 ): () => void {
+  const { config, clock, logger } = options;
   const marker = new RestoreMarker(replica.fsm);
   let restore: Promise<BootstrapRestore> | undefined;
   let logged = { why: "", at: 0 };
@@ -43,6 +45,7 @@ export function awaitRestore(
           replica,
           clusterId,
           clusterAt: async (server, expected) => clusterAt(peers, server, expected),
+          createSpool: () => createSpool(options),
         }),
     );
     if (why === logged.why && clock.now() - logged.at < REPEAT_MS) return undefined;

@@ -17,7 +17,7 @@ import type { MirroredFile } from "../../disk/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
-import { collectEverywhere, Spool } from "../../storage/index.ts";
+import { collectEverywhere } from "../../storage/index.ts";
 import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
 import { auditFileOf } from "../audit-file.ts";
 import { certificateEnds } from "../certificates.ts";
@@ -26,6 +26,7 @@ import { StickyEvent } from "../sticky-event.ts";
 import { aclResetFile } from "./acl-reset-file.ts";
 import { agreeOnTime } from "./agreed-time.ts";
 import { awaitRestore } from "./await-restore.ts";
+import { createSpool } from "./create-spool.ts";
 import { backfillHistory, serveBackfill } from "./backfill-history.ts";
 import { backupFindings } from "./backup-findings.ts";
 import { bootstrapFindings } from "./bootstrap-findings.ts";
@@ -322,11 +323,7 @@ function serverContext(
     retention: config.history,
     hasFullDisk,
     peerAddress: () => config.raft.advertiseAddress,
-    createSpool: () =>
-      new Spool(
-        options.isDev ? undefined : { directory: config.dataDir, reserveBytes: config.limits.diskReserveBytes },
-        () => options.memory.isNearlyFull,
-      ),
+    createSpool: () => createSpool(options),
     debug: { settings: redact(config), recentLines, collect: collectEverywhere },
     version: VERSION,
     hasEtcdPort: config.etcd.port !== 0,

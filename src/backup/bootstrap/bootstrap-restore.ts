@@ -3,6 +3,7 @@ import { backoffMs, messageOf, repeat, type Clock, type Term } from "../../base/
 import type { Config } from "../../config/index.ts";
 import { BackupRows, readState, RESTORE_PENDING } from "../../fsm/index.ts";
 import { LeaderLoop, type Replica } from "../../replica/index.ts";
+import type { Spool } from "../../storage/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import { requireWritersGone, type ClusterAt } from "../archive/other-writers.ts";
 import type { LatestPoint } from "./replay-protocol.ts";
@@ -15,6 +16,7 @@ export interface BootstrapRestoreOptions {
   readonly replica: Replica;
   readonly clusterId: string;
   readonly clusterAt: ClusterAt;
+  readonly createSpool: () => Spool;
 }
 
 const POLL_MS = 100;
@@ -25,7 +27,8 @@ const RETRY_MS = { min: 500, max: 30_000 };
 /** It tells these restores from those of operators. */
 const ID_PREFIX = "bootstrap-";
 const REASON_LENGTH_MAX = 2000;
-const TOO_LARGE = "the leader has too little memory for this backup: give all servers more memory";
+const TOO_LARGE =
+  "the leader has too little memory for this backup: give all servers more memory, and free disk space for a copy of the backup";
 const WAYS_OUT =
   "The leader keeps trying. Or choose a point with konsul backup restore, a file with konsul snapshot restore, or an empty store with konsul backup skip-restore";
 
@@ -123,15 +126,22 @@ export class BootstrapRestore {
     // It runs before each entry. Any other restore that could end the wait meanwhile displaces this one's staged rows.
     const confirm = (): void => {
       if (!this.#isDue(term)) throw new Error("the restore was cancelled");
+      if (replica.memory.isNearlyFull) throw new Error(TOO_LARGE);
     };
     const rows = new BackupRows(readState, replica.clusterVersion());
     const restore = new RestoreByRows({ replica, clock, clusterId, limits: config.limits, confirm, indexMin }, id);
+    const spool = this.#options.createSpool();
     try {
-      const result = await restore.run(thread.backup(), rows);
+      // The memory may not hold both the Worker's state and the staged one.
+      for await (const part of thread.backup()) if (!(await spool.add(part))) throw new Error(TOO_LARGE);
+      thread.end();
+      const result = await restore.run(spool.read(), rows);
       if (result.kind === "restore-refused") throw new Error(`the backup was not restored: ${result.reason}`);
     } catch (cause) {
       if (replica.fsm.restoreProgress()?.id === id) await replica.write({ kind: "restore-abort", id });
       throw cause;
+    } finally {
+      await spool.close();
     }
     const leftOut = leftOutCounts(rows.leftOut) || "nothing";
     logger.warn("Restored the latest backup", { timeline, index, time, keys, left_out: leftOut });

@@ -9,7 +9,7 @@ import type { LatestPoint } from "./replay-protocol.ts";
 
 export interface LatestBackup {
   readonly point: LatestPoint;
-  /** It needs the store until its end. */
+  /** Read it to its end before restoring it: only then does the store have the index mark. */
   readonly backup: AsyncGenerator<Uint8Array, undefined>;
 }
 
@@ -26,24 +26,10 @@ export async function replayLatest(store: ObjectStore, { isReadOnly = false } = 
   const { timeline, stateIndex, time, keys, warnings } = replayed;
   // The lost cluster may have restored a backup in its last seconds, which lifted its indexes.
   const indexMin = replayed.newestIndex + INDEX_MARGIN;
-  // The new cluster may be lost before its first snapshot. The next one must still begin above all its indexes.
-  const mark = async (): Promise<void> => putIndexMark(store, indexMin + 2 * INDEX_MARGIN);
-  return {
-    point: { timeline, stateIndex, time, keys, warnings, indexMin },
-    backup: beforeLast(replayed.backup(), isReadOnly ? undefined : mark),
-  };
-}
-
-/** Holds the last chunk back until `work` has succeeded. A restore cannot end without it. */
-async function* beforeLast(
-  chunks: AsyncIterable<Uint8Array>,
-  work: (() => Promise<void>) | undefined,
-): AsyncGenerator<Uint8Array, undefined> {
-  let held: Uint8Array | undefined;
-  for await (const chunk of chunks) {
-    if (held !== undefined) yield held;
-    held = chunk;
+  async function* backup(): AsyncGenerator<Uint8Array, undefined> {
+    yield* replayed.backup();
+    // The new cluster may be lost before its first snapshot. The next one must still begin above all its indexes.
+    if (!isReadOnly) await putIndexMark(store, indexMin + 2 * INDEX_MARGIN);
   }
-  await work?.();
-  if (held !== undefined) yield held;
+  return { point: { timeline, stateIndex, time, keys, warnings, indexMin }, backup: backup() };
 }

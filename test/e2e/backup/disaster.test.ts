@@ -139,17 +139,13 @@ test("a restore cannot end before its indexes are reserved, and a successor begi
   const site = await Site.create();
   await site.untilShipped(await site.fill(2000));
   await site.destroy();
-  // A file in the place of the directory makes each attempt fail just before its last entry.
+  // A file in the place of the directory makes each attempt fail before it stages rows.
   const obstacle = join(site.store, "indexes");
   writeFileSync(obstacle, "");
   await site.start();
   const statusOf = async () => (await ask(site.urls[0], "GET /cluster/status"))?.body;
-  const failed = await until("an attempt has failed", statusOf, {
+  const { leader } = await until("an attempt has failed", statusOf, {
     is: (status) => status?.leader && /indexes.*keeps trying/.test(status.restore_pending),
-  });
-  const { leader } = await until("the next attempt has staged rows", statusOf, {
-    is: (status) => status?.leader && status.stats.commit_index > failed.stats.commit_index + 2,
-    everyMs: 20,
   });
   const killed = Number(leader.id.at(-1));
   await site.servers[killed].end("SIGKILL");

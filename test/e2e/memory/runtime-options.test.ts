@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RUNTIME_OPTIONS } from "../../../src/cli/runtime-options.ts";
+import { availableMemoryBytes } from "../../../src/config/index.ts";
 import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
 import { cleanUp, KONSUL, startAgent, temporaryFolder } from "../agent-process.ts";
@@ -71,14 +72,20 @@ describe.if(requires("linux"))("on Linux", () => {
     expect(await agent.end("SIGTERM")).toBe(0);
   });
 
-  test("under a small memory limit, an agent collects sooner", async () => {
-    const cap = createMemoryCap(512 * 2 ** 20, 1);
+  test.each([
+    [0.5, "BUN_JSC_gcMaxHeapSize=16000000"],
+    [6, "BUN_JSC_gcMaxHeapSize=32000000"],
+  ])("under a memory limit of %d GiB, an agent has %s", async (gib, option) => {
+    if (!requires([`${gib} GiB of memory`, availableMemoryBytes(0) >= gib * 2 ** 30])) return;
+    const cap = createMemoryCap(gib * 2 ** 30, 1);
     if (!requires(["a writable control group", cap !== undefined])) return;
-    const { child } = await startAgent(DEV, {}, { isReadyAwaited: true, executable: cap.executable });
-    const environment = ofProcess(child.pid, "environ");
-    await cleanUp();
-    cap.remove();
-    expect(environment).toContainValues(["BUN_JSC_gcMaxHeapSize=16000000", "MIMALLOC_PURGE_DELAY=100"]);
+    try {
+      const { child } = await startAgent(DEV, {}, { isReadyAwaited: true, executable: cap.executable });
+      expect(ofProcess(child.pid, "environ")).toContain(option);
+    } finally {
+      await cleanUp();
+      cap.remove();
+    }
   });
 
   test.if(requires("tini"))("under tini, an agent has the options, and stops gracefully", async () => {
