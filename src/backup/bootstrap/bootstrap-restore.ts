@@ -30,7 +30,7 @@ const REASON_LENGTH_MAX = 2000;
 const TOO_LARGE =
   "the leader has too little memory for this backup: give all servers more memory, and free disk space for a copy of the backup";
 const WAYS_OUT =
-  "The leader keeps trying. Or choose a point with konsul backup restore, a file with konsul snapshot restore, or an empty store with konsul backup skip-restore";
+  "The leader keeps trying. Or choose a point with konsul backup restore, a file with konsul snapshot restore, or an empty cluster with konsul backup skip-restore";
 
 /**
  * On the leader of a cluster with the `restore-pending` marker: restores the latest backup, which removes the marker.
