@@ -113,6 +113,10 @@ class RestartingAgent implements Agent {
     return this.#server.port;
   }
 
+  get replica(): Agent["replica"] {
+    return this.#node?.replica;
+  }
+
   notReady(): string | undefined {
     return this.#node === undefined ? STARTING.reason : this.#node.notReady();
   }

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder, untilRegistered } from "./agent.ts";
+import { SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 import { beginRequest } from "./begin-request.ts";
 
 afterEach(stopAgents);
@@ -129,7 +129,6 @@ describe("access control of one node", () => {
   test("repeated requests for the first token write nothing", async () => {
     const node = await startAgent({ "acl.enabled": true });
     const root = await bootstrap(node);
-    await untilRegistered(node, root);
     const logged = async () => /^konsul_raft_log_entries_total \d+/m.exec(await metricsOf(node, root))?.[0];
     const before = await logged();
     for (let at = 0; at < 3; at += 1) expect((await call(node, "", "POST /acl/bootstrap")).status).toBe(409);

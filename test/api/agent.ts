@@ -12,6 +12,7 @@ import { reportLog, until } from "../until.ts";
 import { checkResponse } from "./check-response.ts";
 import { fastClock, scaledTimeouts } from "./fast-clock.ts";
 import { delayFollowers } from "./late-followers.ts";
+import { pendingStartupWrites } from "./startup-writes.ts";
 import { untilWorkersClosed, useBundledWorkers } from "./workers.ts";
 
 /** For an agent on a machine whose clock is ahead by so much. */
@@ -42,7 +43,7 @@ export const SOON_MISSED = {
   "health.max_last_contact": "3s",
 };
 
-const running = new Set<{ readonly url: string; readonly peer: unknown; readonly stop: () => Promise<void> }>();
+const running = new Set<Awaited<ReturnType<typeof openAgent>>>();
 const folders = new Set<string>();
 const realClock = createSystemClock();
 const REAL_TIME = { clock: realClock, speed: 1 };
@@ -52,6 +53,7 @@ let time = REAL_TIME;
 const reportedLogs: (() => void)[] = [];
 /** Set while `KONSUL_LATE_FOLLOWERS=1` is in effect: from the first agent until `stopAgents`. */
 let endDelay: (() => void) | undefined;
+let unnamedClients = 0;
 
 afterTests(stopAgents);
 await useBundledWorkers();
@@ -78,14 +80,15 @@ export function temporaryFolder() {
 }
 
 /**
- * Starts an agent on a free port and waits until it is ready. It works in memory unless `data_dir` is set. With
- * `THROUGH_MACHINE` in the environment, it is the agent of a machine before a server: the same requests should get the same
- * answers. Tests that read the server's own metrics or start it again fail then.
+ * Starts an agent on a free port, and waits until it is ready and has made its startup writes. It works in memory unless
+ * `data_dir` is set. With `THROUGH_MACHINE` in the environment, it is a client agent in front of a server: the same requests
+ * should get the same responses. Tests that read the server's own metrics or restart it fail then.
  */
 export async function startAgent(settings: Settings = {}) {
   const isBehind = process.env["THROUGH_MACHINE"] !== undefined && settings["client"] !== true;
   const agent = await (isBehind ? openBehindMachine(settings) : openAgent(settings));
   await untilReady(agent);
+  await agent.untilSettled();
   return agent;
 }
 
@@ -125,6 +128,7 @@ export async function startCluster(settings: Settings = {}, size = 3, wrongClock
   const leader = nodes[Number(status.leader.id.split("-")[1])];
   /** Waits until each running server, also a restarted one, has applied all that the leader has. It needs a quorum. */
   const untilApplied = async () => untilCaughtUp(...[...running].filter(({ peer }) => peers.includes(String(peer))));
+  await Promise.all(nodes.map(async (node) => node.untilSettled(size)));
   await untilApplied();
   return { nodes, leader, followers: nodes.filter((node) => node !== leader), token, peers, untilApplied };
 }
@@ -144,12 +148,17 @@ export async function untilCaughtUp(...agents: readonly { readonly url: string }
 }
 
 /**
- * Starts the agent of a machine that is no server, and waits until it has the catalog. Before that it forwards every
+ * Starts a client agent, and waits until it has the catalog, with its own node in it. Before that it forwards every
  * read, caches no token, and serves nothing without a server.
  */
 export async function startMachine(peers: readonly string[], settings: Settings = {}) {
   const joining = { client: true, "raft.join_addresses": peers, "raft.join_tokens": ["secret"] };
-  const agent = await startAgent({ ...joining, ...settings });
+  // The host's name belongs to a server. An agent with that name would try to register again and again.
+  const name = String(settings["raft.node_name"] ?? `client-${(unnamedClients += 1)}`);
+  const agent = await startAgent({ ...joining, ...settings, "raft.node_name": name });
+  await until(`${name} is in the catalog`, () =>
+    [...running].some(({ replica }) => replica()?.fsm.registry.node(name)),
+  );
   await untilCaughtUp(agent);
   return agent;
 }
@@ -163,31 +172,6 @@ export async function untilBody(agent: TestAgent, request: string, is: (body: an
 export async function metric(agent: TestAgent, name: string, headers = {}) {
   const lines = (await agent.call("GET /metrics", undefined, headers)).text.split("\n");
   return Number(lines.find((line) => line.startsWith(`${name} `))?.slice(name.length));
-}
-
-/** The leader's keepers look at least this often. */
-const QUIET_MS = 300;
-
-/**
- * Waits for what a new agent writes by itself: its entry in the catalog, and the time of day. After that only requests
- * write.
- */
-export async function untilRegistered(agent: TestAgent, token = "") {
-  const ask = async (path: string) =>
-    (await agent.call(`GET /v1/${path}`, undefined, { "x-konsul-token": token })).body;
-  const own = (await ask("agent/self")).Config.NodeName;
-  await until("the agent is in the catalog", () => ask("catalog/nodes"), {
-    is: (nodes) => nodes?.some(({ Node }) => Node === own),
-  });
-  // The time of day is written within the first look of the leader's keepers.
-  let [index, since] = [0, realClock.now()];
-  while (realClock.now() - since < QUIET_MS) {
-    const now = Number(
-      (await agent.call("GET /kv/?limit=1", undefined, { "x-konsul-token": token })).headers.get("x-konsul-index"),
-    );
-    if (now !== index) [index, since] = [now, realClock.now()];
-    await Bun.sleep(10);
-  }
 }
 
 /** For `afterEach` or `afterAll`. */
@@ -228,7 +212,7 @@ function configOf(settings: Settings, speed = 1) {
   return speed === 1 ? config : configOf({ ...settings, ...scaledTimeouts(config.value, speed) });
 }
 
-/** Starts an agent without waiting until it is ready. */
+/** Starts an agent without waiting until it is ready, for tests of its first moments. */
 export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock = {}) {
   if (process.env["KONSUL_LATE_FOLLOWERS"] === "1") endDelay ??= delayFollowers();
   const { clock, speed } = time;
@@ -251,6 +235,7 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     isReloadRejected: () => false,
   });
   if (!started.ok) throw new Error(started.error);
+  const openedAt = started.value.replica?.status().core.lastIndex ?? 0;
   let halted: string | undefined;
   started.value.onHalt((reason) => void (halted = reason));
   const { isEnabled, plainPort } = config.value.tls;
@@ -265,6 +250,16 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     toldToStop: new Promise<void>((resolve) => {
       started.value.onStopRequest(resolve);
     }),
+    replica: () => started.value.replica,
+    /** Waits for the startup writes of a server. */
+    untilSettled: async (voters = 1) => {
+      const { replica } = started.value;
+      const port = config.value.httpAdvertiseAddress === "" ? started.value.port : undefined;
+      if (replica !== undefined)
+        await until("no startup write is pending", () => pendingStartupWrites(replica, { voters, openedAt, port }), {
+          equals: [],
+        });
+    },
     /** Why the process would end; undefined: it would not. */
     halted: () => halted,
     /** As after SIGHUP, with unchanged settings. */
@@ -285,7 +280,9 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     /** Starts the stopped agent once more, with the same settings and data. One without peers is then ready. */
     again: async () => {
       const next = await openAgent(settings, { aheadMs });
-      if (settings["raft.bind_addr"] === undefined && settings["client"] !== true) await untilReady(next);
+      if (settings["raft.bind_addr"] !== undefined || settings["client"] === true) return next;
+      await untilReady(next);
+      await next.untilSettled();
       return next;
     },
     /** Stops at once, without handing over the lead, unless it is given time. */
@@ -300,7 +297,7 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
   return agent;
 }
 
-async function untilReady(agent: { readonly url: string }) {
+export async function untilReady(agent: { readonly url: string }) {
   await until("the agent is ready", () => call(agent.url, "GET /health/ready"), { is: ({ status }) => status === 200 });
 }
 

@@ -4,13 +4,12 @@ import { KEYS_DELETED_IN_STEP } from "../../src/fsm/index.ts";
 import { Replica } from "../../src/replica/index.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
-import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
 afterEach(() => mock.restore());
 
 const agent = await startAgent({ "etcd.port": freePorts(1)[0] });
-await untilRegistered(agent);
 
 const isCancelled = (confirm) => Promise.try(confirm).then(() => false, Boolean);
 

@@ -1,7 +1,7 @@
 // Access control as Consul's clients use it: tokens, policies with their own rules, refusals word for word.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { CONSUL_ROUTES } from "../../src/api/consul/index.ts";
-import { startAgent, stopAgents } from "./agent.ts";
+import { openAgent, startAgent, stopAgents, untilReady } from "./agent.ts";
 
 let agent: Awaited<ReturnType<typeof startAgent>>;
 let root = "";
@@ -65,7 +65,8 @@ test("a new server takes the token of its settings, and sessions, from its first
   const settings = { "acl.enabled": true, "acl.initial_management_token": "chosen" };
   const headers = { "x-consul-token": "chosen" };
   for (let round = 0; round < 5; round += 1) {
-    const fresh = await startAgent(settings);
+    const fresh = await openAgent(settings);
+    await untilReady(fresh);
     const made = await Promise.all([
       fresh.call("PUT /v1/session/create", undefined, headers),
       fresh.call("GET /v1/acl/tokens", undefined, headers),

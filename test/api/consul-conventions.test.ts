@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
-import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
 
@@ -61,7 +61,6 @@ test("a path without its name is rejected", async () => {
 });
 
 test("usage counts the registrations", async () => {
-  await untilRegistered(agent);
   const { Usage } = (await agent.call("GET /v1/operator/usage")).body;
   expect(Usage.dc1).toMatchObject({ Nodes: 1, Services: 1, ServiceInstances: 1, BillableServiceInstances: 0 });
 });

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
-import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
 
@@ -169,7 +169,6 @@ test("a recursive delete takes a prefix, or everything", async () => {
 });
 
 test("a plain read of a key has the same response as one that takes the longer way", async () => {
-  await untilRegistered(agent);
   const holder = await session();
   await agent.call(`PUT /v1/kv/way/locked?acquire=${holder}&flags=3304740253564472344`, "v");
   await agent.call("PUT /v1/kv/way/empty", "");

@@ -1,13 +1,11 @@
 import { afterAll, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { startCluster, stopAgents, untilRegistered } from "./agent.ts";
+import { startCluster, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
 
 const { leader, followers } = await startCluster();
 const [follower, other] = followers;
-// A session belongs to the node of the server that made it.
-for (const node of [leader, ...followers]) await untilRegistered(node);
 
 test("a session comes back as it was asked for, from every server", async () => {
   const created = await follower.call("PUT /v1/session/create", {
@@ -106,7 +104,6 @@ test("a check of type session passes while its node has the session that it name
 test("with ACLs, a session is renewed on every server, with the right for it alone", async () => {
   const { nodes, token } = await startCluster({ "acl.enabled": true });
   for (const node of nodes) {
-    await untilRegistered(node, token);
     const headers = { "x-consul-token": token };
     const { ID } = (await node.call("PUT /v1/session/create", { TTL: "900s" }, headers)).body;
     for (const any of nodes) {

@@ -1,10 +1,9 @@
 import { afterAll, describe, expect, test } from "bun:test";
-import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
 
 const agent = await startAgent();
-await untilRegistered(agent);
 const txn = async (...operations: readonly object[]) =>
   agent.call(
     "PUT /v1/txn",

@@ -17,7 +17,6 @@ import {
   stopAgents,
   temporaryFolder,
   untilBody,
-  untilRegistered,
   type TestAgent,
 } from "./agent.ts";
 
@@ -100,8 +99,7 @@ test("the shipper writes nothing to the log, so an idle server uploads nothing",
   // A stalled process corrects the time of day in the log, so one quiet stretch of several intervals is the claim.
   await until("nothing is appended or uploaded for a while", async () => {
     const before = await state();
-    await untilRegistered(agent);
-    await untilRegistered(agent);
+    await Bun.sleep(600);
     return Bun.deepEquals(before, await state());
   });
   expect((await agent.call("GET /cluster/backups")).body.backups).toEqual([]);

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "bun:test";
 import { encode } from "dns-packet";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
-import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder, untilRegistered } from "./agent.ts";
+import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 import { resolverOf } from "../resolver.ts";
 
 afterEach(stopAgents);
@@ -81,7 +81,6 @@ test("a server that advertises a name resolves to its node_ip, and its node keep
   const addresses = { "raft.bind_addr": `127.0.0.1:${peerPort}`, "raft.advertise_addr": `localhost:${peerPort}` };
   const own = { "raft.bootstrap": true, "raft.node_name": "one", "dns.port": port, node_ip: ip };
   const server = await startAgent({ ...addresses, ...own });
-  await untilRegistered(server);
   const resolver = resolverOf(`127.0.0.1:${port}`);
   for (const name of ["consul.service.consul", "one.node.consul"]) expect(await resolver.resolve4(name)).toEqual([ip]);
   expect((await server.call("GET /v1/catalog/node/one")).body.Node.Address).toBe("localhost");

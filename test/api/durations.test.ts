@@ -1,10 +1,9 @@
 // Settings and both HTTP APIs read durations with one grammar.
 import { afterAll, expect, test } from "bun:test";
-import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
 const agent = await startAgent({ "history.keep": "7d", "limits.request_timeout": "1 minute" });
-await untilRegistered(agent);
 
 test.each(["1d", "24h", "1 day", "0.5D 12H"])("%s is a day in every API", async (day) => {
   await agent.call(`PUT /kv/a?ttl=${encodeURIComponent(day)}`, "1");

@@ -4,7 +4,7 @@ import { createPrng } from "../../src/base/index.ts";
 import { konsul } from "../cli/command.ts";
 import { SEED } from "../fuzz.ts";
 import { until } from "../until.ts";
-import { startAgent, startCluster, startMachine, stopAgents, untilBody, untilRegistered } from "./agent.ts";
+import { startAgent, startCluster, startMachine, stopAgents, untilBody } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -12,7 +12,6 @@ afterEach(stopAgents);
 async function start(settings = {}) {
   const agent = await startAgent(settings);
   const token = settings["acl.enabled"] === true ? (await agent.call("POST /acl/bootstrap")).body.secret : "";
-  await untilRegistered(agent, token);
   const root = token === "" ? {} : { "x-konsul-token": token };
   const get = async (path, headers = root) => (await agent.call(`GET ${path}`, undefined, headers)).body;
   const put = async (path, body) => {

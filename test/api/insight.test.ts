@@ -1,7 +1,7 @@
 // The server's summaries for people: the state of the cluster in one sentence, open problems, and their beginnings.
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, stopAgents } from "./agent.ts";
 import { konsul } from "../cli/command.ts";
 
 afterEach(stopAgents);
@@ -157,7 +157,6 @@ test("a service shows why it does not pass, since when, and the latest events of
 
 test("a backup can be compared with the present state, and nothing changes", async () => {
   const agent = await startAgent();
-  await untilRegistered(agent);
   for (const key of ["same", "other", "lost"]) await agent.call(`PUT /kv/${key}`, "1");
   await agent.call("PUT /register", { name: "web", address: "127.10.0.1", port: 80 });
   const backup = new Uint8Array(await (await fetch(`${agent.url}/snapshot`)).arrayBuffer());
@@ -197,7 +196,6 @@ test("a backup can be compared with the present state, and nothing changes", asy
 
 test("the state of the cluster tells which kind of data has changed, and no other", async () => {
   const node = await startAgent();
-  await untilRegistered(node);
   const changed = async () => (await node.call("GET /cluster/attention")).body.changed;
   const first = await changed();
   await node.call("PUT /kv/a", "1");

@@ -1,14 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { PATHS } from "../../src/api/native/testing/paths.ts";
 import { until } from "../until.ts";
-import { startAgent, stopAgents, untilRegistered, type TestAgent } from "./agent.ts";
+import { startAgent, stopAgents, type TestAgent } from "./agent.ts";
 import { rawRequest } from "../e2e/raw-request.ts";
 
 let agent: TestAgent;
 
 beforeAll(async () => {
   agent = await startAgent({ "limits.max_recursive_delete": 5, "limits.max_watchers": 20 });
-  await untilRegistered(agent);
 });
 afterAll(stopAgents);
 

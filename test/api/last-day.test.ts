@@ -1,7 +1,7 @@
 // What people read of the last day comes from the history: the same on every server, and after a restart.
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { startAgent, startCluster, stopAgents, temporaryFolder, untilRegistered } from "./agent.ts";
+import { startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -26,7 +26,6 @@ async function readDay(agent) {
 test("a restart forgets nothing of the last day", async () => {
   const settings = { data_dir: temporaryFolder() };
   const agent = await startAgent(settings);
-  await untilRegistered(agent);
   await fail(agent);
   const before = await readDay(agent);
   const [web] = before.services;
@@ -43,7 +42,6 @@ test("a restart forgets nothing of the last day", async () => {
 
 test("every server tells the same of the last day", async () => {
   const { nodes } = await startCluster();
-  for (const node of nodes) await untilRegistered(node);
   await fail(nodes[1]);
   const [first, ...others] = await Promise.all(nodes.map(readDay));
   expect(first.events).toHaveLength(3);
@@ -58,7 +56,6 @@ test("every server knows the elections of before its start", async () => {
     const isAgreed = (lists) => lists.every((list) => list.length >= count && Bun.deepEquals(list, lists[0]));
     return (await until("the servers agree", async () => Promise.all(servers.map(electionsOf)), { is: isAgreed }))[0];
   };
-  await untilRegistered(leader);
   const [first] = await agreed(nodes, 1);
   const name = (node) => `node-${nodes.indexOf(node)}`;
   expect(first.title).toBe(`${name(leader)} became the leader`);

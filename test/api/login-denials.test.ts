@@ -1,7 +1,7 @@
 // A person who withholds a claim from a real sign-in, and the token's denials in both APIs and at a client agent.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { ACCOUNTS, startProvider } from "../oidc-provider.ts";
-import { startCluster, startMachine, stopAgents, untilRegistered } from "./agent.ts";
+import { startCluster, startMachine, stopAgents } from "./agent.ts";
 import { addMethod, addRoles, authUrl, finishLogin, manage } from "./sso.ts";
 
 let admin;
@@ -12,7 +12,6 @@ beforeAll(async () => {
   const cluster = await startCluster({ "acl.enabled": true, "dns.port": 0 }, 1);
   admin = { agent: cluster.leader, token: cluster.token };
   machine = await startMachine(cluster.peers, { "raft.node_name": "host", "dns.port": 0 });
-  await untilRegistered(machine, cluster.token);
   provider = await startProvider();
   await addRoles(admin);
   await addMethod(admin, "company", provider, { ClaimMappings: { email: "email" } });

@@ -4,7 +4,7 @@ import { freePorts } from "../e2e/free-ports.ts";
 import { createKey, pemOf, signJwt } from "../jwt-provider.ts";
 import { resolverOf } from "../resolver.ts";
 import { until } from "../until.ts";
-import { startCluster, startMachine, stopAgents, temporaryFolder, untilRegistered } from "./agent.ts";
+import { startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 
 const KEY = createKey("ES256");
 const METHOD = {
@@ -36,9 +36,7 @@ async function logIn(at) {
 }
 
 async function machineNamed(name, more = {}) {
-  const machine = await startMachine(cluster.peers, { "raft.node_name": name, "dns.port": 0, ...more });
-  await untilRegistered(machine, cluster.token);
-  return machine;
+  return startMachine(cluster.peers, { "raft.node_name": name, "dns.port": 0, ...more });
 }
 
 const isValid = async (secret) =>
@@ -122,7 +120,8 @@ test("the tokens of a machine survive its leave, and go when it is removed", asy
   const [own, other] = [await logIn(first), await logIn(cluster.leader)];
   await first.stop({ withinMs: 60_000 });
   await until("the node has left", async () => isListed("leaving"), { equals: false });
-  await untilRegistered(await first.again(), cluster.token);
+  await first.again();
+  await until("the node is back", async () => isListed("leaving"));
   expect(await isValid(own)).toBe(true);
   await ask("DELETE /machines/leaving");
   expect([await isValid(own), await isValid(other)]).toEqual([false, true]);

@@ -1,13 +1,12 @@
 // What changed between two moments, of all kinds, for the page.
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
 
 async function start(settings = {}) {
   const agent = await startAgent(settings);
-  if (settings["acl.enabled"] !== true) await untilRegistered(agent);
   const ask = async (path, headers) => (await agent.call(`GET ${path}`, undefined, headers)).body;
   const index = async (headers) => (await agent.call("PUT /kv/mark", crypto.randomUUID(), headers)).body.modify_index;
   return { agent, ask, index };

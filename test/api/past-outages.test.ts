@@ -1,12 +1,11 @@
 // Outages that are over, as the history tells them.
 import { afterEach, expect, test } from "bun:test";
-import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
 
 async function start(settings = {}, headers = {}) {
   const agent = await startAgent(settings);
-  if (settings["acl.enabled"] !== true) await untilRegistered(agent);
   const call = async (request, body) => agent.call(request, body, headers);
   const register = async (name, id) => call("PUT /register", { name, id, address: "10.0.0.1", port: 80 });
   const report = async (name, id, status, output = "") =>

@@ -1,15 +1,7 @@
 import { afterEach, expect, test } from "bun:test";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
-import {
-  speedUpClocks,
-  startAgent,
-  startCluster,
-  startMachine,
-  stopAgents,
-  untilBody,
-  untilRegistered,
-} from "./agent.ts";
+import { speedUpClocks, startAgent, startCluster, startMachine, stopAgents, untilBody } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -80,14 +72,12 @@ test("the services of a lost server are critical while its host is dead, and its
   const [port, other] = freePorts(2);
   const server = { "raft.bootstrap": true, "raft.join_tokens": ["secret"], "dns.port": 0, ...TTL };
   const lost = await startAgent({ ...server, "raft.node_name": "lost", "raft.bind_addr": `127.0.0.1:${other}` });
-  await untilRegistered(lost);
   await lost.call(REGISTER, { Name: "web", Port: 80 });
   await lost.call("PUT /register", { name: "native", address: "127.0.0.1", port: 81 });
   const backup = await save(lost);
   await lost.stop();
 
   const agent = await startAgent({ ...server, "raft.node_name": "new", "raft.bind_addr": `127.0.0.2:${port}` });
-  await untilRegistered(agent);
   expect((await agent.call("PUT /snapshot", backup)).status).toBe(200);
   expect(await passingPorts(agent, "web")).toEqual([]);
   await untilBody(agent, "GET /v1/health/service/native?passing", (body) => body.length === 0);

@@ -2,7 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { freePorts } from "../e2e/free-ports.ts";
 import { konsul } from "../cli/command.ts";
 import { until } from "../until.ts";
-import { call, startAgent, startCluster, stopAgents, untilRegistered } from "./agent.ts";
+import { call, startAgent, startCluster, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
 
@@ -47,7 +47,6 @@ test.each(["/snapshot", "/v1/snapshot"])("%s restores TTLs and leases in full, a
 
 test("sessions, locks and the keys of sessions are named by the restore, its dry run and the commands", async () => {
   const agent = await start();
-  await untilRegistered(agent);
   for (const [Name, Behavior] of Object.entries({ one: "release", two: "delete" })) {
     const { ID } = (await agent.call("PUT /v1/session/create", { Name, Behavior })).body;
     await agent.call(`PUT /v1/kv/${Behavior}?acquire=${ID}`, "1");

@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from "bun:test";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
-import { call, startAgent, stopAgents, untilRegistered } from "./agent.ts";
+import { call, startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -10,9 +10,7 @@ const save = async ({ url }) => (await fetch(`${url}/snapshot`)).bytes();
 const sessionAt = async (agent, fields) => (await agent.call("POST /sessions", fields)).body.id;
 
 async function start() {
-  const agent = await startAgent({ "etcd.port": freePorts(1)[0] });
-  await untilRegistered(agent);
-  return agent;
+  return startAgent({ "etcd.port": freePorts(1)[0] });
 }
 
 test.each(["in place", "into a new cluster"])("a restore %s gives no lock a second holder", async (where) => {

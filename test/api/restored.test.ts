@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { afterAll, expect, test } from "bun:test";
-import { startAgent, startCluster, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, startCluster, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
 
@@ -19,7 +19,6 @@ test("two clusters that are made from one backup do not give the same indexes, a
 
 test("clients that lost their sessions by a restore get new ones at once, as the server's node is there", async () => {
   const agent = await startAgent();
-  await untilRegistered(agent);
   const backup = await (await fetch(`${agent.url}/snapshot`)).bytes();
   expect((await agent.call("PUT /snapshot", backup)).status).toBe(200);
   const created = await agent.call("PUT /v1/session/create");

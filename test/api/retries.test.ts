@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { PATHS } from "../../src/api/native/testing/paths.ts";
 import { expectListed } from "../listed.ts";
-import { startAgent, startCluster, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, startCluster, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
 
@@ -44,7 +44,6 @@ test("every operation that takes an Idempotency-Key is listed here", () => {
 
 test.each(Object.entries(REQUESTS))("a retry of %s gets the first response and changes nothing", async (name, all) => {
   const agent = await startAgent();
-  await untilRegistered(agent);
   const { call } = agent;
   const session = (await call("PUT /v1/session/create", { LockDelay: "0s" })).body.ID;
   const state = async () => [(await call("GET /kv/txn")).text, (await call("GET /services/web")).text];

@@ -1,7 +1,7 @@
 // What becomes of a server's services when the server dies, leaves, or comes back under another name.
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder, untilRegistered } from "./agent.ts";
+import { SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -11,7 +11,6 @@ const passing = async (node) =>
 test("a server with a new name keeps its node, services and sessions, and no ghost stays behind", async () => {
   const settings = { data_dir: temporaryFolder(), "raft.node_name": "3f2a9c" };
   const first = await startAgent(settings);
-  await untilRegistered(first);
   await first.call("PUT /v1/agent/service/register", { Name: "web", Port: 80 });
   const { ID } = (await first.call("PUT /v1/session/create", {})).body;
   await first.stop();
@@ -28,7 +27,6 @@ test("a server with a new name keeps its node, services and sessions, and no gho
 test("a server whose ID is a UUID has it in Consul's API, too", async () => {
   const id = "6C0C1A55-9A53-4D0A-8E1D-0B1F5A2E7C11";
   const agent = await startAgent({ "raft.node_id": id });
-  await untilRegistered(agent);
   const { Config, Member } = (await agent.call("GET /v1/agent/self")).body;
   const [{ ID }] = (await agent.call("GET /v1/catalog/nodes")).body;
   expect([Config.NodeID, Member.Tags.id, ID]).toEqual(Array(3).fill(id.toLowerCase()));
@@ -38,7 +36,6 @@ test("a service without a check passes only while its server is there, and leave
   const { nodes, leader, followers } = await startCluster(SOON_MISSED);
   const [gone, other] = followers;
   for (const node of [gone, other]) {
-    await untilRegistered(node);
     await node.call("PUT /v1/agent/service/register", { Name: "web", Port: 80 });
   }
   const names = [gone, other].map((node) => `node-${nodes.indexOf(node)}`);

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { PageCursor } from "../../src/fsm/table/page-cursor.ts";
 import { until } from "../until.ts";
-import { startAgent, stopAgents, untilRegistered, type TestAgent } from "./agent.ts";
+import { startAgent, stopAgents, type TestAgent } from "./agent.ts";
 
 const ROWS = 600;
 /** One step reads several. */
@@ -79,7 +79,6 @@ function countAnew() {
 beforeAll(async () => {
   agent = await startAgent({ "acl.enabled": true });
   token = (await call("POST /acl/bootstrap")).body.secret;
-  await untilRegistered(agent, token);
   node = (await call("GET /v1/agent/self")).body.Config.NodeName;
   await each(ROWS / 20, async (part) => {
     const numbers = Array.from({ length: 20 }, (_, at) => part * 20 + at);

@@ -1,6 +1,6 @@
 // What a repeated `konsul migrate` does with things that were deleted or changed in Konsul.
 import { afterEach, expect, test } from "bun:test";
-import { call, startAgent, stopAgents, untilRegistered } from "../api/agent.ts";
+import { call, startAgent, stopAgents } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { konsul, startCommand } from "./command.ts";
 
@@ -12,7 +12,6 @@ const SECRET = "11111111-2222-4333-8444-666666666666";
 async function startOne(name) {
   const access = { "acl.enabled": true, "acl.initial_management_token": "root" };
   const agent = await startAgent({ ...access, "raft.node_name": name, "history.keep": "0s" });
-  await untilRegistered(agent, "root");
   const ask = async (request, body?) => agent.call(request, body, { "x-konsul-token": "root" });
   const api = async (request, body?) => {
     const response = await ask(request.replace(" ", " /v1/"), body);

@@ -23,6 +23,9 @@ export const SHORT_TIMEOUTS = ["--heartbeat-timeout=1s", "--election-timeout=1s"
 /** The runtime's settings, which `scripts/parts.ts` chooses for each part. */
 const RUNTIME = Object.fromEntries(Object.entries(process.env).filter(([name]) => /^(?:BUN_JSC|MIMALLOC)_/.test(name)));
 
+/** The length of a new single server's log after its startup writes, which `test/api/startup-writes.ts` lists. */
+export const STARTUP_ENTRIES = 7;
+
 const processes = new Set<Bun.Subprocess>();
 const folders = new Set<string>();
 const mounts = new Set<string>();
@@ -68,7 +71,7 @@ export interface AgentProcess {
   end(signal: "SIGTERM" | "SIGINT" | "SIGKILL"): Promise<number>;
 }
 
-/** Starts an agent on a free port of its own and waits until it is ready. */
+/** Starts an agent on a free port of its own, and waits until it is ready and, if it is a new single server, for its startup writes. */
 export async function startAgent(
   flags: readonly string[],
   environment: Readonly<Record<string, string>> = {},
@@ -94,8 +97,13 @@ export async function startAgent(
     return /http=http:\/\/127\.0\.0\.1:(\d+)/.exec(agent.log())?.[1];
   });
   const url = `http://127.0.0.1:${port}`;
-  const readiness = async () => (await fetch(`${url}/health/ready`).catch(() => undefined))?.status;
-  await until("the agent is ready", readiness, { is: (status) => status === 200 || hasEnded() });
+  const probe = async () => fetch(`${url}/health/ready`).catch(() => undefined);
+  await until("the agent is ready", probe, { is: (response) => response?.status === 200 || hasEnded() });
+  const isFirstLeader = agent.log().includes("This node is leader term=2 ");
+  if (isFirstLeader && process.env["NODE_ENV"] === "test" && (more.executable ?? KONSUL) === KONSUL)
+    await until("no startup write is pending", probe, {
+      is: (response) => Number(response?.headers.get("x-konsul-index")) >= STARTUP_ENTRIES || hasEnded(),
+    });
   return { url, ...agent };
 }
 

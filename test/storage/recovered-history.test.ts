@@ -2,14 +2,13 @@
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { recoverDirectory } from "../../src/agent/index.ts";
-import { startAgent, stopAgents, temporaryFolder, untilRegistered } from "../api/agent.ts";
+import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
 
 afterEach(stopAgents);
 
 test("old values come along into a recovered folder, also those that were in memory alone", async () => {
   const [from, to] = [temporaryFolder(), join(temporaryFolder(), "new")];
   const agent = await startAgent({ data_dir: from });
-  await untilRegistered(agent);
   for (const value of ["1", "2", "3"]) await agent.call("PUT /kv/a", value);
   const read = async (node) => (await node.call("GET /kv/a?versions")).body.versions;
   const before = await read(agent);

@@ -1,5 +1,5 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
-import { startAgent, startCluster, stopAgents, untilRegistered } from "../api/agent.ts";
+import { startAgent, startCluster, stopAgents } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
@@ -50,8 +50,6 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
 
   test("times are the cluster's, whatever the browser's clock says", async () => {
     const node = await startAgent();
-    // From then on the cluster knows the time of day.
-    await untilRegistered(node);
     const page = await openTab();
     await page.clock.setFixedTime(Date.now() + 5 * 3_600_000);
     const clock = (): string => new Date().toISOString().slice(11, 16);

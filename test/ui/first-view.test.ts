@@ -1,5 +1,5 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
-import { startAgent, stopAgents, untilRegistered } from "../api/agent.ts";
+import { startAgent, stopAgents } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
@@ -13,8 +13,6 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
 
   test("a view requests its data once, before the cluster status is known", async () => {
     const node = await startAgent();
-    // Its own machine is a change of the services, too.
-    await untilRegistered(node);
     await node.call("PUT /register", { name: "web", address: "127.10.0.1", port: 80 });
     const page = await openTab();
     const asked: string[] = [];

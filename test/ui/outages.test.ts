@@ -1,5 +1,5 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
-import { startAgent, stopAgents, untilRegistered } from "../api/agent.ts";
+import { startAgent, stopAgents } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
@@ -13,7 +13,6 @@ describe.if(requires(BROWSER))("past outages in the browser", () => {
 
   test("a past outage is in History with the changes around it, in its chart, and on the overview since the last visit", async () => {
     const node = await startAgent();
-    await untilRegistered(node);
     const report = async (service, status, output) =>
       node.call(`PUT /health/check/service:${service}:${service}`, { status, output });
     for (const name of ["web", "mail", "pay"])

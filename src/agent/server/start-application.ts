@@ -58,6 +58,7 @@ const TRACING_STOP_MS = 1000;
 
 /** A running node, and the application on it. */
 export interface NodeAgent {
+  readonly replica: Replica;
   /** Why this node should not get requests; undefined: it is ready. */
   notReady(): string | undefined;
   /** Applies a reloaded `config`. */
@@ -133,6 +134,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   // Without a snapshot, the next restart would replay the whole restore.
   replica.fsm.onRestored(() => clock.defer(() => void replica.takeSnapshot()));
   return {
+    replica,
     notReady: () => notReady(context),
     reload: () => {
       keepers.reload();

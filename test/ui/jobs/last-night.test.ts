@@ -1,5 +1,5 @@
 import { expect } from "bun:test";
-import { startAgent, untilRegistered } from "../../api/agent.ts";
+import { startAgent } from "../../api/agent.ts";
 import { sees } from "../browser.ts";
 import { until } from "../../until.ts";
 import { testJob } from "./job.ts";
@@ -7,8 +7,6 @@ import { testJob } from "./job.ts";
 testJob("what changed last night, and all back to how it was", {
   work: async (open) => {
     const agent = await startAgent();
-    // Its own machine counts as a change, too.
-    await untilRegistered(agent);
     const put = async (value) => {
       for (const key of ["a", "b"]) await agent.call(`PUT /kv/night/${key}`, value);
     };
