@@ -260,7 +260,8 @@ test("watch --template follows more sources than requests can wait at the same t
   writeFileSync(input, Array.from({ length: 300 }, (_, at) => `{{ key "${at}" }}\n`).join(""));
   const watching = startCommand(["watch", "--template", `${input}:${output}`], { url: agent.url.origin });
   await until("all writes are printed", () => contentOf(output).split("new").length === 101);
-  expect([held.size, polled.size]).toEqual([200, 100]);
+  // Between two batches, the command also polls a key for which a request waits.
+  expect([held.size, polled.difference(held).size]).toEqual([200, 100]);
   watching.kill("SIGTERM");
   await watching.exited;
   await agent.stop(true);

@@ -36,7 +36,8 @@ test("of two etcds with one cluster ID, each deletes only its own keys", async (
   });
   const keysAfter = async (url: string) => {
     expect((await konsul(["migrate", "--from-etcd", url], { url: first.agent.url })).code).toBe(0);
-    return (await first.next.keys()).map(({ key }) => key);
+    // The revisions of two sources have no order.
+    return (await first.next.keys()).map(({ key }) => key).toSorted((a, b) => a.localeCompare(b));
   };
   await keysAfter(first.etcd.url);
   expect(await keysAfter(twin.url.origin)).toEqual(["a", "b"]);
