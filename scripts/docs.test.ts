@@ -202,7 +202,7 @@ describe("required content:", () => {
   /** For each page its sections, with what each must contain. */
   const REQUIRED: Record<string, Record<string, (string | RegExp)[]>> = {
     "README.md": {
-      "Install, run and test": ["npm install -g .", "konsul agent", "scripts/test", "scripts/konsul"],
+      "Install, run and test": ["scripts/konsul agent", "scripts/test", "npm install -g --prefix ~/.local ."],
       Features: ["](docs/page.png)"],
       "Quick start": [EXAMPLE],
       "High Availability": ["Raft", DIAGRAM, EXAMPLE, "--bootstrap-expect 3", "](docs/clustering.md)"],
