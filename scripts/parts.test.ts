@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { Glob } from "bun";
 import { expect, test } from "bun:test";
 import { PARTS } from "./parts.ts";
@@ -24,6 +24,24 @@ test("each path in scripts/parts.ts exists", () => {
 test("the first stage is the standard level, so --all shows its failures as soon as scripts/test does", () => {
   const first = PARTS.filter(({ stage = "first" }) => stage === "first");
   expect(first).toEqual(PARTS.filter(({ levels }) => levels.includes("standard")));
+});
+
+test("no test of the standard level asks what the machine has: list such a file in SYSTEM of scripts/parts.ts", () => {
+  const asksMachine = /\b(?:requires\((?!"linux"\)|…)|unmet\(|Bun\.which\(|process\.gete?uid|outsideFolder\()/;
+  const standard = PARTS.filter(({ levels }) => levels.includes("standard"));
+  // Each module of test code, and a test that imports it.
+  const users = new Map(standard.flatMap((part) => filesOf({ part }, ROOT)).map((file) => [file, file]));
+  const offenders = [];
+  for (const [file, user] of users) {
+    const source = readFileSync(join(ROOT, file), "utf8");
+    if (asksMachine.test(source)) offenders.push(file === user ? file : `${user}, through ${file}`);
+    for (const [, name] of source.matchAll(/^(?:import|export|\}).* from "(\..+\.tsx?)";$/gm)) {
+      const used = join(dirname(file), name);
+      if (/^test\/|\/testing\//.test(used) && used !== "test/requires.ts" && !users.has(used)) users.set(used, user);
+    }
+  }
+  expect(users.has("test/api/agent.ts")).toBe(true);
+  expect(offenders).toEqual([]);
 });
 
 test("each test with a browser runs in a network namespace of its own", () => {

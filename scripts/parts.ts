@@ -1,3 +1,5 @@
+import { join } from "node:path";
+import { Glob } from "bun";
 import { coverageProblemsIn } from "./fsm-coverage.ts";
 import { AGENT_JIT, IN_MEMORY, KEEP_MEMORY, NO_FTL, OWN_NETWORK, SHORT_LIVED } from "./test-prefixes.ts";
 
@@ -5,14 +7,15 @@ import { AGENT_JIT, IN_MEMORY, KEEP_MEMORY, NO_FTL, OWN_NETWORK, SHORT_LIVED } f
 export type Level = "check" | "standard" | "all";
 
 /**
- * When a part runs. `first` is the standard level. `builds` follows, and then `lane` and `queue` run side by side.
+ * When a part runs. `first` is the standard level. `second` follows, and then `lane` and `queue` run side by side.
  *
+ * - `second`: the lint, the other tests of APIs and commands, and the builds that later stages need.
  * - `lane`: one part at a time at normal priority, for clusters with short Raft timeouts.
  * - `queue`: several jobs at a time, longest first, at a lower priority than the lane.
  * - `background`: from the start at the lowest priority, in the CPU time that the others leave. Such a part must not
  *   depend on the clock.
  */
-export type Stage = "first" | "builds" | "lane" | "queue" | "background";
+export type Stage = "first" | "second" | "lane" | "queue" | "background";
 
 /** Test files and directories. One `bun test` of several of these files uses so many processes. */
 export interface TestFiles {
@@ -45,13 +48,11 @@ const EVERY: readonly Level[] = ["check", "standard", "all"];
 const STANDARD: readonly Level[] = ["standard", "all"];
 
 const FSM = "src/fsm";
-const UNIT = ["src", "test/sim/planted", "test/until.test.ts", "test/requires.test.ts", "scripts/docs.test.ts"];
+const UNIT = ["src", "test/sim/planted", "test/until.test.ts", "scripts/docs.test.ts"];
 /** Checks of the test suite itself: they list or read other test files. */
 const SUITE = [
   "scripts/parts.test.ts",
   "scripts/source-links.test.ts",
-  "scripts/test-passes.test.ts",
-  "scripts/test-run.test.ts",
   "test/rules/fault-model.test.ts",
   "test/sim/scenarios/coverage.test.ts",
 ];
@@ -74,67 +75,78 @@ const OVERLOAD = "test/e2e/overload";
 const DISK_FAULTS = "test/e2e/disk-faults";
 /** Their clusters have the default timeouts, as printed, and a reader's browser visits them. */
 const RUNBOOKS = "test/e2e/runbooks";
-/** They enumerate the commands, so they belong to the standard level. */
-const COMMANDS = ["test/e2e/command-line.test.ts", "test/e2e/terminal.test.ts"];
-/** Long searches in clusters of in-process agents. */
-const LEAKS = ["test/api/leaks.test.ts", "test/api/leaks-linked.test.ts", "test/api/leaks-lasting.test.ts"];
-/** Too slow for the standard level. */
-const SLOW = [
-  "test/api/binary-keys.test.ts",
-  "test/api/sick-server.test.ts",
-  "test/api/cross-datacenter/denials.test.ts",
-  "test/api/cross-datacenter/requests.test.ts",
-  "test/api/cross-datacenter/tokens.test.ts",
-  "test/api/datacenters",
-  "test/api/etcd-client-auth.test.ts",
-  "test/api/every-api.test.ts",
-  "test/api/full-cluster",
-  "test/api/lease-permissions.test.ts",
-  "test/api/machine-certificates.test.ts",
-  "test/api/machine-services.test.ts",
-  "test/api/native-permissions.test.ts",
-  "test/api/queries/upgrade.test.ts",
-  "test/api/removed-node.test.ts",
-  "test/api/second-cluster.test.ts",
-  "test/api/shared-lists.test.ts",
-  "test/api/short-of-memory.test.ts",
-  "test/api/stolen-files.test.ts",
-  "test/cli/advice/host-names.test.ts",
-  "test/cli/cluster-wait-caught-up.test.ts",
-  "test/cli/kv-bulk.test.ts",
-  "test/cli/migrate-again.test.ts",
-  "test/cli/migrate-etcd.test.ts",
-  "test/cli/migrate/acl-model.test.ts",
-  "test/cli/migrate/acl-restrictions.test.ts",
-  "test/cli/migrate/etcd-holders.test.ts",
-  "test/cli/migrate/etcd-leases.test.ts",
-  "test/cli/migrate/etcd-lock.test.ts",
-  "test/cli/migrate/etcd-model.test.ts",
-  "test/cli/migrate/etcd-numbers.test.ts",
+/** The standard level's share of `test/api`: a test of each main job, and those that enumerate the routes. */
+const MAIN_API = [
+  "test/api/acl.test.ts",
+  "test/api/checks.test.ts",
+  "test/api/consul-keys.test.ts",
+  "test/api/consul-registry.test.ts",
+  "test/api/dns.test.ts",
+  "test/api/etcd-api.test.ts",
+  "test/api/history.test.ts",
+  "test/api/kv-api.test.ts",
+  "test/api/locks.test.ts",
+  "test/api/openapi-file.test.ts",
+  "test/api/route-traits.test.ts",
+  "test/api/services.test.ts",
+  "test/api/slow-lists.test.ts",
+  "test/api/startup-writes.test.ts",
+  "test/api/watch.test.ts",
 ];
-/** The same among the other directories: they take ten seconds and more, or download a program. */
+/** The same for the executable. */
+const MAIN_CLI = ["test/cli/kv.test.ts", "test/cli/operator-commands.test.ts", "test/e2e/command-line.test.ts"];
+/** They depend on the machine: on a program, on the user or on outside test data. */
+const SYSTEM = [
+  ...new Glob("src/**/*.system.test.ts").scanSync(join(import.meta.dir, "..")),
+  "scripts/lint/planted.test.ts",
+  "scripts/packages.test.ts",
+  "scripts/shell.test.ts",
+  "scripts/test-passes.test.ts",
+  "scripts/test-run.test.ts",
+  "test/conformance/autopilot.test.ts",
+  "test/conformance/confchange-vectors.test.ts",
+  "test/conformance/quorum-vectors.test.ts",
+  "test/integration/hanging-names.test.ts",
+  "test/linearizability/outside-histories.test.ts",
+  "test/requires.test.ts",
+  "test/soak/judges.test.ts",
+  "test/storage/exclusive.test.ts",
+  "test/storage/file-systems.test.ts",
+  "test/storage/full-disk.test.ts",
+];
+/** Too slow for the standard level, or they download a program. */
 const SLOW_INTEGRATION = [
   "scripts/deploy.test.ts",
   "scripts/helm-backup.test.ts",
-  "scripts/helm-monitoring.test.ts",
   "scripts/helm-checks.test.ts",
+  "scripts/helm-monitoring.test.ts",
   "scripts/helm-pods.test.ts",
   "scripts/helm.test.ts",
+  "test/bench/bench.test.ts",
   "test/bench/konsul-cluster.test.ts",
+  "test/bench/main.test.ts",
   "test/conformance/etcd",
   "test/conformance/kubernetes",
-  "test/contracts/object-store.test.ts",
-  "test/contracts/seaweed.test.ts",
   "test/conformance/seaweedfs.test.ts",
+  "test/contracts/object-store.test.ts",
+  "test/contracts/s3-access.test.ts",
+  "test/contracts/s3-faults.test.ts",
+  "test/contracts/seaweed.test.ts",
   "test/contracts/snapshot-store.test.ts",
   "test/integration/acl-cache-model.test.ts",
   "test/integration/agent-sync/model.test.ts",
   "test/integration/allocations.test.ts",
+  "test/integration/api-responses.test.ts",
   "test/integration/backup-mistakes-model.test.ts",
   "test/integration/backup-model.test.ts",
   "test/integration/boot-matrix",
+  "test/integration/certificate-renewal.test.ts",
+  "test/integration/client-agent.test.ts",
   "test/integration/client-contention.test.ts",
+  "test/integration/client-locks.test.ts",
+  "test/integration/client-login.test.ts",
   "test/integration/client-long-running.test.ts",
+  "test/integration/client-proxies.test.ts",
   "test/integration/etcd-sizes.test.ts",
   "test/integration/expecting.test.ts",
   "test/integration/idle-connections.test.ts",
@@ -149,13 +161,16 @@ const SLOW_INTEGRATION = [
   "test/storage/history-model.test.ts",
   "test/storage/history.test.ts",
   "test/storage/power-cut.test.ts",
+  "test/storage/recovered-indexes.test.ts",
   "test/storage/snapshot-damage.test.ts",
   "test/storage/snapshot-space.test.ts",
+  "test/storage/torn-tail.test.ts",
 ];
 const IN_OTHER_PARTS = [
   ...UNIT,
   ...SUITE,
   ...TIMEOUTS,
+  ...SYSTEM,
   ...SLOW_INTEGRATION,
   ...["api", "cli", "e2e", "install", "released", "ui"].map((name) => `test/${name}`),
 ];
@@ -172,6 +187,10 @@ function types(project: string, name: string): readonly string[] {
 
 function standard(name: string, command: readonly string[], tests: TestFiles): Part {
   return { name, command, tests, levels: STANDARD, counts: "tests", needsBuild: true };
+}
+
+function second(name: string, tests: TestFiles): Part {
+  return { ...standard(name, SHORT_TEST, tests), levels: ["all"], stage: "second" };
 }
 
 function inLane(name: string, command: readonly string[], tests: TestFiles): Part {
@@ -205,19 +224,18 @@ export const PARTS: readonly Part[] = [
   },
   { name: "types", command: types(".", "types"), levels: EVERY, counts: "check" },
   { name: "types-ui", command: types("src/ui", "types-ui"), levels: EVERY, counts: "check" },
-  standard("api", SHORT_TEST, { processes: 4, paths: ["test/api"], except: [...SLOW, ...LEAKS, ...TIMEOUTS] }),
+  standard("api", SHORT_TEST, { processes: 2, paths: MAIN_API }),
   // Every test file that no other part has.
   standard("integration", [...NO_FTL, ...SHARED_TEST], {
-    processes: 3,
+    processes: 2,
     paths: ["test", "scripts"],
     except: IN_OTHER_PARTS,
   }),
-  { name: "lint", command: ["oxlint", "--type-aware", "src", "test", "scripts"], levels: EVERY, counts: "check" },
-  standard("cli", SHORT_TEST, { processes: 3, paths: ["test/cli", ...COMMANDS], except: SLOW }),
+  standard("cli", SHORT_TEST, { processes: 2, paths: MAIN_CLI }),
   {
     name: "unit",
     command: SHORT_TEST,
-    tests: { processes: 2, paths: UNIT, except: [FSM] },
+    tests: { processes: 2, paths: UNIT, except: [FSM, ...SYSTEM] },
     levels: EVERY,
     counts: "tests",
   },
@@ -229,19 +247,30 @@ export const PARTS: readonly Part[] = [
     levels: EVERY,
     counts: "tests",
   },
+  // It takes a third as much CPU time as the whole standard level.
+  {
+    name: "lint",
+    command: ["oxlint", "--type-aware", "src", "test", "scripts"],
+    levels: ["check", "all"],
+    counts: "check",
+    stage: "second",
+  },
+  second("more-api", { processes: 4, paths: ["test/api"], except: [...MAIN_API, ...TIMEOUTS] }),
+  second("more-cli", { processes: 3, paths: ["test/cli"], except: MAIN_CLI }),
+  second("system", { processes: 2, paths: SYSTEM }),
   {
     name: "old-builds",
     command: [bun, "test/e2e/released-build.ts"],
     levels: ["all"],
     counts: "check",
-    stage: "builds",
+    stage: "second",
   },
   {
     name: "go-builds",
     command: [bun, "test/conformance/etcd/go-client.ts"],
     levels: ["all"],
     counts: "check",
-    stage: "builds",
+    stage: "second",
   },
   {
     name: "simulator",
@@ -271,10 +300,9 @@ export const PARTS: readonly Part[] = [
   // Its groups of requests run concurrently, and the default of 20 would starve their agents.
   queued("released", [...IN_MEMORY, ...AGENT_JIT, ...SHARED_TEST, "--max-concurrency=4"], { paths: ["test/released"] }),
   queuedWhole("slow-integration", [...NO_FTL, ...SHARED_TEST], { paths: SLOW_INTEGRATION, except: TIMEOUTS }),
-  queuedWhole("slow", SHORT_TEST, { paths: [...LEAKS, ...SLOW] }),
   queued("e2e", [...IN_MEMORY, ...AGENT_JIT, ...SHARED_TEST], {
     paths: ["test/e2e"],
-    except: [...TIMEOUTS, ...COMMANDS, OVERLOAD, DISK_FAULTS, RUNBOOKS],
+    except: [...TIMEOUTS, ...MAIN_CLI, OVERLOAD, DISK_FAULTS, RUNBOOKS],
   }),
   queued("disk-faults", [...AGENT_JIT, ...SHARED_TEST], { paths: [DISK_FAULTS] }),
   queued("install", TEST, { paths: ["test/install"] }),

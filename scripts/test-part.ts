@@ -4,6 +4,7 @@ import { Glob } from "bun";
 import type { Part, Stage, TestFiles } from "./parts.ts";
 import { countsOf, type Counts } from "./test-counts.ts";
 import { failureOfPart, FailureReader, withLateReason, type Failure } from "./test-failures.ts";
+import { standardEnvironment } from "./test-standard.ts";
 import { measuredTimingsOf, TIMINGS } from "./test-timings.ts";
 
 /** As in test/preload.ts, which sets it only for the first file of a process. */
@@ -74,7 +75,7 @@ export async function runJob(
     stderr: "pipe",
     // A part in the background waits for all others.
     timeout: env["KONSUL_LONG"] === "1" || part.stage === "background" ? LONG_PART_MS_MAX : PART_MS_MAX,
-    env,
+    env: part.tests !== undefined && part.levels.includes("standard") ? standardEnvironment(root, env) : env,
     signal,
   });
   const streams = await Promise.all([readStream(child.stdout, onFailure), readStream(child.stderr, onFailure)]);

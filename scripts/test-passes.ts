@@ -83,7 +83,7 @@ export class Passes {
 function unitsOf(job: Job, root: string): readonly Unit[] {
   const { name, command, tests, problemsIn, stage = "first" } = job.part;
   if (tests === undefined)
-    return stage === "first" || stage === "builds"
+    return stage === "first" || stage === "second"
       ? []
       : [{ name, entries: command.filter((word) => word.endsWith(".ts")) }];
   if (problemsIn === undefined) return filesOf(job, root).map((file) => ({ name: file, entries: [file] }));

@@ -13,6 +13,8 @@ const SOURCES = {
   once: `test("races", () => { if (!existsSync("ran")) { writeFileSync("ran", ""); throw new Error("lost the race"); } });`,
   crash: `test("dies", () => process.kill(process.pid, "SIGKILL"));`,
   exits: `test("fails first", () => expect(1).toBe(2)); test("exits", () => process.exit(1));`,
+  isolated: `test("sees only a shell and its seed", () =>
+    expect([Bun.which("sh") !== null, Bun.which("etcd"), process.env.KONSUL_HTTP_ADDR, process.env.FUZZ_SEED]).toEqual([true, null, undefined, "7"]));`,
   unloadable: `import "./missing.ts";`,
   waits: `test("fails first", () => expect(1).toBe(2));
     test("waits", async () => { while (!existsSync("reported")) await Bun.sleep(10); });`,
@@ -51,6 +53,15 @@ test("a failure is labelled by a second run alone, and fails the run even if tha
   expect(lines.slice(lines.indexOf("Why unit failed:"))).toContain("error: lost the race");
   expect(failed[0].files.toSorted()).toEqual(["bad.test.ts", "crash.test.ts", "once.test.ts"]);
   expect((await runJobs(failed, environment, false)).counts).toEqual({ passed: 1, failed: 2, skipped: 0 });
+});
+
+test("only the tests of the standard level see neither the machine's programs nor the user's variables", async () => {
+  const { root, environment } = project();
+  writeFileSync(join(root, "etcd"), "", { mode: 0o755 });
+  const env = { PATH: `${root}:${process.env["PATH"]}`, KONSUL_HTTP_ADDR: "http://127.0.0.1:1", FUZZ_SEED: "7" };
+  const passedAt = async (...levels) =>
+    (await runJobs([{ part: partOf("unit", ["isolated"], { levels }) }], { ...environment, env }, false)).counts.passed;
+  expect([await passedAt("standard", "all"), await passedAt("all")]).toEqual([1, 0]);
 });
 
 test("of a part that passes, only what it skipped, notes and figures are repeated", async () => {
@@ -159,7 +170,7 @@ test("after the builds, the lane runs one part at a time beside the queue, and h
     check("queue", "[ -e built ] && nice > queue && until [ -e second ]; do sleep 0.05; done", "queue"),
     check("first", "[ -e built ] && until [ -e queue ]; do sleep 0.05; done && nice > first", "lane"),
     check("second", "[ -e first ] && status=0; touch second; exit ${status:-1}", "lane"),
-    check("old-builds", "sleep 0.1 && touch built", "builds"),
+    check("old-builds", "sleep 0.1 && touch built", "second"),
   ];
   const jobs = parts.map((part) => ({ part }));
   expect((await runJobs(jobs, environment, false)).counts).toEqual({ passed: 4, failed: 0, skipped: 0 });

@@ -16,7 +16,7 @@ const CASE_VARIABLES = ["KONSUL_LONG", "FUZZ_FROM", "FUZZ_SEED", "KONSUL_LATE_FO
 
 const NAMES = PARTS.map(({ name }) => name);
 const USAGE = `scripts/test [--check | --all | --only PART,… | --failed | --stress PATH…] [FLAG…]
-  without a flag    format, lint, types, and the tests that are quick and do not depend on timing
+  without a flag    format, types, and the quick tests, which are the same on every machine
   --check           format, types, lint and unit tests, as "bun run check"
   --all             every test, as on CI
   --only            these parts: ${NAMES.join(", ")}

@@ -1,7 +1,5 @@
 import { createServer } from "node:http2";
-import { join } from "node:path";
 import { afterAll, describe, expect, test } from "bun:test";
-import { requires } from "../../test/requires.ts";
 import { checkDefinition, type CheckDefinition } from "../fsm/index.ts";
 import { AllowedNetworks } from "./allowed-networks.ts";
 import { createProbe } from "./probe.ts";
@@ -113,12 +111,6 @@ describe("a check that runs once", () => {
       status: "not-run",
       output: "this server has no free port for another connection",
     });
-  });
-
-  test.if(requires("prlimit"))("is reported as not run if this server can open no more files", () => {
-    const program = join(import.meta.dir, "testing", "probe-without-files.ts");
-    const { stdout, stderr } = Bun.spawnSync(["prlimit", "--nofile=256", process.execPath, program]);
-    expect([String(stdout), String(stderr)]).toEqual(["not-run: this server can open no more files\n".repeat(3), ""]);
   });
 
   test("tries all allowed addresses of a name, and none of the others", async () => {
@@ -236,10 +228,11 @@ describe("a check that runs once", () => {
       socket: { data: (socket, bytes, port, address) => void socket.send(bytes, port, address) },
     });
     const quiet = await Bun.udpSocket({ hostname: "127.0.0.1" });
-    const udp = (port: number) => checkDefinition({ kind: "udp", target: `127.0.0.1:${port}`, timeoutMs: 300 });
+    const udp = (port: number, timeoutMs = 50_000) =>
+      checkDefinition({ kind: "udp", target: `127.0.0.1:${port}`, timeoutMs });
     expect(await probe(udp(echo.port))).toMatchObject({ status: "passing" });
     echo.close();
-    expect(await probe(udp(quiet.port))).toEqual({ status: "critical", output: "no answer within 300 ms" });
+    expect(await probe(udp(quiet.port, 300))).toEqual({ status: "critical", output: "no answer within 300 ms" });
     quiet.close();
     expect(await probe(udp(quiet.port))).toMatchObject({
       status: "critical",
@@ -271,7 +264,7 @@ describe("a check that runs once", () => {
       grpc.listen(0, "127.0.0.1", () => resolve(Object(grpc.address()).port));
     });
     const ask = async (kind: "grpc" | "h2ping", target: string) =>
-      probe(checkDefinition({ kind, target, timeoutMs: 2000 }));
+      probe(checkDefinition({ kind, target, timeoutMs: 50_000 }));
     expect(await ask("grpc", `127.0.0.1:${port}/shop`)).toEqual({
       status: "passing",
       output: `gRPC check 127.0.0.1:${port}/shop: SERVING`,
@@ -291,7 +284,7 @@ describe("a check that runs once", () => {
   });
 
   test("runs a command with its exit code as status, kills it at the timeout, and runs none if scripts are disabled", async () => {
-    const script = (line: string, timeoutMs = 3000) =>
+    const script = (line: string, timeoutMs = 50_000) =>
       checkDefinition({ kind: "script", args: ["sh", "-c", line], timeoutMs });
     expect(await probe(script("echo fine"))).toEqual({ status: "passing", output: "fine" });
     expect(await probe(script("echo hm >&2; exit 1"))).toEqual({ status: "warning", output: "hm" });

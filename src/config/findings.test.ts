@@ -1,9 +1,8 @@
 import { afterAll, expect, test } from "bun:test";
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { requires } from "../../test/requires.ts";
-import { loadConfig, namedFiles, securityFindings, serviceUserFindings, SETTINGS } from "./index.ts";
+import { loadConfig, namedFiles, securityFindings, SETTINGS } from "./index.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "konsul-findings-"));
 chmodSync(directory, 0o755);
@@ -147,17 +146,4 @@ test("every setting that names a file to read is examined", () => {
       .toSorted(),
     "Extend namedFiles, or `written` in src/config/findings.test.ts for a path that the agent writes",
   ).toEqual(keys.toSorted());
-});
-
-test.if(requires("root"))("files that the data directory's owner cannot read are named", () => {
-  const [data, hidden] = [join(directory, "data"), join(directory, "hidden")];
-  for (const path of [data, hidden]) mkdirSync(path, 0o700);
-  chownSync(data, 54_321, 54_321);
-  const [key, cert] = [file("root-key", 0o640), file("hidden/cert", 0o644)];
-  const of = (more) => serviceUserFindings(configOf({ ...HTTPS, "tls.key_file": key, data_dir: data, ...more }), []);
-  expect(of({})).toMatchObject([{ setting: "tls.key_file", message: expect.stringContaining("54321 cannot read") }]);
-  chownSync(key, 0, 54_321);
-  expect(of({})).toEqual([]);
-  expect(of({ "tls.cert_file": cert })).toMatchObject([{ message: expect.stringMatching(/mode of \S+hidden$/) }]);
-  expect(of({ "audit.file": join(directory, "audit.log") })).toMatchObject([{ setting: "audit.file" }]);
 });

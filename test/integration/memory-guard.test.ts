@@ -93,7 +93,7 @@ test("it ends with stop()", () => {
   expect(now.polls).toBe(1);
 });
 
-test.if(requires(["Linux", process.platform === "linux"]))("the guard works without a free file descriptor", () => {
+test.if(requires("linux"))("the guard works without a free file descriptor", () => {
   const script = `
     import { openSync } from "node:fs";
     import { MemoryGuard } from "./src/agent/server/memory-guard.ts";

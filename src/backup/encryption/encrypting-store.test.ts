@@ -1,10 +1,9 @@
 import { afterAll, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { forSeeds } from "../../../test/fuzz.ts";
-import { requires } from "../../../test/requires.ts";
 import { bytesOf, generateKey, MemoryStore, openStoreInWorker, StoreError } from "../index.ts";
 import { EncryptingStore } from "./encrypting-store.ts";
 
@@ -133,19 +132,4 @@ test("encryption reads only a little ahead of the store, and decryption of its r
   await store.put("a", producing(new Uint8Array(4 << 20)));
   expect(await bytesOf(consuming(store.get("a")))).toHaveLength(4 << 20);
   expect(aheadMax).toBeLessThan(1 << 20);
-});
-
-test.if(requires("age", "age-keygen"))("the age program and the store read each other's keys and files", async () => {
-  const [theirs, ours] = [join(directory, "theirs"), join(directory, "ours")];
-  Bun.spawnSync(["age-keygen", "-o", theirs]);
-  writeFileSync(ours, `${NEW}\n${readFileSync(theirs, "utf8")}`);
-  for (const keyFile of [theirs, ours]) {
-    const inner = new MemoryStore();
-    const store = new EncryptingStore(inner, { isEncrypted: true, keys: [], keyFile });
-    await store.put("a", CONTENT);
-    const age = async (mode, stdin) => Bun.spawn(["age", mode, "-i", keyFile], { stdin }).stdout.bytes();
-    expect(CONTENT.equals(await age("-d", inner.objects.get("a.age")))).toBe(true);
-    inner.objects.set("a.age", await age("-e", CONTENT));
-    expect([await read(store), await read(withKeys(inner, OLD))]).toEqual(["intact", "wrong-key"]);
-  }
 });

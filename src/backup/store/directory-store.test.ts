@@ -14,7 +14,6 @@ import {
 import { readFile } from "node:fs/promises";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
-import { requires } from "../../../test/requires.ts";
 import { until } from "../../../test/until.ts";
 import { bytesOf } from "./chunks.ts";
 import { DirectoryStore } from "./directory-store.ts";
@@ -69,20 +68,17 @@ test("only stale temporary files are removed, and neither they nor empty directo
   expect(readdirSync(root).toSorted()).toEqual([".konsul-new.tmp", ".other", "empty", "lost+found"]);
 });
 
-test.if(requires("mkfifo"))(
-  "a file system that hangs times out, takes no further call, and works again later",
-  async () => {
-    const root = newRoot();
-    Bun.spawnSync(["mkfifo", join(root, "hangs")]);
-    const store = new DirectoryStore(root, 200);
-    expect(await kindOf(bytesOf(store.get("hangs")))).toBe("timeout");
-    const whileHung = await kindOf(store.list(""));
-    const writer = openSync(join(root, "hangs"), "r+");
-    await until("the store works", async () => kindOf(store.list("")), { equals: "ok" });
-    closeSync(writer);
-    expect(whileHung).toBe("timeout");
-  },
-);
+test("a file system that hangs times out, takes no further call, and works again later", async () => {
+  const root = newRoot();
+  Bun.spawnSync(["mkfifo", join(root, "hangs")]);
+  const store = new DirectoryStore(root, 200);
+  expect(await kindOf(bytesOf(store.get("hangs")))).toBe("timeout");
+  const whileHung = await kindOf(store.list(""));
+  const writer = openSync(join(root, "hangs"), "r+");
+  await until("the store works", async () => kindOf(store.list("")), { equals: "ok" });
+  closeSync(writer);
+  expect(whileHung).toBe("timeout");
+});
 
 test("a listing examines no file that it does not return, and no directory before its start", async () => {
   const root = newRoot();
@@ -111,7 +107,7 @@ test("a page is complete in a directory that takes several reads, and behind nam
   await store.close();
 });
 
-test.if(requires("mkfifo"))("stores that hang leave the shared thread pool free", async () => {
+test("stores that hang leave the shared thread pool free", async () => {
   const root = newRoot();
   Bun.spawnSync(["mkfifo", join(root, "hangs")]);
   const stores = Array.from({ length: Math.min(availableParallelism(), 16) + 2 }, () => new DirectoryStore(root, 500));
@@ -126,7 +122,7 @@ test.if(requires("mkfifo"))("stores that hang leave the shared thread pool free"
   }
 });
 
-test.if(requires("mkfifo"))("no Worker starts while an earlier one is stuck in the file system", async () => {
+test("no Worker starts while an earlier one is stuck in the file system", async () => {
   const root = newRoot();
   Bun.spawnSync(["mkfifo", join(root, "hangs")]);
   const script = join(newRoot(), "job.ts");
