@@ -4,8 +4,8 @@ import { join } from "node:path";
 
 /** Every Linux installation has these. */
 const PROGRAMS = [
-  "basename bash cat chmod cp cut date dirname echo env false find grep head ln ls mkdir mkfifo mktemp mv",
-  "nice printf readlink rm sed sh sleep sort tail touch tr true wc",
+  "basename bash cat chmod cp cut date dirname echo env false find grep gzip head ln ls mkdir mkfifo mktemp mv",
+  "nice printf readlink rm sed seq sh sleep sort tail tar touch tr true wc yes",
 ].flatMap((line) => line.split(" "));
 /** The variables that direct a test run. Those of the user, such as a proxy or a cluster's address, are left out. */
 const VARIABLES = /^(?:CI|TMPDIR|FUZZ_\w+|BUN_JSC_\w+|KONSUL_(?:BIN|LONG|LATE_FOLLOWERS))$/;
