@@ -20,14 +20,13 @@ export interface ObjectSchema extends Schema {
   readonly type: "object";
   readonly properties: Readonly<Record<string, Schema>>;
   readonly required?: readonly string[];
-  /** Exactly one of these fields is there. */
-  readonly oneOf?: readonly { readonly required: readonly [string] }[];
   readonly additionalProperties: false;
 }
 
 type Fields = Readonly<Record<string, Schema>>;
 type More = Partial<Pick<Schema, "description" | "enum" | "minimum" | "maximum" | "format" | "maxItems">>;
 
+/** The rule `oneOf` becomes a description, because client generators mishandle that keyword beside `properties`. */
 export function object(
   properties: Fields,
   { required = [], oneOf = [] }: { readonly required?: readonly string[]; readonly oneOf?: readonly string[] } = {},
@@ -36,7 +35,7 @@ export function object(
     type: "object",
     properties,
     ...(required.length === 0 ? {} : { required }),
-    ...(oneOf.length === 0 ? {} : { oneOf: oneOf.map((name) => ({ required: [name] as const })) }),
+    ...(oneOf.length === 0 ? {} : { description: `requires exactly one of \`${oneOf.join("`, `")}\`` }),
     additionalProperties: false,
   };
 }

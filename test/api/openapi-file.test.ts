@@ -28,3 +28,17 @@ test("it describes every field of every response", () => {
   expect(titles.filter((title) => !schemas[title]?.description)).toEqual([]);
   expect(titles.flatMap((title) => undescribed(schemas[title], title))).toEqual([]);
 });
+
+/** The paths of the schemas that have variants beside their own fields, or a variant without a type. */
+function mixedSchemas(part, path: string): string[] {
+  if (typeof part !== "object" || part === null) return [];
+  const variants = [part.oneOf, part.anyOf, part.allOf].flatMap((list) => list ?? []);
+  const isMixed = variants.some(({ type, $ref }) => part.properties !== undefined || (type ?? $ref) === undefined);
+  const inner = Object.entries(part).flatMap(([name, value]) => mixedSchemas(value, `${path} ${name}`));
+  return isMixed ? [path, ...inner] : inner;
+}
+
+// From `oneOf: [{ required: […] }, …]` beside `properties`, openapi-python-client generates invalid Python.
+test("every variant of a schema is a complete schema", () => {
+  expect(mixedSchemas(JSON.parse(openApiDocument("0.0.0")), "")).toEqual([]);
+});

@@ -10,7 +10,7 @@ interface Shown {
   readonly items?: Shown | { readonly oneOf: readonly Shown[] };
   readonly properties?: Readonly<Record<string, Shown>>;
   readonly required?: readonly string[];
-  readonly oneOf?: readonly { readonly required: readonly [string] }[];
+  readonly description?: string;
 }
 interface Operation {
   readonly requestBody?: { readonly required: boolean; readonly content: Readonly<Record<string, { schema: Shown }>> };
@@ -55,13 +55,20 @@ beforeAll(async () => {
   agent = await startAgent({ "acl.enabled": true, "checks.allow": ["127.0.0.0/8"] });
   const { body: first } = await agent.call("POST /acl/bootstrap");
   token = first.secret ?? "";
+  await agent.call("PUT /acl/policies/example", { rules: [] }, { "x-konsul-token": token });
 });
 afterAll(stopAgents);
 
+/** The fields of which an object needs exactly one. */
+function choicesOf({ description = "" }: Shown) {
+  return /^requires exactly one of `(.*)`$/.exec(description)?.[1].split("`, `") ?? [];
+}
+
 /** The required fields, and the one that stands for a choice. */
-function least({ properties = {}, required = [], oneOf = [] }: Shown, chosen?) {
-  const choice = oneOf.find(({ required: [name] }) => name === chosen) ?? oneOf[0];
-  const names = [...required, ...(choice?.required ?? [])];
+function least(schema: Shown, chosen?) {
+  const { properties = {}, required = [] } = schema;
+  const choices = choicesOf(schema);
+  const names = [...required, ...(choices.includes(chosen) ? [chosen] : choices.slice(0, 1))];
   return Object.fromEntries(names.map((name) => [name, properties[name]?.example]));
 }
 
@@ -120,7 +127,7 @@ describe("the body of", () => {
     if (schema === undefined) continue;
     test(`${operation.name} takes each field of the document, and no other`, async () => {
       for (const { schema: part, wrap } of objectsOf(schema)) {
-        const { properties = {}, required = [], oneOf = [] } = part;
+        const { properties = {}, required = [] } = part;
         for (const [field, { type, example }] of Object.entries(properties)) {
           const body = least(part, field);
           expectTaken(await send(operation, wrap({ ...body, [field]: example })));
@@ -128,7 +135,7 @@ describe("the body of", () => {
           expectRefused(await send(operation, wrap({ ...body, [field]: type === "object" ? [] : {} })), "must");
         }
         expectRefused(await send(operation, wrap({ ...least(part), nonsense: 1 })), "nonsense");
-        for (const field of [...required, ...oneOf.slice(0, 1).map(({ required: [name] }) => name)]) {
+        for (const field of [...required, ...choicesOf(part).slice(0, 1)]) {
           expectRefused(await send(operation, wrap(without(least(part), field))), "must");
         }
       }

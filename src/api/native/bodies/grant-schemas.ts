@@ -1,6 +1,6 @@
 // The request bodies of tokens and roles. See `request-schemas.ts`.
 import { duration, list, object, text } from "../../../app/index.ts";
-import { ACL_LIMITS, MANAGEMENT_POLICY } from "../../../fsm/index.ts";
+import { ACL_LIMITS } from "../../../fsm/index.ts";
 import { ECHOED_INDEXES } from "./request-schemas.ts";
 
 const datacenters = list(text("dc1"), ["dc1"], { description: "where it counts; everywhere by default" });
@@ -30,7 +30,7 @@ export const IDENTITY_BODIES = {
 const maxItems = ACL_LIMITS.identitiesMax;
 
 const GRANTS = {
-  policies: list(text(MANAGEMENT_POLICY), [MANAGEMENT_POLICY], {
+  policies: list(text("example"), ["example"], {
     maxItems: ACL_LIMITS.policiesMax,
     description: "the names of its policies",
   }),
