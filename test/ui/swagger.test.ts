@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
+import type { Page } from "playwright-core";
 import { startAgent, stopAgents } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { BROWSER, closeBrowser, closeTabs, openTab } from "./browser.ts";
@@ -21,4 +22,31 @@ test.if(requires(BROWSER))("/swagger groups by resource, shows only POST of /kv/
   await read.getByRole("button", { name: "Execute" }).click();
   expect(await read.locator(".live-responses-table tbody .response-col_status").textContent()).toBe("200");
   expect(await page.locator(".errors-wrapper").count()).toBe(0);
+});
+
+/** Executes an operation as prefilled, or with this key, and returns the body of its successful response. */
+async function tryOut(page: Page, operationId: string, key?: string) {
+  const operation = page.locator(`.opblock[id$="-${operationId}"]`);
+  await operation.locator(".opblock-summary-method").click();
+  await operation.getByRole("button", { name: "Try it out" }).click();
+  if (key !== undefined) await operation.locator('[data-param-name="key"] input').fill(key);
+  await operation.getByRole("button", { name: "Execute" }).click();
+  const response = operation.locator(".live-responses-table tbody");
+  const body = await response.locator(".highlight-code pre").innerText();
+  expect([await response.locator(".response-col_status").textContent(), body]).toEqual(["200", body]);
+  return JSON.parse(body);
+}
+
+test.if(requires(BROWSER))('"Try it out" writes and reads a key with what is prefilled', async () => {
+  const agent = await startAgent();
+  const page = await openTab();
+  await page.goto(`${agent.url}/swagger`);
+  await tryOut(page, "putKvByKey");
+  expect(await tryOut(page, "getKvByKey")).toMatchObject({ key: "example/greeting", value: "hello" });
+  await tryOut(page, "putKv", "plain");
+  expect(await tryOut(page, "getKv", "plain")).toMatchObject({ key: "plain", value: "hello" });
+  for (const key of ["example/greeting", "plain"]) expect((await agent.call(`GET /kv/${key}?raw`)).text).toBe("hello");
+  await tryOut(page, "putV1Txn");
+  expect(await tryOut(page, "getV1KvByKey")).toMatchObject([{ Key: "example/greeting", Value: btoa("hello") }]);
+  expect(await tryOut(page, "putV1KvByKey")).toBe(true);
 });

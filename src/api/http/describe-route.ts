@@ -26,6 +26,14 @@ export interface RouteDescription {
   readonly idempotencyKey?: "accepted" | "ignored";
   /** By status. A string is a description without a body. */
   readonly responses: Readonly<Record<number, DescribedResponse | string>>;
+  readonly example?: RequestExample | undefined;
+}
+
+export interface RequestExample {
+  /** The values of path and query parameters, by name. */
+  readonly parameters?: Readonly<Record<string, string>>;
+  /** The body in its first media type. */
+  readonly body?: object | string;
 }
 
 export interface DescribedResponse {
@@ -38,7 +46,7 @@ type Content = Readonly<Record<string, { readonly schema: object }>>;
 
 /** An operation of OpenAPI. `tag`: its group. */
 export function describeOperation(tag: string, method: Method, path: string, described: RouteDescription): object {
-  const { summary, query = [], name, body, idempotencyKey } = described;
+  const { summary, query = [], name, body, idempotencyKey, example } = described;
   const inPath = /:(\w+)/.exec(path)?.[1];
   const parameters: readonly Parameter[] = [
     ...(inPath === undefined
@@ -64,11 +72,22 @@ export function describeOperation(tag: string, method: Method, path: string, des
   return {
     summary,
     tags: [tag],
-    parameters,
+    parameters: parameters.map((one) => withExample(one, example?.parameters?.[one.name])),
     responses,
-    ...(body === undefined ? {} : { requestBody: body }),
+    ...(body === undefined ? {} : { requestBody: describeBody(body, example?.body) }),
     operationId: operationId(method, path),
   };
+}
+
+function withExample(described: object, example: unknown): object {
+  return example === undefined ? described : { ...described, example };
+}
+
+function describeBody({ required, content }: RequestBody, example: unknown): object {
+  const types = Object.entries(content).map(
+    ([type, media], at) => [type, at === 0 ? withExample(media, example) : media] as const,
+  );
+  return { required, content: Object.fromEntries(types) };
 }
 
 /** `getKvByKey`, or `getAllKv` for the path that ends in a slash: no two operations may share a name. */

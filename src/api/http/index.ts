@@ -22,6 +22,7 @@ export {
   type DescribedResponse,
   type QueryParameter,
   type RequestBody,
+  type RequestExample,
   type RouteDescription,
 } from "./describe-route.ts";
 export {

@@ -3,6 +3,7 @@ import { toOpenAPISchema } from "@elysiajs/openapi/openapi";
 import { assert, isObject } from "../../base/index.ts";
 import { describeOperation, type Routes } from "../http/index.ts";
 import { groupOf, GROUPS } from "./operation-groups.ts";
+import { REQUEST_EXAMPLES } from "./request-examples.ts";
 
 /** The OpenAPI document of all APIs. */
 export function describeApi({ described }: Pick<Routes, "described">, version: string): object {
@@ -11,7 +12,8 @@ export function describeApi({ described }: Pick<Routes, "described">, version: s
   const elysia = new Elysia({ strictPath: true });
   for (const { method, path: written, described: route } of described) {
     const path = written.replace(/\{(\w+)\}/, ":$1");
-    const detail = components.extractFrom(describeOperation(groupOf(path), method, path, route));
+    const example = REQUEST_EXAMPLES[`${method} ${path.replace(/:(\w+)/, "{$1}")}`];
+    const detail = components.extractFrom(describeOperation(groupOf(path), method, path, { ...route, example }));
     elysia.route(method, path, () => "", { config: {}, detail });
   }
   // Without these, the plugin would replace the declared parameters with the bare names from the path.
