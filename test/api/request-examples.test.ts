@@ -64,6 +64,7 @@ test("every example succeeds, in the order of their list", async () => {
   const iat = Math.floor(Date.now() / 1000);
   const known = {
     "<node ID>": "node-0",
+    "<duration>": "10m",
     "<peer address>": peers[0],
     "<public key>": pemOf(key),
     "<JWT>": signJwt(key, { sub: "example", aud: "konsul", iat, exp: iat + 3600 }),

@@ -38,7 +38,8 @@ export const REQUEST_EXAMPLES: Readonly<Record<string, RequestExample>> = {
   "POST /sessions": { body: { ttl: "1m" } },
   "POST /cluster/transfer": { body: { to: "<node ID>" } },
   "POST /cluster/join": { body: { address: "<peer address>" } },
-  "PUT /cluster/autopilot": { body: {} },
+  // Even an empty body would store a configuration, which overrides the settings of the servers.
+  "PUT /cluster/autopilot": { body: { dead_server_after: "<duration>" } },
   "POST /datacenters/{name}/invitation": { body: {} },
   "POST /datacenters": { body: { invitation: "<invitation>" } },
   "POST /acl/bootstrap": { body: {} },
