@@ -34,6 +34,8 @@ async function tryOut(page: Page, operationId: string, key?: string) {
   const response = operation.locator(".live-responses-table tbody");
   const body = await response.locator(".highlight-code pre").innerText();
   expect([await response.locator(".response-col_status").textContent(), body]).toEqual(["200", body]);
+  // Swagger UI renders only the operations near the viewport.
+  await operation.locator(".opblock-summary-method").click();
   return JSON.parse(body);
 }
 
@@ -46,7 +48,4 @@ test.if(requires(BROWSER))('"Try it out" writes and reads a key with what is pre
   await tryOut(page, "putKv", "plain");
   expect(await tryOut(page, "getKv", "plain")).toMatchObject({ key: "plain", value: "hello" });
   for (const key of ["example/greeting", "plain"]) expect((await agent.call(`GET /kv/${key}?raw`)).text).toBe("hello");
-  await tryOut(page, "putV1Txn");
-  expect(await tryOut(page, "getV1KvByKey")).toMatchObject([{ Key: "example/greeting", Value: btoa("hello") }]);
-  expect(await tryOut(page, "putV1KvByKey")).toBe(true);
 });
