@@ -21,6 +21,8 @@ const COLOURS = ["light", "dark"] as const;
 const HEIGHT = 900;
 /** The UI shows "Loading" only after a delay. */
 const SETTLED_MS = 500;
+/** On a busy machine, the history of the whole company takes long to load. */
+const TIMEOUT_MS = 180_000;
 
 interface View {
   readonly path: string;
@@ -35,11 +37,11 @@ const VIEWS: Views = {
   services: { path: "services" },
   service: { path: "service?name=payments-api" },
   keys: { path: "kv" },
-  prefix: { path: "kv?prefix=config/payments-api/" },
+  prefix: { path: "kv?prefix=payments/api/prod/" },
   search: { path: "kv?q=timeout" },
-  key: { path: "key?name=routing/gateway.yaml" },
-  binary: { path: "key?name=routing/logo.png" },
-  "new-key": { path: "new-key?prefix=routing/" },
+  key: { path: "key?name=shop/gateway/prod/application.yaml" },
+  binary: { path: "key?name=shop/gateway/assets/logo.png" },
+  "new-key": { path: "new-key?prefix=shop/gateway/" },
   history: { path: "history" },
   machines: { path: "machines" },
   sessions: { path: "sessions" },
@@ -54,7 +56,7 @@ const FILLED: Views = {
     act: async (page) => page.getByRole("button", { name: "Start maintenance…" }).click(),
   },
   edit: {
-    path: "key?name=routing/gateway.yaml",
+    path: "key?name=shop/gateway/prod/application.yaml",
     act: async (page) => {
       await page.getByRole("button", { name: "Edit" }).click();
       const editor = page.locator("textarea");
@@ -73,7 +75,7 @@ const INCIDENT: Views = {
     path: "machine?name=app-02",
     act: async (page) => page.getByRole("button", { name: "Start maintenance…" }).click(),
   },
-  "service-on-dead-machine": { path: "service?name=basket" },
+  "service-on-dead-machine": { path: "service?name=shop-basket" },
   "all-changes": { path: "history?every=1&q=payments" },
   palette: { path: "", act: async (page) => page.keyboard.press("Control+k") },
 };
@@ -132,9 +134,9 @@ const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
           await page.getByRole("button", { name: "Test login" }).click();
         },
       },
-      explain: open("?resource=kv&name=config/web"),
-      check: { path: "access?resource=kv&name=tenants/a", token: workload },
-      "read-only": { path: "key?name=routing/gateway.yaml", token: reader },
+      explain: open("?resource=kv&name=shop/web"),
+      check: { path: "access?resource=kv&name=shop/tenants/a", token: workload },
+      "read-only": { path: "key?name=shop/gateway/prod/application.yaml", token: reader },
     };
     return { nodes, views, isFullPage: true };
   },
@@ -149,8 +151,10 @@ async function takeAll(browser: Browser, name: string, { nodes, views, isFullPag
         const context = await browser.newContext({ viewport: { width, height: HEIGHT }, colorScheme });
         await context.addInitScript((secret) => sessionStorage.setItem("konsul-token", secret), token);
         const page = await context.newPage();
+        page.setDefaultTimeout(TIMEOUT_MS);
         await page.goto(`${nodes.url}/ui/${path}`);
         await page.locator("h1").first().waitFor();
+        await page.locator("header").getByText("Disconnected").waitFor({ state: "detached" });
         await page.waitForTimeout(SETTLED_MS);
         await page.getByText("Loading", { exact: true }).waitFor({ state: "detached" });
         await act?.(page);

@@ -1,5 +1,5 @@
 import { exportSPKI, generateKeyPair, SignJWT } from "jose";
-import { send } from "./fill.ts";
+import { send } from "../../test/company/load.ts";
 
 const ROLES = {
   deployers: { description: "Pipelines of the main branch", policies: ["deploy"] },
@@ -24,11 +24,11 @@ export async function fillLogins(url: string, token: string): Promise<string> {
     bound_audiences: ["konsul"],
     claim_mappings: { app: "app", ref: "ref" },
   };
-  for (const [name, role] of Object.entries(ROLES)) await send(url, `PUT /acl/roles/${name}`, role, token);
+  for (const [name, role] of Object.entries(ROLES)) await send({ url, token }, `PUT /acl/roles/${name}`, role);
   const method = { type: "jwt", description: "Build pipelines", max_token_ttl: "1h", config };
-  await send(url, "PUT /acl/auth-methods/ci", method, token);
-  for (const rule of RULES) await send(url, "POST /acl/binding-rules", { auth_method: "ci", ...rule }, token);
-  let made: unknown;
+  await send({ url, token }, "PUT /acl/auth-methods/ci", method);
+  for (const rule of RULES) await send({ url, token }, "POST /acl/binding-rules", { auth_method: "ci", ...rule });
+  let login: Record<string, unknown> = {};
   for (const app of ["basket", "checkout", "gateway", "web"]) {
     const claims = new SignJWT({ sub: `project:shop/${app}:main`, aud: "konsul", app, ref: "main" });
     const jwt = await claims
@@ -36,7 +36,7 @@ export async function fillLogins(url: string, token: string): Promise<string> {
       .setIssuedAt()
       .setExpirationTime("5m")
       .sign(privateKey);
-    made = await send(url, "POST /acl/login", { auth_method: "ci", bearer_token: jwt });
+    login = await send({ url }, "POST /acl/login", { auth_method: "ci", bearer_token: jwt });
   }
-  return typeof made === "object" && made !== null && "secret" in made ? String(made.secret) : "";
+  return String(login["secret"]);
 }

@@ -50,7 +50,7 @@ export async function register(target: Target, instance: Instance, result: Check
     Node: host.name,
     SkipNodeUpdate: true,
     Service: { Service: service, ID: id, Address: host.address, Port: port, Tags: tags, Meta: meta },
-    Check: { CheckID: `service:${id}`, Name: "health", ServiceID: id, Status: result.status, Output: result.output },
+    Check: { CheckID: `service:${id}`, Name: "ready", ServiceID: id, Status: result.status, Output: result.output },
   });
 }
 
