@@ -5,7 +5,7 @@ import { REQUEST_EXAMPLES } from "../../src/api/native/request-examples.ts";
 import { createKey, pemOf, signJwt } from "../jwt-provider.ts";
 import { expectListed } from "../listed.ts";
 import { startProvider } from "../oidc-provider.ts";
-import { startAgent, startCluster, stopAgents, untilRegistered } from "./agent.ts";
+import { startAgent, startCluster, stopAgents } from "./agent.ts";
 import { asAdmin, startDatacenter, type Site } from "./linked.ts";
 import { addMethod, addRoles, CLIENT_NONCE } from "./sso.ts";
 
@@ -55,7 +55,6 @@ test("every request body has an example, which names no management policy", () =
 
 test("every example succeeds, in the order of their list", async () => {
   const { leader, token, peers } = await startCluster(ACLS, 1);
-  await untilRegistered(leader, token);
   const site = { url: leader.url, token };
   const provider = await startProvider();
   await addRoles({ agent: leader, token });
