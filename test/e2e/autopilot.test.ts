@@ -1,14 +1,12 @@
-import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { cleanUp, konsul, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
-import { freePorts } from "./free-ports.ts";
+import { cleanUp, konsul } from "./agent-process.ts";
+import { site, startServers, untilWhole } from "./site.ts";
 
 afterEach(cleanUp);
 
 interface Status {
   readonly voters?: number;
-  readonly leader?: { readonly id: string } | null;
   readonly healthy?: boolean | null;
   readonly failure_tolerance?: number;
   readonly servers?: readonly { readonly id: string; readonly healthy: boolean; readonly reasons: readonly string[] }[];
@@ -21,36 +19,17 @@ async function get(url: string, path: string): Promise<Status> {
 }
 
 test("a dead voter is seen, removed after its time, and never so that fewer than min_quorum are left", async () => {
-  const folder = temporaryFolder();
-  const ports = freePorts(8);
-  const nodes: AgentProcess[] = [];
-  for (const at of [0, 1, 2, 3]) {
-    nodes.push(
-      await startAgent([
-        `--port=${ports[at]}`,
-        `--node-id=node-${at}`,
-        `--data-dir=${join(folder, `n${at}`)}`,
-        `--raft-bind-addr=127.0.0.1:${ports[4 + at]}`,
-        "--join-token=secret",
-        ...(at === 0 ? ["--bootstrap"] : [`--join=127.0.0.1:${ports[4]}`]),
-      ]),
-    );
-  }
-  const urlOf = (at: number): string => nodes[at]?.url ?? "";
-  await until("four servers vote", async () => (await get(urlOf(0), "/cluster/status")).voters, { equals: 4 });
-  const leaderAt = async (from: number): Promise<number> => {
-    const { id } = await until("a leader is known", async () => (await get(urlOf(from), "/cluster/status")).leader);
-    return Number(id.split("-")[1]);
-  };
-  const leader = await leaderAt(0);
-  const url = urlOf(leader);
+  const one = site(4);
+  const nodes = await startServers(one);
+  const leader = await untilWhole(one.urls);
+  const url = one.urls[leader];
   await until("the cluster is healthy", async () => (await get(url, "/cluster/autopilot/state")).healthy, {
     equals: true,
   });
   await until("one server may fail", async () => (await get(url, "/cluster/health")).failure_tolerance, { equals: 1 });
   const set = ["cluster", "autopilot", "set", "server_stabilization_time=1s", "dead_server_after=2s", "min_quorum=3"];
   // Sent to a follower: the settings belong to the cluster.
-  expect((await konsul(set, { url: urlOf((leader + 1) % 4) })).code).toBe(0);
+  expect((await konsul(set, { url: one.urls[(leader + 1) % 4] })).code).toBe(0);
   expect((await konsul(["cluster", "autopilot", "get"], { url })).out).toContain("2s");
   expect((await konsul(["cluster", "autopilot", "set", "colour=red"], { url })).code).toBe(1);
   const [first, second] = [(leader + 1) % 4, (leader + 2) % 4];

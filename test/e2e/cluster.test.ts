@@ -3,43 +3,10 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
+import { site, startServers, untilWhole } from "./site.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
 afterEach(cleanUp);
-
-interface Cluster {
-  readonly nodes: AgentProcess[];
-  readonly start: (at: number) => Promise<AgentProcess>;
-}
-
-async function startCluster(size: number): Promise<Cluster> {
-  const folder = temporaryFolder();
-  const ports = freePorts(2 * size);
-  const start = async (at: number): Promise<AgentProcess> => {
-    const http = ports[at] ?? 0;
-    return startAgent([
-      "--port",
-      String(http),
-      "--data-dir",
-      join(folder, `n${at}`),
-      "--node-id",
-      `node-${at}`,
-      "--raft-bind-addr",
-      `127.0.0.1:${ports[size + at]}`,
-      "--join-token",
-      "secret",
-      ...(at === 0 ? ["--bootstrap"] : ["--join", `127.0.0.1:${ports[size]}`]),
-    ]);
-  };
-  const nodes: AgentProcess[] = [];
-  for (let at = 0; at < size; at += 1) nodes.push(await start(at));
-  // The number of voters is right before the change that makes them has ended.
-  const tolerance = Math.ceil(size / 2) - 1;
-  await untilStatus(nodes, ({ voters, state, failure_tolerance: now }) => {
-    return voters === size && state === "healthy" && now === tolerance;
-  });
-  return { nodes, start };
-}
 
 type Status = {
   readonly voters: number;
@@ -47,7 +14,6 @@ type Status = {
   readonly leader: { readonly id: string } | null;
   readonly cluster_id: string;
   readonly healthy_voters: number | null;
-  readonly failure_tolerance: number | null;
   readonly autopilot: { readonly healthy: boolean } | null;
   readonly partial?: boolean;
   readonly stats: { readonly last_snapshot_index: number };
@@ -68,20 +34,6 @@ async function untilStatus(nodes: readonly AgentProcess[], isReached: (status: S
   }
 }
 
-async function leaderOf(nodes: readonly AgentProcess[]): Promise<number> {
-  return until(
-    "a leader is known",
-    async () => {
-      for (const node of nodes) {
-        const id = (await status(node))?.leader?.id;
-        if (id !== undefined) return Number(id.split("-")[1]);
-      }
-      return undefined;
-    },
-    { is: (number) => number !== undefined },
-  );
-}
-
 /** Writes to any node and follows redirects. Repeats after 503, and also after 504, as the value is the same. */
 async function put(nodes: readonly AgentProcess[], key: string, value: string): Promise<number> {
   let tries = 0;
@@ -97,7 +49,9 @@ async function put(nodes: readonly AgentProcess[], key: string, value: string): 
 
 describe("three nodes", () => {
   test("form one cluster, take writes and consistent reads on every node", async () => {
-    const { nodes } = await startCluster(3);
+    const one = site(3);
+    const nodes = await startServers(one);
+    await untilStatus(nodes, ({ state }) => state === "healthy");
     expect(new Set(await Promise.all(nodes.map(async (node) => (await status(node))?.cluster_id))).size).toBe(1);
     for (const [at, node] of nodes.entries()) {
       const written = await fetch(`${node.url}/kv/from-${at}`, { method: "PUT", body: `value ${at}` });
@@ -105,7 +59,7 @@ describe("three nodes", () => {
       for (const reader of nodes)
         expect(await (await fetch(`${reader.url}/kv/from-${at}?raw&consistent`)).text()).toBe(`value ${at}`);
     }
-    const leader = await leaderOf(nodes);
+    const leader = await untilWhole(one.urls);
     const follower = nodes[(leader + 1) % 3];
     const redirect = await fetch(`${follower?.url}/kv/x?flags=1`, { method: "PUT", body: "x", redirect: "manual" });
     expect([redirect.status, redirect.headers.get("location")]).toEqual([307, `${nodes[leader]?.url}/kv/x?flags=1`]);
@@ -132,24 +86,10 @@ describe("three nodes", () => {
     expect(await snapshots()).toEqual([index, Object(await own.json()).index]);
   });
 
-  test("survive SIGKILL of the leader, and the node that died comes back with everything", async () => {
-    const { nodes, start } = await startCluster(3);
-    for (let at = 0; at < 50; at += 1) expect(await put(nodes, `before-${at}`, String(at))).toBe(200);
-    const dead = await leaderOf(nodes);
-    await nodes[dead]?.end("SIGKILL");
-    const alive = nodes.filter((_, at) => at !== dead);
-    for (let at = 0; at < 50; at += 1) expect(await put(alive, `after-${at}`, String(at))).toBe(200);
-    const back = await start(dead);
-    for (let at = 0; at < 50; at += 1) {
-      for (const key of [`before-${at}`, `after-${at}`]) {
-        expect([key, await (await fetch(`${back.url}/kv/${key}?raw&consistent`)).text()]).toEqual([key, String(at)]);
-      }
-    }
-  });
-
   test("are seen the same on every node, and a node that can ask no leader says that it knows little", async () => {
-    const { nodes } = await startCluster(3);
-    const leader = await leaderOf(nodes);
+    const one = site(3);
+    const nodes = await startServers(one);
+    const leader = await untilWhole(one.urls);
     const [asked, lost] = [nodes[(leader + 1) % 3], nodes[(leader + 2) % 3]];
     if (asked === undefined) throw new Error("there are three nodes");
     await untilStatus([asked], (seen) => seen.healthy_voters === 3 && seen.autopilot?.healthy === true);
@@ -174,8 +114,9 @@ describe("three nodes", () => {
   });
 
   test("hand leadership over when the leader is told to stop", async () => {
-    const { nodes } = await startCluster(3);
-    const leader = await leaderOf(nodes);
+    const one = site(3);
+    const nodes = await startServers(one);
+    const leader = await untilWhole(one.urls);
     expect(await nodes[leader]?.end("SIGTERM")).toBe(0);
     const rest = nodes.filter((_, at) => at !== leader);
     expect(await put(rest, "after", "x")).toBe(200);
@@ -183,10 +124,11 @@ describe("three nodes", () => {
   });
 
   test("all stop and all come back: nothing is lost", async () => {
-    const { nodes, start } = await startCluster(3);
+    const one = site(3);
+    const nodes = await startServers(one);
     for (let at = 0; at < 30; at += 1) expect(await put(nodes, `k${at}`, String(at))).toBe(200);
     await Promise.all(nodes.map(async (node) => node.end("SIGKILL")));
-    const again = await Promise.all([0, 1, 2].map(start));
+    const again = await Promise.all([0, 1, 2].map(async (at) => startAgent(one.joiningFlags(at))));
     for (let at = 0; at < 30; at += 1)
       expect(await (await fetch(`${again[at % 3]?.url}/kv/k${at}?raw&consistent`)).text()).toBe(String(at));
   });

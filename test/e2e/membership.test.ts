@@ -1,15 +1,13 @@
-import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { cleanUp, konsul, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
-import { freePorts } from "./free-ports.ts";
+import { cleanUp, konsul, startAgent, type AgentProcess } from "./agent-process.ts";
+import { joinFlag, site, startServers, untilWhole } from "./site.ts";
 
 afterEach(cleanUp);
 
 interface Status {
   readonly state: string;
   readonly voters: number;
-  readonly failure_tolerance: number | null;
   readonly leader: { readonly id: string } | null;
   readonly nodes: readonly { readonly id: string; readonly voter: boolean; readonly state: string }[];
 }
@@ -27,33 +25,6 @@ async function untilStatus(node: AgentProcess, isReached: (status: Status) => bo
   });
 }
 
-/** Starts nodes of one cluster on demand; the first forms it. */
-function cluster(size: number): (at: number) => Promise<AgentProcess> {
-  const folder = temporaryFolder();
-  const ports = freePorts(2 * size);
-  return async (at) =>
-    startAgent([
-      `--port=${ports[at]}`,
-      `--node-id=node-${at}`,
-      `--data-dir=${join(folder, `n${at}`)}`,
-      `--raft-bind-addr=127.0.0.1:${ports[size + at]}`,
-      "--join-token=secret",
-      ...(at === 0 ? ["--bootstrap"] : ports.slice(size, size + at).map((port) => `--join=127.0.0.1:${port}`)),
-    ]);
-}
-
-async function started(size: number, of = size): Promise<readonly [AgentProcess[], ReturnType<typeof cluster>]> {
-  const start = cluster(of);
-  const nodes: AgentProcess[] = [];
-  for (let at = 0; at < size; at += 1) nodes.push(await start(at));
-  // The number of voters is right before the change that makes them has ended.
-  const tolerance = Math.ceil(size / 2) - 1;
-  for (const node of nodes) {
-    await untilStatus(node, ({ voters, failure_tolerance: now }) => voters === size && now === tolerance);
-  }
-  return [nodes, start];
-}
-
 function named(nodes: readonly AgentProcess[], id: string | undefined): AgentProcess {
   const node = nodes[Number(id?.split("-")[1])];
   if (node === undefined) throw new Error(`there is no ${id}`);
@@ -68,7 +39,8 @@ async function call(node: AgentProcess, method: string, path: string): Promise<r
 
 describe("members", () => {
   test("come and go under load: two join five, the first two leave, and nothing that was stored is lost", async () => {
-    const [nodes, start] = await started(3, 5);
+    const one = site(5);
+    const nodes = await startServers(one, 3);
     const stored: string[] = [];
     let isOver = false;
     const writer = async (): Promise<void> => {
@@ -80,10 +52,10 @@ describe("members", () => {
       }
     };
     const writing = writer();
-    nodes.push(await start(3), await start(4));
+    for (const at of [3, 4]) nodes.push(await startAgent(one.flags(at, joinFlag(...one.peer.slice(0, at)))));
     const [, , third] = nodes;
     if (third === undefined) throw new Error("there is no third node");
-    await untilStatus(third, ({ voters }) => voters === 5);
+    await untilWhole(one.urls);
     for (const id of ["node-0", "node-1"]) {
       const left = await konsul(["cluster", "leave", "--node", id], { url: third.url });
       expect([left.code, left.problems]).toEqual([0, expect.any(String)]);
@@ -98,7 +70,7 @@ describe("members", () => {
   });
 
   test("leave with a clear error when they are unknown, the last, or needed for the quorum", async () => {
-    const [nodes] = await started(3);
+    const nodes = await startServers(site(3));
     const first = named(nodes, "node-0");
     expect(await call(first, "DELETE", "/cluster/leave/nobody")).toEqual([404, "not_found"]);
     const leaderId = (await statusOf(first))?.leader?.id;
@@ -128,7 +100,7 @@ describe("members", () => {
   });
 
   test("are demoted for good, promoted again, and take leadership when asked", async () => {
-    const [nodes] = await started(3);
+    const nodes = await startServers(site(3));
     const leaderId = (await statusOf(named(nodes, "node-0")))?.leader?.id;
     const leader = named(nodes, leaderId);
     const other = `node-${nodes.findIndex((node) => node !== leader)}`;

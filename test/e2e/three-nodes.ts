@@ -1,7 +1,5 @@
-import { join } from "node:path";
-import { until } from "../until.ts";
-import { startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
-import { freePorts } from "./free-ports.ts";
+import { startAgent, type AgentProcess } from "./agent-process.ts";
+import { site, untilWhole } from "./site.ts";
 
 export interface ThreeNodes {
   readonly nodes: readonly [AgentProcess, AgentProcess, AgentProcess];
@@ -27,19 +25,9 @@ export async function startThreeNodes(
   standard?: string,
   environment: Readonly<Record<string, string>> = {},
 ): Promise<ThreeNodes> {
-  const folder = temporaryFolder();
-  const ports = freePorts(6);
-  const folderOf = (at: number): string => join(folder, `n${at}`);
+  const one = site(3);
   const start = async (at: number, executable = standard, isReadyAwaited = true): Promise<AgentProcess> => {
-    const words = [
-      `--port=${ports[at]}`,
-      `--node-id=node-${at}`,
-      `--data-dir=${folderOf(at)}`,
-      `--raft-bind-addr=127.0.0.1:${ports[3 + at]}`,
-      "--join-token=secret",
-      ...(at === 0 ? ["--bootstrap"] : [`--join=127.0.0.1:${ports[3]}`]),
-      ...(typeof flags === "function" ? flags(at) : flags),
-    ];
+    const words = one.joiningFlags(at, ...(typeof flags === "function" ? flags(at) : flags));
     return startAgent(words, environment, {
       isReadyAwaited,
       ...(executable === undefined ? {} : { executable }),
@@ -47,24 +35,18 @@ export async function startThreeNodes(
   };
   const first = await start(0);
   const token = await tokenFrom?.(first);
-  const leaderSeenBy = async (node: AgentProcess): Promise<string | undefined> => leaderOf(node, token);
   const nodes = [first, await start(1), await start(2)] as const;
-  for (const node of nodes)
-    await until("the node knows the leader", () => leaderSeenBy(node), { is: (seen) => seen !== undefined });
-  // Since then the leader may have changed, or be unknown for a moment.
-  const at = Number((await until("a leader is known", () => leaderSeenBy(nodes[0]))).split("-")[1]);
+  const at = await untilWhole(one.urls, token);
   const [leader, second, third] = [nodes[at], nodes[(at + 1) % 3], nodes[(at + 2) % 3]];
   if (leader === undefined || second === undefined || third === undefined) throw new Error("there are three nodes");
   const urls = [nodes[0].url, nodes[1].url, nodes[2].url] as const;
-  return { nodes, leader, followers: [second, third], urls, restart: start, folderOf, peerPorts: ports.slice(3) };
-}
-
-/** Undefined until there are three voters and a leader, and the last change of members has ended. */
-async function leaderOf(node: AgentProcess, token = ""): Promise<string | undefined> {
-  const status: {
-    readonly voters?: number;
-    readonly failure_tolerance?: number | null;
-    readonly leader?: { readonly id: string } | null;
-  } = Object(await (await fetch(`${node.url}/cluster/status`, { headers: { "X-Konsul-Token": token } })).json());
-  return status.voters === 3 && status.failure_tolerance === 1 ? status.leader?.id : undefined;
+  return {
+    nodes,
+    leader,
+    followers: [second, third],
+    urls,
+    restart: start,
+    folderOf: one.dataDir,
+    peerPorts: one.peer,
+  };
 }

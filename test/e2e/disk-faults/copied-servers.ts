@@ -1,33 +1,30 @@
 import { cpSync, renameSync, rmSync } from "node:fs";
-import { join } from "node:path";
 import { until } from "../../until.ts";
-import { launchAgent, temporaryFolder } from "../agent-process.ts";
-import { freePorts } from "../free-ports.ts";
+import { launchAgent } from "../agent-process.ts";
+import { bootstrapExpectFlags, site, untilWhole, type Site } from "../site.ts";
 
 /** A leader without a quorum waits for the whole shutdown timeout. */
 const QUICK = ["--limit-shutdown-timeout=2s", "--autopilot-server-stabilization-time=0s"];
 
 /** Servers that are each other's join addresses, and whose data directories can be replaced by older copies. */
 export class CopiedServers {
-  readonly folder = temporaryFolder();
+  readonly folder: string;
   readonly all: readonly number[];
-  readonly #ports: readonly number[];
-  readonly #peers: readonly string[];
+  readonly #site: Site;
   readonly #processes = new Map<number, ReturnType<typeof launchAgent>>();
 
   constructor(count = 3) {
     this.all = Array.from({ length: count }, (_, at) => at);
-    const ports = freePorts(2 * count);
-    this.#ports = ports.slice(0, count);
-    this.#peers = ports.slice(count).map((port) => `127.0.0.1:${port}`);
+    this.#site = site(count);
+    this.folder = this.#site.folder;
   }
 
   dataDir(at: number): string {
-    return join(this.folder, `n${at}`);
+    return this.#site.dataDir(at);
   }
 
   url(at: number): string {
-    return `http://127.0.0.1:${this.#ports[at]}`;
+    return this.#site.urls[at];
   }
 
   /** The newest process of this server. */
@@ -39,17 +36,12 @@ export class CopiedServers {
 
   /** Starts a single server without peers. */
   upAlone(at: number): void {
-    this.#processes.set(at, launchAgent(this.#ownFlags(at)));
+    this.#processes.set(at, launchAgent([...this.#site.standaloneFlags(at), "--dns-port=0"]));
   }
 
   up(...servers: readonly number[]): void {
-    for (const at of servers) {
-      const raft = [`--raft-bind-addr=${this.#peers[at]}`, "--join-token=secret", `--join=${this.#peers.join(",")}`];
-      this.#processes.set(
-        at,
-        launchAgent([...this.#ownFlags(at), ...raft, ...QUICK, `--bootstrap-expect=${this.all.length}`]),
-      );
-    }
+    const shared = ["--dns-port=0", ...QUICK, ...bootstrapExpectFlags(this.#site.peer)];
+    for (const at of servers) this.#processes.set(at, launchAgent(this.#site.flags(at, ...shared)));
   }
 
   async down(...servers: readonly number[]): Promise<void> {
@@ -93,11 +85,7 @@ export class CopiedServers {
   }
 
   async untilWhole(): Promise<void> {
-    for (const at of this.all) {
-      await until(`server ${at} is ready`, async () => (await this.call(at, "GET /health/ready")).status === 200);
-      const status = async () => JSON.parse((await this.call(at, "GET /cluster/status")).text || "{}");
-      await until(`server ${at} knows all voters`, status, { is: ({ voters }) => voters === this.all.length });
-    }
+    await untilWhole(this.#site.urls);
   }
 
   /** Waits until the server is not ready for this reason. */
@@ -105,9 +93,5 @@ export class CopiedServers {
     await until(`server ${at} says: ${reason}`, async () => this.call(at, "GET /health/ready"), {
       is: ({ status, text }) => status === 503 && text.includes(reason),
     });
-  }
-
-  #ownFlags(at: number): readonly string[] {
-    return [`--port=${this.#ports[at]}`, "--dns-port=0", `--node-id=node-${at}`, `--data-dir=${this.dataDir(at)}`];
   }
 }

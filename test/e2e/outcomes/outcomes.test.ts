@@ -1,8 +1,7 @@
-import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { cleanUp, startAgent, temporaryFolder, type AgentProcess } from "../agent-process.ts";
+import { cleanUp, startAgent, type AgentProcess } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
-import { statusOf } from "../site.ts";
+import { bootstrapExpectFlags, site, untilWhole } from "../site.ts";
 import { until } from "../../until.ts";
 import { PeerProxy } from "./peer-proxy.ts";
 import { STEPS, type Step } from "./steps.ts";
@@ -23,56 +22,29 @@ type Victim = (typeof VICTIMS)[number];
 /** A short run takes only one in so many steps. Steps without a dead node isolate all nodes for seconds. */
 const EVERY: Readonly<Record<Victim, number>> = { "the leader": 1, "the forwarder": 3, nobody: 5 };
 
-const ports = freePorts(9);
-const [http, behind, before] = [ports.slice(0, 3), ports.slice(3, 6), ports.slice(6)];
-const urls = http.map((port) => `http://127.0.0.1:${port}`);
-const folder = temporaryFolder();
+const { urls, peer: behind, flags } = site(3);
+const before = freePorts(3);
 const proxy = new PeerProxy();
 const nodes: AgentProcess[] = [];
 
 async function start(at: number): Promise<void> {
   await proxy.stand(`node-${at}`, { before: before[at] ?? 0, behind: behind[at] ?? 0 });
   nodes[at] = await startAgent(
-    [
-      `--port=${http[at]}`,
-      `--node-id=node-${at}`,
-      `--data-dir=${join(folder, `n${at}`)}`,
-      `--raft-bind-addr=127.0.0.1:${behind[at]}`,
+    flags(
+      at,
       `--raft-advertise-addr=127.0.0.1:${before[at]}`,
-      "--join-token=secret",
-      "--bootstrap-expect=3",
-      `--join=${before.map((port) => `127.0.0.1:${port}`).join(",")}`,
+      ...bootstrapExpectFlags(before),
       `--follower-writes=${at === REDIRECTS ? "redirect" : "forward"}`,
       `--limit-request-timeout=${REQUEST_MS_MAX}ms`,
-    ],
+    ),
     {},
     { isReadyAwaited: false },
   );
 }
 
-/** Waits until all three are ready voters that agree, so that any one may fail. Returns the leader's number. */
-async function untilWhole(): Promise<number> {
-  return until(
-    "three ready voters agree on the leader",
-    async () => {
-      const all = await Promise.all(urls.map(statusOf));
-      const ready = await Promise.all(
-        urls.map(async (url) => (await fetch(`${url}/health/ready`).catch(() => undefined))?.ok),
-      );
-      const leaders = new Set(all.map(({ leader }) => leader?.id));
-      const [leader] = leaders;
-      const isSpared = all.every(({ voters, failure_tolerance: now }) => voters === 3 && now === 1);
-      const isWhole = isSpared && ready.every((one) => one === true);
-      if (isWhole && leaders.size === 1 && leader !== undefined) return Number(leader.split("-")[1]);
-      return undefined;
-    },
-    { is: (number) => number !== undefined },
-  );
-}
-
 beforeAll(async () => {
   await Promise.all([0, 1, 2].map(start));
-  await untilWhole();
+  await untilWhole(urls);
 });
 afterAll(async () => {
   await cleanUp();
@@ -120,7 +92,7 @@ async function found(
 
 /** One fault in the middle of a forwarded write. Other writes run beside it and after it. */
 async function trial(step: Step, victim: Victim, name: string): Promise<readonly Outcome[]> {
-  const leader = await untilWhole();
+  const leader = await untilWhole(urls);
   const forwarder = leader === 0 ? 1 : 0;
   const marker = `${name}-marker`;
   const cut = proxy.cutAt(step.cut({ leader: `node-${leader}`, forwarder: `node-${forwarder}`, marker }));
@@ -142,7 +114,7 @@ async function trial(step: Step, victim: Victim, name: string): Promise<readonly
   for (const { at, status, key } of all) if (status === 0) expect([key, at]).toEqual([key, dead ?? -1]);
   if (isCut && dead !== undefined) await start(dead);
   proxy.thaw();
-  await untilWhole();
+  await untilWhole(urls);
   // Without a cut the lead moved by itself in between. The writes are judged all the same.
   return isCut ? all : [...all, VOID];
 }
