@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../../base/index.ts";
 import { versionNeededBy } from "../command-versions.ts";
+import { writtenKeys } from "./written-keys.ts";
 
 const commandsWith = (key: Uint8Array) => {
   const row = { key, value: utf8("v"), flags: 0n };
@@ -19,4 +20,12 @@ test("a command needs cluster version 6 to create a key that is not UTF-8, but n
   for (const command of commandsWith(utf8("é\0"))) expect(versionNeededBy(command), command.kind).toBeLessThan(6);
   expect(versionNeededBy({ kind: "kv-delete", key })).toBe(1);
   expect(versionNeededBy({ kind: "txn", operations: [{ verb: "delete", key }] })).toBe(2);
+});
+
+test("a command has the keys that it may create, and no others", () => {
+  const key = utf8("k");
+  for (const command of [...commandsWith(key), { kind: "etcd-copy", copies: [{ key }] }])
+    expect(writtenKeys(command), command.kind).toEqual([key]);
+  for (const kind of ["kv-delete", "lock-release", "lock-return", "history-erase", "once"])
+    expect(writtenKeys({ kind, key }), kind).toEqual([]);
 });
