@@ -924,7 +924,7 @@ export interface ErrorResponse {
   readonly retry_after_ms?: number;
   /** With `conflict`: the failed operations of a transaction. */
   readonly errors?: ReadonlyArray<OperationError>;
-  /** With status 409, and for a login: a code for the cause, such as `cluster-version` or `last-voter`. */
+  /** With status 409 or 413, and for a login: a code for the cause, such as `cluster-version`, `last-voter` or `txn-bytes`. */
   readonly reason?: string;
   /** With `too_large`: the number of keys under the prefix. */
   readonly count?: number;

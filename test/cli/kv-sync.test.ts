@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { keyBytes } from "../../src/base/index.ts";
 import { Client } from "../../src/cli/agent-api/client.ts";
+import { toRecord } from "../../src/cli/agent-api/json-record.ts";
 import { ParsedArgs } from "../../src/cli/command.ts";
 import { ownLabel } from "../../src/cli/lock/label.ts";
 import { LastRun } from "../../src/cli/lock/once-per.ts";
@@ -278,4 +279,23 @@ test("a token for the prefix suffices at a follower and a client agent, and --ch
     expect(out).toMatch(new RegExp(`^- app/a "…x+old"\n\\+ app/a "…x+new"\n  last change: \\w+ by ${author}, \\d{4}-`));
     await undo((await konsul(`${line} --yes${ci}`, at)).problems, at, ci);
   }
+});
+
+test.each([
+  ["its reason, whatever the message", { message: "Reworded" }],
+  [
+    "the message of servers before 0.8.0",
+    { reason: undefined, message: "The transaction has 3008 bytes of keys and values, where at most 2048 are allowed" },
+  ],
+])("a transaction that is too large is recognized by %s", async (_, replaced) => {
+  const narrow = await startAgent({ "limits.max_txn_bytes": 2048 });
+  const request = Object.getOwnPropertyDescriptors(Client.prototype).request.value;
+  spy = spyOn(Client.prototype, "request").mockImplementation(async function (...words) {
+    const response = await request.apply(this, words);
+    if (response.status !== 413) return response;
+    return { ...response, bytes: Buffer.from(JSON.stringify({ ...toRecord(response.bytes), ...replaced })) };
+  });
+  const value = "x".repeat(3000);
+  expect(await konsul(`kv sync ${tree({ a: value })} narrow/ --yes`, narrow)).toMatchObject({ code: 0 });
+  expect((await narrow.call("GET /kv/narrow/a?raw")).text).toBe(value);
 });

@@ -100,10 +100,10 @@ export class PlanWriter {
 
   async #checkBatch(batch: readonly KeyStep[], onDenied?: (reason: string) => void): Promise<void> {
     const response = await this.#request("POST", DRY_RUN, { operations: batch.flatMap(writeOf) });
-    const message = String(toRecord(response.bytes)["message"]);
+    const body = toRecord(response.bytes);
     // The agent checks the size of the transaction last, and `write` splits one that is too large.
-    if (response.status < 300 || message.startsWith("The transaction has")) return;
-    if (response.status === 403 && onDenied !== undefined) return onDenied(message);
+    if (response.status < 300 || exceedsTxnBytes(body)) return;
+    if (response.status === 403 && onDenied !== undefined) return onDenied(String(body["message"]));
     if (isUnknownParameter(response)) throw new CommandFailed("This command needs servers of 0.4.0 or later");
     const [first, ...others] = batch;
     if (others.length === 0 || response.status >= 500) {
@@ -152,6 +152,11 @@ export class PlanWriter {
     change.undo.wrote(Number(body["modify_index"]));
     count(change, step);
   }
+}
+
+function exceedsTxnBytes({ reason, message }: Fields): boolean {
+  // Servers before 0.8.0 send no reason.
+  return reason === undefined ? String(message).startsWith("The transaction has") : reason === "txn-bytes";
 }
 
 function writeOf({ key, wanted }: KeyStep): readonly Fields[] {

@@ -80,6 +80,7 @@ export async function transact(context: ServerContext, call: Call, query: Query)
     throw new ApiError(
       "too_large",
       `The transaction has ${size} bytes of keys and values, where at most ${bytesMax} are allowed`,
+      { fields: { reason: "txn-bytes" } },
     );
   if (query.flag("dry_run")) {
     await untilReadable(context.replica, { isConsistent: true, signal: call.request.signal });

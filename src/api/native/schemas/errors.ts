@@ -26,7 +26,9 @@ export const ERROR = model("ErrorResponse", "an error; a revert that failed half
     session: nullable(string("with `lock_held`: the holder; null: nobody holds the lock")),
     retry_after_ms: integer("with `lock_held`: the rest of the lock delay"),
     errors: array(OPERATION_ERROR, "with `conflict`: the failed operations of a transaction"),
-    reason: string("with status 409, and for a login: a code for the cause, such as `cluster-version` or `last-voter`"),
+    reason: string(
+      "with status 409 or 413, and for a login: a code for the cause, such as `cluster-version`, `last-voter` or `txn-bytes`",
+    ),
     count: integer("with `too_large`: the number of keys under the prefix"),
     reset_index: integer("after a second ACL bootstrap: the number for the reset file"),
     key: string("the key that was not found"),
