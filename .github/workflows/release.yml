@@ -1,31 +1,40 @@
 # Builds all executables, archives and packages of a tag, with SHA256SUMS, and attaches them to a draft release.
+# A manual run is a trial, of any branch or tag: it keeps the files as the artifact "dist", and publishes nothing.
 name: Release
 on:
   push:
     tags: ["v[0-9]+.[0-9]+.[0-9]+*"]
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
+  # The tests of every commit, with fixed seeds, so that a repeated run tests the same.
   test:
-    uses: ./.github/workflows/nightly.yml
+    uses: ./.github/workflows/test.yml
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
+    outputs:
+      version: ${{ steps.version.outputs.version }}
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - name: Check that the tag matches package.json
+      - name: Read the version, which a tag must match
+        id: version
         run: |
           version=$(jq -r .version package.json)
-          if [ "$GITHUB_REF_NAME" != "v$version" ]; then
+          if [ "$GITHUB_REF_TYPE" = tag ] && [ "$GITHUB_REF_NAME" != "v$version" ]; then
             echo "The tag is $GITHUB_REF_NAME, but package.json has version $version" >&2
             exit 1
           fi
+          echo "version=$version" >> "$GITHUB_OUTPUT"
       - run: scripts/release
       - name: Take the release notes from the changelog
+        env:
+          VERSION: ${{ steps.version.outputs.version }}
         run: |
-          awk -v version="${GITHUB_REF_NAME#v}" '/^## / { wanted = $2 == version; next } wanted' CHANGELOG.md > dist/notes.md
+          awk -v version="$VERSION" '/^## / { wanted = $2 == version; next } wanted' CHANGELOG.md > dist/notes.md
           test -s dist/notes.md
       - uses: actions/upload-artifact@v4
         with:
@@ -60,8 +69,9 @@ jobs:
         shell: bash
         env:
           TARGET: ${{ matrix.target }}
+          VERSION: ${{ needs.build.outputs.version }}
         run: |
-          file=release/konsul-${GITHUB_REF_NAME#v}-$TARGET
+          file=release/konsul-$VERSION-$TARGET
           case $TARGET in
             windows-*) "$file.exe" version ;;
             *-musl) docker run --rm --volume "$PWD:/src:ro" --workdir /src alpine:3 sh -c "apk add libstdc++ curl && scripts/test-executable $file" ;;
@@ -70,6 +80,7 @@ jobs:
           esac
   # A separate job, so that no dependency runs with permission to write to the repository.
   publish:
+    if: github.event_name == 'push'
     needs: [test, build, start]
     runs-on: ubuntu-24.04
     permissions:
