@@ -1,4 +1,4 @@
-# Runs all tests with their long repetitions, and with seeds that no earlier run is likely to have used. A release calls it too.
+# Runs all tests with their long repetitions, and with seeds that no earlier run is likely to have used.
 name: Nightly
 on:
   schedule:
@@ -8,7 +8,6 @@ on:
       from:
         description: The first seed, to repeat an earlier run
         required: false
-  workflow_call:
 permissions:
   contents: read
 jobs:
@@ -26,6 +25,9 @@ jobs:
           # Earlier releases are built from the history.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Tests with short timeouts keep their files there if it has 8 GiB and allows programs. Docker's has 64 MB and noexec.
+      - name: Enlarge /dev/shm
+        run: mount -o remount,exec,size=10g /dev/shm
       - uses: actions/setup-go@v5
         with:
           go-version: stable
