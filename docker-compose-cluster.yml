@@ -1,6 +1,6 @@
 # Three servers on one host, for evaluation. HTTP API: 8881 to 8883. DNS: 8601 to 8603. etcd's API: 23791 to 23793.
 #
-#   KONSUL_RAFT_JOIN_TOKEN=$(openssl rand -hex 16) docker-compose -f docker-compose-cluster.yml up --build
+#   docker compose -f docker-compose-cluster.yml up --build
 #
 # The ports are reachable only from the containers' network and the host's loopback address.
 x-node: &node
@@ -18,7 +18,8 @@ x-environment: &environment
   KONSUL_RAFT_BIND_ADDR: 0.0.0.0:7000
   KONSUL_RAFT_BOOTSTRAP_EXPECT: "3"
   KONSUL_RAFT_JOIN_ADDRESSES: konsul-1:7000,konsul-2:7000,konsul-3:7000
-  KONSUL_RAFT_JOIN_TOKEN: ${KONSUL_RAFT_JOIN_TOKEN:?set a join token, for example from openssl rand -hex 16}
+  # The default is public. Set a secret one together with ACLs, as it admits a server, which reads all data.
+  KONSUL_RAFT_JOIN_TOKEN: ${KONSUL_RAFT_JOIN_TOKEN:-insecure-evaluation-token}
   KONSUL_FOLLOWER_WRITES: forward
   # Health checks may connect to containers in Docker's first address pool.
   KONSUL_CHECKS_ALLOW: ${KONSUL_CHECKS_ALLOW:-172.16.0.0/12}
@@ -26,6 +27,7 @@ x-environment: &environment
 services:
   konsul-1:
     <<: *node
+    hostname: konsul-1
     environment:
       <<: *environment
       KONSUL_RAFT_NODE_ID: konsul-1
@@ -35,6 +37,7 @@ services:
     volumes: ["data-1:/data"]
   konsul-2:
     <<: *node
+    hostname: konsul-2
     environment:
       <<: *environment
       KONSUL_RAFT_NODE_ID: konsul-2
@@ -44,6 +47,7 @@ services:
     volumes: ["data-2:/data"]
   konsul-3:
     <<: *node
+    hostname: konsul-3
     environment:
       <<: *environment
       KONSUL_RAFT_NODE_ID: konsul-3

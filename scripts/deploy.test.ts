@@ -17,6 +17,15 @@ interface Compose {
 
 describe("docker-compose-cluster.yml", () => {
   const { services }: Compose = parse(read("docker-compose-cluster.yml"), { merge: true });
+  const withDefaults = (text: string): string => text.replaceAll(/\$\{\w+:-(.*?)\}/g, "$1");
+
+  test("needs no variable, takes a given join token, and names each host after its service", () => {
+    expect(withDefaults(JSON.stringify(services))).not.toContain("$");
+    for (const [name, service] of Object.entries(services)) {
+      expect(service).toHaveProperty("hostname", name);
+      expect(service.environment["KONSUL_RAFT_JOIN_TOKEN"]).toMatch(/^\$\{KONSUL_RAFT_JOIN_TOKEN:-.+\}$/);
+    }
+  });
 
   test("has three nodes at 8881 to 8883 whose settings are ones that there are, and fit together", () => {
     expect(Object.keys(services)).toEqual(["konsul-1", "konsul-2", "konsul-3"]);
@@ -25,8 +34,7 @@ describe("docker-compose-cluster.yml", () => {
       const published = [`${8881 + at}:8888`, `${8601 + at}:8600/udp`, `${8601 + at}:8600/tcp`, `${23_791 + at}:2379`];
       expect(ports).toEqual(published.map((one) => `127.0.0.1:${one}`));
       expect(Object.keys(environment).filter((name) => !known.has(name))).toEqual([]);
-      const allowed = /:-(.*)\}/.exec(environment["KONSUL_CHECKS_ALLOW"])[1];
-      const given = { ...environment, KONSUL_RAFT_JOIN_TOKEN: "token", KONSUL_CHECKS_ALLOW: allowed };
+      const given = Object.fromEntries(Object.entries(environment).map(([name, text]) => [name, withDefaults(text)]));
       const loaded = loadConfig({ flags: new Map(), environment: given });
       expect(loaded.ok ? [loaded.value.dns.port.value, loaded.value.etcd.port] : loaded.error).toEqual([8600, 2379]);
     }

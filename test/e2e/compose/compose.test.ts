@@ -14,10 +14,10 @@ import {
 } from "./docker-engine.ts";
 
 const BASE = "konsul-test-base:latest";
+const COMPOSE = ["docker-compose", "-f", "docker-compose-cluster.yml"];
 const URLS = [8881, 8882, 8883].map((port) => `http://127.0.0.1:${port}`);
 const ENVIRONMENT = {
   BASE_IMAGE: BASE,
-  KONSUL_RAFT_JOIN_TOKEN: "compose-test-token",
   COMPOSE_PROJECT_NAME: "konsultest",
 };
 
@@ -25,7 +25,7 @@ const engine: DockerEngine | undefined = unmet(...IMAGE_NEEDS).length === 0 ? aw
 
 async function compose(...words: readonly string[]): Promise<string> {
   if (engine === undefined) throw new Error("there is no engine");
-  return engine.run(["docker-compose", "-f", "docker-compose-cluster.yml", ...words], ENVIRONMENT);
+  return engine.run([...COMPOSE, ...words], ENVIRONMENT);
 }
 
 interface Status {
@@ -90,6 +90,15 @@ test.if(requires(...IMAGE_NEEDS, engineStarted(engine)))(
     await untilFormed(URLS);
     for (const url of URLS) expect([await read(url, "first"), await read(url, "second")]).toEqual(["first", "second"]);
     await until("the containers are healthy", async () => (await compose("ps")).includes("healthy"));
+    const names = async () => (await (await fetch(`${URLS[0]}/v1/catalog/nodes`)).json()).map(({ Node }) => Node);
+    await until("the nodes have the names of the services", names, { equals: ["konsul-1", "konsul-2", "konsul-3"] });
+
+    // A given token replaces the default, and the volumes do not depend on it.
+    await compose("down", "--timeout", "20");
+    await engine.run([...COMPOSE, "up", "--detach"], { ...ENVIRONMENT, KONSUL_RAFT_JOIN_TOKEN: "given" });
+    await untilFormed(URLS);
+    expect((await compose("exec", "-T", "konsul-1", "printenv", "KONSUL_RAFT_JOIN_TOKEN")).trim()).toBe("given");
+    for (const url of URLS) expect(await read(url, "second")).toBe("second");
   },
   600_000,
 );
