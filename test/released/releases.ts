@@ -1,5 +1,6 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { requires } from "../requires.ts";
 
 /** A recorded data folder. `host`: it is a cluster of three, whose addresses end in the numbers after this one. */
@@ -148,12 +149,16 @@ function isYoungerThan({ version, recordedOn }: Release, days: number, what: str
     verdicts.set(requirement, requires([requirement, Date.now() - Date.parse(recordedOn) < days * 86_400_000]));
   return verdicts.get(requirement);
 }
+
 export function recordedPath({ commit }: Release, name = "") {
   return join(import.meta.dir, commit, name);
 }
 
+/** The content of a JSON file, which may be packed as `NAME.gz`. */
 export function recorded(release: Release, name: string) {
-  return JSON.parse(readFileSync(recordedPath(release, name), "utf8"));
+  const path = recordedPath(release, name);
+  const bytes = existsSync(`${path}.gz`) ? gunzipSync(readFileSync(`${path}.gz`)) : readFileSync(path);
+  return JSON.parse(bytes.toString());
 }
 
 /** From 0.5.0 on: a provider's public key, and JWTs that it signed. */
