@@ -51,7 +51,8 @@ export async function recordArchive(folder: string) {
   await run(`kv put locks/deploy host-1 --acquire=${session}`);
   await etcd("lease/grant", { ID: "77", TTL: "86400" });
   await etcd("kv/put", { key: btoa("leased"), value: btoa("1"), lease: "77" });
-  await etcd("kv/copy", { kvs: [{ key: btoa("migrated/4d"), lease: "77", create_revision: 2, version: 9 }] });
+  await run("kv put migrated/flags replaced --flags=7");
+  await recordCopies(etcd);
   await run("service register web --port=80 --ttl=24h --tag=blue");
   await run("acl policy set app --rule=kv:prefix:app/:read,list,write");
   const lessee = await run("acl token create --policy=app --json").then((out) => JSON.parse(out).secret);
@@ -82,6 +83,23 @@ export async function recordArchive(folder: string) {
   const packed = Bun.spawnSync(["tar", "-czf", join(folder, "store.tar.gz"), "-C", cwd, "store"]);
   if (!packed.success) throw new Error(packed.stderr.toString());
   writeFileSync(join(folder, "points.json"), `${JSON.stringify(points, undefined, 2)}\n`);
+}
+
+/** Leaves copies from etcd: with a lease, over a key with flags, over a copy, and before a put. One comparison fails. */
+async function recordCopies(etcd: (path: string, body: object) => Promise<void>) {
+  const keyOf = (name: string) => btoa(`migrated/${name}`);
+  const copyOf = (name: string, version: number) => ({
+    key: keyOf(name),
+    value: btoa(name),
+    create_revision: 2,
+    version,
+  });
+  const compare = [{ key: keyOf("4d"), target: "VERSION", result: "EQUAL", version: 0 }];
+  const kvs = [{ ...copyOf("4d", 9), lease: "77" }, copyOf("flags", 3), copyOf("twice\xFF", 30), copyOf("put", 40)];
+  await etcd("kv/copy", { compare, kvs });
+  await etcd("kv/copy", { compare, kvs: [copyOf("never", 1)] });
+  await etcd("kv/copy", { kvs: [{ ...copyOf("twice\xFF", 2 ** 47), create_revision: 1 }] });
+  await etcd("kv/put", { key: keyOf("put"), value: btoa("version 41") });
 }
 
 type Ask = ReturnType<typeof askerOf>;
