@@ -7,95 +7,41 @@ import { until } from "../until.ts";
 import type { Values } from "./answers.ts";
 import { openOldFolder, unpackFolders, untilReady } from "./old-folders.ts";
 import { succeeded } from "./record-archive.ts";
-import { isAtLeast, jwtsOf, recordedPath, type Release } from "./releases.ts";
+import { jwtsOf, recordedPath, type Release } from "./releases.ts";
 import { konsul, startAgent } from "./shifted-clock.ts";
 
 /** The recorded data folder whose servers are asked too. */
 export const ASKED_CLUSTER = "three-clean";
 
-export async function startAskedAgents(release: Release) {
+const OPEN = "--checks-allow=127.0.0.0/8";
+const ACL = "--acl-enabled";
+
+/** Starts only the agents that the rows name: a recording lacks the files of the others. */
+export async function startAskedAgents(release: Release, rows) {
   const dir = temporaryFolder("promises");
   cpSync(recordedPath(release), dir, { recursive: true });
   cpSync(unpackFolders(release), join(dir, "offline"), { recursive: true });
   mkdirSync(join(dir, "bin"));
   symlinkSync(KONSUL, join(dir, "bin", "consul"));
-  const [dns, json, machine, queries, east, peerPort, hclPeer, jsonPeer] = freePorts(8);
-  const native = async (...flags: string[]) => {
-    const name = flags.includes("--client") ? "app-1" : release.node;
-    const own = [`--data-dir=${temporaryFolder("promises")}`, `--node-name=${name}`, ...flags];
-    return (await startAgent(own, { KONSUL_DNS_PORT: "0" })).url;
-  };
-  const open = "--checks-allow=127.0.0.0/8";
-  const agents: Values = {
-    url: await native(open, "--http-cors-origins=https://a.example"),
-    guarded: await native("--acl-enabled"),
-    guarded2: await native("--acl-enabled"),
-  };
-  if (release.hasConsulApi) {
-    Object.assign(agents, {
-      guarded3: await native("--acl-enabled"),
-      consul: await native(open),
-      consul2: await native(open),
-      dns: await native(open, `--dns-port=${dns}`),
-      hcl: await startAsConsul(dir, "agent.hcl", -1, `-server-port=${hclPeer}`),
-      json: await startAsConsul(dir, "agent.json", json, `-server-port=${jsonPeer}`),
-    });
-  }
+  const [dns, json, machine, queries, east, limited] = freePorts(6);
+  const dnsPorts = { dns, json, machine, queries, east, limited };
+  const names = namesIn(rows);
+  const agents: Values = {};
   const etcdUrls: Values = {};
-  const withEtcd = async (name: string, ...flags: string[]) => {
-    const [port] = freePorts(1);
-    etcdUrls[`${name}_etcd`] = `http://127.0.0.1:${port}`;
-    return native(`--etcd-port=${port}`, ...flags);
-  };
-  if (release.recordedOn !== undefined) {
-    const peer = `127.0.0.1:${peerPort}`;
-    const server = ["--bootstrap", "--node-id=hub", `--raft-bind-addr=${peer}`, "--join-token=for-servers"];
-    const client = ["--client", `--join=${peer}`, "--join-token=for-machines", "--machine-leave=no"];
-    const services = `--machine-services=${join(dir, "machine.yaml")}`;
-    Object.assign(agents, {
-      past: await native(open, `--audit-file=${join(dir, "audit.jsonl")}`),
-      guarded4: await withEtcd("guarded4", "--acl-enabled", `--audit-file=${join(dir, "audit4.jsonl")}`),
-      keys: await native(open),
-      etcd: await withEtcd("etcd", open),
-      hub: await native(open, ...server, "--agents-join-tokens=for-machines", "--agents-ttl=1h"),
-      machine: await withEtcd("machine", ...client, services, `--dns-port=${machine}`),
-      machine2: await startAsConsul(dir, "machine.hcl", -1, `-retry-join=${peer}`),
-    });
-    if (isAtLeast(release, "0.4.0")) {
-      agents.undo = await withEtcd("undo", open, `--audit-file=${join(dir, "audit5.jsonl")}`);
-      agents.sessions = await native(open);
-    }
-    await untilConnected(agents.hub, 2);
+  for (const [name, start] of Object.entries(startersOf(release, dir, dnsPorts))) {
+    if (!names.has(name)) continue;
+    const { url, etcdUrl } = await start();
+    agents[name] = url;
+    if (etcdUrl !== undefined) etcdUrls[`${name}_etcd`] = etcdUrl;
   }
-  if (isAtLeast(release, "0.5.0")) {
-    Object.assign(agents, {
-      roles: await native("--acl-enabled"),
-      roles2: await native("--acl-enabled"),
-      locks: await native(open, "--history-exclude=vault/"),
-      shipping: await native(open, ...(await prepareBackup(dir))),
-    });
-  }
-  if (isAtLeast(release, "0.6.0")) {
-    Object.assign(agents, {
-      queries: await native(open, `--dns-port=${queries}`, "--node-meta=zone=a", "--dns-prefer-meta=zone"),
-      bytes: await withEtcd("bytes", open),
-      bytes2: await withEtcd("bytes2", open),
-      lessees: await withEtcd("lessees", "--acl-enabled"),
-      prefixes: await native(open),
-      staging: await native(open),
-      east: await native(open, "--datacenter=east", `--dns-port=${east}`),
-      west: await native(open, "--datacenter=west"),
-      east2: await native("--acl-enabled", "--datacenter=east"),
-      west2: await native("--acl-enabled", "--datacenter=west"),
-    });
-  }
+  if (names.has("hub")) await untilConnected(agents.hub, 2);
   const cluster = release.folders.find(({ name }) => name === ASKED_CLUSTER);
   const three = (await openOldFolder(release, cluster)).map(({ url }) => url);
   const deadhost = `127.0.0.1:${hangingUp().port}`;
   const { port } = new URL(agents.url);
   return {
     urls: [...Object.values(agents), ...three],
-    dnsPorts: { dns, json, machine, queries, east },
+    dnsPorts,
     values: {
       ...jwtsOf(release),
       ...agents,
@@ -106,6 +52,67 @@ export async function startAskedAgents(release: Release) {
       deadhost,
       dead: `http://${deadhost}`,
     },
+  };
+}
+
+/** The targets and placeholders of the rows. `url` is the default target of requests. */
+function namesIn({ requests, dns, commands }) {
+  const placeholders = Array.from(JSON.stringify([requests, commands]).matchAll(/<(\w+)>/g), ([, name]) => name);
+  const targets = [...requests.flatMap(({ at }) => at ?? []), ...dns.map(({ at }) => at ?? "dns")];
+  return new Set(["url", ...targets, ...placeholders].map((name) => name.replace(/_etcd$/, "")));
+}
+
+/** A function for each name that starts its agent. `hub` precedes its two client agents. */
+function startersOf(release: Release, dir: string, dnsPorts: Record<string, number>) {
+  const native = async (...flags: string[]) => {
+    const name = flags.includes("--client") ? "app-1" : release.node;
+    const own = [`--data-dir=${temporaryFolder("promises")}`, `--node-name=${name}`, ...flags];
+    return { url: (await startAgent(own, { KONSUL_DNS_PORT: "0" })).url };
+  };
+  const withEtcd = async (...flags: string[]) => {
+    const [port] = freePorts(1);
+    return { ...(await native(`--etcd-port=${port}`, ...flags)), etcdUrl: `http://127.0.0.1:${port}` };
+  };
+  const [peerPort, hclPeer, jsonPeer] = freePorts(3);
+  const peer = `127.0.0.1:${peerPort}`;
+  const server = ["--bootstrap", "--node-id=hub", `--raft-bind-addr=${peer}`, "--join-token=for-servers"];
+  const client = ["--client", `--join=${peer}`, "--join-token=for-machines", "--machine-leave=no"];
+  return {
+    url: async () => native(OPEN, "--http-cors-origins=https://a.example"),
+    guarded: async () => native(ACL),
+    guarded2: async () => native(ACL),
+    guarded3: async () => native(ACL),
+    consul: async () => native(OPEN),
+    consul2: async () => native(OPEN),
+    dns: async () => native(OPEN, `--dns-port=${dnsPorts.dns}`),
+    hcl: async () => startAsConsul(dir, "agent.hcl", -1, `-server-port=${hclPeer}`),
+    json: async () => startAsConsul(dir, "agent.json", dnsPorts.json, `-server-port=${jsonPeer}`),
+    past: async () => native(OPEN, `--audit-file=${dir}/audit.jsonl`),
+    guarded4: async () => withEtcd(ACL, `--audit-file=${dir}/audit4.jsonl`),
+    keys: async () => native(OPEN),
+    etcd: async () => withEtcd(OPEN),
+    hub: async () => native(OPEN, ...server, "--agents-join-tokens=for-machines", "--agents-ttl=1h"),
+    machine: async () =>
+      withEtcd(...client, `--machine-services=${dir}/machine.yaml`, `--dns-port=${dnsPorts.machine}`),
+    machine2: async () => startAsConsul(dir, "machine.hcl", -1, `-retry-join=${peer}`),
+    undo: async () => withEtcd(OPEN, `--audit-file=${dir}/audit5.jsonl`),
+    sessions: async () => native(OPEN),
+    roles: async () => native(ACL),
+    roles2: async () => native(ACL),
+    locks: async () => native(OPEN, "--history-exclude=vault/"),
+    shipping: async () => native(OPEN, ...(await prepareBackup(dir))),
+    queries: async () => native(OPEN, `--dns-port=${dnsPorts.queries}`, "--node-meta=zone=a", "--dns-prefer-meta=zone"),
+    bytes: async () => withEtcd(OPEN),
+    bytes2: async () => withEtcd(OPEN),
+    lessees: async () => withEtcd(ACL),
+    prefixes: async () => native(OPEN),
+    staging: async () => native(OPEN),
+    east: async () => native(OPEN, "--datacenter=east", `--dns-port=${dnsPorts.east}`),
+    west: async () => native(OPEN, "--datacenter=west"),
+    east2: async () => native(ACL, "--datacenter=east"),
+    west2: async () => native(ACL, "--datacenter=west"),
+    limited: async () =>
+      native(OPEN, `--dns-port=${dnsPorts.limited}`, "--dns-max-addresses=2", "--dns-max-srv-records=1"),
   };
 }
 
@@ -123,7 +130,7 @@ async function startAsConsul(dir: string, file: string, dnsPort: number, ...own:
   const agent = await startAgent([...flags, ...own, `-data-dir=${temporaryFolder("promises")}`], {}, more);
   const url = `http://127.0.0.1:${port}`;
   await untilReady(url, agent);
-  return url;
+  return { url };
 }
 
 export async function untilConnected(server: string, count: number, token = "") {

@@ -45,6 +45,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     ],
   ],
   "0.6.0": [],
+  "0.7.0": [],
 };
 
 /** The differences without a listed correction. */

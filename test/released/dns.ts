@@ -55,10 +55,12 @@ function inFull(address: string) {
   return [...before, ...zeros, ...after].map((group) => group.padStart(4, "0")).join(":");
 }
 
-/** Records have no order. There may be more of them, except among the answers. */
+/** Records have no order. There may be more of them, except among the answers, where `*` is any one record. */
 export function dnsDifferences({ name, dns: was }, is) {
   const sectionOf = (section: string) =>
-    was[section].filter((one) => !is[section].includes(one)).map((one) => `no ${section} "${one}" in ${is[section]}`);
+    was[section]
+      .filter((one) => one !== "*" && !is[section].includes(one))
+      .map((one) => `no ${section} "${one}" in ${is[section]}`);
   return [
     ...["code", "flags"].filter((part) => was[part] !== is[part]).map((part) => `was ${was[part]}, is ${is[part]}`),
     ...(was.answer.length === is.answer.length ? [] : [`had ${was.answer.length} answers, has ${is.answer.length}`]),

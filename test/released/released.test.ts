@@ -31,7 +31,7 @@ describe.each(RELEASES)("what $version promised", (release) => {
   let agents: Awaited<ReturnType<typeof startAskedAgents>>;
 
   beforeAll(async () => {
-    agents = await startAskedAgents(release);
+    agents = await startAskedAgents(release, { requests, dns, commands });
   }, 300_000);
 
   afterAll(cleanUp);

@@ -124,6 +124,23 @@ export const RELEASES: readonly Release[] = [
     ],
     secureHost: 190,
   },
+  {
+    version: "0.7.0",
+    commit: "6b7c3706",
+    node: "promise-1",
+    hasConsulApi: true,
+    recordedOn: "2026-12-31",
+    folders: [
+      { name: "one-clean", hasAcl: true },
+      { name: "one-killed" },
+      { name: "one-restored" },
+      { name: "one-raised", hasAcl: true },
+      { name: "one-waiting", hasAcl: true, node: "one-clean" },
+      { name: "three-clean", host: 200 },
+      { name: "with-machine", hasAcl: true, host: 204, hasClientAgent: true },
+    ],
+    secureHost: 210,
+  },
 ];
 
 export function isAtLeast({ version }: Release, first: string) {

@@ -116,6 +116,27 @@ describe.each(SECURE.filter((release) => isAtLeast(release, "0.6.0")))("konsul i
   });
 });
 
+describe.each(SECURE.filter((release) => isAtLeast(release, "0.7.0")))("konsul init of $version", (release) => {
+  test("left a server that reports the age of its state without a quorum, and applies max_stale", async () => {
+    const { run, startServers } = unpackSecureCluster(release);
+    const [server, ...others] = await startServers();
+    await run("cluster", "wait", PATIENT);
+    await readerOf(server)("/kv/step?consistent");
+    for (const other of others) await other.end("SIGKILL");
+    const { url, token, ca } = server;
+    const get = async (path: string) => fetch(url + path, { headers: { "x-konsul-token": token }, tls: { ca } });
+    const quorumLost = /^konsul_problems\{(?=.*kind="quorum_lost")(?=.*level="critical")(?=.*server="").*\} 1$/m;
+    await until("the metrics have the age and the lost quorum", async () => (await get("/metrics")).text(), {
+      is: (text) => Number(/^konsul_replica_age_seconds (.+)/m.exec(text)?.[1]) > 4 && quorumLost.test(text),
+      everyMs: 500,
+    });
+    expect(Number((await get("/kv/step")).headers.get("x-konsul-last-contact"))).toBeGreaterThanOrEqual(4000);
+    expect(Number((await get("/v1/kv/step?stale")).headers.get("x-consul-lastcontact"))).toBeGreaterThanOrEqual(4000);
+    expect(await (await get("/kv/step?max_stale=2s")).json()).toMatchObject({ error: "stale" });
+    expect((await get("/kv/step?max_stale=1h")).status).toBe(200);
+  });
+});
+
 /** A cluster that began with the backup has its data and the owners of its leases, but no link, nor the token of one. */
 function expectNewCluster(was: Record<string, any>, is: Record<string, any>) {
   const linkToken = Object.values(was).find((row) => row.accessor_id && /west/.test(row.description))?.accessor_id;
