@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { BoundHistogram } from "./bound-histogram.ts";
 import { Metrics } from "./metrics.ts";
 
-test("a bound histogram prints what prom-client's own would", async () => {
+test("a bound histogram prints what the library's own would", async () => {
   const [bound, own] = [new Metrics(), new Metrics()];
   const labels = { method: "GET", route: '/kv/* "odd"' };
   const series = bound.histogram("konsul_http_request_duration_seconds", labels);

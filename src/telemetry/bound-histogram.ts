@@ -1,4 +1,4 @@
-/** One histogram series with fixed labels. It bypasses prom-client, to be cheap enough for every request. */
+/** One histogram series with fixed labels. It bypasses the registry, to be cheap enough for every request. */
 export class BoundHistogram {
   readonly #name: string;
   readonly #labels: string;

@@ -9,7 +9,7 @@ const BUSY_SHARE = 0.1;
 const LOAD_INTERVAL_MS = 500;
 
 /**
- * CPU, memory, file descriptors and event loop delay of this process. prom-client's default collectors block the loop.
+ * CPU, memory, file descriptors and event loop delay of this process. The library's default collectors block the loop.
  */
 export function observeProcess(metrics: Metrics, clock: Clock, startedAtMs: number): { readonly stop: () => void } {
   let longestDelayMs = 0;

@@ -21,7 +21,7 @@ const ON_DEMAND = [
   "/node_modules/@aws-sdk/",
   "/node_modules/@opentelemetry/",
   "/node_modules/elysia/",
-  "/node_modules/prom-client/index.js",
+  "/node_modules/@prometheus-io/client/index.js",
   "/src/app/login/index.ts",
   "/src/backup/",
   "/src/datacenter/",
