@@ -37,7 +37,8 @@ function hasSharedMemory(): boolean {
   try {
     accessSync(SHARED_MEMORY, constants.W_OK);
     const { bavail, bsize } = statfsSync(SHARED_MEMORY);
-    const isExecutable = Bun.spawnSync(["findmnt", "--options", "noexec", SHARED_MEMORY]).exitCode === 1;
+    // Without the plus, findmnt reads "no" as a negation, which matches every mount.
+    const isExecutable = Bun.spawnSync(["findmnt", "--options", "+noexec", SHARED_MEMORY]).exitCode === 1;
     return isExecutable && bavail * bsize >= SHARED_MEMORY_BYTES_MIN;
   } catch {
     return false;
