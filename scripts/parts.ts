@@ -87,6 +87,7 @@ const MAIN_API = [
   "test/api/kv-api.test.ts",
   "test/api/locks.test.ts",
   "test/api/openapi-file.test.ts",
+  "test/api/request-examples.test.ts",
   "test/api/route-traits.test.ts",
   "test/api/services.test.ts",
   "test/api/slow-lists.test.ts",
@@ -94,7 +95,12 @@ const MAIN_API = [
   "test/api/watch.test.ts",
 ];
 /** The same for the executable. */
-const MAIN_CLI = ["test/cli/kv.test.ts", "test/cli/operator-commands.test.ts", "test/e2e/command-line.test.ts"];
+const MAIN_CLI = [
+  "test/cli/kv.test.ts",
+  "test/cli/operator-commands.test.ts",
+  "test/e2e/command-line.test.ts",
+  "test/e2e/three-process-failover.test.ts",
+];
 /** They depend on the machine: on a program, on the user or on outside test data. */
 const SYSTEM = [
   ...new Glob("src/**/*.system.test.ts").scanSync(join(import.meta.dir, "..")),
@@ -247,7 +253,7 @@ export const PARTS: readonly Part[] = [
     levels: EVERY,
     counts: "tests",
   },
-  // It takes a third as much CPU time as the whole standard level.
+  // It takes a quarter as much CPU time as the whole standard level.
   {
     name: "lint",
     command: ["oxlint", "--type-aware", "src", "test", "scripts"],

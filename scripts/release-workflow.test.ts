@@ -11,7 +11,9 @@ test("a draft depends only on the build, the start on each platform, and scripts
   expect([jobs.test.needs, jobs.build.needs, jobs.start.needs]).toEqual([undefined, undefined, "build"]);
   const called = workflowAt(jobs.test.uses);
   expect(called.on).toHaveProperty("workflow_call");
-  const steps = Object.values(called.jobs).flatMap((job) => job.steps);
+  const steps = Object.values(called.jobs)
+    .flatMap((job) => job.steps)
+    .filter((step) => step.if !== `github.workflow == '${called.name}'`);
   expect(steps.flatMap(({ run }) => run ?? [])).toEqual(["scripts/test"]);
   expect(JSON.stringify(called)).not.toContain("FUZZ_");
 });

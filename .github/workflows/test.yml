@@ -19,3 +19,6 @@ jobs:
         with:
           persist-credentials: false
       - run: scripts/test
+      - name: Lint, and run the other tests of APIs and commands, except for a release
+        if: github.workflow == 'Test'
+        run: scripts/test --only lint,more-api,more-cli,system
