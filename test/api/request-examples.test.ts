@@ -19,6 +19,7 @@ const OPERATIONS = new Map<string, any>(
 
 /** A restore takes a file and replaces all data, so it has no harmless example. */
 const RESTORES = new Set(["PUT /snapshot", "PUT /v1/snapshot"]);
+const DEFINITION = "<the new definition, with the fields of the schema>";
 const ACLS = { "acl.enabled": true };
 
 const prefilled = ({ example, schema }) => example ?? schema.example ?? schema.default;
@@ -92,14 +93,26 @@ test("every example succeeds, in the order of their list", async () => {
       return { "<state>": searchParams.get("state"), "<code>": searchParams.get("code") };
     },
   };
-  const idsOf = (body) => ({ id: body?.id ?? body?.accessor_id ?? body?.ID, accessor: body?.AccessorID });
+  // A replacement follows the request that has created its object.
+  let created;
+  const idsOf = (body) => ({
+    id: body?.id ?? body?.accessor_id ?? body?.ID,
+    accessor: body?.AccessorID,
+    [DEFINITION]: created,
+  });
 
   let previous;
   for (const name of Object.keys(REQUEST_EXAMPLES)) {
     const typed = { ...known, ...(await (entries[name] ?? idsOf)(previous)) };
+    if (/^PUT .*\}$/.test(name) && REQUEST_EXAMPLES[name].parameters === undefined) {
+      const unedited = await execute(site, name, { ...typed, [DEFINITION]: undefined });
+      expect(unedited.ok, `${name} overwrites whichever object the user names`).toBe(false);
+    }
     const response = await execute(elsewhere[name] ?? site, name, typed);
     const text = await response.text();
     expect([name, response.status, text]).toEqual([name, 200, text]);
+    // The lifetime of a token cannot change.
+    created = { ...Object(REQUEST_EXAMPLES[name].body), ttl: undefined, ExpirationTTL: undefined };
     previous = text === "" ? undefined : JSON.parse(text);
   }
   expect((await asAdmin(site, "GET /kv/example/greeting?raw")).text).toBe("hello");
@@ -108,7 +121,8 @@ test("every example succeeds, in the order of their list", async () => {
 test("an example is rejected until its placeholders are replaced", async () => {
   const site = await startDatacenter("east", ACLS);
   for (const [name, example] of Object.entries(REQUEST_EXAMPLES)) {
-    if (JSON.stringify(example).includes('"<')) expect([name, (await execute(site, name)).ok]).toEqual([name, false]);
+    if (example.body !== DEFINITION && JSON.stringify(example).includes('"<'))
+      expect([name, (await execute(site, name)).ok]).toEqual([name, false]);
   }
 });
 

@@ -7,6 +7,8 @@ const POLICY = { rules: [{ resource: "kv", prefix: "example/", capabilities: ["r
 const BINDING = { auth_method: "example", bind_type: "role", bind_name: "example" };
 const OIDC = { auth_method: "<OIDC method>" };
 const REDIRECT_URI = "http://localhost:8550/oidc/callback";
+/** For a route that replaces the object whose ID the caller enters. A valid body would strip a real token of its policies. */
+const REPLACEMENT = { body: "<the new definition, with the fields of the schema>" };
 
 const CONSUL_NAME = { Name: "example-v1" };
 const CONSUL_DESCRIPTION = { Description: "example" };
@@ -22,8 +24,8 @@ const CONSUL_METHOD = {
 /**
  * What Swagger UI prefills, by operation. Without an example, it would send every field of a body's schema.
  *
- * Somebody will execute these on a production cluster. So they name only objects called `example`, give no token a
- * permission, and prefill no parameter of a `DELETE`. A value that only the caller knows is a `<placeholder>`.
+ * Somebody will execute these on a production cluster. So they name only objects called `example`, grant no
+ * policy, and prefill no parameter of a `DELETE`. A value that only the caller knows is a `<placeholder>`.
  */
 export const REQUEST_EXAMPLES: Readonly<Record<string, RequestExample>> = {
   "PUT /kv/{key}": { parameters: KEY, body: VALUE },
@@ -44,7 +46,7 @@ export const REQUEST_EXAMPLES: Readonly<Record<string, RequestExample>> = {
   "POST /datacenters": { body: { invitation: "<invitation>" } },
   "POST /acl/bootstrap": { body: {} },
   "POST /acl/tokens": { body: { description: "example", policies: [], ttl: "1h" } },
-  "PUT /acl/tokens/{id}": { body: { description: "example" } },
+  "PUT /acl/tokens/{id}": REPLACEMENT,
   "PUT /acl/policies/{name}": { parameters: NAME, body: POLICY },
   "POST /acl/preview": { body: POLICY },
   "GET /acl/explain": { parameters: { permission: "kv:read" } },
@@ -54,7 +56,7 @@ export const REQUEST_EXAMPLES: Readonly<Record<string, RequestExample>> = {
     body: { type: "jwt", config: { jwt_validation_pub_keys: ["<public key>"], bound_audiences: ["konsul"] } },
   },
   "POST /acl/binding-rules": { body: BINDING },
-  "PUT /acl/binding-rules/{id}": { body: BINDING },
+  "PUT /acl/binding-rules/{id}": REPLACEMENT,
   "POST /acl/login": { body: { auth_method: "example", bearer_token: "<JWT>" } },
   "POST /acl/login/dry-run": { body: { auth_method: "example", claims: { sub: "example" } } },
   "POST /acl/oidc/auth-url": { body: { ...OIDC, redirect_uri: REDIRECT_URI, client_nonce: "<nonce>" } },
@@ -70,7 +72,7 @@ export const REQUEST_EXAMPLES: Readonly<Record<string, RequestExample>> = {
   "PUT /v1/catalog/deregister": { body: { Node: "example" } },
   "PUT /v1/catalog/copy": { body: { Node: "example", ServiceID: "example-v1", Service: CONSUL_NAME } },
   "POST /v1/query": { body: CONSUL_QUERY },
-  "PUT /v1/query/{id}": { body: CONSUL_QUERY },
+  "PUT /v1/query/{id}": REPLACEMENT,
   "PUT /v1/agent/service/register": { body: { ...CONSUL_NAME, Port: 8080 } },
   // Without a service, the check would be the node's, and its expiry would fail all services there.
   "PUT /v1/agent/check/register": { body: { Name: "example", ServiceID: "example-v1", TTL: "1h" } },
@@ -82,17 +84,17 @@ export const REQUEST_EXAMPLES: Readonly<Record<string, RequestExample>> = {
   "PUT /v1/coordinate/update": { body: {} },
   "PUT /v1/acl/bootstrap": { body: {} },
   "PUT /v1/acl/token": { body: { ...CONSUL_DESCRIPTION, ExpirationTTL: "1h" } },
-  "PUT /v1/acl/token/{accessor}": { body: CONSUL_DESCRIPTION },
+  "PUT /v1/acl/token/{accessor}": REPLACEMENT,
   "PUT /v1/acl/token/{accessor}/clone": { body: CONSUL_DESCRIPTION },
   "PUT /v1/acl/policy": { body: CONSUL_POLICY },
-  "PUT /v1/acl/policy/{id}": { body: CONSUL_POLICY },
+  "PUT /v1/acl/policy/{id}": REPLACEMENT,
   "PUT /v1/acl/role": { body: CONSUL_NAME },
-  "PUT /v1/acl/role/{id}": { body: CONSUL_NAME },
+  "PUT /v1/acl/role/{id}": REPLACEMENT,
   "POST /v1/acl/templated-policy/preview/{name}": { parameters: { name: "builtin/service" }, body: CONSUL_NAME },
   "PUT /v1/acl/auth-method": { body: CONSUL_METHOD },
   "PUT /v1/acl/auth-method/{name}": { parameters: { name: "example-v1" }, body: CONSUL_METHOD },
   "PUT /v1/acl/binding-rule": { body: CONSUL_BINDING },
-  "PUT /v1/acl/binding-rule/{id}": { body: CONSUL_BINDING },
+  "PUT /v1/acl/binding-rule/{id}": REPLACEMENT,
   "POST /v1/acl/login": { body: { AuthMethod: "example-v1", BearerToken: "<JWT>" } },
   "POST /v1/acl/oidc/auth-url": { body: { AuthMethod: "<OIDC method>", RedirectURI: REDIRECT_URI } },
   "POST /v1/acl/oidc/callback": { body: { AuthMethod: "<OIDC method>", State: "<state>", Code: "<code>" } },
