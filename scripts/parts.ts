@@ -101,7 +101,7 @@ const MAIN_CLI = [
   "test/e2e/command-line.test.ts",
   "test/e2e/three-process-failover.test.ts",
 ];
-/** They depend on the machine: on a program, on the user or on outside test data. */
+/** They depend on the machine: on a program, the user, the network or outside test data. */
 const SYSTEM = [
   ...new Glob("src/**/*.system.test.ts").scanSync(join(import.meta.dir, "..")),
   "scripts/lint/planted.test.ts",
@@ -109,6 +109,8 @@ const SYSTEM = [
   "scripts/shell.test.ts",
   "scripts/test-passes.test.ts",
   "scripts/test-run.test.ts",
+  "src/api/http/budget/budget.test.ts",
+  "src/config/consul/system-addresses.test.ts",
   "test/conformance/autopilot.test.ts",
   "test/conformance/confchange-vectors.test.ts",
   "test/conformance/quorum-vectors.test.ts",

@@ -1,6 +1,19 @@
 import { join } from "node:path";
 import { expect, test } from "bun:test";
 import { requires } from "../../test/requires.ts";
+import { checkDefinition } from "../fsm/index.ts";
+import { AllowedNetworks } from "./allowed-networks.ts";
+import { createProbe } from "./probe.ts";
+
+test("a check fails if the system's resolver does not know its host", async () => {
+  const probe = createProbe({ networks: new AllowedNetworks([{ address: "127.0.0.0", bits: 8 }]), runsScripts: false });
+  expect(
+    await probe(checkDefinition({ kind: "tcp", target: "no-such-host.invalid:1", timeoutMs: 50_000 })),
+  ).toMatchObject({
+    status: "critical",
+    output: "no-such-host.invalid:1: this name has no address",
+  });
+});
 
 test.if(requires("prlimit"))("a check is reported as not run if this server can open no more files", () => {
   const program = join(import.meta.dir, "testing", "probe-without-files.ts");

@@ -98,10 +98,6 @@ describe("a check that runs once", () => {
       expect(status).toBe("not-run");
       expect(output).toContain("in no network of checks.allow");
     }
-    expect(await probe(check("tcp", "no-such-host.invalid:1"))).toMatchObject({
-      status: "critical",
-      output: "no-such-host.invalid:1: this name has no address",
-    });
   });
 
   test("is reported as not run if this server lacks a resource", async () => {

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
+import { ignoreStalls, SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 import { beginRequest } from "./begin-request.ts";
 
 afterEach(stopAgents);
@@ -84,6 +84,7 @@ describe("access control of one node", () => {
   });
 
   test("tokens expire and are deleted, and no secret is shown twice or logged", async () => {
+    ignoreStalls();
     const node = await startAgent({ "acl.enabled": true, log_level: "debug" });
     const root = await bootstrap(node);
     const rules = [{ resource: "kv", prefix: "", capabilities: ["read", "write"] }];
@@ -168,6 +169,7 @@ describe("access control of one node", () => {
   });
 
   test("a blocking read gives nothing away once its token has expired", async () => {
+    ignoreStalls();
     const node = await startAgent({ "acl.enabled": true });
     const root = await bootstrap(node);
     const rules = [{ resource: "kv", prefix: "", capabilities: ["read"] }];

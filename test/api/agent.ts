@@ -13,6 +13,7 @@ import { checkResponse } from "./check-response.ts";
 import { fastClock, scaledTimeouts } from "./fast-clock.ts";
 import { delayFollowers } from "./late-followers.ts";
 import { pendingStartupWrites } from "./startup-writes.ts";
+import { stoppableClock } from "./stoppable-clock.ts";
 import { untilWorkersClosed, useBundledWorkers } from "./workers.ts";
 
 /** For an agent on a machine whose clock is ahead by so much. */
@@ -53,6 +54,7 @@ let time = REAL_TIME;
 const reportedLogs: (() => void)[] = [];
 /** Set while `KONSUL_LATE_FOLLOWERS=1` is in effect: from the first agent until `stopAgents`. */
 let endDelay: (() => void) | undefined;
+let endClock: (() => void) | undefined;
 let unnamedClients = 0;
 
 afterTests(stopAgents);
@@ -70,6 +72,13 @@ export function speedUpClocks(speed: number) {
 /** Gives this clock to all agents that start until `stopAgents`. */
 export function useClock(clock: typeof realClock) {
   time = { clock, speed: 1 };
+}
+
+/** For a test with a short TTL: the agents that start until `stopAgents` do not count a stall of this process. */
+export function ignoreStalls() {
+  const clock = stoppableClock(realClock);
+  useClock(clock);
+  endClock = clock.end;
 }
 
 /** A folder that `stopAgents` removes. */
@@ -182,6 +191,7 @@ export async function stopAgents() {
   for (const remove of reportedLogs.splice(0)) remove();
   endDelay?.();
   endDelay = undefined;
+  endClock?.();
   time = REAL_TIME;
 }
 

@@ -95,7 +95,8 @@ test("a new cluster has one token and its policies at every agent, whichever of 
 test("a follower creates the token while the leader lacks the setting, so a rolling restart gets on", async () => {
   const peers = freePorts(2).map((port) => `127.0.0.1:${port}`);
   await startAgent(serverSettings(peers, 0));
-  const follower = await startAgent({ ...serverSettings(peers, 1), "raft.non_voter": true, ...WITH_POLICIES });
+  const follower = await openAgent({ ...serverSettings(peers, 1), "raft.non_voter": true, ...WITH_POLICIES });
+  await untilReady(follower);
   expect(await policyNames(follower)).toEqual(ALL);
 });
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { HELD_KEYS_MAX } from "../../src/fsm/index.ts";
 import { until } from "../until.ts";
-import { startAgent, stopAgents } from "./agent.ts";
+import { ignoreStalls, startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -88,6 +88,7 @@ describe("locks of one node", () => {
   });
 
   test("a session ends without renewals, and lives on with them", async () => {
+    ignoreStalls();
     const node = await startAgent();
     const [kept, left] = [await open(node, { ttl: "1s" }), await open(node, { ttl: "1s", behavior: "delete" })];
     await call(node, "PUT", `/kv/k?acquire=${left}`, "x");

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { startAgent, startCluster, stopAgents } from "./agent.ts";
+import { ignoreStalls, startAgent, startCluster, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -114,6 +114,7 @@ describe("the registry of one node", () => {
 });
 
 test("three nodes: registered on one, seen on another, renewed on a third after the leader died, expired at last", async () => {
+  ignoreStalls();
   const { leader, followers } = await startCluster();
   const [second, third] = followers;
   expect((await call(second, "PUT", "/register", { ...WEB, ttl: "2s", deregister_after: "4s" })).status).toBe(200);

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, expect, test } from "bun:test";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
-import { STARTUP_ENTRIES } from "../e2e/agent-process.ts";
+import { startupEntriesOf } from "../e2e/agent-process.ts";
 import {
   startAgent,
   startCluster,
@@ -55,5 +55,9 @@ test.each(Object.keys(STARTS))("%s writes nothing by itself once the harness has
 });
 
 test("the harness for processes waits for as many entries as a new server writes", async () => {
-  expect(lastIndex(await startAgent())).toBe(STARTUP_ENTRIES);
+  useClock(clock);
+  for (const settings of [{}, INITIAL_TOKEN]) {
+    const server = await startAgent({ ...settings, log_level: "info" });
+    expect(startupEntriesOf(server.log())).toBe(lastIndex(server));
+  }
 });

@@ -23,9 +23,6 @@ export const SHORT_TIMEOUTS = ["--heartbeat-timeout=1s", "--election-timeout=1s"
 /** The runtime's settings, which `scripts/parts.ts` chooses for each part. */
 const RUNTIME = Object.fromEntries(Object.entries(process.env).filter(([name]) => /^(?:BUN_JSC|MIMALLOC)_/.test(name)));
 
-/** The length of a new single server's log after its startup writes, which `test/api/startup-writes.ts` lists. */
-export const STARTUP_ENTRIES = 7;
-
 const processes = new Set<Bun.Subprocess>();
 const folders = new Set<string>();
 const mounts = new Set<string>();
@@ -99,12 +96,21 @@ export async function startAgent(
   const url = `http://127.0.0.1:${port}`;
   const probe = async () => fetch(`${url}/health/ready`).catch(() => undefined);
   await until("the agent is ready", probe, { is: (response) => response?.status === 200 || hasEnded() });
-  const isFirstLeader = agent.log().includes("This node is leader term=2 ");
-  if (isFirstLeader && process.env["NODE_ENV"] === "test" && (more.executable ?? KONSUL) === KONSUL)
+  const entries = startupEntriesOf(agent.log());
+  if (entries > 0 && process.env["NODE_ENV"] === "test" && (more.executable ?? KONSUL) === KONSUL)
     await until("no startup write is pending", probe, {
-      is: (response) => Number(response?.headers.get("x-konsul-index")) >= STARTUP_ENTRIES || hasEnded(),
+      is: (response) => Number(response?.headers.get("x-konsul-index")) >= entries || hasEnded(),
     });
   return { url, ...agent };
+}
+
+/**
+ * The length of a new cluster's Raft log after the writes that `test/api/startup-writes.ts` lists, given what its first
+ * server has logged until it was ready. For any other agent it is 0.
+ */
+export function startupEntriesOf(log: string): number {
+  if (!log.includes("This node is leader term=2 ")) return 0;
+  return log.includes("Created the ACL bootstrap token") ? 8 : 7;
 }
 
 /** Starts an agent without waiting for it. `inside`: a command that runs another one elsewhere. */

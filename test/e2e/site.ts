@@ -120,6 +120,9 @@ export function bootstrapExpectFlags(peerPorts: readonly number[]): string[] {
 export async function startServers(one: Site, count = one.urls.length): Promise<AgentProcess[]> {
   const nodes: AgentProcess[] = [];
   for (let at = 0; at < count; at += 1) nodes.push(await startAgent(one.joiningFlags(at)));
+  const registered = async () =>
+    (await (await fetch(`${one.urls[0]}/v1/catalog/nodes?stale`)).json().catch(() => [])).length;
+  await until("all servers are in the catalog", registered, { is: (length) => length >= count });
   await untilWhole(one.urls.slice(0, count));
   return nodes;
 }

@@ -4,7 +4,9 @@ import { until } from "../../../test/until.ts";
 import { startHttpServer } from "./server.ts";
 
 test("a server ends once all requests are answered, whatever else was begun on its connections", async () => {
+  const arrived = Promise.withResolvers<void>();
   const slow = async (): Promise<Response> => {
+    arrived.resolve();
     await Bun.sleep(300);
     return new Response("whole");
   };
@@ -15,7 +17,7 @@ test("a server ends once all requests are answered, whatever else was begun on i
     socket: { data: () => undefined, open: (socket) => void socket.write("GET /kv/a HTTP/1.1\r\nHost:") },
   });
   const answer = fetch(`http://127.0.0.1:${server.port}/`);
-  await Bun.sleep(100);
+  await arrived.promise;
   await server.stop(false);
   expect(await (await answer).text()).toBe("whole");
   halfway.end();
