@@ -1,9 +1,12 @@
-// Fills a running cluster, and prints the teams' tokens: bun test/company/main.ts [--scale 1] [--seed 1]
+// Fills a running cluster, and prints the teams' tokens.
 import { parseArgs } from "node:util";
 import { messageOf } from "../../src/base/index.ts";
 import { parseAddresses } from "../../src/client/index.ts";
 import { createCompany } from "./company.ts";
 import { loadCompany, type Target } from "./load.ts";
+
+const USAGE =
+  "Usage: KONSUL_HTTP_ADDR=URL [KONSUL_TOKEN=MANAGEMENT_TOKEN] bun test/company/main.ts [--scale 1] [--seed 1]";
 
 /** From the CLI's environment variables. */
 function targetOf({ KONSUL_HTTP_ADDR = "", KONSUL_TOKEN = "", KONSUL_CA_CERT: ca = "" }: NodeJS.ProcessEnv): Target {
@@ -22,6 +25,6 @@ try {
     if (tokens[name] !== undefined) console.log(`export ${name.toUpperCase()}_TOKEN=${tokens[name]}`);
   }
 } catch (cause) {
-  console.error(messageOf(cause));
+  console.error(`${messageOf(cause)}\n${USAGE}`);
   process.exitCode = 1;
 }
