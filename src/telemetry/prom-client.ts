@@ -7,10 +7,10 @@ declare function require(name: "@prometheus-io/client/lib/gauge.js"): typeof Lib
 declare function require(name: "@prometheus-io/client/lib/histogram.js"): typeof Library.Histogram;
 declare function require(name: "@prometheus-io/client/lib/registry.js"): typeof Library.Registry;
 
-export type Counter = Library.Counter;
+export type Counter = Library.Counter<string>;
 export const Counter = require("@prometheus-io/client/lib/counter.js");
-export type Gauge = Library.Gauge;
+export type Gauge = Library.Gauge<string>;
 export const Gauge = require("@prometheus-io/client/lib/gauge.js");
-export type Histogram = Library.Histogram;
+export type Histogram = Library.Histogram<string>;
 export const Histogram = require("@prometheus-io/client/lib/histogram.js");
 export const Registry = require("@prometheus-io/client/lib/registry.js");
