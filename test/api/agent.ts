@@ -245,7 +245,8 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     isReloadRejected: () => false,
   });
   if (!started.ok) throw new Error(started.error);
-  const openedAt = started.value.replica?.status().core.lastIndex ?? 0;
+  const opened = started.value.replica;
+  const openedAt = opened?.status().core.lastIndex ?? 0;
   let halted: string | undefined;
   started.value.onHalt((reason) => void (halted = reason));
   const { isEnabled, plainPort } = config.value.tls;
@@ -263,12 +264,14 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     replica: () => started.value.replica,
     /** Waits for the startup writes of a server. */
     untilSettled: async (voters = 1) => {
-      const { replica } = started.value;
+      if (config.value.isClient) return;
       const port = config.value.httpAdvertiseAddress === "" ? started.value.port : undefined;
-      if (replica !== undefined)
-        await until("no startup write is pending", () => pendingStartupWrites(replica, { voters, openedAt, port }), {
-          equals: [],
-        });
+      const pending = () => {
+        // A server may restart its node with an empty log, to join another cluster.
+        const { replica } = started.value;
+        return replica && pendingStartupWrites(replica, { voters, port, openedAt: replica === opened ? openedAt : 0 });
+      };
+      await until("no startup write is pending", pending, { equals: [] });
     },
     /** Why the process would end; undefined: it would not. */
     halted: () => halted,
