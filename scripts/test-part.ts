@@ -7,7 +7,7 @@ import { failureOfPart, FailureReader, withLateReason, type Failure } from "./te
 import { standardEnvironment } from "./test-standard.ts";
 import { measuredTimingsOf, TIMINGS } from "./test-timings.ts";
 
-/** As in test/preload.ts, which sets it only for the first file of a process. */
+/** As in test/preload.ts, which the projects of the runner's own tests lack. */
 const TEST_MS_MAX = 300_000;
 const PART_MS_MAX = 60 * 60_000;
 const LONG_PART_MS_MAX = 180 * 60_000;
