@@ -9,6 +9,9 @@ import { cleanUp, KONSUL, launchAgent, startAgent, temporaryFolder } from "./age
 import { freePorts } from "./free-ports.ts";
 import { SickDisk } from "./sick-disk.ts";
 
+/** The prefix of the certificate and its key. A poll reads them in turn, so a hang may stop it at either. */
+const TLS_FILES = "n";
+
 afterEach(cleanUp);
 
 async function startOnSickDisk(more) {
@@ -101,7 +104,7 @@ test.if(requires("sick disks"))("a client agent serves on a hung disk, and only 
     names.map(async (name) => statuses.push((await call(REGISTER, service(name))).status)),
   );
   agent.child.kill("SIGHUP");
-  await untilHung("data/services", "config.json", "token", "services", "n.pem");
+  await untilHung("data/services", "config.json", "token", "services", TLS_FILES);
   expect((await call("PUT /v1/agent/check/pass/service:web")).status).toBe(200);
   const failed = call("PUT /v1/agent/check/fail/service:web").then(({ status }) => statuses.push(status));
   await until("the catalog has the result", async () =>
@@ -175,7 +178,7 @@ test.if(requires("sick disks"))("a server serves reads on a hung disk, and loses
   const reports = Promise.all(
     ["/metrics", "/health", "/cluster/status", "/security"].map(async (path) => call(`GET ${path}`)),
   );
-  await untilHung("config.json", "token", "n.pem", "log");
+  await untilHung("config.json", "token", TLS_FILES, "log");
   await reports;
   expect((await call("GET /v1/kv/a?stale&raw")).text).toBe("1");
   expect(await addressesOf("web")).toEqual(["127.0.0.9"]);
