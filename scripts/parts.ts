@@ -71,6 +71,8 @@ const TIMEOUTS = [
 ];
 /** It has short timeouts too, but files in memory would count towards its servers' memory limit. */
 const OVERLOAD = "test/e2e/overload";
+/** The timers of a server add to its counts, the more the longer it waits for the CPU. */
+const ALLOCATIONS = "test/integration/allocations.test.ts";
 /** Their subject is the disk, so their files are not kept in memory. */
 const DISK_FAULTS = "test/e2e/disk-faults";
 /** Their clusters have the default timeouts, as printed, and a reader's browser visits them. */
@@ -143,7 +145,6 @@ const SLOW_INTEGRATION = [
   "test/contracts/snapshot-store.test.ts",
   "test/integration/acl-cache-model.test.ts",
   "test/integration/agent-sync/model.test.ts",
-  "test/integration/allocations.test.ts",
   "test/integration/api-responses.test.ts",
   "test/integration/backup-mistakes-model.test.ts",
   "test/integration/backup-model.test.ts",
@@ -178,6 +179,7 @@ const IN_OTHER_PARTS = [
   ...UNIT,
   ...SUITE,
   ...TIMEOUTS,
+  ALLOCATIONS,
   ...SYSTEM,
   ...SLOW_INTEGRATION,
   ...["api", "cli", "e2e", "install", "released", "ui"].map((name) => `test/${name}`),
@@ -295,6 +297,7 @@ export const PARTS: readonly Part[] = [
     stage: "background",
   },
   inLane("timeouts", [...IN_MEMORY, ...TEST], { processes: 2, paths: TIMEOUTS }),
+  inLane("allocations", [...NO_FTL, ...TEST], { processes: 1, paths: [ALLOCATIONS] }),
   inLane("overload", TEST, { processes: 1, paths: [OVERLOAD] }),
   {
     name: "life",

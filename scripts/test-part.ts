@@ -68,13 +68,15 @@ export async function runJob(
   const startedAt = performance.now();
   mkdirSync(join(root, ".cache"), { recursive: true });
   if (job.files === undefined) rmSync(join(root, measuredTimingsOf(part)), { force: true });
-  const child = Bun.spawn([...(PRIORITIES[part.stage ?? "first"] ?? []), ...commandOf(job)], {
+  const priority = PRIORITIES[part.stage ?? "first"] ?? [];
+  const child = Bun.spawn([...priority, ...commandOf(job)], {
     cwd: root,
     stdin: "ignore",
     stdout: "pipe",
     stderr: "pipe",
-    // A part in the background waits for all others.
-    timeout: env["KONSUL_LONG"] === "1" || part.stage === "background" ? LONG_PART_MS_MAX : PART_MS_MAX,
+    // A whole part of a lower priority waits for the others.
+    timeout:
+      env["KONSUL_LONG"] === "1" || (priority.length > 0 && part.isSplit !== true) ? LONG_PART_MS_MAX : PART_MS_MAX,
     env: part.tests !== undefined && part.levels.includes("standard") ? standardEnvironment(root, env) : env,
     signal,
   });
