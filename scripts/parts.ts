@@ -7,15 +7,17 @@ import { AGENT_JIT, IN_MEMORY, KEEP_MEMORY, NO_FTL, OWN_NETWORK, SHORT_LIVED } f
 export type Level = "check" | "standard" | "all";
 
 /**
- * When a part runs. `first` is the standard level. `second` follows, and then `lane` and `queue` run side by side.
+ * When a part runs. `first` is the standard level. `second` and `third` follow, and then `lane` and `queue` run side
+ * by side.
  *
  * - `second`: the lint, the other tests of APIs and commands, and the builds that later stages need.
- * - `lane`: one part at a time at normal priority, for clusters with short Raft timeouts.
+ * - `third`: one part at a time, for busy clusters with short Raft timeouts.
+ * - `lane`: one part at a time at normal priority. Such a part must wait most of the time, or it starves the queue.
  * - `queue`: several jobs at a time, longest first, at a lower priority than the lane.
  * - `background`: from the start at the lowest priority, in the CPU time that the others leave. Such a part must not
  *   depend on the clock.
  */
-export type Stage = "first" | "second" | "lane" | "queue" | "background";
+export type Stage = "first" | "second" | "third" | "lane" | "queue" | "background";
 
 /** Test files and directories. One `bun test` of several of these files uses so many processes. */
 export interface TestFiles {
@@ -106,6 +108,7 @@ const MAIN_CLI = [
 /** They depend on the machine: on a program, the user, the network or outside test data. */
 const SYSTEM = [
   ...new Glob("src/**/*.system.test.ts").scanSync(join(import.meta.dir, "..")),
+  "scripts/deploy.test.ts",
   "scripts/lint/planted.test.ts",
   "scripts/packages.test.ts",
   "scripts/shell.test.ts",
@@ -126,7 +129,6 @@ const SYSTEM = [
 ];
 /** Too slow for the standard level, or they download a program. */
 const SLOW_INTEGRATION = [
-  "scripts/deploy.test.ts",
   "scripts/helm-backup.test.ts",
   "scripts/helm-checks.test.ts",
   "scripts/helm-monitoring.test.ts",
@@ -203,8 +205,8 @@ function second(name: string, tests: TestFiles): Part {
   return { ...standard(name, SHORT_TEST, tests), levels: ["all"], stage: "second" };
 }
 
-function inLane(name: string, command: readonly string[], tests: TestFiles): Part {
-  return { ...standard(name, command, tests), levels: ["all"], stage: "lane" };
+function third(name: string, command: readonly string[], tests: TestFiles): Part {
+  return { ...standard(name, command, tests), levels: ["all"], stage: "third" };
 }
 
 /** Only `--stress` runs several files of such a part in one `bun test`. */
@@ -296,18 +298,24 @@ export const PARTS: readonly Part[] = [
     counts: "check",
     stage: "background",
   },
-  inLane("timeouts", [...IN_MEMORY, ...TEST], { processes: 2, paths: TIMEOUTS }),
-  inLane("allocations", [...NO_FTL, ...TEST], { processes: 1, paths: [ALLOCATIONS] }),
-  inLane("overload", TEST, { processes: 1, paths: [OVERLOAD] }),
+  third("timeouts", [...IN_MEMORY, ...TEST], { processes: 2, paths: TIMEOUTS }),
+  third("allocations", [...NO_FTL, ...TEST], { processes: 1, paths: [ALLOCATIONS] }),
+  third("overload", TEST, { processes: 1, paths: [OVERLOAD] }),
   {
     name: "life",
     command: [...IN_MEMORY, bun, "test/life/main.ts", "--ci"],
     levels: ["all"],
     counts: "check",
-    stage: "lane",
+    stage: "third",
     needsBuild: true,
   },
-  inLane("runbooks", [...OWN_NETWORK, ...IN_MEMORY, ...AGENT_JIT, ...SHARED_TEST], { processes: 1, paths: [RUNBOOKS] }),
+  {
+    ...third("runbooks", [...OWN_NETWORK, ...IN_MEMORY, ...AGENT_JIT, ...SHARED_TEST], {
+      processes: 1,
+      paths: [RUNBOOKS],
+    }),
+    stage: "lane",
+  },
   // Its groups of requests run concurrently, and the default of 20 would starve their agents.
   queued("released", [...IN_MEMORY, ...AGENT_JIT, ...SHARED_TEST, "--max-concurrency=4"], { paths: ["test/released"] }),
   queuedWhole("slow-integration", [...NO_FTL, ...SHARED_TEST], { paths: SLOW_INTEGRATION, except: TIMEOUTS }),
@@ -323,13 +331,13 @@ export const PARTS: readonly Part[] = [
     command: [...SHORT_LIVED, bun, "test/sim/main.ts", "--planted"],
     levels: ["all"],
     counts: "counting",
-    stage: "queue",
+    stage: "background",
   },
   {
     name: "search-planted",
     command: [...SHORT_LIVED, bun, "test/raft-search/main.ts", "--planted"],
     levels: ["all"],
     counts: "counting",
-    stage: "queue",
+    stage: "background",
   },
 ];

@@ -5,7 +5,7 @@ import { describeTime, filesOf, runJob, type Environment, type Job, type Outcome
 import { savedTimings } from "./test-timings.ts";
 
 /** How many jobs of a stage run at a time. Those of the queue wait most of the time, and six keep two cores busy. */
-const AT_ONCE: Readonly<Record<Stage, number>> = { first: 3, second: 3, lane: 1, queue: 6, background: 1 };
+const AT_ONCE: Readonly<Record<Stage, number>> = { first: 3, second: 3, third: 1, lane: 1, queue: 6, background: 2 };
 /** The queue's parts all end late, so a line reports its progress after so many jobs. */
 const PROGRESS_JOBS = 25;
 /** One mistake can fail hundreds of tests. So many are shown, and so many files of a run are repeated. */
@@ -103,6 +103,7 @@ async function runStages(
   await runStage("first");
   if (!keepsGoing && [...ended.values()].some(({ counts }) => counts.failed > 0)) stop.abort();
   await runStage("second");
+  await runStage("third");
   await Promise.all([runStage("lane"), runStage("queue"), background]);
   return ended;
 }
