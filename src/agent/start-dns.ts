@@ -1,11 +1,19 @@
 import { DnsAccess } from "../acl/index.ts";
-import { startDnsServer, type DnsPermissions, type DnsServer, type Lookups } from "../api/dns/index.ts";
-import { messageOf, type Clock, type PortBudget } from "../base/index.ts";
+import {
+  startDnsServer,
+  type DnsDetour,
+  type DnsPermissions,
+  type DnsServer,
+  type Lookups,
+  type ZoneOptions,
+} from "../api/dns/index.ts";
+import { format, messageOf, type Clock, type PortBudget } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import { OutputGate } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
 import type { ClusterInfo } from "./client/cluster-info.ts";
+import { dnsDetourFormat, type ZoneSettings } from "./protocol/dns-detour.ts";
 
 export interface DnsParts {
   readonly config: Config;
@@ -17,6 +25,8 @@ export interface DnsParts {
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly logger: Logger;
+  /** On a server with peers: the call `dns` to the leader. Undefined: it has not responded. */
+  readonly askLeader?: ((body: Uint8Array) => Promise<Uint8Array | undefined>) | undefined;
   /** On a client agent: what the servers say, which may change. Missing: the configuration decides. */
   readonly cluster?: Pick<ClusterInfo, "access" | "datacenter">;
   /** On a client agent: whether it has the anonymous token's permissions, which arrive apart from the catalog. */
@@ -30,30 +40,24 @@ export interface DnsParts {
 export function startDns(parts: DnsParts, failed: (reason: string) => void): () => void {
   const { config, logger } = parts;
   const hosts = config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts;
-  const { port, domain, recursors, answersPerAddress, ttlMs, onlyPassing } = config.dns;
+  const { port, recursors, answersPerAddress } = config.dns;
   if (port.value === 0) return () => undefined;
   let server: DnsServer | undefined;
   let isStopped = false;
   const begin = async (): Promise<void> => {
     try {
+      const settings = zoneSettingsOf(parts);
       const running = await startDnsServer({
         ...parts,
         ...readOptions(parts),
         registry: parts.replica.fsm.registry,
         hosts,
         port: port.value,
-        // Clients of Consul use the domain "consul", whatever domain is set.
-        domains: [...new Set([domain.toLowerCase().replace(/\.$/, ""), "consul", "konsul"])].map((one) =>
-          one.split("."),
-        ),
+        ...zoneOptionsOf(settings),
         datacenter: () => parts.cluster?.datacenter ?? config.datacenter.value,
-        hasRecursors: recursors.length > 0,
-        ttlOf: ttlBy(ttlMs),
         recursors,
         answersPerAddress,
-        onlyPassing,
-        recordLimits: config.dns,
-        preferredMeta: preferredMeta(parts),
+        detour: detourOf(parts, settings),
       });
       if (isStopped) return running.stop();
       server = running;
@@ -68,6 +72,50 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
   return () => {
     isStopped = true;
     server?.stop();
+  };
+}
+
+function zoneSettingsOf(parts: DnsParts): ZoneSettings {
+  const { domain, ttlMs, permissions, onlyPassing, recursors, addressesMax, srvRecordsMax } = parts.config.dns;
+  const preferred = preferredMeta(parts);
+  return {
+    domain,
+    ttlMs: Object.entries(ttlMs).map(([pattern, ms]) => [pattern, Math.floor(ms)]),
+    permissions,
+    onlyPassing,
+    hasRecursors: recursors.length > 0,
+    addressesMax,
+    srvRecordsMax,
+    ...(preferred && { preferredMeta: preferred }),
+  };
+}
+
+export function zoneOptionsOf(
+  settings: ZoneSettings,
+): Pick<ZoneOptions, "domains" | "hasRecursors" | "ttlOf" | "onlyPassing" | "recordLimits" | "preferredMeta"> {
+  const { domain, hasRecursors, ttlMs, onlyPassing } = settings;
+  // Clients of Consul use the domain "consul", whatever domain is set.
+  const domains = [...new Set([domain.toLowerCase().replace(/\.$/, ""), "consul", "konsul"])].map((one) =>
+    one.split("."),
+  );
+  return {
+    domains,
+    hasRecursors,
+    ttlOf: ttlBy(ttlMs),
+    onlyPassing,
+    recordLimits: settings,
+    preferredMeta: settings.preferredMeta,
+  };
+}
+
+function detourOf({ askLeader, config, replica, ownNode }: DnsParts, settings: ZoneSettings): DnsDetour | undefined {
+  if (askLeader === undefined) return undefined;
+  // `dns.max_stale` may end before the server counts as behind.
+  const isTooOld = (): boolean => replica.isOlderThan(config.dns.staleMsMax) && replica.hasCaughtUp();
+  return {
+    isDue: () => (replica.lag.isForwarding || isTooOld()) && replica.refusal() === undefined,
+    ask: async ({ bytes, bytesMax }) =>
+      askLeader(format.encode(dnsDetourFormat, { node: ownNode(), settings, bytes, bytesMax })),
   };
 }
 
@@ -90,10 +138,10 @@ export function dnsPermissions(
   };
 }
 
-/** A client may cache NXDOMAIN, so a state that is behind, or is still being replayed, must not give it. */
+/** A client may cache NXDOMAIN, so a state that is still being replayed must not give it. */
 export function hasCatalog(replica: Replica): boolean {
   if (replica.refusal() !== undefined || replica.isCatchingUp() || replica.mayAwaitRestore()) return false;
-  return replica.fsm.stateIndex > 0 && !replica.isBehind();
+  return replica.fsm.stateIndex > 0;
 }
 
 /** The permissions and the freshness of DNS responses. */
@@ -118,8 +166,8 @@ function preferredMeta({ config, logger }: DnsParts): readonly [key: string, val
 }
 
 /** The longest matching pattern wins: a name, a prefix followed by a star, or a star alone. */
-function ttlBy(ttlMs: Readonly<Record<string, number>>): (service: string) => number {
-  const patterns = Object.entries(ttlMs).toSorted(([a], [b]) => b.length - a.length);
+function ttlBy(ttlMs: ZoneSettings["ttlMs"]): (service: string) => number {
+  const patterns = ttlMs.toSorted(([a], [b]) => b.length - a.length);
   return (service) => {
     const found = patterns.find(([pattern]) =>
       pattern.endsWith("*") ? service.startsWith(pattern.slice(0, -1)) : service === pattern,

@@ -3,7 +3,7 @@ import type { Clock } from "../base/index.ts";
 import { MANAGEMENT_POLICY, type AclIdentity, type AclNeed, type AclQueries, type KonsulFsm } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
 import { ApiError, isDenial } from "./errors.ts";
-import { readFailure } from "./failures.ts";
+import { BehindError, readFailure } from "./failures.ts";
 import { configuredTokenHash, isInitialTokenDue, untilInitialToken, type InitialToken } from "./initial-token.ts";
 
 export interface AclOptions extends InitialToken {
@@ -165,7 +165,7 @@ export class CallerToken {
 
 /** 503 and not 403: the client may retry. */
 function alone(code: "no_leader" | "stale", why: string): ApiError {
-  return new ApiError(
+  return new (code === "stale" ? BehindError : ApiError)(
     code,
     `${why}, so this token's current permissions are unknown. Management tokens still work, and so do requests about the cluster`,
     { headers: { "Retry-After": "1" } },

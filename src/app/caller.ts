@@ -40,6 +40,8 @@ export class Caller {
   readonly #context: CallerContext;
   /** Undefined: the request has no token, or none is needed. */
   secret: string | undefined;
+  /** The attempts of this request to write a command. If one may have succeeded, the request must not run again. */
+  writeCount = 0;
   readonly #token: CallerToken;
   readonly #granted: Check[] = [];
   /** The rules of the last decision that allowed the request. */

@@ -192,7 +192,10 @@ export interface ServerContext extends Context {
   /** Waits until the other servers have applied the erasure at this index. Returns the IDs of those that have not. */
   readonly confirmErasure: (index: LogIndex) => Promise<readonly string[]>;
   /** The events that this server received for its node, oldest first. */
-  readonly events: { readonly list: () => readonly UserEvent[]; readonly isOld: (event: UserEvent) => boolean };
+  readonly events: {
+    readonly list: (node?: string) => readonly UserEvent[];
+    readonly isOld: (event: UserEvent) => boolean;
+  };
   readonly invite?: Invite;
 }
 

@@ -30,6 +30,12 @@ export class UnstoredError extends ApiError {
   }
 }
 
+/** This server cannot serve a request for the age of its state. The leader could. */
+export class BehindError extends ApiError {}
+
+/** The same for a command, which was not proposed. */
+export class OutdatedWriteError extends BehindError {}
+
 const RETRY_SOON = { "Retry-After": "1" };
 
 /** The one mapping of a write that was not done to its failure, for all APIs. */
@@ -55,6 +61,12 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
       return new ApiError(
         "no_leader",
         `This write did not happen, because the leader cannot be reached from this node (${refusal.reason}): try again`,
+        { headers: RETRY_SOON },
+      );
+    case "outdated":
+      return new OutdatedWriteError(
+        "stale",
+        "This write did not happen, because this server has not applied a change of its token's permissions: try again",
         { headers: RETRY_SOON },
       );
     case "forming":
@@ -138,7 +150,7 @@ export function readFailure(failure: ReadFailure): ApiError {
         { headers: RETRY_SOON },
       );
     case "behind":
-      return new ApiError(
+      return new BehindError(
         "stale",
         "This server does not keep up with the leader: use another one. konsul cluster status names the cause",
         { headers: RETRY_SOON },
@@ -150,7 +162,7 @@ export function readFailure(failure: ReadFailure): ApiError {
         headers: RETRY_SOON,
       });
     case "disk-full":
-      return new ApiError(
+      return new BehindError(
         "disk_full",
         "The disk of this node is full, and it cannot catch up for this read: free some space, or use another node",
         { headers: { "Retry-After": "5" } },

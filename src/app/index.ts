@@ -84,8 +84,10 @@ export { parseExpression, type Expression, type Match } from "./expression/expre
 export { checkPatternCost } from "./expression/pattern-cost.ts";
 export { Pattern } from "./expression/pattern.ts";
 export {
+  BehindError,
   isRenewed,
   NotLeaderError,
+  OutdatedWriteError,
   readFailure,
   refuseIfCancelled,
   refuseIfUntrusted,

@@ -10,7 +10,11 @@ import type { Context } from "./context.ts";
 export type Effect = "read" | "write" | "heartbeat";
 
 /** Who sent a request to this node. A request from a `peer`, another server, is never forwarded again. */
-export type Origin = { readonly kind: "client" | "peer" } | { readonly kind: "client-agent"; readonly node: string };
+export type Origin =
+  | { readonly kind: "client" | "peer" }
+  | { readonly kind: "client-agent"; readonly node: string }
+  /** A server that is behind, for its client at `address`, whose blocking query has waited so long already. */
+  | { readonly kind: "follower"; readonly node: string; readonly address: string; readonly waitedMs: number };
 
 export const FROM_CLIENT: Origin = { kind: "client" };
 export const FROM_PEER: Origin = { kind: "peer" };
@@ -45,10 +49,11 @@ export function addressOf({
   origin,
   listener,
 }: Pick<RequestContext, "request" | "origin" | "listener">): string {
+  if (origin.kind === "follower") return origin.address;
   return origin.kind === "client-agent" ? origin.node : (listener?.requestIP(request)?.address ?? "");
 }
 
 /** The catalog name of the agent that the client called: the default node of its sessions and services. */
 export function localNode(context: Pick<Context, "ownNodeName">, { origin }: Pick<RequestContext, "origin">): string {
-  return origin.kind === "client-agent" ? origin.node : context.ownNodeName();
+  return "node" in origin ? origin.node : context.ownNodeName();
 }

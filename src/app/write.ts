@@ -47,8 +47,8 @@ export function forwardsWrites(
   { forwarder }: Context,
   { request, origin }: Pick<WriteCall, "request" | "origin">,
 ): boolean {
-  // The clients of a client agent cannot reach a server.
-  if (origin.kind !== "client") return origin.kind === "client-agent";
+  // The clients of another agent may not reach the leader. A peer looks for it itself.
+  if (origin.kind !== "client") return origin.kind !== "peer";
   const { headers } = request;
   return forwarder?.forwardsWrites() === true || headers.get("x-konsul-forward") === "true" || headers.has("origin");
 }
@@ -83,6 +83,7 @@ function optionsOf(context: Context, call: WriteCall, onceKey: string | undefine
     confirm: () => {
       if (call.isUncancellable !== true) refuseIfCancelled(request);
       caller.confirm();
+      caller.writeCount += 1;
     },
     onWrite: call.trail?.noteFor(context.replica.fsm, caller),
   };

@@ -1,4 +1,4 @@
-import { STALE_MS, stateAgeMs } from "../base/state-age.ts";
+import { SERVED_BY_HEADER, STALE_MS, stateAgeMs } from "../base/state-age.ts";
 import { hasAgentBody } from "./agent-body.ts";
 import { isOfAgent } from "./agent-response.ts";
 import { ConnectionError, isTlsFailure } from "./connection-error.ts";
@@ -70,9 +70,10 @@ export class AgentList {
       [this.#at, this.#isProbed] = [(this.#at + 1) % this.#addresses.length, false];
   }
 
-  /** After a response from an old state, the next request looks for a fresh agent. Without a quorum, only some do. */
+  /** After a response from a stale agent, the next request looks for a fresh agent. Without a quorum, only some do. */
   noteAge(headers: Headers): void {
-    if (stateAgeMs(headers) >= STALE_MS && performance.now() - this.#allStaleAt >= ALL_STALE_MS) this.#isProbed = false;
+    const isStale = stateAgeMs(headers) >= STALE_MS || headers.has(SERVED_BY_HEADER);
+    if (isStale && performance.now() - this.#allStaleAt >= ALL_STALE_MS) this.#isProbed = false;
   }
 
   get #current(): string {

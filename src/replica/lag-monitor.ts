@@ -1,10 +1,10 @@
-import { repeat, STALE_MS } from "../base/index.ts";
+import { repeat, STALE_MS, type LogIndex } from "../base/index.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 
 /**
  * What the age of a server's state means for its callers.
  * - `lagging`: the leader has a newer state. Client agents move now, before any of their requests fails.
- * - `behind`: the same, a moment later. The server rejects reads, so that all other callers move too.
+ * - `behind`: the same, a moment later. Its own state serves no reads, and it forwards requests to the leader.
  * - `cut-off`: the server hears no leader. No server may be fresher, so it serves stale reads.
  */
 export type LagState = "fresh" | "lagging" | "behind" | "cut-off";
@@ -21,6 +21,10 @@ const STEP_MS_MAX = 500;
 /** Decides from the age of this server's state when its callers should use another server. */
 export class LagMonitor {
   state: LagState = "fresh";
+  /** Whether the leader should serve this server's clients: it is behind, or slow to catch up after its start. */
+  isForwarding = false;
+  /** The highest index that clients have seen in a forwarded response. Later reads must not go back before it. */
+  shownIndex: LogIndex = 0;
   readonly stop: () => void = () => undefined;
   readonly #node: ReplicaOptions["node"];
   readonly #limitMs: number;
@@ -30,6 +34,8 @@ export class LagMonitor {
   #awakeMs = 0;
   /** The part of that age in which a leader had a newer state. An election adds nothing to it. */
   #lagMs = 0;
+  /** The time for which a server that has started has heard a leader, without catching up. */
+  #startingMs = 0;
   #behindAt = -Infinity;
   #laggedAt = -Infinity;
 
@@ -44,6 +50,10 @@ export class LagMonitor {
   /** Meanwhile the leader does not rebalance client agents to this server, although it has the fewest. */
   get hasLaggedLately(): boolean {
     return this.#polledAt - this.#laggedAt < LATELY_MS;
+  }
+
+  noteShown(index: LogIndex): void {
+    this.shownIndex = Math.max(this.shownIndex, index);
   }
 
   /** Returns a function that removes the listener. */
@@ -63,6 +73,7 @@ export class LagMonitor {
     this.#polledAt = now;
     this.#awakeMs = Math.min(ageMs, this.#awakeMs + stepMs);
     this.#lagMs = lacksEntries ? Math.min(ageMs, this.#lagMs + (hearsLeader ? stepMs : 0)) : 0;
+    this.#startingMs = ageMs === Infinity && hadLeader ? this.#startingMs + stepMs : 0;
     const isOverdue = hearsLeader && this.#lagMs >= this.#limitMs + HEAD_START_MS;
     if (this.#lagMs >= this.#limitMs) this.#laggedAt = now;
     if (isOverdue) this.#behindAt = now;
@@ -75,6 +86,7 @@ export class LagMonitor {
   }
 
   #become(state: LagState): void {
+    this.isForwarding = state === "behind" || this.#startingMs >= this.#limitMs;
     if (state === this.state) return;
     this.state = state;
     for (const listener of this.#listeners) listener();

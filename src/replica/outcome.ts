@@ -8,6 +8,8 @@ export type WriteRefusal =
   | { readonly kind: "no-leader" }
   /** This node could not forward the write to the leader. */
   | { readonly kind: "leader-unreachable"; readonly reason: string }
+  /** The client's permissions have changed, and this follower has not applied that in time. */
+  | { readonly kind: "outdated" }
   /** The cluster does not have its expected voters yet. */
   | { readonly kind: "forming" }
   | { readonly kind: "overloaded"; readonly isShortOfMemory?: boolean }

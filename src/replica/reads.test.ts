@@ -25,7 +25,7 @@ test("a blocking query on a lagging node is woken only by a change after its ind
   const node = { readPoint, isDiskFull: () => false };
   const options = { fsm, clock, limits, node };
   const freshness = { condition: { kind: "running" }, hasCaughtUp: () => true };
-  const reads = new Reads(options, freshness, { state: "fresh" });
+  const reads = new Reads(options, freshness, { state: "fresh", shownIndex: 0 });
   const setUpTo = async (last: number): Promise<void> => {
     for (let index = fsm.appliedIndex + 1; index <= last; index += 1) fsm.apply(commandAt(index));
     await Bun.sleep(0);
@@ -56,7 +56,7 @@ test("a blocking query that times out on a lagging node never returns a state ol
   const limits = { requestTimeoutMs: 10_000, waitMsMax: 600_000, watchersMax: 10 };
   const node = { readPoint, isDiskFull: () => false, status: () => ({ core: { term: 1 } }) };
   const freshness = { condition: { kind: "running" }, hasCaughtUp: () => true };
-  const reads = new Reads({ fsm, limits, node, clock }, freshness, { state: "fresh" });
+  const reads = new Reads({ fsm, limits, node, clock }, freshness, { state: "fresh", shownIndex: 0 });
   const blocking = { scope: { key: utf8("k") }, index: 3, waitMs: 1 };
 
   expect(await reads.prepare({ isConsistent: false, blocking })).toEqual({ kind: "no-leader" });
@@ -80,7 +80,10 @@ test("a pause after startup does not count as time without a leader", async () =
   let hasLeader = false;
   const freshness = { condition: { kind: "running" }, hasCaughtUp: () => false, now: () => ({ hasLeader }) };
   const limits = { requestTimeoutMs: 10_000, waitMsMax: 600_000, watchersMax: 10 };
-  const reads = new Reads({ fsm, limits, node, clock: { now: () => now, at } }, freshness, { state: "fresh" });
+  const reads = new Reads({ fsm, limits, node, clock: { now: () => now, at } }, freshness, {
+    state: "fresh",
+    shownIndex: 0,
+  });
   let isAnswered = false;
   void Promise.resolve(reads.prepare({ isConsistent: false })).then(() => (isAnswered = true));
 
@@ -108,7 +111,7 @@ test("a read that is blocked by a full disk fails after a second, and others are
   const reads = new Reads(
     { fsm, limits, node, clock },
     { condition: { kind: "running" }, hasCaughtUp: () => false },
-    { state: "fresh" },
+    { state: "fresh", shownIndex: 0 },
   );
 
   expect(await reads.prepare({ isConsistent: false })).toEqual({ kind: "disk-full" });

@@ -23,6 +23,8 @@ export interface ReadOptions {
         readonly scope: StateScope;
         readonly index: LogIndex;
         readonly waitMs: number;
+        /** When the wait began; missing: now. */
+        readonly since?: number | undefined;
         /** Called at the end of the wait: the scope has not changed after `index`, up to and including `upTo`. */
         readonly onUnchanged?: (upTo: LogIndex) => void;
       }
@@ -42,14 +44,14 @@ const FULL_DISK_MS = 1000;
 export class Reads {
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
-  readonly #lag: Pick<LagMonitor, "state">;
+  readonly #lag: Pick<LagMonitor, "state" | "shownIndex">;
   readonly #watchers = new Watchers();
   readonly #blocking: BlockingQueries;
   /** The time since startup during which this node could have discovered a leader. */
   readonly #awake: AwakeClock;
   #isStopping = false;
 
-  constructor(options: ReplicaOptions, freshness: FreshnessTracker, lag: Pick<LagMonitor, "state">) {
+  constructor(options: ReplicaOptions, freshness: FreshnessTracker, lag: Pick<LagMonitor, "state" | "shownIndex">) {
     this.#lag = lag;
     this.#options = options;
     this.#freshness = freshness;
@@ -121,7 +123,7 @@ export class Reads {
     if (failure !== undefined) this.#blocking.endAll(failure);
   }
 
-  /** A server that gets no changes ends its blocking queries. Their responses tell the clients to use another. */
+  /** A server that gets no changes ends its blocking queries. Those of one that is behind go on at the leader. */
   onLagChange(): void {
     if (this.#lag.state === "behind" || this.#lag.state === "cut-off") this.#blocking.endWaitsForChanges();
   }
@@ -147,11 +149,17 @@ export class Reads {
     return { kind: "stale", ageMs: this.#freshness.now(this.#options.fsm.stateIndex).ageMs };
   }
 
+  #hasApplied(minIndex?: LogIndex): boolean {
+    return this.#options.fsm.stateIndex >= this.#indexToServe(minIndex);
+  }
+
   /**
-   * Index 0 means that the node is new or is restoring a snapshot. Such a state serves no read, so the minimum is 1.
+   * Index 0 means that the node is new or is restoring a snapshot. Such a state serves no read, so the minimum is 1. A
+   * server that cannot catch up does not wait for the index that it has shown.
    */
-  #hasApplied(minIndex = 1): boolean {
-    return this.#options.fsm.stateIndex >= Math.max(1, minIndex);
+  #indexToServe(minIndex = 1): LogIndex {
+    const { state, shownIndex } = this.#lag;
+    return Math.max(1, minIndex, state === "cut-off" || state === "behind" ? 0 : shownIndex);
   }
 
   async #awaitRead(options: ReadOptions): Promise<ReadFailure | undefined> {
@@ -210,7 +218,7 @@ export class Reads {
       signal,
       arm: (end) => {
         const deadline = clock.now() + limits.requestTimeoutMs;
-        node.waitApplied(fsm.logIndexOf(minIndex), deadline, (isApplied) => {
+        node.waitApplied(fsm.logIndexOf(this.#indexToServe(minIndex)), deadline, (isApplied) => {
           end(isApplied ? undefined : (this.#cannotRead({ isConsistent: false }) ?? { kind: "timeout" }));
         });
         return () => undefined;
@@ -219,7 +227,7 @@ export class Reads {
   }
 
   async #waitForChange(
-    { scope, index, waitMs, onUnchanged }: NonNullable<ReadOptions["blocking"]>,
+    { scope, index, waitMs, since, onUnchanged }: NonNullable<ReadOptions["blocking"]>,
     { signal, isConsistent }: ReadOptions,
   ): Promise<ReadFailure | undefined> {
     const { clock, limits, fsm } = this.#options;
@@ -238,7 +246,7 @@ export class Reads {
       isForChange: true,
       arm: (end) => {
         let isTimeUp = false;
-        const timer = clock.at(clock.now() + Math.min(waitMs, limits.waitMsMax), () => {
+        const timer = clock.at((since ?? clock.now()) + Math.min(waitMs, limits.waitMsMax), () => {
           isTimeUp = true;
           end();
         });

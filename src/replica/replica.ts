@@ -113,7 +113,7 @@ export class Replica {
     return this.#freshness.isSettledLeader();
   }
 
-  /** Whether this server rejects reads, because it does not keep up with the leader. */
+  /** Whether this server's state serves no reads, because it does not keep up with the leader. */
   isBehind(): boolean {
     return this.lag.state === "behind";
   }

@@ -286,9 +286,11 @@ export class Connection {
     return this.#isClosed || (this.#claims?.reserve(bytes) ?? true);
   }
 
-  /** Charges the budget for a client agent's transfers, of which a response has just queued so many bytes. */
+  /** Charges the budget for the transfers of forwarded requests, of which a response has just queued so many bytes. */
   countQueued(bytes: number): void {
-    if (this.#peer?.purpose === "agent" && !this.#isClosed) this.#claims?.count(this.#transfers(), bytes);
+    const purpose = this.#peer?.purpose;
+    if ((purpose === "agent" || purpose === "forward") && !this.#isClosed)
+      this.#claims?.count(this.#transfers(), bytes);
   }
 
   #transfers(): Transfers {

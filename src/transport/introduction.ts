@@ -32,9 +32,9 @@ export const introductionFormat = record({
    * The purpose of the connection. `peer`: Raft messages and calls between members of one cluster. `snapshot`: one
    * transfer of a snapshot. `ask`: calls only, by any node with a join token or a certificate. A new node finds its
    * cluster this way. `agent`: a machine that is no member, and its server. Tokens and certificates of agents open this
-   * one alone.
+   * one alone. `forward`: the requests of a member that is behind, since release 0.8.0.
    */
-  purpose: oneOf(["peer", "snapshot", "ask", "agent"]),
+  purpose: oneOf(["peer", "snapshot", "ask", "agent", "forward"]),
   /** Empty: belongs to no cluster. */
   clusterId: where(text(32), "A cluster id must be 32 hex digits or empty", (id) => /^([0-9a-f]{32})?$/.test(id)),
   epoch: epochFormat,

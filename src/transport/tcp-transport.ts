@@ -15,7 +15,7 @@ import { listenForBoth } from "./mixed-port.ts";
 import { Presence } from "./presence.ts";
 import { SnapshotSends } from "./snapshot-sends.ts";
 import { SnapshotReceiver } from "./snapshot-stream.ts";
-import type { HostPort } from "./host-port.ts";
+import { parseHostPort, type HostPort } from "./host-port.ts";
 import { listen, type PeerListener } from "./sockets.ts";
 import type { AgentEvents, TcpTransport, TcpTransportOptions } from "./transport-options.ts";
 
@@ -47,6 +47,7 @@ class Hub implements TcpTransport {
   #listener: PeerListener | undefined;
   #isStopped = false;
   #agents: AgentEvents | undefined;
+  #forwarding: AgentEvents | undefined;
   #onConnectedChange: (() => void) | undefined;
   #endTokenChecks: (() => void) | undefined;
 
@@ -118,6 +119,17 @@ class Hub implements TcpTransport {
   serveAgents(events: AgentEvents): void {
     this.#agents = events;
     this.#endTokenChecks ??= repeat(this.#options.clock, TOKEN_CHECK_MS, () => this.#connections.examineAgents());
+  }
+
+  serveForwarding(events: AgentEvents): void {
+    this.#forwarding = events;
+  }
+
+  dialToForward(key: MemberKey, events: ConnectionEvents): Connection | undefined {
+    const to = parseHostPort(this.#addressOf(key));
+    if (to === undefined || this.#isStopped) return undefined;
+    const connection = this.#connections.dial({ to, purpose: "forward", key }, events, () => connection.onClose());
+    return connection;
   }
 
   connected(): readonly MemberKey[] {
@@ -242,6 +254,11 @@ class Hub implements TcpTransport {
   #onReady(connection: Connection, peer: Introduction): void {
     if (this.#isStopped || (peer.purpose === "agent" && this.#agents === undefined)) return connection.close();
     if (peer.purpose === "agent") return this.#agents?.onReady(connection, peer);
+    if (peer.purpose === "forward") {
+      // The handshake checks only the key of a known member.
+      if (this.#forwarding === undefined || !this.#members.has(keyOf(peer))) return connection.close();
+      return this.#forwarding.onReady(connection, peer);
+    }
     if (peer.purpose === "snapshot" && this.#receiver !== undefined) {
       this.#receivers.set(connection, new SnapshotReceiver(connection, peer, this.#receiver));
     }
@@ -277,6 +294,7 @@ class Hub implements TcpTransport {
     this.#receivers.delete(connection);
     const { peer } = connection;
     if (peer?.purpose === "agent") return this.#agents?.onClosed(connection);
+    if (peer?.purpose === "forward") return this.#forwarding?.onClosed(connection);
     if (peer?.purpose === "peer") this.#presence.remove(connection, peer);
     for (const dialer of this.#dialers.values()) dialer.onClosed(connection);
   }
@@ -285,6 +303,7 @@ class Hub implements TcpTransport {
   #onFrame(connection: Connection, frame: Frame): void {
     // Whoever proved a machine's token may do nothing else here.
     if (connection.peer?.purpose === "agent") return this.#agents?.onFrame(connection, frame);
+    if (connection.peer?.purpose === "forward") return this.#forwarding?.onFrame(connection, frame);
     if (frame.kind === "messages") return this.#onMessages(connection, frame.body);
     if (frame.kind === "call" || frame.kind === "answer") return this.#calls.onFrame(connection, frame);
     this.#receivers.get(connection)?.onFrame(frame);

@@ -2,7 +2,7 @@ import type { Clock, MemberKey, PortBudget } from "../base/index.ts";
 import type { Transport } from "../node/index.ts";
 import type { CallHandler, CallOutcome, CallRequest } from "./calls.ts";
 import type { RejectReason } from "./handshake.ts";
-import type { Connection } from "./connection.ts";
+import type { Connection, ConnectionEvents } from "./connection.ts";
 import type { Frame } from "./frame.ts";
 import type { Introduction, Purpose } from "./introduction.ts";
 import type { PeerKey } from "./peer-key.ts";
@@ -35,7 +35,7 @@ export interface TcpTransportOptions {
   readonly snapshots: { readonly sendsMax: number; readonly bytesPerSecond: number };
 }
 
-/** Takes the connections of machines that are no members. */
+/** Takes the connections that carry clients' requests. */
 export interface AgentEvents {
   onReady(connection: Connection, peer: Introduction): void;
   /** @throws MalformedBytes: the connection is closed */
@@ -53,6 +53,10 @@ export interface TcpTransport extends Transport {
   serve(handler: CallHandler): void;
   /** Until then, agents are sent away. */
   serveAgents(events: AgentEvents): void;
+  /** Takes the connections over which members forward their clients' requests. */
+  serveForwarding(events: AgentEvents): void;
+  /** Opens such a connection. Undefined: the member has no address. */
+  dialToForward(to: MemberKey, events: ConnectionEvents): Connection | undefined;
   /**
    * Dials the member at this address instead of the one in the membership. The node there must have the member's key.
    */

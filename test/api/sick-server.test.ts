@@ -1,37 +1,20 @@
 // A follower that hears the leader, but stores nothing. `test/life` has real disks, and the other faults.
-import { afterEach, expect, spyOn, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { WatchRequest, WatchResponse } from "../../src/api/etcd/messages.ts";
 import { Konsul } from "../../src/client/package.ts";
-import { Turn } from "../../src/node/turn.ts";
 import { konsul } from "../cli/command.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { resolverOf } from "../resolver.ts";
 import { until } from "../until.ts";
 import { metric, SOON_MISSED, startCluster, startMachine, stopAgents, untilCaughtUp } from "./agent.ts";
 import { connect, key } from "./etcd-client.ts";
+import { hangDisk, heal } from "./hung-log.ts";
 import { link, startDatacenter } from "./linked.ts";
-
-const heals = [];
 
 afterEach(async () => {
   heal();
   await stopAgents();
 });
-
-/** The server's log stores nothing until `heal`. */
-async function hangDisk(id: string) {
-  const submit = spyOn(Turn.prototype, "submit");
-  const turn = await until(
-    `${id} gets a message`,
-    () => submit.mock.contexts[submit.mock.calls.findIndex(([event]) => event.message?.to.startsWith(id))],
-  ).finally(() => submit.mockRestore());
-  turn.disk.flush = () => undefined;
-  heals.push(() => Reflect.deleteProperty(turn.disk, "flush"));
-}
-
-function heal() {
-  for (const one of heals.splice(0)) one();
-}
 
 async function start(settings = {}) {
   const cluster = await startCluster({ ...SOON_MISSED, ...settings });
@@ -82,8 +65,8 @@ test("every kind of caller leaves a server that is behind, and misses no change"
   await leader.call("PUT /kv/k", "1");
   // The write is committed, so it succeeds. It must not be followed by an older value.
   expect((await sick.call("PUT /kv/k", "2", { "x-konsul-forward": "true" })).status).toBe(200);
-  expect((await Promise.all(blocked)).map(({ status }) => status)).toEqual([503, 500]);
-  expect((await sick.call("GET /kv/k")).body.error).toBe("stale");
+  expect((await Promise.all(blocked)).map(({ status }) => status)).toEqual([200, 200]);
+  expect((await sick.call("GET /kv/k")).body.value).toBe("2");
   expect(await etcdWatch.ended).toMatchObject({ "grpc-status": "14" });
   etcd.close();
   expect((await remote).text).toMatch(/^[12]$/);
@@ -96,15 +79,15 @@ test("every kind of caller leaves a server that is behind, and misses no change"
   await untilCaughtUp(healthy);
   expect((await konsul(["kv", "get", "k"], { url: addresses.join(",") })).out.trim()).toBe("2");
 
-  expect((await sick.call("GET /kv/k?max_stale=1s")).status).toBe(503);
-  expect((await sick.call("GET /v1/kv/k?max_stale=1s")).status).toBe(500);
-  expect((await sick.call("GET /kv/k?max_stale=1h")).body.value).toBe("0");
-  expect((await sick.call("GET /v1/kv/k?max_stale=1h&raw")).text).toBe("0");
-  for (const path of ["/snapshot", "/v1/snapshot"]) expect((await sick.call(`GET ${path}?stale`)).status).toBe(200);
+  for (const path of ["/kv/k", "/v1/kv/k"]) expect((await sick.call(`GET ${path}?max_stale=1s&raw`)).text).toBe("2");
+  for (const path of ["/snapshot", "/v1/snapshot"]) {
+    const { status, headers } = await sick.call(`GET ${path}?stale`);
+    expect([status, headers.has("x-konsul-served-by")]).toEqual([200, false]);
+  }
   expect((await sick.call("PUT /v1/agent/check/pass/service:own")).status).toBe(200);
   expect((await leader.call("GET /v1/health/checks/own")).body[0].Status).toBe("passing");
   for (const path of ["services", "checks", "health/service/name/own"])
-    expect((await sick.call(`GET /v1/agent/${path}`)).status).toBe(500);
+    expect((await sick.call(`GET /v1/agent/${path}`)).text).toContain("own");
   expect((await sick.call("GET /health/ready")).status).toBe(503);
   expect(await metric(sick, "konsul_replica_age_seconds")).toBeGreaterThan(
     await metric(sick, "konsul_raft_last_contact_seconds"),
@@ -112,7 +95,7 @@ test("every kind of caller leaves a server that is behind, and misses no change"
 
   heal();
   const healed = await until("the server serves again", async () => sick.call("GET /kv/k"), {
-    is: ({ status }) => status === 200,
+    is: ({ headers }) => !headers.has("x-konsul-served-by"),
   });
   expect(healed.body.value).toBe("2");
 });
@@ -124,7 +107,7 @@ test("a server that is behind serves stale reads again when no server is fresh",
   await hang();
   await leader.call("PUT /kv/k", "new");
   const read = async () => (await sick.call("GET /kv/k")).body;
-  await until("it rejects reads", read, { is: ({ error }) => error === "stale" });
+  await until("it forwards reads", read, { is: ({ value }) => value === "new" });
   await Promise.all([leader.stop(), healthy.stop()]);
   expect((await until("it serves reads", read, { is: ({ value }) => value })).value).toBe("old");
 });
@@ -153,7 +136,7 @@ test("a deleted token ends at a server that is behind, and at client agents that
 
   await hang();
   expect((await leader.call(`DELETE /v1/acl/token/${deleted.AccessorID}`, undefined, root)).status).toBe(200);
-  await untilStatus(sick, deleted, 500, "?max_stale=1h");
+  await untilStatus(sick, deleted, 403, "?max_stale=1h");
   for (const agent of [lenient, strict]) {
     await untilStatus(agent, deleted, 403);
     await untilStatus(agent, kept, 200);

@@ -39,7 +39,7 @@ const DROPPED_HEADERS = new Set(["connection", "content-length", "date", "keep-a
 /** Statuses whose responses have no body. */
 const BODILESS = new Set([101, 204, 205, 304]);
 
-/** The client agent's side of forwarded requests. Each is sent once; the caller decides about retries. */
+/** The sending side of forwarded requests. Each is sent once; the caller decides about retries. */
 export class RequestSender {
   readonly #send: (message: StreamMessage) => boolean;
   readonly #pending = new Map<number, PendingRequest>();
@@ -78,6 +78,10 @@ export class RequestSender {
   /** No request is waiting for a response, or for the rest of one. */
   get isIdle(): boolean {
     return this.#pending.size === 0;
+  }
+
+  get pendingCount(): number {
+    return this.#pending.size;
   }
 
   get hasStreams(): boolean {

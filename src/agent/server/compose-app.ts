@@ -4,18 +4,23 @@ import type { Config } from "../../config/index.ts";
 import { apisOf, etcdApiOf, forOwnHosts, guardsOf } from "../compose-http.ts";
 import type { ClientAgents } from "./client-agents/accept.ts";
 import type { Peers } from "./peers.ts";
+import type { DetourEnds } from "./start-detour.ts";
 
 export interface HttpParts {
   readonly config: Config;
   readonly peers: Peers | undefined;
   readonly machines?: Pick<ClientAgents, "hub">;
+  readonly detour?: DetourEnds | undefined;
   readonly requests: RequestMetrics;
   /** Undefined: no audit log is kept. */
   readonly audit: ((line: AuditLine) => void) | undefined;
 }
 
 /** The HTTP application of a server. It also handles the requests that peers and client agents forward. */
-export function composeHttp(context: ServerContext, { config, peers, machines, requests, audit }: HttpParts): App {
+export function composeHttp(
+  context: ServerContext,
+  { config, peers, machines, detour, requests, audit }: HttpParts,
+): App {
   const apis = apisOf(config);
   // Other nodes may serve etcd's API although this one does not.
   const isEtcdForOthers = peers !== undefined && config.etcd.port === 0;
@@ -26,7 +31,9 @@ export function composeHttp(context: ServerContext, { config, peers, machines, r
     execute: (endpoint, incoming) => endpoint.handle(context, incoming),
     guards: guardsOf(config, context.clock),
     audit,
+    sendToLeader: detour?.sender.send.bind(detour.sender),
   });
+  if (detour !== undefined) detour.receiver.fetch = app.fetchForwarded;
   peers?.forwarding.serve(async (forwarded) =>
     handleForwarded((request) => app.fetchForwarded(request, FROM_PEER), forwarded),
   );

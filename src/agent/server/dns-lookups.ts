@@ -79,15 +79,26 @@ export class ServerLookups implements Lookups {
     return this.#find({ ...lookup, ...this.#reader }, this.#version());
   }
 
+  /** The lookups of another server's DNS. */
+  withSettings({ permissions, onlyPassing }: Pick<Config["dns"], "permissions" | "onlyPassing">): Lookups {
+    const isAnonymous = permissions === "anonymous";
+    return {
+      mayBeLinked: (datacenter) => this.mayBeLinked(datacenter),
+      find: async (lookup) => this.#find({ ...lookup, isAnonymous, onlyPassing }, this.#version()),
+    };
+  }
+
   /**
    * The call `dns`. Nothing proves an agent's `dns.permissions`, but it has the whole catalog anyway. The claim adds only
    * what DNS shows of linked datacenters. @throws MalformedBytes
    */
   async serve(body: Uint8Array): Promise<Uint8Array> {
     const lookup = format.decode(lookupFormat, body);
-    const found: Found = hasCatalog(this.#context().replica)
-      ? await this.#find(lookup, this.#toldVersion)
-      : { kind: "unavailable" };
+    const { replica } = this.#context();
+    const found: Found =
+      hasCatalog(replica) && !replica.isBehind()
+        ? await this.#find(lookup, this.#toldVersion)
+        : { kind: "unavailable" };
     const { bytes, digest } = this.#encoded.getOrInsertComputed(found, () => {
       if (found.kind === "instances") this.#addRest(Math.floor(found.instances.length * REST_MS.perInstance));
       const encoded = format.encode<Found | { readonly kind: "unchanged" }>(foundFormat, found);

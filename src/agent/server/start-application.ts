@@ -49,6 +49,7 @@ import { relieveMemory } from "./relieve-memory.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
 import { startServerDns } from "./server-dns.ts";
 import { shrinkHistoryOnFullDisk } from "./shrink-history.ts";
+import { startDetour } from "./start-detour.ts";
 import { startHistory } from "./start-history.ts";
 import { watchLinks } from "./watch-links.ts";
 import { watchProblems } from "./watch-problems.ts";
@@ -127,9 +128,13 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const file = auditFileOf(options);
   const audit = file?.write.bind(file);
   let context: ServerContext = serverContext(parts, keepers, lasting);
-  const serve = (): void => server.serve(composeHttp(context, { config, peers, machines, requests, audit }));
+  const detour = peers && startDetour(options, replica, peers, remembered.ownNodeName);
+  const serve = (): void => server.serve(composeHttp(context, { config, peers, machines, detour, requests, audit }));
   serve();
-  stops.push(startServerDns(options, () => context, machines, halt.emit));
+  stops.push(
+    startServerDns(options, () => context, { ...machines, detour }, halt.emit),
+    detour?.stop,
+  );
   node.start();
   // Without a snapshot, the next restart would replay the whole restore.
   replica.fsm.onRestored(() => clock.defer(() => void replica.takeSnapshot()));

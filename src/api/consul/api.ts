@@ -31,6 +31,7 @@ export const CONSUL_API: Api = {
         isRepeatable,
         waits,
         takesLong,
+        skipsDetour: route.skipsDetour ?? route.isAboutServers,
         withOtherDatacenter: withOtherDatacenter(route),
         datacenterInBody: route.datacenterInBody,
         hasTokenFields: route.body !== undefined && "json" in route.body,

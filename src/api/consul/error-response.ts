@@ -46,7 +46,8 @@ function toConsulError(error: ApiError, refused: RejectedRequest): ConsulError {
 /** Consul's equivalents of the errors that all APIs share. Clients match these messages or their prefix. */
 const CONSUL_ERRORS: Partial<Record<ErrorCode, (error: ApiError, refused: RejectedRequest) => ConsulError>> = {
   no_leader: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
-  stale: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
+  stale: ({ message, headers }, { context }) =>
+    new ConsulError(500, context?.replica.freshness().hasLeader === true ? message : "No cluster leader", headers),
   // Consul's clients do not follow redirects.
   not_leader: () => serverError("No cluster leader"),
   outcome_unknown: ({ message }) => serverError(`leadership lost while committing log: ${message}`),

@@ -87,8 +87,7 @@ export async function readUntil(
 
 /** The deadline of a blocking query. */
 export function deadlineOf(call: Call): number {
-  const { clock, random } = call.context;
-  return clock.now() + waitOf(call) * (1 + random() * JITTER);
+  return call.startedAt + waitOf(call) * (1 + call.context.random() * JITTER);
 }
 
 export function isExpired({ context, request }: Call, end: number): boolean {

@@ -30,9 +30,11 @@ export class ReceivedEvents {
     fsm.onRestored(() => (this.#received = new Map()));
   }
 
-  /** The oldest first. */
-  list(): readonly UserEvent[] {
-    return this.#replica.fsm.events.list().filter((event) => this.#received.get(event.id) ?? this.#matches(event));
+  /** The oldest first. `node`: those for another server, whose filters are evaluated now. */
+  list(node?: string): readonly UserEvent[] {
+    const stored = this.#replica.fsm.events.list();
+    if (node !== undefined) return stored.filter((event) => this.#matches(event, node));
+    return stored.filter((event) => this.#received.get(event.id) ?? this.#matches(event));
   }
 
   /** From before this server's start, or from a backup: a watch handler that starts now must not run for it. */
@@ -40,8 +42,7 @@ export class ReceivedEvents {
     return !this.#received.has(id);
   }
 
-  #matches({ node, service, tag }: UserEvent): boolean {
-    const name = this.#nodeName();
+  #matches({ node, service, tag }: UserEvent, name = this.#nodeName()): boolean {
     if (!matchesExpression(node, name)) return false;
     if (service === "") return true;
     return this.#replica.fsm.registry

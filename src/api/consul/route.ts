@@ -25,6 +25,7 @@ export interface RouteOptions extends Pick<
   | "effect"
   | "isRepeatable"
   | "takesLong"
+  | "skipsDetour"
   | "isServedBeforeRestore"
   | "withOtherDatacenter"
   | "datacenterInBody"

@@ -1,3 +1,4 @@
+export { answerForFollower, type DnsDetour } from "./detour.ts";
 export { startDnsServer, type DnsServer } from "./dns-server.ts";
 export { foundInstances } from "./found-endpoints.ts";
 export { inTime } from "./in-time.ts";
@@ -5,4 +6,4 @@ export { LookupCache } from "./lookup-cache.ts";
 export type { AgentLookup, Found, Lookup, Lookups } from "./lookups.ts";
 export { isProtocol, queryName } from "./readings.ts";
 export { RemoteCatalog } from "./remote-catalog.ts";
-export type { DnsPermissions } from "./zone.ts";
+export { Zone, type DnsPermissions, type ZoneOptions } from "./zone.ts";

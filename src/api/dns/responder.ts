@@ -2,6 +2,7 @@ import { copyBytes, EMPTY_BYTES, type Clock, type PortBudget } from "../../base/
 import { OutputDenied } from "../../fsm/index.ts";
 import type { BoundCounter, BoundHistogram, Logger, Metrics } from "../../telemetry/index.ts";
 import { plain, type Answer } from "./answer.ts";
+import { readLeadersAnswer, type DnsDetour } from "./detour.ts";
 import { rcodeOf, type Transport } from "./exchange.ts";
 import { resolveExternalAlias } from "./external-aliases.ts";
 import { ResponseRateLimit } from "./rate-limit.ts";
@@ -20,6 +21,8 @@ export interface ResponderOptions extends Omit<ZoneOptions, "wallMs" | "random">
   readonly answersPerAddress: number;
   /** Changes whenever the anonymous token's permissions change. */
   readonly aclVersion: () => number;
+  /** Missing: this agent is no server with peers. */
+  readonly detour?: DnsDetour | undefined;
   readonly budget: PortBudget;
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -82,10 +85,11 @@ export class DnsResponder {
   }
 
   overUdp(bytes: Uint8Array, client: string): Reply {
-    const { clock, isReadable, aclVersion, datacenter } = this.#options;
+    const { clock, isReadable, aclVersion, datacenter, detour } = this.#options;
     const startedAt = clock.now();
     const isOverLimit = this.#limit.isReached(client);
-    const known = isOverLimit || !isReadable() ? undefined : this.#known.find(bytes, aclVersion(), datacenter());
+    const isCached = !isOverLimit && isReadable() && detour?.isDue() !== true;
+    const known = isCached ? this.#known.find(bytes, aclVersion(), datacenter()) : undefined;
     if (known === undefined) return this.#reply(bytes, "udp", isOverLimit);
     this.#count(RCODE.noError, startedAt);
     return known;
@@ -107,11 +111,30 @@ export class DnsResponder {
     // An empty, truncated response makes the client use TCP, where addresses cannot be spoofed.
     if (isOverLimit) return this.#write({ ...question, bytesMax: 0 }, plain(RCODE.noError));
     const bytesMax = transport === "tcp" ? TCP_BYTES_MAX : udpBytesMax(query);
+    const { detour } = this.#options;
+    if (detour?.isDue() === true && this.#zone.covers(query))
+      return this.#askLeader(detour, { ...question, bytesMax, bytes: copyBytes(bytes) });
+    return this.#answerHere({ ...question, bytesMax });
+  }
+
+  #answerHere(question: Question): NonNullable<Reply> {
     try {
-      return this.#answer({ ...question, bytesMax }, this.#zone.answer(query));
+      return this.#answer(question, this.#zone.answer(question.query));
     } catch (cause) {
-      return this.#withhold({ ...question, bytesMax }, cause);
+      return this.#withhold(question, cause);
     }
+  }
+
+  /** Without a response from the leader, this server answers as it does without a quorum. */
+  async #askLeader(detour: DnsDetour, question: Question): Promise<Uint8Array> {
+    const result = await detour.ask(question);
+    const theirs = result && readLeadersAnswer(result);
+    if (theirs instanceof Uint8Array) {
+      this.#count(rcodeOf(theirs), question.startedAt);
+      return theirs;
+    }
+    const reply = theirs === undefined ? this.#answerHere(question) : this.#answer(question, theirs);
+    return reply instanceof Promise ? reply : copyBytes(reply);
   }
 
   #withhold(question: Question, cause: unknown): Uint8Array {
@@ -120,7 +143,7 @@ export class DnsResponder {
     return this.#write(question, plain(RCODE.serverFailure));
   }
 
-  #answer(question: Question, answer: ZoneAnswer): Reply {
+  #answer(question: Question, answer: ZoneAnswer): NonNullable<Reply> {
     const { query, bytes, transport } = question;
     if (answer === "elsewhere") {
       if (this.#recursors.isEmpty) return this.#write(question, plain(RCODE.refused));

@@ -85,6 +85,12 @@ export class Zone {
     this.#nearby = new Nearby(options);
   }
 
+  /** Whether the answer may depend on the catalog. */
+  covers({ name }: Query): boolean {
+    const labels = name.map(lower);
+    return labels.at(-1) === "arpa" || domainOf(labels, this.#options.domains) !== undefined;
+  }
+
   /** Follows CNAMEs within this zone. */
   answer(query: Query): ZoneAnswer {
     const first = this.#find(query);

@@ -7,6 +7,7 @@ import {
   type Api,
   type ApiResponse,
   type Handler,
+  type RouteTraits,
 } from "../http/index.ts";
 import {
   BODY_BYTES_MAX,
@@ -34,17 +35,27 @@ export function etcdApi(options: ApiOptions): Api {
   return {
     prefix: PREFIX,
     addRoutes: (routes) => {
-      for (const { path, handle, effect, waits } of STREAMS)
-        routes.add("POST", PREFIX + path, { handle: handle.bind(undefined, options), effect, waits, isStream: true });
+      for (const { name, path, handle, effect, waits } of STREAMS)
+        routes.add("POST", PREFIX + path, {
+          handle: handle.bind(undefined, options),
+          effect,
+          waits,
+          isStream: true,
+          ...traitsOf(name),
+        });
       for (const method of METHODS) {
         const { effect, waits } = method;
         const handle = handleCall.bind(undefined, { method, options });
         const rewriteAtClient =
           method.name === "Cluster/MemberList" ? withOwnMember.bind(undefined, options) : undefined;
-        for (const path of method.paths) routes.add("POST", PREFIX + path, { handle, effect, waits, rewriteAtClient });
+        for (const path of method.paths)
+          routes.add("POST", PREFIX + path, { handle, effect, waits, rewriteAtClient, ...traitsOf(method.name) });
       }
-      routes.add("GET", `${PREFIX}version`, { handle: open({ etcdserver: VERSION, etcdcluster: VERSION }) });
-      routes.add("GET", `${PREFIX}health`, { handle: health });
+      routes.add("GET", `${PREFIX}version`, {
+        handle: open({ etcdserver: VERSION, etcdcluster: VERSION }),
+        skipsDetour: true,
+      });
+      routes.add("GET", `${PREFIX}health`, { handle: health, skipsDetour: true });
     },
     // Konsul's own CLI sends the last one.
     secretOf: ({ headers }) =>
@@ -56,6 +67,11 @@ export function etcdApi(options: ApiOptions): Api {
       return refuseWith(request, error, { ...failure.headers, "X-Request-Id": requestId });
     },
   };
+}
+
+/** These services of etcd are about one member. */
+function traitsOf(name: string): RouteTraits {
+  return { skipsDetour: /^(?:Maintenance|Health)\//.test(name) ? true : undefined };
 }
 
 function open(json: object): Handler<ServerContext> {

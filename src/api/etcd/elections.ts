@@ -1,6 +1,6 @@
 // The Lock and Election services. They use the same keys as the recipes of client libraries: each candidate has a key
 // under the name, and the oldest one is the leader.
-import { untilReadableBy } from "../../app/index.ts";
+import { BehindError, untilReadableBy } from "../../app/index.ts";
 import { utf8, type LogIndex } from "../../base/index.ts";
 import { prefixEnd, type EtcdBranches, type KvPair, type StateScope } from "../../fsm/index.ts";
 import { toKeyValue } from "./responses.ts";
@@ -120,8 +120,13 @@ async function lead(call: Call, { name, lease: given, value }: ValueOf<typeof M.
     // Nobody would release the lock. The key of an earlier request may already hold it.
     if (!existed || call.request.signal.aborted) {
       call.ignoreCancellation();
-      await unlock(call, { key }).catch(() => undefined);
+      await unlock(call, { key }).catch((failure: unknown) => {
+        // A delete that was rejected cannot come late, and the same lease finds its key again.
+        if (!(failure instanceof BehindError) || given === 0n) throw cause;
+      });
     }
+    // So a server that has fallen behind can repeat the request at the leader.
+    call.caller.writeCount = 0;
     throw cause;
   }
 }

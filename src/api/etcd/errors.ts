@@ -1,4 +1,11 @@
-import { Failure, isWithoutLeader, type ApiError, type ApiRequest, type ErrorCode } from "../../app/index.ts";
+import {
+  BehindError,
+  Failure,
+  isWithoutLeader,
+  type ApiError,
+  type ApiRequest,
+  type ErrorCode,
+} from "../../app/index.ts";
 import type { Rejection } from "../../base/index.ts";
 
 /** The codes of gRPC. */
@@ -111,6 +118,8 @@ export function toEtcdError(failure: Failure, request: ApiRequest): EtcdError {
   // On the text "no leader", Go's client closes all its watches instead of reconnecting. Only `checkLeader` may cause that.
   if (isWithoutLeader(failure) && /\/v3\/watch(?:\?|$)/.test(request.url))
     return new EtcdError(CODE.unavailable, failure.message);
+  // Clients retry a read at their next endpoint, whatever keeps this server behind.
+  if (failure instanceof BehindError) return new EtcdError(CODE.unavailable, failure.message);
   const known = KNOWN[failure.code];
   return known === undefined
     ? new EtcdError(OTHERS[failure.code] ?? CODE.invalidArgument, failure.message)

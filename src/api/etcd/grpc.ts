@@ -1,4 +1,4 @@
-import type { Rejection } from "../../base/index.ts";
+import { messageOf, type Rejection } from "../../base/index.ts";
 import { encodeHeaders, type HeaderBlock, type Http2Stream } from "../../http2/index.ts";
 import { LightRequest, LightResponse } from "../http/index.ts";
 import { GRPC, isGrpcType } from "./body.ts";
@@ -122,7 +122,10 @@ class GrpcCall {
     const response = await this.#client.fetch(request);
     if (response.body !== null) {
       if (response.ok) this.#respond();
-      await sendToStream(response.body, this.#stream, signal);
+      await sendToStream(response.body, this.#stream, signal).catch((cause: unknown) => {
+        // A forwarded stream has broken off. With this code, clients resume it.
+        throw cause instanceof EtcdError ? cause : new EtcdError(CODE.unavailable, messageOf(cause));
+      });
     }
     this.#endAs(response);
   }

@@ -85,7 +85,7 @@ function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclar
     call.checkLeader();
     const { replica } = context;
     if (followsState === true && replica.isBehind()) throw readFailure({ kind: "behind" });
-    // After `Unavailable`, clients resume at their next endpoint.
+    // After `Unavailable`, clients resume: at their next endpoint, or here through the leader.
     const stopListening =
       followsState &&
       replica.lag.onChange(() => {

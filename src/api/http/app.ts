@@ -1,6 +1,7 @@
 import { FROM_CLIENT, isServer, type ApiRequest, type Context, type Origin } from "../../app/index.ts";
 import { endpointOf, type PathRoutes, type Routed, type Stage } from "./api.ts";
 import { Audit, type AuditLine } from "./audit.ts";
+import { Detour, type SendToLeader } from "./detour.ts";
 import { createDispatch } from "./dispatch.ts";
 import { effectOf, isAlwaysLong, mayTakeLong, type Execute } from "./endpoint.ts";
 import { guarded, type Guards } from "./guard/guard.ts";
@@ -20,6 +21,8 @@ export interface AppOptions {
   readonly table: RouteTable;
   readonly requests: RequestMetrics;
   readonly execute: Execute;
+  /** For a server that is behind. Undefined: this node has no peers. */
+  readonly sendToLeader?: SendToLeader | undefined;
   readonly guards?: Guards;
   /** Undefined: no audit log is kept. */
   readonly audit?: ((line: AuditLine) => void) | undefined;
@@ -61,8 +64,9 @@ function ofFullRequest(response: ReturnType<Stage>): Response | Promise<Response
 }
 
 /** Dispatch, and before it the shortcuts for single keys, which only a server has. */
-function withShortcuts(context: Context, { table, requests, execute, audit }: AppOptions): Stage {
-  const dispatch = createDispatch(context, requests, execute, new Audit(context.clock, audit));
+function withShortcuts(context: Context, { table, requests, execute, audit, sendToLeader }: AppOptions): Stage {
+  const detour = sendToLeader && new Detour(context, sendToLeader);
+  const dispatch = createDispatch(context, requests, { here: execute, detour }, new Audit(context.clock, audit));
   const shortcuts = new Map<PathRoutes, Stage>();
   for (const { keys } of table.apis) {
     if (keys === undefined || !isServer(context)) continue;

@@ -49,7 +49,7 @@ export class Audit {
 
   /** Undefined: nobody audits this request. */
   begin(routed: Routed, caller: Caller): AuditTrail | undefined {
-    if ((this.#write === undefined || routed.origin.kind === "peer") && !isReported(routed)) return undefined;
+    if ((this.#write === undefined || isFromServer(routed)) && !isReported(routed)) return undefined;
     const trail = new AuditTrail();
     if (routed.effect === "write") trail.noteCaller(caller);
     return trail;
@@ -62,7 +62,7 @@ export class Audit {
     const { status } = response;
     if (!isLogged(routed.effect, status)) return response;
     trail.noteCaller(caller);
-    if (this.#write !== undefined && routed.origin.kind !== "peer") {
+    if (this.#write !== undefined && !isFromServer(routed)) {
       const line = this.#lineOf(routed, requestId, status);
       trail.complete(line);
       this.#write(line);
@@ -87,6 +87,10 @@ export class Audit {
       address: addressOf(routed),
     };
   }
+}
+
+function isFromServer({ origin }: Routed): boolean {
+  return origin.kind === "peer" || origin.kind === "follower";
 }
 
 /** Whether the node that forwarded the request has asked for the facts. */

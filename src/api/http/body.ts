@@ -34,7 +34,7 @@ export function isBodyAwaited(request: ApiRequest): boolean {
 
 /** For a body whose declared length has been checked. The server itself holds it to that length. */
 export function readDeclared(request: ApiRequest): Promise<Uint8Array> {
-  const bytes = request.bytes();
+  const bytes = read.get(request) ?? request.bytes();
   read.set(request, bytes);
   return bytes;
 }
@@ -53,7 +53,15 @@ export function readBytes(
   const isDeclared = declared !== null && !headers.has("transfer-encoding");
   if (isDeclared && Number(declared) > sizeMax) throw refuse(Number(declared));
   if (isDeclared) return readDeclared(request);
-  const bytes = readStream(request, sizeMax, refuse);
+  return readUndeclared(request, sizeMax, refuse);
+}
+
+function readUndeclared(request: ApiRequest, sizeMax: number, refuse: (size: number) => Failure): Promise<Uint8Array> {
+  const withinLimit = (known: Uint8Array): Uint8Array => {
+    if (known.length > sizeMax) throw refuse(known.length);
+    return known;
+  };
+  const bytes = read.get(request)?.then(withinLimit) ?? readStream(request, sizeMax, refuse);
   read.set(request, bytes);
   return bytes;
 }

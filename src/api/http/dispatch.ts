@@ -19,6 +19,7 @@ import { rejectContentEncoding } from "./body.ts";
 import { sizeOfResponse } from "./budget/response-size.ts";
 import { inNamedDatacenter } from "./datacenters/named-datacenter.ts";
 import { DenialLog, type Denial } from "./denial-log.ts";
+import type { Detour } from "./detour.ts";
 import { hasBody, isServedBeforeRestore, mayTakeLong, SEEN_AS, takesLinkToken, type Execute } from "./endpoint.ts";
 import type { ApiResponse } from "./light.ts";
 import { recordResponse } from "./record-response.ts";
@@ -28,13 +29,21 @@ import { traceRequest } from "./trace-request.ts";
 
 const LOGGED_KEY_LENGTH_MAX = 1024;
 
+/** Where a request can run. */
+export interface Places {
+  readonly here: Execute;
+  readonly detour: Detour | undefined;
+}
+
+type Step<More extends unknown[] = []> = (routed: Routed, incoming: RequestContext, ...more: More) => ReturnType<Stage>;
+
 /**
  * The last stage, for all APIs: identifies the caller, runs the route, and records metrics, traces, denials, operator
  * actions and the audit log.
  */
-export function createDispatch(context: Context, metrics: RequestMetrics, here: Execute, audit: Audit): Stage {
+export function createDispatch(context: Context, metrics: RequestMetrics, places: Places, audit: Audit): Stage {
   const denials = new DenialLog(context);
-  const execute = inNamedDatacenter(context, here);
+  const { work, recover } = stepsOf(context, places);
   const finish = (routed: Routed, incoming: RequestContext, made: ApiResponse): ApiResponse => {
     metrics.inFlight -= 1;
     const response = withinBudget(context, routed, incoming, made);
@@ -47,18 +56,10 @@ export function createDispatch(context: Context, metrics: RequestMetrics, here: 
     recordResponse(context, routed, incoming, status);
     return audit.end(routed, incoming, response);
   };
-  const work = (routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> => {
-    const { endpoint } = routed;
-    if (context.replica.mayAwaitRestore() && endpoint !== undefined && !isServedBeforeRestore(endpoint))
-      throw awaitedRestoreError(context.replica);
-    const accessor = context.access.isEnabled ? routed.request.headers.get(SEEN_AS) : null;
-    if (accessor === null || isJudgedByServer(context, routed)) return run(execute, routed, incoming);
-    return seenAs(incoming, accessor).then(async (other) => run(execute, routed, other));
-  };
   /** `work` in a span, which also ends after an exception. */
   const traced = (tracing: Tracing, routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> => {
     const { request, target, endpoint } = routed;
-    const failed = (cause: unknown): Response => errorResponse(context, routed, incoming.requestId, cause);
+    const failed = (cause: unknown): ReturnType<Stage> => recover(routed, incoming, cause);
     const span = { request, route: target.path, requestId: incoming.requestId, isPolled: endpoint?.isPolled === true };
     return traceRequest(tracing, span, () => {
       try {
@@ -77,14 +78,39 @@ export function createDispatch(context: Context, metrics: RequestMetrics, here: 
     try {
       response = context.tracing === undefined ? work(routed, incoming) : traced(context.tracing, routed, incoming);
     } catch (cause) {
-      response = errorResponse(context, routed, incoming.requestId, cause);
+      response = recover(routed, incoming, cause);
     }
     return response instanceof Promise
       ? response.then(
           (late) => finish(routed, incoming, late),
-          (cause: unknown) => finish(routed, incoming, errorResponse(context, routed, incoming.requestId, cause)),
+          async (cause: unknown) => finish(routed, incoming, await recover(routed, incoming, cause)),
         )
       : finish(routed, incoming, response);
+  };
+}
+
+/** `work` runs a request. If that fails, `recover` finds a response, and never fails. */
+function stepsOf(context: Context, { here, detour }: Places): { work: Step; recover: Step<[cause: unknown]> } {
+  const execute = inNamedDatacenter(context, here);
+  const workHere: Step = (routed, incoming) => {
+    const { endpoint } = routed;
+    if (context.replica.mayAwaitRestore() && endpoint !== undefined && !isServedBeforeRestore(endpoint))
+      throw awaitedRestoreError(context.replica);
+    const accessor = context.access.isEnabled ? routed.request.headers.get(SEEN_AS) : null;
+    if (accessor === null || isJudgedByServer(context, routed)) return run(execute, routed, incoming);
+    return seenAs(incoming, accessor).then(async (other) => run(execute, routed, other));
+  };
+  const refuse: Step<[unknown]> = (routed, incoming, cause) =>
+    errorResponse(context, routed, incoming.requestId, cause);
+  if (detour === undefined) return { work: workHere, recover: refuse };
+  const workAtLeader: Step = async (routed, incoming) =>
+    detour
+      .serve(routed, incoming, () => workHere(routed, incoming))
+      .catch((cause: unknown) => refuse(routed, incoming, cause));
+  return {
+    work: (routed, incoming) => (detour.takes(routed) ? workAtLeader : workHere)(routed, incoming),
+    recover: (routed, incoming, cause) =>
+      detour.takesFailed(routed, incoming, cause) ? workAtLeader(routed, incoming) : refuse(routed, incoming, cause),
   };
 }
 
@@ -94,7 +120,7 @@ function requestContextOf(context: Context, routed: Routed, audit: Audit): Reque
   const { pathname } = url;
   const caller = new Caller(context, context.access.isEnabled ? api.secretOf(request, url) : undefined);
   return {
-    startedAt: context.clock.now(),
+    startedAt: context.clock.now() - (origin.kind === "follower" ? origin.waitedMs : 0),
     request,
     method,
     url,

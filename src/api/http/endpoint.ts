@@ -55,6 +55,11 @@ export interface RouteTraits {
    * show or change data, except by a restore.
    */
   readonly isServedBeforeRestore?: true | undefined;
+  /**
+   * It is about the server that is called, or its view of the cluster: always, or if the query has one of these
+   * parameters. A server that is behind does not forward it.
+   */
+  readonly skipsDetour?: true | readonly string[] | undefined;
   /** Handles `OPTIONS` like `GET`, for load balancers that probe this way. */
   readonly takesOptions?: true | undefined;
   /**
@@ -106,6 +111,11 @@ export function isServedBeforeRestore({ isServedBeforeRestore: isServed, atClien
   return isServed === true || atClient === "process" || atClient === "process-until-joined";
 }
 
+/** Probes, and the routes that need no data, do not have to declare it. */
+export function skipsDetour(endpoint: Endpoint, url: RequestUrl): boolean {
+  return endpoint.isPolled === true || isServedBeforeRestore(endpoint) || appliesTo(endpoint.skipsDetour, url);
+}
+
 export function takesLinkToken({ takesLinkToken: takes }: RouteTraits, url: RequestUrl): boolean {
   return takes === true || (takes !== undefined && !url.searchParams.has(takes.unless));
 }
@@ -116,10 +126,13 @@ export function isOfOwnAgent(atClient: AtClient | undefined): boolean {
 }
 
 export function mayWait(endpoint: RouteTraits | undefined, url: RequestUrl): boolean {
-  const waits = endpoint?.waits;
-  if (waits === undefined || waits === true) return waits === true;
+  return appliesTo(endpoint?.waits, url);
+}
+
+function appliesTo(trait: true | readonly string[] | undefined, url: RequestUrl): boolean {
+  if (trait === undefined || trait === true) return trait === true;
   // A closure here would be allocated for every request.
-  if (url.search !== "") for (const name of waits) if (url.searchParams.has(name)) return true;
+  if (url.search !== "") for (const name of trait) if (url.searchParams.has(name)) return true;
   return false;
 }
 

@@ -87,3 +87,8 @@ function underPrefix(query: Query): readonly [list: AclNeed, read: AclNeed] {
 export function isOperatorAction(needs: RequiredPermission): boolean {
   return needs === CLUSTER_ADMIN || needs === BACKUP || needs === ACL_ADMIN || needs === RESTORE;
 }
+
+/** Reports about the cluster show the view of the server that is called. Its changes find the leader by themselves. */
+export function isAboutCluster(needs: RequiredPermission): boolean {
+  return needs === CLUSTER_READ || needs === CLUSTER_ADMIN;
+}

@@ -1,4 +1,4 @@
-import { untilReadableBy, type ApiRequest, type Caller } from "../../app/index.ts";
+import { untilReadableBy, type RequestContext } from "../../app/index.ts";
 import { utf8 } from "../../base/index.ts";
 import type { StateScope } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
@@ -13,9 +13,9 @@ const EVERYTHING: StateScope = { prefix: utf8("") };
  */
 export function prepareRead(
   { replica }: { readonly replica: Replica },
-  { request, caller }: { readonly request: ApiRequest; readonly caller: Caller },
+  { request, caller, startedAt }: Pick<RequestContext, "request" | "caller" | "startedAt">,
   query: Query,
   scope = EVERYTHING,
 ): undefined | Promise<undefined> {
-  return untilReadableBy(replica, caller, query.readOptions(scope, request));
+  return untilReadableBy(replica, caller, query.readOptions(scope, request, startedAt));
 }

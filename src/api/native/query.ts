@@ -79,7 +79,7 @@ export class Query {
   }
 
   /** Parses the read parameters. */
-  readOptions(scope: StateScope, request: { readonly signal: AbortSignal }): ReadOptions {
+  readOptions(scope: StateScope, request: { readonly signal: AbortSignal }, since?: number): ReadOptions {
     if (this.#parameters === undefined) return STALE_READ;
     const index = this.index("index");
     const waitMs = this.durationMs("wait") ?? DEFAULT_WAIT_MS;
@@ -92,7 +92,7 @@ export class Query {
       signal: index === undefined && minIndex === undefined ? undefined : request.signal,
       minIndex,
       staleMsMax,
-      blocking: index === undefined ? undefined : { scope, index, waitMs },
+      blocking: index === undefined ? undefined : { scope, index, waitMs, since },
     };
   }
 }

@@ -10,7 +10,7 @@ import {
   type RouteTraits,
 } from "../http/index.ts";
 import { describeRoute } from "./describe-route.ts";
-import { isOperatorAction } from "./permissions.ts";
+import { isAboutCluster, isOperatorAction } from "./permissions.ts";
 import type { Handle, RouteOptions } from "./route.ts";
 import { authorizeRoute, runRoute } from "./run-route.ts";
 
@@ -60,7 +60,8 @@ export class Router {
     const authorize: Endpoint["authorize"] = (context, incoming) => authorizeRoute(options, context, incoming);
     const withOtherDatacenter = options.withOtherDatacenter ?? handlingOf(options, placement.atClient);
     const derived = { withOtherDatacenter, waits, isMonotonic, isOperatorAction: isOperatorAction(needs), authorize };
-    const endpoint = { ...traits, ...placement, ...derived };
+    const skipsDetour = isAboutCluster(needs) ? (true as const) : undefined;
+    const endpoint = { skipsDetour, ...traits, ...placement, ...derived };
     this.#routes.add(
       method,
       path,

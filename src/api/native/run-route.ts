@@ -6,6 +6,7 @@ import {
   forwardToLeader,
   isForwardable,
   NotLeaderError,
+  OutdatedWriteError,
   refuseIdempotencyKey,
   toResponse,
   type Context,
@@ -37,7 +38,8 @@ async function runOrForward<C extends Context>(route: Route<C>, context: C, call
   try {
     return await run(route, context, call);
   } catch (cause) {
-    const body = cause instanceof NotLeaderError ? await bodyOf(call.request) : undefined;
+    const isForLeader = cause instanceof NotLeaderError || cause instanceof OutdatedWriteError;
+    const body = isForLeader ? await bodyOf(call.request) : undefined;
     if (body === undefined) throw cause;
     // The leader checks the permissions, too.
     call.caller.open();

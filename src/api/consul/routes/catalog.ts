@@ -7,11 +7,10 @@ import {
   visibleInstance,
   type ApiRequest,
 } from "../../../app/index.ts";
-import { EMPTY_BYTES, listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
+import { listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
 import { registration, registryScope, type OutputGate, type RegistryMoment } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
-import { bodyOf } from "../../http/index.ts";
-import { fieldsOf, readFields } from "../body.ts";
+import { readFields } from "../body.ts";
 import { serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 import { filterOf } from "../filter/filter.ts";
@@ -115,7 +114,7 @@ async function datacenterInBody(request: ApiRequest): Promise<string> {
 
 /** @throws ConsulError */
 async function readForHere({ request, context }: Call): Promise<Fields> {
-  const fields = request.bodyUsed ? fieldsOf((await bodyOf(request)) ?? EMPTY_BYTES) : await readFields(request);
+  const fields = await readFields(request);
   if (otherName(context, fields.text("Datacenter")) === undefined) return fields;
   throw serverError("No path to datacenter");
 }

@@ -70,10 +70,11 @@ function checkFilters(event: Pick<UserEvent, "node" | "service" | "tag">): void 
 }
 
 async function list(call: ServerCall): Promise<Reply> {
-  const { query, access, context } = call;
+  const { query, access, context, origin } = call;
+  const node = origin.kind === "follower" ? origin.node : undefined;
   const name = query.text("name");
   const find = (): readonly UserEvent[] => {
-    const found = context.events.list().filter((event) => name === undefined || event.name === name);
+    const found = context.events.list(node).filter((event) => name === undefined || event.name === name);
     return access.visible(found, (event) => ({ resource: "event", level: "read", name: event.name }));
   };
   const known = query.number("index", () => badRequest("Invalid index")) ?? 0n;

@@ -263,7 +263,7 @@ function* execution(call: ServerCall): Generator<undefined, QueryOutcome | Promi
     name: call.name,
     reader: () => readerOf(caller, access),
     agent: isRemote ? "" : localNode(context, call),
-    address: isRemote || call.origin.kind !== "client" ? undefined : () => addressOf(call),
+    address: isRemote || !["client", "follower"].includes(call.origin.kind) ? undefined : () => addressOf(call),
     near: query.text("near"),
     zoneKey: context.zoneKey,
     mayFailOver: !isRemote,

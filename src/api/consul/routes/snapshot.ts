@@ -13,6 +13,7 @@ export const SNAPSHOT_ROUTES: readonly Route[] = [
     path: "snapshot",
     needs: ["acl", "write"],
     takesLong: true,
+    skipsDetour: ["stale"],
     summary: "A snapshot of the whole state, as a gzipped tar archive",
     query: CONSISTENCY,
     handle: save,

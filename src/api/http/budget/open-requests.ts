@@ -93,6 +93,8 @@ export class OpenRequests {
   admitLong(request: Request, isDuplex: boolean): ApiError | undefined {
     const { connections, streams } = this.#budget;
     const open = this.of(request);
+    // A request may begin here and go on at the leader.
+    if (open.stream !== undefined) return undefined;
     if (open.body !== undefined) open.body.use = isDuplex ? "duplex" : "streamed";
     if (!hasRoomForLong(connections, streams.used))
       return refusalOf(connections.report("connections", open.address, connections.refusal));

@@ -54,7 +54,7 @@ export class Cors {
     return {
       "Access-Control-Allow-Origin": origin,
       "Access-Control-Expose-Headers":
-        "X-Request-Id, X-Konsul-Index, X-Konsul-Cluster, X-Konsul-Known-Leader, X-Konsul-Last-Contact, X-Konsul-Modify-Index, X-Konsul-Flags, X-Consul-Index, X-Consul-KnownLeader, X-Consul-LastContact, Retry-After",
+        "X-Request-Id, X-Konsul-Index, X-Konsul-Cluster, X-Konsul-Known-Leader, X-Konsul-Last-Contact, X-Konsul-Served-By, X-Konsul-Modify-Index, X-Konsul-Flags, X-Consul-Index, X-Consul-KnownLeader, X-Consul-LastContact, Retry-After",
       Vary: "Origin",
     };
   }

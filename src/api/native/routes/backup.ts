@@ -35,6 +35,7 @@ export function backupRoutes(router: Router): void {
   router
     .get("/snapshot", saveBackup, {
       needs: BACKUP,
+      skipsDetour: ["stale"],
       takesLong: true,
       query: [parameter("stale", "boolean", "backs up this server's local state, which also works without a leader")],
       summary: "Streams a backup of the entire state",

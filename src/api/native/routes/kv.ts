@@ -232,6 +232,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
 
 /** A request to the key-value routes. The key is validated, and is empty only in a recursive delete. */
 export interface KvCall extends WriteCall, NamedKey {
+  readonly startedAt: number;
   readonly respond: Responder;
 }
 

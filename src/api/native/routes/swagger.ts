@@ -49,7 +49,14 @@ export function swaggerRoutes(router: Router, routes: Routes): void {
 }
 
 /** The files say nothing about this cluster, and a browser that opens the page has no token to send. */
-const PUBLIC: RouteOptions = { needs: "open", isHidden: true, summary: "", responses: { 200: {} }, query: "any" };
+const PUBLIC: RouteOptions = {
+  needs: "open",
+  skipsDetour: true,
+  isHidden: true,
+  summary: "",
+  responses: { 200: {} },
+  query: "any",
+};
 
 function file(body: string | Blob, type: string): Response {
   return new Response(body, {

@@ -144,7 +144,7 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
         level: "warning",
         server,
         title: `Server ${label} does not keep up with the leader`,
-        text: "It rejects reads, so that its callers move to other servers. Check its disk and its CPU, and restart no other server until it has caught up.",
+        text: "It forwards its requests to the leader. Check its disk, its CPU and its network, and restart no other server until it has caught up.",
         health: ["replication_lag", "fail"],
       };
     },
