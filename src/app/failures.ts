@@ -47,7 +47,10 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
       `This write may or may not have happened: ${outcome.reason}. Read the key to find out`,
     );
   }
-  const { refusal } = outcome;
+  return refusalError(outcome.refusal);
+}
+
+function refusalError(refusal: Extract<WriteOutcome, { kind: "refused" }>["refusal"]): ApiError {
   switch (refusal.kind) {
     case "not-leader":
       return new NotLeaderError(refusal.leader);

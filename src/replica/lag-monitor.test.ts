@@ -22,7 +22,7 @@ function follower(normalAgeMs = 1000) {
       core.applied = core.currentAt = Math.max(core.currentAt, core.leaderContact - delayMs);
     }
   };
-  return { monitor, run, changes, expired };
+  return { monitor, core, run, changes, expired };
 }
 
 const HUNG = { delayMs: Infinity };
@@ -86,4 +86,15 @@ test("a server is avoided from when it lags until a minute later", () => {
   const { monitor, run } = follower();
   const steps = [[3400, HUNG], [200, HUNG], [59_000], [1000]];
   expect(steps.map((step) => (run(...step), monitor.hasLaggedLately))).toEqual([false, true, true, false]);
+});
+
+test("a server that does not catch up after its start forwards, and its own reads go on waiting", () => {
+  const { monitor, core, run, changes } = follower();
+  core.currentAt = -Infinity;
+  const forwardsAfter = (ms, fault) => {
+    run(ms, fault);
+    return monitor.isForwarding;
+  };
+  expect([forwardsAfter(3000, HUNG), forwardsAfter(1000, HUNG), forwardsAfter(200)]).toEqual([false, true, false]);
+  expect(changes).toEqual([]);
 });

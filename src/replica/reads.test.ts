@@ -127,3 +127,24 @@ function timer(_: number, task: () => void): { readonly cancel: () => void } {
   const due = setImmediate(task);
   return { cancel: () => clearImmediate(due) };
 }
+
+test("a stale read waits for the index that the leader has shown, unless the server is cut off", async () => {
+  const fsm = createKonsulFsm();
+  fsm.apply(commandAt(1));
+  const [awaited, timers] = [[], []];
+  const node = { waitApplied: (index) => awaited.push(index) };
+  const clock = { now: () => 5000, at: (time) => timers.push(time) };
+  const lag = { state: "fresh", shownIndex: 2 };
+  const freshness = { condition: { kind: "running" }, hasCaughtUp: () => true };
+  const reads = new Reads({ fsm, node, clock, limits: { watchersMax: 10, waitMsMax: 60_000 } }, freshness, lag);
+  void reads.prepare({ isConsistent: false });
+  expect([reads.canReadAtOnce(), awaited]).toEqual([false, [2]]);
+  lag.state = "cut-off";
+  expect(reads.canReadAtOnce()).toBe(true);
+  // A blocking query that has returned from the leader keeps its deadline.
+  void reads.prepare({
+    isConsistent: false,
+    blocking: { scope: { key: utf8("k") }, index: 1, waitMs: 9000, since: 1000 },
+  });
+  expect(timers).toEqual([10_000]);
+});

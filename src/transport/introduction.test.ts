@@ -36,7 +36,7 @@ test("an introduction with a field out of its bounds is refused", () => {
     expect(() => format.decode(introductionFormat, bytes.slice(0, size))).toThrow(MalformedBytes);
   }
   const unknownPurpose = bytes.slice();
-  unknownPurpose[4] = 4;
+  unknownPurpose[4] = 5;
   expect(() => format.decode(introductionFormat, unknownPurpose)).toThrow("none of peer, snapshot, ask, agent");
   const odd = [{ clusterId: "0" }, { id: "a b" }, { boot: "b1" }, { nonce: new Uint8Array(31) }];
   for (const part of odd) {

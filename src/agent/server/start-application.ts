@@ -123,18 +123,15 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const stopNode = (): void => stopRequest.emit(undefined);
   const remembered = rememberForClients(parts, machines);
   const watched = { clocks, fullDisks, links, stalls, problems };
-  stops.push(relieveMemory(options, replica.fsm, remembered.pagingSnapshots));
+  const detour = peers && startDetour(options, replica, peers, remembered.ownNodeName);
+  stops.push(relieveMemory(options, replica.fsm, remembered.pagingSnapshots), detour?.stop);
   const lasting = { ...remembered, ...linked, ...watched, startedAtMs, insight, stopNode, backup };
   const file = auditFileOf(options);
   const audit = file?.write.bind(file);
   let context: ServerContext = serverContext(parts, keepers, lasting);
-  const detour = peers && startDetour(options, replica, peers, remembered.ownNodeName);
   const serve = (): void => server.serve(composeHttp(context, { config, peers, machines, detour, requests, audit }));
   serve();
-  stops.push(
-    startServerDns(options, () => context, { ...machines, detour }, halt.emit),
-    detour?.stop,
-  );
+  stops.push(startServerDns(options, () => context, { ...machines, detour }, halt.emit));
   node.start();
   // Without a snapshot, the next restart would replay the whole restore.
   replica.fsm.onRestored(() => clock.defer(() => void replica.takeSnapshot()));
@@ -153,8 +150,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
     release: () => {
       for (const stop of stops) stop?.();
       keepers.stop();
-      endInsight();
-      forgetRecord();
+      for (const end of [endInsight, forgetRecord]) end();
       replica.stop();
       process.stop();
       forgetRaft();

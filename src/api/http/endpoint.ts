@@ -59,7 +59,7 @@ export interface RouteTraits {
    * It is about the server that is called, or its view of the cluster: always, or if the query has one of these
    * parameters. A server that is behind does not forward it.
    */
-  readonly skipsDetour?: true | readonly string[] | undefined;
+  readonly skipsDetour?: boolean | readonly string[] | undefined;
   /** Handles `OPTIONS` like `GET`, for load balancers that probe this way. */
   readonly takesOptions?: true | undefined;
   /**
@@ -129,8 +129,8 @@ export function mayWait(endpoint: RouteTraits | undefined, url: RequestUrl): boo
   return appliesTo(endpoint?.waits, url);
 }
 
-function appliesTo(trait: true | readonly string[] | undefined, url: RequestUrl): boolean {
-  if (trait === undefined || trait === true) return trait === true;
+function appliesTo(trait: boolean | readonly string[] | undefined, url: RequestUrl): boolean {
+  if (typeof trait !== "object") return trait === true;
   // A closure here would be allocated for every request.
   if (url.search !== "") for (const name of trait) if (url.searchParams.has(name)) return true;
   return false;

@@ -16,6 +16,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
     method: "GET",
     path: "operator/autopilot/configuration",
     isAboutServers: true,
+    skipsDetour: false,
     needs: ["operator", "read"],
     summary: "The autopilot configuration",
     query: CONSISTENCY,
@@ -26,6 +27,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
   },
   {
     method: "PUT",
+    skipsDetour: false,
     path: "operator/autopilot/configuration",
     isAboutServers: true,
     needs: ["operator", "write"],

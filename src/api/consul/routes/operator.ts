@@ -27,6 +27,7 @@ export const OPERATOR_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "operator/usage",
+    skipsDetour: false,
     isAboutServers: true,
     needs: ["operator", "read"],
     summary: "Counts of nodes, services and instances",
