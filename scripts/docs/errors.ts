@@ -26,7 +26,7 @@ const MEANINGS: Readonly<Record<string, string | undefined>> = {
   disk_full: "Free disk space is below `limits.disk_reserve_bytes`. Delete keys or free space.",
   state_full: "The state exceeds `limits.max_state_bytes`. Delete keys, or give all servers the [memory](memory.md) for a higher limit.",
   untrusted_node: "The server's storage lost or corrupted data, or the server was removed. Use another one.",
-  stale: "The agent's state is older than `?max_stale` or `acl.max_stale` allows, or the server is behind the leader. Use another agent.",
+  stale: "The agent's state is older than `?max_stale` or `acl.max_stale` allows, or the server is behind and cannot forward to the leader. Use another agent.",
   restore_pending: "A new cluster with `backup.restore_on_bootstrap` waits for its backup. The message says why.",
   provider_unavailable: "A login could not be verified, because the identity provider is unreachable or responds wrongly. Retry.",
   datacenter_unavailable: "The linked datacenter that `dc` names did not respond, and nothing was done. Retry.",

@@ -63,7 +63,7 @@ async function start(voterCount = 1, settings = {}) {
     await register("127.0.0.8");
   };
   const untilBehind = async () => until("the server is behind", () => sick.replica().isBehind());
-  const resolve = async () => resolverOf(`127.0.0.1:${dnsPort}`).resolve4("web.service.corp");
+  const resolve = async (name = "web.service.corp") => resolverOf(`127.0.0.1:${dnsPort}`).resolve4(name);
   return { ...cluster, sick, admin, policy, call, createToken, index, etcd, hang, untilBehind, resolve };
 }
 
@@ -72,7 +72,10 @@ const untilWaiting = async (agent, count) =>
 
 test("the leader serves each API and DNS, judges the token, and acts for the server that was called", async () => {
   const audit = join(temporaryFolder(), "audit.log");
+  const [recursorPort] = freePorts(1);
+  await startAgent({ "dns.port": recursorPort, "dns.domain": "outside" });
   const { token, admin, policy, call, createToken, etcd, hang, untilBehind, resolve } = await start(1, {
+    "dns.recursors": [`127.0.0.1:${recursorPort}`],
     "audit.enabled": true,
     "audit.file": audit,
   });
@@ -111,6 +114,10 @@ test("the leader serves each API and DNS, judges the token, and acts for the ser
   expect((await call("GET /kv/k")).headers.get("x-konsul-served-by")).toBe("node-0");
   expect((await call("GET /kv/k?max_stale=1h", undefined, revoked.SecretID)).status).toBe(401);
   await until("DNS has the new address", resolve, { equals: ["127.0.0.8"] });
+  await admin("PUT /v1/catalog/register", { Node: "alias", Address: "7f000009.addr.outside" });
+  await until("the server's recursor resolves an alias", async () => resolve("alias.node.corp").catch(String), {
+    equals: ["127.0.0.9"],
+  });
   await etcd.ask("Lock/Unlock", [M.UnlockRequest, M.OnlyHeader], { key: held.key });
   expect(fromUtf8((await queued).key)).toStartWith("mutex/");
 

@@ -95,7 +95,9 @@ function behindServer() {
 
 test("a read moves to the next leader with its time and index, and a write is sent once", async () => {
   const { core, dialed, send, pass } = behindServer();
-  const calls = [send("read", "?index=1"), send("write"), send("write")];
+  const calls = [send("read", "?index=1")];
+  await pass();
+  calls.push(send("write"), send("write"));
   await pass(1000);
   core.leader = "b";
   await pass(100);
@@ -138,7 +140,9 @@ test("requests wait for an election, but not for a leader that stays away or is 
 
 test("what a leader refuses runs here, unless that leader is leaving", async () => {
   const { dialed, send, pass } = behindServer();
-  const calls = [send("write"), send("write")];
+  const calls = [send("write")];
+  await pass();
+  calls.push(send("write"));
   await pass();
   dialed[0].answer(1, 503);
   dialed[0].answer(2, MISDIRECTED);
