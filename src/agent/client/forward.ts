@@ -1,7 +1,7 @@
 import { readDeclared, type RouteTraits } from "../../api/http/index.ts";
 import { attemptHeader, type ApiRequest, type Effect } from "../../app/index.ts";
 import { EMPTY_BYTES, pause, type Clock } from "../../base/index.ts";
-import type { StreamHeaders } from "../protocol/messages.ts";
+import { pathOf, type StreamHeaders } from "../protocol/messages.ts";
 import type { Link } from "./link.ts";
 import type { OutgoingRequest, SendOutcome } from "./request-sender.ts";
 import type { ServerConnection } from "./server-connection.ts";
@@ -99,11 +99,10 @@ function closingAtEnd(response: Response, server: ServerConnection): Response {
 }
 
 async function buffer(request: ApiRequest, headers: StreamHeaders): Promise<Omit<OutgoingRequest, "isRetriable">> {
-  const { method, url, signal } = request;
-  const path = url.slice(url.indexOf("/", url.indexOf("://") + 3));
+  const { method, signal } = request;
   const length = request.headers.get("content-length");
   const isLong = length === null ? request.headers.has("transfer-encoding") : Number(length) > BUFFERED_BYTES_MAX;
-  const outgoing = { method, path, headers, signal };
+  const outgoing = { method, path: pathOf(request), headers, signal };
   if (isLong && request.body !== null) return { ...outgoing, body: EMPTY_BYTES, rest: request.body };
   return { ...outgoing, body: request.body === null ? EMPTY_BYTES : await readDeclared(request) };
 }

@@ -130,6 +130,11 @@ export function datacenterMismatch(
   return `the server is in datacenter "${cluster.datacenter}", and this agent is configured for "${datacenter}"`;
 }
 
+/** The `path` of a forwarded request: all that follows the host, as the client sent it. */
+export function pathOf({ url }: { readonly url: string }): string {
+  return url.slice(url.indexOf("/", url.indexOf("://") + 3));
+}
+
 /** @throws MalformedBytes */
 export function readMessage(body: Uint8Array): StreamMessage {
   return decode(messageFormat, body);

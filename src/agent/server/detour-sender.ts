@@ -6,7 +6,7 @@ import type { Config } from "../../config/index.ts";
 import type { CallOutcome } from "../../transport/index.ts";
 import { LeaderConnection, type LeaderConnectionOptions } from "../leader-connection.ts";
 import { FOLLOWER_HEADER, followerHeader, MISDIRECTED } from "../protocol/follower-origin.ts";
-import type { StreamHeaders } from "../protocol/messages.ts";
+import { pathOf, type StreamHeaders } from "../protocol/messages.ts";
 
 /** In flight at the leader, besides the requests that wait. */
 const REQUESTS_MAX = 1024;
@@ -51,7 +51,7 @@ export class DetourSender {
     if (isFull) return NOT_SENT;
     const sent = channel.requests.forward({
       method: incoming.method,
-      path: `${incoming.url.pathname}${incoming.url.search}`,
+      path: pathOf(incoming.request),
       headers: this.#headersOf(request),
       ...(body instanceof Uint8Array ? { body } : { body: EMPTY_BYTES, rest: body }),
       isRetriable,
