@@ -106,6 +106,17 @@ test.if(hasTools)("the guard works after an upgrade has removed the executable",
   await held.kill();
 });
 
+test.if(hasTools && requires("bash"))(
+  "a detached process below nested locks is stopped without the inner lock's help",
+  async () => {
+    // The inner lock only sets its mark. A real one would stop its own descendants, unless it is killed first.
+    const inner = `bash -c 'ulimit -S -x ${newLimitMark()}; exec sh main'`;
+    using held = await begin(`"$BIN" lock $KEY -- sh -c "${inner}; exit"`, [DAEMON]);
+    expect(await held.lose()).toMatch(SURE);
+    expect([held.running(), held.hasBystander()]).toEqual([[], true]);
+  },
+);
+
 test.if(hasTools)("a process that cannot be signalled is named", async () => {
   const { child, tree } = spawnTree(["sleep", "300"], { limit: newLimitMark() }, { stdin: "ignore" });
   const kill = spyOn(process, "kill").mockImplementation(() => true);
