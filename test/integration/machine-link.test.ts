@@ -5,6 +5,7 @@ import { messageFormat } from "../../src/agent/protocol/messages.ts";
 import { format } from "../../src/base/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
 import { forSeeds } from "../fuzz.ts";
+import { checkInvariants } from "./agent-sync/link-invariants.ts";
 
 /** Servers that admit every machine. Each host is one of them, and may be `frozen`. */
 function createServers(clock) {
@@ -20,7 +21,7 @@ function createServers(clock) {
     stale.set(host, { lag, since: clock.now() - ageMs });
     for (const one of all) if (one.host === host && one.received.includes("hello")) one.say(pongOf(host));
   };
-  const dial = ({ to: { host } }, events) => {
+  const dial = ({ to: { host, port } }, events) => {
     dialed.push(clock.now());
     const [received, queued] = [[], []];
     const later = (task) => (frozen.has(host) ? queued.push(task) : clock.at(clock.now() + 1, task));
@@ -34,7 +35,7 @@ function createServers(clock) {
       isReady: false,
       isClosed: false,
       localAddress: "",
-      remote: `${host}:1`,
+      remote: `${host}:${port}`,
       heardAt: clock.now(),
       sendFrame: (kind, write) => {
         expect(connection.isReady).toBe(true);
@@ -81,18 +82,19 @@ function begin(addresses, random = () => 0.5) {
   const clock = createManualClock();
   const { connections, ...servers } = createServers(clock);
   const ignore = () => undefined;
+  const delivered = [];
   const link = new Link({
     clock,
     random,
     connections,
     addresses: () => addresses,
     hello: () => HELLO,
-    onMessage: ignore,
+    onMessage: ({ kind }) => delivered.push(kind),
     onAlone: ignore,
     onServerLost: ignore,
     logger: { info: ignore, warn: ignore },
   });
-  return { clock, link, ...servers };
+  return { clock, link, delivered, ...servers };
 }
 
 test("a backup or a watch goes on at the server that a machine has left, until it ends", async () => {
@@ -302,4 +304,191 @@ test("a server that has answered its check is not left for a ping that was just 
   thaw();
   clock.advance(1000);
   expect([link.server === server, helloCount(all)]).toEqual([true, 1]);
+});
+
+const openHosts = (all) => all.filter(({ connection }) => connection.isReady).map(({ host }) => host);
+
+/** An agent with a main connection, which is `all[0]`, and a standby, which is `all[1]`. */
+function beginWithStandby(addresses = ["a:1", "b:1", "c:1"], random) {
+  const begun = begin(addresses, random);
+  begun.clock.advance(20_000);
+  return begun;
+}
+
+test("a move that is ready only after its server was lost does not end the next connection", () => {
+  const { clock, link, all, frozen, thaw } = beginWithStandby();
+  frozen.add("z");
+  all[0].say({ kind: "leave", to: "z:1" });
+  all[0].connection.close();
+  clock.advance(500);
+  const host = hostOf(link);
+  thaw();
+  clock.advance(500);
+  expect([hostOf(link), helloCount(all)]).toEqual([host, 2]);
+});
+
+test("a departing agent says no hello to its next server", () => {
+  const { clock, link, all } = beginWithStandby();
+  link.beginDeparture();
+  all[0].connection.close();
+  clock.advance(1000);
+  expect([link.connection.key[0], helloCount(all)]).toEqual([all[1].host, 1]);
+});
+
+test("the messages of a server that was left do not reach the caches", () => {
+  const { clock, all, delivered } = beginWithStandby();
+  all[0].say({ kind: "leave", to: "" });
+  clock.advance(500);
+  delivered.length = 0;
+  for (const { say } of all) say({ kind: "listed", refusal: "" });
+  expect(delivered).toEqual(["listed"]);
+});
+
+test("a silent server is released when another one has welcomed the agent", () => {
+  const { clock, all, frozen } = beginWithStandby();
+  frozen.add(all[0].host);
+  clock.advance(10_000);
+  expect([all[0].received.at(-1), all[0].connection.isClosed]).toEqual(["left", true]);
+});
+
+test("when the suspect's connection closes, the next slow server takes its place", () => {
+  const { clock, link, all, frozen, thaw } = beginWithStandby();
+  for (const host of "abc") frozen.add(host);
+  link.watch(link.server);
+  clock.advance(900);
+  all[0].connection.close();
+  clock.advance(30_000);
+  thaw();
+  clock.advance(10);
+  expect([hostOf(link), all[1].connection.isClosed]).toEqual([all[1].host, false]);
+});
+
+test("a second address of the main server gives no standby", () => {
+  expect(openHosts(beginWithStandby(["a:1", "a:2"]).all)).toEqual(["a"]);
+});
+
+test("a silent standby is replaced", () => {
+  const { clock, all, frozen } = beginWithStandby();
+  frozen.add(all[1].host);
+  clock.advance(45_000);
+  expect(openHosts(all).toSorted()).toEqual(["a", "b", "c"].filter((host) => !frozen.has(host)));
+});
+
+test("a lost standby is replaced within 10 s, however often that happens", () => {
+  const { clock, link, all } = beginWithStandby();
+  for (let count = 0; count < 5; count += 1) {
+    link.roles.standby.close();
+    clock.advance(10_000);
+    expect(openHosts(all)).toHaveLength(2);
+  }
+});
+
+test.each([
+  ["is silent", ({ frozen }, host) => frozen.add(host), 4000],
+  ["is cut off", ({ turnStale }, host) => turnStale(host, "cut-off"), 10],
+  ["lags", ({ turnStale }, host) => turnStale(host, "lagging"), 10],
+])("a stream ends when its server %s just after a ping", (_, fault, withinMs) => {
+  const begun = beginWithStandby();
+  const { clock, link, all } = begun;
+  clock.advance(1010);
+  const sent = link.server.requests.forward({ ...REQUEST, isOpenEnded: true });
+  fault(begun, all[0].host);
+  clock.advance(withinMs);
+  expect(Bun.peek(sent).kind).toBe("lost");
+});
+
+/** Each server has a join address and a member's address. */
+const twoAddressesOf = (hosts) => hosts.flatMap((host) => [`${host}:1`, `${host}:2`]);
+const SEVEN = ["a", "b", "c", "d", "e", "f", "g"];
+
+test.each([5, 7])("an agent at a cut-off server finds the only fresh one of %d within 7.5 s", async (size) => {
+  await forSeeds(50, (random) => {
+    const hosts = SEVEN.slice(0, size);
+    const { clock, link, all, frozen, turnStale } = begin(twoAddressesOf(hosts), () => random.float());
+    clock.advance(random.between(10, 40_000));
+    const main = hostOf(link);
+    const fresh = random.pick(hosts.filter((host) => host !== main));
+    for (const host of hosts.filter((one) => one !== fresh && one !== main))
+      if (random.chance(0.5)) turnStale(host, "cut-off");
+      else frozen.add(host);
+    turnStale(main, "cut-off");
+    clock.advance(7500);
+    expect([hostOf(link), helloCount(all)]).toEqual([fresh, 2]);
+    clock.advance(60_000);
+    expect(openHosts(all).length).toBeLessThanOrEqual(2);
+  });
+});
+
+test.each([5, 7])("without a quorum of %d, agents dial each address once, and not at the same time", async (size) => {
+  await forSeeds(1, (random) => {
+    const hosts = SEVEN.slice(0, size);
+    const times = Array.from({ length: 50 }).flatMap(() => {
+      const { clock, link, all, dialed, stale, turnStale } = begin(twoAddressesOf(hosts), () => random.float());
+      clock.advance(40_000);
+      // The search for a standby backs off when it draws the main server's other address.
+      if (!(link.roles.standby?.currentAt > 0)) clock.advance(300_000);
+      dialed.length = 0;
+      for (const host of hosts) turnStale(host, "cut-off");
+      clock.advance(70_000);
+      expect(openHosts(all).toSorted()).toEqual(hosts);
+      stale.clear();
+      clock.advance(40_000);
+      expect([openHosts(all).length, helloCount(all), dialed.length]).toEqual([2, 1, 2 * size - 2]);
+      link.stop();
+      return dialed;
+    });
+    for (const inSecond of Map.groupBy(times, (time) => Math.floor(time / 1000)).values())
+      expect(inSecond.length).toBeLessThan(times.length / 4);
+  });
+});
+
+test("each outage tries every address again, as it may lead to another server by then", () => {
+  const { clock, dialed, stale, turnStale } = beginWithStandby(twoAddressesOf(["a", "b"]));
+  for (let count = 0; count < 2; count += 1) {
+    stale.clear();
+    clock.advance(20_000);
+    dialed.length = 0;
+    for (const host of "ab") turnStale(host, "cut-off");
+    clock.advance(8000);
+    expect(dialed).toHaveLength(2);
+  }
+});
+
+test("a silent probe is dialed again, and a stopped agent leaves none open", () => {
+  const { clock, link, all, frozen, turnStale } = beginWithStandby();
+  for (const host of "abc") turnStale(host, "cut-off");
+  clock.advance(8000);
+  frozen.add(all[2].host);
+  clock.advance(15_000);
+  frozen.clear();
+  clock.advance(60_000);
+  expect(all.map(({ connection }) => connection.isReady)).toEqual([true, true, false, true]);
+  link.stop();
+  clock.advance(60_000);
+  expect(openHosts(all)).toEqual([]);
+});
+
+test("the invariants hold after any faults, and two connections remain", async () => {
+  await forSeeds(50, (random) => {
+    const hosts = SEVEN.slice(0, random.between(2, 6));
+    const { clock, link, all, frozen, thaw, stale, turnStale } = begin(twoAddressesOf(hosts), () => random.float());
+    const steps = [
+      thaw,
+      (host) => frozen.add(host),
+      (host) => stale.delete(host),
+      (host) => turnStale(host, random.pick(["cut-off", "cut-off", "lagging"])),
+      () => random.pick(all.slice(-4)).connection.close(),
+      (host) => all.findLast(({ received }) => received.includes("hello"))?.say({ kind: "leave", to: `${host}:1` }),
+    ];
+    for (let count = 0; count < 60; count += 1) {
+      random.pick(steps)(random.pick(hosts));
+      clock.advance(random.pick([1, 50, 1000, 5000]));
+      checkInvariants(link);
+    }
+    thaw();
+    stale.clear();
+    clock.advance(30_000);
+    expect(link.server?.isStale).toBe(false);
+    expect(openHosts(all).length).toBeLessThanOrEqual(2);
+  });
 });

@@ -1,9 +1,26 @@
+// A client agent's connections to servers, by role:
+//
+// - main: gets the `hello`. From its `welcome` on it is active: it takes the requests, and feeds the caches. When it is
+//   lost or left, a ready standby becomes the main connection; otherwise the next address is dialed.
+// - standby: is only pinged. It is replaced when it closes or is silent, and when it is stale while a leader is known.
+// - suspect: a main connection that fell silent. Its server may only be overloaded, like all the others, so it goes on
+//   reporting this machine. It is the main one again if it responds before another server's `welcome`, which releases it.
+// - probe: one to each other server while the main one is cut off. The first that is fresh becomes the main one.
+//
+// A released connection has no role. It finishes its requests, and is then closed.
+//
+// Invariants:
+// - A connection has at most one role, and a closed one has none.
+// - There is no suspect beside an active server, and no probe beside a fresh one.
+// - A standby that has responded is at another server than the active connection.
+// - Only the main connection gets a `hello`, and only its messages reach the caches.
 import { backoffMs, repeat, STALE_MS, type Clock, type LogIndex, type Timer } from "../../base/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import { parseHostPort } from "../../transport/index.ts";
 import { datacenterMismatch, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
 import { AddressRotation, type AddressRotationOptions } from "./address-rotation.ts";
 import { FailureLog } from "./failure-log.ts";
+import { Probes } from "./probes.ts";
 import { ServerConnection, type Dialer } from "./server-connection.ts";
 
 const PING_MS = 3_000;
@@ -51,11 +68,8 @@ export class Link {
   /** The main server has accepted the `hello`. */
   #isWelcome = false;
   #standby: ServerConnection | undefined;
-  /**
-   * A server that was left for its silence. It may only be overloaded, like all the others. So it goes on reporting this
-   * machine until another server does, and is the main one again if it responds first.
-   */
   #suspect: ServerConnection | undefined;
+  readonly #probes: Probes;
   /** The highest state index that a response of the current lineage had. */
   #seen = { lineage: "", index: 0 };
   #timer: Timer | undefined;
@@ -73,6 +87,11 @@ export class Link {
   constructor(options: LinkOptions) {
     [this.#options, this.#failureLog] = [options, new FailureLog(options)];
     this.#addresses = new AddressRotation(options);
+    this.#probes = new Probes({
+      ...options,
+      dial: (address, onReady) => this.#dial(address, onReady, CONNECT_MS.max),
+      others: () => [this.#main, this.#standby].filter((server) => server !== undefined),
+    });
     this.#hadServerAt = options.clock.now();
     this.#stopPings = repeat(options.clock, PING_MS, () => this.#pingAll());
     this.#connect();
@@ -86,6 +105,11 @@ export class Link {
   /** The main connection, even if it has not sent a `hello`. */
   get connection(): ServerConnection | undefined {
     return this.#main?.isReady === true ? this.#main : undefined;
+  }
+
+  /** The connections by role, for checks of the invariants. */
+  get roles(): Readonly<Record<string, ServerConnection | readonly ServerConnection[] | undefined>> {
+    return { main: this.#main, standby: this.#standby, suspect: this.#suspect, probes: this.#probes.open };
   }
 
   get addressCount(): number {
@@ -184,6 +208,7 @@ export class Link {
   stop(): void {
     this.#state = "stopped";
     this.#stopPings();
+    this.#probes.stop();
     this.#timer?.cancel();
     this.#standbyTimer?.cancel();
     for (const server of [this.#main, this.#standby, this.#suspect]) server?.close();
@@ -212,10 +237,13 @@ export class Link {
     this.#timer = clock.at(clock.now() + random() * waitMs, () => this.#connect());
   }
 
-  #dial(address: string, onReady: (server: ServerConnection) => void): ServerConnection | undefined {
+  #dial(
+    address: string,
+    onReady: (server: ServerConnection) => void,
+    timeoutMs = this.failures < this.addressCount ? CONNECT_MS.min : CONNECT_MS.max,
+  ): ServerConnection | undefined {
     const to = parseHostPort(address);
     if (to === undefined) return undefined;
-    const timeoutMs = this.failures < this.addressCount ? CONNECT_MS.min : CONNECT_MS.max;
     return new ServerConnection(
       to,
       { ...this.#options, timeoutMs },
@@ -241,7 +269,6 @@ export class Link {
     if (server === this.#suspect && !server.isStale) this.#resume(server);
     if (message.kind === "pong") this.#onPong(server);
     if (message.kind === "answer") this.#noteIndex(server, message.stateIndex ?? 0);
-    if (message.kind === "leave" && server === this.#standby) server.close();
     if (server !== this.#main) return;
     if (message.kind === "leave") this.#moveTo(message.to, server);
     else if (message.kind === "welcome") this.#onWelcome(server, message);
@@ -321,16 +348,14 @@ export class Link {
   #keepStandby(): void {
     const { clock, random } = this.#options;
     this.#standbyTimer?.cancel();
-    const isCutOff = this.#main?.isStale === true && !this.#main.isLagging;
+    const isCutOff = this.#main?.isCutOff === true;
     const { min, max } = this.#isStandbyUrgent ? URGENT_STANDBY_MS : STANDBY_MS;
     const waitMs = (min + random() * (max - min)) * Math.min(this.#standbyBackoff, isCutOff ? 2 : Infinity);
     this.#standbyTimer = clock.at(clock.now() + waitMs, () => {
       const main = this.#main;
       if (this.#state !== "running" || this.#standby !== undefined || main === undefined) return;
       this.#standbyBackoff = Math.min(STANDBY_BACKOFF_MAX, this.#standbyBackoff * 2);
-      this.#standby = this.#dial(this.#addresses.nextBesides(main.address), (server) => {
-        if (server.key === main.key) server.close();
-      });
+      this.#standby = this.#dial(this.#addresses.nextBesides(main.address), () => undefined);
     });
   }
 
@@ -340,28 +365,39 @@ export class Link {
     if ((this.#standby?.silentMs ?? 0) >= PING_MS / 2) this.#standby?.close();
     const main = this.connection;
     main?.ping();
+    this.#probes.ping();
     if (main?.isOutdated === true) this.#moveTo(this.#addresses.next(), main, "this agent has new credentials");
     // A stream cannot tell a silent server from one that has nothing to say.
     if (main?.requests.hasStreams === true) this.watch(main);
-    if (this.#round % STANDBY_ROUNDS !== 0) return;
-    // Without a leader, another standby is tried only now: thousands of handshakes at once would delay the election.
-    if (main?.isStale === true) this.#standby?.close();
-    else this.#standby?.ping();
+    if (this.#round % STANDBY_ROUNDS === 0) this.#standby?.ping();
   }
 
-  /** Fails over from a stale server, but only to one that has just said that it is fresh. */
   #onPong(server: ServerConnection): void {
     const main = this.#main;
-    if (server === main && main.isStale) {
-      if (this.#standby !== undefined) this.#standby.ping();
-      else if (this.#isStandbyUrgent) this.#keepStandby();
-    }
-    if (server !== this.#standby || main === undefined) return;
+    if (main === undefined) return;
+    // Two addresses may lead to one server, and either connection may be the later one.
+    if (this.#standby?.isReady === true && this.#standby.key === main.key) this.#standby.close();
+    if (server === main) return this.#onMainPong(main);
+    const isFresher = main.isStale && !server.isStale && server.currentAt >= main.currentAt + FRESHER_MS;
+    if (isFresher && (server === this.#standby || this.#probes.take(server))) return this.#failOver(main, server);
+    if (server !== this.#standby) return;
     if (!main.isStale && !server.isStale) this.#standbyBackoff = 1;
-    if (!main.isStale || server.isStale || server.currentAt < main.currentAt + FRESHER_MS) {
-      if (main.isStale ? main.isLagging : server.isStale) server.close();
-      return;
-    }
+    if (main.isStale ? main.isLagging : server.isStale) server.close();
+  }
+
+  #onMainPong(main: ServerConnection): void {
+    if (main.isCutOff) this.#probes.start();
+    else this.#probes.stop();
+    if (!main.isStale) return;
+    if (this.#standby !== undefined) this.#standby.ping();
+    else if (this.#isStandbyUrgent) this.#keepStandby();
+  }
+
+  /** Leaves a stale server for one that has just said that it is fresh. */
+  #failOver(main: ServerConnection, fresh: ServerConnection): void {
+    const former = this.#standby;
+    this.#standby = fresh;
+    if (former !== fresh) former?.close();
     const problem = main.isLagging ? LAGGING : "has no leader";
     this.leave(main, `it ${problem}`);
     main.requests.endStreams(`its server ${problem}`);

@@ -119,7 +119,12 @@ export class ServerConnection {
 
   /** The server does not keep up with its leader, so a fresh server exists. */
   get isLagging(): boolean {
-    return this.isStale && this.#lag !== "cut-off";
+    return this.isStale && !this.isCutOff;
+  }
+
+  /** The server hears no leader. Whether any other server does is unknown. */
+  get isCutOff(): boolean {
+    return this.#lag === "cut-off";
   }
 
   get heardAt(): number {

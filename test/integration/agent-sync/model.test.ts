@@ -101,6 +101,11 @@ function faults(world, random) {
         server.isCutOff = false;
       });
     },
+    "hang a follower's disk": () => {
+      const server = random.pick(cluster.servers);
+      server.isHung = server !== cluster.leader;
+      later(() => (server.isHung = false));
+    },
     "restart a server": () => {
       const server = random.pick(cluster.servers);
       if (down.has(server)) return;

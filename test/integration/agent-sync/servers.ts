@@ -64,11 +64,16 @@ export class Cluster {
 class Server {
   /** It hears no leader, but client agents reach it. */
   isCutOff = false;
+  /** Its disk hangs: it hears the leader, but applies nothing. */
+  isHung = false;
+  /** How long a consistent read waits for a leader before it fails. */
+  leaderWaitMs = 0;
   /** The kinds of the messages that it has sent to single agents. */
   sent = [];
   #cluster;
   #clock;
   #core;
+  #leaderCommit = 0;
   #observers;
 
   constructor(cluster, host) {
@@ -93,7 +98,11 @@ class Server {
       { membership, committedMembership: membership, term, leaderContact: 0, currentAt: 0 },
       [],
     ];
-    const status = () => ({ core: this.#core, now: clock.now() });
+    const status = () => ({
+      core: { ...this.#core, applied: fsm.appliedIndex },
+      leaderCommit: this.#leaderCommit,
+      now: clock.now(),
+    });
     const write = async (command) => this.#write(command);
     const leadingTerm = () => (cluster.leader === this && this.hasLeader ? cluster.term : undefined);
     this.keeper = new MachineKeeper({ fsm, clock, leadingTerm, write, terms: () => TERMS, note: ignore });
@@ -109,7 +118,7 @@ class Server {
         clusterVersion: () => CLUSTER_VERSION_MAX,
         freshness: () => ({ lineage: `${clusterId}.1`, ageMs: clock.now() - this.#core.currentAt }),
         lag: new LagMonitor({ clock, node: { status, expireReads: ignore }, callMember: ignore }),
-        prepareRead: async () => (this.hasLeader ? this.#follow() : NO_LEADER),
+        prepareRead: async () => this.#prepareRead(),
       },
       transport: { serveAgents: (events) => this.#listen(events) },
       cluster: { clusterId, epoch, datacenter: "dc1", hasAccessControl: true, isAllowedByDefault: false },
@@ -137,14 +146,22 @@ class Server {
     restoreFrom(this.fsm, this.#cluster.fsm, 100_000);
   }
 
+  async #prepareRead() {
+    if (this.hasLeader && !this.isHung) return this.#follow();
+    if (this.leaderWaitMs > 0) await pause(this.#clock, this.leaderWaitMs);
+    return NO_LEADER;
+  }
+
   #follow() {
     const { log, leader, term, membership } = this.#cluster;
     const before = this.#core;
+    const isBehind = this.isHung && this.fsm.appliedIndex < log.length;
     const known = { leader: leader?.key, term, membership, committedMembership: membership };
     this.#core = this.hasLeader
-      ? { ...known, leaderContact: this.#clock.now(), currentAt: this.#clock.now() }
+      ? { ...known, leaderContact: this.#clock.now(), currentAt: isBehind ? before.currentAt : this.#clock.now() }
       : { ...before, leader: undefined };
-    if (this.hasLeader) for (const entry of log.slice(this.fsm.appliedIndex)) this.fsm.apply(entry);
+    if (this.hasLeader) this.#leaderCommit = log.length;
+    if (this.hasLeader && !isBehind) for (const entry of log.slice(this.fsm.appliedIndex)) this.fsm.apply(entry);
     for (const kind of ["leader", "membership"])
       if (before[kind] !== this.#core[kind]) for (const one of this.#observers) one.onObservation({ kind });
   }
@@ -155,7 +172,7 @@ class Server {
     if (!this.hasLeader) return { kind: "refused", refusal: NO_LEADER };
     if (cluster.isOverloaded) return { kind: "refused", refusal: { kind: "overloaded" } };
     const result = cluster.commit(command);
-    if (cluster.losesOutcome()) return { kind: "unknown" };
+    if (cluster.losesOutcome() || this.isHung) return { kind: "unknown" };
     this.#follow();
     return { kind: "done", index: this.fsm.appliedIndex, result };
   }

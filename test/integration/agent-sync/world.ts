@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { spyOn } from "bun:test";
 import { createBudget } from "../../../src/agent/agent-budget.ts";
+import { Link } from "../../../src/agent/client/link.ts";
 import { startClientAgent } from "../../../src/agent/client/start-client.ts";
 import { JoinAddresses } from "../../../src/agent/join-addresses.ts";
 import { hashSecret } from "../../../src/app/index.ts";
@@ -11,6 +12,7 @@ import { loadConfig } from "../../../src/config/index.ts";
 import { MANAGEMENT_POLICY, rowsOn } from "../../../src/fsm/index.ts";
 import { createManualClock } from "../../../src/node/testing/manual-clock.ts";
 import { createLogger, Metrics } from "../../../src/telemetry/index.ts";
+import { checkInvariants } from "./link-invariants.ts";
 import { Network, processClock } from "./network.ts";
 import { Cluster } from "./servers.ts";
 
@@ -27,11 +29,14 @@ export class World {
   log = [];
   #directory = mkdtempSync(join(tmpdir(), "konsul-sync-"));
   #spies;
+  /** Each `hello` calls this method, which reveals the agent's link. */
+  #watch = spyOn(Link.prototype, "watch");
   #process;
   #app;
 
   constructor(random, { size = 3, isEarlier = false } = {}) {
     this.#spies = [
+      this.#watch,
       spyOn(Bun, "connect").mockImplementation(async (options) => this.network.connect(options)),
       spyOn(Math, "random").mockImplementation(() => random.float()),
       // The disk must take no time, since the manual clock would make seconds of any real wait.
@@ -79,6 +84,7 @@ export class World {
       tokens: () => ["secret"],
       polls: { stop: () => undefined },
     };
+    this.parts = parts;
     const security = () => ({ settings: {}, findings: [] });
     const options = { ...parts, security, joins: new JoinAddresses(parts), budget: createBudget(parts, metrics) };
     const server = { serve: (app) => (this.#app = app), stop: async () => undefined };
@@ -103,9 +109,14 @@ export class World {
     return this.#process.agent.notReady() === undefined;
   }
 
+  get link() {
+    return this.#watch.mock.contexts.at(-1);
+  }
+
   async pass(ms) {
     this.clock.advance(ms);
     await new Promise(setImmediate);
+    if (this.link !== undefined) checkInvariants(this.link);
   }
 
   /** A request to the agent. Time passes until it has a response. */
