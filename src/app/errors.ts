@@ -91,3 +91,15 @@ export function noInstance(name: string, id: string): ApiError {
 export function badRequest(field: string, message: string): ApiError {
   return new ApiError("bad_request", `${field} ${message}`, { fields: { field } });
 }
+
+/** The failure with which a gRPC stream ends. It keeps its status when the stream is forwarded. */
+export interface StreamStatus {
+  readonly code: number;
+  readonly message: string;
+}
+
+export function isStreamStatus(cause: unknown): cause is StreamStatus {
+  return (
+    cause instanceof Error && !(cause instanceof DOMException) && "code" in cause && typeof cause.code === "number"
+  );
+}

@@ -78,7 +78,18 @@ export {
   type ServiceDefaults,
 } from "./context.ts";
 export { DURATION, durationOf, formatDuration } from "./duration.ts";
-export { ApiError, badRequest, Failure, isDenial, noInstance, noRoute, STATUS_OF, type ErrorCode } from "./errors.ts";
+export {
+  ApiError,
+  badRequest,
+  Failure,
+  isDenial,
+  isStreamStatus,
+  type StreamStatus,
+  noInstance,
+  noRoute,
+  STATUS_OF,
+  type ErrorCode,
+} from "./errors.ts";
 export { missingPermission } from "./missing-permission.ts";
 export { parseExpression, type Expression, type Match } from "./expression/expression.ts";
 export { checkPatternCost } from "./expression/pattern-cost.ts";

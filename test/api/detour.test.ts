@@ -121,6 +121,10 @@ test("the leader serves each API and DNS, judges the token, and acts for the ser
   await etcd.ask("Lock/Unlock", [M.UnlockRequest, M.OnlyHeader], { key: held.key });
   expect(fromUtf8((await queued).key)).toStartWith("mutex/");
 
+  const secrets = etcd.stream("KV/RangeStream", [M.RangeRequest, M.RangeStreamResponse], () => undefined);
+  secrets.send(key("secret"));
+  expect(await secrets.ended).toMatchObject({ "grpc-status": "7" });
+
   const large = "é".repeat(200_000);
   for (const at of [1, 2, 3]) expect((await call(`PUT /kv/large/${at}`, large)).status).toBe(200);
   expect((await call("GET /v1/kv/large?recurse")).body.map(({ Value }) => Value)).toEqual(

@@ -72,7 +72,7 @@ export class RequestSender {
     else if (message.kind === "part") this.#onPart(message);
     else if (message.kind === "read") this.#pending.get(message.number)?.sent?.onRead();
     else if (message.kind === "cancel") this.#pending.get(message.number)?.sent?.cancel();
-    else if (message.kind === "broken") this.#end(message.number, "the response was cut off");
+    else if (message.kind === "broken") this.#end(message.number, "the response was cut off", message.status);
   }
 
   /** No request is waiting for a response, or for the rest of one. */
@@ -139,12 +139,12 @@ export class RequestSender {
     this.#end(number, reason);
   }
 
-  #end(number: number, reason: string): void {
+  #end(number: number, reason: string, status?: MessageOf<"broken">["status"]): void {
     const pending = this.#pending.get(number);
     if (pending === undefined) return;
     this.#pending.delete(number);
     pending.sent?.cancel();
     if (pending.received === undefined) pending.done({ kind: "lost", reason });
-    else pending.received.fail(reason);
+    else pending.received.fail(reason, status);
   }
 }

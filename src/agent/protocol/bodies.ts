@@ -38,10 +38,10 @@ export class IncomingBody {
     this.#wake?.();
   }
 
-  /** Fails the stream, since the rest will not arrive. */
-  fail(reason: string): void {
+  /** Fails the stream, since the rest will not arrive. The error gets the fields of `status`. */
+  fail(reason: string, status?: object): void {
     if (!this.#hasMore) return;
-    this.#failure ??= new Error(reason);
+    this.#failure ??= Object.assign(new Error(reason), status);
     this.#wake?.();
   }
 

@@ -102,8 +102,8 @@ export const messageFormat = union({
   read: numbered,
   /** The reader has cancelled this body. From an agent, it cancels the request too. */
   cancel: numbered,
-  /** Server: a response failed in the middle of its body. */
-  broken: numbered,
+  /** Server: a response failed in the middle of its body. A gRPC stream ends with this status. */
+  broken: record({ number: u53, status: added(record({ code: u16, message: text(0xff_ffff) })) }),
   /** Agent: another connection is the active one now. Requests in flight are still served. */
   left: record({}),
 });

@@ -1,3 +1,4 @@
+import { isStreamStatus, type StreamStatus as Status } from "../../app/index.ts";
 import { messageOf, type Rejection } from "../../base/index.ts";
 import { encodeHeaders, type HeaderBlock, type Http2Stream } from "../../http2/index.ts";
 import { LightRequest, LightResponse } from "../http/index.ts";
@@ -19,8 +20,6 @@ const HEADERS = encodeHeaders(HEADER_FIELDS);
 const SUCCESS = encodeHeaders([["grpc-status", "0"]]);
 /** Clients reject larger trailers. */
 const STATUS_MESSAGE_MAX = 4096;
-
-type Status = Pick<EtcdError, "code" | "message">;
 
 const STOPPED = new EtcdError(CODE.unavailable, "server stopped");
 const DEADLINE_EXCEEDED: Status = { code: CODE.deadlineExceeded, message: "context deadline exceeded" };
@@ -123,8 +122,8 @@ class GrpcCall {
     if (response.body !== null) {
       if (response.ok) this.#respond();
       await sendToStream(response.body, this.#stream, signal).catch((cause: unknown) => {
-        // A forwarded stream has broken off. With this code, clients resume it.
-        throw cause instanceof EtcdError ? cause : new EtcdError(CODE.unavailable, messageOf(cause));
+        // Without a status, a forwarded stream has broken off. With this code, clients resume it.
+        this.fail(isStreamStatus(cause) ? cause : { code: CODE.unavailable, message: messageOf(cause) });
       });
     }
     this.#endAs(response);

@@ -1,4 +1,5 @@
 import { refusalOf, sizeOfResponse } from "../../../api/http/index.ts";
+import { isStreamStatus } from "../../../app/index.ts";
 import { EMPTY_BYTES, type Clock } from "../../../base/index.ts";
 import { IncomingBody, OutgoingBody, WINDOW_BYTES } from "../../protocol/bodies.ts";
 import type { MessageOf, StreamMessage } from "../../protocol/messages.ts";
@@ -117,9 +118,9 @@ export class RequestReceiver {
       const response = await this.#options.fetch(new Request(`http://machine${path}`, init));
       stopMetering(running);
       await this.#reply(number, running, response);
-    } catch {
+    } catch (cause) {
       // The application turns its failures into responses, so only a malformed request or a body can fail here.
-      this.#send({ kind: "broken", number });
+      this.#send({ kind: "broken", number, ...(isStreamStatus(cause) && { status: cause }) });
     }
   }
 
@@ -188,7 +189,10 @@ async function beginning(body: ReadableStream<Uint8Array>, clock: Pick<Clock, "d
   const later = new Promise<undefined>((resolve) => clock.defer(() => resolve(undefined)));
   const first = reader.read();
   const second = first.then(async (read) => (read.done ? read : reader.read()));
-  const ended = await Promise.race([second, later]);
+  // A body that fails at once is sent as a stream, which then fails with its status.
+  const ended = await Promise.race([second, later]).catch((cause: unknown) => {
+    if (!isStreamStatus(cause)) throw cause;
+  });
   if (ended?.done === true) {
     const { value = EMPTY_BYTES } = await first;
     if (value.length <= WHOLE_BYTES_MAX) return { isWhole: true, bytes: value };
