@@ -14,6 +14,7 @@ import type { Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
 import type { ClusterInfo } from "./client/cluster-info.ts";
 import { dnsDetourFormat, type ZoneSettings } from "./protocol/dns-detour.ts";
+import { aclModeOf } from "./protocol/follower-origin.ts";
 
 export interface DnsParts {
   readonly config: Config;
@@ -115,7 +116,9 @@ function detourOf({ askLeader, config, replica, ownNode }: DnsParts, settings: Z
   return {
     isDue: () => (replica.lag.isForwarding || isTooOld()) && replica.refusal() === undefined,
     ask: async ({ bytes, bytesMax }) =>
-      askLeader(format.encode(dnsDetourFormat, { node: ownNode(), settings, bytes, bytesMax })),
+      askLeader(
+        format.encode(dnsDetourFormat, { node: ownNode(), aclMode: aclModeOf(config.acl), settings, bytes, bytesMax }),
+      ),
   };
 }
 

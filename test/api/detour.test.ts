@@ -1,9 +1,8 @@
 // A server that is behind serves its clients through the leader. `test/life` has real disks.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, expect, mock, spyOn, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { apisOf } from "../../src/agent/compose-http.ts";
-import { LeaderConnection } from "../../src/agent/leader-connection.ts";
 import * as M from "../../src/api/etcd/messages.ts";
 import { fromUtf8, utf8 } from "../../src/base/index.ts";
 import { loadConfig } from "../../src/config/index.ts";
@@ -22,7 +21,6 @@ const closers = [];
 
 afterEach(async () => {
   heal();
-  mock.restore();
   for (const close of closers.splice(0)) close();
   await stopAgents();
 });
@@ -151,7 +149,7 @@ test("the leader serves each API and DNS, judges the token, and acts for the ser
 });
 
 test("blocking queries wait on while the server falls behind, the leader changes, and the server recovers", async () => {
-  const { leader, followers, sick, call, index, etcd, hang } = await start(3);
+  const { leader, followers, sick, token, call, index, etcd, hang } = await start(3);
   await untilCaughtUp(sick);
   const blocked = ["/kv/k?", "/v1/kv/k?", "/v1/kv/k?stale&"].map(async (path) =>
     call(`GET ${path}raw&index=${index}&wait=5m`),
@@ -167,10 +165,12 @@ test("blocking queries wait on while the server falls behind, the leader changes
   const watch = etcd.stream("Watch/Watch", [M.WatchRequest, M.WatchResponse], (one) => responses.push(one));
   watch.send({ create_request: key("watched") });
   await until("the watch runs", () => responses.length === 1);
+  const events = await fetch(`${sick.url}/watch?key=watched`, { headers: { "x-konsul-token": token } });
   await call("PUT /kv/watched", "1");
   await until("the watch has the event", () => responses[1]?.events.length === 1);
 
   heal();
+  expect((await events.text()).match(/^event: .*/gm)).toEqual(["event: put", "event: end"]);
   expect(await watch.ended).toMatchObject({ "grpc-status": "14" });
   await untilWaiting(sick, 3);
   await untilWaiting(next, 0);
@@ -221,9 +221,11 @@ test("reads are linearizable, and stale ones monotonic, before, during and after
   expect(stale).toEqual(stale.filter(Boolean).toSorted((a, b) => a - b));
 });
 
-test("if the leader takes no forwarded requests, reads get a true error to retry, and writes and DNS go on", async () => {
-  spyOn(LeaderConnection.prototype, "channel").mockResolvedValue(undefined);
-  const { call, etcd, hang, untilBehind, resolve } = await start(1, { "acl.max_stale": "1h" });
+test("if the leader has another default policy, forwarding fails: reads get a true error to retry, and writes and DNS go on", async () => {
+  const { call, etcd, hang, untilBehind, resolve } = await start(1, {
+    "acl.max_stale": "1h",
+    "acl.default_policy": "allow",
+  });
   await hang();
   await untilBehind();
   const message = expect.stringContaining("does not keep up with the leader");

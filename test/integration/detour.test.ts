@@ -62,7 +62,7 @@ function behindServer() {
     clock,
     replica,
     transport,
-    config: { limits: { watchersMax: 8 } },
+    config: { acl: {}, limits: { watchersMax: 8 } },
     ownNodeName: () => "n",
   });
   const detour = new Detour({ clock, replica }, sender.send.bind(sender));

@@ -16,4 +16,10 @@ export const zoneSettingsFormat = record({
 export type ZoneSettings = format.ValueOf<typeof zoneSettingsFormat>;
 
 /** The body of the call `dns` from a server that is behind. */
-export const dnsDetourFormat = record({ node: text(), settings: zoneSettingsFormat, bytes: bytes(), bytesMax: u32 });
+export const dnsDetourFormat = record({
+  node: text(),
+  aclMode: text(),
+  settings: zoneSettingsFormat,
+  bytes: bytes(),
+  bytesMax: u32,
+});

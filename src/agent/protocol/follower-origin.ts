@@ -8,7 +8,14 @@ export const FOLLOWER_HEADER = "x-konsul-follower";
 /** The status of a server that stops or is behind itself: the request is for the next leader. */
 export const MISDIRECTED = 421;
 
+/** Servers differ in it while ACLs are being enabled. The leader must then not decide in a follower's place. */
+export function aclModeOf(access: { readonly isEnabled: boolean; readonly isAllowedByDefault: boolean }): string {
+  if (!access.isEnabled) return "off";
+  return access.isAllowedByDefault ? "allow" : "deny";
+}
+
 const originFormat = record({
+  aclMode: text(),
   /** The server's name in the catalog. */
   node: text(),
   /** The client's address. */

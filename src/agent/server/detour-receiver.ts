@@ -1,8 +1,9 @@
 import type { NodeApp } from "../../api/http/index.ts";
 import { EMPTY_BYTES, parseMemberKey, SERVED_BY_HEADER, type Clock, type PortBudget } from "../../base/index.ts";
+import type { Config } from "../../config/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import { Calls, type AgentEvents, type Connection } from "../../transport/index.ts";
-import { followerOriginOf, MISDIRECTED } from "../protocol/follower-origin.ts";
+import { aclModeOf, followerOriginOf, MISDIRECTED } from "../protocol/follower-origin.ts";
 import { readMessage, sendMessage } from "../protocol/messages.ts";
 import { ReadTurns } from "./client-agents/read-turns.ts";
 import { RequestLimits } from "./client-agents/request-limits.ts";
@@ -14,6 +15,7 @@ const DNS_QUEUE_BYTES_MAX = 1024 * 1024;
 export interface DetourReceiverOptions {
   readonly clock: Clock;
   readonly replica: Replica;
+  readonly config: Pick<Config, "acl">;
   readonly budget: PortBudget;
 }
 
@@ -67,9 +69,10 @@ export class DetourReceiver implements AgentEvents {
   }
 
   async #handle(request: Request): Promise<Response> {
-    const { replica } = this.#options;
+    const { config, replica } = this.#options;
     if (this.fetch === undefined || this.#isUnfit()) return new Response(null, { status: MISDIRECTED });
-    const { shownIndex, ...origin } = followerOriginOf(request);
+    const { aclMode, shownIndex, ...origin } = followerOriginOf(request);
+    if (aclMode !== aclModeOf(config.acl)) return new Response(null, { status: 409 });
     replica.lag.noteShown(shownIndex);
     const response = await this.fetch(request, { kind: "follower", ...origin });
     // A blocking query that this server has ended waits on at the next leader.

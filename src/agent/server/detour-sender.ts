@@ -5,7 +5,7 @@ import { EMPTY_BYTES, SERVED_BY_HEADER } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import type { CallOutcome } from "../../transport/index.ts";
 import { LeaderConnection, type LeaderConnectionOptions } from "../leader-connection.ts";
-import { FOLLOWER_HEADER, followerHeader, MISDIRECTED } from "../protocol/follower-origin.ts";
+import { aclModeOf, FOLLOWER_HEADER, followerHeader, MISDIRECTED } from "../protocol/follower-origin.ts";
 import { pathOf, type StreamHeaders } from "../protocol/messages.ts";
 
 /** In flight at the leader, besides the requests that wait. */
@@ -21,7 +21,7 @@ const OWN_HEADERS = new Set(["content-length", "transfer-encoding", "x-request-i
 const NOT_SENT = { kind: "not-sent" } as const;
 
 export interface DetourSenderOptions extends LeaderConnectionOptions {
-  readonly config: Pick<Config, "limits">;
+  readonly config: Pick<Config, "acl" | "limits">;
   readonly ownNodeName: () => string;
 }
 
@@ -55,7 +55,7 @@ export class DetourSender {
       headers: this.#headersOf(request),
       ...(body instanceof Uint8Array ? { body } : { body: EMPTY_BYTES, rest: body }),
       isRetriable,
-      isOpenEnded: request.followsState,
+      isOpenEnded: request.isWatch,
       signal: incoming.request.signal,
     });
     this.#shortCount += Number(!isLong);
@@ -81,7 +81,7 @@ export class DetourSender {
   }
 
   #headersOf({ incoming, body, isLong }: DetourRequest): StreamHeaders {
-    const { clock, replica, ownNodeName } = this.#options;
+    const { clock, config, replica, ownNodeName } = this.#options;
     const { request, requestId, startedAt, trail } = incoming;
     const waitedMs = isLong ? Math.floor(clock.now() - startedAt) : 0;
     return [
@@ -89,6 +89,7 @@ export class DetourSender {
       body instanceof Uint8Array ? ["content-length", String(body.length)] : ["transfer-encoding", "chunked"],
       ["x-request-id", requestId],
       followerHeader({
+        aclMode: aclModeOf(config.acl),
         node: ownNodeName(),
         address: addressOf(incoming),
         waitedMs,

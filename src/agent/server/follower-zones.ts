@@ -2,6 +2,7 @@ import { answerForFollower, Zone } from "../../api/dns/index.ts";
 import type { ServerContext } from "../../app/index.ts";
 import { EMPTY_BYTES, format } from "../../base/index.ts";
 import { dnsDetourFormat, type ZoneSettings } from "../protocol/dns-detour.ts";
+import { aclModeOf } from "../protocol/follower-origin.ts";
 import { dnsPermissions, hasCatalog, zoneOptionsOf } from "../start-dns.ts";
 import type { ServerLookups } from "./dns-lookups.ts";
 
@@ -21,8 +22,9 @@ export class FollowerZones {
 
   /** Empty: the follower must answer by itself. @throws MalformedBytes, OutputDenied */
   async serve(body: Uint8Array): Promise<Uint8Array> {
-    const { replica } = this.#context;
-    const { node, settings, ...question } = format.decode(dnsDetourFormat, body);
+    const { replica, access } = this.#context;
+    const { node, aclMode, settings, ...question } = format.decode(dnsDetourFormat, body);
+    if (aclMode !== aclModeOf(access)) return EMPTY_BYTES;
     // Only a leader's state is within any `dns.max_stale`.
     if (!replica.isSettledLeader() || !hasCatalog(replica)) return EMPTY_BYTES;
     const key = JSON.stringify([node, settings]);

@@ -18,7 +18,7 @@ export function startDetour(
   ownNodeName: () => string,
 ): DetourEnds {
   const sender = new DetourSender({ clock, config, replica, transport, ownNodeName });
-  const receiver = new DetourReceiver({ clock, replica, budget: budget.ports.peer });
+  const receiver = new DetourReceiver({ clock, config, replica, budget: budget.ports.peer });
   transport.serveForwarding(receiver);
   const stop = (): void => {
     sender.stop();

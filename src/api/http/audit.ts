@@ -69,7 +69,7 @@ export class Audit {
     }
     if (!isReported(routed)) return response;
     const reported = fullResponse(response);
-    reported.headers.set(AUDIT_HEADER, trail.header());
+    reported.headers.set(AUDIT_HEADER, trail.header(routed.origin.kind === "follower"));
     return reported;
   }
 

@@ -7,16 +7,17 @@ import {
   type Context,
   type RequestContext,
 } from "../../app/index.ts";
-import { EMPTY_BYTES, pause } from "../../base/index.ts";
+import { EMPTY_BYTES, pause, utf8 } from "../../base/index.ts";
 import type { Routed } from "./api.ts";
 import { readBytes } from "./body.ts";
-import { hasBody, skipsDetour, mayTakeLong, mayWait } from "./endpoint.ts";
+import { hasBody, skipsDetour, mayTakeLong } from "./endpoint.ts";
 import { LightRequest, type ApiResponse } from "./light.ts";
 
 /** No route that is forwarded takes a larger body. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
 /** Together they outlast a change of leader. */
 const RETRY = { countMax: 20, pauseMs: 150 };
+const NEWLINE = 0x0a;
 
 export interface DetourRequest {
   readonly incoming: RequestContext;
@@ -24,8 +25,8 @@ export interface DetourRequest {
   readonly body: Uint8Array | ReadableStream<Uint8Array>;
   /** It may last for minutes. */
   readonly isLong: boolean;
-  /** It is a watch or a blocking query, which can start again elsewhere. */
-  readonly followsState: boolean;
+  /** It ends with the detour, and its client resumes it. A stream of heartbeats stays. */
+  readonly isWatch: boolean;
   readonly isRetriable: boolean;
 }
 
@@ -76,10 +77,10 @@ export class Detour {
     if (refusal !== undefined) throw refusal;
     const body = await bodyToSend(routed);
     const isRetriable = effect !== "write" && body instanceof Uint8Array;
-    const followsState = effect === "read" && mayWait(endpoint, url);
+    const isWatch = effect === "read" && endpoint?.waits === true;
     for (let count = 0; count < RETRY.countMax; count += 1) {
-      const outcome = await this.#send({ incoming, body, isLong, followsState, isRetriable });
-      if (outcome.kind === "answer") return outcome.response;
+      const outcome = await this.#send({ incoming, body, isLong, isWatch, isRetriable });
+      if (outcome.kind === "answer") return withLastEvent(outcome.response, endpoint?.endOfDetour);
       refuseIfCancelled(request);
       if (outcome.kind === "lost" && effect === "write") throw unknownOutcome(outcome.reason);
       if (body instanceof ReadableStream && body.locked) break;
@@ -113,6 +114,25 @@ async function bodyToSend({ request, method, endpoint }: Routed): Promise<Detour
   if (!hasBody(method)) return EMPTY_BYTES;
   const isDuplex = endpoint?.isStream === true && request.headers.has("transfer-encoding");
   return isDuplex ? (request.body ?? EMPTY_BYTES) : readBytes(request, BODY_BYTES_MAX);
+}
+
+/** Ends a stream that breaks off between two events as the route itself would. */
+function withLastEvent(response: Response, last: string | undefined): Response {
+  if (last === undefined || !response.ok || response.body === null) return response;
+  const body: ReadableStream<Uint8Array> = response.body;
+  const reader = body.getReader();
+  let isBetweenEvents = true;
+  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+    const read = await reader.read().catch(() => undefined);
+    if (read === undefined && isBetweenEvents) controller.enqueue(utf8(last));
+    if (read?.value === undefined) return controller.close();
+    isBetweenEvents = read.value.at(-1) === NEWLINE && read.value.at(-2) === NEWLINE;
+    controller.enqueue(read.value);
+  };
+  return new Response(
+    new ReadableStream({ pull, cancel: async () => reader.cancel() }, { highWaterMark: 0 }),
+    response,
+  );
 }
 
 function unknownOutcome(reason: string): ApiError {

@@ -60,6 +60,8 @@ export interface RouteTraits {
    * parameters. A server that is behind does not forward it.
    */
   readonly skipsDetour?: boolean | readonly string[] | undefined;
+  /** Of a stream of server-sent events: the last event, for when its detour ends. */
+  readonly endOfDetour?: string | undefined;
   /** Handles `OPTIONS` like `GET`, for load balancers that probe this way. */
   readonly takesOptions?: true | undefined;
   /**

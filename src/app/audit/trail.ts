@@ -90,9 +90,9 @@ export class AuditTrail {
   }
 
   /** The value of `AUDIT_HEADER`. A client agent has proved no more than its client, so it learns no more. */
-  header(): string {
+  header(isForServer = false): string {
     const facts: AuditFacts = {};
-    this.#fill(facts, this.#subjects?.filter(([, , isImplied]) => isImplied !== true) ?? NO_SUBJECTS);
+    this.#fill(facts, this.#subjects?.filter(([, , isImplied]) => isForServer || isImplied !== true) ?? NO_SUBJECTS);
     return Buffer.from(JSON.stringify(facts)).toString("base64");
   }
 

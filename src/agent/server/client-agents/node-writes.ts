@@ -96,6 +96,7 @@ function obstacleOf(refusal: WriteRefusal): string {
     case "overloaded":
       return refusal.isShortOfMemory === true ? "The leader is short of memory" : "";
     case "not-leader":
+    case "outdated":
     case "no-leader":
     case "leader-unreachable":
     case "forming":

@@ -171,9 +171,9 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
   const withKey =
     (handle: HandleKey): Handle =>
     (context, call, query) => {
-      const { request, respond, caller, origin, trail } = call;
+      const { request, respond, caller, origin, trail, startedAt } = call;
       const { key, keyText, isAmbiguous } = keyOf(call);
-      return handle(context, { request, respond, caller, origin, trail, key, keyText, isAmbiguous }, query);
+      return handle(context, { request, respond, caller, origin, trail, startedAt, key, keyText, isAmbiguous }, query);
     };
   const name = "the key in its text form, percent-encoded; slashes need no encoding";
   router

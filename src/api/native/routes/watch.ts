@@ -26,10 +26,13 @@ export interface WatchCall {
   readonly caller: { readonly denial: () => ApiError | undefined; readonly gate: OutputGate };
 }
 
+const DETOUR_ENDED = { error: "stale", message: "This server no longer forwards the stream to the leader: resume it" };
+
 export function watchRoute(router: Router): void {
   router.get(WATCH_PATH, watch, {
     needs: toWatch,
     waits: true,
+    endOfDetour: `event: end\ndata: ${JSON.stringify(DETOUR_ENDED)}\n\n`,
     summary: "Streams every change of a key or prefix as server-sent events",
     query: [
       parameter("prefix", "string", "only keys with this prefix"),
