@@ -26,6 +26,7 @@ export function onAppendReply(s: State, leading: Leading, from: From, reply: App
     const wasAway = s.now - progress.contact > s.options.timing.electionTimeoutMs;
     if (progress.isCaughtUp && wasAway) progress.restartCatchUp(roundFrom(s));
     progress.contact = Math.max(progress.contact, leading.rounds.sentAt(reply.round));
+    progress.latency.onResponse(s.now - Math.max(progress.contact, progress.since));
   }
   if (reply.ok) onMatch(s, leading, progress, reply.match);
   else onRejection(s, progress, reply);
@@ -48,7 +49,7 @@ function onMatch(s: State, leading: Leading, progress: Progress, match: number):
     s.out.observe({ kind: "dropped", reason: "acknowledges entries that were never sent", from: progress.key });
     return;
   }
-  const isNews = progress.acknowledge(match);
+  const isNews = progress.acknowledge(match, s.now);
   if (isNews) leading.isCommitDirty = true;
   if (isNews || match === s.log.lastIndex) progress.movedAt = s.now;
   // Checked for repeated answers, too: in an idle cluster a late learner gets no new entries to acknowledge.
@@ -78,7 +79,10 @@ function onRejection(s: State, progress: Progress, reply: AppendReply): void {
  */
 function checkCatchUp(s: State, progress: Progress): void {
   if (progress.isCaughtUp || progress.match < progress.catchUp.target) return;
-  if (s.now - progress.catchUp.startedAt < s.options.timing.electionTimeoutMs) progress.isCaughtUp = true;
+  const { timing } = s.options;
+  // The learner finishes one write, and then stores the round's last entry.
+  const limitMs = timing.electionTimeoutMs + 2 * s.durability.allowanceMs(timing);
+  if (s.now - progress.catchUp.startedAt < limitMs) progress.isCaughtUp = true;
   else progress.restartCatchUp(roundFrom(s));
 }
 

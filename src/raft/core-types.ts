@@ -67,6 +67,10 @@ export interface PeerStatus {
   readonly isConnected: boolean;
   /** A learner has shown that it keeps up with the log. */
   readonly isCaughtUp: boolean;
+  /** The longest time that it has lately needed to store entries. */
+  readonly storeMs: number;
+  /** The average time that it needs to answer a heartbeat. */
+  readonly responseMs: number;
   /**
    * Release and command version of the process that was connected last. Empty and 0: there was none since this process
    * started.

@@ -1,7 +1,7 @@
 import { unreachable, type LogIndex, type MemberKey, type Term } from "../base/index.ts";
 import type { CoreOptions, CoreStatus, RaftCore } from "./core-types.ts";
 import type { Effects } from "./effects.ts";
-import { onOwnVoteDurable, startTimers } from "./election.ts";
+import { onOwnVoteDurable, startTimers, waitForSlowVoters } from "./election.ts";
 import type { Entry, EntryId } from "./entry.ts";
 import type { RaftEvent } from "./event.ts";
 import { onLeaderGone } from "./failover.ts";
@@ -161,7 +161,9 @@ function dispatch(s: State, event: RaftEvent): void {
 }
 
 function onPersisted(s: State, ticket: number, seq: number): void {
-  s.durability.onPersisted(ticket, seq);
+  const wasTermDurable = s.durability.isTermDurable;
+  s.durability.onPersisted(ticket, seq, s.now);
+  if (!wasTermDurable && s.durability.isTermDurable) waitForSlowVoters(s);
   // No entry is applied during an install. Later the entries are read from disk.
   if (s.installing !== undefined) s.log.cache.evict(s.durability.index);
   if (s.leading !== undefined) s.leading.isCommitDirty = true;

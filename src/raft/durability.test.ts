@@ -6,7 +6,7 @@ test("Durability.onPersisted() proves everything up to its ticket", () => {
   durability.issue(5, 10);
   durability.issue(9, 20);
 
-  durability.onPersisted(1, 8);
+  durability.onPersisted(1, 8, 30);
 
   expect(durability).toMatchObject({ index: 5, ticket: 1, seq: 8, oldestSince: 20 });
   expect(durability.ticketOf(5)).toBe(0);
@@ -20,9 +20,9 @@ test("Durability.onPersisted() of a truncated append proves only what was kept",
   durability.onTruncated(6);
   durability.issue(8, 0);
 
-  durability.onPersisted(1, 1);
+  durability.onPersisted(1, 1, 30);
   expect(durability.index).toBe(5);
-  durability.onPersisted(2, 2);
+  durability.onPersisted(2, 2, 30);
   expect(durability.index).toBe(8);
 });
 
@@ -32,12 +32,22 @@ test("Durability.onReset() voids everything until the reset itself is durable", 
   durability.onReset();
   durability.issue(50, 0);
 
-  durability.onPersisted(1, 1);
+  durability.onPersisted(1, 1, 30);
   expect(durability.index).toBe(0);
-  durability.onPersisted(2, 2);
+  durability.onPersisted(2, 2, 30);
   expect(durability.index).toBe(50);
 });
 
 test("Durability.onPersisted() refuses a ticket that was never issued", () => {
-  expect(() => new Durability(0, 0).onPersisted(1, 1)).toThrow("newest is 0");
+  expect(() => new Durability(0, 0).onPersisted(1, 1, 30)).toThrow("newest is 0");
+});
+
+test("a write's time leaves out its wait for the one before, and extends timeouts only within bounds", () => {
+  const durability = new Durability(0, 0);
+  for (const index of [1, 2, 3]) durability.issue(index, 0);
+  const allowances = [100, 800, 60_000].map((now, at) => {
+    durability.onPersisted(at + 1, at + 1, now);
+    return durability.allowanceMs({ electionTimeoutMs: 1000 });
+  });
+  expect(allowances).toEqual([0, 700, 2000]);
 });

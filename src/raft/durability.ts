@@ -1,5 +1,8 @@
 import { assert, type LogIndex } from "../base/index.ts";
 
+/** A disk whose writes take up to this many election timeouts is slow, but works. */
+export const SLOW_WRITE_TIMEOUTS = 2;
+
 interface PendingTicket {
   readonly ticket: number;
   /** Entries up to here are durable once this ticket is; lowered when they are truncated before that. */
@@ -24,6 +27,8 @@ export class Durability {
   /** The store's transaction counter. */
   seq: number;
   readonly #pending: PendingTicket[] = [];
+  #lastWriteMs = 0;
+  #lastWriteEnd = -Infinity;
 
   constructor(index: LogIndex, seq: number) {
     this.index = index;
@@ -43,6 +48,20 @@ export class Durability {
   /** The ticket that the current step's writes will carry. */
   get nextTicket(): number {
     return this.lastTicket + 1;
+  }
+
+  /** How long the running transaction has taken, without its wait for the one before it; 0: there is none. */
+  currentWriteMs(now: number): number {
+    return now - Math.max(this.oldestSince ?? now, this.#lastWriteEnd);
+  }
+
+  /**
+   * The time to add to a timeout for each write of another node, supposing that its disk is as slow as this one. The
+   * timeouts already cover ordinary writes.
+   */
+  allowanceMs({ electionTimeoutMs }: { readonly electionTimeoutMs: number }): number {
+    if (this.#lastWriteMs < electionTimeoutMs / 5) return 0;
+    return Math.min(this.#lastWriteMs, SLOW_WRITE_TIMEOUTS * electionTimeoutMs);
   }
 
   issue(appendTo: LogIndex, now: number): number {
@@ -68,8 +87,10 @@ export class Durability {
     this.onTruncated(1);
   }
 
-  onPersisted(ticket: number, seq: number): void {
+  onPersisted(ticket: number, seq: number, now: number): void {
     assert(ticket <= this.lastTicket, () => `Cannot be durable up to ticket ${ticket}: newest is ${this.lastTicket}`);
+    this.#lastWriteMs = this.currentWriteMs(now);
+    this.#lastWriteEnd = now;
     let done = 0;
     for (const pending of this.#pending) {
       if (pending.ticket > ticket) break;

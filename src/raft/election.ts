@@ -39,13 +39,13 @@ export function startPreVote(s: State, isFast: boolean): void {
   campaign.round += 1;
   setLeader(s, undefined, undefined);
   startCampaign(s, "pre-candidate", { isFast, isTransfer: false });
-  campaign.votes.set(s.self, true);
+  campaign.preVotes.set(s.self, true);
   const { lastIndex, lastTerm } = s.log;
   const term = s.hard.term + 1;
   for (const key of otherVoters(s)) {
     send(s, { to: key, term }, { kind: "pre-vote", round: campaign.round, lastIndex, lastTerm });
   }
-  settleCampaign(s);
+  settlePreVote(s);
 }
 
 /** Enters the next term and asks for votes; the own vote counts once it is durable. @see Raft §5.2 */
@@ -68,21 +68,32 @@ export function onOwnVoteDurable(s: State): void {
   if (s.role !== "candidate" || s.campaign.votes.has(s.self)) return;
   if (s.durability.ticket < s.campaign.ownVoteTicket) return;
   s.campaign.votes.set(s.self, true);
-  settleCampaign(s);
+  s.campaign.askedAt = s.now;
+  settleElection(s);
+}
+
+/** If a term or vote was slow to store, gives the other voters time to finish a write and to store their votes. */
+export function waitForSlowVoters(s: State): void {
+  const { timing } = s.options;
+  const allowanceMs = s.durability.allowanceMs(timing);
+  if (allowanceMs === 0 || s.leader !== undefined) return;
+  s.electionAt =
+    randomTimeout(s, s.role === "candidate" ? timing.electionTimeoutMs : timing.heartbeatTimeoutMs) + 2 * allowanceMs;
 }
 
 export function onPreVoteReply(s: State, from: MemberKey, term: Term, reply: PreVoteReply): void {
   if (!reply.granted && term > s.hard.term) return becomeFollower(s, term, `${from} knows a higher term`);
   if (s.role !== "pre-candidate" || reply.round !== s.campaign.round) return;
   if (reply.granted && term !== s.hard.term + 1) return;
-  s.campaign.votes.set(from, reply.granted);
-  settleCampaign(s);
+  s.campaign.preVotes.set(from, reply.granted);
+  settlePreVote(s);
 }
 
 export function onVoteReply(s: State, from: MemberKey, isGranted: boolean): void {
-  if (s.role !== "candidate") return;
+  const isLate = s.role === "pre-candidate" && s.campaign.votes.has(s.self);
+  if (s.role !== "candidate" && !(isLate && isGranted)) return;
   s.campaign.votes.set(from, isGranted);
-  settleCampaign(s);
+  settleElection(s);
 }
 
 /** The leader asks this node to take over. No pre-vote is needed, and voters learn of the request. @see thesis §3.10 */
@@ -110,22 +121,30 @@ function startCampaign(
 ): void {
   const { campaign, fast } = s;
   s.role = role;
-  campaign.votes.clear();
+  const answers = role === "candidate" ? campaign.votes : campaign.preVotes;
+  answers.clear();
   campaign.isFast = flags.isFast;
   campaign.isTransfer = flags.isTransfer;
   // Its answer is known: without it a fast round of many would wait for a vote that cannot come.
-  if (flags.isFast && fast !== undefined) campaign.votes.set(fast.gone, false);
+  if (flags.isFast && fast !== undefined) answers.set(fast.gone, false);
   s.electionAt = randomTimeout(s, s.options.timing.electionTimeoutMs);
   publishRole(s, flags.isTransfer ? "the leader transfers leadership" : "no leader");
 }
 
-function settleCampaign(s: State): void {
-  const { campaign } = s;
-  const result = voteResult(s.members.effective.membership, (key) => isCounted(s, key) && campaign.votes.get(key));
-  if (result === "pending") return;
-  if (result === "lost") return onLost(s);
-  if (s.role === "pre-candidate") startElection(s, false);
-  else becomeLeader(s);
+function settlePreVote(s: State): void {
+  const result = resultOf(s, s.campaign.preVotes);
+  if (result === "won") startElection(s, false);
+  else if (result === "lost") onLost(s);
+}
+
+function settleElection(s: State): void {
+  const result = resultOf(s, s.campaign.votes);
+  if (result === "won") becomeLeader(s);
+  else if (result === "lost") onLost(s);
+}
+
+function resultOf(s: State, answers: ReadonlyMap<MemberKey, boolean>): ReturnType<typeof voteResult> {
+  return voteResult(s.members.effective.membership, (key) => isCounted(s, key) && answers.get(key));
 }
 
 /** A lost election. The regular timer continues, and a fast failover is tried again a few times. */

@@ -16,6 +16,7 @@ const NO_DATA = new Uint8Array(0);
 export function becomeLeader(s: State): void {
   const leading: Leading = {
     termStart: s.log.lastIndex + 1,
+    since: s.now,
     progress: new Map(),
     lastSession: 0,
     round: 0,
@@ -43,6 +44,9 @@ export function becomeLeader(s: State): void {
   setLeader(s, s.self, s.options.boot);
   publishRole(s, "won the election");
   syncProgress(s, leading);
+  // Until their writes show otherwise, the other disks count as slow as the election was.
+  const electionMs = s.durability.allowanceMs(s.options.timing) + s.now - s.campaign.askedAt;
+  for (const { latency } of leading.progress.values()) latency.onStored(electionMs);
   appendOwn(s, leading, "noop", [NO_DATA]);
 }
 

@@ -6,22 +6,22 @@ test("Progress.acknowledge() frees what is in flight up to it, and says whether 
   const progress = new Progress("b~1", 1, 1, 0);
   progress.becomeReplicate();
   for (const last of [2, 4, 6]) {
-    progress.addInflight(last, 10);
+    progress.addInflight(last, 10, 0);
     progress.next = last + 1;
   }
 
-  expect(progress.acknowledge(4)).toBe(true);
+  expect(progress.acknowledge(4, 0)).toBe(true);
   expect(progress).toMatchObject({ match: 4, next: 7, inflightCount: 1, inflightBytes: 10 });
-  expect(progress.acknowledge(3)).toBe(false);
-  expect(progress.acknowledge(6)).toBe(true);
+  expect(progress.acknowledge(3, 0)).toBe(false);
+  expect(progress.acknowledge(6, 0)).toBe(true);
   expect(progress).toMatchObject({ match: 6, next: 7, inflightCount: 0, inflightBytes: 0 });
 });
 
 test("Progress.becomeProbe() never goes back into what matches, and forgets what is in flight", () => {
   const progress = new Progress("b~1", 9, 1, 0);
   progress.becomeReplicate();
-  progress.addInflight(8, 10);
-  progress.acknowledge(5);
+  progress.addInflight(8, 10, 0);
+  progress.acknowledge(5, 0);
 
   progress.becomeProbe(2);
 
@@ -30,7 +30,7 @@ test("Progress.becomeProbe() never goes back into what matches, and forgets what
 
 test("Progress.restart() keeps what this very process has on its disk", () => {
   const progress = new Progress("b~1", 9, 1, 0);
-  progress.acknowledge(5);
+  progress.acknowledge(5, 0);
   progress.becomeSnapshot(7);
 
   progress.restart(4);
@@ -39,7 +39,7 @@ test("Progress.restart() keeps what this very process has on its disk", () => {
 
 test("Progress.forget() begins a catch-up round, as another process may have less", () => {
   const progress = new Progress("b~1", 9, 1, 0);
-  progress.acknowledge(8);
+  progress.acknowledge(8, 0);
   progress.isCaughtUp = true;
 
   progress.forget({ target: 9, startedAt: 5 });

@@ -1,5 +1,6 @@
 import type { LogIndex, MemberKey } from "../base/index.ts";
 import { AckFloor } from "./ack-floor.ts";
+import { Latency } from "./latency.ts";
 
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
@@ -28,6 +29,7 @@ export class Progress {
   session: number;
   /** What any of its processes has acknowledged. */
   readonly floor = new AckFloor();
+  readonly latency = new Latency();
   /** The highest round it answered. */
   ackedRound = 0;
   /** Monotonic ms at which that round was sent. */
@@ -48,8 +50,8 @@ export class Progress {
   catchUp: CatchUp;
   /** A catch-up round took less than an election timeout. */
   isCaughtUp = false;
-  /** Last index and bytes of each unanswered append, oldest first. */
-  #inflight: { readonly last: LogIndex; readonly bytes: number }[] = [];
+  /** Last index, bytes and time of each unanswered append, oldest first. */
+  #inflight: { readonly last: LogIndex; readonly bytes: number; readonly sentAt: number }[] = [];
   #inflightBytes = 0;
 
   constructor(key: MemberKey, next: LogIndex, session: number, now: number) {
@@ -112,16 +114,17 @@ export class Progress {
     this.catchUp = catchUp;
   }
 
-  addInflight(last: LogIndex, bytes: number): void {
-    this.#inflight.push({ last, bytes });
+  addInflight(last: LogIndex, bytes: number, sentAt: number): void {
+    this.#inflight.push({ last, bytes, sentAt });
     this.#inflightBytes += bytes;
   }
 
   /** Takes an acknowledgement; true: it was news. */
-  acknowledge(match: LogIndex): boolean {
+  acknowledge(match: LogIndex, now: number): boolean {
     let freed = 0;
-    for (const { last, bytes } of this.#inflight) {
+    for (const { last, bytes, sentAt } of this.#inflight) {
       if (last > match) break;
+      if (freed === 0) this.latency.onStored(now - sentAt);
       this.#inflightBytes -= bytes;
       freed += 1;
     }

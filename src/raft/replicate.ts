@@ -74,7 +74,7 @@ function sendEntries(s: State, leading: Leading, progress: Progress): boolean {
       return true;
     }
     progress.next += entries.length;
-    progress.addInflight(progress.next - 1, sizeOf(entries));
+    progress.addInflight(progress.next - 1, sizeOf(entries), s.now);
   }
   return hasSent;
 }

@@ -41,6 +41,8 @@ export interface PendingChange {
 export interface Leading {
   /** Index of the first entry of this term. */
   readonly termStart: LogIndex;
+  /** When this leadership began. */
+  readonly since: number;
   /** Members other than this node. */
   readonly progress: Map<MemberKey, Progress>;
   lastSession: number;
@@ -76,7 +78,11 @@ export interface Leading {
 export interface Campaign {
   /** Numbers pre-vote rounds, so that answers to an earlier one do not count. */
   round: number;
+  readonly preVotes: Map<MemberKey, boolean>;
+  /** The votes of the current term. They outlast the start of the next pre-vote, as those of slow disks come late. */
   readonly votes: Map<MemberKey, boolean>;
+  /** When the own vote was durable, and so the requests for votes left. */
+  askedAt: number;
   /** The ticket of the own vote; it counts only when that is durable. */
   ownVoteTicket: number;
   isFast: boolean;
@@ -193,7 +199,15 @@ export function createState(options: CoreOptions): State {
     announcements: new Announcements(),
     isLeaderGone: false,
     electionAt: 0,
-    campaign: { round: 0, votes: new Map(), ownVoteTicket: 0, isFast: false, isTransfer: false },
+    campaign: {
+      round: 0,
+      preVotes: new Map(),
+      votes: new Map(),
+      askedAt: now,
+      ownVoteTicket: 0,
+      isFast: false,
+      isTransfer: false,
+    },
     fast: undefined,
     leading: undefined,
     commit,

@@ -55,7 +55,7 @@ function peersOf(s: State): readonly PeerStatus[] {
   for (const progress of s.leading?.progress.values() ?? []) {
     const { key, match, next, applied, state, contact } = progress;
     const { isConnected = false, version = "", commandVersion = 0 } = s.peers.get(key) ?? {};
-    const { isCaughtUp } = progress;
+    const { isCaughtUp, latency } = progress;
     peers.push({
       key,
       match,
@@ -65,6 +65,8 @@ function peersOf(s: State): readonly PeerStatus[] {
       lastContact: contact,
       isConnected,
       isCaughtUp,
+      storeMs: latency.peakStoreMs,
+      responseMs: latency.responseMs,
       version,
       commandVersion,
     });

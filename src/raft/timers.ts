@@ -1,13 +1,13 @@
 import type { MemberKey } from "../base/index.ts";
+import { watchDisk } from "./disk-watch.ts";
 import { isElectable, startPreVote } from "./election.ts";
 import { tryFastFailover } from "./failover.ts";
 import { becomeFollower, restartElectionTimer, setLeader } from "./follower.ts";
 import { nextTimeStep } from "./leader.ts";
 import { hasQuorum } from "./quorum.ts";
 import { nextResend, resendReads } from "./read-index.ts";
-import { isSoleVoter } from "./role.ts";
 import type { Leading, State } from "./state.ts";
-import { failTransferRequest, handOver, repeatTimeoutNow } from "./transfer.ts";
+import { failTransferRequest, repeatTimeoutNow } from "./transfer.ts";
 
 /** Everything that happens because time passed. */
 export function onTick(s: State): void {
@@ -39,7 +39,9 @@ function tickFollower(s: State): void {
   resendReads(s);
   tryFastFailover(s);
   if (s.now < s.electionAt) return;
-  if (isElectable(s)) startPreVote(s, false);
+  // A candidate's requests leave only once its own vote is on disk, so its election has not begun yet.
+  if (s.role === "candidate" && !s.durability.isTermDurable && !s.isDiskFull) restartElectionTimer(s);
+  else if (isElectable(s)) startPreVote(s, false);
   else {
     becomeFollower(s, s.hard.term, "no leader");
     setLeader(s, undefined, undefined);
@@ -55,8 +57,12 @@ function tickLeader(s: State, leading: Leading, gap: number): void {
   }
   watchDisk(s, leading);
   if (s.leading === undefined) return;
+  // If all processes are as late as this one, an answer waits for the follower, for the leader and for its next tick.
+  const lateMs = Math.max(0, gap - timing.heartbeatTimeoutMs / 10);
+  const dueAt = s.now - 3 * lateMs;
+  const isChecked = s.now >= leading.quorumCheckFrom && dueAt >= leading.since + timing.leaderLeaseTimeoutMs;
   // planted: leads-without-contact
-  if (s.now >= leading.quorumCheckFrom && !hasContact(s, leading, s.now)) {
+  if (isChecked && !hasContact(s, leading, dueAt)) {
     s.out.mark("check-quorum-failed");
     becomeFollower(s, s.hard.term, "no quorum of voters answers");
     return;
@@ -87,20 +93,4 @@ function hasContact(s: State, leading: Leading, at: number): boolean {
     s.members.effective.membership,
     (key: MemberKey) => key === s.self || (leading.progress.get(key)?.contact ?? -Infinity) >= since,
   );
-}
-
-/**
- * If the leader's disk does not answer, hands leadership over after half an election timeout, and stops leading after a
- * whole one.
- */
-function watchDisk(s: State, leading: Leading): void {
-  if (isSoleVoter(s)) return;
-  if (s.isDiskFull) handOver(s, leading);
-  const since = s.durability.oldestSince;
-  if (since === undefined) return;
-  const { electionTimeoutMs } = s.options.timing;
-  if (s.now - since > electionTimeoutMs) {
-    s.out.mark("disk-watchdog");
-    becomeFollower(s, s.hard.term, "the disk does not answer");
-  } else if (s.now - since > electionTimeoutMs / 2) handOver(s, leading);
 }

@@ -21,14 +21,13 @@ export function onTransfer(s: State, request: RequestId, to: MemberKey | undefin
   if (target === undefined) {
     return refuse(s, request, rejection("invalid-target", "Cannot transfer leadership as there must be another voter"));
   }
-  s.transferRequest = { request, deadline: s.now + s.options.timing.electionTimeoutMs };
+  s.transferRequest = { request, deadline: transferDeadline(s) };
   startTransfer(s, leading, target);
 }
 
 /** Hands leadership over without a request. False: no other node can take it. */
-export function handOver(s: State, leading: Leading): boolean {
+export function handOver(s: State, leading: Leading, target = bestTarget(s, leading)): boolean {
   if (leading.transfer !== undefined) return true;
-  const target = bestTarget(s, leading);
   if (target === undefined) return false;
   startTransfer(s, leading, target.key);
   return true;
@@ -79,11 +78,15 @@ export function leaveWithGoodbye(s: State, leading: Leading): void {
 }
 
 /** The voter that can take over fastest: the one with most of the log, then the one heard last. */
-export function bestTarget(s: State, leading: Leading): Progress | undefined {
+export function bestTarget(
+  s: State,
+  leading: Leading,
+  isEligible: (progress: Progress) => boolean = () => true,
+): Progress | undefined {
   let best: Progress | undefined;
   for (const key of s.members.effective.membership.voters) {
     const progress = leading.progress.get(key);
-    if (progress === undefined || !isCounted(s, key)) continue;
+    if (progress === undefined || !isCounted(s, key) || !isEligible(progress)) continue;
     if (best === undefined || isBetter(progress, best)) best = progress;
   }
   return best;
@@ -94,8 +97,13 @@ function isBetter(a: Progress, b: Progress): boolean {
 }
 
 function startTransfer(s: State, leading: Leading, to: MemberKey): void {
-  leading.transfer = { to, deadline: s.now + s.options.timing.electionTimeoutMs, isSent: false };
+  leading.transfer = { to, deadline: transferDeadline(s), isSent: false };
   s.out.mark("transfer-started");
+}
+
+/** A transfer takes up to four writes in a row: the target's current one, its last entries, its vote, the other votes. */
+function transferDeadline({ now, durability, options: { timing } }: State): number {
+  return now + timing.electionTimeoutMs + 4 * durability.allowanceMs(timing);
 }
 
 function targetProblem(s: State, to: MemberKey): Refusal | undefined {

@@ -23,7 +23,9 @@ export function onPreVote(s: State, from: MemberKey, term: Term, request: PreVot
   const isFree = term > s.hard.term || s.hard.vote === from || (s.hard.vote === undefined && s.leader === undefined);
   const isUpToDate = isLogAtLeast(s, request.lastTerm, request.lastIndex);
   const isProtecting = isSticky(s);
-  const granted = isFree && !isProtecting && isUpToDate;
+  // A grant would leave together with the vote that is being stored, and unseat the leader which that vote elects.
+  const isVoting = s.hard.vote !== undefined && !s.durability.isTermDurable;
+  const granted = isFree && !isProtecting && !isVoting && isUpToDate;
   const { round } = request;
   // A grant carries the requested term. A refusal carries this node's own term, which may be new to the candidate.
   send(s, { to: from, term: granted ? term : s.hard.term }, { kind: "pre-vote-reply", round, granted });

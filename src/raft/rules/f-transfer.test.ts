@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { Cluster, lonelyNode } from "../testing/cluster.ts";
+import { Cluster, lonelyNode, type TestNode } from "../testing/cluster.ts";
 import { bootstrappedDisk, keyOf, LIMITS, memberOf, membershipOf } from "../testing/fixtures.ts";
 import { fuzz } from "../testing/fuzz.ts";
 import { append, appendReply, diskWith, lastOfKind, leaderOf, ofKind, vote } from "../testing/messages.ts";
@@ -11,6 +11,15 @@ function settledLeader(): ReturnType<typeof leaderOf> {
   made.node.hear("b", made.term, appendReply({ match: 2, session: 1 }));
   made.node.hear("c", made.term, appendReply({ match: 2, session: 2 }));
   return made;
+}
+
+/** Lets time pass, in which `b` answers every heartbeat. */
+function answerFor(node: TestNode, { term, ms, match }: { term: number; ms: number; match: number }): void {
+  for (let passedMs = 0; passedMs < ms; passedMs += 100) {
+    node.now += 100;
+    node.step({ kind: "tick" });
+    node.hear("b", term, appendReply({ match, round: node.lastRound }));
+  }
 }
 
 describe("F. transfer, stepping down, unknown outcomes", () => {
@@ -185,16 +194,76 @@ describe("F. transfer, stepping down, unknown outcomes", () => {
     expect(leader.applied.at(-1)?.index).toBe(cluster.leader?.status.lastIndex);
   });
 
-  test("rule 83: with nobody to take over it steps down after a whole election timeout", () => {
+  test("rule 83: if the faster voter does not take over, it steps down after a whole election timeout", () => {
     const { node, term } = settledLeader();
     node.propose(1, 1);
-    for (let i = 0; i < 11; i += 1) {
-      node.now += 100;
-      node.step({ kind: "tick" });
-      node.hear("b", term, appendReply({ match: 2, round: node.lastRound }));
-    }
+    answerFor(node, { term, ms: 1100, match: 3 });
     expect(node.status.role).toBe("follower");
     expect(node.marks("disk-watchdog")).toBe(1);
+  });
+
+  test("rule 83: without a faster voter it leads on, for ten election timeouts", () => {
+    const { node, term } = settledLeader();
+    node.propose(1, 1);
+    answerFor(node, { term, ms: 10_000, match: 2 });
+    expect([node.status.role, node.marks("transfer-started")]).toEqual(["leader", 0]);
+    answerFor(node, { term, ms: 100, match: 2 });
+    expect([node.status.role, node.marks("disk-watchdog")]).toEqual(["follower", 1]);
+  });
+
+  test("rule 83: with a full disk it steps down after one election timeout, even without a faster voter", () => {
+    const { node, term } = settledLeader();
+    node.propose(1, 1);
+    node.step({ kind: "disk-full", full: true });
+    answerFor(node, { term, ms: 1100, match: 2 });
+    expect(node.marks("disk-watchdog")).toBe(1);
+  });
+
+  test("rule 83: one quick write of a slow voter counts only after two election timeouts", () => {
+    const { node, term } = settledLeader();
+    node.propose(1, 1);
+    node.flush();
+    answerFor(node, { term, ms: 1500, match: 2 });
+    answerFor(node, { term, ms: 100, match: 3 });
+    node.propose(2, 1);
+    answerFor(node, { term, ms: 2000, match: 4 });
+    expect(node.marks("transfer-started")).toBe(0);
+    answerFor(node, { term, ms: 100, match: 4 });
+    expect(node.marks("transfer-started")).toBe(1);
+  });
+
+  test("rule 83: after a slow election, one quick write of a voter proves nothing", () => {
+    const { node } = lonelyNode("a", bootstrappedDisk(THREE));
+    node.now = node.nextWake;
+    node.step({ kind: "tick" });
+    const term = node.status.term + 1;
+    node.hear("b", term, { kind: "pre-vote-reply", round: node.preVoteRound, granted: true });
+    node.flush();
+    node.now += 900;
+    node.hear("b", term, { kind: "vote-reply", granted: true });
+    answerFor(node, { term, ms: 2000, match: 2 });
+    expect([node.status.role, node.marks("transfer-started")]).toEqual(["leader", 0]);
+    expect(node.status.peers[0]).toMatchObject({ storeMs: expect.closeTo(900) });
+  });
+
+  test("rule 83: a leader whose disk hangs in a compaction hands over, too", () => {
+    const cluster = new Cluster(["a", "b", "c"]);
+    const leader = cluster.elect();
+    cluster.run(5000);
+    cluster.stalled.add(leader.id);
+    leader.compact();
+    cluster.run(800);
+    expect(cluster.leader?.marks("transfer-obeyed")).toBe(1);
+  });
+
+  test("the status tells how long a follower takes to answer", () => {
+    const { node, term } = settledLeader();
+    for (let round = 0; round < 30; round += 1) {
+      node.step({ kind: "tick" });
+      node.now += 150;
+      node.hear("b", term, appendReply({ match: 2, round: node.lastRound }));
+    }
+    expect(node.status.peers[0]?.responseMs).toBeCloseTo(150, 0);
   });
 
   test("rule 84: a core that was never bootstrapped has no membership, and makes none up", () => {
