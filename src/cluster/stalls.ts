@@ -6,6 +6,8 @@ import { Announcements, type AnnouncementsOptions } from "./announcements.ts";
 const POLL_MS = 500;
 const STALL_MS_MIN = 5000;
 const SLOW_MS_MIN = 1000;
+/** Raft works with writes of two election timeouts. A disk that always takes clearly longer counts as stalled. */
+const SLOW_TIMEOUTS = 2.5;
 /** The leader waits this much longer, so that a follower's own report of the cause arrives first. */
 const REPORT_MS = 3000;
 
@@ -40,7 +42,8 @@ export class Stalls {
   constructor(options: StallsOptions) {
     this.#options = options;
     this.#self = options.status().self;
-    this.#limitMs = Math.max(STALL_MS_MIN, options.electionTimeoutMs);
+    // A probe may wait for two writes.
+    this.#limitMs = Math.max(STALL_MS_MIN, 2 * SLOW_TIMEOUTS * options.electionTimeoutMs);
     this.#stopPolls = repeat(options.clock, POLL_MS, () => {
       this.#pollDisk();
       this.#pollFollowers();
@@ -69,8 +72,7 @@ export class Stalls {
     const probe = { waitedMs: 0 };
     this.#probe = probe;
     this.#options.probeDisk((steadyWriteMs) => {
-      // Each vote of such a disk would come after its election.
-      const isTooSlow = steadyWriteMs > Math.max(SLOW_MS_MIN, this.#options.electionTimeoutMs);
+      const isTooSlow = steadyWriteMs > Math.max(SLOW_MS_MIN, SLOW_TIMEOUTS * this.#options.electionTimeoutMs);
       this.isOwnDiskStalled = isTooSlow || probe.waitedMs >= this.#limitMs;
       this.#probe = undefined;
     });

@@ -3,14 +3,14 @@ import { Stalls } from "../../src/cluster/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
 
 /** The leader `a` with the follower `b`. `seen` returns the stalls that a member has within that many seconds. */
-function leader(follower = {}) {
+function leader(follower = {}, electionTimeoutMs = 1000) {
   const clock = createManualClock();
   const disk = { syncMs: 1, steadyMs: 1 };
   const peer = { key: "b~0", state: "replicate", isConnected: true, match: 500, applied: 500, ...follower };
   const log = { firstIndex: 100, commit: 500, lastIndex: 500, membership: { members: new Map() } };
   const stalls = new Stalls({
     clock,
-    electionTimeoutMs: 1000,
+    electionTimeoutMs,
     status: () => ({ self: "a~0", core: { ...log, peers: [{ lastContact: clock.now(), ...peer }] } }),
     probeDisk: (done) => clock.at(clock.now() + disk.syncMs, () => done(disk.steadyMs)),
   });
@@ -31,12 +31,18 @@ test("single slow syncs are no stall, and a very slow disk stays stalled between
   expect(seen("a~0", 60)).toBe("disk,none");
 });
 
-test("a disk is stalled while all its writes are too slow for a vote", () => {
+test("a disk is stalled while all its writes take over two and a half election timeouts", () => {
   const { disk, seen } = leader();
-  const states = [1000, 1001, 1].map(
+  const states = [2500, 2501, 1].map(
     (steadyMs) => Object.assign(disk, { steadyMs }) && seen("a~0", 2).split(",").at(-1),
   );
   expect(states).toEqual(["none", "disk", "none"]);
+});
+
+test("a longer election timeout allows a probe to wait for two slow writes", () => {
+  const { disk, seen } = leader({}, 2000);
+  disk.syncMs = 8000;
+  expect(seen("a~0", 60)).toBe("none");
 });
 
 test.each([

@@ -4,7 +4,7 @@ import { LeaderLoop, type MembershipOutcome } from "../../replica/index.ts";
 import type { Stall } from "../stalls.ts";
 import { HealthTracker } from "./health-tracker.ts";
 import { isDescriptorFree, LeaderHealth } from "./leader-health.ts";
-import type { Action, Plan, PlannedServer } from "./plan-types.ts";
+import type { Action, LeaderProblem, Plan, PlannedServer } from "./plan-types.ts";
 import { plan } from "./plan.ts";
 import { STALL_REASONS, type ClusterHealth } from "./server-health.ts";
 import type { AutopilotSettings } from "./settings.ts";
@@ -158,9 +158,9 @@ export class Autopilot {
   }
 
   /** Raft notices a stalled disk only when there is something to write. */
-  #ownProblem(now: number): string | undefined {
+  #ownProblem(now: number): LeaderProblem | undefined {
     const { stallOf, status } = this.#options;
-    return stallOf?.(status().self) === "disk" ? STALL_REASONS.disk : this.condition.trouble(now);
+    return stallOf?.(status().self) === "disk" ? { reason: STALL_REASONS.disk } : this.condition.trouble(now);
   }
 
   #mayTransfer(now: number, ledMs: number): boolean {

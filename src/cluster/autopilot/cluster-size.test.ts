@@ -14,7 +14,16 @@ const SETTINGS = {
   stabilizationMs: 10_000,
   hasUpgradeMigration: true,
 };
-const FIT = { isLeader: false, isNonVoter: false, isHealthy: true, isCaughtUp: true, stableMs: 1e6, silentMs: 0 };
+const FIT = {
+  isLeader: false,
+  isNonVoter: false,
+  isHealthy: true,
+  isCaughtUp: true,
+  stableMs: 1e6,
+  silentMs: 0,
+  storeMs: 1,
+  responseMs: 1,
+};
 
 /** Servers whose autopilot runs the plan until nothing is left to do. */
 class Cluster {

@@ -114,6 +114,8 @@ export class HealthTracker {
         isCaughtUp: peer?.isCaughtUp ?? key === self,
         stableMs: now - server.stableSince,
         silentMs: this.#silentMs(key, server.stats.lastContactMs),
+        storeMs: peer?.storeMs ?? 0,
+        responseMs: peer?.responseMs ?? 0,
         zone: member.zone,
         version: member.version,
       };

@@ -1,4 +1,5 @@
 import { closeSync, openSync } from "node:fs";
+import type { LeaderProblem } from "./plan-types.ts";
 
 /** Older samples are ignored. */
 const WINDOW_MS = 10_000;
@@ -41,14 +42,20 @@ export class LeaderHealth {
   }
 
   /** Why this process should transfer leadership; undefined: it is healthy. */
-  trouble(now: number): string | undefined {
+  trouble(now: number): LeaderProblem | undefined {
     if (this.#exhaustedSince !== undefined && now - this.#exhaustedSince > EXHAUSTED_MS_MAX) {
-      return "it accepts no connections, as it has reached its open file limit";
+      return { reason: "it accepts no connections, as it has reached its open file limit" };
     }
+    // A successor must be faster by more than chance, or it would only hand over again.
     const disk = median(this.#writes, now);
-    if (disk > DISK_MS_MAX) return `its disk takes ${Math.round(disk)} ms for a write`;
+    if (disk > DISK_MS_MAX)
+      return {
+        reason: `its disk takes ${Math.round(disk)} ms for a write`,
+        storeMsMax: Math.max(DISK_MS_MAX / 2, disk / 4),
+      };
     const loop = median(this.#delays, now);
-    return loop > LOOP_MS_MAX ? `its event loop is ${Math.round(loop)} ms late` : undefined;
+    if (loop <= LOOP_MS_MAX) return undefined;
+    return { reason: `its event loop is ${Math.round(loop)} ms late`, responseMsMax: loop / 2 };
   }
 }
 

@@ -13,9 +13,19 @@ export interface PlannedServer {
   /** The time since its health last changed. */
   readonly stableMs: number;
   readonly silentMs: number;
+  /** How long the leader waits for the server to store entries, and to answer a heartbeat. */
+  readonly storeMs: number;
+  readonly responseMs: number;
   /** Empty: the server is a zone by itself. */
   readonly zone: string;
   readonly version: string;
+}
+
+/** A reason to transfer leadership, with the times that a successor must not exceed to be an improvement. */
+export interface LeaderProblem {
+  readonly reason: string;
+  readonly storeMsMax?: number;
+  readonly responseMsMax?: number;
 }
 
 /** The facts on which a plan is based. */
@@ -30,7 +40,7 @@ export interface PlanInput {
   /** Below this number of voters, a server is promoted whatever its release and zone. */
   readonly votersExpected: number;
   /** Why the leader should transfer leadership; undefined: it is healthy. */
-  readonly leaderProblem: string | undefined;
+  readonly leaderProblem: LeaderProblem | undefined;
 }
 
 export type Action =

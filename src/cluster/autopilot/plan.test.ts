@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { createPrng, type Prng } from "../../base/index.ts";
 import type { Action, PlanInput, PlannedServer } from "./plan-types.ts";
+import { LeaderHealth } from "./leader-health.ts";
 import { plan } from "./plan.ts";
 import type { AutopilotSettings } from "./settings.ts";
 
@@ -23,6 +24,8 @@ function server(id: string, more: Partial<PlannedServer> = {}): PlannedServer {
     isNonVoter: false,
     isHealthy: true,
     isCaughtUp: true,
+    storeMs: 1,
+    responseMs: 1,
     stableMs: 100_000,
     silentMs: 10,
     zone: "",
@@ -251,10 +254,22 @@ describe("plan(): a newer release", () => {
 });
 
 describe("plan(): an unhealthy leader", () => {
+  test.each([
+    ["disk", "onWrite", "storeMs"],
+    ["event loop", "onDelay", "responseMs"],
+  ] as const)("with a slow %s transfers leadership only to a faster voter", (_, record, measure) => {
+    const health = new LeaderHealth();
+    for (let at = 0; at < 10; at += 1) health[record](at, 700);
+    const leaderProblem = health.trouble(10);
+    const slow = [leader("a"), server("b", { [measure]: 600 })];
+    expect(planOf(slow, { leaderProblem }).action).toBeUndefined();
+    expect(planOf([...slow, server("c")], { leaderProblem }).action).toMatchObject({ kind: "transfer", to: "c" });
+  });
+
   test("transfers leadership to the voter that has been healthy for longest, if there is one", () => {
-    const leaderProblem = "its disk takes 400 ms for a write";
+    const leaderProblem = { reason: "its disk takes 400 ms for a write" };
     const servers = [leader("a"), server("b", { stableMs: 20_000 }), server("c", { stableMs: 30_000 }), learner("d")];
-    expect(planOf(servers, { leaderProblem }).action).toEqual({ kind: "transfer", to: "c", reason: leaderProblem });
+    expect(planOf(servers, { leaderProblem }).action).toEqual({ kind: "transfer", to: "c", ...leaderProblem });
     expect(planOf([leader("a"), dead("b")], { leaderProblem, ledMs: 0 }).action).toBeUndefined();
   });
 });

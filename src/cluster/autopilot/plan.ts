@@ -8,13 +8,15 @@ export function plan(input: PlanInput): Plan {
   return { action: transferLeadership(input) ?? action ?? cleanUp(input), waiting };
 }
 
-/** An unhealthy leader transfers leadership to the voter that has been healthy for the longest. */
+/** An unhealthy leader transfers leadership to a voter without its problem: the one healthy for the longest. */
 function transferLeadership({ leaderProblem, servers }: PlanInput): Action | undefined {
   if (leaderProblem === undefined) return undefined;
+  const { reason, storeMsMax = Infinity, responseMsMax = Infinity } = leaderProblem;
   const [target] = servers
     .filter(({ isVoter, isLeader, isHealthy }) => isVoter && !isLeader && isHealthy)
+    .filter(({ storeMs, responseMs }) => storeMs <= storeMsMax && responseMs <= responseMsMax)
     .toSorted((a, b) => b.stableMs - a.stableMs || (a.id < b.id ? -1 : 1));
-  return target === undefined ? undefined : { kind: "transfer", to: target.id, reason: leaderProblem };
+  return target === undefined ? undefined : { kind: "transfer", to: target.id, reason };
 }
 
 function cleanUp({ servers, settings, ledMs }: PlanInput): Action | undefined {
