@@ -10,7 +10,7 @@ export interface SceneSetup {
   readonly options?: Partial<
     Pick<
       SwarmOptions,
-      "network" | "disk" | "isDear" | "machine" | "hasMachines" | "workload" | "raftLimits" | "snapshotPolicy"
+      "network" | "disk" | "isDear" | "life" | "machine" | "hasMachines" | "workload" | "raftLimits" | "snapshotPolicy"
     >
   >;
 }

@@ -1,10 +1,13 @@
+import { drainMicrotasks } from "bun:jsc";
 import type { MemberKey } from "../../../src/base/index.ts";
 import type { ChangeOutcome, ProposeOutcome, ReadOutcome } from "../../../src/node/index.ts";
 import type { CoreStatus, Member, MembershipChange, Message } from "../../../src/raft/index.ts";
 import type { Host } from "../host.ts";
+import { ClusterAgents } from "../life/agents.ts";
 import { checkLiveness, healAll } from "../liveness.ts";
 import type { Caller } from "../stage.ts";
 import { Trace } from "../trace.ts";
+import { ViolationFound } from "../violation.ts";
 import { encodeWrite } from "../workload/command.ts";
 import { Operator } from "../workload/operator.ts";
 import { World } from "../world.ts";
@@ -54,6 +57,13 @@ export class Scene {
       this.sent.push(message);
       onSend(process, message);
     };
+    if (this.world.options.life !== undefined) {
+      this.world.agents = new ClusterAgents(this.world, this.world.random.fork());
+      this.world.scheduler.afterEach = () => {
+        drainMicrotasks();
+        if (this.world.violation !== undefined) throw new ViolationFound(this.world.violation);
+      };
+    }
     this.world.start();
   }
 

@@ -7,11 +7,13 @@ import { PAIRS } from "./pairs.ts";
 import { RESTORED } from "./restored.ts";
 import type { Scenario } from "./scenario.ts";
 import { SESSIONS } from "./sessions.ts";
+import { SLOW_CLUSTER } from "./slow-cluster.ts";
 
 /** Schedules that the simulated core can play. */
 export const SCENARIOS: readonly Scenario[] = [
   ...PAIRS,
   ...FAILOVER,
+  ...SLOW_CLUSTER,
   ...MEMBERSHIPS,
   ...OUTCOMES,
   ...MOMENTS,
