@@ -47,7 +47,7 @@ export const BUGS: readonly SearchBug[] = [
     change: drop,
     breaks: "a read sees every earlier commit",
     kept: ["2 voters of 2, formed, operator promotes; read b (0 hops); write b #51 (3 hops); restart b"],
-    seed: 22_129,
+    seed: 28_649,
   },
   {
     name: "confession-outlives-process",
