@@ -42,8 +42,7 @@ export class Stalls {
   constructor(options: StallsOptions) {
     this.#options = options;
     this.#self = options.status().self;
-    // A probe may wait for two writes.
-    this.#limitMs = Math.max(STALL_MS_MIN, 2 * SLOW_TIMEOUTS * options.electionTimeoutMs);
+    this.#limitMs = Math.max(STALL_MS_MIN, SLOW_TIMEOUTS * options.electionTimeoutMs);
     this.#stopPolls = repeat(options.clock, POLL_MS, () => {
       this.#pollDisk();
       this.#pollFollowers();

@@ -39,8 +39,8 @@ test("a disk is stalled while all its writes take over two and a half election t
   expect(states).toEqual(["none", "disk", "none"]);
 });
 
-test("a longer election timeout allows a probe to wait for two slow writes", () => {
-  const { disk, seen } = leader({}, 2000);
+test("a longer election timeout allows a write of twice that time", () => {
+  const { disk, seen } = leader({}, 4000);
   disk.syncMs = 8000;
   expect(seen("a~0", 60)).toBe("none");
 });
