@@ -256,6 +256,28 @@ describe("F. transfer, stepping down, unknown outcomes", () => {
     expect(cluster.leader?.marks("transfer-obeyed")).toBe(1);
   });
 
+  test("a voter grants no pre-vote while it stores a vote", () => {
+    const { node, sent } = lonelyNode("a", bootstrappedDisk(THREE));
+    const log = { lastIndex: 9, lastTerm: 1 };
+    node.hear("b", 2, { kind: "vote", transfer: false, ...log });
+    node.hear("c", 3, { kind: "pre-vote", round: 1, ...log });
+    node.flush();
+    node.hear("c", 3, { kind: "pre-vote", round: 2, ...log });
+    expect(ofKind(sent, "pre-vote-reply").map(({ granted }) => granted)).toEqual([false, true]);
+  });
+
+  test("a leader whose ticks are late accepts answers that are as late", () => {
+    const { node, term } = leaderOf();
+    const rounds = [node.lastRound];
+    for (let tick = 0; tick < 20; tick += 1) {
+      node.now += 190;
+      if (tick >= 3) node.hear("b", term, appendReply({ match: 2, round: rounds[tick - 3] }));
+      node.step({ kind: "tick" });
+      rounds.push(node.lastRound);
+    }
+    expect(node.status.role).toBe("leader");
+  });
+
   test("the status tells how long a follower takes to answer", () => {
     const { node, term } = settledLeader();
     for (let round = 0; round < 30; round += 1) {

@@ -49,8 +49,13 @@ export const SLOW_CLUSTER: readonly Scenario[] = [
       scene.lead(0);
       for (const { log } of scene.world.hosts) log.slowDown(2000, FOREVER_MS);
       scene.change(0, { kind: "add-learner", member: scene.member(3) });
-      expectSteadyWrites(scene, 0);
+      // Without a pause between writes, every catch-up round has entries to store.
+      for (let count = 0; count < 100; count += 1) {
+        scene.write(0);
+        scene.run(200);
+      }
       expect(scene.status(0).membership.voters).toHaveLength(4);
+      expectSteadyWrites(scene, 0);
       const { process, clock } = scene.host(0);
       let outcome: string | undefined;
       process?.enter(() => process.node?.transfer(scene.key(1), clock.now() + 20_000, ({ kind }) => (outcome = kind)));
