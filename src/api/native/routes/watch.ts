@@ -32,7 +32,7 @@ export function watchRoute(router: Router): void {
   router.get(WATCH_PATH, watch, {
     needs: toWatch,
     waits: true,
-    endOfDetour: `event: end\ndata: ${JSON.stringify(DETOUR_ENDED)}\n\n`,
+    endOfDetour: event("end", undefined, DETOUR_ENDED),
     summary: "Streams every change of a key or prefix as server-sent events",
     query: [
       parameter("prefix", "string", "only keys with this prefix"),
