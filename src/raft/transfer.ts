@@ -21,7 +21,7 @@ export function onTransfer(s: State, request: RequestId, to: MemberKey | undefin
   if (target === undefined) {
     return refuse(s, request, rejection("invalid-target", "Cannot transfer leadership as there must be another voter"));
   }
-  s.transferRequest = { request, deadline: transferDeadline(s) };
+  s.transferRequest = { request, deadline: transferDeadline(s, target) };
   startTransfer(s, leading, target);
 }
 
@@ -97,13 +97,15 @@ function isBetter(a: Progress, b: Progress): boolean {
 }
 
 function startTransfer(s: State, leading: Leading, to: MemberKey): void {
-  leading.transfer = { to, deadline: transferDeadline(s), isSent: false };
+  leading.transfer = { to, deadline: transferDeadline(s, to), isSent: false };
   s.out.mark("transfer-started");
 }
 
 /** A transfer takes up to four writes in a row: the target's current one, its last entries, its vote, the other votes. */
-function transferDeadline({ now, durability, options: { timing } }: State): number {
-  return now + timing.electionTimeoutMs + 4 * durability.allowanceMs(timing);
+function transferDeadline({ now, durability, peers, options: { timing } }: State, to: MemberKey): number {
+  // Writes are rejected meanwhile, so a target that is down gets no extra time.
+  const writeMs = peers.get(to)?.isConnected === true ? durability.allowanceMs(timing) : 0;
+  return now + timing.electionTimeoutMs + 4 * writeMs;
 }
 
 function targetProblem(s: State, to: MemberKey): Refusal | undefined {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { Cluster, lonelyNode, type TestNode } from "../testing/cluster.ts";
-import { bootstrappedDisk, keyOf, LIMITS, memberOf, membershipOf } from "../testing/fixtures.ts";
+import { bootstrappedDisk, bootOf, keyOf, LIMITS, memberOf, membershipOf } from "../testing/fixtures.ts";
 import { fuzz } from "../testing/fuzz.ts";
 import { append, appendReply, diskWith, lastOfKind, leaderOf, ofKind, vote } from "../testing/messages.ts";
 
@@ -254,6 +254,17 @@ describe("F. transfer, stepping down, unknown outcomes", () => {
     leader.compact();
     cluster.run(800);
     expect(cluster.leader?.marks("transfer-obeyed")).toBe(1);
+  });
+
+  test("a slow write does not extend a transfer to a voter that is down", () => {
+    const { node, term } = settledLeader();
+    node.propose(1, 1);
+    answerFor(node, { term, ms: 1900, match: 2 });
+    node.flush();
+    node.step({ kind: "peer-down", key: keyOf("c"), boot: bootOf("c") });
+    node.step({ kind: "transfer", request: 9, to: keyOf("c") });
+    answerFor(node, { term, ms: 1100, match: 3 });
+    expect(node.marks("transfer-given-up")).toBe(1);
   });
 
   test("a voter grants no pre-vote while it stores a vote", () => {
