@@ -1,6 +1,6 @@
 // The sending side of the detour on a manual clock, with a scripted leader.
 import { expect, test } from "bun:test";
-import { followerOriginOf, MISDIRECTED } from "../../src/agent/protocol/follower-origin.ts";
+import { followerOriginOf, MISDIRECTED, OTHER_ACL_MODE } from "../../src/agent/protocol/follower-origin.ts";
 import { messageFormat, readMessage } from "../../src/agent/protocol/messages.ts";
 import { DetourSender } from "../../src/agent/server/detour-sender.ts";
 import { Detour } from "../../src/api/http/detour.ts";
@@ -150,6 +150,17 @@ test("what a leader refuses runs here, unless that leader is leaving", async () 
   dialed[0].answer(3);
   await pass();
   expect(calls.map(({ outcome }) => outcome)).toEqual(["here", "a"]);
+});
+
+test("a leader with another ACL mode gets no further request", async () => {
+  const { dialed, send, pass } = behindServer();
+  send("read");
+  await pass();
+  dialed[0].answer(1, OTHER_ACL_MODE);
+  await pass();
+  const call = send("heartbeat");
+  await pass();
+  expect([call.outcome, dialed[0].requests.length]).toEqual(["here", 1]);
 });
 
 test("a burst reaches the leader only up to the limits", async () => {

@@ -27,6 +27,10 @@ export const FAULT_TESTS: Readonly<Record<string, readonly Proof[]>> = {
     ["test/e2e/backup/disaster.test.ts", "under load, the data comes back"],
   ],
   "A disk is full": [["test/e2e/disk-faults/everywhere.test.ts", "nothing is acknowledged that is not kept"]],
+  "All disks are slow": [
+    ["src/raft/rules/f-transfer.test.ts", "without a faster voter it leads on"],
+    ["src/raft/rules/f-transfer.test.ts", "a voter grants no pre-vote while it stores a vote"],
+  ],
   "A disk hangs, or is too slow": [
     ["test/e2e/stalled-server.test.ts", "a leader whose disk hangs is replaced"],
     ["test/e2e/hung-disk.test.ts", "a client agent serves on a hung disk"],

@@ -7,6 +7,8 @@ export const FOLLOWER_HEADER = "x-konsul-follower";
 
 /** The status of a server that stops or is behind itself: the request is for the next leader. */
 export const MISDIRECTED = 421;
+/** The status of a leader with another `aclMode`. */
+export const OTHER_ACL_MODE = 409;
 
 /** Servers differ in it while ACLs are being enabled. The leader must then not decide in a follower's place. */
 export function aclModeOf(access: { readonly isEnabled: boolean; readonly isAllowedByDefault: boolean }): string {

@@ -3,7 +3,7 @@ import { EMPTY_BYTES, parseMemberKey, SERVED_BY_HEADER, type Clock, type PortBud
 import type { Config } from "../../config/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import { Calls, type AgentEvents, type Connection } from "../../transport/index.ts";
-import { aclModeOf, followerOriginOf, MISDIRECTED } from "../protocol/follower-origin.ts";
+import { aclModeOf, followerOriginOf, MISDIRECTED, OTHER_ACL_MODE } from "../protocol/follower-origin.ts";
 import { readMessage, sendMessage } from "../protocol/messages.ts";
 import { ReadTurns } from "./client-agents/read-turns.ts";
 import { RequestLimits } from "./client-agents/request-limits.ts";
@@ -72,7 +72,7 @@ export class DetourReceiver implements AgentEvents {
     const { config, replica } = this.#options;
     if (this.fetch === undefined || this.#isUnfit()) return new Response(null, { status: MISDIRECTED });
     const { aclMode, shownIndex, ...origin } = followerOriginOf(request);
-    if (aclMode !== aclModeOf(config.acl)) return new Response(null, { status: 409 });
+    if (aclMode !== aclModeOf(config.acl)) return new Response(null, { status: OTHER_ACL_MODE });
     replica.lag.noteShown(shownIndex);
     const response = await this.fetch(request, { kind: "follower", ...origin });
     // A blocking query that this server has ended waits on at the next leader.

@@ -4,8 +4,14 @@ import { addressOf, AUDIT_HEADER } from "../../app/index.ts";
 import { EMPTY_BYTES, SERVED_BY_HEADER } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import type { CallOutcome } from "../../transport/index.ts";
-import { LeaderConnection, type LeaderConnectionOptions } from "../leader-connection.ts";
-import { aclModeOf, FOLLOWER_HEADER, followerHeader, MISDIRECTED } from "../protocol/follower-origin.ts";
+import { LeaderConnection, type Channel, type LeaderConnectionOptions } from "../leader-connection.ts";
+import {
+  aclModeOf,
+  FOLLOWER_HEADER,
+  followerHeader,
+  MISDIRECTED,
+  OTHER_ACL_MODE,
+} from "../protocol/follower-origin.ts";
 import { pathOf, type StreamHeaders } from "../protocol/messages.ts";
 
 /** In flight at the leader, besides the requests that wait. */
@@ -29,6 +35,8 @@ export interface DetourSenderOptions extends LeaderConnectionOptions {
 export class DetourSender {
   readonly #options: DetourSenderOptions;
   readonly #leader: LeaderConnection;
+  /** Its leader refuses every request. A stream that was sent there could no longer be served here. */
+  #refusing: Channel | undefined;
   #shortCount = 0;
   #dnsCount = 0;
 
@@ -44,7 +52,8 @@ export class DetourSender {
   async send(request: DetourRequest): Promise<DetourOutcome> {
     const { incoming, body, isLong, isRetriable } = request;
     const channel = await this.#leader.channel();
-    if (channel === undefined || channel.connection.queuedBytes > UNSENT_BYTES_MAX) return NOT_SENT;
+    if (channel === undefined || channel === this.#refusing || channel.connection.queuedBytes > UNSENT_BYTES_MAX)
+      return NOT_SENT;
     const isFull = isLong
       ? channel.requests.pendingCount - this.#shortCount >= this.#options.config.limits.watchersMax * WAITING_SHARE
       : this.#shortCount >= REQUESTS_MAX;
@@ -62,6 +71,7 @@ export class DetourSender {
     const outcome = await sent.finally(() => (this.#shortCount -= Number(!isLong)));
     if (outcome.kind !== "answer" || outcome.response.headers.has(SERVED_BY_HEADER)) return outcome;
     // The leader has refused the request, in no API's format.
+    if (outcome.response.status === OTHER_ACL_MODE) this.#refusing = channel;
     return outcome.response.status === MISDIRECTED ? { kind: "misdirected" } : NOT_SENT;
   }
 
