@@ -7,6 +7,8 @@ export interface Network {
   /** The namespace of each host. */
   readonly names: readonly string[];
   readonly address: (at: number) => string;
+  /** The bridge's interface to a host. */
+  readonly cable: (at: number) => string;
   /** In front of a command: it runs on this host. */
   readonly inside: (at: number) => readonly string[];
   /** The host vanishes: no packet reaches it or leaves it, and no peer gets a notice. */
@@ -81,6 +83,7 @@ export function createNetwork(count: number): Network {
     bridge,
     names,
     address,
+    cable: (at) => `kv${tag}-${at}`,
     inside: (at) => ["ip", "netns", "exec", names[at] ?? ""],
     unplug: (at) => {
       unplugged.add(at);

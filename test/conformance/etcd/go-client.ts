@@ -1,16 +1,16 @@
 // Programs in Go that the tests run: etcd's own client with the cases in go-client/, and h2spec.
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join, resolve } from "node:path";
 
 const CACHE = join(import.meta.dir, "../../../.cache/go");
 /** Without debug information, which takes time to compile. */
 const FLAGS = ["-buildvcs=false", "-gcflags=all=-dwarf=false", "-ldflags=-w"];
 
-/** Builds the Go module in a directory beside this file, unless its sources are unchanged. It needs Go's module proxy once. */
-async function buildGo(directory: string, program = "."): Promise<string> {
-  const cwd = join(import.meta.dir, directory);
+/** Builds the Go module in a directory, relative to this file, unless its sources are unchanged. It needs Go's module proxy once. */
+export async function buildGo(directory: string, program = "."): Promise<string> {
+  const cwd = resolve(import.meta.dir, directory);
   const sources = readdirSync(cwd).map((name) => readFileSync(join(cwd, name)));
-  const executable = join(CACHE, `${directory}-${Bun.hash(Buffer.concat(sources)).toString(36)}`);
+  const executable = join(CACHE, `${basename(cwd)}-${Bun.hash(Buffer.concat(sources)).toString(36)}`);
   if (existsSync(executable)) return executable;
   mkdirSync(CACHE, { recursive: true });
   // Another test file may build it at the same time.
