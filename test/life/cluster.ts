@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createNetwork, type Network } from "../e2e/network.ts";
 import { SickDisk } from "../e2e/sick-disk.ts";
 import { until } from "../until.ts";
-import { Host, INHERITED } from "./host.ts";
+import { ETCD_PORT, Host, INHERITED } from "./host.ts";
 import { APP_HOSTS, DISK_FAULTS, SERVER_HOSTS, type Plan } from "./plan.ts";
 import { Relay } from "./relay.ts";
 
@@ -194,15 +194,19 @@ export class Cluster {
     const [method, path] = request.split(" ");
     const headers = { Authorization: `Bearer ${host === this.neighbour ? this.#neighbourToken : token}` };
     if (typeof body === "object") headers["Content-Type"] = "application/json";
+    const api = path.startsWith("/v3/") ? `https://${host.address}:${ETCD_PORT}` : host.api;
     try {
-      const response = await fetch(`${host.api}${path}`, {
+      const response = await fetch(`${api}${path}`, {
         method,
         headers,
         body: typeof body === "object" ? JSON.stringify(body) : body,
         tls: { rejectUnauthorized: false },
         signal: AbortSignal.timeout(REQUEST_MS),
       });
-      return { status: response.status, body: await response.json(), headers: response.headers };
+      // The errors of Consul's API are plain text.
+      const isText = !response.ok && path.startsWith("/v1/");
+      const parsed = isText ? { message: await response.text() } : await response.json();
+      return { status: response.status, body: parsed, headers: response.headers };
     } catch (cause) {
       return { status: 0, body: { message: cause.message } };
     }

@@ -9,13 +9,14 @@ const INVALID_CONFIGURATION = 2;
 /** The time for which a starved agent runs, as a share of its pauses. */
 const STARVED_SHARE = 0.05;
 export const PEER_PORT = 7000;
+export const ETCD_PORT = 2379;
 export const ACL_STALE_MS = 5_000;
 
 /** Where an agent differs from the files of `konsul init`. */
 const SETTINGS = {
   // The test calls every agent from the bridge, and waits for revocations.
   all: { KONSUL_HOST: "0.0.0.0", KONSUL_DNS_HOST: "0.0.0.0", KONSUL_ACL_MAX_STALE: `${ACL_STALE_MS}ms` },
-  // Fewer elections on a busy machine, and shorter waits.
+  // Fewer elections on a busy machine, shorter waits, and etcd's API.
   server: {
     KONSUL_RAFT_HEARTBEAT_TIMEOUT: "2s",
     KONSUL_RAFT_ELECTION_TIMEOUT: "2s",
@@ -23,6 +24,7 @@ const SETTINGS = {
     KONSUL_AUTOPILOT_LAST_CONTACT_THRESHOLD: "2s",
     KONSUL_AUTOPILOT_SERVER_STABILIZATION_TIME: "2s",
     KONSUL_BACKUP_INTERVAL: "2s",
+    KONSUL_ETCD_PORT: String(ETCD_PORT),
   },
 };
 
@@ -167,6 +169,13 @@ export class Host {
     };
     for (const match of matches) iptables(`-A ${chain} -p tcp ${match} -j DROP`);
     return () => iptables(`-F ${chain}`);
+  }
+
+  /** Limits the traffic to this host, until the returned function is called. */
+  limitLink(): () => void {
+    const device = ["dev", this.#options.network.cable(this.#options.at), "root"];
+    run("tc", "qdisc", "add", ...device, "tbf", "rate", "400kbit", "burst", "4kb", "latency", "400ms");
+    return () => void run("tc", "qdisc", "del", ...device);
   }
 
   moveTo(address: string): void {

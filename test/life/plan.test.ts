@@ -18,14 +18,21 @@ test("every operation is drawn, and the README names each with its slips", () =>
 });
 
 test.each(FAULTS)("%s is drawn at every kind of agent, and the README names it", (fault) => {
-  const places = steps.filter((step) => step.arguments["fault"] === fault).map((step) => step.arguments["at"]);
+  const places = steps
+    .filter((step) => step.arguments["fault"] === fault && step.arguments["at"] !== "all")
+    .map((step) => step.arguments["at"]);
   expect(new Set(places.map((at) => at.replace(/\d/, "")))).toEqual(new Set(["leader", "follower", "app"]));
   expect(README).toContain(`\`${fault}\``);
 });
 
-test("the seeds that find the faults of 0.6.0 still draw what the README says", () => {
+test("slow syncs and slow links are drawn at all servers alike", () => {
+  const faults = steps.filter((step) => step.arguments["at"] === "all").map((step) => step.arguments["fault"]);
+  expect(new Set(faults)).toEqual(new Set(["slow-syncs", "slow-link"]));
+});
+
+test("the seeds that find the faults of earlier releases still draw what the README says", () => {
   const rows = [...README.matchAll(/^\| (\d+) \| `(.*?)` \|/gm)];
-  expect(rows).toHaveLength(4);
+  expect(rows).toHaveLength(6);
   for (const [, seed, listed] of rows)
     expect(planOf(Number(seed), 1).steps.map(describeStep).join("; ")).toContain(listed);
 });

@@ -8,6 +8,11 @@ export const DISK_FAULTS = ["full-disk", "slow-syncs", "slow-disk", "hung-syncs"
 export const FAULTS = [...DISK_FAULTS, "starved-cpu", "lost-input", "lost-output"];
 /** Of each sync, each disk call, or each pause of the process: well below, near and above the timeouts. */
 const DELAYS_MS = { "slow-syncs": [300, 1500, 4000], "slow-disk": [20, 200, 2000], "starved-cpu": [300, 1500, 4000] };
+/** The faults that hit all servers alike. A write waits for several syncs, which must fit into its time limit. */
+const SHARED_FAULTS: readonly { fault: string; delayMs?: number }[] = [
+  ...[600, 1400, 2200].map((delayMs) => ({ fault: "slow-syncs", delayMs })),
+  { fault: "slow-link" },
+];
 
 /** What the steps so far have made of the cluster. */
 interface Model {
@@ -160,7 +165,9 @@ const DRAWS = {
       const places = servers.length === 1 ? ["leader"] : ["leader", "leader", "follower", "follower"];
       const [at, fault] = [random.pick([...places, random.pick(APP_HOSTS)]), random.pick(FAULTS)];
       const delayMs = fault in DELAYS_MS ? random.pick<number>(DELAYS_MS[fault]) : undefined;
-      return { at, fault, delayMs, killsLeader: random.chance(0.5) };
+      const killsLeader = random.chance(0.5);
+      const isShared = servers.length > 1 && random.pick([false, false, false, true]);
+      return { ...(isShared ? { at: "all", ...random.pick(SHARED_FAULTS) } : { at, fault, delayMs }), killsLeader };
     },
   },
 };

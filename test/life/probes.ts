@@ -1,24 +1,30 @@
 // The clients that test the claims while an agent is sick. A key and a service's port count up, and every agent is read.
 import { dnsPorts } from "./claims.ts";
 import type { Cluster, Reply } from "./cluster.ts";
+import { DIRECT_CALLS, PULSE, type DirectCall } from "./direct-calls.ts";
 import { ACL_STALE_MS, type Host } from "./host.ts";
 import { CounterLedger } from "./ledger.ts";
 import { Watcher } from "./watcher.ts";
 
-export const PULSE = "pulse";
 const [KEY, SERVICE] = [`/kv/${PULSE}`, `/services/${PULSE}`];
 const ROUND_MS = 700;
 const STALE_MS = 1_000;
 /** An agent cannot know how long a message was under way, nor a leader that it was replaced during its lease. */
 const TRANSIT_MS = 2_000;
-const RULES = ["kv", "service"].map((resource) => ({ resource, prefix: PULSE, capabilities: ["read"] }));
+/** So many rounds of direct calls must succeed in a row. An election on a busy machine may fail any one. */
+const STEADY_ROUNDS = 3;
+const RULES = [
+  { resource: "kv", prefix: PULSE, capabilities: ["read", "write"] },
+  { resource: "service", prefix: PULSE, capabilities: ["read"] },
+];
 
 /** No value is written twice in a seed. */
 let serial = 0;
 
 export class Probes {
   readonly #cluster: Cluster;
-  readonly #sick: Host;
+  /** The one agent that is worse off than the others, if there is one. */
+  readonly #sick: Host | undefined;
   readonly #healthyServers: readonly Host[];
   readonly #key = new CounterLedger();
   readonly #port = new CounterLedger();
@@ -26,9 +32,11 @@ export class Probes {
   /** The latest problem of each request at each agent. */
   readonly #problems = new Map<string, string>();
   #token = { secret: "", accessor_id: "" };
+  /** The token of the direct calls, which is never deleted. */
+  #lastingSecret = "";
   #isStopped = false;
 
-  constructor(cluster: Cluster, sick: Host) {
+  constructor(cluster: Cluster, sick?: Host) {
     [this.#cluster, this.#sick] = [cluster, sick];
     this.#healthyServers = cluster.servers.filter((server) => server !== sick);
   }
@@ -37,6 +45,9 @@ export class Probes {
   async prepare(): Promise<void> {
     const cluster = this.#cluster;
     await cluster.callUntilDone(cluster.servers, `PUT /acl/policies/${PULSE}`, { rules: RULES });
+    this.#lastingSecret = (
+      await cluster.callUntilDone(cluster.servers, "POST /acl/tokens", { policies: [PULSE] })
+    ).secret;
     this.#token = await cluster.callUntilDone(cluster.servers, "POST /acl/tokens", { policies: [PULSE] });
     await cluster.eventually("the first pulse is written", async () => this.#write(cluster.servers));
     for (const agent of cluster.agents)
@@ -45,7 +56,7 @@ export class Probes {
           failureOf(await cluster.call(agent, `GET ${path}`, undefined, this.#token.secret)),
         );
     const lists = cluster.apps.map((app) => [app]);
-    if (this.#sick.isServer) lists.push([this.#sick, ...this.#healthyServers]);
+    if (this.#sick?.isServer) lists.push([this.#sick, ...this.#healthyServers]);
     for (const hosts of lists) this.#watchers.set(hosts[0], new Watcher(cluster, hosts, PULSE));
     for (const [{ name }, watcher] of this.#watchers)
       await cluster.eventually(`the watch at ${name} is open`, () => (watcher.isOpen ? undefined : watcher.state), 50);
@@ -97,7 +108,7 @@ export class Probes {
     const writes = apps
       .filter((app) => app !== sick)
       .map(async (app) => expect(`${app.name} writes and reads a key`, async () => this.#writeAndRead(app)));
-    const watches = [...apps, ...(sick.isServer ? [sick] : [])].map(async (host) =>
+    const watches = [...apps, ...(sick?.isServer ? [sick] : [])].map(async (host) =>
       expect(`the watch that began at ${host.name} has a value above ${before}`, async () => {
         const { values, state } = this.#watchers.get(host)!;
         return values.some((value) => value > before) ? undefined : `${values.at(-1)}, ${state}`;
@@ -105,6 +116,26 @@ export class Probes {
     );
     await Promise.all([...lookUps, ...writes, ...watches]);
     if (failures.length > 0) throw new Error(failures.join("\n- "));
+  }
+
+  /** "Every server serves its callers": each API and DNS reflect a new change, several times in a row. */
+  async testServing(server: Host): Promise<void> {
+    const before = serial;
+    this.#cluster.say(`curl ${server.api}/{kv,v1/kv,v3/kv}/…; dig @${server.address}    # with an ordinary token`);
+    await this.#cluster.eventually(`${server.name} serves each API and DNS`, async () => {
+      for (let round = 0; round < STEADY_ROUNDS; round++) {
+        const [port, failures] = await Promise.all([dnsPorts(server, PULSE), this.#callEachApi(server, before)]);
+        if (!(Number(port) >= before)) failures.push(`DNS has ${port}, not ${before}`);
+        if (failures.length > 0) return failures.join("; ");
+      }
+      return undefined;
+    });
+  }
+
+  /** A server that cannot reach the leader in time may fail calls. Its responses must be true, and its DNS goes on. */
+  async testCutOff(server: Host): Promise<void> {
+    this.#repeat(async () => this.#callEachApi(server, 0));
+    await testLastPort(this.#cluster, server);
   }
 
   /** Returns what was found. */
@@ -139,6 +170,24 @@ export class Probes {
     return failureOf(await this.#cluster.call(app, `GET /kv/probe?min_index=${written.body.modify_index}`));
   }
 
+  /** Returns the failures. A read fails if its counter is below `counterMin`. */
+  async #callEachApi(server: Host, counterMin: number): Promise<string[]> {
+    const send = async ({ request, body, counterIn, isLinearizable }: DirectCall): Promise<string[]> => {
+      const sentAt = performance.now();
+      const reply = await this.#cluster.call(server, request, body, this.#lastingSecret);
+      const failure = failureOf(reply);
+      if (counterIn !== undefined && failure?.includes("space exceeded"))
+        this.#problems.set(`${server.name} needs disk space for ${request}`, failure);
+      if (failure !== undefined) return [`${request}: ${failure}`];
+      if (counterIn === undefined) return [];
+      const counter = Number(counterIn(reply.body));
+      if (isLinearizable && this.#key.ageMs(counter, sentAt) > 0)
+        this.#problems.set(`${server.name} returns a replaced value for ${request}`, new Date().toISOString());
+      return counter >= counterMin ? [] : [`${request} has ${counter}, not ${counterMin}`];
+    };
+    return (await Promise.all(DIRECT_CALLS.map(send))).flat();
+  }
+
   async #testAge(agent: Host, path: string): Promise<void> {
     const sentAt = performance.now();
     const { status, body, headers } = await this.#cluster.call(agent, `GET ${path}`);
@@ -156,6 +205,14 @@ export class Probes {
   #repeat(round: () => Promise<unknown>): void {
     if (!this.#isStopped) void round().then(() => setTimeout(() => this.#repeat(round), ROUND_MS));
   }
+}
+
+/** DNS goes on without a leader. */
+export async function testLastPort(cluster: Cluster, agent: Host): Promise<void> {
+  await cluster.eventually(`the DNS of ${agent.name} still has ${PULSE}`, async () => {
+    const found = await dnsPorts(agent, PULSE);
+    return /^\d+$/.test(found) ? undefined : found;
+  });
 }
 
 function failureOf({ status, body }: Reply): string | undefined {
