@@ -29,7 +29,7 @@ function workshop(): { readonly folder: string; readonly remove: () => void } {
 mkdirSync(join(outfile, ".."), { recursive: true });
 const { folder, remove } = workshop();
 // Built beside the target and moved over it, so that a run in between never sees half a file.
-const unfinished = `${outfile}.${process.pid}.tmp`;
+const unfinished = `${outfile}.${crypto.randomUUID()}.tmp`;
 const built = Bun.spawnSync(
   executable({ root: folder, outfile: unfinished, version: versionOf(root), commit: commitOf(root) }),
   {

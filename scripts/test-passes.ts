@@ -58,8 +58,9 @@ export class Passes {
       for (const name of [failed.part.name, ...filesOf(failed, root)]) recorded.delete(name);
     const path = join(root, PASSES);
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(`${path}.${process.pid}`, JSON.stringify([...recorded]));
-    renameSync(`${path}.${process.pid}`, path);
+    const unfinished = `${path}.${crypto.randomUUID()}`;
+    writeFileSync(unfinished, JSON.stringify([...recorded]));
+    renameSync(unfinished, path);
   }
 
   #hashes(): ReadonlyMap<string, string> {

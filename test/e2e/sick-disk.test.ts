@@ -53,3 +53,16 @@ describe.if(requires("sick disks"))("a sick disk", () => {
     expect(await child.stderr.text()).toContain(expected);
   });
 });
+
+test.if(requires("sick disks", "permission to mount"))(
+  "processes with the same ID in their PID namespaces can build the supervisor at once",
+  async () => {
+    const cwd = temporaryFolder();
+    const script = `
+      import { builtSupervisor } from ${JSON.stringify(join(import.meta.dir, "sick-disk.ts"))};
+      process.exit(Bun.spawnSync([builtSupervisor(${JSON.stringify(cwd)}), ".", "/none", "true"]).exitCode);`;
+    const command = ["unshare", "--pid", "--mount-proc", "--kill-child", process.execPath, "-e", script];
+    const children = [1, 2, 3, 4].map(() => tracked(Bun.spawn(command, { cwd })));
+    expect(await Promise.all(children.map(async (child) => child.exited))).toEqual([0, 0, 0, 0]);
+  },
+);

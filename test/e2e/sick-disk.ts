@@ -87,12 +87,13 @@ export class SickDisk {
   }
 }
 
-function builtSupervisor(): string {
-  const executable = join(CACHE, `sick-disk-${Bun.hash(readFileSync(SOURCE)).toString(16)}`);
+/** The supervisor's executable, which is compiled into `cache` unless it is there. */
+export function builtSupervisor(cache = CACHE): string {
+  const executable = join(cache, `sick-disk-${Bun.hash(readFileSync(SOURCE)).toString(16)}`);
   if (existsSync(executable)) return executable;
-  mkdirSync(CACHE, { recursive: true });
-  // Several test processes may build it at once.
-  const built = `${executable}.${process.pid}`;
+  mkdirSync(cache, { recursive: true });
+  // Several test processes may build it at once, and those in PID namespaces have the same process ID.
+  const built = `${executable}.${crypto.randomUUID()}`;
   const { success, stderr } = Bun.spawnSync(["cc", "-O1", "-o", built, SOURCE]);
   if (!success) throw new Error(`cannot compile ${SOURCE}: ${stderr.toString()}`);
   renameSync(built, executable);

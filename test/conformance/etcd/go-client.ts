@@ -14,7 +14,7 @@ export async function buildGo(directory: string, program = "."): Promise<string>
   if (existsSync(executable)) return executable;
   mkdirSync(CACHE, { recursive: true });
   // Another test file may build it at the same time.
-  const own = `${executable}.${process.pid}`;
+  const own = `${executable}.${crypto.randomUUID()}`;
   const build = Bun.spawn(["go", "build", ...FLAGS, "-o", own, program], { cwd, stderr: "pipe" });
   const [errors, code] = await Promise.all([build.stderr.text(), build.exited]);
   if (code !== 0) throw new Error(`Cannot build ${directory}:\n${errors}`);
