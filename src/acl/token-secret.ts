@@ -1,3 +1,5 @@
+import { isPlaceholder } from "../base/index.ts";
+
 /** What a secret must be if a client of the native API chooses it. A UUID qualifies. */
 export const CHOSEN_SECRET = "32 to 255 visible ASCII characters";
 
@@ -13,6 +15,7 @@ export function isChosenSecretValid(secret: string): boolean {
 
 /** Consul's API takes any secret, and warns of this. It follows the field's name, and quotes nothing of the secret. */
 export function weaknessOfSecret(secret: string): string | undefined {
+  if (isPlaceholder(secret)) return "is a variable that was not expanded, and could be guessed";
   if (secret.length < STRONG_LENGTH_MIN) return `has fewer than ${STRONG_LENGTH_MIN} characters, and could be guessed`;
   if (secret.startsWith(RESERVED_PREFIX)) return "could be guessed";
   return /^[\x21-\x7e]+$/.test(secret) ? undefined : "has characters that clients may not send in an HTTP header";

@@ -1,5 +1,5 @@
 import { hasPermission } from "../acl/index.ts";
-import type { Clock } from "../base/index.ts";
+import { isPlaceholder, type Clock } from "../base/index.ts";
 import { MANAGEMENT_POLICY, type AclIdentity, type AclNeed, type AclQueries, type KonsulFsm } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
 import { ApiError, isDenial } from "./errors.ts";
@@ -135,6 +135,7 @@ export class CallerToken {
   #beforeRestore(): AclIdentity | undefined {
     const { replica, access } = this.#context;
     if (replica.pendingRestore() === undefined || this.#secretHash !== configuredTokenHash(access)) return undefined;
+    if (isPlaceholder(access.initialManagementToken)) return undefined;
     return { accessor: "initial-management-token", policies: [MANAGEMENT_POLICY], expiresAt: 0 };
   }
 

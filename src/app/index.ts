@@ -106,9 +106,15 @@ export {
   writeFailure,
 } from "./failures.ts";
 export { askServer } from "./forward/ask-server.ts";
-export { atLeader, canForward, forwardToLeader } from "./forward/at-leader.ts";
+export { atLeader, canForward, forwardToLeader, lostWrite } from "./forward/at-leader.ts";
 export { ATTEMPT_HEADER, attemptHeader } from "./forward/attempts.ts";
-export { forwardedJsonOf, handleForwarded, isForwardable, toResponse } from "./forward/messages.ts";
+export {
+  FORWARDED_BYTES_MAX,
+  forwardedJsonOf,
+  handleForwarded,
+  isForwardable,
+  toResponse,
+} from "./forward/messages.ts";
 export { refuseIdempotencyKey } from "./idempotency.ts";
 export { backups, lastBackupAt } from "./insight/backup-records.ts";
 export { causeOf, LOOK_BACK_MS, oldestFirst, servicesFailingLike, type Cause } from "./insight/common-cause.ts";
@@ -198,7 +204,13 @@ export { writeStep } from "./past/revert-write.ts";
 export { revertKeys, RevertReport } from "./past/revert.ts";
 export { diffServices } from "./past/service-diff.ts";
 export { diffValues } from "./past/value-diff.ts";
-export { configuredTokenHash, hasInitialToken, settledBootstrapIndex, initialTokenHashOf } from "./initial-token.ts";
+export {
+  configuredTokenHash,
+  hasInitialToken,
+  settledBootstrapIndex,
+  initialTokenHashOf,
+  whyNoInitialToken,
+} from "./initial-token.ts";
 export { hashSecret } from "./secret-hash.ts";
 export {
   executeQuery,

@@ -1,4 +1,4 @@
-import { pause, type Clock, type LogIndex } from "../base/index.ts";
+import { isPlaceholder, pause, type Clock, type LogIndex } from "../base/index.ts";
 import type { Replica } from "../replica/index.ts";
 import { ApiError } from "./errors.ts";
 import { readFailure } from "./failures.ts";
@@ -21,7 +21,12 @@ interface InitialTokenContext {
 const FIRST_TOKEN_MS = 7000;
 const ASK_AGAIN_MS = 50;
 
-export const INITIAL_TOKEN_DUE = "the configured bootstrap token has not been created yet";
+/** Why the configured token does not exist while it is due. */
+export function whyNoInitialToken(access: InitialToken): string {
+  return isPlaceholder(access.initialManagementToken)
+    ? "acl.initial_management_token is a variable that was not expanded, so no bootstrap token is created: set the secret itself, and restart this server"
+    : "the configured bootstrap token has not been created yet";
+}
 
 export function hasInitialToken(access: InitialToken): boolean {
   return access.isEnabled && (access.initialManagementToken !== "" || access.initialManagementTokenHash !== "");
@@ -49,7 +54,8 @@ export function isInitialTokenDue({ access, replica }: Omit<InitialTokenContext,
 
 /** Waits for a limited time while the token is due. */
 export async function untilInitialToken(context: InitialTokenContext): Promise<void> {
-  const { clock } = context;
+  const { clock, access } = context;
+  if (isPlaceholder(access.initialManagementToken)) return;
   const end = clock.now() + FIRST_TOKEN_MS;
   while (isInitialTokenDue(context) && clock.now() < end) await pause(clock, ASK_AGAIN_MS);
 }
@@ -64,7 +70,11 @@ export async function settledBootstrapIndex(context: InitialTokenContext): Promi
   await untilInitialToken(context);
   const index = context.replica.fsm.acl.bootstrapIndex;
   if (index !== undefined) return index;
-  throw new ApiError("no_leader", `No token was created: ${INITIAL_TOKEN_DUE}, and no other can take its place`, {
-    headers: { "Retry-After": "1" },
-  });
+  throw new ApiError(
+    "no_leader",
+    `No token was created, as none can take the place of the configured one: ${whyNoInitialToken(context.access)}`,
+    {
+      headers: { "Retry-After": "1" },
+    },
+  );
 }

@@ -1,7 +1,7 @@
 import { REMOVED_MESSAGE } from "../replica/index.ts";
 import { awaitedRestore } from "./backup/pending-restore.ts";
 import type { ServerContext } from "./context.ts";
-import { INITIAL_TOKEN_DUE, isInitialTokenDue } from "./initial-token.ts";
+import { isInitialTokenDue, whyNoInitialToken } from "./initial-token.ts";
 
 type DiskFacts = Pick<ServerContext, "replica" | "stalls" | "fullDisks">;
 
@@ -31,7 +31,7 @@ export function notReady(context: DiskFacts & Pick<ServerContext, "health" | "ac
   if (lag > lagEntriesMax) return `this node is ${lag} entries behind the leader`;
   if (context.replica.isBehind() || (lag > 0 && context.replica.isOlderThan(lagMsMax)))
     return `this node has been behind for ${Math.round(ageMs)} ms`;
-  if (isInitialTokenDue(context)) return INITIAL_TOKEN_DUE;
+  if (isInitialTokenDue(context)) return whyNoInitialToken(context.access);
   // Without known entries to apply, only silence makes the state old.
   return lag <= 0 && ageMs > lastContactMsMax
     ? `this node has had no contact with the leader for ${Math.round(ageMs)} ms`

@@ -20,6 +20,7 @@ export * from "./key-text.ts";
 export * from "./url-key.ts";
 export * from "./line-diff.ts";
 export * from "./message-of.ts";
+export * from "./placeholder.ts";
 export * from "./plain.ts";
 export * from "./point-in-time.ts";
 export * from "./prng.ts";

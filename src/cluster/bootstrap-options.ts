@@ -25,6 +25,8 @@ export interface BootstrapOptions extends FormerClusterOptions {
   readonly random: () => number;
   readonly self: Member;
   readonly isBootstrap: boolean;
+  /** This node creates no cluster, despite `isBootstrap` or `expect`. */
+  readonly onlyJoins?: boolean;
   /** The cluster that this node belonged to before it lost its data. It may join no other one. Empty: none. */
   readonly formerCluster: string;
   /** An invitation adds one. */

@@ -36,7 +36,7 @@ export async function bootstrapOrJoin(options: BootstrapOptions): Promise<Bootst
 
 /** Undefined: there is a cluster to join. */
 async function start(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
-  if (options.formerCluster !== "") return undefined;
+  if (options.formerCluster !== "" || options.onlyJoins === true) return undefined;
   if (options.isBootstrap) return bootstrap(options);
   return options.expect > 0 ? bootstrapExpected(options) : undefined;
 }

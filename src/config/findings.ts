@@ -1,3 +1,4 @@
+import { isPlaceholder } from "../base/index.ts";
 import { pki } from "./lazy-pki.ts";
 import type { Config } from "./config.ts";
 import { isLoopback } from "./network.ts";
@@ -25,6 +26,7 @@ export function settingFindings(config: Config, isDev: boolean): readonly Findin
     ...(config.raft.isEnabled ? joinTokenFindings(config) : []),
     ...(config.isClient ? clientAclFindings(config) : aclFindings(config, isDev)),
     ...(config.autoTls.isEnabled ? autoTlsFindings(config) : []),
+    ...placeholderFindings(config),
     ...scriptFindings(config),
     ...backupFindings(config),
     ...withoutEffect(
@@ -131,6 +133,29 @@ function* joinTokenFindings({ raft, agents }: Config): Generator<Finding> {
     const message = "does not protect the peer port: without raft.join_token_file, anyone can join as a server";
     yield { code: "servers_unauthenticated", setting, message };
   }
+}
+
+/** The message does not quote the variable: in an existing cluster, its text is the secret. */
+function* placeholderFindings(config: Config): Generator<Finding> {
+  const { acl, isClient } = config;
+  const [code, cause] = ["placeholder_secret", "a variable that was not expanded, so anyone can guess it"];
+  if (acl.isEnabled && !isClient && isPlaceholder(acl.initialManagementToken)) {
+    const message = `is ${cause}. No token is created from it. If a token with this secret exists, correcting the setting does not revoke it: create another management token, delete that one with konsul acl token delete, and remove the setting`;
+    yield { code, setting: initialTokenKey(acl), message };
+  }
+  for (const setting of joinTokenPlaceholders(config)) {
+    const message = `has ${cause}. No cluster is created with it. In an existing cluster, rotate the join token: add a real one on all agents, put it first, and then remove this one`;
+    yield { code, setting, message };
+  }
+}
+
+/** The settings with a join token that is an unexpanded variable. */
+export function joinTokenPlaceholders({ raft, agents, isClient }: Config): readonly string[] {
+  if (!raft.isEnabled && !isClient) return [];
+  return Object.entries({ raft, agents }).flatMap(([section, tokens]) => {
+    if (tokens.joinTokens.some(isPlaceholder)) return [`${section}.join_tokens`];
+    return tokensOf(tokens).some(isPlaceholder) ? [`${section}.join_token_file`] : [];
+  });
 }
 
 function* autoTlsFindings({ autoTls, raft, agents, tls, isClient }: Config): Generator<Finding> {

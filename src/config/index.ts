@@ -29,6 +29,6 @@ export {
 export { looksLikeHcl, looksLikeJson, parseYaml } from "./yaml-text.ts";
 export * from "./network.ts";
 export { securityFindings } from "./file-findings.ts";
-export type { Finding } from "./findings.ts";
+export { joinTokenPlaceholders, type Finding } from "./findings.ts";
 export { namedFiles } from "./named-files.ts";
 export { serviceUserFindings } from "./service-user.ts";

@@ -1,5 +1,5 @@
-import { configuredTokenHash } from "../../app/index.ts";
-import { repeat, type Clock } from "../../base/index.ts";
+import { configuredTokenHash, whyNoInitialToken } from "../../app/index.ts";
+import { isPlaceholder, repeat, type Clock } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import { commandSince, type AccessEdit, type AclChange, type AclCommand } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
@@ -26,6 +26,7 @@ export function keepInitialToken({ clock, config, logger }: InitialTokenOptions,
   const isHashed = acl.initialManagementTokenHash !== "";
   const setting = `acl.initial_management_token${isHashed ? "_hash" : ""}`;
   let isCompared = false;
+  let isRefusalLogged = false;
   const poll = async (): Promise<void> => {
     if (replica.status().core.leader === undefined) return;
     if ((await replica.prepareRead({ isConsistent: true })) !== undefined) return;
@@ -37,6 +38,11 @@ export function keepInitialToken({ clock, config, logger }: InitialTokenOptions,
         logger.warn(
           `${setting} has no effect: the cluster was bootstrapped with another token, or this one was deleted`,
         );
+      return;
+    }
+    if (isPlaceholder(acl.initialManagementToken)) {
+      if (!isRefusalLogged) logger.error(whyNoInitialToken(acl), { value: acl.initialManagementToken });
+      isRefusalLogged = true;
       return;
     }
     const accessor = crypto.randomUUID();

@@ -33,6 +33,7 @@ import {
   type PeerIdentity,
   type SplitBrainOptions,
 } from "../../cluster/index.ts";
+import { joinTokenPlaceholders } from "../../config/index.ts";
 import type { Identity, LogStore, RaftNode } from "../../node/index.ts";
 import type { TracedEntry } from "../../telemetry/index.ts";
 import type { Introduction, TcpTransport } from "../../transport/index.ts";
@@ -278,6 +279,7 @@ export class Peers implements OwnCluster {
       calls: this.calls(),
       self,
       isBootstrap,
+      onlyJoins: joinTokenPlaceholders(config).length > 0,
       formerCluster,
       joinAddresses: () => [
         ...(this.#invitedBy === undefined ? [] : [this.#invitedBy]),

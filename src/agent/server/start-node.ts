@@ -1,7 +1,7 @@
 import { WAITING_FOR_CLUSTER } from "../../api/http/index.ts";
 import { CLUSTER_VERSION_MAX, err, memberKey, ok, pause, type Clock, type Result } from "../../base/index.ts";
 import { keepOwnRecord, type BootstrapOutcome, type FullDisks } from "../../cluster/index.ts";
-import type { Config } from "../../config/index.ts";
+import { joinTokenPlaceholders, type Config } from "../../config/index.ts";
 import { createKonsulFsm, WATCH_WINDOW, type KonsulFsm } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import {
@@ -228,7 +228,10 @@ function peersNotEnabled({ dataDir }: Config, memberCount: number): string {
 async function wait({ config, foreign, onWaiting }: NodeStart, peers: Peers | undefined): Promise<BootstrapOutcome> {
   // Without a cluster, this node can check no token.
   const isOpen = peers !== undefined && !config.acl.isEnabled;
-  onWaiting(isOpen ? { ...WAITING_FOR_CLUSTER, joining: peers.joining } : WAITING_FOR_CLUSTER);
+  const [setting] = joinTokenPlaceholders(config);
+  const cause = `, and creates none, because ${setting} has a variable that was not expanded: set the token itself, and restart this server`;
+  const waiting = { ...WAITING_FOR_CLUSTER, reason: WAITING_FOR_CLUSTER.reason + (setting === undefined ? "" : cause) };
+  onWaiting(isOpen ? { ...waiting, joining: peers.joining } : waiting);
   return form(peers, foreign === undefined ? [] : [foreign.address]);
 }
 

@@ -69,13 +69,18 @@ export async function forwardToLeader(
   if (outcome.kind === "not-sent") throw noLeader(`the leader cannot be reached from this node (${outcome.reason})`);
   if (outcome.kind === "lost") {
     if (incoming.effect === "read") throw new LostResponse("timeout", `The leader did not respond: ${outcome.reason}`);
-    throw new LostResponse(
-      "outcome_unknown",
-      `This write may or may not have happened: it was forwarded to the leader, and ${outcome.reason}. Read to find out`,
-    );
+    throw lostWrite(outcome.reason);
   }
   if (outcome.answer.status === 307) throw noLeader("leadership has just moved");
   return outcome.answer;
+}
+
+/** The error for a forwarded write or heartbeat whose response was lost. */
+export function lostWrite(reason: string): ApiError {
+  return new LostResponse(
+    "outcome_unknown",
+    `This write may or may not have happened: it was forwarded to the leader, and ${reason}. Read to find out`,
+  );
 }
 
 function noLeader(why: string): ApiError {

@@ -23,7 +23,7 @@ const FORWARDED_HEADERS = [
 const DROPPED_HEADERS = new Set(["connection", "content-length", "date", "keep-alive", "transfer-encoding"]);
 
 /** Larger bodies reach the leader by redirect: they would delay Raft's own messages on the peer connection. */
-const FORWARDED_BYTES_MAX = 4 * 1024 * 1024;
+export const FORWARDED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What is sent in place of the client's own method, path and headers. */
 export interface RequestOverrides {

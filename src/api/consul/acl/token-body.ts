@@ -1,5 +1,6 @@
 import { weaknessOfSecret, type TokenGrants } from "../../../acl/index.ts";
 import { hashSecret, type AclEditView } from "../../../app/index.ts";
+import { isPlaceholder } from "../../../base/index.ts";
 import { ANONYMOUS } from "../../../fsm/index.ts";
 import { badRequest, serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
@@ -33,6 +34,8 @@ export function readCredentials(fields: Fields): { readonly accessor: string; re
 /** The secret of a bootstrap token. @throws ConsulError */
 export function readBootstrapSecret(fields: Fields): string {
   fields.rejectUnknown(`BootstrapSecret Description ${IGNORED_FIELDS.join(" ")}`);
+  if (isPlaceholder(fields.text("BootstrapSecret")))
+    throw badRequest("BootstrapSecret is a variable that was not expanded");
   return chosenSecret(fields, "BootstrapSecret");
 }
 

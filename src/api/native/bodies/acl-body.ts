@@ -1,6 +1,6 @@
 import { CHOSEN_SECRET, isChosenSecretValid, problemOfPattern, toNativeRules } from "../../../acl/index.ts";
 import { badRequest, unknownField, type ObjectSchema, type ApiRequest } from "../../../app/index.ts";
-import { fromUtf8, isObject, repetitionIn } from "../../../base/index.ts";
+import { fromUtf8, isObject, isPlaceholder, repetitionIn } from "../../../base/index.ts";
 import {
   ACL_CAPABILITIES,
   ACL_LIMITS,
@@ -83,6 +83,8 @@ export async function readBootstrapSecret(request: ApiRequest): Promise<string |
   if (bytes.length === 0) return undefined;
   const { secret } = fieldsOf(bytes, BOOTSTRAP_BODY);
   if (secret === undefined) return undefined;
+  if (typeof secret === "string" && isPlaceholder(secret))
+    throw badRequest("secret", "is a variable that was not expanded");
   if (typeof secret === "string" && isChosenSecretValid(secret)) return secret;
   throw badRequest("secret", `must be ${CHOSEN_SECRET}`);
 }
