@@ -152,6 +152,19 @@ test("what a leader refuses runs here, unless that leader is leaving", async () 
   expect(calls.map(({ outcome }) => outcome)).toEqual(["here", "a"]);
 });
 
+test("a heartbeat whose response was lost has an unknown outcome if no retry succeeds", async () => {
+  const { dialed, send, pass } = behindServer();
+  const call = send("heartbeat");
+  await pass();
+  dialed[0].close();
+  for (let round = 0; round < 100; round += 1) {
+    await pass(100);
+    const last = dialed.at(-1);
+    if (!last.isClosed && last.requests.length > 0) last.answer(last.requests.at(-1).number, MISDIRECTED);
+  }
+  expect(call.outcome).toBe("outcome_unknown");
+});
+
 test("a leader with another ACL mode gets no further request", async () => {
   const { dialed, send, pass } = behindServer();
   send("read");

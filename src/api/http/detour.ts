@@ -1,6 +1,9 @@
 import {
   ApiError,
   BehindError,
+  FORWARDED_BYTES_MAX,
+  isWithoutLeader,
+  lostWrite,
   OutdatedWriteError,
   readFailure,
   refuseIfCancelled,
@@ -13,8 +16,6 @@ import { readBytes } from "./body.ts";
 import { hasBody, skipsDetour, mayTakeLong } from "./endpoint.ts";
 import { LightRequest, type ApiResponse } from "./light.ts";
 
-/** No route that is forwarded takes a larger body. */
-const BODY_BYTES_MAX = 4 * 1024 * 1024;
 /** Together they outlast a change of leader. */
 const RETRY = { countMax: 20, pauseMs: 150 };
 const NEWLINE = 0x0a;
@@ -78,11 +79,14 @@ export class Detour {
     const body = await bodyToSend(routed);
     const isRetriable = effect !== "write" && body instanceof Uint8Array;
     const isWatch = effect === "read" && endpoint?.waits === true;
+    // An earlier attempt of a heartbeat may have had its effect.
+    let unknown: ApiError | undefined;
     for (let count = 0; count < RETRY.countMax; count += 1) {
       const outcome = await this.#send({ incoming, body, isLong, isWatch, isRetriable });
       if (outcome.kind === "answer") return withLastEvent(outcome.response, endpoint?.endOfDetour);
       refuseIfCancelled(request);
-      if (outcome.kind === "lost" && effect === "write") throw unknownOutcome(outcome.reason);
+      if (outcome.kind === "lost" && effect !== "read") unknown = lostWrite(outcome.reason);
+      if (unknown !== undefined && effect === "write") throw unknown;
       if (body instanceof ReadableStream && body.locked) break;
       if (outcome.kind !== "not-sent" && this.takes(routed)) await pause(clock, RETRY.pauseMs);
       else {
@@ -92,11 +96,12 @@ export class Detour {
         } catch (cause) {
           // A blocking query that has returned here may see the server fall behind again.
           const hasRelapsed = !wasForwarding && this.takes(routed);
-          if (!hasRelapsed || !this.takesFailed(routed, incoming, cause)) throw cause;
+          if (hasRelapsed && this.takesFailed(routed, incoming, cause)) continue;
+          throw cause instanceof BehindError || isWithoutLeader(cause) ? (unknown ?? cause) : cause;
         }
       }
     }
-    throw readFailure({ kind: "behind" });
+    throw unknown ?? readFailure({ kind: "behind" });
   }
 
   #mayForward({ origin, endpoint, url, request }: Routed): boolean {
@@ -104,7 +109,7 @@ export class Detour {
     if (origin.kind !== "client" || endpoint === undefined || skipsDetour(endpoint, url)) return false;
     if (replica.refusal() !== undefined || replica.leadingTerm() !== undefined) return false;
     // The route has its own error for a larger body.
-    return Number(request.headers.get("content-length")) <= BODY_BYTES_MAX;
+    return Number(request.headers.get("content-length")) <= FORWARDED_BYTES_MAX;
   }
 }
 
@@ -113,7 +118,7 @@ async function bodyToSend({ request, method, endpoint }: Routed): Promise<Detour
   if (request instanceof LightRequest) return request.bytes();
   if (!hasBody(method)) return EMPTY_BYTES;
   const isDuplex = endpoint?.isStream === true && request.headers.has("transfer-encoding");
-  return isDuplex ? (request.body ?? EMPTY_BYTES) : readBytes(request, BODY_BYTES_MAX);
+  return isDuplex ? (request.body ?? EMPTY_BYTES) : readBytes(request, FORWARDED_BYTES_MAX);
 }
 
 /** Ends a stream that breaks off between two events as the route itself would. */
@@ -132,12 +137,5 @@ function withLastEvent(response: Response, last: string | undefined): Response {
   return new Response(
     new ReadableStream({ pull, cancel: async () => reader.cancel() }, { highWaterMark: 0 }),
     response,
-  );
-}
-
-function unknownOutcome(reason: string): ApiError {
-  return new ApiError(
-    "outcome_unknown",
-    `This write may or may not have happened: it was forwarded to the leader, and ${reason}. Read to find out`,
   );
 }
