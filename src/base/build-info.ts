@@ -10,7 +10,7 @@ export const COMMIT = typeof KONSUL_COMMIT === "string" ? KONSUL_COMMIT : "unkno
  * Until then, a new release writes only commands, snapshots and state hashes that the release before can read.
  */
 export const CLUSTER_VERSION_MIN = 1;
-export const CLUSTER_VERSION_MAX = 7;
+export const CLUSTER_VERSION_MAX = 8;
 
 /** The release of Consul whose API this is. Clients enable features by it. */
 export const CONSUL_VERSION = "1.21.0";

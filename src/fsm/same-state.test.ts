@@ -190,10 +190,12 @@ test.each(seedsOf(LOGS))(
       }
       if (prng.chance(0.03) && !waiting.some(({ kind }) => kind.startsWith("restore-"))) {
         const stamp = whole.stateIndex + INDEX_MARGIN;
-        const terms = { id: `r${entry.index}`, stamp, version: prng.pick([0, 1, 2, 3, 6]) };
+        const terms = { id: `r${entry.index}`, stamp, version: prng.pick([0, 1, 2, 3, 6, 8]) };
         const backup = backupOf(whole, prng);
         const restore =
-          terms.version === 6 ? switchCommands(whole, backup, prng.chance(0.5)) : restoreOf(backup, terms);
+          terms.version >= 6
+            ? switchCommands(whole, backup, prng.chance(0.5), terms.version)
+            : restoreOf(backup, terms);
         waiting = mix(prng, waiting, restore);
       }
       if (prng.chance(command.kind.startsWith("restore-") ? 0.5 : 0.06)) {

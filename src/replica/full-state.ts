@@ -94,6 +94,7 @@ const IS_ACCEPTED: { readonly [Kind in Command["kind"]]: Rule<Kind> } = {
   "restore-abort": true,
   // A restore by rows compares the backup's size with the limit itself.
   "restore-stage": true,
+  "restore-stage-versioned": true,
   "restore-rows": true,
   "restore-leased-rows": true,
   "restore-claims": true,

@@ -458,7 +458,7 @@ describe("operating routes", () => {
       failure_tolerance: 0,
     });
     expect((await call("GET", "/cluster/leader")).body).toMatchObject({ term: 2 });
-    expect((await call("GET", "/cluster/config")).body).toMatchObject({ outgoing: [], cluster_version: 7 });
+    expect((await call("GET", "/cluster/config")).body).toMatchObject({ outgoing: [], cluster_version: 8 });
     const snapshot = await call("POST", "/cluster/snapshot");
     expect(snapshot.body).toMatchObject({ term: 2 });
     await expectError("conflict", 409, call("POST", "/cluster/transfer"));

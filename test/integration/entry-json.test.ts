@@ -91,6 +91,7 @@ function samples() {
     { kind: "lock-take", session: "s", key: utf8("k"), value: utf8("v"), replacesValue: true },
     { kind: "lock-return", session: "s", key: utf8("k"), deletesUnused: true },
     { kind: "restore-claims", id: "r", number: 1, claims: [{ kind: "lock", key: utf8("k"), session: "s", waitMs: 1 }] },
+    { kind: "restore-stage-versioned", id: "r", stamp: 5 },
     { kind: "restore-switch", id: "r", count: 2, isOwn: true, keptAt: 3 },
     { kind: "restore-machines", id: "r", number: 1, isOwn: true, names: ["m"] },
     { kind: "restore-commit", id: "r", chunks: 1, index: 2, time: 3, stateHash: "0".repeat(16), hashVersion: 1 },

@@ -130,6 +130,7 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "restore-commit": nothing,
   "restore-abort": nothing,
   "restore-stage": nothing,
+  "restore-stage-versioned": nothing,
   "restore-rows": nothing,
   "restore-leased-rows": nothing,
   "restore-finish": nothing,

@@ -76,7 +76,9 @@ export class RestoreByRows {
         const lift = INDEX_MARGIN + randomInt(INDEX_MARGIN / 2);
         const { replica, indexMin = 0 } = this.#context;
         const stamp = Math.max(replica.fsm.stateIndex, header.stateIndex, indexMin) + lift;
-        await this.#write({ kind: "restore-stage", id, stamp }, () => this.#progress() === 0);
+        const isVersioned = replica.clusterVersion() >= commandSince("restore-stage-versioned");
+        const kind = isVersioned ? "restore-stage-versioned" : "restore-stage";
+        await this.#write({ kind, id, stamp }, () => this.#progress() === 0);
         stagedAt = replica.fsm.appliedIndex;
       } else if (part.kind === "data") {
         const batches = [...rows.part(part.bytes)];
@@ -149,7 +151,7 @@ export class RestoreByRows {
   /** Tries until there is an outcome. `isDone` finds out from a state that is up to date. */
   async #write(command: RestoreCommand, isDone: () => boolean): Promise<RestoreResult> {
     const { replica, clock, confirm } = this.#context;
-    const deadline = clock.now() + (command.kind === "restore-stage" ? PATIENCE_AT_FIRST_MS : PATIENCE_MS);
+    const deadline = clock.now() + ("stamp" in command ? PATIENCE_AT_FIRST_MS : PATIENCE_MS);
     for (;;) {
       // The backup may have replaced the client's token, too.
       const outcome = await replica.write(command, { forwards: true, confirm: () => void (isDone() || confirm()) });

@@ -27,12 +27,14 @@ interface StandIn {
 export class KeptLocks {
   readonly #state: StateTables;
   readonly #stamp: Moment;
+  readonly #keepsVersions: boolean;
   readonly #locks: SessionLock[] = [];
   readonly #standIns: StandIn[] = [];
 
-  constructor(state: StateTables, stamp: Moment) {
+  constructor(state: StateTables, stamp: Moment, keepsVersions: boolean) {
     this.#state = state;
     this.#stamp = stamp;
+    this.#keepsVersions = keepsVersions;
   }
 
   /**
@@ -87,7 +89,7 @@ export class KeptLocks {
       // With another ID the former holder finds that it is not listed, and cannot renew the session.
       const id = uuidOf(`${index}/${this.#standIns.length}`);
       const value = utf8(text.replaceAll(`"${lock.session}"`, `"${id}"`));
-      const changed = kvRow({ value, flags: list.flags, ...stamps });
+      const changed = kvRow({ value, flags: list.flags, ...stamps, ...this.#counted((list.version ?? 1) + 1) });
       lists.set(listKey.toHex(), changed);
       staged.set(listKey, changed);
       const key = Uint8Array.of(...folder, ...utf8(id));
@@ -106,11 +108,18 @@ export class KeptLocks {
       if (lease.isOfKey || leases.keyCountOf(id) === 0) continue;
       restore.state.leases.set(name, { ...lease, endsAt: time + lease.ttlMs });
       for (const key of leases.keysOf(id)) {
-        const { value = EMPTY_BYTES, flags = 0n, createIndex: created = index } = keys.get(key) ?? {};
+        const { value = EMPTY_BYTES, flags = 0n, createIndex: created = index, version } = keys.get(key) ?? {};
         const createIndex = isCandidate(key, id) ? created : index;
-        restore.state.keys.set(key, kvRow({ value, flags, createIndex, modifyIndex: index, lease: id }));
+        restore.state.keys.set(
+          key,
+          kvRow({ value, flags, createIndex, modifyIndex: index, lease: id, ...this.#counted(version) }),
+        );
       }
     }
+  }
+
+  #counted(version: number | undefined): Pick<KvRow, "version"> {
+    return this.#keepsVersions && version !== undefined ? { version } : {};
   }
 }
 

@@ -77,7 +77,7 @@ export function replaceBySwitch(
 ): RestoreResult {
   const stamp = { index: finished.stamp, time: entry.time };
   new KeptNodes(state, stamp, isOwn).stage(claims, keptAt);
-  const locks = new KeptLocks(state, stamp);
+  const locks = new KeptLocks(state, stamp, finished.keepsVersions);
   locks.stage(claims, isOwn);
   const result = replaceByTables(state, finished, entry);
   locks.finish();

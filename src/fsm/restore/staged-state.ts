@@ -31,6 +31,7 @@ interface BackupRow {
   readonly key: Uint8Array;
   readonly reader: ByteReader;
   readonly keepsLeases: boolean;
+  readonly keepsVersions: boolean;
 }
 
 interface Stamp {
@@ -81,13 +82,13 @@ export class StagedState {
   }
 
   /** Adds rows of the table with this number. All indexes in them become that of the stamp, and all times its time. */
-  add({ kind, section, rows }: RowBatch, stamp: Stamp): void {
+  add({ kind, section, rows }: RowBatch, stamp: Stamp, keepsVersions: boolean): void {
     const keepsLeases = kind === "restore-leased-rows";
     const table = replacedTable(section);
     for (const bytes of rows) {
       const reader = new ByteReader(bytes);
       // Release 0.2.0 brings rows of all other tables, too.
-      if (table !== undefined) this.#add(table, { key: reader.bytes(), reader, keepsLeases }, stamp);
+      if (table !== undefined) this.#add(table, { key: reader.bytes(), reader, keepsLeases, keepsVersions }, stamp);
     }
     this.#registry.finish(stamp.index);
   }
@@ -119,14 +120,15 @@ export class StagedState {
   }
 
   /** A table needs a case only if its rows have other indexes than these two, times, or look-ups. */
-  #add(table: TableName, { key, reader, keepsLeases }: BackupRow, stamp: Stamp): void {
+  #add(table: TableName, { key, reader, keepsLeases, keepsVersions }: BackupRow, stamp: Stamp): void {
     const stamps = { createIndex: stamp.index, modifyIndex: stamp.index };
     // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the default is right for a new table
     switch (table) {
       case "keys": {
-        const { value, flags, lease } = kvRowFormat.read(reader);
+        const { value, flags, lease, version } = kvRowFormat.read(reader);
         const attached = keepsLeases && lease !== undefined ? { lease } : {};
-        return this.#kv.set(key, kvRow({ value, flags, ...stamps, ...attached }));
+        const counted = keepsVersions && version !== undefined ? { version } : {};
+        return this.#kv.set(key, kvRow({ value, flags, ...stamps, ...attached, ...counted }));
       }
       case "leases": {
         if (!keepsLeases) return undefined;

@@ -18,8 +18,8 @@ export function copyOf(fsm: KonsulFsm): KonsulFsm {
   return copy;
 }
 
-/** The commands by which cluster version 6 restores a backup of `source`. */
-export function switchCommands(target: KonsulFsm, source: KonsulFsm, isOwn: boolean): Command[] {
+/** The commands by which cluster version 6 or 8 restores a backup of `source`. */
+export function switchCommands(target: KonsulFsm, source: KonsulFsm, isOwn: boolean, version: 6 | 8 = 6): Command[] {
   const frozen = source.freeze();
   const { bytes, hash } = drain(frozen);
   const rows = new BackupRows(readState);
@@ -30,8 +30,9 @@ export function switchCommands(target: KonsulFsm, source: KonsulFsm, isOwn: bool
     ...rows.claims.map((one) => ({ kind: "restore-claims", claims: [one] }) as const),
     ...target.registry.nodes().map(({ name }) => ({ kind: "restore-machines", isOwn, names: [name] }) as const),
   ];
+  const kind = version === 8 ? "restore-stage-versioned" : "restore-stage";
   return [
-    { kind: "restore-stage", id: "r", stamp: Math.max(target.stateIndex, source.stateIndex) + INDEX_MARGIN },
+    { kind, id: "r", stamp: Math.max(target.stateIndex, source.stateIndex) + INDEX_MARGIN },
     ...parts.map((part, number): Command => ({ id: "r", number, ...part })),
     { kind: "restore-switch", id: "r", count: parts.length, isOwn, keptAt: target.stateIndex },
   ];
