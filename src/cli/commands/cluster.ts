@@ -44,6 +44,11 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     note: "Every condition includes --ready, so the agent need not be running yet. When the conditions hold, it waits until the DNS and the stale reads of the agent show that state; with several addresses, those of each agent that is ready. Exits with 0 when the conditions hold, and with 1 at the timeout or as soon as the token is denied.",
     load: async () => (await import("../cluster/wait.ts")).wait,
   }),
+  agentCommand("cluster can-stop", "Check whether a server can stop without a loss of the quorum", {
+    positionals: [{ name: "SERVER", help: "its ID, its name, or the host of its address" }],
+    note: "A server can stop if the failure tolerance is at least 1, or if it is not a healthy voter. Exits with 0 if it can, with 1 if it cannot, and with 3 if no agent reports the leader's view.",
+    load: async () => (await import("../cluster/can-stop.ts")).canStop,
+  }),
   agentCommand("cluster leader", "Show the leader", {
     load: async () => (await import("../cluster/cluster.ts")).leader,
   }),

@@ -1,0 +1,72 @@
+import { printable, serversCalled } from "../../base/index.ts";
+import { Client, failure } from "../agent-api/client.ts";
+import { listIn, toFields, toRecord } from "../agent-api/json-record.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed } from "../errors.ts";
+import { plural, printResult, text } from "../terminal/output.ts";
+import { namedServers } from "./named-servers.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+interface Verdict {
+  /** Undefined: no agent has the leader's view. */
+  readonly canStop: boolean | undefined;
+  readonly message: string;
+}
+
+const UNKNOWN_EXIT_CODE = 3;
+
+export async function canStop(args: ParsedArgs): Promise<number> {
+  const [server = ""] = args.positionals;
+  const { canStop: can, message } = await askEachAgent(args, server);
+  printResult(args, { can_stop: can ?? null, message }, { text: printable(message) });
+  if (can === undefined) return UNKNOWN_EXIT_CODE;
+  return can ? 0 : 1;
+}
+
+/** An agent that is cut off knows no leader, while the others may still have their quorum. */
+async function askEachAgent(args: ParsedArgs, server: string): Promise<Verdict> {
+  const reasons = new Set<string>();
+  for (const address of new Set(new Client(args).addresses)) {
+    try {
+      const response = await new Client(args.with("http-addr", address)).attempt("GET", "/cluster/status");
+      if (response.status !== 200) throw failure(response);
+      const status = toRecord(response.bytes);
+      if (typeof status["failure_tolerance"] === "number" && status["partial"] !== true) return judge(status, server);
+      reasons.add(`${address} reaches no leader`);
+    } catch (cause) {
+      if (!(cause instanceof CommandFailed)) throw cause;
+      reasons.add(cause.message);
+    }
+  }
+  return { canStop: undefined, message: `The health of the servers is not known. ${[...reasons].join(". ")}` };
+}
+
+function judge(status: Fields, server: string): Verdict {
+  const { voters, healthy_voters: healthy, failure_tolerance: tolerance } = status;
+  const state = `${text(healthy)} of ${plural(voters, "voter")} healthy; failure tolerance ${text(tolerance)}`;
+  if (Number(tolerance) >= 1) return { canStop: true, message: `${server} can stop: ${state}` };
+  const meant = serversAt(status, server);
+  if (meant.length === 0)
+    return { canStop: false, message: `No server has the ID, name or host ${server}, and none may fail: ${state}` };
+  const unhealthy = listIn(toFields(status["autopilot"]), "servers").filter((one) => one["healthy"] === false);
+  const isSpare = ({ id, voter }: Fields): boolean => voter === false || unhealthy.some((one) => one["id"] === id);
+  if (meant.every(isSpare)) return { canStop: true, message: `${server} can stop: it is not a healthy voter` };
+  const causes = unhealthy.map(({ id, reasons }) => `. ${text(id)}: ${[reasons].flat().map(text).join(", ")}`);
+  return { canStop: false, message: `The quorum needs ${server}: ${state}${causes.join("")}` };
+}
+
+/** The servers with this ID or name, or else all on this host. */
+function serversAt(status: Fields, server: string): readonly Fields[] {
+  const nodes = listIn(status, "nodes");
+  const ids = serversCalled(namedServers(nodes), server).map(({ id }) => id);
+  if (ids.length > 0) return nodes.filter(({ id }) => ids.includes(text(id)));
+  return nodes.filter(({ address, http_address: api }) =>
+    [address, api].map(text).map(hostOf).includes(hostOf(server)),
+  );
+}
+
+function hostOf(address: string): string {
+  const [, ipv6, name] = /^(?:\w+:\/\/)?(?:\[(.+)\]|([^:]+))(?::\d+)?$/.exec(address) ?? [];
+  return (ipv6 ?? name ?? address).toLowerCase();
+}
