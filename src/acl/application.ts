@@ -1,0 +1,42 @@
+import { ANONYMOUS, type AclIdentity, type AclQueries } from "../fsm/index.ts";
+import { grantsOfToken, rulesOfGrants } from "./grants.ts";
+
+/**
+ * The unit that shares a cluster's limits with others: a login's auth method and subject, or else all tokens with the
+ * same policies, roles and identities. So the pods of a deployment count once, even with a token each.
+ */
+export interface Application {
+  /** Equal for the tokens of one application, on every server. It is never empty. */
+  readonly key: string;
+  /** For operators, such as `orders` or `kubernetes: shop/orders`. Only `acl:admin` may read that of a login. */
+  readonly name: string;
+  /** The auth method of a login. */
+  readonly method?: string;
+}
+
+/** An identity is replaced whenever its token, a role or a policy changes. */
+const known = new WeakMap<AclIdentity, Application>();
+
+export function applicationOf(acl: AclQueries, identity: AclIdentity): Application {
+  let application = known.get(identity);
+  if (application === undefined) {
+    application = derive(acl, identity);
+    known.set(identity, application);
+  }
+  return application;
+}
+
+function derive(acl: AclQueries, { accessor, subject }: AclIdentity): Application {
+  if (accessor === ANONYMOUS) return { key: "anonymous", name: "anonymous" };
+  if (subject !== undefined) {
+    const { method, name } = subject;
+    return { key: JSON.stringify({ method, name }), name: `${method}: ${name}`, method };
+  }
+  const grants = grantsOfToken(acl, accessor);
+  const roles = acl.links(accessor).roles.map(({ name }) => `role ${name}`);
+  const identities = rulesOfGrants({ ...grants, policies: [] }, undefined).map(({ kind, template, name }) =>
+    `${template ?? kind} ${name}`.trim(),
+  );
+  const parts = [...new Set([...grants.policies.toSorted(), ...roles.toSorted(), ...identities.toSorted()])];
+  return { key: JSON.stringify(parts), name: parts.join(", ") || "(no policy)" };
+}
