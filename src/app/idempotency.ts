@@ -1,4 +1,4 @@
-import type { FsmResult } from "../fsm/index.ts";
+import { ONCE_KEPT, type FsmResult } from "../fsm/index.ts";
 import type { ApiRequest } from "./api-request.ts";
 import { ApiError, badRequest } from "./errors.ts";
 import type { RequestContext } from "./request-context.ts";
@@ -11,6 +11,15 @@ export function idempotencyKeyOf({ request, caller }: Pick<RequestContext, "requ
     throw badRequest("Idempotency-Key", "must be 1 to 128 printable characters without spaces");
   }
   return `${caller.actor}:${given}`;
+}
+
+/** The client's `Idempotency-TTL`; undefined: none. @throws ApiError */
+export function idempotencyTtlMsOf({ headers }: ApiRequest): number | undefined {
+  const given = headers.get("idempotency-ttl");
+  if (given === null) return undefined;
+  if (!headers.has("idempotency-key")) throw badRequest("Idempotency-TTL", "needs an Idempotency-Key");
+  if (/^[1-9]\d*$/.test(given) && Number(given) * 1000 <= ONCE_KEPT.msMax) return Number(given) * 1000;
+  throw badRequest("Idempotency-TTL", `must be a number of seconds from 1 to ${ONCE_KEPT.msMax / 1000}`);
 }
 
 /**

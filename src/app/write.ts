@@ -3,7 +3,7 @@ import type { WriteOptions, WriteOutcome } from "../replica/index.ts";
 import type { Context } from "./context.ts";
 import { ApiError } from "./errors.ts";
 import { refuseIfCancelled, writeFailure } from "./failures.ts";
-import { checkIdempotentReplay, idempotencyKeyOf } from "./idempotency.ts";
+import { checkIdempotentReplay, idempotencyKeyOf, idempotencyTtlMsOf } from "./idempotency.ts";
 import type { RequestContext } from "./request-context.ts";
 
 /** The parts of a request that every write needs. */
@@ -57,7 +57,7 @@ export function forwardsWrites(
  * The options with which the replica writes a command of this request. @throws ApiError for a malformed `Idempotency-Key`
  */
 export function writeOptionsOf(context: Context, call: WriteCall): WriteOptions {
-  return optionsOf(context, call, idempotencyKeyOf(call));
+  return optionsOf(context, call, idempotencyKeyOf(call), idempotencyTtlMsOf(call.request));
 }
 
 /** What the history records about the caller of a write. */
@@ -70,11 +70,12 @@ export function withoutIdempotency(context: Context, call: WriteCall): WriteOpti
   return optionsOf(context, call, undefined);
 }
 
-function optionsOf(context: Context, call: WriteCall, onceKey: string | undefined): WriteOptions {
+function optionsOf(context: Context, call: WriteCall, onceKey: string | undefined, onceTtlMs?: number): WriteOptions {
   const { request, caller } = call;
   const { by, subject } = authorOptionsOf(caller);
   return {
     onceKey,
+    onceTtlMs,
     forwards: () => forwardsWrites(context, call),
     awaitsLeader: true,
     by,

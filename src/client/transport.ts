@@ -17,6 +17,9 @@ import { secretOf, type Credentials, type TokenSource } from "./token.ts";
 
 const REDIRECTS_MAX = 3;
 const BACKOFF_MS_MAX = 400;
+/** The agent retains a write's result for its retry time and this margin. No retry begins in the last half of that. */
+const RESULT_MARGIN_MS = 60_000;
+const RESULT_MS_MAX = 3_600_000;
 
 export interface TransportOptions {
   readonly addresses: readonly string[];
@@ -57,6 +60,8 @@ interface Prepared extends AgentRequest {
   readonly retry: Retry;
   /** The request ID of a write, and its idempotency key. */
   readonly id: string | undefined;
+  /** How long the agent is asked to retain the result of that key; missing: its default. */
+  resultMs?: number;
   /** That of the last attempt. */
   secret?: string | undefined;
   /** An attempt may have applied the write. Its idempotency key is known only under the same token. */
@@ -112,7 +117,12 @@ export class Transport {
    */
   async request(given: AgentRequest): Promise<Reply> {
     const request = prepare(given);
-    const deadline = performance.now() + (request.timeoutMs ?? this.options.timeoutMs);
+    const { timeoutMs = this.options.timeoutMs, attemptMs = this.options.attemptMs } = request;
+    const deadline = performance.now() + timeoutMs;
+    const resultMs = Math.max(timeoutMs, attemptMs) + RESULT_MARGIN_MS;
+    if (resultMs < RESULT_MS_MAX) request.resultMs = resultMs;
+    // By the wall clock, which also runs while the machine is suspended.
+    const lastRetryAt = Date.now() + resultMs - RESULT_MARGIN_MS / 2;
     const scope = new Scope(request.signal, this.options.signal);
     let unknown: Failure | undefined;
     try {
@@ -133,6 +143,7 @@ export class Transport {
         if (!isInTime || scope.signal.aborted || !this.#mayRetry(request, error)) return settle(unknown ?? failure);
         const askedMs = error.status === 429 ? Number(reply?.headers.get("retry-after")) * 1000 || 0 : 0;
         await sleep(Math.min(leftMs, askedMs + backoffMs(attempts, BACKOFF_MS_MAX)), scope.signal);
+        if (unknown !== undefined && Date.now() > lastRetryAt) return settle(unknown);
       }
     } finally {
       scope.close();
@@ -326,13 +337,19 @@ function prepare(request: AgentRequest): Prepared {
   return { ...request, retry, id: retry === "always" ? undefined : crypto.randomUUID() };
 }
 
-function initOf({ method = "GET", body, retry, id }: Prepared, token: string | undefined): RequestInit {
+function initOf(
+  { method = "GET", body, retry, id, resultMs, isUnknown }: Prepared,
+  token: string | undefined,
+): RequestInit {
   const headers = new Headers();
   if (token !== undefined) headers.set("X-Konsul-Token", token);
   // The leader's own address may be out of reach, as behind a load balancer, or be another agent's on this host.
   if (method !== "GET") headers.set("X-Konsul-Forward", "true");
   if (id !== undefined) headers.set("X-Request-Id", id);
   if (id !== undefined && retry === "with-key") headers.set("Idempotency-Key", id);
+  // An attempt without a response may wait in a paused server, so the result of its retry is retained for the hour.
+  if (retry === "with-key" && resultMs !== undefined && isUnknown !== true)
+    headers.set("Idempotency-TTL", String(Math.ceil(resultMs / 1000)));
   if (typeof body === "string") headers.set("Content-Type", "application/json");
   if (body instanceof Uint8Array) headers.set("Content-Type", "application/octet-stream");
   return {

@@ -2,6 +2,7 @@ import { assert, violated, type LogIndex } from "../base/index.ts";
 import { isAuthored, type Authored } from "./authored.ts";
 import { decodeInner, decodeOuter, UndecodableCommand, type BareCommand } from "./commands.ts";
 import type { FsmResult } from "./fsm-result.ts";
+import { isOnce } from "./once/once-command.ts";
 import type { FsmEntry } from "./state-machine.ts";
 
 /** The command of an entry, and the wrapper that names its author, if it has one. */
@@ -13,14 +14,28 @@ export interface DecodedEntry {
 /** @throws UndecodableCommand that names the entry */
 export function decodeEntry(entry: FsmEntry): DecodedEntry {
   try {
-    const command = decodeOuter(entry.data);
-    if (isAuthored(command)) return { command: decodeInner(command), author: command };
-    if (command.kind === "once") decodeInner(command);
-    return { command, author: undefined };
+    return decode(entry.data);
   } catch (cause) {
     if (!(cause instanceof UndecodableCommand)) throw cause;
     throw new UndecodableCommand(`Cannot apply entry ${entry.index}: ${cause.message}`, { cause });
   }
+}
+
+/** The same for a proposal. Undefined: a later release has encoded it. */
+export function decodeEntryData(data: Uint8Array): DecodedEntry | undefined {
+  try {
+    return decode(data);
+  } catch (cause) {
+    if (cause instanceof UndecodableCommand) return undefined;
+    throw cause;
+  }
+}
+
+function decode(data: Uint8Array): DecodedEntry {
+  const command = decodeOuter(data);
+  if (isAuthored(command)) return { command: decodeInner(command), author: command };
+  if (isOnce(command)) decodeInner(command);
+  return { command, author: undefined };
 }
 
 /** Reads a result that was stored with an idempotency key. This program wrote it, so its form is known. */

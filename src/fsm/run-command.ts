@@ -22,6 +22,7 @@ import type { EtcdCommand, EtcdResult } from "./etcd/etcd-txn-command.ts";
 import type { FsmResult } from "./fsm-result.ts";
 import { applyKv } from "./kv/kv-apply.ts";
 import type { Moment } from "./moment.ts";
+import { isOnce } from "./once/once-command.ts";
 import { KeptNodes } from "./restore/keep-nodes.ts";
 import { replaceByParts, replaceBySwitch, replaceByTables } from "./restore/replace-state.ts";
 import { tellingReplaced } from "./restore/replaced-rows.ts";
@@ -92,7 +93,7 @@ export class Commands {
     if (isDatacenterCommand(command)) return state.datacenters.apply(command, state.acl, index);
     if (isQueryCommand(command)) return state.queries.apply(command, index);
     if (isRestoreCommand(command)) return this.#restore(entry, command);
-    if (command.kind === "once") {
+    if (isOnce(command)) {
       const result = state.once.apply(command, time, () => this.run(entry, decodeInner(command), author));
       return toResult(result);
     }

@@ -5,6 +5,7 @@ import type { EtcdResult, EtcdTxn } from "./etcd/etcd-txn-command.ts";
 import type { Events } from "./events/events.ts";
 import type { Changes } from "./feed/change-feed.ts";
 import type { FsmResult } from "./fsm-result.ts";
+import type { GrowthListener } from "./growth.ts";
 import type { KvQueries, KvScope } from "./kv/kv-queries.ts";
 import type { RegistryScope } from "./registry/marks.ts";
 import type { CopiedRows } from "./state/copied-row.ts";
@@ -72,6 +73,7 @@ export interface KonsulFsm {
   dateOf(time: number): number | undefined;
   /** The index of the write to a key that had this idempotency key; undefined: there was none. */
   writeIndexOf(onceKey: string): LogIndex | undefined;
+  hasResultOf(onceKey: string): boolean;
   freeze(): FrozenState;
   /** The same for a reader who may stall. */
   freezeForBackup(): FrozenState;
@@ -91,6 +93,8 @@ export interface KonsulFsm {
   stateHash(): string;
   /** About how much memory the rows take. The same on every node with the same state. */
   stateBytes(): number;
+  /** Calls back after each entry that changes that size, except a restore. An idempotency result that expires is credited to its token. */
+  onGrowth(listener: GrowthListener): void;
   /** The same of the rows that a restore has brought in so far, which are not part of the state before its end. */
   stagedBytes(): number;
   /** Keys of the key-value store. */

@@ -95,6 +95,7 @@ function samples() {
     { kind: "restore-switch", id: "r", count: 2, isOwn: true, keptAt: 3 },
     { kind: "restore-machines", id: "r", number: 1, isOwn: true, names: ["m"] },
     { kind: "restore-commit", id: "r", chunks: 1, index: 2, time: 3, stateHash: "0".repeat(16), hashVersion: 1 },
+    { kind: "once-for", key: "k", keptMs: 70_000, command: set },
     { kind: "authored-as", by: "me", subject: { method: "m", name: "n" }, command: set },
     { kind: "authored", by: "me", command: encodeCommand({ kind: "once", key: "k", command: set }) },
     { ...register, kind: "service-register-checked" },

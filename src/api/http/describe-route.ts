@@ -11,6 +11,13 @@ const IDEMPOTENCY_KEY: Parameter = {
   schema: { type: "string" },
 };
 
+const IDEMPOTENCY_TTL: Parameter = {
+  name: "Idempotency-TTL",
+  in: "header",
+  description: "the seconds for which the result of the idempotency key is retained, up to 3600, which is the default",
+  schema: { type: "string" },
+};
+
 /** A route of any API, as the document shows it. */
 export interface RouteDescription {
   readonly summary: string;
@@ -61,7 +68,7 @@ export function describeOperation(tag: string, method: Method, path: string, des
           } as const,
         ]),
     ...(query === "any" ? [] : query),
-    ...(idempotencyKey === "accepted" ? [IDEMPOTENCY_KEY] : []),
+    ...(idempotencyKey === "accepted" ? [IDEMPOTENCY_KEY, IDEMPOTENCY_TTL] : []),
   ];
   const responses = Object.fromEntries(
     Object.entries(described.responses).map(([status, one]) => [

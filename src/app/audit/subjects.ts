@@ -138,6 +138,7 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "restore-switch": nothing,
   "restore-machines": nothing,
   once: nothing,
+  "once-for": nothing,
   authored: nothing,
   "authored-as": nothing,
 };

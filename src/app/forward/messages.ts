@@ -11,6 +11,7 @@ const FORWARDED_HEADERS = [
   "authorization",
   "content-type",
   "idempotency-key",
+  "idempotency-ttl",
   "traceparent",
   "x-consul-token",
   "x-konsul-as",

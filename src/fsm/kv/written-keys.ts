@@ -17,7 +17,7 @@ type DomainWithoutKeys =
   | "service"
   | "settings";
 /** The commands that need no entry. A restore is judged by its rows, and a wrapped command before it is wrapped. */
-type ExemptKind = `${DomainWithoutKeys | "restore"}-${string}` | "once" | "authored" | "authored-as";
+type ExemptKind = `${DomainWithoutKeys | "restore"}-${string}` | "once" | "once-for" | "authored" | "authored-as";
 
 const NONE: Keys = [];
 const CREATING_VERBS: ReadonlySet<string> = new Set(["set", "cas", "lock"]);

@@ -7,7 +7,7 @@ const { record, text, u53 } = format;
 const once = record({
   /** Cluster time in ms at which it was applied. */
   time: u53,
-  /** Tells the command from others, in hex. */
+  /** Tells the command from others, in hex. For a result of `once-for`, a slash and its `keptMs` follow. */
   digest: text(),
   /** Of the largest length that the format can express, because the result of a transaction contains values. */
   result: text(0xffff_ffff),

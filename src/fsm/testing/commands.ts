@@ -18,7 +18,9 @@ function anyCommand(prng: Prng, index: number): Command {
   if (domain === "acl") return aclCommand(prng, index);
   if (domain === "settings") return { kind: "settings-set", name: "autopilot", text: `{"n":${prng.between(0, 9)}}` };
   const set = kvSet(prng);
-  return domain === "kv" ? set : { kind: "once", key: `k${prng.between(0, 5)}`, command: encodeCommand(set) };
+  if (domain === "kv") return set;
+  const [key, command] = [`k${prng.between(0, 5)}`, encodeCommand(set)];
+  return index % 2 === 0 ? { kind: "once", key, command } : { kind: "once-for", key, keptMs: 10_000, command };
 }
 
 function kvSet(prng: Prng): Command {

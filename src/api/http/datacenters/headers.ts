@@ -7,6 +7,7 @@ const OF_REQUEST = [
   "accept-encoding",
   "content-type",
   "idempotency-key",
+  "idempotency-ttl",
   "last-event-id",
   "traceparent",
   "x-consul-namespace",

@@ -25,7 +25,7 @@ export class Cors {
         ...headers,
         "Access-Control-Allow-Methods": "GET, HEAD, PUT, POST, DELETE",
         "Access-Control-Allow-Headers":
-          "Authorization, Content-Type, Idempotency-Key, Last-Event-ID, traceparent, X-Consul-Token, X-Konsul-Forward, X-Konsul-Token, X-Request-Id",
+          "Authorization, Content-Type, Idempotency-Key, Idempotency-TTL, Last-Event-ID, traceparent, X-Consul-Token, X-Konsul-Forward, X-Konsul-Token, X-Request-Id",
         "Access-Control-Max-Age": "600",
       },
     });

@@ -73,7 +73,10 @@ export async function createSession(context: Context, call: Call): Promise<Respo
   const id = newSessionId(options);
   const result = await write(context, call, { kind: "session-create", id, terms }, options);
   if (result.kind === "session-exists")
-    throw new ApiError("conflict", "This Idempotency-Key created a session over an hour ago, which still exists");
+    throw new ApiError(
+      "conflict",
+      "This Idempotency-Key created a session that still exists, and its first response has expired",
+    );
   if (result.kind !== "session-created") throw new ApiError("internal", `The session was not created: ${result.kind}`);
   return respond.json(oneSession(context, call, { id, row: { ...terms, createIndex: result.createIndex } }));
 }
