@@ -1,4 +1,4 @@
-import { ANONYMOUS, type AclIdentity, type AclQueries } from "../fsm/index.ts";
+import { ANONYMOUS, type AclIdentity, type AclQueries, type AclSubject, type Writer } from "../fsm/index.ts";
 import { grantsOfToken, rulesOfGrants } from "./grants.ts";
 
 /**
@@ -26,12 +26,20 @@ export function applicationOf(acl: AclQueries, identity: AclIdentity): Applicati
   return application;
 }
 
+/** Undefined: the write has no author, or its token has been deleted. */
+export function applicationOfWriter(acl: AclQueries, { by, subject }: Writer): Application | undefined {
+  const identity = by === undefined ? undefined : acl.identityOf(by);
+  if (identity !== undefined) return applicationOf(acl, identity);
+  return subject && applicationOfLogin(subject);
+}
+
+function applicationOfLogin({ method, name }: AclSubject): Application {
+  return { key: JSON.stringify({ method, name }), name: `${method}: ${name}`, method };
+}
+
 function derive(acl: AclQueries, { accessor, subject }: AclIdentity): Application {
   if (accessor === ANONYMOUS) return { key: "anonymous", name: "anonymous" };
-  if (subject !== undefined) {
-    const { method, name } = subject;
-    return { key: JSON.stringify({ method, name }), name: `${method}: ${name}`, method };
-  }
+  if (subject !== undefined) return applicationOfLogin(subject);
   const grants = grantsOfToken(acl, accessor);
   const roles = acl.links(accessor).roles.map(({ name }) => `role ${name}`);
   const identities = rulesOfGrants({ ...grants, policies: [] }, undefined).map(({ kind, template, name }) =>

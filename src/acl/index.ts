@@ -1,4 +1,4 @@
-export { applicationOf, type Application } from "./application.ts";
+export { applicationOf, applicationOfWriter, type Application } from "./application.ts";
 export { BackupExposure } from "./backup-exposure.ts";
 export { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetail } from "./consul-details.ts";
 export { toNativePermission, type ConsulPermission, type Level, type Resource } from "./consul-permission.ts";

@@ -1,9 +1,11 @@
 import {
+  applicationOf,
   hasPermission,
   hasRuleFor,
   isAllowedBy,
   tokenRulesOf,
   tokenScopeOf,
+  type Application,
   type HeldRules,
   type TokenPolicies,
   type TokenScope,
@@ -104,6 +106,12 @@ export class Caller {
   /** Undefined: the token is not known here. */
   get identity(): AclIdentity | undefined {
     return this.#token.identity;
+  }
+
+  /** Undefined: ACLs are disabled, or the token is not known here. */
+  get application(): Application | undefined {
+    const identity = this.isOff ? undefined : this.identity;
+    return identity && applicationOf(this.#context.replica.fsm.acl, identity);
   }
 
   /** Without this, the token of a linked datacenter counts for nothing. */

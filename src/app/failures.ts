@@ -101,7 +101,7 @@ function refusalError(refusal: Extract<WriteOutcome, { kind: "refused" }>["refus
     case "state-full":
       return new ApiError(
         "state_full",
-        `The state takes ${refusal.stateBytes} bytes, more than the ${refusal.stateBytesMax} of limits.max_state_bytes: this write did not happen. Delete something, or give all servers the memory for a higher limit`,
+        `The state takes ${refusal.stateBytes} bytes, more than the ${refusal.stateBytesMax} of limits.max_state_bytes${shareUsedBy(refusal.application)}: this write did not happen. Delete something, or give all servers the memory for a higher limit`,
       );
     case "cluster-version":
       return new ApiError(
@@ -161,9 +161,13 @@ export function readFailure(failure: ReadFailure): ApiError {
     case "shutting-down":
       return new ApiError("shutting_down", "This node is stopping: use another node", { headers: RETRY_SOON });
     case "too-many-watchers":
-      return new ApiError("overloaded", "This node has too many blocking queries and watches", {
-        headers: RETRY_SOON,
-      });
+      return new ApiError(
+        "overloaded",
+        `This node has too many blocking queries and watches${failure.application === undefined ? "" : `, and the application ${failure.application} holds its share of them`}`,
+        {
+          headers: RETRY_SOON,
+        },
+      );
     case "disk-full":
       return new BehindError(
         "disk_full",
@@ -182,4 +186,10 @@ export function isRenewed(outcome: HeartbeatOutcome): outcome is Extract<Heartbe
   if (outcome.kind === "failed") throw readFailure(outcome.failure);
   if (outcome.kind === "not-written") throw writeFailure(outcome.outcome);
   return outcome.kind === "renewed";
+}
+
+function shareUsedBy(application: string | undefined): string {
+  return application === undefined
+    ? ""
+    : `, and the application ${application} has no share of the reserve left for it`;
 }

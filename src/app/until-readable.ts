@@ -16,7 +16,7 @@ export function untilReadable(replica: Replica, terms: ReadOptions): undefined |
 export function untilReadableBy(replica: Replica, caller: Caller, terms: ReadOptions): undefined | Promise<undefined> {
   if (terms.blocking === undefined || caller.isOff) return untilReadable(replica, terms);
   return whileAllowed(replica, { caller, signal: terms.signal }, async (signal) =>
-    untilReadable(replica, { ...terms, ...(signal && { signal }) }),
+    untilReadable(replica, { ...terms, holder: caller.application, ...(signal && { signal }) }),
   );
 }
 

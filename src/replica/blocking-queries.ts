@@ -2,10 +2,13 @@ import type { Clock } from "../base/index.ts";
 import type { ReadFailure } from "./outcome.ts";
 import type { ReplicaLimits } from "./replica-options.ts";
 import { TurnQueue } from "./turn-queue.ts";
+import { WatchSlots, type WatchHolder } from "./watch-slots.ts";
 
 export interface WaitOptions {
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal | undefined;
+  /** The application whose slot it takes. `has-slot`: it is part of a stream that holds one for its whole life. */
+  readonly holder?: WatchHolder | "has-slot" | undefined;
   /** It waits for a change of the state, and may end without one. */
   readonly isForChange?: boolean;
   /**
@@ -20,31 +23,34 @@ export interface WaitOptions {
  * longer serve reads.
  */
 export class BlockingQueries {
-  readonly #limits: Pick<ReplicaLimits, "watchersMax">;
+  readonly slots: WatchSlots;
   readonly #queue: TurnQueue;
   /** With `isForChange`. */
   readonly #ends = new Map<(failure?: ReadFailure) => void, boolean>();
 
   constructor(limits: Pick<ReplicaLimits, "watchersMax">, clock: Pick<Clock, "defer">) {
-    this.#limits = limits;
+    this.slots = new WatchSlots(() => limits.watchersMax);
     this.#queue = new TurnQueue(clock);
   }
 
   get count(): number {
-    return this.#ends.size;
+    return this.slots.count;
   }
 
   /** Waits until `end` is called, the client disconnects, or this node stops. Undefined: no failure. */
-  async wait({ signal, arm, isForChange = false }: WaitOptions): Promise<ReadFailure | undefined> {
-    if (this.count >= this.#limits.watchersMax) return { kind: "too-many-watchers" };
+  async wait({ signal, arm, holder, isForChange = false }: WaitOptions): Promise<ReadFailure | undefined> {
     if (signal?.aborted === true) return undefined;
     return new Promise((resolve) => {
       const end = (failure?: ReadFailure): void => {
         if (!this.#ends.delete(end)) return;
+        free?.();
         disarm();
         signal?.removeEventListener("abort", leave);
         this.#queue.run(() => resolve(failure));
       };
+      const rejected = (): ReadFailure => tooManyWatchers(holder === "has-slot" ? undefined : holder);
+      const free = holder === "has-slot" ? undefined : this.slots.take(() => end(rejected()), holder);
+      if (free === undefined && holder !== "has-slot") return resolve(rejected());
       const leave = (): void => end();
       this.#ends.set(end, isForChange);
       const disarm = arm(end);
@@ -60,4 +66,8 @@ export class BlockingQueries {
   endWaitsForChanges(): void {
     for (const [end, isForChange] of Array.from(this.#ends)) if (isForChange) end();
   }
+}
+
+export function tooManyWatchers(holder: WatchHolder | undefined): ReadFailure {
+  return { kind: "too-many-watchers", application: holder?.name };
 }

@@ -1,7 +1,15 @@
 // What a cluster accepts when its state has reached `limits.max_state_bytes`, or its disks are down to their reserve.
 // It is decided before a command is proposed, so servers of different releases apply the same.
 import { EMPTY_BYTES } from "../base/index.ts";
-import type { Command, EtcdBranches, EtcdOperation, KonsulFsm, TxnOperation } from "../fsm/index.ts";
+import {
+  decodeInner,
+  isOnce,
+  type Command,
+  type EtcdBranches,
+  type EtcdOperation,
+  type KonsulFsm,
+  type TxnOperation,
+} from "../fsm/index.ts";
 
 type State = Pick<KonsulFsm, "kv" | "acl">;
 type Rule<Kind> = boolean | ((command: Extract<Command, { readonly kind: Kind }>, state: State) => boolean);
@@ -15,7 +23,7 @@ const NO_LEASE = "none";
 
 /**
  * Whether each command is accepted. It is if it frees memory, if it changes a row within a fixed bound, or if an
- * operator needs it in order to delete. Logins are limited by their auth method.
+ * operator needs it in order to delete. `addsOnlyOverhead` names the exceptions.
  */
 const IS_ACCEPTED: { readonly [Kind in Command["kind"]]: Rule<Kind> } = {
   "kv-set": false,
@@ -108,6 +116,7 @@ const IS_ACCEPTED: { readonly [Kind in Command["kind"]]: Rule<Kind> } = {
 
   // A command is judged before it is wrapped in these.
   once: false,
+  "once-for": false,
   authored: false,
   "authored-as": false,
 };
@@ -118,6 +127,28 @@ export function isAcceptedWhenFull<Kind extends Command["kind"]>(
 ): boolean {
   const rule: Rule<Kind> = IS_ACCEPTED[command.kind];
   return typeof rule === "boolean" ? rule : rule(command, state);
+}
+
+/**
+ * Of the accepted commands, those that a loop could repeat without bound while each adds a row and frees none: a login,
+ * and the first attempt of a write with an idempotency key that finds nothing to delete or release.
+ */
+export function addsOnlyOverhead(command: Command, fsm: KonsulFsm): boolean {
+  if (!isOnce(command)) return command.kind === "acl-login";
+  return !fsm.hasResultOf(command.key) && findsNothing(decodeInner(command), fsm);
+}
+
+function findsNothing(command: Command, { kv, sessions, services }: KonsulFsm): boolean {
+  if (command.kind === "kv-delete") return kv.get(command.key) === undefined;
+  if (command.kind === "kv-delete-prefix") return kv.names({ prefix: command.prefix }).next().done === true;
+  if (command.kind === "kv-txn")
+    return !command.operations.some(({ op, key }) => op === "delete" && kv.get(key) !== undefined);
+  if (command.kind === "session-destroy") return sessions.get(command.id) === undefined;
+  if (command.kind === "lock-release" || command.kind === "lock-return")
+    return kv.get(command.key)?.lock?.session !== command.session;
+  if (command.kind !== "service-deregister") return false;
+  const { name, id } = command;
+  return id === undefined ? services.list(name).next().done === true : services.get(name, id) === undefined;
 }
 
 /** With an idempotency key, the values that a transaction reads are stored once more, in its result. */

@@ -1,4 +1,5 @@
 export { AwakeClock } from "./awake-clock.ts";
+export { tooManyWatchers } from "./blocking-queries.ts";
 export { CheckBatches } from "./check-batches.ts";
 export { drainLargeNode } from "./drain-node.ts";
 export type { CallMember, MemberCallOutcome } from "./forward-writes.ts";
@@ -23,13 +24,16 @@ export { expiryOutput, RegistryKeeper, type HeartbeatOutcome } from "./registry-
 export { checkUpdateCommands, type CheckChange } from "./registry-writes.ts";
 export type { ReplicaOptions } from "./replica-options.ts";
 export { Replica } from "./replica.ts";
+export { stateCeilingOf } from "./reserve.ts";
 export { RestoreKeeper } from "./restore-keeper.ts";
 export { NEW_LEADER_CONTACT_MS } from "./retry-membership-change.ts";
 export { HOSTS_SINCE, serverNodeNames, ServerNodes } from "./server-nodes.ts";
 export { cacheKeyOf, keysOf, SharedLists, type FoundList } from "./shared-lists.ts";
+export { Shares } from "./shares.ts";
 export { StepQueue } from "./step-queue.ts";
 export { revokeLoginsOf } from "./sweep-tokens.ts";
 export { TimeKeeper } from "./time-keeper.ts";
 export { TokenKeeper } from "./token-keeper.ts";
+export type { WatchHolder } from "./watch-slots.ts";
 export type { WriteOptions } from "./own-write.ts";
 export { isLiteralKey } from "./literal-keys.ts";

@@ -16,8 +16,13 @@ export type WriteRefusal =
   | { readonly kind: "shutting-down" }
   /** `takesDeletes`: the remaining space is reserved for deletes. */
   | { readonly kind: "disk-full"; readonly takesDeletes?: boolean }
-  /** The state has reached its memory limit: only commands that free memory are accepted. */
-  | { readonly kind: "state-full"; readonly stateBytes: number; readonly stateBytesMax: number }
+  /** The state has reached its memory limit, and the writer's application has no share of the reserve left. */
+  | {
+      readonly kind: "state-full";
+      readonly stateBytes: number;
+      readonly stateBytesMax: number;
+      readonly application?: string;
+    }
   /** The command needs a higher cluster version. */
   | { readonly kind: "cluster-version"; readonly needs: number; readonly has: number }
   | { readonly kind: "untrusted"; readonly reason: string }
@@ -47,7 +52,7 @@ export type ReadFailure =
   /** This server does not keep up with the leader. */
   | { readonly kind: "behind" }
   | { readonly kind: "shutting-down" }
-  | { readonly kind: "too-many-watchers" }
+  | { readonly kind: "too-many-watchers"; readonly application?: string | undefined }
   /** The read needs an entry that does not fit on this node's disk. */
   | { readonly kind: "disk-full" }
   | { readonly kind: "untrusted"; readonly reason: string };

@@ -10,6 +10,8 @@ const RETRY_MS = 10;
 export interface WriteOptions {
   /** Idempotency key: a second write with the same key changes nothing and gets the first result. */
   readonly onceKey?: string | undefined;
+  /** How long the client may repeat it. Missing: an hour. */
+  readonly onceTtlMs?: number | undefined;
   /**
    * On a follower: forward the command to the leader, and return once this node has applied it. Otherwise a follower
    * rejects it with `not-leader`. A function is called only on a follower, so that the leader's writes do not pay for

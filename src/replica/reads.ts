@@ -1,12 +1,13 @@
 import { pause, type LogIndex } from "../base/index.ts";
 import type { StateScope } from "../fsm/index.ts";
 import { AwakeClock } from "./awake-clock.ts";
-import { BlockingQueries } from "./blocking-queries.ts";
+import { BlockingQueries, type WaitOptions } from "./blocking-queries.ts";
 import type { FreshnessTracker } from "./freshness.ts";
 import type { LagMonitor } from "./lag-monitor.ts";
 import type { ReadFailure } from "./outcome.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import { startChildSpan } from "./spans.ts";
+import type { WatchHolder, WatchSlots } from "./watch-slots.ts";
 import { Watchers } from "./watchers.ts";
 
 /** The consistency that a read requests. By default it is a stale read, served at once from this node's state. */
@@ -29,6 +30,8 @@ export interface ReadOptions {
         readonly onUnchanged?: (upTo: LogIndex) => void;
       }
     | undefined;
+  /** Whose limit a blocking query counts towards. */
+  readonly holder?: WaitOptions["holder"];
   /** Aborted when the client disconnects. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -66,8 +69,8 @@ export class Reads {
     options.fsm.acl.onChange(() => this.#watchers.onOther("acl", options.fsm.stateIndex + 1));
   }
 
-  get waitingCount(): number {
-    return this.#blocking.count;
+  get slots(): WatchSlots {
+    return this.#blocking.slots;
   }
 
   /**
@@ -100,10 +103,11 @@ export class Reads {
   /**
    * Sleeps like a blocking query: it counts towards the limit, and ends when the client disconnects or this node stops.
    */
-  async sleep(waitMs: number, signal: AbortSignal): Promise<ReadFailure | undefined> {
+  async sleep(waitMs: number, signal: AbortSignal, holder?: WatchHolder): Promise<ReadFailure | undefined> {
     const { clock } = this.#options;
     return this.#blocking.wait({
       signal,
+      holder,
       arm: (end) => {
         const timer = clock.at(clock.now() + waitMs, () => end());
         return () => timer.cancel();
@@ -228,7 +232,7 @@ export class Reads {
 
   async #waitForChange(
     { scope, index, waitMs, since, onUnchanged }: NonNullable<ReadOptions["blocking"]>,
-    { signal, isConsistent }: ReadOptions,
+    { signal, isConsistent, holder }: ReadOptions,
   ): Promise<ReadFailure | undefined> {
     const { clock, limits, fsm } = this.#options;
     if (!this.#hasApplied(index)) {
@@ -243,6 +247,7 @@ export class Reads {
     if (index === 0 || fsm.hasChangedSince(scope, index)) return undefined;
     return this.#blocking.wait({
       signal,
+      holder,
       isForChange: true,
       arm: (end) => {
         let isTimeUp = false;

@@ -1,5 +1,5 @@
 import type { Clock } from "../base/index.ts";
-import type { KonsulFsm } from "../fsm/index.ts";
+import type { KonsulFsm, Writer } from "../fsm/index.ts";
 import type { RaftNode } from "../node/index.ts";
 import type { Tracing } from "../telemetry/index.ts";
 import type { CallMember } from "./forward-writes.ts";
@@ -42,6 +42,10 @@ export interface ReplicaOptions {
     /** No majority of the voters has space for more data. */
     readonly isQuorumFull: () => boolean;
   };
+  /** Undefined: no known token is the writer. Missing without ACLs, where applications cannot be told apart. */
+  readonly applicationOf?:
+    | ((writer: Writer) => { readonly key: string; readonly name: string } | undefined)
+    | undefined;
   /** Missing: there is always enough. */
   readonly memory?: ReplicaMemory;
   /** Missing if this node runs alone, without a peer port. */

@@ -9,7 +9,7 @@ import type { ReplicaMemory, ReplicaOptions } from "./replica-options.ts";
 import { Retractions } from "./retractions.ts";
 import { retryMembershipChange } from "./retry-membership-change.ts";
 import { SharedLists } from "./shared-lists.ts";
-import { WatchSlots } from "./watch-slots.ts";
+import { etcdWatchesMaxOf, WatchSlots, type WatchHolder } from "./watch-slots.ts";
 import type { WriteOptions } from "./own-write.ts";
 import { Writes } from "./writes.ts";
 
@@ -26,6 +26,7 @@ export class Replica {
   readonly lag: LagMonitor;
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
+  /** Of the watches of etcd's API. */
   readonly watchSlots: WatchSlots;
   readonly #reads: Reads;
   readonly #writes: Writes;
@@ -38,7 +39,7 @@ export class Replica {
     this.retractions = new Retractions(options.fsm, options.clock);
     this.lists = new SharedLists(options.fsm, options.clock, this.retractions);
     this.#freshness = new FreshnessTracker(options.node, options.clock, options.lineage);
-    this.watchSlots = new WatchSlots(options.limits);
+    this.watchSlots = new WatchSlots(() => etcdWatchesMaxOf(options.limits));
     this.lag = new LagMonitor(options);
     this.#reads = new Reads(options, this.#freshness, this.lag);
     this.lag.onChange(() => this.#reads.onLagChange());
@@ -52,7 +53,12 @@ export class Replica {
 
   /** Number of reads that wait, for a change or for this node to catch up. */
   get watcherCount(): number {
-    return this.#reads.waitingCount;
+    return this.#reads.slots.count;
+  }
+
+  /** Of those reads, and of the streams of `/watch`. */
+  get querySlots(): WatchSlots {
+    return this.#reads.slots;
   }
 
   status(): NodeStatus {
@@ -180,8 +186,8 @@ export class Replica {
   }
 
   /** For a stream that has nothing to send. See `Reads.sleep`. */
-  async sleep(waitMs: number, signal: AbortSignal): Promise<ReadFailure | undefined> {
-    return this.#reads.sleep(waitMs, signal);
+  async sleep(waitMs: number, signal: AbortSignal, holder?: WatchHolder): Promise<ReadFailure | undefined> {
+    return this.#reads.sleep(waitMs, signal, holder);
   }
 
   async takeSnapshot(): Promise<SnapshotOutcome> {

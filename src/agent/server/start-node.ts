@@ -1,8 +1,9 @@
+import { applicationOfWriter, type Application } from "../../acl/index.ts";
 import { WAITING_FOR_CLUSTER } from "../../api/http/index.ts";
 import { CLUSTER_VERSION_MAX, err, memberKey, ok, pause, type Clock, type Result } from "../../base/index.ts";
 import { keepOwnRecord, type BootstrapOutcome, type FullDisks } from "../../cluster/index.ts";
 import { joinTokenPlaceholders, type Config } from "../../config/index.ts";
-import { createKonsulFsm, WATCH_WINDOW, type KonsulFsm } from "../../fsm/index.ts";
+import { createKonsulFsm, WATCH_WINDOW, type KonsulFsm, type Writer } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import {
   openRaftNode,
@@ -138,7 +139,14 @@ async function serve(options: NodeStart, opened: OpenedNode): Promise<NodeAgent>
   const normalAgeMs = config.raft.heartbeatTimeoutMs;
   const expectsRestore = restoresOnBootstrap(config);
   const terms = { node, fsm, clock, limits: config.limits, memory: options.memory, expectsRestore, ...traced };
-  const own = { ...traced, ...createReplica({ ...terms, normalAgeMs }, { identity, peers, space }), history };
+  const applicationOf = config.acl.isEnabled
+    ? (writer: Writer): Application | undefined => applicationOfWriter(fsm.acl, writer)
+    : undefined;
+  const own = {
+    ...traced,
+    ...createReplica({ ...terms, normalAgeMs, applicationOf }, { identity, peers, space }),
+    history,
+  };
   return startApplication({ options, node, identity, peers, forgetRecord, probeDisk, ...own });
 }
 

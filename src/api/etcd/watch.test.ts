@@ -21,7 +21,7 @@ function world() {
       replica: {
         fsm,
         retractions: { hasErasure: () => false },
-        watchSlots: { reserveWatch: () => true, releaseWatch: () => undefined },
+        watchSlots: { take: () => () => undefined },
       },
     },
     caller: {

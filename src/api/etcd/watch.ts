@@ -15,6 +15,7 @@ import { watchedBounds, Watcher, type WatcherListener } from "./watcher.ts";
 
 /** The interval of progress notifications, in ticks of a second. */
 const PROGRESS_TICKS = 5;
+const TOO_MANY_WATCHES = "etcdserver: this server has as many watches as limits.max_etcd_watches allows";
 /** The id in a response that concerns the whole stream. */
 const NO_WATCH = -1;
 /** Stalled streams are ended within seconds while all streams together are over their budget. */
@@ -110,14 +111,18 @@ export class WatchStream {
     this.#flush();
     if (this.#isStopped) return;
     const header = this.#call.header();
-    if (reason !== undefined || !replica.watchSlots.reserveWatch()) {
+    const { application } = this.#call.caller;
+    const evict = (): void => this.#evict(watcher);
+    const freeSlot = reason === undefined ? replica.watchSlots.take(evict, application) : undefined;
+    if (freeSlot === undefined) {
       this.#call.caller.release(needs);
-      const cancel_reason = reason ?? "etcdserver: this server has as many watches as limits.max_etcd_watches allows";
+      const cancel_reason = reason ?? TOO_MANY_WATCHES;
       return this.#out.send({ header, watch_id: NO_WATCH, created: true, canceled: true, cancel_reason });
     }
     while (request.watch_id === 0 && this.#watchers.has(this.#nextId)) this.#nextId += 1;
     const watcher = new Watcher(request.watch_id === 0 ? this.#nextId++ : request.watch_id, request, this.#listener);
     watcher.needs = needs;
+    watcher.freeSlot = freeSlot;
     watcher.begunAt = replica.fsm.stateIndex;
     this.#watchers.set(watcher.id, watcher);
     this.#out.send({ header, watch_id: watcher.id, created: true });
@@ -152,8 +157,16 @@ export class WatchStream {
     this.#behind.delete(watcher);
     pause(watcher);
     if (!this.#isStopped) this.#call.caller.release(watcher.needs);
-    this.#call.context.replica.watchSlots.releaseWatch();
+    watcher.freeSlot?.();
     return true;
+  }
+
+  /** Its slot goes to an application with fewer watches. */
+  #evict(watcher: Watcher): void {
+    if (!this.#remove(watcher)) return;
+    const cancel_reason = TOO_MANY_WATCHES;
+    this.#out.send({ header: this.#call.header(), watch_id: watcher.id, canceled: true, cancel_reason });
+    this.#sendDueProgress();
   }
 
   /** `from`: where a new watch can begin. Many clients retry there at once, so it must not be compacted too. */

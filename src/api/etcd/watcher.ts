@@ -42,6 +42,7 @@ export class Watcher implements Subscriber {
   needs: readonly AclNeed[] = [];
   /** Missing: it gets no live events. */
   unsubscribe: (() => void) | undefined;
+  freeSlot: (() => void) | undefined;
   readonly #filters: readonly number[];
   readonly #listener: WatcherListener;
   /** Undefined: more arrived than a watch that is behind may keep. */

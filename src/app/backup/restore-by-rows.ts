@@ -12,7 +12,7 @@ import {
   type RestoreResult,
   type RowBatch,
 } from "../../fsm/index.ts";
-import type { Replica, WriteOutcome } from "../../replica/index.ts";
+import { stateCeilingOf, type Replica, type WriteOutcome } from "../../replica/index.ts";
 import { ApiError } from "../errors.ts";
 import { BackupDamaged, type BackupHeader } from "./backup-format.ts";
 import { readBackup } from "./read-backup.ts";
@@ -141,11 +141,11 @@ export class RestoreByRows {
 
   /**
    * The limit holds for the backup's state, not for the present one that it replaces. A write is admitted before its
-   * size in the state is known, so a state may exceed the limit by what can be pending, and must still restore.
+   * size in the state is known, so a state may exceed its reserve by what can be pending, and must still restore.
    */
   #fits({ stateBytes }: BackupRows): boolean {
     const { stateBytesMax, inflightBytesMax, txnBytesMax } = this.#context.limits;
-    return stateBytes <= stateBytesMax + inflightBytesMax + txnBytesMax;
+    return stateBytes <= stateCeilingOf(stateBytesMax) + inflightBytesMax + txnBytesMax;
   }
 
   /** Tries until there is an outcome. `isDone` finds out from a state that is up to date. */

@@ -37,6 +37,7 @@ export async function untilTurn(replica: Replica, caller: Caller, read: QueuedRe
     const failure = await replica.prepareRead({
       isConsistent: false,
       blocking: { scope: { key: EMPTY_BYTES }, index: replica.fsm.stateIndex, waitMs: read.waitMs },
+      holder: caller.application,
       signal: AbortSignal.any([turn.signal, signal ?? read.signal]),
     });
     leave();

@@ -1,6 +1,6 @@
 // What surrounds every step of a login: limits, the log of refusals, and metrics.
 import type { Clock } from "../../base/index.ts";
-import type { Replica } from "../../replica/index.ts";
+import { Shares, type Replica } from "../../replica/index.ts";
 import type { Context } from "../context.ts";
 import { ApiError, type ErrorCode } from "../errors.ts";
 import { refuseIfCancelled } from "../failures.ts";
@@ -8,6 +8,7 @@ import { RateLimit } from "../rate-limit.ts";
 import { addressOf, type RequestContext } from "../request-context.ts";
 import { logFieldsOf } from "./explanation.ts";
 import { FairQueue } from "./fair-queue.ts";
+import { LOGIN_TOKENS_MAX } from "./load.ts";
 import { findMethod, type AuthMethod } from "./method.ts";
 import { tooManyLogins } from "./refusals.ts";
 
@@ -27,11 +28,15 @@ const PROVIDER_QUEUE = { runningMax: 16, waitingMax: 1000, waitMsMax: 10_000 };
 /** An invalid token keeps its place so long. That paces a flood, and locks out no client that shares its address. */
 const REJECTED_MS = 200;
 
+const RESERVED_TOKENS = LOGIN_TOKENS_MAX / 16;
+
 /** Of one server. A client is an address or a client agent. */
 class Limits {
   /** By method, client and subject. A workload in a restart loop must not use up its method's tokens at once. */
   readonly issued: RateLimit;
   readonly queues = new WeakMap<AuthMethod, FairQueue>();
+  /** By method: the tokens that this server has issued to each subject since the method reached its limit. */
+  readonly reserves = new Map<string, Shares>();
   readonly linesOfClient: RateLimit;
   readonly lines: RateLimit;
   /** Refusals since the last line of the log. */
@@ -79,6 +84,24 @@ export async function attemptLogin<T>(
 export function admitToken(context: Context, call: LoginCall, { name }: AuthMethod, subject: string): void {
   const waitSeconds = limitsOf(context).issued.take(`${name} ${addressOf(call)} ${subject}`);
   if (waitSeconds > 0) throw tooManyLogins("This identity logs in too often from this client", waitSeconds);
+}
+
+/**
+ * How many tokens the auth method may have with this one; undefined: the subject gets none. Above the limit lies a
+ * reserve, of which each subject gets a share, so that one subject's leak does not stop the logins of the others.
+ */
+export function takeTokenSlot(context: Context, { name }: AuthMethod, subject: string): number | undefined {
+  const { reserves } = limitsOf(context);
+  const count = context.replica.fsm.acl.loginCount(name);
+  const tokensMax = LOGIN_TOKENS_MAX + RESERVED_TOKENS;
+  if (count < LOGIN_TOKENS_MAX) {
+    reserves.delete(name);
+    return tokensMax;
+  }
+  const shares = reserves.getOrInsertComputed(name, () => new Shares());
+  if (!shares.admits(subject, 1, tokensMax - count)) return undefined;
+  shares.add(subject, 1);
+  return tokensMax;
 }
 
 /** Each step of these methods may be a request to the provider, which a flood must not pass on. */

@@ -6,7 +6,7 @@ import { loginCommand } from "../roles.ts";
 import { hashSecret } from "../secret-hash.ts";
 import { unexpectedResult } from "../write.ts";
 import { writeAcl } from "./acl-writes.ts";
-import { admitToken, type LoginCall } from "./attempt.ts";
+import { admitToken, takeTokenSlot, type LoginCall } from "./attempt.ts";
 import { bind, type Bindings } from "./bind.ts";
 import { explained } from "./explanation.ts";
 import { identityOf, subjectOf, type Identity } from "./fields.ts";
@@ -100,7 +100,8 @@ function commandFor(
   const { grants, denials, problem } = bindings;
   if (problem !== undefined) throw explained(noBinding(), { reason: problem });
   // The state machine checks it too, but a full method should not fill the log.
-  if (acl.loginCount(method.name) >= LOGIN_TOKENS_MAX) throw tooManyTokens(method);
+  const tokensMax = takeTokenSlot(context, method, subject);
+  if (tokensMax === undefined) throw tooManyTokens(method);
   logUnknownRules(context, requestId, login, bindings);
   const { maxTokenTtlMs, isGlobal } = method.row;
   return loginCommand(context, acl, {
@@ -108,7 +109,7 @@ function commandFor(
     denials,
     method: method.name,
     revision: acl.methodRevision(method.name),
-    tokensMax: LOGIN_TOKENS_MAX,
+    tokensMax,
     subject,
     node: origin.kind === "client-agent" ? origin.node : "",
     accessor,
@@ -175,7 +176,7 @@ export function alreadyCompleted(): ApiError {
 }
 
 function tooManyTokens({ name }: AuthMethod): ApiError {
-  const message = `The auth method ${name} has ${LOGIN_TOKENS_MAX} tokens, which is its limit: an administrator must delete unused ones`;
+  const message = `The auth method ${name} has ${LOGIN_TOKENS_MAX} tokens, which is its limit, and this subject has used its share of the reserve: an administrator must delete unused ones`;
   return new ApiError("conflict", message, { fields: { reason: "too-many-tokens" } });
 }
 

@@ -61,7 +61,7 @@ function monitor(call: Call): Reply {
 /** Waits for the next line. False: the stream must end. */
 async function untilLogged({ context: { replica }, caller }: Call, logged: AbortSignal): Promise<boolean> {
   const sleep = async (signal = logged): Promise<boolean> =>
-    (await replica.sleep(SILENCE_MS_MAX, signal)) === undefined;
+    (await replica.sleep(SILENCE_MS_MAX, signal, caller.application)) === undefined;
   return whileAllowed(replica, { caller, signal: logged }, sleep).catch((cause: unknown) => {
     if (cause instanceof Failure) return false;
     throw cause;

@@ -10,7 +10,7 @@ import {
 } from "../../../app/index.ts";
 import { CLUSTER_VERSION_MIN, EMPTY_BYTES, keyText, utf8, type LogIndex } from "../../../base/index.ts";
 import type { ChangesSince, CoveredKeys, OutputGate, StateScope } from "../../../fsm/index.ts";
-import type { ReadFailure } from "../../../replica/index.ts";
+import { tooManyWatchers, type ReadFailure, type WatchHolder } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
 import { event, EVENT_HEADERS, eventId, EVENTS, positionOf, WATCH_PATH, type Position } from "../event-stream.ts";
 import { keyFields } from "../keys/key-fields.ts";
@@ -23,7 +23,11 @@ import { WATCH_EVENT } from "../schemas/watch.ts";
 export interface WatchCall {
   readonly request: ApiRequest;
   readonly respond: Responder;
-  readonly caller: { readonly denial: () => ApiError | undefined; readonly gate: OutputGate };
+  readonly caller: {
+    readonly application: WatchHolder | undefined;
+    readonly denial: () => ApiError | undefined;
+    readonly gate: OutputGate;
+  };
 }
 
 const DETOUR_ENDED = { error: "stale", message: "This server no longer forwards the stream to the leader: resume it" };
@@ -78,7 +82,7 @@ export async function watch(context: Context, call: WatchCall, query: Query): Pr
   if (failure !== undefined) throw readFailure(failure);
   // For HEAD, the server reads the body to its end before it sends the headers, and a watch never ends.
   if (request.method === "HEAD") return respond.bytes(new Uint8Array(0), { type: EVENTS, headers: EVENT_HEADERS });
-  if (context.replica.watcherCount >= context.limits.watchersMax) throw readFailure({ kind: "too-many-watchers" });
+  if (!context.replica.querySlots.admits(caller.application)) throw readFailure(tooManyWatchers(caller.application));
   const stream = new WatchStream(context, scope, {
     caller,
     position: resumed ?? { index: context.replica.fsm.stateIndex },
@@ -112,6 +116,9 @@ class WatchStream {
   readonly #caller: WatchCall["caller"];
   readonly #closed = new AbortController();
   readonly #begunAt: LogIndex;
+  /** Aborted when the stream gets no slot, or loses it to another application. */
+  readonly #evicted = new AbortController();
+  #hasAskedForSlot = false;
   #position: Position;
 
   constructor(
@@ -133,27 +140,50 @@ class WatchStream {
     return new ReadableStream<Uint8Array>(
       {
         start: (controller) => controller.enqueue(utf8(this.#opening())),
-        pull: async (controller) => {
-          // A client that is far behind pulls again at once. Without yielding, it would starve all other requests
-          // until it has caught up.
-          await new Promise<void>((resolve) => this.#context.clock.defer(resolve));
-          const from = this.#position;
-          let text = this.#take() ?? (await this.#wait());
-          if (this.#closed.signal.aborted) return;
-          // Checked last, because permissions may have been revoked during the wait.
-          const denial = this.#caller.denial();
-          if (denial !== undefined) {
-            // The events are not sent: a client that regains permission must resume before them.
-            this.#position = from;
-            text = this.#end(denial);
-          }
-          controller.enqueue(utf8(text.events));
-          if (text.isLast) controller.close();
-        },
+        pull: async (controller) =>
+          this.#pull(controller).catch((cause: unknown) => {
+            this.#closed.abort();
+            throw cause;
+          }),
         cancel: () => this.#closed.abort(),
       },
       { highWaterMark: 0 },
     );
+  }
+
+  async #pull(controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> {
+    // A client that is far behind pulls again at once. Without yielding, it would starve all other requests
+    // until it has caught up.
+    await new Promise<void>((resolve) => this.#context.clock.defer(resolve));
+    this.#holdSlot();
+    const from = this.#position;
+    let text = this.#evicted.signal.aborted ? this.#end(this.#eviction()) : (this.#take() ?? (await this.#wait()));
+    if (this.#closed.signal.aborted) return;
+    // Checked last, because permissions may have been revoked during the wait.
+    const denial = this.#caller.denial();
+    if (denial !== undefined) {
+      // The events are not sent: a client that regains permission must resume before them.
+      this.#position = from;
+      text = this.#end(denial);
+    }
+    controller.enqueue(utf8(text.events));
+    if (!text.isLast) return;
+    controller.close();
+    this.#closed.abort();
+  }
+
+  /** The slot is taken when the stream is first read, as a response that is never sent would not free it. */
+  #holdSlot(): void {
+    if (this.#hasAskedForSlot || this.#closed.signal.aborted) return;
+    this.#hasAskedForSlot = true;
+    const evict = (): void => this.#evicted.abort();
+    const free = this.#context.replica.querySlots.take(evict, this.#caller.application);
+    if (free === undefined) evict();
+    else this.#closed.signal.addEventListener("abort", free);
+  }
+
+  #eviction(): ApiError {
+    return readFailure(tooManyWatchers(this.#caller.application));
   }
 
   /** The client can be ahead after data loss, such as a restart with `--dev`. */
@@ -204,9 +234,11 @@ class WatchStream {
         // changes since then are compacted.
         onUnchanged: (upTo) => (this.#position = { index: upTo }),
       },
-      signal: AbortSignal.any([this.#closed.signal, revoked.signal]),
+      holder: "has-slot",
+      signal: AbortSignal.any([this.#closed.signal, this.#evicted.signal, revoked.signal]),
     });
     unsubscribe();
+    if (this.#evicted.signal.aborted) return this.#end(this.#eviction());
     const end = failure === undefined ? staleError(this.#context) : readFailure(failure);
     if (end !== undefined) return this.#end(end);
     return this.#take() ?? { events: this.#comment("nothing new"), isLast: false };
