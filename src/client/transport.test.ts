@@ -137,6 +137,24 @@ test("the point in time of a list is kept while its reader takes no further page
   ]);
 });
 
+test("a write asks for a short idempotency result until a response is lost, and is not retried beyond it", async () => {
+  const ttls: (string | null)[] = [];
+  const responses = [failure("no_leader", 503), failure("outcome_unknown", 504), json({ modify_index: 7 })];
+  await clientOf((_, { headers }) => (ttls.push(headers.get("idempotency-ttl")), responses[ttls.length - 1]), {
+    timeout: "5m",
+  }).kv.put("k", "v");
+  expect(ttls).toEqual(["360", "360", null]);
+
+  // The machine is suspended during the first attempt.
+  const now = spyOn(Date, "now").mockReturnValue(0);
+  const suspended = clientOf(() =>
+    Date.now() > 0 ? json({ modify_index: 7 }) : (now.mockReturnValue(600_000), failure("outcome_unknown", 504)),
+  );
+  const outcome = await suspended.kv.put("k", "v").catch((error) => error);
+  now.mockRestore();
+  expect(outcome).toBeInstanceOf(OutcomeUnknownError);
+});
+
 test("a lock is acquired through rate limits, and at an agent that rejects the idempotency key of a session", async () => {
   const responses = [failure("rate_limited", 429)];
   const konsul = clientOf(async ({ pathname }, { method, headers, signal }) => {

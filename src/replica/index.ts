@@ -24,7 +24,7 @@ export { expiryOutput, RegistryKeeper, type HeartbeatOutcome } from "./registry-
 export { checkUpdateCommands, type CheckChange } from "./registry-writes.ts";
 export type { ReplicaOptions } from "./replica-options.ts";
 export { Replica } from "./replica.ts";
-export { stateCeilingOf } from "./reserve.ts";
+export { reserveBytesOf } from "./reserve.ts";
 export { RestoreKeeper } from "./restore-keeper.ts";
 export { NEW_LEADER_CONTACT_MS } from "./retry-membership-change.ts";
 export { HOSTS_SINCE, serverNodeNames, ServerNodes } from "./server-nodes.ts";

@@ -17,12 +17,7 @@ const OVERHEAD_BYTES = 1024;
 /** For logins, and for deletes of nothing, even if the reserve is used up: an operator must get in. */
 const FLOOR_BYTES = 16 * 1024;
 
-/** The size that the state does not exceed by writes that add data. */
-export function stateCeilingOf(stateBytesMax: number): number {
-  return stateBytesMax + OVERSHOOT_BYTES_MAX + reserveBytesOf(stateBytesMax);
-}
-
-function reserveBytesOf(stateBytesMax: number): number {
+export function reserveBytesOf(stateBytesMax: number): number {
   return Math.min(Math.max(stateBytesMax * RESERVE.share, RESERVE.bytesMin), RESERVE.bytesMax);
 }
 

@@ -71,7 +71,7 @@ test.each(["POST /acl/bootstrap", "PUT /v1/acl/bootstrap"])(
     const agent = await startAgent({ ...settings, "acl.enabled": true });
     const { secret, SecretID = secret } = (await agent.call(request)).body ?? {};
     const headers = { "x-konsul-token": SecretID };
-    expect((await agent.call("PUT /kv/more", "1", headers)).body.error).toBe("state_full");
+    expect((await agent.call("PUT /kv/more", "v".repeat(400_000), headers)).body.error).toBe("state_full");
     expect((await agent.call("DELETE /kv/?recurse", undefined, headers)).status).toBe(200);
     expect((await agent.call("PUT /kv/more", "1", headers)).status).toBe(200);
   },

@@ -12,7 +12,7 @@ import {
   type RestoreResult,
   type RowBatch,
 } from "../../fsm/index.ts";
-import { stateCeilingOf, type Replica, type WriteOutcome } from "../../replica/index.ts";
+import { reserveBytesOf, type Replica, type WriteOutcome } from "../../replica/index.ts";
 import { ApiError } from "../errors.ts";
 import { BackupDamaged, type BackupHeader } from "./backup-format.ts";
 import { readBackup } from "./read-backup.ts";
@@ -145,7 +145,7 @@ export class RestoreByRows {
    */
   #fits({ stateBytes }: BackupRows): boolean {
     const { stateBytesMax, inflightBytesMax, txnBytesMax } = this.#context.limits;
-    return stateBytes <= stateCeilingOf(stateBytesMax) + inflightBytesMax + txnBytesMax;
+    return stateBytes <= stateBytesMax + reserveBytesOf(stateBytesMax) + inflightBytesMax + txnBytesMax;
   }
 
   /** Tries until there is an outcome. `isDone` finds out from a state that is up to date. */

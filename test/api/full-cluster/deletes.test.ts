@@ -59,7 +59,8 @@ async function expectFull() {
 beforeAll(async () => {
   cluster = await startCluster({ "acl.enabled": true, "etcd.port": 0, "dns.port": 0 });
   machine = await startMachine(cluster.peers, { "raft.node_name": "m1", "dns.port": 0, "etcd.port": freePorts(1)[0] });
-  for (const at of [0, 1, 2]) await send(`PUT /kv/large/${at}`, LARGE);
+  // More than the limit and its reserve, so that no application has a share.
+  for (let at = 0; at < 12; at += 1) await send(`PUT /kv/large/${at}`, LARGE);
 });
 afterAll(stopAgents);
 

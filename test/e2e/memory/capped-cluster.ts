@@ -80,9 +80,10 @@ export class CappedCluster {
   }
 
   /** Undefined: the connection failed. */
-  async call(at: number, method: string, path: string, body?: BodyInit): Promise<Response | undefined> {
+  async call(at: number, method: string, path: string, body?: BodyInit, token?: string): Promise<Response | undefined> {
     this.requireAlive();
-    const { tls, headers } = this.#setup.admin;
+    const { tls } = this.#setup.admin;
+    const headers = token === undefined ? this.#setup.admin.headers : { "x-konsul-token": token };
     const all = { ...headers, "X-Konsul-Forward": "true", "Content-Type": "application/json" };
     const init = { method, body, tls, headers: all, timeout: false };
     return fetch(`https://127.0.0.1:${this.#ports[at]}${path}`, init).catch(() => undefined);

@@ -33,9 +33,9 @@ export class Keys {
     });
   }
 
-  /** A full cluster refuses overwrites too. */
+  /** A full cluster refuses overwrites too, and the writer has filled a fifth of the reserve. */
   async makeRoom(): Promise<void> {
-    const kept = this.count - Math.ceil(this.count / 200) - WRITERS * this.#batch;
+    const kept = this.count - Math.ceil(this.count / 60) - WRITERS * this.#batch;
     await this.#inBatches(this.#end - kept, async (numbers) =>
       this.#send(
         "PUT",

@@ -91,6 +91,42 @@ test.if(requires("--long", ["a writable control group", canCap()]))(
   1_200_000,
 );
 
+test.if(requires("--long", ["a writable control group", canCap()]))(
+  "servers survive a full reserve, and restore their own backup over it",
+  async () => {
+    cap = createMemoryCap(512 * MIB, 3);
+    const cluster = await CappedCluster.start(cap, []);
+    const send = async (method: string, path: string, body: object, token?: string) =>
+      (await cluster.call(await cluster.leader(), method, path, JSON.stringify(body), token))?.json();
+    const keys = new Keys(cluster, 8000, 6000);
+    const tokens: string[] = [];
+    for (let team = 0; team < 15; team += 1) {
+      await send("PUT", `/acl/policies/t${team}`, { rules: [{ resource: "kv", prefix: "", capabilities: ["write"] }] });
+      tokens.push((await send("POST", "/acl/tokens", { policies: [`t${team}`] })).secret);
+    }
+    await keys.fill();
+    const value = "v".repeat(8000);
+    for (const [team, secret] of tokens.entries()) {
+      let count = 0;
+      const put = async () => (await send("PUT", `/kv/t${team}/${count++}`, { value }, secret))?.error;
+      await until(`team ${team} has used its share`, put, { equals: "state_full", everyMs: 0 });
+    }
+    const { state_bytes: size } = await keys.sizes();
+    const limit = (512 * MIB - 256 * MIB) / 2.5;
+    expect(size).toBeGreaterThan(limit * (1 + 0.75 / 16));
+    const file = Bun.file(join(temporaryFolder("konsul-memory", ON_DISK), "backup"));
+    await Bun.write(file, await cluster.call(await cluster.leader(), "GET", "/snapshot"));
+    const response = await cluster.call(await cluster.leader(), "PUT", "/snapshot", file);
+    cluster.requireAlive();
+    expect(await response?.json()).toMatchObject({ message: "Restored" });
+    const peaks = cluster.takePeaksMib().join(", ");
+    console.log(
+      `figure: a state of ${Math.round((100 * size) / limit)} % of its limit, restored with peaks of ${peaks} MiB`,
+    );
+  },
+  1_200_000,
+);
+
 async function survive(limitMib: number, valueBytes: number, random: number): Promise<void> {
   cap = createMemoryCap(limitMib * MIB, 3);
   const s3 = await startS3Server();

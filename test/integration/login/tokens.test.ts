@@ -129,6 +129,17 @@ test("a method that has reached its limit of tokens says so", async () => {
   expect(await outcomeOf(server.login(sign()))).toStartWith("conflict: The auth method m has 100000 tokens");
 });
 
+test("above that limit, a subject that leaks tokens gets a fifth of the reserve, and the others log in", async () => {
+  const { server, sign } = await setUp();
+  const { acl } = server.context.replica.fsm;
+  const countOf = acl.loginCount.bind(acl);
+  acl.loginCount = (method) => countOf(method) + 100_000;
+  const jwt = sign("leak");
+  let count = 0;
+  while (count < 2000 && (await outcomeOf(server.login(jwt))) === "ok") count += 1;
+  expect([count, await outcomeOf(server.login(sign("shop")))]).toEqual([1250, "ok"]);
+});
+
 test("a flood of bad logins locks nobody out, and fills neither the log nor the metrics", async () => {
   const { server, sign } = await setUp();
   for (let at = 0; at < 500; at += 1) {

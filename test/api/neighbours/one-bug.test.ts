@@ -1,0 +1,50 @@
+// One team's application has a bug, while another team does its work.
+import { afterEach, expect, test } from "bun:test";
+import { createPrng } from "../../../src/base/index.ts";
+import { TEAM_NAMES } from "../../company/company.ts";
+import { seedsOf } from "../../fuzz.ts";
+import { until } from "../../until.ts";
+import { stopAgents } from "../agent.ts";
+import { BUGS } from "./bugs.ts";
+import { doDailyWork, senderOf, startSharedCluster } from "./shared-cluster.ts";
+
+const CASES = Object.entries(BUGS).flatMap(([bug, apis]) =>
+  Object.entries(apis).map(([api, run]) => ({ bug, api, run })),
+);
+const PLACES = ["leader", "follower", "client agent"];
+
+let watches = new AbortController();
+
+afterEach(async () => {
+  watches.abort();
+  watches = new AbortController();
+  await stopAgents();
+});
+
+// Consecutive seeds go through all bugs and APIs.
+for (const seed of seedsOf(CASES.length)) {
+  const random = createPrng(seed);
+  const { bug, api, run } = CASES[seed % CASES.length];
+  const place = random.pick(PLACES);
+  const team = random.pick(TEAM_NAMES);
+  const neighbour = random.pick(TEAM_NAMES.filter((name) => name !== team));
+
+  test(`seed ${seed}: ${team} has ${bug} in the ${api} API at the ${place}, and ${neighbour} works on`, async () => {
+    const cluster = await startSharedCluster();
+    const agent = cluster.places[place];
+    await run({ agent, token: cluster.tokens[team], team, signal: watches.signal });
+    await doDailyWork(agent, cluster.tokens[neighbour], neighbour);
+
+    const operator = senderOf(cluster.leader, cluster.token);
+    const rules = [{ resource: "kv", prefix: `${team}/`, capabilities: ["read"] }];
+    expect((await operator("PUT /acl/policies/narrowed", { rules })).status).toBe(200);
+
+    const to = `node-${cluster.nodes.indexOf(cluster.followers[1])}`;
+    await until("leadership is transferred", async () => (await operator("POST /cluster/transfer", { to })).status, {
+      equals: 200,
+    });
+    await until("the new leader has settled", () => cluster.followers[1].replica().isSettledLeader());
+    await cluster.untilApplied();
+    await doDailyWork(agent, cluster.tokens[neighbour], neighbour);
+  });
+}
