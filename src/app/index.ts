@@ -244,6 +244,7 @@ export {
   type RequestContext,
   type RequestUrl,
 } from "./request-context.ts";
+export { inTurnOfScans } from "./scan-turns.ts";
 export { isWithoutLeader, retryOnConflict, retryWithoutLeader } from "./retry.ts";
 export {
   duration,

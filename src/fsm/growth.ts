@@ -7,6 +7,8 @@ export interface Writer {
   readonly by?: string | undefined;
   /** Of a login, or of the token that one made. */
   readonly subject?: AclSubject | undefined;
+  /** The token has written nothing: results of its idempotency keys have expired. */
+  readonly isExpiry?: true;
 }
 
 /** `bytes` is the change of `stateBytes()`. */

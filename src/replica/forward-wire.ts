@@ -6,6 +6,8 @@ const { bytes, decode, encode, flag, list, record, text, u32, versioned, whole }
 
 /** Raft's own messages share the connection, and a frame above the connection's limit would close it. */
 const ANSWER_BYTES_MAX = 7 * 1024 * 1024;
+/** Around bytes and big integers in the text of a result. */
+const WRAPPER_BYTES = 9;
 const U32_MAX = 0xffff_ffff;
 
 const proposalFormat = record({
@@ -21,7 +23,7 @@ const proposalFormat = record({
 /** A proposal that a follower forwards to the leader. */
 export type ForwardedProposal = format.ValueOf<typeof proposalFormat>;
 /** An encoded command, with the facts that decide whether it may be proposed. */
-export type Proposal = Omit<ForwardedProposal, "trace">;
+export type Proposal = Omit<ForwardedProposal, "trace"> & { readonly isScan?: boolean };
 
 /** The proposals of one turn of a follower. */
 export const batchFormat = versioned(
@@ -53,12 +55,25 @@ const answerFormat = versioned(1, "an answer to proposals", whole(list(text(U32_
 export function encodeOutcomes(outcomes: readonly LeaderOutcome[]): Uint8Array {
   let size = 0;
   const texts = outcomes.map((outcome) => {
-    const result = resultToText(outcome);
+    const result = roomAfter(outcome, ANSWER_BYTES_MAX - size) < 0 ? TOO_LARGE : resultToText(outcome);
     const given = size + result.length > ANSWER_BYTES_MAX ? TOO_LARGE : result;
     size += Buffer.byteLength(given);
     return given;
   });
   return encode(answerFormat, texts);
+}
+
+/** An upper bound of the room that a result's text leaves. It spares the leader writing a text that cannot be sent. */
+function roomAfter(value: unknown, room: number): number {
+  if (value instanceof Uint8Array) return room - WRAPPER_BYTES - (value.length * 4) / 3;
+  if (typeof value === "bigint") return room - WRAPPER_BYTES;
+  if (typeof value !== "object" || value === null) return room - 1;
+  let left = room;
+  if (Array.isArray(value)) for (let at = 0; at < value.length && left >= 0; at += 1) left = roomAfter(value[at], left);
+  else
+    for (const [name, field] of Object.entries(value))
+      if (field !== undefined) left = roomAfter(field, left - name.length - 4);
+  return left;
 }
 
 /** @throws MalformedBytes, RangeError, SyntaxError */

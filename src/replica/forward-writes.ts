@@ -5,6 +5,7 @@ import {
   type ForwardedBatch,
   type ForwardedProposal,
   type LeaderOutcome,
+  type Proposal,
 } from "./forward-wire.ts";
 
 /**
@@ -45,7 +46,7 @@ export type ForwardedWriteOutcome =
   | { readonly kind: "not-taken" };
 
 interface Waiting {
-  readonly proposal: ForwardedProposal & { readonly needsNoToken?: boolean };
+  readonly proposal: ForwardedProposal & { readonly needsNoToken?: boolean } & Pick<Proposal, "isScan">;
   readonly done: (outcome: ForwardedWriteOutcome) => void;
 }
 
@@ -100,7 +101,8 @@ function cut(waiting: readonly Waiting[]): readonly (readonly Waiting[])[] {
   const batches: Waiting[][] = [];
   let bytes = Infinity;
   for (const one of waiting) {
-    const size = one.proposal.command.length;
+    // A scan waits at the leader, so it gets a call of its own.
+    const size = one.proposal.isScan === true ? Infinity : one.proposal.command.length;
     if (bytes + size > CALL_BYTES_MAX) {
       batches.push([]);
       bytes = 0;

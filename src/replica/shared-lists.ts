@@ -141,6 +141,12 @@ export class SharedLists {
     });
   }
 
+  /** The same, but its first step runs now. A read that ends in that step needs no promise. */
+  begin<T>(steps: Generator<undefined, T>): T | Promise<T> {
+    const first = steps.next();
+    return first.done === true ? first.value : this.run(steps);
+  }
+
   /** Nothing that the list depends on has changed up to now. */
   async #found(list: SerializedList | Promise<SerializedList>): Promise<FoundList> {
     const { stateIndex } = this.#fsm;

@@ -23,6 +23,7 @@ import { VERSION } from "./cluster.ts";
 import { CODE, EtcdError, toEtcdError } from "./errors.ts";
 import { health } from "./health.ts";
 import type { Method } from "./method.ts";
+import { isLargeMessage, jsonInSteps } from "./json-in-steps.ts";
 import { METHODS } from "./methods.ts";
 import { withOwnMember } from "./own-member.ts";
 import { pacerOf, screen } from "./screening.ts";
@@ -109,7 +110,10 @@ async function handleCall(
   const call = new Call(context, incoming, options);
   call.checkLeader();
   const result = await method.handle(call, given);
-  const encoded = pacer.run(() => writeMessage(request, method.response, result));
+  const encoded =
+    !isGrpc(request) && isLargeMessage(result)
+      ? context.replica.lists.run(jsonInSteps(method.response, result))
+      : pacer.run(() => writeMessage(request, method.response, result));
   const body = encoded instanceof Promise ? await encoded : encoded;
   const response = new LightResponse(body, isGrpc(request) ? GRPC_HEADERS : JSON_HEADERS, requestId);
   return isLight ? response : response.toResponse();

@@ -61,9 +61,10 @@ function readBytes(given: string, name: string): Uint8Array {
   return Buffer.from(padded, "base64");
 }
 
-/** A message as JSON: zero values are left out, and numbers of 64 bits are texts. */
+/** A message, which may be encoded, as JSON: zero values are left out, and numbers of 64 bits are texts. */
 export function toJson(type: AnyMessage, value: unknown): Readonly<Record<string, unknown>> {
-  const given = isObject(value) ? value : {};
+  const message = value instanceof Uint8Array ? decode(type, value) : value;
+  const given = isObject(message) ? message : {};
   const json: Record<string, unknown> = {};
   for (const [name, field] of Object.entries(type.fields)) {
     const one = given[name];
@@ -82,8 +83,7 @@ function isEmpty(value: object | null): boolean {
 function writeValue({ kind }: AnyField, value: unknown): unknown {
   if (typeof kind === "object") {
     if ("names" in kind) return kind.names[Number(value)] ?? Number(value);
-    const type = kind.message();
-    return toJson(type, value instanceof Uint8Array ? decode(type, value) : value);
+    return toJson(kind.message(), value);
   }
   if (value instanceof Uint8Array) return Buffer.from(value).toString("base64");
   return isInteger(kind) ? String(value) : value;

@@ -25,44 +25,43 @@ export function toKeyValue({ key, row }: KvPair, gate: OutputGate): GivenOf<type
 
 const ENCODED_IN_STEP = 10;
 
-/** Encodes the keys in steps, as a response may have any number of them. */
 export function* toRange(
   { pairs, count, hasMore }: FoundKeys,
   gate: OutputGate,
 ): Generator<undefined, GivenOf<typeof RangeResponse>> {
+  return { kvs: yield* encodePairs(pairs, gate), count, more: hasMore };
+}
+
+/** Encodes the keys in steps, as a response may have any number of them. */
+function* encodePairs(pairs: readonly KvPair[], gate: OutputGate): Generator<undefined, Uint8Array[]> {
   const kvs: Uint8Array[] = [];
   for (const pair of pairs) {
     kvs.push(encode(KeyValue, toKeyValue(pair, gate)));
     if (kvs.length % ENCODED_IN_STEP === 0) yield;
   }
-  return { kvs, count, more: hasMore };
+  return kvs;
 }
 
-/** The responses to the operations of a transaction. */
-export function toResponses(
+/** The responses to the operations of a transaction. With few keys, it ends in its first step. */
+export function* toResponses(
   found: readonly EtcdFound[],
   revision: LogIndex,
   gate: OutputGate,
-): readonly ResponseOpGiven[] {
+): Generator<undefined, readonly ResponseOpGiven[]> {
   const header = { revision };
-  return found.map((one): ResponseOpGiven => {
-    if (one.kind === "read") {
-      const { pairs, count, hasMore } = one.found;
-      return { response_range: { header, kvs: pairs.map((pair) => toKeyValue(pair, gate)), count, more: hasMore } };
-    }
-    if (one.kind === "put") {
+  const responses: ResponseOpGiven[] = [];
+  for (const one of found) {
+    if (one.kind === "read") responses.push({ response_range: { header, ...(yield* toRange(one.found, gate)) } });
+    else if (one.kind === "put") {
       const before = one.before === undefined ? {} : { prev_kv: toKeyValue(one.before, gate) };
-      return { response_put: { header, ...before } };
+      responses.push({ response_put: { header, ...before } });
+    } else if (one.kind === "delete") {
+      const prev_kvs = yield* encodePairs(one.before, gate);
+      responses.push({ response_delete_range: { header, deleted: one.deleted, prev_kvs } });
+    } else {
+      const inner = yield* toResponses(one.found, revision, gate);
+      responses.push({ response_txn: { header: {}, succeeded: one.hasSucceeded, responses: inner } });
     }
-    if (one.kind === "delete")
-      return {
-        response_delete_range: {
-          header,
-          deleted: one.deleted,
-          prev_kvs: one.before.map((pair) => toKeyValue(pair, gate)),
-        },
-      };
-    const responses = toResponses(one.found, revision, gate);
-    return { response_txn: { header: {}, succeeded: one.hasSucceeded, responses } };
-  });
+  }
+  return responses;
 }

@@ -34,11 +34,8 @@ export async function txn(call: Call, request: M.TxnRequestValue): Promise<M.Txn
   const isWrite = mayWrite(branches);
   if (!isWrite || revisions.size > 0) await call.readable(!isSerializable(request));
   const { revision, hasSucceeded, found } = await (isWrite ? write : read)(call, branches, revisions);
-  return {
-    header: call.header(revision),
-    succeeded: hasSucceeded,
-    responses: toResponses(found, revision, call.caller.gate),
-  };
+  const responses = await call.context.replica.lists.begin(toResponses(found, revision, call.caller.gate));
+  return { header: call.header(revision), succeeded: hasSucceeded, responses };
 }
 
 /** The state machine only chooses the branches. Their ranges are read in steps, so they may have any number of keys. */

@@ -27,7 +27,8 @@ function* merge<T>(
   const merged: T[] = [];
   let [i, j] = [0, 0];
   while (merged.length < first.length + second.length) {
-    const [a, b] = [first[i], second[j]];
+    const a = first[i];
+    const b = second[j];
     // Of equal items, that of the first list stays first.
     const isFirst = b === undefined || (a !== undefined && compare(a, b) <= 0);
     const next = isFirst ? a : b;

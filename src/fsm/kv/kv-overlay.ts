@@ -1,6 +1,7 @@
 import { compareBytes, byteText } from "../../base/index.ts";
 import type { StateTable } from "../state/state-table.ts";
 import { prefixEnd } from "../table/byte-keys.ts";
+import type { KvPair } from "./kv-queries.ts";
 import { readKvHead, type KvHead, type KvRow } from "./kv-row.ts";
 
 interface Pending {
@@ -31,6 +32,21 @@ export class KvOverlay {
   }
 
   /** In byte order. Undefined: more than `countMax`. */
+  pairsUnder(prefix: Uint8Array, countMax: number): readonly KvPair[] | undefined {
+    const start = byteText(prefix);
+    const changed = [...this.#pending].flatMap(([name, one]) => (name.startsWith(start) ? [one] : []));
+    const pairs: KvPair[] = [];
+    const to = prefixEnd(prefix);
+    for (const [key, row] of this.#table.range({ from: prefix, ...(to === undefined ? {} : { to }) })) {
+      if (changed.length === 0 || !this.#pending.has(byteText(key))) pairs.push({ key, row });
+      if (pairs.length > countMax) return undefined;
+    }
+    if (changed.length === 0) return pairs;
+    for (const { key, row } of changed) if (row !== undefined) pairs.push({ key, row });
+    return pairs.length > countMax ? undefined : pairs.toSorted((a, b) => compareBytes(a.key, b.key));
+  }
+
+  /** The same without the values, which would be copied. */
   keysUnder(prefix: Uint8Array, countMax: number): readonly Uint8Array[] | undefined {
     const keys: Uint8Array[] = [];
     const to = prefixEnd(prefix);

@@ -29,7 +29,7 @@ test("a result lasts for its own lifetime or that of a retry for the hour, and i
     applyAt(fsm, decodeCommand(put));
     let joiner = copyOf(fsm);
     const grown = new Map();
-    fsm.onGrowth(({ by }, bytes) => grown.set(by, (grown.get(by) ?? 0) + bytes));
+    fsm.onGrowth(({ by }, bytes) => by && grown.set(by, (grown.get(by) ?? 0) + bytes));
     const model = new Map();
     const apply = (command, time) => {
       const result = applyAt(fsm, command, time);

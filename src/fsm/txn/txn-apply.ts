@@ -161,8 +161,9 @@ class KeyRun {
 
   #get({ verb, key }: KeyOperation): TxnOutcome {
     if (verb === "get-tree") {
-      const keys = this.#keysUnder(key);
-      return keys === undefined ? { reason: "too-many" } : keys.map((one) => this.#rowOf(one));
+      const pairs = this.#overlay.pairsUnder(key, this.#treeKeysLeft);
+      this.#treeKeysLeft -= pairs?.length ?? 0;
+      return pairs ?? { reason: "too-many" };
     }
     const found = this.#rowOf(key);
     return found.row === undefined && verb === "get" ? { reason: "absent" } : [found];

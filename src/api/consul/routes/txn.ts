@@ -1,5 +1,5 @@
-import { hasView, lockLimitProblem, unexpectedResult } from "../../../app/index.ts";
-import { isOnKey, type TxnOperation } from "../../../fsm/index.ts";
+import { hasView, inTurnOfScans, lockLimitProblem, unexpectedResult } from "../../../app/index.ts";
+import { isOnKey, type FsmResult, type TxnOperation } from "../../../fsm/index.ts";
 import { parseBody, readBytes } from "../body.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import { Fields } from "../fields.ts";
@@ -9,10 +9,10 @@ import { json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { failureText } from "../txn/failure-text.ts";
 import { isReading, readKeyOperation } from "../txn/key-operation.ts";
-import { rejectLargeRead } from "../txn/read-limit.ts";
+import { lookInSteps, readsTree, readTrees, singleReadBytes } from "../txn/read-trees.ts";
 import { readRegistryOperation } from "../txn/registry-operation.ts";
 import type { RequestedOperation } from "../txn/requested-operation.ts";
-import { resultRows } from "../txn/result-rows.ts";
+import { resultBody } from "../txn/result-rows.ts";
 import { write } from "../writes.ts";
 
 export const TXN_ROUTES: readonly Route[] = [
@@ -48,12 +48,28 @@ async function transact(call: ServerCall): Promise<Reply> {
   if (failures.length > 0) return rolledBack(call, failures);
   for (const permission of requested.flatMap(({ permissions }) => permissions)) access.authorize(permission);
   const operations = requested.map(({ operation }) => operation);
-  rejectLargeRead(context.replica.fsm.kv, operations);
-  const isRead = operations.every(changesNothing);
+  const { fsm, lists } = context.replica;
+  singleReadBytes(operations, (key) => fsm.kv.valueBytesOf(key));
   const consistency = consistencyOf(call);
-  if (isRead) await awaitConsistency(call, consistency);
   const txn = { kind: "txn", operations } as const;
-  const result = isRead ? context.replica.fsm.look(txn) : await write(call, txn);
+  if (operations.every(changesNothing)) {
+    await awaitConsistency(call, consistency);
+    const look = async (): Promise<Reply> =>
+      replyOf(
+        call,
+        operations,
+        readsTree(operations) ? await lists.begin(lookInSteps(fsm, operations)) : fsm.look(txn),
+      );
+    const reply = await inTurnOfScans(context, call, txn, look);
+    return reply.status === undefined ? { ...reply, state: { consistency } } : reply;
+  }
+  if (readsTree(operations))
+    await inTurnOfScans(context, call, txn, async () => lists.run(readTrees(fsm.kv.moment(), operations)));
+  return replyOf(call, operations, await write(call, txn));
+}
+
+async function replyOf(call: ServerCall, operations: readonly TxnOperation[], result: FsmResult): Promise<Reply> {
+  const { context } = call;
   if (operations.some(isOnKey)) context.kvCounters.txn.increase();
   if (result.kind === "txn-failed") {
     const texts = result.errors.map((error) => {
@@ -63,8 +79,8 @@ async function transact(call: ServerCall): Promise<Reply> {
     return rolledBack(call, texts);
   }
   if (result.kind !== "txn-done") throw unexpectedResult(result);
-  const reply = json({ Results: resultRows(call, operations, result.rows), Errors: null });
-  return isRead ? { ...reply, state: { consistency } } : reply;
+  const bytes = await context.replica.lists.begin(resultBody(call, operations, result.rows));
+  return { body: { bytes, type: "application/json" } };
 }
 
 /** @throws ConsulError */

@@ -5,16 +5,31 @@ import { keyFields } from "../key-fields.ts";
 import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
 import type { Call } from "../route.ts";
 
-/** The results of a transaction, filtered by ACLs. */
-export function resultRows(
+const ROWS_IN_STEP = 20;
+const INDENT = " ".repeat(8);
+
+/** The body of a transaction's response, filtered by ACLs. With few rows, it ends in its first step. */
+export function* resultBody(
   call: Call,
   operations: readonly TxnOperation[],
   rows: readonly TxnRow[],
-): readonly unknown[] {
-  const { gate } = call.caller;
-  return call.access
-    .visible(rows, permissionOf)
-    .map((row) => fieldsOf(row, operations[row.operation], call.context.datacenter, gate));
+): Generator<undefined, Uint8Array> {
+  const { access, caller, context, query } = call;
+  const isPretty = query.has("pretty");
+  const textOf = (row: TxnRow): string => {
+    const fields = fieldsOf(row, operations[row.operation], context.datacenter, caller.gate);
+    return isPretty ? `\n${JSON.stringify(fields, null, 4)}`.replaceAll("\n", `\n${INDENT}`) : JSON.stringify(fields);
+  };
+  const chunks: Buffer[] = [];
+  for (let at = 0; at === 0 || at < rows.length; at += ROWS_IN_STEP) {
+    if (at > 0) yield;
+    const texts = access.visible(rows.slice(at, at + ROWS_IN_STEP), permissionOf).map(textOf);
+    if (texts.length > 0) chunks.push(Buffer.from((chunks.length > 0 ? "," : "") + texts.join(",")));
+  }
+  const [start, end] = isPretty
+    ? ['{\n    "Results": [', `${chunks.length > 0 ? "\n    " : ""}],\n    "Errors": null\n}\n`]
+    : ['{"Results":[', '],"Errors":null}'];
+  return Buffer.concat([Buffer.from(start), ...chunks, Buffer.from(end)]);
 }
 
 function permissionOf(row: TxnRow): ConsulPermission {

@@ -1,0 +1,35 @@
+import type { Command } from "../fsm/index.ts";
+import { isScan, Lane, type Replica } from "../replica/index.ts";
+import type { Context } from "./context.ts";
+import { ApiError } from "./errors.ts";
+import { refuseIfCancelled } from "./failures.ts";
+import type { RequestContext } from "./request-context.ts";
+import { untilReadable } from "./until-readable.ts";
+
+const lanes = new WeakMap<Replica, Lane>();
+
+/**
+ * Runs the reads of a transaction. Large ones run one at a time, as each holds all its rows until it has a response.
+ * @throws ApiError
+ */
+export async function inTurnOfScans<T>(
+  { replica, clock, limits }: Context,
+  { caller, request }: Pick<RequestContext, "caller" | "request">,
+  txn: Command,
+  read: () => Promise<T>,
+): Promise<T> {
+  if (!isScan(txn, replica.fsm.kv)) return read();
+  const lane = lanes.getOrInsertComputed(replica, () => new Lane(clock, 1));
+  if (!(await lane.enter(caller.application?.key ?? "", 1, limits.requestTimeoutMs)))
+    throw new ApiError("overloaded", "Too many large transactions are queued: nothing was done, try again later", {
+      headers: { "Retry-After": "1" },
+    });
+  try {
+    refuseIfCancelled(request);
+    // The server may have begun to install a snapshot meanwhile.
+    await untilReadable(replica, { isConsistent: false });
+    return await read();
+  } finally {
+    lane.leave(1);
+  }
+}

@@ -1,0 +1,90 @@
+import { expect, test } from "bun:test";
+import { utf8 } from "../base/index.ts";
+import { createKonsulFsm, encodeCommand } from "../fsm/index.ts";
+import { applyAt } from "../fsm/testing/switched-restore.ts";
+import { TestClock } from "../http2/testing/peer.ts";
+import { isScan } from "./is-scan.ts";
+import { WriteLanes } from "./write-lanes.ts";
+
+const set = (key: string, size = 1) => ({ kind: "kv-set", key: utf8(key), value: new Uint8Array(size), flags: 0n });
+
+function setUp() {
+  const [fsm, clock, running] = [createKonsulFsm(), new TestClock(), []];
+  const applicationOf = ({ by }) => by && { key: by.split("-")[0] };
+  const lanes = new WriteLanes({ fsm, clock, limits: { requestTimeoutMs: 10_000 }, applicationOf });
+  const wrote = (by: string, time?: number) =>
+    applyAt(fsm, { kind: "authored", by, command: encodeCommand(set("k")) }, time);
+  const work = (name: string) => async () => new Promise((end) => running.push({ name, end }));
+  return { clock, lanes, wrote, work, running, names: () => running.map(({ name }) => name) };
+}
+
+test("an application has a neighbour only for a minute after another one's write", () => {
+  const { lanes, wrote } = setUp();
+  const neighbours = () => ["orders-1", "shop-1"].map((by) => lanes.hasNeighbour({ by }));
+  wrote("orders-1");
+  wrote("orders-2");
+  expect(neighbours()).toEqual([false, true]);
+  wrote("shop-1");
+  wrote("orders-1", 59_000);
+  expect(neighbours()).toEqual([true, true]);
+  wrote("orders-1", 60_000);
+  expect(neighbours()).toEqual([false, true]);
+});
+
+test("large writes wait only for those of their own application, and are rejected when their time is up", async () => {
+  const { clock, lanes, work, running, names } = setUp();
+  const outcomes = ["orders-1", "orders-2", "orders-3", "shop-1"].map(async (by) =>
+    lanes.writeLarge({ by }, 400_000, work(by)),
+  );
+  await clock.settle();
+  expect(names()).toEqual(["orders-1", "shop-1"]);
+  running[0].end({ kind: "done" });
+  await clock.settle();
+  await clock.pass(10_000);
+  expect([names(), await outcomes[2]]).toEqual([
+    ["orders-1", "shop-1", "orders-2"],
+    { kind: "refused", refusal: { kind: "overloaded" } },
+  ]);
+});
+
+test("scans run one at a time with a pause of their own length, and applications take turns", async () => {
+  const { clock, lanes, work, running, names } = setUp();
+  for (const by of ["orders-1", "orders-2", "orders-3", "orders-4"]) void lanes.writeScan({ by }, work(by));
+  void lanes.forwardedScan({ by: "shop-1" }, work("shop-1"));
+  await clock.settle();
+  for (let count = 1; count <= 3; count += 1) {
+    await clock.pass(200);
+    running.at(-1).end({ kind: "done" });
+    await clock.settle();
+    await clock.pass(199);
+    expect(running).toHaveLength(count);
+    await clock.pass(1);
+    await clock.settle();
+  }
+  expect(names()).toEqual(["orders-1", "orders-2", "shop-1", "orders-3"]);
+});
+
+test("a transaction is a scan if it reads many keys or bytes, in any API and branch", () => {
+  const fsm = createKonsulFsm();
+  for (let at = 0; at < 1100; at += 1) applyAt(fsm, set(`many/${at}`));
+  for (const key of ["large/1", "large/2", "large/3"]) applyAt(fsm, set(key, 400_000));
+  applyAt(fsm, set("few/1"));
+  const etcd = (fields) => ({ kind: "etcd-txn", comparisons: [], success: [], failure: [], ...fields });
+  const commandsOf = (name: string) => {
+    const bounds = { from: utf8(`${name}/`), to: utf8(`${name}0`) };
+    return [
+      { kind: "txn", operations: [{ verb: "get-tree", key: bounds.from }] },
+      { kind: "txn", operations: [{ verb: "delete-tree", key: bounds.from }] },
+      etcd({ comparisons: [bounds] }),
+      etcd({ success: [{ kind: "delete", deletion: bounds }] }),
+      etcd({ failure: [{ kind: "txn", txn: etcd({ success: [{ kind: "read", read: bounds }] }) }] }),
+    ];
+  };
+  const scansOf = (name: string) => commandsOf(name).filter((command) => isScan(command, fsm.kv)).length;
+  expect(["many", "large", "few"].map(scansOf)).toEqual([5, 5, 0]);
+  const gets = (key: string) => ({
+    kind: "kv-txn",
+    operations: Array.from({ length: 9 }, () => ({ op: "get", key: utf8(key) })),
+  });
+  expect([gets("large/1"), gets("few/1")].map((command) => isScan(command, fsm.kv))).toEqual([true, false]);
+});
