@@ -5,6 +5,8 @@ import { diskCall, isDirectory, LineQueue, LOG_LENGTH_MAX, standardError } from 
 import { unreadable } from "../../index.ts";
 
 const DAY_MS = 86_400_000;
+/** Any write may create the file, after an external rotation. */
+const CREATION = { mode: 0o640 };
 
 export interface LogFileLimits {
   /** Rotate at this size; 0: no limit. */
@@ -79,7 +81,7 @@ export class LogFile {
         const from = at;
         let bytes = 0;
         while (at < lines.length && !isFull(bytes)) bytes += Buffer.byteLength(lines[at++] ?? "");
-        await diskCall("appendFile", this.#path, lines.slice(from, at).join(""));
+        await diskCall("appendFile", this.#path, lines.slice(from, at).join(""), CREATION);
         this.#bytes += bytes;
       }
       this.#isFailing = false;
@@ -91,7 +93,7 @@ export class LogFile {
   }
 
   async #open(): Promise<void> {
-    await diskCall("appendFile", this.#path, "", { mode: 0o640 });
+    await diskCall("appendFile", this.#path, "", CREATION);
     const { size, birthtimeMs } = await diskCall("stat", this.#path);
     this.#bytes = size;
     // Some file systems do not record the creation time.
@@ -105,7 +107,11 @@ export class LogFile {
     this.#count += 1;
     // Consul uses nanoseconds, so that names sort by age.
     const time = `${Date.now()}${String(this.#count % 1e6).padStart(6, "0")}`;
-    await diskCall("rename", this.#path, join(directory, `${start}${time}${ending === "" ? ".log" : ending}`));
+    const rotated = join(directory, `${start}${time}${ending === "" ? ".log" : ending}`);
+    await diskCall("rename", this.#path, rotated).catch((cause: unknown) => {
+      // An external tool has rotated the file.
+      if (!(cause instanceof Error && "code" in cause && cause.code === "ENOENT")) throw cause;
+    });
     const { filesMax } = this.#limits;
     const old = (await diskCall("readdir", directory)).filter(
       (name) => name.startsWith(start) && /^\d{19}\./.test(name.slice(start.length)),
