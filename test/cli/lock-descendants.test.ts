@@ -58,6 +58,10 @@ async function begin(line: string, ways: readonly string[], executable = KONSUL)
       process.kill(Number(read("holder")), "SIGKILL");
       await until("all jobs have ended", running, { equals: [] });
     },
+    cancel: async () => {
+      process.kill(Number(read("holder")), "SIGTERM");
+      await until("the holder has ended", () => !isRunning(Number(read("holder"))));
+    },
     lose: async () => {
       const { entries } = (await agent.call(`GET /kv/?prefix=${key}`)).body;
       await agent.call(`DELETE /sessions/${entries[0].session}`);
@@ -98,6 +102,22 @@ for (const [name, isPossible, line, ways, message] of [
   );
 }
 
+for (const [name, isPossible, line, ways, daemons] of [
+  ["konsul lock", hasTools, LOCK, ALL, 2],
+  ["consul lock", hasTools, CONSUL_LOCK, ALL, 2],
+  ["a lock on a terminal", hasTools, onTerminal(LOCK), ALL, 2],
+  ["a lock whose daemon has its variable", hasTools, LOCK, [CHILD, "(setsid /bin/sh job &)"], 1],
+  ["a lock without /proc", mayMount, withoutProc(LOCK), ALL, 2],
+] as const) {
+  test.if(isPossible)(`after a signal, ${name} stops the descendants except for daemons`, async () => {
+    using held = await begin(line, ways);
+    const leaders = held.running().filter((pid) => processList.runningProcess(pid)?.session === pid);
+    await held.cancel();
+    expect(held.running()).toHaveLength(daemons);
+    expect(leaders).toEqual(expect.arrayContaining(held.running()));
+  });
+}
+
 test.if(hasTools)("the guard works after an upgrade has removed the executable", async () => {
   const copy = join(temporaryFolder(), "konsul");
   copyFileSync(KONSUL, copy);
@@ -120,7 +140,7 @@ test.if(hasTools && requires("bash"))(
 test.if(hasTools)("a process that cannot be signalled is named", async () => {
   const { child, tree } = spawnTree(["sleep", "300"], { limit: newLimitMark() }, { stdin: "ignore" });
   const kill = spyOn(process, "kill").mockImplementation(() => true);
-  const survivors = await tree.stop(0).finally(() => kill.mockRestore());
+  const survivors = await tree.stop({ graceMs: 0 }).finally(() => kill.mockRestore());
   child.kill();
   expect(survivors).toBe(`these processes could not be stopped: ${child.pid} (sleep)`);
 });
@@ -128,7 +148,7 @@ test.if(hasTools)("a process that cannot be signalled is named", async () => {
 test.if(hasTools)("a command that /proc hides is stopped", async () => {
   const { child, tree } = spawnTree(["sleep", "300"], { limit: newLimitMark() }, { stdin: "ignore" });
   const hidden = spyOn(processList, "procFile").mockReturnValue("");
-  await tree.stop(60_000).finally(() => hidden.mockRestore());
+  await tree.stop({ graceMs: 60_000 }).finally(() => hidden.mockRestore());
   child.kill("SIGKILL");
   await child.exited;
   expect(child.signalCode).toBe("SIGTERM");

@@ -44,14 +44,14 @@ export async function runUnderLock(
   const guard = new Guard(marks);
   let started: SpawnedTree | undefined;
   const forward = (signal: NodeJS.Signals): void => {
-    if (!FROM_TERMINAL.has(signal) || !process.stdin.isTTY) started?.child.kill(signal);
+    if (!FROM_TERMINAL.has(signal) || !process.stdin.isTTY) started?.tree.forward(started.child, signal);
   };
   // Listen before the spawn, so that a signal during it does not end only this process.
   for (const signal of FORWARDED) process.on(signal, () => forward(signal));
   try {
     const env = { ...process.env, ...environment, [name]: "held" };
     started = spawnTree(command, marks, { env, stdin: lock.hasInput === false ? "ignore" : "inherit" });
-    guard.watch(started.child.pid);
+    guard.watch(started.root);
   } catch (cause) {
     say.warn(`Cannot run ${command[0]}: ${messageOf(cause)}`);
   }
@@ -63,33 +63,27 @@ export async function runUnderLock(
 }
 
 async function supervise(
-  started: SpawnedTree,
+  { child, tree, isMarked }: SpawnedTree,
   { key, session, times, untilTakenAway }: HeldLock,
 ): Promise<number | CommandFailed> {
   const command = { hasEnded: false };
-  const exited = untilEnded(started, times.silentGraceMs).finally(() => {
-    command.hasEnded = true;
-  });
-  const end = await Promise.race([
-    exited,
+  const lost = Promise.race([
     session.lost.then((reason) => ({ reason, graceMs: times.silentGraceMs })),
     untilTakenAway(command).then((reason) => ({ reason, graceMs: times.takenGraceMs })),
   ]);
-  if ("code" in end) {
-    if (end.survivors !== undefined) say.warn(`The command was killed, but ${end.survivors}`);
-    return end.code;
+  let loss = await Promise.race([child.exited.then(() => undefined), lost]);
+  if (loss === undefined && child.signalCode !== null) {
+    // The command could not end its children, whose work must not outlast the lock.
+    const stopping = tree.stop({ graceMs: times.silentGraceMs, sparesDaemons: true }).then((survivors) => {
+      if (survivors !== undefined) say.warn(`The command was killed, but ${survivors}`);
+      return undefined;
+    });
+    loss = await Promise.race([stopping, lost]);
   }
-  say.warn(`The lock ${key} was lost: ${end.reason}. Stopping the command`);
-  const survivors = await started.tree.stop(end.graceMs);
-  const doubt = started.isMarked ? "" : ", but on this system, processes that have detached from it may still run";
+  command.hasEnded = true;
+  if (loss === undefined) return child.exited;
+  say.warn(`The lock ${key} was lost: ${loss.reason}. Stopping the command`);
+  const survivors = await tree.stop({ graceMs: loss.graceMs });
+  const doubt = isMarked ? "" : ", but on this system, processes that have detached from it may still run";
   return new CommandFailed(`The lock ${key} was lost while the command ran: ${survivors ?? `it was stopped${doubt}`}`);
-}
-
-/** If a signal has ended the command, its descendants are stopped first. */
-async function untilEnded(
-  { child, tree }: SpawnedTree,
-  graceMs: number,
-): Promise<{ readonly code: number; readonly survivors: string | undefined }> {
-  const code = await child.exited;
-  return { code, survivors: child.signalCode === null ? undefined : await tree.stop(graceMs) };
 }

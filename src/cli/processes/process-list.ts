@@ -4,6 +4,10 @@ export interface RunningProcess {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
+  /** Without /proc, the process group stands in for it. */
+  readonly session: number;
+  /** Clock ticks since the boot; 0 without /proc. */
+  readonly startTime: number;
   readonly name: string;
 }
 
@@ -17,13 +21,23 @@ export function runningProcesses(): readonly RunningProcess[] | undefined {
   if (own !== "" && !own.startsWith(`${process.pid} `)) return undefined;
   if (!existsSync(`/proc/${process.pid}/stat`)) return listedByPs();
   const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
-  return pids.flatMap((pid) => {
-    const [, name, fields = ""] = /\((.*)\) (.*)/s.exec(procFile(pid, "stat")) ?? [];
-    const { 0: state, 1: parent, 2: group, 17: threadCount } = fields.split(" ");
-    // A process also shows as a zombie if only its main thread has ended.
-    const hasEnded = name === undefined || (state === "Z" && Number(threadCount) <= 1);
-    return hasEnded ? [] : [{ pid, parent: Number(parent), group: Number(group), name }];
-  });
+  return pids.flatMap((pid) => runningProcess(pid) ?? []);
+}
+
+/** Undefined if the process has ended, or /proc does not show it. */
+export function runningProcess(pid: number): RunningProcess | undefined {
+  const [, name, fields = ""] = /\((.*)\) (.*)/s.exec(procFile(pid, "stat")) ?? [];
+  const { 0: state, 1: parent, 2: group, 3: session, 17: threadCount, 19: startTime } = fields.split(" ");
+  // A process also shows as a zombie if only its main thread has ended.
+  if (name === undefined || (state === "Z" && Number(threadCount) <= 1)) return undefined;
+  return {
+    pid,
+    parent: Number(parent),
+    group: Number(group),
+    session: Number(session),
+    startTime: Number(startTime),
+    name,
+  };
 }
 
 /** Empty if the process has ended, or the file cannot be read. */
@@ -44,6 +58,8 @@ function listedByPs(): readonly RunningProcess[] | undefined {
       pid: Number(pid),
       parent: Number(parent),
       group: Number(group),
+      session: Number(group),
+      startTime: 0,
       name,
     }));
   } catch {

@@ -1,7 +1,8 @@
+// Keeps the rule in docs/sessions.md, "Which processes are stopped".
 import { closeSync, openSync } from "node:fs";
 import { printable } from "../../base/index.ts";
-import { limitMarkOf, withLimitMark } from "./limit-mark.ts";
-import { procFile, runningProcesses, type RunningProcess } from "./process-list.ts";
+import { limitMarkOf, markTerminated, withLimitMark } from "./limit-mark.ts";
+import { procFile, runningProcess, runningProcesses, type RunningProcess } from "./process-list.ts";
 
 const POLL_MS = 50;
 /** How long to wait for processes to exit after SIGKILL. */
@@ -16,6 +17,7 @@ export interface Marks {
 
 export interface SpawnedTree {
   readonly child: Bun.Subprocess;
+  readonly root: Root;
   readonly tree: ProcessTree;
   /** Whether the command has the limit mark. Without it, a descendant that detaches itself may not be found. */
   readonly isMarked: boolean;
@@ -26,7 +28,18 @@ export interface SpawnTreeOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-type NamedProcess = Pick<RunningProcess, "pid" | "name">;
+/** The process that a command was started as. */
+export type Root = Pick<RunningProcess, "pid" | "startTime">;
+
+interface StopOptions {
+  readonly graceMs: number;
+  readonly sparesDaemons?: boolean;
+}
+
+interface Member extends Pick<RunningProcess, "pid" | "name"> {
+  /** Whether it has left the command's session. */
+  readonly isDaemon?: boolean;
+}
 
 /**
  * Starts a command so that its descendants can be found. Its own process group is the last resort, as the command then
@@ -36,12 +49,15 @@ export function spawnTree(command: readonly string[], marks: Marks, options: Spa
   return withLimitMark(marks.limit, (isMarked) => {
     const detached = !isMarked && process.platform !== "win32" && !hasTerminal();
     const child = Bun.spawn([...command], { ...options, detached, stdout: "inherit", stderr: "inherit" });
-    return { child, tree: new ProcessTree(child.pid, marks), isMarked };
+    const startTime = (runningProcess(child.pid) ?? runningProcess(process.pid))?.startTime ?? 0;
+    const root = { pid: child.pid, startTime };
+    return { child, root, tree: new ProcessTree(root, marks), isMarked };
   });
 }
 
 /** A command and all its descendants, which are found by their marks, parents and process groups. */
 export class ProcessTree {
+  readonly #root: Root | undefined;
   /** The command, until it has ended. */
   #pid: number | undefined;
   readonly #variable: string | undefined;
@@ -49,59 +65,101 @@ export class ProcessTree {
   readonly #limits: Set<string>;
   /** The processes that were last found, and the process groups that descendants have created. */
   #ids: Set<number>;
+  /** The processes that have had SIGTERM, or were started after it. */
   readonly #terminated = new Set<number>();
+  #hasForwardedSigterm = false;
 
-  constructor(pid: number | undefined, { limit, variable }: Marks) {
-    this.#pid = pid;
+  constructor(root: Root | undefined, { limit, variable }: Marks) {
+    this.#root = root;
+    this.#pid = root?.pid;
     this.#variable = variable;
     this.#limits = new Set([limit]);
-    this.#ids = new Set(pid === undefined ? [] : [pid]);
+    this.#ids = new Set(root === undefined ? [] : [root.pid]);
+  }
+
+  /** Passes a signal that this process has received on to the command. */
+  forward(child: Bun.Subprocess, signal: NodeJS.Signals): void {
+    if (child.exitCode !== null || child.signalCode !== null) return;
+    // An outer lock signals the command along with this process. A further SIGTERM is an operator's, and is meant.
+    if (signal === "SIGTERM" && !this.#hasForwardedSigterm) {
+      this.#hasForwardedSigterm = true;
+      if (!this.#claimSigterm(child.pid)) return;
+    }
+    child.kill(signal);
   }
 
   /** Sends SIGTERM, and SIGKILL after `graceMs`. Returns a clause that names the surviving processes, if there are any. */
-  async stop(graceMs: number): Promise<string | undefined> {
+  async stop({ graceMs, sparesDaemons = false }: StopOptions): Promise<string | undefined> {
     const killAt = performance.now() + graceMs;
-    for (let killsLeft = KILLED_MS / POLL_MS; ; await Bun.sleep(POLL_MS)) {
-      let left = this.#running();
-      // One listing misses a process that forks and exits meanwhile.
-      if (left.length === 0) left = this.#running();
-      if (left.length === 0) return undefined;
+    const list = (): readonly Member[] =>
+      this.#running().filter(({ isDaemon }) => !(sparesDaemons && isDaemon === true));
+    // One listing misses a process that forks and exits meanwhile.
+    const remaining = (): readonly Member[] => {
+      const members = list();
+      return members.length > 0 ? members : list();
+    };
+    let left = remaining();
+    // All are claimed before the first signal, to which a nested lock reacts.
+    const unsignalled = graceMs === 0 ? [] : left.filter(({ pid }) => this.#claimSigterm(pid));
+    for (const { pid } of unsignalled) sendSignal(pid, "SIGTERM");
+    for (let killsLeft = KILLED_MS / POLL_MS; left.length > 0; left = remaining()) {
       if (killsLeft === 0)
         return `these processes could not be stopped: ${left.map(({ pid, name }) => `${Math.abs(pid)} (${printable(name)})`).join(", ")}`;
-      const isLate = performance.now() >= killAt;
-      if (isLate) killsLeft -= 1;
-      for (const { pid } of left) {
-        if (isLate || !this.#terminated.has(pid)) sendSignal(pid, isLate ? "SIGKILL" : "SIGTERM");
-        this.#terminated.add(pid);
+      for (const { pid } of left) this.#terminated.add(pid);
+      if (performance.now() >= killAt) {
+        killsLeft -= 1;
+        for (const { pid } of left) sendSignal(pid, "SIGKILL");
       }
+      await Bun.sleep(POLL_MS);
     }
+    return undefined;
   }
 
-  #running(): readonly NamedProcess[] {
+  /** Returns whether the process is still to get its one SIGTERM, which the caller then sends. */
+  #claimSigterm(pid: number): boolean {
+    if (this.#terminated.has(pid)) return false;
+    this.#terminated.add(pid);
+    return markTerminated(pid);
+  }
+
+  #running(): readonly Member[] {
     const all = runningProcesses();
     if (all === undefined) return [...this.#ids].flatMap(groupOrProcess);
-    const others = new Map(all.map((one) => [one, limitMarkOf(one.pid)]));
-    for (const { pid } of all) if (this.#hasVariable(pid)) this.#ids.add(pid);
-    const inherited = limitMarkOf(process.pid);
-    const found: RunningProcess[] = [];
-    for (let count = -1; count < found.length;) {
-      count = found.length;
-      for (const [one, limit] of others) {
-        const isRelated = [one.pid, one.parent, one.group].some((id) => this.#ids.has(id));
-        if (!isRelated && (limit === undefined || !this.#limits.has(limit))) continue;
-        others.delete(one);
-        found.push(one);
-        this.#ids.add(one.pid);
-        if (limit !== undefined && limit !== inherited) this.#limits.add(limit);
-      }
-    }
+    const byPid = new Map(all.map((one) => [one.pid, one]));
+    const younger = all.filter(({ startTime }) => startTime >= (this.#root?.startTime ?? 0));
+    // A supervisor may give its client's environment to its own children, so the variable only identifies orphans.
+    const reapers = reapersIn(byPid);
+    for (const { pid, parent } of younger)
+      if ((reapers.has(parent) || !byPid.has(parent)) && this.#hasVariable(pid)) this.#ids.add(pid);
+    const found = this.#related(younger);
     // The ID of an ended process may be given to an unrelated one.
     this.#ids = this.#ids.intersection(new Set(found.flatMap(({ pid, group }) => [pid, group])));
-    return [...found, ...this.#hiddenCommand(found)];
+    const sessions = new Set([byPid.get(process.pid)?.session, this.#root?.pid]);
+    const members = found.map(({ pid, name, session }) => ({ pid, name, isDaemon: !sessions.has(session) }));
+    return [...this.#hiddenCommand(found), ...members];
+  }
+
+  /** The processes that the known IDs and marks lead to. Theirs become known too. */
+  #related(candidates: readonly RunningProcess[]): readonly RunningProcess[] {
+    const limits = new Map(candidates.map(({ pid }) => [pid, limitMarkOf(pid)]));
+    const hasKnownLimit = (pid: number): boolean => this.#limits.has(limits.get(pid) ?? "");
+    const found = new Set<RunningProcess>();
+    for (let count = -1; count < found.size + this.#limits.size;) {
+      count = found.size + this.#limits.size;
+      for (const one of candidates) {
+        if (!hasKnownLimit(one.pid) && ![one.pid, one.parent, one.group].some((id) => this.#ids.has(id))) continue;
+        found.add(one);
+        this.#ids.add(one.pid);
+        // Only below a known mark is another one that of a nested command. Elsewhere, it may be an unrelated lock's.
+        const limit = limits.get(one.pid);
+        if (limit !== undefined && hasKnownLimit(one.parent)) this.#limits.add(limit);
+      }
+    }
+    return [...found];
   }
 
   /** With `hidepid`, /proc omits a command that has changed its user, such as `sudo`. */
-  #hiddenCommand(found: readonly NamedProcess[]): readonly NamedProcess[] {
+  #hiddenCommand(found: readonly Member[]): readonly Member[] {
     const pid = this.#pid;
     if (pid === undefined || found.some((one) => one.pid === pid)) return [];
     if (procFile(pid, "stat") === "" && sendSignal(pid, 0)) return [{ pid, name: "the command" }];
@@ -114,8 +172,15 @@ export class ProcessTree {
   }
 }
 
+/** The processes that may adopt the command's orphans: init, and this process with its ancestors. */
+function reapersIn(byPid: ReadonlyMap<number, RunningProcess>): ReadonlySet<number> {
+  const reapers = new Set([1, process.pid]);
+  for (const pid of reapers) reapers.add(byPid.get(pid)?.parent ?? 1);
+  return reapers;
+}
+
 /** What can be signalled without a list of processes. */
-function groupOrProcess(id: number): readonly NamedProcess[] {
+function groupOrProcess(id: number): readonly Member[] {
   if (sendSignal(-id, 0)) return [{ pid: -id, name: "process group" }];
   return sendSignal(id, 0) ? [{ pid: id, name: "process" }] : [];
 }

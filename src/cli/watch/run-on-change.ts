@@ -10,7 +10,7 @@ const TIMED_OUT_CODE = 124;
 /** How long a command may take to end after SIGTERM. */
 const GRACE_MS = 5000;
 /** A command that runs longer is reported. */
-export const SLOW_COMMAND_MS = 5000;
+const SLOW_COMMAND_MS = 5000;
 
 /** The pause before a command that failed runs again: a second, then twice as long each time, up to a minute. */
 export function retryPauseMs(failures: number): number {
@@ -21,16 +21,16 @@ export function retryPauseMs(failures: number): number {
 export type RunCommand = (command: readonly string[], input?: Uint8Array) => Promise<number>;
 
 /**
- * A signal that ends this process first stops the running commands and their descendants. The listeners are never
+ * A signal that ends this process is passed on to the running commands, which may take their time. The listeners are never
  * removed: a signal that came just after their removal would be lost, and this process would keep running.
  */
 export function commandRunner(timeoutMs: number | undefined): RunCommand {
-  const running = new Set<StartedCommand>();
-  let stopping: Promise<unknown> | undefined;
+  /** The running commands, with their exit codes. */
+  const running = new Map<StartedCommand, Promise<number>>();
   let exiting: Promise<never> | undefined;
   const exit = async (signal: "SIGINT" | "SIGTERM" | "SIGHUP"): Promise<never> => {
-    stopping = Promise.all([stopping, ...[...running].map(async (started) => interrupt(started, signal))]);
-    await stopping;
+    for (const { tree, child } of running.keys()) tree.forward(child, signal);
+    await Promise.all(running.values());
     // A command that has just succeeded is first recorded as done.
     await Bun.sleep(0);
     return process.exit(128 + constants.signals[signal]);
@@ -49,12 +49,11 @@ export function commandRunner(timeoutMs: number | undefined): RunCommand {
       () => say.warn(`${line} is still running after ${SLOW_COMMAND_MS / 1000} s${advice}`),
       SLOW_COMMAND_MS,
     );
-    running.add(started);
-    const code = await (timeoutMs === undefined ? child.exited : exitWithin(timeoutMs, started));
+    const exited = timeoutMs === undefined ? child.exited : exitWithin(timeoutMs, started);
+    running.set(started, exited);
+    const code = await exited;
     running.delete(started);
     clearTimeout(slow);
-    // With --once, the caller would exit before the descendants are gone.
-    await stopping;
     if (code !== 0) say.error(`${line} exited with ${code}`);
     return code;
   };
@@ -73,24 +72,13 @@ function start(command: readonly string[], stdin: Uint8Array | "ignore"): Starte
   }
 }
 
-async function exitWithin(timeoutMs: number, started: StartedCommand): Promise<number> {
-  const { line, child } = started;
+async function exitWithin(timeoutMs: number, { line, child, tree }: StartedCommand): Promise<number> {
   if (await endsWithin(timeoutMs, child.exited)) return child.exited;
   say.warn(`${line} has exceeded --command-timeout: stopping it`);
-  await stop(started);
-  return TIMED_OUT_CODE;
-}
-
-/** The command may take its time. Unless it still succeeds, what it leaves behind is stopped. */
-async function interrupt(started: StartedCommand, signal: NodeJS.Signals): Promise<void> {
-  started.child.kill(signal);
-  if ((await started.child.exited) !== 0) await stop(started);
-}
-
-async function stop({ line, child, tree }: StartedCommand): Promise<void> {
-  const survivors = await tree.stop(GRACE_MS);
+  const survivors = await tree.stop({ graceMs: GRACE_MS });
   if (survivors === undefined) await child.exited;
   else say.warn(`${line}: ${survivors}`);
+  return TIMED_OUT_CODE;
 }
 
 export async function endsWithin(waitMs: number, work: Promise<unknown>): Promise<boolean> {
