@@ -105,3 +105,26 @@ test("datacenters true omits a datacenter while it is down", async () => {
   tap.reset();
   await untilRendered("[east west] east west");
 });
+
+// The last test, as it removes the link.
+test("a template over the datacenters survives an unlink, and one that names the datacenter says so", async () => {
+  const start = (name: string, text: string, url: string) => {
+    writeFileSync(join(folder, `${name}.in`), text);
+    writeFileSync(join(folder, name), "");
+    return startCommand(["watch", "--template", `${name}.in:${name}`], { url, cwd: folder });
+  };
+  const untilRendered = async (names: readonly string[], equals: string) => {
+    for (const name of names) await until(name, () => readFileSync(join(folder, name), "utf8"), { equals });
+  };
+  const pairs = '{{ range datacenters }}{{ range ls (print "app@" .) }}{{ .Value }} {{ end }}{{ end }}';
+  const keys = '{{ range datacenters true }}{{ key (print "app/site@" .) }} {{ end }}';
+  await using running = new AsyncDisposableStack();
+  running.use(start("at-server", pairs, east.url));
+  running.use(start("at-machine", pairs, machine.url));
+  running.use(start("keys", keys, machine.url));
+  await using named = start("named", '{{ key "app/site@east" }} {{ key "app/site@west" }} ', east.url);
+  await untilRendered(["at-server", "at-machine", "keys", "named"], "east west ");
+  expect((await east.call("DELETE /datacenters/west")).status).toBe(200);
+  await untilRendered(["at-server", "at-machine", "keys"], "east ");
+  expect([await named.exited, await named.stderr.text()]).toEqual([1, expect.stringContaining("datacenter west")]);
+});

@@ -1,5 +1,5 @@
-// Neither a command, a timer nor a source that is no longer read holds up a template.
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+// What a template and its command wait for, and what they do not.
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
 import { procFile } from "../../src/cli/processes/process-list.ts";
@@ -70,15 +70,15 @@ test.if(requires("linux"))(
   },
 );
 
-test.if(requires("linux"))("a signal stops the descendants of a running command, but no earlier daemon", async () => {
-  const stubborn = "(trap '' TERM; touch ready; exec sleep 300) & echo $! > child; touch known; wait";
-  using watching = watch({ a: ["", "sleep 300 & echo $! > daemon"], b: ["", stubborn] }, ["--once"]);
-  for (const name of ["ready", "known"]) await watching.untilFile(name, "");
+test.if(requires("linux", "setsid"))("a signal reaches a running command, but none of its daemons", async () => {
+  const command = "setsid sleep 300 & echo $! > daemon; nohup sleep 300 & echo $! > job; touch known; wait";
+  using watching = watch({ a: ["", command] }, ["--once"]);
+  await watching.untilFile("known", "");
   watching.child.kill();
   const code = await watching.child.exited;
-  const alive = ["daemon", "child"].filter((name) => /\) [^ZX]/.test(procFile(Number(watching.read(name)), "stat")));
+  const alive = ["daemon", "job"].filter((name) => /\) [^ZX]/.test(procFile(Number(watching.read(name)), "stat")));
   for (const name of alive) process.kill(Number(watching.read(name)), "SIGKILL");
-  expect([code, alive, watching.read(".b.reload")]).toEqual([143, ["daemon"], ""]);
+  expect([code, alive, watching.read(".a.reload")]).toEqual([143, ["daemon", "job"], ""]);
 });
 
 test("a template watches only what it reads, and a polled source takes a place that has become free", async () => {
@@ -102,37 +102,85 @@ async function settle() {
 }
 
 /** Renders from an agent whose responses the test gives. No timer can fire between them. */
-function scripted(texts: readonly string[], command?: string) {
+function scripted(texts: readonly string[], commands: readonly string[] = []) {
   const waiting = new Map<string, (reply: object) => void>();
+  /** The keys that are being read from scratch. */
+  const fresh = new Set<string>();
   const headers = new Headers({ "x-konsul-index": "1" });
   const [runs, queue] = [[], { end: Promise.resolve() }];
   const attempt = async ({ path, attemptMs }) => {
     const query = new URLSearchParams(path.split("?")[1]);
+    if (attemptMs !== undefined && !query.has("index")) fresh.add(query.get("key"));
     if (attemptMs !== undefined) return new Promise((resolve) => void waiting.set(query.get("key"), resolve));
     if (query.has("wait")) await queue.end;
     return { headers };
   };
   const respond = async (key: string, text: string, status = 200) => {
+    fresh.delete(key);
     waiting.get(key)({ status, bytes: Buffer.from(text), headers });
     await settle();
   };
+  const untilAsked = async (key: string) => until(`${key} is read again`, () => fresh.has(key));
   const client = { in: () => client, transport: { attempt, options: { attemptMs: 1000, timeoutMs: 1000 } } };
-  const targets = texts.map((text) => {
+  const targets = texts.map((text, at) => {
     const [input, output] = ["in", "out"].map((name) => join(temporaryFolder(), name));
     writeFileSync(input, text);
     writeFileSync(output, "");
-    return { input, output, command };
+    return { input, output, command: commands[at] };
   });
   const read = () => targets.map(({ output }) => readFileSync(output, "utf8")).join();
-  const run = async () => {
-    runs.push(read());
+  const ends = [];
+  const run = async ([, , command]) => {
+    runs.push(command === "reload" ? read() : `${command} ${read()}`);
+    if (command === "slow") await new Promise((resolve) => void ends.push(resolve));
     return 0;
   };
-  return { respond, read, runs, queue, ended: renderFiles(client, targets, { isOnce: false, run }).catch(String) };
+  const untilRuns = async (...equals: string[]) => until("the commands have run", () => runs, { equals });
+  const endSlow = async () => {
+    ends.shift()();
+    await settle();
+  };
+  const ended = renderFiles(client, targets, { isOnce: false, run }).catch(String);
+  return { respond, untilAsked, read, runs, untilRuns, endSlow, targets, queue, ended };
 }
 
+const [KEY_A, KEY_B] = ['{{ key "a" }}', '{{ key "b" }}'];
+
+test("a running command keeps all its files, while other files are updated", async () => {
+  const { respond, read, untilRuns, endSlow } = scripted([KEY_A, KEY_B, KEY_A], ["slow", "slow"]);
+  for (const value of ["1", "2"]) for (const key of ["a", "b"]) await respond(key, value);
+  await untilRuns("slow 1,1,1");
+  await respond("b", "1");
+  expect(read()).toBe("1,1,2");
+  await endSlow();
+  await untilRuns("slow 1,1,1", "slow 2,1,2");
+});
+
+test("no command overtakes an earlier one with a change, and constant changes starve none", async () => {
+  const { respond, untilRuns, endSlow } = scripted([KEY_A, KEY_A, KEY_B], ["slow", "second", "third"]);
+  for (const key of ["a", "b"]) await respond(key, "1");
+  await respond("a", "2");
+  await endSlow();
+  await untilRuns("slow 1,1,1", "slow 2,2,1");
+  await respond("a", "3");
+  await endSlow();
+  const runs = ["slow 1,1,1", "slow 2,2,1", "second 3,3,1", "third 3,3,1", "slow 3,3,1"];
+  await untilRuns(...runs);
+  await endSlow();
+  await untilRuns(...runs, "second 3,3,1");
+});
+
+test("a file that has waited for its command ends the watch if it cannot be written", async () => {
+  const { respond, endSlow, targets, ended } = scripted([KEY_A], ["slow"]);
+  for (const value of ["1", "2"]) await respond("a", value);
+  rmSync(targets[0].output);
+  mkdirSync(targets[0].output);
+  await endSlow();
+  expect(await ended).toContain("Cannot write");
+});
+
 test("a shared command finds all its files at the start, and a burst causes one more run", async () => {
-  const { respond, read, runs } = scripted(['{{ key "a" }}', '{{ key "b" }}'], "reload");
+  const { respond, read, runs } = scripted(['{{ key "a" }}', '{{ key "b" }}'], ["reload", "reload"]);
   for (const key of ["a", "b"]) await respond(key, "1");
   for (const value of ["2", "3", "4"]) await respond("a", value);
   expect([read(), runs]).toEqual(["4,1", ["1,1"]]);
@@ -153,7 +201,7 @@ test("a transaction is rendered whole, although other clients' responses come be
 });
 
 test("a change needs no timer, and only the error of a source that is read ends the watch", async () => {
-  const { respond, read, ended } = scripted(['{{ key (print "in/" (key "which")) }}']);
+  const { respond, untilAsked, read, ended } = scripted(['{{ key (print "in/" (key "which")) }}']);
   const denial = (message: string) => JSON.stringify({ error: "forbidden", message });
   await respond("in/", denial("never needed"), 403);
   for (const name of ["a", "b"]) {
@@ -162,6 +210,25 @@ test("a change needs no timer, and only the error of a source that is read ends 
     expect(read()).toBe(`of ${name}`);
   }
   await respond("in/a", denial("no longer needed"), 403);
+  for (let rereads = 0; rereads < 2; rereads += 1) {
+    await respond("in/b", denial("in use"), 403);
+    await untilAsked("which");
+    await respond("which", "b");
+  }
   await respond("in/b", denial("in use"), 403);
   expect(await ended).toContain("in use");
+});
+
+test("a failure ends nothing if the data that led to it is outdated, however often that happens", async () => {
+  const { respond, untilAsked, read } = scripted(['{{ key (print "in/" (key "which")) | parseInt }}']);
+  await respond("which", "0");
+  for (const at of [0, 1, 2, 3]) {
+    await untilAsked(`in/${at}`);
+    await respond(`in/${at}`, String(at));
+    await until("the file is rendered", read, { equals: String(at) });
+    await (at % 2 === 0 ? respond(`in/${at}`, '{"error":"forbidden"}', 403) : respond(`in/${at}`, "retired"));
+    await untilAsked("which");
+    expect(read()).toBe(String(at));
+    await respond("which", String(at + 1));
+  }
 });

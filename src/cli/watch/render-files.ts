@@ -8,10 +8,11 @@ import { parseTemplate } from "../template/parse.ts";
 import { isStackOverflow } from "../template/signature.ts";
 import { TemplateError, type Template } from "../template/syntax.ts";
 import { say } from "../terminal/messages.ts";
-import { Reloads, unmark } from "./reloads.ts";
-import { hasContent, replace } from "./replace-file.ts";
-import type { RunCommand } from "./run-on-change.ts";
+import { Reloads, type ReloadOptions } from "./reloads.ts";
 import { SourceCache, type Debounce, type Watched } from "./source-cache.ts";
+
+/** How long the data may lag behind a change that has made a template fail. */
+const LAG_MS = 1500;
 
 /** A file that is rendered from a template. */
 export interface Target {
@@ -29,11 +30,10 @@ export function targetOf(written: string): Target {
   return { input, output, command: command.length === 0 ? undefined : command.join(":") };
 }
 
-interface RenderOptions {
+interface RenderOptions extends ReloadOptions {
   /** Return once all files are rendered. */
   readonly isOnce: boolean;
   readonly debounce: Debounce | undefined;
-  readonly run: RunCommand;
 }
 
 interface RenderedFile {
@@ -41,23 +41,40 @@ interface RenderedFile {
   readonly template: Template;
   /** What the last complete evaluation has read. An evaluation that lacks data may not reach all of it. */
   sources: ReadonlySet<Watched>;
+  /** The pauses before each further reading of its data, until a failure is final. */
+  rereadPausesMs: number[];
 }
 
 /** Keeps the files up to date. Returns the exit code of a failed command. @throws CommandFailed */
 export async function renderFiles(client: Client, targets: readonly Target[], options: RenderOptions): Promise<number> {
-  const { isOnce, debounce, run } = options;
-  const files = targets.map((target): RenderedFile => ({ target, template: parsed(target.input), sources: new Set() }));
-  const known = new SourceCache(client);
-  const reloads = new Reloads(run, isOnce);
+  const files = targets.map((target): RenderedFile => ({
+    target,
+    template: parsed(target.input),
+    sources: new Set(),
+    rereadPausesMs: [0],
+  }));
+  const reloads = new Reloads(
+    targets.flatMap(({ command }) => command ?? []),
+    options,
+  );
+  return Promise.race([reloads.failure, keepRendered(files, new SourceCache(client), reloads, options)]);
+}
+
+async function keepRendered(
+  files: readonly RenderedFile[],
+  known: SourceCache,
+  reloads: Reloads,
+  { isOnce, debounce }: RenderOptions,
+): Promise<number> {
   let reported: ReadonlySet<string> = new Set();
   for (;;) {
     const unresolved: (readonly string[])[] = [];
     const used = new Set<Watched>();
     for (const file of files) {
-      const { rendered, sources, isLoading } = render(file, known);
+      const { rendered, sources, isLoading } = renderOrReread(file, known);
       if (!isLoading) file.sources = sources;
       for (const source of sources.union(file.sources)) used.add(source);
-      if (rendered instanceof Uint8Array) writeOutput(file.target, rendered, reloads);
+      if (rendered instanceof Uint8Array) reloads.write(file.target.output, rendered, file.target.command);
       else unresolved.push(rendered);
     }
     known.keepOnly(used);
@@ -70,14 +87,6 @@ export async function renderFiles(client: Client, targets: readonly Target[], op
   }
 }
 
-/** Writes the file if it is new, and leaves its command to `reloads`. @throws CommandFailed */
-function writeOutput({ output, command }: Target, bytes: Uint8Array, reloads: Reloads): void {
-  const isNew = !hasContent(output, bytes);
-  if (command === undefined) unmark(output);
-  else if (isNew || reloads.isUnfinished(output)) reloads.schedule(output, command);
-  if (isNew) replace(output, bytes);
-}
-
 interface Evaluation {
   /** The file's content, or the names of its missing dependencies. The list is empty while some are loading. */
   readonly rendered: Uint8Array | readonly string[];
@@ -85,10 +94,29 @@ interface Evaluation {
   readonly isLoading: boolean;
 }
 
-/** @throws CommandFailed for an error of the template, or of a source that it needs */
-function render({ template, target }: RenderedFile, known: SourceCache): Evaluation {
-  const missing: string[] = [];
+/**
+ * Each source learns of a change on its own. So a template may fail only because it has followed outdated data, such as
+ * a list with a datacenter that was just unlinked. A failure is final if it recurs with data that was read after it.
+ * @throws CommandFailed
+ */
+function renderOrReread(file: RenderedFile, known: SourceCache): Evaluation {
   const sources = new Set<Watched>();
+  try {
+    const evaluation = render(file, known, sources);
+    if (!evaluation.isLoading) file.rereadPausesMs = [0, LAG_MS];
+    return evaluation;
+  } catch (cause) {
+    const pauseMs = file.rereadPausesMs.shift();
+    const hasUsedData = sources.values().some(({ state }) => state !== undefined && !(state instanceof Error));
+    if (pauseMs === undefined || !hasUsedData) throw cause;
+    known.reread(sources, pauseMs);
+    return { rendered: [], sources, isLoading: true };
+  }
+}
+
+/** Adds what it reads to `sources`. @throws CommandFailed for an error of the template, or of a source that it needs */
+function render({ template, target }: RenderedFile, known: SourceCache, sources: Set<Watched>): Evaluation {
+  const missing: string[] = [];
   let isKnown = true;
   let text = "";
   let failure: Error | undefined;

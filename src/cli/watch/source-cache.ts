@@ -22,7 +22,7 @@ export interface Watched {
   readonly source: Source;
   /** Undefined while it loads. An error, such as a denial, has ended the watch. */
   state: State | Error | undefined;
-  readonly stop: AbortController;
+  stop: AbortController;
 }
 
 /** The current state of each requested source. A source is watched from its first use until `keepOnly` omits it. */
@@ -47,10 +47,22 @@ export class SourceCache {
     if (known !== undefined) return known;
     const watched: Watched = { source, state: undefined, stop: new AbortController() };
     this.#watched.set(id, watched);
-    this.#follow(source, watched).catch((cause: unknown) => {
-      this.#update(watched, cause instanceof Error ? cause : new CommandFailed(String(cause)));
-    });
+    void this.#follow(watched, 0);
     return watched;
+  }
+
+  /** Discards the states of these sources, and loads them again after the pause. */
+  reread(sources: Iterable<Watched>, pauseMs: number): void {
+    for (const watched of sources) {
+      // A file that has vanished would lose its last content. It is polled anyway.
+      if (watched.source.kind === "file" && !(watched.state instanceof Error)) continue;
+      watched.stop.abort();
+      watched.stop = new AbortController();
+      watched.state = undefined;
+      void this.#follow(watched, pauseMs);
+    }
+    // A template that reads only files has no source that would wake it.
+    setTimeout(() => this.#notify(), pauseMs);
   }
 
   keepOnly(used: ReadonlySet<Watched>): void {
@@ -112,20 +124,29 @@ export class SourceCache {
     this.#hasChanged = false;
   }
 
-  async #follow(source: Source, watched: Watched): Promise<void> {
+  async #follow(watched: Watched, pauseMs: number): Promise<void> {
     const { signal } = watched.stop;
     const isPolled = (): boolean => {
       if (this.#blocking.size < BLOCKING_QUERIES_MAX && !signal.aborted) this.#blocking.add(watched);
       return !this.#blocking.has(watched);
     };
-    for await (const state of follow(this.#client, source, { signal, isPolled })) this.#update(watched, state);
+    if (pauseMs > 0) await Bun.sleep(pauseMs);
+    try {
+      for await (const state of follow(this.#client, watched.source, { signal, isPolled }))
+        if (!signal.aborted) this.#update(watched, state);
+    } catch (cause) {
+      if (!signal.aborted) this.#update(watched, cause instanceof Error ? cause : new CommandFailed(String(cause)));
+    }
   }
 
   #update(watched: Watched, state: State | Error): void {
-    if (watched.stop.signal.aborted) return;
     this.#hasLoaded ||= watched.state === undefined;
     watched.state = state;
     this.#batch.add(watched);
+    this.#notify();
+  }
+
+  #notify(): void {
     this.#hasChanged = true;
     this.#onChange?.();
   }

@@ -10,6 +10,8 @@ import { SourceCache, type Debounce } from "./source-cache.ts";
 import { nameOf, type Source, type State } from "./source.ts";
 
 const COMMAND_TIMEOUT_MS_MAX = 24 * 3_600_000;
+/** Without --command-timeout, a reload command counts as hung after this time. */
+const HUNG_MS = 30_000;
 
 /** Runs a command with the current state of a source and after each change, or keeps rendered templates up to date. */
 export async function watch(args: ParsedArgs): Promise<number> {
@@ -31,7 +33,9 @@ export async function watch(args: ParsedArgs): Promise<number> {
   if (source !== undefined) return watchSource(args, client, source, run);
   if (args.positionals.length > 0)
     throw new UsageError("With --template, put the command into the flag: --template IN:OUT:COMMAND");
-  return renderFiles(client, templates.map(targetOf), { isOnce: args.has("once"), debounce, run });
+  const isOnce = args.has("once");
+  const hungMs = isOnce || timeoutMs !== undefined ? undefined : HUNG_MS;
+  return renderFiles(client, templates.map(targetOf), { isOnce, debounce, run, hungMs });
 }
 
 /** `MIN:MAX` or `MIN`, as in consul-template. @throws UsageError */
