@@ -125,6 +125,18 @@ test.if(hasTools)("a lock that is lost after a signal stops the daemons, but not
   expect([await holder.exited, site.read("log")]).toEqual([1, "TERM\ncleaned\n"]);
 });
 
+test.if(hasTools)("a lock that is lost during the grace period of a killed command stops the daemons", async () => {
+  using site = scripts({
+    main: "setsid --fork sh daemon; sh worker; exit",
+    daemon: SERVICE,
+    worker: `trap '${KONSUL} session delete $KONSUL_LOCK_SESSION' TERM; ready; while :; do sleep 0.1; done`,
+  });
+  const holder = site.lock("sh", "main");
+  const [daemon] = [await site.pidOf("daemon"), await site.pidOf("worker")];
+  holder.kill();
+  expect([await holder.exited, isRunning(daemon)]).toEqual([1, false]);
+});
+
 test.if(hasTools)("a second SIGTERM of an operator is passed on", async () => {
   using site = scripts({ main: "trap 'trap - TERM; echo > first' TERM; ready; while :; do sleep 0.1; done" });
   const holder = site.lock("sh", "main");
