@@ -19,6 +19,7 @@ export * from "./json-text.ts";
 export * from "./key-text.ts";
 export * from "./url-key.ts";
 export * from "./line-diff.ts";
+export * from "./diff-rows.ts";
 export * from "./message-of.ts";
 export * from "./plain.ts";
 export * from "./point-in-time.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { mergeChanges, changedPart, difference } from "./line-diff.ts";
+import { mergeChanges, difference, linesOf } from "./line-diff.ts";
 
 /** A seeded pseudo-random generator. */
 function numbers(seed: number): (below: number) => number {
@@ -52,12 +52,14 @@ test("changes of different lines merge, changes of the same or adjacent lines do
   expect(mergeChanges(base, "a\nb\nmine\nc\nd\ne", "a\nb\ntheirs\nc\nd\ne")).toBeUndefined();
 });
 
-test("a long line is shown around its change, a short one whole", () => {
-  const [before, after] = ["a".repeat(500), "z".repeat(500)];
-  const [older, newer] = [`${before}port: 80${after}`, `${before}port: 8080${after}`];
-  // The first two digits are the same.
-  expect(changedPart(newer, older)).toBe(`…${"a".repeat(32)}port: 8080${"z".repeat(40)}…`);
-  expect(changedPart(older, newer)).toBe(`…${"a".repeat(32)}port: 80${"z".repeat(40)}…`);
-  expect(changedPart(before)).toBe(`${"a".repeat(160)}…`);
-  expect(changedPart("port: 80", "port: 8080")).toBe("port: 80");
+test("beyond the limit of the search, a diff is still correct, and small if lines are unique", () => {
+  const next = numbers(11);
+  for (const kinds of [3, 500, 1e9]) {
+    const older = Array.from({ length: 5000 }, () => String(next(kinds)));
+    const newer = older.flatMap((line, at) => (at % 10 === 0 ? [[], ["new"], [line, "new"]][next(3)] : [line]));
+    newer.splice(2000, 0, ...Array.from({ length: 300 }, (_, at) => `block ${at}`));
+    const hunks = difference(older.join("\n"), newer.join("\n"));
+    expect(apply(older.join("\n"), hunks)).toBe(newer.join("\n"));
+    if (kinds === 1e9) expect(linesOf(hunks)).toBeLessThanOrEqual(800);
+  }
 });

@@ -1,4 +1,4 @@
-import { changedPart, difference, keyText, type LogIndex } from "../../base/index.ts";
+import { difference, firstRows, keyText, type Hunk, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE } from "../../fsm/index.ts";
 import type { History, RowChange } from "../../history/index.ts";
 import { textOf } from "../keys/value-text.ts";
@@ -37,6 +37,7 @@ const SCANNED_MAX = 2000;
 /** A key that changes more often is probably a counter: it shows only its last changes, and none if it is unrelated. */
 const PER_KEY_MAX = 6;
 const DIFF_LINES_MAX = 20;
+const DIFF_CHARACTERS_MAX = 400;
 /** A shorter line fits into `was` and `now`. */
 const SHORT_LINE_MAX = 100;
 
@@ -91,20 +92,16 @@ function describe(
   const summary = diffValues(before, after);
   const [was, now] = [before && textOf(before.value), after && textOf(after.value)];
   if (summary.binary === true || (isShort(was) && isShort(now))) return summary;
-  const lines = diffLines(was, now);
-  return { ...summary, diff: lines.slice(0, DIFF_LINES_MAX), diff_omitted: Math.max(0, lines.length - DIFF_LINES_MAX) };
+  const hunks = hunksOf(was, now);
+  const diff = firstRows(hunks, DIFF_LINES_MAX, DIFF_CHARACTERS_MAX).map(({ sign, text }) => sign + text);
+  const count = hunks.reduce((sum, hunk) => sum + hunk.was.length + hunk.now.length, 0);
+  return { ...summary, diff, diff_omitted: count - diff.length };
 }
 
 /** A side is undefined if the key did not exist. */
-function diffLines(was: string | undefined, now: string | undefined): readonly string[] {
-  const hunks =
-    was === undefined || now === undefined
-      ? [{ was: was?.split("\n") ?? [], now: now?.split("\n") ?? [] }]
-      : difference(was, now);
-  return hunks.flatMap((hunk) => [
-    ...hunk.was.map((line, at) => `-${changedPart(line, hunk.now[at])}`),
-    ...hunk.now.map((line, at) => `+${changedPart(line, hunk.was[at])}`),
-  ]);
+function hunksOf(was: string | undefined, now: string | undefined): readonly Hunk[] {
+  if (was !== undefined && now !== undefined) return difference(was, now);
+  return [{ at: 0, to: 0, was: was?.split("\n") ?? [], now: now?.split("\n") ?? [] }];
 }
 
 /** Whether a summary shows the value exactly. */

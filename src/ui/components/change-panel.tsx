@@ -4,10 +4,10 @@ import type { Key } from "../api/keys.ts";
 import { timeOf } from "../state/index-times.ts";
 import type { Draft } from "../state/drafts.ts";
 import type { SyntaxProblem } from "../text/check-syntax.ts";
-import { mergeChanges, difference, type Hunk } from "../../base/line-diff.ts";
+import { mergeChanges, difference, linesOf, type Hunk } from "../../base/line-diff.ts";
 import { GroupedNumber, plural } from "../text/numbers.tsx";
 import { at, clock } from "../text/times.tsx";
-import { Hunks, linesOf } from "./hunks.tsx";
+import { Hunks } from "./hunks.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 

@@ -37,6 +37,8 @@ export function ChangeSummary({ of: { was, now, lines, binary, erased } }: { rea
   }
   if (binary) return <>binary value changed</>;
   if (lines > 1) return <>{was === null ? `new, ${lines} lines` : `${lines} lines changed`}</>;
+  // The summary has only the beginning of a line, without its spacing.
+  if (lines === 1 && was === now && !erased) return <>1 line changed</>;
   return (
     <>
       {was === null ? <span class="muted">new:</span> : <span class="muted code">{was === "" ? empty : was}</span>}

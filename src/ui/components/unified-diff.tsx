@@ -1,47 +1,34 @@
 import type { JSX } from "preact";
-import { difference } from "../../base/line-diff.ts";
+import { diffSections, terminatedLines, type DiffRow } from "../../base/diff-rows.ts";
 import { plural } from "../text/numbers.tsx";
 
 /** Lines of context around a change. */
 const AROUND = 2;
 
-interface Row {
-  readonly sign: "" | "−" | "+";
-  readonly line: number;
-  readonly text: string;
-}
-
 /** A unified diff. Long unchanged parts are collapsed. */
 export function UnifiedDiff({ was, now }: { readonly was: string; readonly now: string }): JSX.Element {
-  const lines = now.split("\n");
-  const rows: (Row | number)[] = [];
-  const same = (from: number, to: number): void => {
-    for (let at = from; at < to; at += 1) rows.push({ sign: "", line: at + 1, text: lines[at] ?? "" });
-  };
+  const rows: (DiffRow | number)[] = [];
   let done = 0;
-  const fold = (end: number, isLast: boolean): void => {
-    const from = done === 0 ? 0 : Math.min(done + AROUND, end);
-    const until = isLast ? end : Math.max(from, end - AROUND);
-    same(done, from);
-    if (until > from) rows.push(until - from);
-    same(until, end);
-  };
-  for (const hunk of difference(was, now)) {
-    fold(hunk.to, false);
-    rows.push(...hunk.was.map((text): Row => ({ sign: "−", line: 0, text })));
-    rows.push(...hunk.now.map((text, at): Row => ({ sign: "+", line: hunk.to + at + 1, text })));
-    done = hunk.to + hunk.now.length;
+  for (const section of diffSections(was, now, AROUND)) {
+    if (section.to > done) rows.push(section.to - done);
+    for (const row of section.rows) rows.push(row);
+    done = section.to + section.nowCount;
   }
-  fold(lines.length, true);
+  const rest = terminatedLines(now).length - done;
+  if (rest > 0) rows.push(rest);
+  // Most values have no final newline, which matters only if it changes.
+  const hasRemarks = was.endsWith("\n") !== now.endsWith("\n");
   return (
     <div class="diff">
       {rows.map((row, position) =>
         typeof row === "number" ? (
           <p key={position}>{plural(row, "unchanged line")}</p>
+        ) : row.sign === "\\" ? (
+          hasRemarks && <p key={position}>No final newline</p>
         ) : (
-          <div key={position} class={row.sign === "+" ? "now" : row.sign === "−" ? "was" : ""}>
-            <span>{row.line || ""}</span>
-            <span>{row.sign}</span>
+          <div key={position} class={row.sign === "+" ? "now" : row.sign === "-" ? "was" : ""}>
+            <span>{row.sign === "-" ? "" : row.line}</span>
+            <span>{row.sign === "-" ? "−" : row.sign.trim()}</span>
             {row.text}
           </div>
         ),

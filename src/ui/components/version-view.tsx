@@ -5,12 +5,12 @@ import { go, to } from "../router.ts";
 import { recordKeyAction, type Action } from "../state/undo.ts";
 import { useLive } from "../state/live.ts";
 import { syntaxOf } from "../text/highlight.tsx";
-import { mergeChanges, difference } from "../../base/line-diff.ts";
+import { mergeChanges, difference, linesOf } from "../../base/line-diff.ts";
 import { errorMessage } from "../api/request.ts";
 import { plural } from "../text/numbers.tsx";
 import { changeTime } from "../text/times.tsx";
 import { UnifiedDiff } from "./unified-diff.tsx";
-import { Hunks, linesOf } from "./hunks.tsx";
+import { Hunks } from "./hunks.tsx";
 import { EmptyState, Placeholder } from "./empty-state.tsx";
 import { TextReader } from "./text-editor.tsx";
 
