@@ -13,30 +13,32 @@ const parse = (name: string, line: string) =>
     line.split(" "),
   ).positionals;
 
-test("no command takes its own flag with one dash for an argument, and the error has the spelling", () => {
+test("no command takes its own flag with one dash for an argument other than a value, and the error has the spelling", () => {
   for (const command of COMMANDS)
     for (const at of command.positionals.keys())
-      for (const { name } of command.flags)
+      for (const { name } of command.positionals[at].name === "VALUE" ? [] : command.flags)
         expect(() => parseArguments(command, [...Array.from({ length: at }, () => "a"), `-${name}=secret`])).toThrow(
           `Unknown flag -${name} for konsul ${command.path.join(" ")} (did you mean --${name}?)`,
         );
 });
 
-test("no flag of a consul command with arguments is taken for a key, and none of its kv put for a value", () => {
-  for (const { name, flags } of CONSUL_COMMANDS.filter(({ usage }) => usage !== ""))
-    for (const flag of Object.keys(flags))
-      expect(() => parse("kv put", name === "kv put" ? `k -${flag}` : `-${flag} v`)).toThrow(`Unknown flag -${flag} `);
+test("no flag of a consul command with arguments is taken for a key, and each is a valid value", () => {
+  for (const { flags } of CONSUL_COMMANDS.filter(({ usage }) => usage !== ""))
+    for (const flag of Object.keys(flags)) {
+      expect(() => parse("kv put", `-${flag} v`)).toThrow(`Unknown flag -${flag} `);
+      expect(parse("kv put", `k -${flag}=1`)).toEqual(["k", `-${flag}=1`]);
+    }
   for (const line of ["-recurse", "-recurse web/", "web/ --recurse"])
     expect(() => parse("kv get", line)).toThrow("konsul kv export PREFIX");
 });
 
-test("dc suggests --datacenter, and is neither a key nor a value", () => {
-  for (const line of ["-dc=west k", "k -dc=west", "k v -dc west", "k v --dc west"])
+test("dc suggests --datacenter, and is no key", () => {
+  for (const line of ["-dc=west k", "k v -dc west", "k v --dc west"])
     expect(() => parse("kv put", line)).toThrow("did you mean --datacenter?");
 });
 
 test("other arguments with a dash, a child's flags, and all after -- stay arguments", () => {
-  for (const line of ["-1 -1", "-foo -", "jvm -Xmx1g", "jvm -verbose", "-- -flags=42 -cas"])
+  for (const line of ["-1 -1", "-foo -", "jvm -Xmx1g", "k -json", "k -timeout=30s", "k -dc=west", "-- -flags=42 -cas"])
     expect(parse("kv put", line)).toEqual(line.split(" ").slice(-2));
   expect(parse("lock", "k find -name x --name -ttl")).toEqual(["k", "find", "-name", "x"]);
   expect(parse("watch", "--key k jq -json")).toEqual(["jq", "-json"]);
