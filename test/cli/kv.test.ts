@@ -52,6 +52,42 @@ describe("kv import", () => {
     expect(await stored()).toEqual({ "q/a": "base64 test" });
   });
 
+  test("doubts lines with sorted fields only if a value is the base64 of a text", async () => {
+    const sorted = (...values) =>
+      values.map((value, at) => JSON.stringify({ flags: 0, key: `s/${at}`, value })).join("\n");
+    for (const values of [["dGVzdA=="], ["AP8=", "YQpiCg==", "AAAA"]])
+      expect(await importing(sorted(...values))).toMatchObject({
+        code: 1,
+        problems: expect.stringContaining("--consul"),
+      });
+    expect((await importing(sorted("8080", "prod", "true", "AAAA"))).code).toBe(0);
+    expect(await stored()).toEqual({ "s/0": "8080", "s/1": "prod", "s/2": "true", "s/3": "AAAA" });
+  });
+
+  test("does not retry where no agent has responded, and announces later retries", async () => {
+    const input = file('{"key":"r/a","value":"1"}');
+    let requestCount = 0;
+    const proxy = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch: async (request) => {
+        const { pathname, search } = new URL(request.url);
+        if (pathname === "/kv/txn" && (requestCount += 1) === 2)
+          return Response.json({ error: "outcome_unknown", message: "Unknown" }, { status: 504 });
+        const { method, headers } = request;
+        return fetch(agent.url + pathname + search, { method, headers, body: await request.bytes() });
+      },
+    });
+    const url = proxy.url.origin;
+    expect(await konsul(["kv", "import", input], { url })).toMatchObject({
+      code: 0,
+      problems: expect.stringContaining("Retrying for up to 60 s: Unknown"),
+    });
+    await proxy.stop(true);
+    const { code, problems } = await konsul(["kv", "import", input], { url });
+    expect([code, problems.includes("connection refused"), problems.includes("Retrying")]).toEqual([1, true, false]);
+  });
+
   test("names line, key and cause of a wrong entry, and writes nothing then", async () => {
     const good = '{"key":"u/a","value":"1"}\n';
     for (const [wrong, cause] of [

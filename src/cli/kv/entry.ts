@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { formatDuration, isBase64, jsonProblem, parseDuration, parseExact } from "../../base/index.ts";
 import { suggestion } from "../../config/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
@@ -95,8 +96,14 @@ function isFromConsul(fields: Fields, { isListed }: JsonObject, named: string, d
   const doubt = `${named}: this value may be text, or base64 as Consul writes it. Add --consul if it is base64, or order the fields as key, value, flags if it is text`;
   if (!isBase64(value)) doubts?.set(order, undefined);
   else if (isListed || doubts === undefined) throw new CommandFailed(doubt);
-  else if (!doubts.has(order)) doubts.set(order, doubt);
+  else if (!doubts.has(order) && decodesToText(value)) doubts.set(order, doubt);
   return false;
+}
+
+/** Many words, such as `8080` and `prod`, are valid base64 by chance, but hardly that of a text. */
+function decodesToText(base64: string): boolean {
+  const bytes = Buffer.from(base64, "base64");
+  return isUtf8(bytes) && !/(?![\t\r\n])[\p{Cc}\p{Cn}]/u.test(bytes.toString());
 }
 
 /** Whether an object is a line of `konsul kv export`, whose text must not be decoded as base64. */

@@ -1,15 +1,16 @@
 import { statSync } from "node:fs";
 import { batches, keyBytes } from "../../base/index.ts";
-import { Client, failure, type ApiResponse } from "../agent-api/client.ts";
+import { Client, failure } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import { inputFileName, spoolToTempFile, streamInput } from "../input.ts";
+import { say } from "../terminal/messages.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { readEntry, sizeOf, type Entry } from "./entry.ts";
 import { jsonObjects } from "./json-values.ts";
-import { allowingLargeValues, KeyWriter, operationsOf } from "./key-writer.ts";
+import { allowingLargeValues, KeyWriter, operationsOf, type Send } from "./key-writer.ts";
 
 const BATCH = {
   countMax: 64,
@@ -49,7 +50,7 @@ export async function importKeys(args: ParsedArgs): Promise<number> {
   const read = (): AsyncGenerator<InputEntry> => entriesOf(args, { file: input.file, name });
   const client = new Client(args);
   const change = new BulkChange(args, "import");
-  const writer = new KeyWriter(async (...request) => withRetries(async () => client.request(...request)), change);
+  const writer = new KeyWriter(retryingSender(client), change);
   let total = 0;
   try {
     await withProgress(
@@ -134,16 +135,28 @@ async function store(writer: KeyWriter, change: BulkChange, batch: readonly Inpu
   }
 }
 
-/** Writing the same keys again is harmless, so an unknown outcome is retried too. */
-async function withRetries(send: () => Promise<ApiResponse>): Promise<ApiResponse> {
-  for (const deadline = performance.now() + RETRY_TIMEOUT_MS; ;) {
-    const isLate = performance.now() >= deadline;
-    try {
-      const reply = await send();
-      if (isLate || !TRANSIENT_ERRORS.has(String(toRecord(reply.bytes)["error"]))) return reply;
-    } catch (cause) {
-      if (isLate || !(cause instanceof Unreachable)) throw cause;
+/**
+ * Writing the same keys again is harmless, so an unknown outcome is retried too. An address at which no agent has ever
+ * responded is probably wrong, and fails at once.
+ */
+function retryingSender(client: Client): Send {
+  let hasResponded = false;
+  return async (...request) => {
+    const deadline = performance.now() + RETRY_TIMEOUT_MS;
+    for (let attempt = 0; ; attempt += 1) {
+      const isLate = performance.now() >= deadline;
+      let problem: CommandFailed;
+      try {
+        const reply = await client.request(...request);
+        hasResponded = true;
+        if (isLate || !TRANSIENT_ERRORS.has(String(toRecord(reply.bytes)["error"]))) return reply;
+        problem = failure(reply);
+      } catch (cause) {
+        if (isLate || !hasResponded || !(cause instanceof Unreachable)) throw cause;
+        problem = cause;
+      }
+      if (attempt === 0) say.warn(`Retrying for up to ${RETRY_TIMEOUT_MS / 1000} s: ${problem.message}`);
+      await Bun.sleep(RETRY_MS);
     }
-    await Bun.sleep(RETRY_MS);
-  }
+  };
 }
