@@ -243,7 +243,9 @@ test("a sync that fails halfway can be undone or repeated, and offers no undo wi
   await undo(await halfway(agent));
   expect(await entries("half/")).toEqual([]);
   const forgetful = await startAgent({ "history.keep": "0" });
-  expect(await halfway(forgetful)).toMatch(/^This sync does not fit.*\n.*Synced 64 keys.*\nThis cannot be undone/);
+  expect(await halfway(forgetful)).toMatch(
+    /^This sync does not fit.*\n(Created .*\n){64}.*Synced 64 keys.*\nThis cannot be undone/,
+  );
   expect(await konsul(`${line} --check`, forgetful)).toMatchObject(failed("6 created"));
   expect((await konsul(line, forgetful)).problems).toMatch(/6 created.*\nThis cannot be undone/);
 });
@@ -276,7 +278,7 @@ test("a token for the prefix suffices at a follower and a client agent, and --ch
     expect(await konsul(`${line} --yes${alice}`, at)).toMatchObject(failed("app/extra cannot be synced"));
     const { code, out } = await konsul(`${line} --check${ci}`, at);
     expect(code).toBe(1);
-    expect(out).toMatch(new RegExp(`^- app/a "…x+old"\n\\+ app/a "…x+new"\n  last change: \\w+ by ${author}, \\d{4}-`));
+    expect(out).toMatch(new RegExp(`^- app/a "x+old"\n\\+ app/a "x+new"\n  last change: \\w+ by ${author}, \\d{4}-`));
     await undo((await konsul(`${line} --yes${ci}`, at)).problems, at, ci);
   }
 });
@@ -298,4 +300,106 @@ test.each([
   const value = "x".repeat(3000);
   expect(await konsul(`kv sync ${tree({ a: value })} narrow/ --yes`, narrow)).toMatchObject({ code: 0 });
   expect((await narrow.call("GET /kv/narrow/a?raw")).text).toBe(value);
+});
+
+test("--prune spares the keys of an empty directory at any depth, and names it", async () => {
+  const kept = { "db/host": "1", "db/deep/port": "1", "team/lib/x": "1", "cloned/x": "1" };
+  await konsul(`kv sync ${tree({ ...kept, a: "1", db2: "1", "team/old": "1", "gone/x": "1" })} sub --yes`);
+  const root = tree({ a: "1", "cloned/.git": "gitdir: elsewhere" });
+  for (const path of ["db", "team/lib", "unused"]) mkdirSync(join(root, path), { recursive: true });
+  const { code, problems } = await konsul(`kv sync ${root} sub --prune --yes`);
+  expect([code, await values("sub/")]).toEqual([0, { ...kept, a: "1" }]);
+  expect(Array.from(problems.matchAll(/empty directory (\S+)/g), ([, path]) => path)).toEqual(
+    ["cloned", "db", "team/lib"].map((path) => join(root, path)),
+  );
+  expect(await konsul(`kv sync ${tree({ "lib/.git": "" })} sub/team --prune --yes`)).toMatchObject(
+    failed("has no files"),
+  );
+});
+
+test("--exclude leaves files and keys alone at any depth, and an applied sync names its keys without values", async () => {
+  const others = { "run/pid": "1", "a/run/pid": "1", "db.local": "key", top: "1" };
+  await konsul(`kv sync ${tree({ ...others, old: "secret", port: "secret", "a/top": "1" })} ex --yes`);
+  const files = { port: "secret2", "b/run": "1", "README.md": "1", "b/x.yml~": "1", "db.local": "file" };
+  const flags = ["*.md", "*~", "*.local", "run/", "/top", "link"].map((glob) => `--exclude ${glob}`).join(" ");
+  const line = `kv sync ${tree(files, { "b/link": "missing" })} ex --prune ${flags}`;
+  const { out, problems } = await konsul(`${line} --yes`);
+  expect(await values("ex/")).toEqual({ ...others, port: "secret2", "b/run": "1" });
+  expect(problems).toStartWith(
+    "Changed ex/port\nCreated ex/b/run\nDeleted ex/a/top\nDeleted ex/old\nSkipped 4 keys because of --exclude",
+  );
+  expect(out + problems).not.toContain("secret");
+  expect((await konsul(`${line} --check`)).code).toBe(0);
+  expect((await konsul(`${line} --exclude ex/old --check`)).problems).toContain('may mean "/old"');
+  for (const glob of ["!port", "/"]) expect((await konsul(`${line} --exclude ${glob} --yes`)).code).toBe(2);
+  const { applied } = JSON.parse((await konsul(`kv sync ${tree({ port: "3" })} ex --yes --json`)).out);
+  expect(applied).toEqual([{ key: "ex/port", effect: "changed" }]);
+});
+
+test("--exclude lets a token sync a prefix in which some keys are denied to it", async () => {
+  const management = crypto.randomUUID();
+  const secured = await startAgent({ "acl.enabled": true, "acl.initial_management_token": management });
+  const root = ` --token ${management}`;
+  await konsul(
+    `acl policy set ci --rule kv:prefix:app/:list,read,write,delete --rule kv:prefix:app/run/:deny${root}`,
+    secured,
+  );
+  for (const key of ["run/pid 1", "old 1", "b 1", "ttl 1 --ttl 1h"]) await konsul(`kv put app/${key}${root}`, secured);
+  const token = (await konsul(`acl token create --policy ci${root}`, secured)).out.trim();
+  const line = `kv sync ${tree({ a: "1", b: "2", "run/pid": "2" })} app --prune --yes --token ${token}`;
+  expect((await konsul(line, secured)).code).toBe(1);
+  expect(await konsul(`${line} --exclude run`, secured)).toMatchObject({
+    code: 0,
+    problems: expect.stringMatching(
+      /cannot read all keys.*\nChanged app\/b\nCreated app\/a\nDeleted app\/old\nSkipped app\/ttl/,
+    ),
+  });
+  expect((await konsul(`${line} --exclude other`, secured)).problems).toContain("app/run/pid cannot be synced");
+  expect((await konsul(`kv get app/run/pid${root}`, secured)).out.trim()).toBe("1");
+});
+
+test.each([
+  ["app.json/db/port", "app.json"],
+  ["db", "db/deep/host"],
+])("the key %s beside the file %s gets a warning whose remedy works", async (key, file) => {
+  const prefix = crypto.randomUUID();
+  await put(`${prefix}/${key}`, "1");
+  const line = `kv sync ${tree({ [file]: "1" })} ${prefix}`;
+  expect((await konsul(`${line} --prune --dry-run`)).problems).not.toContain("beside");
+  expect(await konsul(`${line} --yes`)).toMatchObject({
+    code: 0,
+    problems: expect.stringMatching(/beside.*Add --prune/),
+  });
+  const { code, problems } = await konsul(`${line} --prune --check`);
+  const [warning, remedy] = /.*beside.*Run konsul (.*) --http-addr/.exec(problems);
+  expect([code, warning.includes(`"${prefix}/${key}"`), warning.includes(`"${prefix}/${file}"`)]).toEqual([
+    0,
+    true,
+    true,
+  ]);
+  await konsul(remedy);
+  expect(await values(`${prefix}/`)).toEqual({ [file]: "1" });
+});
+
+test("a prefix with a dot segment and invalid JSON or YAML get warnings, and are synced", async () => {
+  for (const prefix of ["./dots", "../dots/", "dots/."])
+    expect(await konsul(`kv sync ${tree({ port: "1" })} ${prefix} --yes`)).toMatchObject({
+      code: 0,
+      problems: expect.stringMatching(/stay in the keys, as in ".*\/port". You may mean the prefix "dots\/"/),
+    });
+  const valid = { "ok.json": "{}\n", "empty.json": "", "two.yaml": "a: 1\n---\na: !Ref b\n", "text.txt": "{" };
+  const invalid = { "a.json": '{"a": 1,', "b.YML": "a: 1\nb: [secret\n", "c.yaml": "a: 1\na: 2\n" };
+  const { code, problems } = await konsul(`kv sync ${tree({ ...valid, ...invalid })} v1.0 --yes`);
+  const named = Array.from(problems.matchAll(/v1.0\/(\S+) is not valid \w+: line \d/g), ([, name]) => name);
+  expect([code, named, await values("v1.0/")]).toEqual([0, Object.keys(invalid), { ...valid, ...invalid }]);
+  expect(problems).not.toMatch(/secret|PREFIX|ok.json is/);
+});
+
+test("one line counts the folders of Consul's web UI", async () => {
+  for (const name of Object.keys(many(12))) await put(`ui/${name}/`, "");
+  await put("ui/value/", "1");
+  for (const line of [`kv export ui --dir ${tree()}`, `kv sync ${tree({ a: "1" })} ui --dry-run`]) {
+    expect((await konsul(line)).problems).toMatch(/^Skipped 12 keys .* and 2 more\nSkipped ui\/value\/: /);
+    expect(JSON.parse((await konsul(`${line} --json`)).out).skipped[0]).toEqual({ key: "ui/k0/", reason: "file_name" });
+  }
 });

@@ -76,6 +76,15 @@ describe.if(requires("script"))("on a terminal", () => {
     expect([shown.includes(PROMPT), (await keys()).includes("who/a")], shown).toEqual([isAsked, isAsked]);
   });
 
+  test("a diff is coloured, unless NO_COLOR is set or it is redirected", async () => {
+    const index = await put("colour/a");
+    await konsul(["kv", "put", "colour/a", "1\n2\n"], { url: agent.url });
+    const words = `diff colour/ --from ${index}`;
+    expect((await inTerminal(words)).shown).toContain("\u001B[32m+2\u001B[0m");
+    for (const plain of [await inTerminal(words, "", "exec env NO_COLOR=1"), await inTerminal(`${words} | cat`)])
+      expect(plain.shown).toContain("\r\n+1\r\n+2\r\n");
+  });
+
   test("a dry run, and a revert that deletes nothing, do not ask", async () => {
     const index = await put("quiet/a");
     await konsul(["kv", "put", "quiet/a", "2"], { url: agent.url });

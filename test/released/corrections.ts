@@ -11,6 +11,10 @@ const BINARY_KEY = [
   /^etcd_etcd POST \/v3\/kv\/put(?:: status was 400, is 200|\.(?:error|code|message): is missing)$/,
   "the key 0xFF was rejected: as in etcd, a key may have any bytes",
 ] as const;
+const CHANGED_FLAGS = [
+  /^konsul kv diff h\/ .*: printed "(.*"80")\n(.*"8o")\n", prints "\1 \(flags 3\)\n\2 \(flags 0\)\n"$/s,
+  "the diff hid that the key's flags had changed",
+] as const;
 
 /** Promises that no longer hold, by release: what the reported difference looks like, and the reason. */
 const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
@@ -28,6 +32,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     [/^consul members -status=failed: printed "Node Address .*", prints ""$/, AS_CONSUL],
   ],
   "0.3.0": [
+    CHANGED_FLAGS,
     BINARY_KEY,
     EXPANDED,
     ROLES,
@@ -37,14 +42,21 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
       "404 said that the key did not exist before the history begins: 410 says unknown",
     ],
   ],
-  "0.4.0": [BINARY_KEY, EXPANDED, ROLES, [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
+  "0.4.0": [
+    CHANGED_FLAGS,
+    BINARY_KEY,
+    EXPANDED,
+    ROLES,
+    [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
+  ],
   "0.5.0": [
+    CHANGED_FLAGS,
     [
       /^instance cache cache: was .*"status":"passing".*, is .*"status":"critical"/,
       "after a total loss, a dead client agent's instance came back as passing: it is critical until the agent connects",
     ],
   ],
-  "0.6.0": [],
+  "0.6.0": [CHANGED_FLAGS],
   "0.7.0": [],
 };
 

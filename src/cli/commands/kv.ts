@@ -10,7 +10,7 @@ const CAS: Flag = {
 
 const AT: Flag = { name: "at", value: "TIME", help: `read at this point in time: ${POINT_IN_TIME_FORMS}` };
 const PREFIX: Flag = { name: "prefix", value: "PREFIX", help: "all keys under this prefix, instead of KEY" };
-const DRY_RUN: Flag = { name: "dry-run", help: "count what would be created, changed and deleted, and change nothing" };
+const DRY_RUN: Flag = { name: "dry-run", help: "show what would be created, changed and deleted, and change nothing" };
 const YES: Flag = { name: "yes", help: "on a terminal, do not ask for confirmation" };
 const TTL_NOTE =
   "A key keeps its TTL, which starts again. Locks and keys attached to an etcd lease are skipped and named.";
@@ -157,6 +157,12 @@ export const KV_COMMANDS: readonly Command[] = [
     ],
     flags: [
       { name: "prune", help: "also delete the keys that have no file" },
+      {
+        name: "exclude",
+        value: "GLOB",
+        help: "neither read nor change the files and keys that match, at any depth; a leading / anchors the pattern",
+        isRepeatable: true,
+      },
       { ...DRY_RUN, help: "print the plan, and change nothing" },
       {
         name: "check",

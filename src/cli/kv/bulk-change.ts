@@ -2,7 +2,7 @@ import { printable } from "../../base/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { say } from "../terminal/messages.ts";
-import { plural, printResult } from "../terminal/output.ts";
+import { namesText, plural, printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { Undo } from "./undo.ts";
 
@@ -11,6 +11,8 @@ type Fields = Readonly<Record<string, unknown>>;
 export interface Skipped {
   readonly key: string;
   readonly reason: string;
+  /** The keys with the same text share one warning, which counts them. */
+  readonly sharedWarning?: string;
 }
 
 const VERBS = {
@@ -21,6 +23,12 @@ const VERBS = {
   restore: ["Restoring", "Restored"],
   revert: ["Reverting", "Reverted"],
   sync: ["Syncing", "Synced"],
+} as const;
+
+const EFFECTS = {
+  created: ["Would create", "Created"],
+  changed: ["Would change", "Changed"],
+  deleted: ["Would delete", "Deleted"],
 } as const;
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -41,10 +49,33 @@ const REASONS: Readonly<Record<string, string>> = {
   left: "it is locked or has changed since",
 };
 
+const KEYS_SHOWN = 10;
+
 export const NO_UNDO = "This cannot be undone: the server retains no history";
 
 export function warnSkipped({ key, reason }: Skipped): void {
   say.warn(`Skipped ${printable(key)}: ${REASONS[reason] ?? printable(reason)}`);
+}
+
+export function warnAllSkipped(all: readonly Skipped[]): void {
+  for (const [warning, group] of Map.groupBy(all, ({ sharedWarning }) => sharedWarning)) {
+    if (warning === undefined) group.forEach(warnSkipped);
+    else
+      say.warn(
+        printable(`Skipped ${plural(group.length, "key")} ${warning}: ${keysText(group.map(({ key }) => key))}`),
+      );
+  }
+}
+
+/** For `--json`. */
+export function skippedFields(all: readonly Skipped[]): readonly Fields[] {
+  return all.map(({ key, reason }) => ({ key, reason }));
+}
+
+/** The first keys, quoted, and the count of the others. */
+export function keysText(keys: readonly string[]): string {
+  const more = keys.length - KEYS_SHOWN;
+  return `${namesText(keys.slice(0, KEYS_SHOWN))}${more > 0 ? ` and ${more} more` : ""}`;
 }
 
 /** What a command that changes many keys has done, or would do: its counts, its progress and its undo. */
@@ -96,6 +127,12 @@ export class BulkChange {
     }
   }
 
+  /** Names a key, without its value. A sync does so as it writes, and import, copy and move with `--dry-run`. */
+  nameKey(effect: keyof typeof EFFECTS, key: string): void {
+    const isNamed = this.#verb === "sync" ? !this.isDryRun : this.#args.has("dry-run") && this.#verb !== "restore";
+    if (isNamed && !this.#args.has("json")) say.info(`${EFFECTS[effect][this.isDryRun ? 0 : 1]} ${printable(key)}`);
+  }
+
   /** To be called before each write. After Ctrl-C it ends the process. */
   stopIfInterrupted(): void {
     if (this.#isInterrupted) this.#stop();
@@ -131,11 +168,11 @@ export class BulkChange {
     const json = {
       ...fields,
       ...(this.hasCounts ? this.counts : {}),
-      skipped: this.skipped,
+      skipped: skippedFields(this.skipped),
       ...(this.isDryRun ? { dry_run: true } : {}),
       ...(this.canUndo ? { undo_command: command } : {}),
     };
-    if (!this.#args.has("json")) for (const one of this.skipped) warnSkipped(one);
+    if (!this.#args.has("json")) warnAllSkipped(this.skipped);
     const end = this.isDryRun ? ["Dry run: nothing was changed"] : this.#undoLines();
     const fails = this.#args.has("strict") && this.skipped.length > 0;
     const failed = fails

@@ -8,7 +8,7 @@ import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { plural, printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { warnSkipped, type Skipped } from "./bulk-change.ts";
+import { skippedFields, warnAllSkipped, type Skipped } from "./bulk-change.ts";
 import { toEntry, valueBytes } from "./entry.ts";
 import { directoriesOf, directoryPrefix, readFileKeys } from "./file-keys.ts";
 import { FILES_PER_TURN, pathBytes, realDirectory } from "./read-directory.ts";
@@ -33,8 +33,12 @@ export async function exportDirectory(args: ParsedArgs, directory: string): Prom
   };
   await withProgress(() => `Exporting: ${exported} of ${keys.size} keys`, writeAll);
   const skipped = [...unfit, ...Array.from(parents, (key) => ({ key, reason: "file_and_directory" })), ...blocked];
-  if (!args.has("json")) skipped.forEach(warnSkipped);
-  printResult(args, { prefix, exported, skipped }, { note: `Exported ${plural(exported, "key")} to ${directory}` });
+  if (!args.has("json")) warnAllSkipped(skipped);
+  printResult(
+    args,
+    { prefix, exported, skipped: skippedFields(skipped) },
+    { note: `Exported ${plural(exported, "key")} to ${directory}` },
+  );
   if (blocked.length === 0) return 0;
   throw new CommandFailed(`The export lacks ${plural(blocked.length, "key")}, as existing files are in the way`);
 }

@@ -1,18 +1,26 @@
 // Which keys correspond to files. Export and sync share this rule, so a sync never prunes what an export left out.
-import { canonicalKey, keyBytes } from "../../base/index.ts";
-import type { Client } from "../agent-api/client.ts";
+import { canonicalKey, keyBytes, printable, urlKey } from "../../base/index.ts";
+import { failure, type Client } from "../agent-api/client.ts";
+import { listIn, toRecord } from "../agent-api/json-record.ts";
+import { UsageError } from "../errors.ts";
 import { LABEL } from "../lock/label.ts";
 import { isLastRun } from "../lock/once-per.ts";
+import { say } from "../terminal/messages.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { Skipped } from "./bulk-change.ts";
 import { holderOf } from "./entry.ts";
+import { pathOf } from "./keys.ts";
 import { currentKeys, semaphoreOf } from "./restore-plan.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
+const PAGE_ROWS = 1000;
 const NAME_BYTES_MAX = 255;
 /** Linux allows 4,096, and the rest is for the directory's own path. */
 const PATH_BYTES_MAX = 3072;
+
+/** Takes a path relative to the directory or the prefix. */
+export type PathTest = (path: string) => boolean;
 
 export interface FileKeys {
   /** As the API lists them, by key. */
@@ -30,16 +38,20 @@ export function directoryPrefix(given: string): string {
 }
 
 /** @throws CommandFailed */
-export async function readFileKeys(client: Client, prefix: string): Promise<FileKeys> {
+export async function readFileKeys(client: Client, prefix: string, isExcluded?: PathTest): Promise<FileKeys> {
   const [keys, leftAlone] = [new Map<string, Fields>(), new Map<string, Fields>()];
   const skipped: Skipped[] = [];
+  const firstKeyPath = pathOf(undefined, { prefix, limit: "1" });
   const read = async (): Promise<void> => {
-    for await (const fields of currentKeys(client, prefix)) {
+    const isPartial = isExcluded !== undefined && (await client.request("GET", firstKeyPath)).status === 403;
+    for await (const fields of isPartial ? readableKeys(client, prefix) : currentKeys(client, prefix)) {
       const key = String(fields["key"]);
-      const holder = holderOf(fields) ?? semaphoreOf(fields["flags"]) ?? lockRecordOf(key, fields["value"]);
-      const reason = holder ?? ("expires" in fields ? "ttl" : pathProblem(key.slice(prefix.length)));
-      (reason === undefined ? keys : leftAlone).set(key, fields);
-      if (reason !== undefined) skipped.push({ key, reason });
+      const skip =
+        isExcluded?.(key.slice(prefix.length)) === true
+          ? { reason: "exclude_flag", sharedWarning: "because of --exclude" }
+          : skipOf(key, prefix, fields);
+      (skip === undefined ? keys : leftAlone).set(key, fields);
+      if (skip !== undefined) skipped.push({ key, ...skip });
     }
   };
   await withProgress(() => `Reading: ${keys.size} keys`, read);
@@ -49,6 +61,48 @@ export async function readFileKeys(client: Client, prefix: string): Promise<File
     leftAlone,
     parents: new Set([...keys.keys()].flatMap(directoriesOf).filter((one) => keys.has(one))),
   };
+}
+
+/** A list with values is denied as a whole if any key is, so the readable keys are read one by one. */
+async function* readableKeys(client: Client, prefix: string): AsyncGenerator<Fields> {
+  const query = { prefix, rows: "true", readable: "true", consistent: "true", limit: String(PAGE_ROWS) };
+  for (let offset = 0; ; offset += PAGE_ROWS) {
+    const rows = listIn(await client.json("GET", pathOf(undefined, { ...query, offset: String(offset) })), "rows");
+    if (offset === 0)
+      say.warn(
+        printable(`This token cannot read all keys under "${prefix}". The others stay, and it cannot undo a sync`),
+      );
+    for (const { key } of rows) {
+      const response = await client.request("GET", pathOf(urlKey(String(key)), { consistent: "true" }));
+      if (response.status < 300) yield toRecord(response.bytes);
+      else if (response.status !== 404) throw failure(response);
+    }
+    if (rows.length < PAGE_ROWS) return;
+  }
+}
+
+function skipOf(key: string, prefix: string, fields: Fields): Omit<Skipped, "key"> | undefined {
+  const holder = holderOf(fields) ?? semaphoreOf(fields["flags"]) ?? lockRecordOf(key, fields["value"]);
+  const reason = holder ?? ("expires" in fields ? "ttl" : pathProblem(key.slice(prefix.length)));
+  const isFolder = reason === "file_name" && key.endsWith("/") && fields["value"] === "";
+  if (isFolder)
+    return { reason, sharedWarning: "with a trailing slash and no value, as Consul's web UI creates for folders" };
+  return reason === undefined ? undefined : { reason };
+}
+
+/**
+ * Whether a path, or a directory in it, matches a pattern of `--exclude`. A leading slash anchors a pattern, and a
+ * trailing one limits it to directories. @throws UsageError
+ */
+export function exclusionOf(patterns: readonly string[]): PathTest {
+  const tests = patterns.map((pattern): PathTest => {
+    const core = pattern.replace(/^\.?\//, "").replace(/\/$/, "");
+    if (core === "" || core.startsWith("!"))
+      throw new UsageError(`--exclude needs a pattern that is not empty and does not begin with "!"`);
+    const glob = new Bun.Glob(/^\.?\//.test(pattern) ? core : `**/${core}`);
+    return (path) => [...directoriesOf(path), ...(pattern.endsWith("/") ? [] : [path])].some((one) => glob.match(one));
+  });
+  return (path) => tests.some((matches) => matches(path));
 }
 
 /** `a` and `a/b` for `a/b/c`. */

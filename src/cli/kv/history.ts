@@ -1,17 +1,21 @@
 import { isObject, printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
-import { listIn, toFields } from "../agent-api/json-record.ts";
+import { listIn, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
-import { printResult, table, text } from "../terminal/output.ts";
+import { plural, printResult, table, text } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { commandText } from "./command-text.ts";
+import { changeCell, printKeyDiff, valueCell, versionCell, type Side } from "./key-diff.ts";
 import { limitOf, pathOf, scopeOf } from "./keys.ts";
 import { changeTime, timeFlag } from "./time-flag.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const VALUE_MAX = 60;
+/** Requests for the values of rows that are sent at once. */
+const PARALLEL_MAX = 8;
+/** A longer summary of the API may be cut. */
+const SUMMARY_MAX = 60;
 const CHANGES = { default: 20, page: 1000 };
 
 export async function history(args: ParsedArgs): Promise<number> {
@@ -20,10 +24,16 @@ export async function history(args: ParsedArgs): Promise<number> {
 }
 
 async function versions(args: ParsedArgs, key: string): Promise<number> {
-  const body = await new Client(args).json("GET", pathOf(key, { versions: "true", limit: args.one("limit") }));
-  const rows = listIn(body, "versions").map((version) => [
+  const client = new Client(args);
+  const body = await client.json("GET", pathOf(key, { versions: "true", limit: args.one("limit") }));
+  if (args.has("json")) return printResult(args, body, {});
+  const listed = listIn(body, "versions");
+  const beforeLast = body["more"] === true ? await versionBefore(client, key, listed.at(-1)) : undefined;
+  const values = [...listed.map((version) => (version["kind"] === "delete" ? null : version)), beforeLast];
+  const rows = listed.map((version, at) => [
     ...columnsOf(version),
-    version["kind"] === "delete" ? "" : valueText(version),
+    // A first version shows the part that the next one changes.
+    version["kind"] === "delete" ? "" : versionCell(version, values[at + 1] ?? values[at - 1] ?? null),
   ]);
   if (rows.length === 0) {
     const hint = key.endsWith("/") ? `.${prefixHint(args, key)}` : "";
@@ -34,6 +44,13 @@ async function versions(args: ParsedArgs, key: string): Promise<number> {
     body["excluded"] === true ? ["Past values of this key are not retained: history.exclude covers it"] : [];
   const note = [...excluded, ...(body["more"] === true ? ["--limit shows older versions"] : unknown)];
   return printResult(args, body, { text: table(["TIME", "INDEX", "KIND", "BY", "VALUE"], rows), note });
+}
+
+/** Undefined: the key did not exist, or the history does not have it. */
+async function versionBefore(client: Client, key: string, version: Fields | undefined): Promise<Fields | undefined> {
+  const at = String(Number(version?.["modify_index"]) - 1);
+  const { status, bytes } = await client.request("GET", pathOf(key, { at }));
+  return status === 200 ? toRecord(bytes) : undefined;
 }
 
 /** Ends a sentence about unknown versions with the cause, unless that is the retention. */
@@ -57,7 +74,14 @@ async function changes(args: ParsedArgs, prefix: string): Promise<number> {
   const json = { prefix, changes: shown, more };
   if (found[0] === undefined)
     return printResult(args, json, { note: `No changes under "${printable(prefix)}" are known` });
-  const rows = shown.map((change) => [...columnsOf(change), String(change["name"]), changeText(change)]);
+  const rows: (readonly string[])[] = [];
+  const rowOf = async (change: Fields): Promise<readonly string[]> => [
+    ...columnsOf(change),
+    String(change["name"]),
+    await changeText(client, change),
+  ];
+  while (rows.length < shown.length && !args.has("json"))
+    rows.push(...(await Promise.all(shown.slice(rows.length, rows.length + PARALLEL_MAX).map(rowOf))));
   const flags = ["--to", String(Number(found[0]["modify_index"]) - 1), "--dry-run"];
   const note = [
     ...(more ? ["--limit shows older changes"] : []),
@@ -81,15 +105,13 @@ export async function diff(args: ParsedArgs): Promise<number> {
     for await (const page of differencePages(new Client(args), query)) found.push(...listIn(page, "differences"));
   };
   await withProgress(() => `Comparing: ${found.length} keys differ`, read);
-  const lines = found.flatMap(differenceLines);
-  return printResult(args, found, lines.length === 0 ? { note: "No differences" } : { text: lines.join("\n") });
+  if (!args.has("json"))
+    for (const one of found) printKeyDiff(String(one["key"]), sideOf(one["before"]), sideOf(one["after"]));
+  return printResult(args, found, found.length === 0 ? { note: "No differences" } : {});
 }
 
-export function differenceLines({ key, before, after }: Fields): readonly string[] {
-  return [
-    ...(before === null ? [] : [`- ${printable(String(key))} ${valueText(toFields(before))}`]),
-    ...(after === null ? [] : [`+ ${printable(String(key))} ${valueText(toFields(after))}`]),
-  ];
+export function sideOf(listed: unknown): Side {
+  return isObject(listed) ? listed : null;
 }
 
 /** All pages compare the two indexes of the first. @throws CommandFailed */
@@ -119,21 +141,32 @@ export function columnsOf({
   return [typeof time === "string" ? changeTime(time) : bound, String(index), String(kind), author];
 }
 
-/** One line of it. JSON shows the whole value. */
-function valueText({ value, value_base64: base64, erased, ttl }: Fields): string {
-  if (erased === true) return "(erased)";
-  const shown = typeof value === "string" ? JSON.stringify(value) : `base64 ${String(base64)}`;
-  const line = shown.length > VALUE_MAX ? `${shown.slice(0, VALUE_MAX)}…` : shown;
-  return typeof ttl === "string" ? `${line} (TTL ${ttl})` : line;
-}
-
-/** The first line that differs. */
-function changeText({ was, now, binary, lines, erased }: Fields): string {
+/** The API's summary has only the beginning of one line, so the values are read unless it is all that there is. */
+async function changeText(client: Client, change: Fields): Promise<string> {
+  const { name, was, now, binary, lines, erased } = change;
+  const isWhole = (was === null || now === null) && Number(lines) <= 1 && text(was ?? now).length <= SUMMARY_MAX;
+  const sides =
+    (isWhole && binary !== true) || erased === true ? undefined : await sidesOf(client, String(name), change);
+  if (sides !== undefined) return changeCell(sides.before, sides.after);
   if (binary === true) return "(binary)";
   if (lines === 0 && erased !== true && was !== null && now !== null) return "(same value)";
   // An erased value comes as an empty one.
   const [old, current] = [was, now].map((value) =>
-    typeof value === "string" ? valueText({ value, erased: erased === true && value === "" }) : "(none)",
+    valueCell(typeof value === "string" ? { value, erased: erased === true && value === "" } : null),
   );
-  return `${old} -> ${current}`;
+  return `${old} -> ${current}${Number(lines) > 1 ? ` (${plural(Number(lines) - 1, "more changed line")})` : ""}`;
+}
+
+/** A key before and after one change. Undefined: they are equal, or the history or the token does not give them. */
+async function sidesOf(
+  client: Client,
+  key: string,
+  change: Fields,
+): Promise<Record<"before" | "after", Side> | undefined> {
+  const index = Number(change["modify_index"]);
+  const range = { since: String(index - 1), until: String(index) };
+  const query = new URLSearchParams({ differences: "true", prefix: key, limit: "1", ...range });
+  const { bytes } = await client.request("GET", `/changes?${query.toString()}`);
+  const found = listIn(toRecord(bytes), "differences").find((one) => one["key"] === key);
+  return found && { before: sideOf(found["before"]), after: sideOf(found["after"]) };
 }

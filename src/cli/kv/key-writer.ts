@@ -121,7 +121,10 @@ export class KeyWriter {
     const { counts, isDryRun } = this.#change;
     const isNew = effect === "created" && !this.#created.has(key);
     if (isNew && isDryRun) this.#created.add(key);
-    counts[isNew ? "created" : effect === "unchanged" && ttl === undefined ? "unchanged" : "changed"] += 1;
+    const outcome = isNew ? "created" : effect === "unchanged" && ttl === undefined ? "unchanged" : "changed";
+    counts[outcome] += 1;
+    if (outcome !== "unchanged") this.#change.nameKey(outcome, key);
+    if (source !== undefined) this.#change.nameKey("deleted", source.key);
     if (source !== undefined) counts.deleted += 1;
     this.#change.keyCount += 1;
   }

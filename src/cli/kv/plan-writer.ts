@@ -163,7 +163,8 @@ function writeOf({ key, wanted }: KeyStep): readonly Fields[] {
   return wanted === undefined ? [{ op: "delete", key }] : operationsOf({ entry: entryOf(wanted) });
 }
 
-function count(change: BulkChange, { effect }: KeyStep): void {
+function count(change: BulkChange, { key, effect }: KeyStep): void {
+  change.nameKey(effect, key);
   change.counts[effect] += 1;
   change.keyCount += 1;
 }

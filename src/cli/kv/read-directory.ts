@@ -5,6 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { keyBytes, keyText, printable } from "../../base/index.ts";
 import { CommandFailed, readOrFail, UsageError } from "../errors.ts";
 import { withProgress } from "../terminal/progress.ts";
+import type { PathTest } from "./file-keys.ts";
 
 /** No cluster stores a larger value. The agent checks its own, lower limit. */
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
@@ -30,10 +31,18 @@ export function realDirectory(given: string): string {
   return real;
 }
 
-/** The content of all files but dot files, by their relative paths. @throws CommandFailed unless it has read them all */
-export async function readDirectory(given: string): Promise<ReadonlyMap<string, Buffer>> {
+export interface Directory {
+  /** The content of each file, by its relative path. */
+  readonly files: ReadonlyMap<string, Buffer>;
+  /** The directories that have nothing but dot files and excluded ones. */
+  readonly empty: ReadonlySet<string>;
+}
+
+/** Reads all but dot files and excluded ones. @throws CommandFailed unless it has read them all */
+export async function readDirectory(given: string, isExcluded: PathTest): Promise<Directory> {
   const root = realDirectory(given);
   const [files, visits] = [new Map<string, Buffer>(), new Map<string, number>()];
+  const empty = new Set<string>();
   const visit = async (path: string, found: string, above: readonly string[]): Promise<void> => {
     const shown = printable(join(given, path));
     const real = readOrFail(shown, () => (lstatSync(pathBytes(found)).isSymbolicLink() ? realPath(found) : found));
@@ -54,16 +63,17 @@ export async function readDirectory(given: string): Promise<ReadonlyMap<string, 
     const visitCount = (visits.get(real) ?? 0) + 1;
     if (visitCount > VISITS_MAX) throw rejected(shown, `is reached by more than ${VISITS_MAX} paths of symbolic links`);
     visits.set(real, visitCount);
-    for (const name of readOrFail(shown, () => readdirSync(pathBytes(real), "buffer"))
+    const names = readOrFail(shown, () => readdirSync(pathBytes(real), "buffer"))
       .map(keyText)
-      .toSorted())
-      if (!name.startsWith(".")) await visit(join(path, name), join(real, name), [...above, real]);
+      .filter((name) => !name.startsWith(".") && !isExcluded(join(path, name)));
+    if (names.length === 0) empty.add(path);
+    for (const name of names.toSorted()) await visit(join(path, name), join(real, name), [...above, real]);
   };
   await withProgress(
     () => `Reading: ${files.size} files`,
     async () => visit("", root, []),
   );
-  return files;
+  return { files, empty };
 }
 
 function realPath(path: string): string {

@@ -3,12 +3,13 @@ import { printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
-import { namesText, plural } from "../terminal/output.ts";
+import { plural } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import type { BulkChange } from "./bulk-change.ts";
+import { keysText, type BulkChange } from "./bulk-change.ts";
 import { PlanWriter } from "./plan-writer.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
 import { currentKeys, hasTtl, planRestore, type RestorePlan } from "./restore-plan.ts";
+import { showDifferences } from "./sync-differences.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -25,9 +26,17 @@ interface PrefixBackup {
  */
 export async function restoreKeys(args: ParsedArgs, { prefix, keys }: PrefixBackup, more: Fields): Promise<number> {
   const client = new Client(args);
+  const showsDiff = args.has("dry-run") && !args.has("json");
+  const current = new Map<string, Fields>();
+  const read = async function* (): AsyncGenerator<Fields> {
+    for await (const fields of currentKeys(client, prefix)) {
+      if (showsDiff) current.set(String(fields["key"]), fields);
+      yield fields;
+    }
+  };
   const plan = await withProgress(
     () => "Comparing the keys",
-    async () => planRestore(currentKeys(client, prefix), keys),
+    async () => planRestore(read(), keys),
   );
   const writer = new PlanWriter(args, client, { verb: "restore", prefix, plan });
   const report = async (change: BulkChange, notes: readonly string[]): Promise<number> =>
@@ -37,6 +46,7 @@ export async function restoreKeys(args: ParsedArgs, { prefix, keys }: PrefixBack
   if (args.has("yes") && !args.has("dry-run")) return report(await writer.write(), empty);
   const matches = prefix.endsWith("/") ? [] : ((await surveyIfAllowed(client, prefix))?.notes ?? []);
   const notes = [...empty, ...matches, ...planLines(plan)];
+  if (showsDiff) await showDifferences(args, client, plan.steps, current);
   if (args.has("dry-run")) return report(writer.preview(), notes);
   throw new CommandFailed(
     [writer.preview().summary(), ...notes, "Nothing was changed. Add --yes to confirm"].join(". "),
@@ -46,7 +56,7 @@ export async function restoreKeys(args: ParsedArgs, { prefix, keys }: PrefixBack
 function planLines({ steps }: RestorePlan): readonly string[] {
   const lines = Object.entries(EFFECTS).flatMap(([effect, verb]) => {
     const names = steps.filter((step) => step.effect === effect).map(({ key }) => key);
-    return names.length === 0 ? [] : [`Would ${verb}: ${namesText(names)}`];
+    return names.length === 0 ? [] : [`Would ${verb}: ${keysText(names)}`];
   });
   const expiring = steps.filter(hasTtl).length;
   return expiring === 0 ? lines : [...lines, `The TTL of ${plural(expiring, "key")} would start again`];

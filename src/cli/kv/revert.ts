@@ -3,11 +3,12 @@ import { Client, failure, isUnknownParameter, type ApiResponse } from "../agent-
 import { listIn, toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
+import { say } from "../terminal/messages.ts";
 import { plural } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { BulkChange } from "./bulk-change.ts";
-import { commandText } from "./command-text.ts";
-import { differencePages, lossOf, prefixHint } from "./history.ts";
+import { differencePages, lossOf, prefixHint, sideOf } from "./history.ts";
+import { printKeyDiff, type Side } from "./key-diff.ts";
 import { pathOf, scopeOf } from "./keys.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
 import { timeFlag, type TimeFlag } from "./time-flag.ts";
@@ -57,10 +58,14 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
   if (shouldPrompt(args)) {
     const response = await preview();
     const plan = isUnknownParameter(response) ? {} : bodyOf(response);
-    if (plan["deleted"] === 1) await confirmOrCancel(`${printable(key)} did not exist then. Delete it?`);
+    if (plan["deleted"] === 1) {
+      await showPlan(args, async () => printKeyPlan(client, key, plan));
+      await confirmOrCancel(`${printable(key)} did not exist then. Delete it?`);
+    }
     if (typeof plan["to"] === "number") parameters = { ...parameters, revert: String(plan["to"]) };
   }
   const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, parameters)));
+  if (change.isDryRun) await showPlan(args, async () => printKeyPlan(client, key, body));
   change.undo.covers({ key });
   if ("deleted" in body) add(change, body);
   else {
@@ -72,6 +77,34 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
     ...(isGone ? [`${printable(key)} did not exist then, so it ${change.isDryRun ? "would be" : "is"} deleted`] : []),
     ...(typeof body["ttl"] === "string" ? [`Its TTL of ${body["ttl"]} starts again`] : []),
   ]);
+}
+
+/** A revert does not depend on its diff, so a failure to read that is only a warning. */
+async function showPlan(args: ParsedArgs, printPlan: () => Promise<void>): Promise<void> {
+  try {
+    if (!args.has("json")) await printPlan();
+  } catch (cause) {
+    if (!(cause instanceof CommandFailed)) throw cause;
+    say.warn(`The differences cannot be shown: ${cause.message}`);
+  }
+}
+
+/** It reads only the key, as the token may have no permission on any prefix. @throws CommandFailed */
+async function printKeyPlan(client: Client, key: string, { to }: Fields): Promise<void> {
+  const read = async (parameters: Record<string, string>): Promise<Side> => {
+    const response = await client.request("GET", pathOf(key, parameters));
+    if (response.status >= 300 && response.status !== 404) throw failure(response);
+    return response.status === 404 ? null : toRecord(response.bytes);
+  };
+  printKeyDiff(key, await read({ consistent: "true" }), await read({ at: String(to) }));
+}
+
+/** The changes since `to` in reverse, without the skipped keys. @throws CommandFailed */
+async function printPrefixPlan(client: Client, prefix: string, to: string, plan: BulkChange): Promise<void> {
+  const skipped = new Set(plan.skipped.map(({ key }) => key));
+  for await (const page of differencePages(client, { prefix, since: to }))
+    for (const { key, before, after } of listIn(page, "differences"))
+      if (!skipped.has(String(key))) printKeyDiff(String(key), sideOf(after), sideOf(before));
 }
 
 /** The parameters of a key's revert. Undefined: the key changed after `until`. @throws CommandFailed */
@@ -143,8 +176,9 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
     const fields = await pass(plan, start);
     start = { to: String(fields["to"]), total: plan.keyCount };
     const notes = prefix.endsWith("/") ? [] : ((await surveyIfAllowed(client, prefix))?.notes ?? []);
-    const diff = printable(`The differences: ${commandText(args, "diff", { key: prefix }, ["--from", start.to])}`);
-    if (args.has("dry-run")) return plan.report(client, fields, plan.keyCount === 0 ? notes : [...notes, diff]);
+    if (args.has("dry-run") ? plan.keyCount > 0 : plan.counts.deleted > 0)
+      await showPlan(args, async () => printPrefixPlan(client, prefix, start.to, plan));
+    if (args.has("dry-run")) return plan.report(client, fields, notes);
     const question = `Delete ${plural(plan.counts.deleted, "key")} that did not exist then?`;
     if (plan.counts.deleted > 0) await confirmOrCancel([...notes, plan.summary(), question].join("\n"));
   }

@@ -1,10 +1,11 @@
 import { isUtf8 } from "node:buffer";
-import { printable, urlKey } from "../../base/index.ts";
+import { formatDuration, printable, urlKey } from "../../base/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { print } from "../terminal/output.ts";
-import { columnsOf, differenceLines } from "./history.ts";
+import { columnsOf } from "./history.ts";
+import { printKeyDiff, type Side } from "./key-diff.ts";
 import { pathOf } from "./keys.ts";
 import type { KeyStep } from "./restore-plan.ts";
 
@@ -12,8 +13,6 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** The last change of each key takes a request. */
 const LAST_CHANGES_MAX = 200;
-/** The characters that are shown before the first difference of two long values. */
-const CONTEXT = 20;
 
 /** Prints a plan as `kv diff` would, and returns its JSON. `--check` adds each key's last change. @throws CommandFailed */
 export async function showDifferences(
@@ -31,12 +30,18 @@ export async function showDifferences(
     const last = args.has("check") && differences.length < LAST_CHANGES_MAX ? await lastChange(client, key) : undefined;
     differences.push({ key, effect, before, after, last_change: last });
     if (args.has("json")) continue;
-    print(differenceLines({ key, ...fromFirstDifference(before, after) }).join("\n"));
+    printKeyDiff(key, before, wantedSide(wanted));
     if (last === undefined) continue;
     const [time, index, kind, author] = columnsOf(last);
     print(printable(`  last change: ${kind}${author === "-" ? "" : ` by ${author}`}, ${time}, index ${index}`));
   }
   return differences;
+}
+
+function wantedSide(wanted: KeyStep["wanted"]): Side {
+  if (wanted === undefined) return null;
+  const ttl = wanted.ttlMs === undefined ? undefined : formatDuration(wanted.ttlMs);
+  return { ...valueFields(Buffer.from(wanted.value)), flags: String(wanted.flags), ttl };
 }
 
 function valueFields(value: Buffer): Fields {
@@ -47,14 +52,4 @@ function valueFields(value: Buffer): Fields {
 async function lastChange(client: Client, key: string): Promise<Fields | undefined> {
   const path = pathOf(urlKey(key), { versions: "true", brief: "true", limit: "1", consistent: "true" });
   return listIn(toRecord((await client.request("GET", path)).bytes), "versions")[0];
-}
-
-/** A line has room only for the beginning of a value, which two versions of a file often share. */
-function fromFirstDifference(before: Fields | null, after: Fields | null): Fields {
-  const [old, next] = [before?.["value"], after?.["value"]];
-  if (typeof old !== "string" || typeof next !== "string") return { before, after };
-  let same = 0;
-  while (same < old.length && old[same] === next[same]) same += 1;
-  const cut = (value: string): Fields => ({ value: same > 2 * CONTEXT ? `…${value.slice(same - CONTEXT)}` : value });
-  return { before: cut(old), after: cut(next) };
 }

@@ -1,19 +1,21 @@
 import { isUtf8 } from "node:buffer";
+import { join } from "node:path";
 import { printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { namesText } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
-import { hasHistory, NO_UNDO, type BulkChange } from "./bulk-change.ts";
+import { hasHistory, keysText, NO_UNDO, type BulkChange, type Skipped } from "./bulk-change.ts";
 import { toEntry, valueBytes } from "./entry.ts";
-import { directoriesOf, directoryPrefix, readFileKeys, type FileKeys } from "./file-keys.ts";
+import { directoriesOf, directoryPrefix, exclusionOf, readFileKeys, type FileKeys } from "./file-keys.ts";
 import { PlanWriter } from "./plan-writer.ts";
-import { readDirectory } from "./read-directory.ts";
+import { readDirectory, type Directory } from "./read-directory.ts";
 import { planRestore, type KeyStep, type RestorePlan } from "./restore-plan.ts";
 import { showDifferences } from "./sync-differences.ts";
+import { syncWarnings } from "./sync-warnings.ts";
 
+const EMPTY = "empty_directory";
 const LARGE = "This sync does not fit one transaction (64 keys, and limits.max_txn_bytes)";
 
 /** Makes the keys under a prefix equal to the files of a directory. */
@@ -22,13 +24,16 @@ export async function sync(args: ParsedArgs): Promise<number> {
   const [client, prefix] = [new Client(args), directoryPrefix(given)];
   // An unset shell variable must not empty the store.
   if (prefix === "" && args.has("prune")) throw new UsageError("--prune needs a PREFIX that is not empty");
-  const current = await readFileKeys(client, prefix);
-  const files = await readDirectory(directory);
-  const { plan, blocked, notes } = await planSync(args, prefix, files, current);
-  if (files.size === 0 && plan.steps.length > 0)
+  const isExcluded = exclusionOf(args.all("exclude"));
+  const current = await readFileKeys(client, prefix, args.has("exclude") ? isExcluded : undefined);
+  const found = await readDirectory(directory, isExcluded);
+  const { plan, blocked, notes } = await planSync(args, prefix, found, current);
+  if (found.files.size === 0 && (plan.steps.length > 0 || plan.skipped.some(({ reason }) => reason === EMPTY)))
     throw new CommandFailed(
       `Nothing was changed, as ${directory} has no files. To delete all keys, use konsul kv delete --recurse`,
     );
+  for (const warning of await syncWarnings(args, { prefix, plan, files: found.files, keys: current.keys }))
+    say.warn(printable(warning));
   const writer = new PlanWriter(args, client, { verb: "sync", prefix, plan });
   const report = async (change: BulkChange, fields: object, more: readonly string[] = []): Promise<number> =>
     change.report(client, { prefix, synced: change.keyCount, ...fields }, [...notes, ...more]);
@@ -49,12 +54,14 @@ export async function sync(args: ParsedArgs): Promise<number> {
   }
   const change = await writer.write({ isAtomic, canUndo });
   const needs = canUndo && change.keyCount > 0 ? ["With ACLs, the undo also needs kv:delete on the prefix"] : [];
-  await report(change, { atomic: isAtomic }, needs);
   const conflicts = change.skipped.filter(({ reason }) => reason === "changed").map(({ key }) => key);
+  const unwritten = new Set(conflicts);
+  const applied = change.keyCount === 0 ? [] : plan.steps.filter(({ key }) => !unwritten.has(key));
+  await report(change, { atomic: isAtomic, applied: applied.map(({ key, effect }) => ({ key, effect })) }, needs);
   if (conflicts.length === 0) return 0;
   const outcome = isAtomic ? "Nothing was changed" : "The other keys are synced";
   throw new CommandFailed(
-    `Conflict: ${namesText(conflicts)} changed after the plan was made. ${outcome}. --check shows who changed what`,
+    `Conflict: ${keysText(conflicts)} changed after the plan was made. ${outcome}. --check shows who changed what`,
   );
 }
 
@@ -62,7 +69,7 @@ export async function sync(args: ParsedArgs): Promise<number> {
 async function planSync(
   args: ParsedArgs,
   prefix: string,
-  files: ReadonlyMap<string, Buffer>,
+  { files, empty }: Directory,
   { keys, parents, skipped, leftAlone }: FileKeys,
 ): Promise<{ readonly plan: RestorePlan; readonly blocked: readonly KeyStep[]; readonly notes: readonly string[] }> {
   const all = Array.from(files, ([path, content]) => {
@@ -86,20 +93,32 @@ async function planSync(
   const deletions = steps.filter(({ effect }) => effect === "deleted");
   const kept = deletions.filter(clashes).map(({ key }) => ({ key, reason: "file_and_directory" }));
   const extra = deletions.filter((step) => !clashes(step));
+  const spared = extra.flatMap(({ key }) => sparedKey(args, key, key.slice(prefix.length), empty) ?? []);
+  const sparedKeys = new Set(spared.map(({ key }) => key));
+  const pruned = extra.filter(({ key }) => !sparedKeys.has(key));
   const notes = [
     ...namedNote("Skipped keys that differ from their files", blocked),
-    ...namedNote("Only --prune deletes the keys without a file", args.has("prune") ? [] : extra),
+    ...namedNote("Only --prune deletes the keys without a file", args.has("prune") ? [] : pruned),
     ...namedNote("A byte order mark is part of the value of", writes.filter(hasByteOrderMark)),
   ];
   return {
     plan: {
-      steps: args.has("prune") ? inRepeatableOrder(writes, extra) : writes,
-      skipped: [...skipped, ...kept],
+      steps: args.has("prune") ? inRepeatableOrder(writes, pruned) : writes,
+      skipped: [...skipped, ...kept, ...(args.has("prune") ? spared : [])],
       unchanged,
     },
     blocked,
     notes,
   };
+}
+
+/** Git stores no empty directory, so one that exists was not removed: its content is missing. */
+function sparedKey(args: ParsedArgs, key: string, path: string, empty: ReadonlySet<string>): Skipped | undefined {
+  const found = directoriesOf(path).find((one) => empty.has(one));
+  if (found === undefined) return undefined;
+  const directory = join(args.positionals[0] ?? "", found);
+  const remedy = "check it out if it is a submodule, or remove it to prune its keys";
+  return { key, reason: EMPTY, sharedWarning: `of the empty directory ${directory} (${remedy})` };
 }
 
 /**
@@ -139,5 +158,5 @@ function hasByteOrderMark({ wanted }: KeyStep): boolean {
 }
 
 function namedNote(text: string, steps: readonly KeyStep[]): readonly string[] {
-  return steps.length === 0 ? [] : [`${text}: ${namesText(steps.map(({ key }) => key))}`];
+  return steps.length === 0 ? [] : [`${text}: ${keysText(steps.map(({ key }) => key))}`];
 }
