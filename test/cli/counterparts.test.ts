@@ -119,13 +119,13 @@ test("lines that cannot be from Consul stay text, and a damaged archive is rejec
 
 test("one value that is not base64 shows that all lines with its order of fields are text", async () => {
   const file = join(temporaryFolder(), "file");
-  const port = '{"flags":0,"key":"s/port","value":"8080"}';
+  const port = '{"flags":0,"key":"s/port","value":"ODA4MA=="}';
   writeFileSync(file, `${port}\n{"key":"s/host","flags":0,"value":"db.local"}`);
   expect((await perform("konsul kv import FILE", file)).problem).toMatch(/Line 1 .*--consul/);
   expect((await cluster.leader.call("GET /kv/?prefix=s/")).body.entries).toEqual([]);
   writeFileSync(file, `${port}\n{"flags":0,"key":"s/host","value":"db.local"}\n${port}`);
   expect((await perform("konsul kv import FILE", file)).problem).toBeUndefined();
-  expect((await cluster.leader.call("GET /kv/s/port?raw")).text).toBe("8080");
+  expect((await cluster.leader.call("GET /kv/s/port?raw")).text).toBe("ODA4MA==");
 });
 
 test("the largest value of etcd's API is restored, imported and moved, but no ordinary put takes it", async () => {
