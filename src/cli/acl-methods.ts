@@ -2,6 +2,7 @@
 import { foldName, isObject, printable } from "../base/index.ts";
 import { identityTexts } from "./acl-grants.ts";
 import { documentOfFlag, fieldsOfFlags, listPath, pathOfNamed } from "./acl-input.ts";
+import { describeMethod, describeRule, replacing } from "./acl-replace.ts";
 import { Client } from "./agent-api/client.ts";
 import { toFields } from "./agent-api/json-record.ts";
 import type { ParsedArgs } from "./command.ts";
@@ -34,7 +35,9 @@ export async function methodSet(args: ParsedArgs): Promise<number> {
     throw new UsageError("Use either --type with --config CONFIG.json, or --file METHOD.json");
   const method = documentOfFlag(args, "file") ?? { config: documentOfFlag(args, "config") };
   const body = { ...method, config: await withBooleans(method["config"]), ...fieldsOfFlags(args, METHOD_FIELDS) };
-  return printConfirmation(args, await new Client(args).json("PUT", pathOfNamed(METHODS, args), body));
+  const path = pathOfNamed(METHODS, args);
+  const stored = await replacing(args, path, describeMethod, async () => new Client(args).json("PUT", path, body));
+  return printConfirmation(args, stored);
 }
 
 /** YAML is read as text, so that a client ID or a secret stays as it was written. */
@@ -114,11 +117,8 @@ export async function ruleUpdate(args: ParsedArgs): Promise<number> {
   const current = await client.json("GET", `${path}?consistent`);
   // Only a templated policy takes a variable.
   const keepsVariable = (changed["bind_type"] ?? current["bind_type"]) === "templated-policy";
-  const body = await client.json("PUT", path, {
-    ...current,
-    ...(keepsVariable ? {} : { bind_variable: "" }),
-    ...changed,
-  });
+  const rule = { ...current, ...(keepsVariable ? {} : { bind_variable: "" }), ...changed };
+  const body = await replacing(args, path, describeRule, async () => client.json("PUT", path, rule));
   warnAbout(body);
   return printResult(args, body, { note: `Updated ${text(body["id"])}` });
 }

@@ -1,6 +1,7 @@
 import { printable } from "../base/index.ts";
 import { identityFields, identityTexts } from "./acl-grants.ts";
 import { documentOfFlag, fieldsOfFlags, listPath, pathOfNamed } from "./acl-input.ts";
+import { describeRole, replacing } from "./acl-replace.ts";
 import { Client } from "./agent-api/client.ts";
 import { toFields } from "./agent-api/json-record.ts";
 import type { ParsedArgs } from "./command.ts";
@@ -16,7 +17,9 @@ export async function roleSet(args: ParsedArgs): Promise<number> {
     ...(args.has("policy") ? { policies: args.all("policy") } : {}),
     ...identityFields(args),
   };
-  return printConfirmation(args, await new Client(args).json("PUT", pathOfNamed(ROLES, args), body));
+  const path = pathOfNamed(ROLES, args);
+  const stored = await replacing(args, path, describeRole, async () => new Client(args).json("PUT", path, body));
+  return printConfirmation(args, stored);
 }
 
 export async function roleList(args: ParsedArgs): Promise<number> {

@@ -1,6 +1,7 @@
 import { formatDuration } from "../base/index.ts";
 import { identityFields, identityTexts } from "./acl-grants.ts";
 import { listPath, nameOfInput, readDocument } from "./acl-input.ts";
+import { describePolicy, describeToken, replacing } from "./acl-replace.ts";
 import { Client, failure } from "./agent-api/client.ts";
 import { toFields, toRecord } from "./agent-api/json-record.ts";
 import { NoResponse } from "./agent-api/unreachable.ts";
@@ -101,16 +102,22 @@ export async function tokenUpdate(args: ParsedArgs): Promise<number> {
   if (args.has("no-policies") && args.has("policy")) throw new UsageError("Use either --policy or --no-policies");
   if (args.all("policy").includes(""))
     throw new UsageError("--policy needs a name: --no-policies removes all policies");
+  const grants = grantFields(args);
+  return printConfirmation(
+    args,
+    await replacing(args, path, describeToken, async () => updateToken(args, path, grants)),
+  );
+}
+
+async function updateToken(args: ParsedArgs, path: string, grants: Body): Promise<Body> {
   const [policies, description] = [args.has("no-policies") ? [] : args.flags.get("policy"), args.one("description")];
   const client = new Client(args);
-  const grants = grantFields(args);
-  if (Object.keys(grants).length > 0)
-    return printConfirmation(args, await client.json("PUT", path, { policies, description, ...grants }));
+  if (Object.keys(grants).length > 0) return client.json("PUT", path, { policies, description, ...grants });
   if (description !== undefined) {
     // Only the server knows the token's policies when the update is applied. A 0.2.0 server requires them in the
     // request.
     const done = await client.request("PUT", path, { policies, description });
-    if (done.status < 300) return printConfirmation(args, toRecord(done.bytes));
+    if (done.status < 300) return toRecord(done.bytes);
     if (policies !== undefined || done.status !== 400) throw failure(done);
   }
   const found = await client.request("GET", `${path}?consistent`);
@@ -121,7 +128,7 @@ export async function tokenUpdate(args: ParsedArgs): Promise<number> {
     policies: policies ?? (description === undefined ? [] : (current["policies"] ?? [])),
     description: description ?? current["description"] ?? "",
   };
-  return printConfirmation(args, await send(args, "PUT", path, body));
+  return send(args, "PUT", path, body);
 }
 
 export async function tokenDelete(args: ParsedArgs): Promise<number> {
@@ -140,7 +147,8 @@ export async function policySet(args: ParsedArgs): Promise<number> {
     );
   }
   const body: unknown = file === undefined ? { rules } : readPolicy(file);
-  const stored = await send(args, "PUT", `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`, body);
+  const path = `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`;
+  const stored = await replacing(args, path, describePolicy, async () => send(args, "PUT", path, body));
   for (const hint of wildcardHints(toFields(body)["rules"])) say.info(hint);
   if (typeof stored["warning"] === "string") say.warn(stored["warning"]);
   return printConfirmation(args, stored);

@@ -1,5 +1,16 @@
 // What the Consul-compatible CLI shares with Konsul's own.
 export { KeptSession, type SessionCalls } from "../client/index.ts";
+export {
+  commandLine,
+  connectionSettings,
+  entryFlags,
+  reportRemoved,
+  settingsOf,
+  valuesOf,
+  withoutSecrets,
+  type Setting,
+} from "./acl-removed.ts";
+export { describePolicy, UNSCOPED_TEMPLATES } from "./acl-replace.ts";
 export { toRecord } from "./agent-api/json-record.ts";
 export { hostOf, isOfThisMachine } from "./agent-api/one-agent.ts";
 export { bypassProxyForLoopback } from "./agent-api/proxy.ts";

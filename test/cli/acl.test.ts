@@ -195,7 +195,7 @@ test("native rules that replace Consul's warn of what they add, and datacenters 
   ] as const) {
     await consul("policy", { Name, Rules, Datacenters: [Name] });
     const result = await set(Name, { ...(await get(Name)), consul_rules: undefined });
-    expect([result.code, result.problems.includes("datacenters")]).toEqual([code, code === 1]);
+    expect([result.code, result.problems.includes("datacenters needs")]).toEqual([code, code === 1]);
   }
   const moved = await acl(["policy", "set", "west", "--rule", "kv:read"]);
   expect([moved.code, moved.problems]).toEqual([0, expect.stringContaining("only for the datacenters west")]);

@@ -26,7 +26,9 @@ const acl = async (line, ...more) =>
 
 async function printed(line, ...more) {
   const [code, out, problems] = await acl(line, ...more);
-  expect([line, code, problems]).toEqual([line, 0, ""]);
+  // What an update removes is the subject of acl-removed.test.ts.
+  const isReport = line.includes(" update ") && problems.startsWith("Removed from ");
+  expect([line, code, isReport ? "" : problems]).toEqual([line, 0, ""]);
   return out;
 }
 

@@ -1,4 +1,4 @@
-import { parseExact } from "../../base/index.ts";
+import { isObject, parseExact } from "../../base/index.ts";
 import { isTransientStatus } from "../../client/index.ts";
 import { warnIfPending } from "../agent-api/client.ts";
 import { bypassProxyForLoopback } from "../agent-api/proxy.ts";
@@ -85,6 +85,20 @@ export class ConsulClient {
     const token = this.#target.headers["X-Consul-Token"];
     const headers = token === undefined ? {} : { authorization: token };
     return this.#readBody(await this.#send(`/v3/${path}`, { method: "POST", headers, body }));
+  }
+
+  /** An object of Konsul's own API. Undefined: it cannot be read, as from Consul. */
+  async readNative(path: string): Promise<Readonly<Record<string, unknown>> | undefined> {
+    const { headers, query } = this.#target;
+    const search = new URLSearchParams({
+      consistent: "true",
+      ...(query["dc"] === undefined ? {} : { dc: query["dc"] }),
+    });
+    const token = headers["X-Consul-Token"];
+    const init = { headers: token === undefined ? {} : { "X-Konsul-Token": token } };
+    const response = await this.#send(`${path}?${search.toString()}`, init).catch(() => undefined);
+    const body: unknown = await response?.json().catch(() => undefined);
+    return response?.status === 200 && isObject(body) ? body : undefined;
   }
 
   async #readBody(response: Response): Promise<{ status: number; headers: Headers; text: string }> {

@@ -2,6 +2,7 @@ import { foldName, isObject, repetitionIn } from "../../base/index.ts";
 import { UsageError, type ConsulClient } from "../index.ts";
 import { givenFields, put, required } from "./acl-find.ts";
 import { methodRow, methodText, printList, printTextOrJson, SHOWN, type Fields } from "./acl-format.ts";
+import { reportMethod } from "./acl-removed.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
 import { argumentText } from "./argument-data.ts";
@@ -79,7 +80,9 @@ function pathOf(args: Args): string {
 async function update(client: ConsulClient, args: Args): Promise<void> {
   const stored = await client.json<Fields>(pathOf(args));
   const before = args.has("no-merge") ? { Name: stored["Name"], Type: stored["Type"] } : stored;
-  print(args, await put(client, pathOf(args), changed(args, before)));
+  const made = await put(client, pathOf(args), changed(args, before));
+  await reportMethod(args, stored, made);
+  print(args, made);
 }
 
 /** The method with the fields that the flags name. @throws UsageError, CommandFailed */

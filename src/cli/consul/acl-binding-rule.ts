@@ -1,6 +1,7 @@
 import { UsageError, type ConsulClient } from "../index.ts";
 import { expandId, givenFields, put, required } from "./acl-find.ts";
 import { printList, printTextOrJson, ruleRow, ruleText, SHOWN, type Fields } from "./acl-format.ts";
+import { reportRule } from "./acl-removed.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
 import { boolean, string, strings, type Command } from "./declaration.ts";
@@ -49,7 +50,9 @@ export const RULE_COMMANDS: readonly Command[] = [
       const path = `acl/binding-rule/${await idOf(client, args)}`;
       const stored = await client.json<Fields>(path);
       const before = args.has("no-merge") ? newRule(args, stored["AuthMethod"]) : stored;
-      print(args, await put(client, path, changed(args, before)));
+      const made = await put(client, path, changed(args, before));
+      reportRule(args, stored, made);
+      print(args, made);
     },
   }),
   apiCommand({

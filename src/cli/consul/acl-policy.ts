@@ -1,6 +1,7 @@
 import type { ConsulClient } from "../index.ts";
 import { idFromFlags, put, required } from "./acl-find.ts";
 import { policyRow, policyText, printList, printTextOrJson, SHOWN, type Fields } from "./acl-format.ts";
+import { replacingPolicy } from "./acl-removed.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
 import { argumentText } from "./argument-data.ts";
@@ -77,8 +78,9 @@ async function update(client: ConsulClient, args: Args): Promise<void> {
   const path = `acl/policy/${await idFromFlags(args, client, "policy")}`;
   const name = args.one("name");
   const changes = { ...(name === undefined ? {} : { Name: name }), ...contentOf(args) };
-  const { Name, Description, Rules, Datacenters } = await client.json<Fields>(path);
+  const stored = await client.json<Fields>(path);
+  const { Name, Description, Rules, Datacenters } = stored;
   const before = args.has("no-merge") ? { Name } : { Name, Description, Rules, Datacenters };
-  const made = await put(client, path, { ...before, ...changes });
+  const made = await replacingPolicy(client, args, stored, async () => put(client, path, { ...before, ...changes }));
   return printTextOrJson(args, made, (hasMeta) => policyText(made, hasMeta));
 }

@@ -2,6 +2,7 @@ import type { ConsulClient } from "../index.ts";
 import { givenFields, idFromFlags, put, required } from "./acl-find.ts";
 import { printList, printTextOrJson, roleRow, roleText, SHOWN, type Fields } from "./acl-format.ts";
 import { extendedLinks, GRANT_FLAGS, newLinks, TEMPLATE_CHANGE_FLAGS, TEMPLATE_FLAGS } from "./acl-links.ts";
+import { reportRole } from "./acl-removed.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
 import { boolean, string, type Command } from "./declaration.ts";
@@ -63,7 +64,9 @@ async function update(client: ConsulClient, args: Args): Promise<void> {
   const stored = await client.json<Fields>(path);
   const before = args.has("no-merge") ? { Name: stored["Name"] } : stored;
   const changes = givenFields(args, { Name: "name", Description: "description" });
-  print(args, await put(client, path, { ...before, ...changes, ...(await extendedLinks(args, client, before)) }));
+  const made = await put(client, path, { ...before, ...changes, ...(await extendedLinks(args, client, before)) });
+  reportRole(args, stored, made);
+  print(args, made);
 }
 
 function print(args: Args, role: Fields): void {

@@ -2,6 +2,7 @@ import { UsageError, type ConsulClient } from "../index.ts";
 import { accessorFromFlags } from "./acl-find.ts";
 import { printTextOrJson, SHOWN, tokenText, type Fields } from "./acl-format.ts";
 import { CHANGE_FLAGS, changedLinks, LINK_FLAGS, newLinks, TEMPLATE_FLAGS } from "./acl-links.ts";
+import { reportToken } from "./acl-removed.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
 import { boolean, duration, string, type Command } from "./declaration.ts";
@@ -110,5 +111,6 @@ async function update(client: ConsulClient, args: Args): Promise<void> {
     ...(await changedLinks(args, client, token)),
   };
   const made = await client.json<Fields>(path, { method: "PUT", body: JSON.stringify(body) });
+  reportToken(args, token, made);
   return printTextOrJson(args, made, (hasMeta) => tokenText(made, hasMeta));
 }
