@@ -162,7 +162,7 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
           <td colSpan={columns}>
             <Maintenance
               {...{ service, isInMaintenance, reload }}
-              instances={[id]}
+              instances={[instance]}
               isLast={isLast}
               onClose={() => setDialog("")}
             />

@@ -54,8 +54,8 @@ export function isUsable({ status }: Pick<Instance, "status">): boolean {
 
 export interface MaintenanceOptions {
   readonly service: string;
-  /** The IDs of the affected instances. */
-  readonly instances: readonly string[];
+  /** The affected instances. */
+  readonly instances: readonly Pick<Instance, "id" | "machine">[];
   /** The service has no other usable instance. */
   readonly isLast: boolean;
   readonly isInMaintenance: boolean;
@@ -74,12 +74,14 @@ export function Maintenance({
 }: MaintenanceOptions): JSX.Element {
   const write = async (reason: string | undefined): Promise<void> => {
     try {
-      for (const instance of instances) await setInstanceMaintenance({ service, instance }, reason);
+      // At a client agent, an ID without its node may mean that agent's own instance.
+      for (const { id, machine } of instances)
+        await setInstanceMaintenance({ service, instance: machine === "" ? id : `${id}@${machine}` }, reason);
     } finally {
       reload();
     }
   };
-  const [first = ""] = instances;
+  const first = instances[0]?.id;
   const isOne = instances.length === 1;
   const target = isOne ? <b>{first}</b> : plural(instances.length, "instance");
   return (

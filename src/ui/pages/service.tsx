@@ -66,7 +66,7 @@ function Header({ service, instances, permissions, reload }: HeaderOptions): JSX
   const [isDialogOpen, setDialog] = useState(query.value.get("ask") === "maintenance");
 
   const isInMaintenance = instances.every(({ status }) => status === "maintenance");
-  const ids = instances.filter((one) => hasOwnMaintenance(one) === isInMaintenance).map(({ id }) => id);
+  const affected = instances.filter((one) => hasOwnMaintenance(one) === isInMaintenance);
   return (
     <>
       <div class="head">
@@ -77,7 +77,7 @@ function Header({ service, instances, permissions, reload }: HeaderOptions): JSX
           </h1>
           <p class="description">{healthText(instances)}</p>
         </div>
-        {instances.length > 1 && ids.length > 0 && mayDo(permissions, "register") && (
+        {instances.length > 1 && affected.length > 0 && mayDo(permissions, "register") && (
           <div class="actions">
             <button type="button" hidden={isDialogOpen} onClick={() => setDialog(true)}>
               {isInMaintenance ? "End maintenance…" : "Start maintenance…"}
@@ -85,10 +85,10 @@ function Header({ service, instances, permissions, reload }: HeaderOptions): JSX
           </div>
         )}
       </div>
-      {isDialogOpen && ids.length > 0 && mayDo(permissions, "register") && (
+      {isDialogOpen && affected.length > 0 && mayDo(permissions, "register") && (
         <Maintenance
           {...{ service, isInMaintenance, reload }}
-          instances={ids}
+          instances={affected}
           isLast
           onClose={() => {
             setDialog(false);
