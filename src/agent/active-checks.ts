@@ -12,7 +12,7 @@ import {
   type UnrunChecks,
 } from "../check/index.ts";
 import { localNetworks, parseNetwork, type Config } from "../config/index.ts";
-import type { CheckDefinition } from "../fsm/index.ts";
+import type { CheckDefinition, CheckRow } from "../fsm/index.ts";
 import type { RaftNode } from "../node/index.ts";
 import { HOSTS_SINCE, serverNodeNames, type Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
@@ -61,6 +61,10 @@ export class ActiveChecks {
   /** Checks that this agent should run, but its configuration forbids. */
   get unrun(): UnrunChecks {
     return this.#runner.unrun;
+  }
+
+  hasPassedSince(row: CheckRow, time: number): boolean {
+    return this.#runner.hasPassedSince(row, time);
   }
 
   /** Applies `checks.allow` and `checks.scripts`. */

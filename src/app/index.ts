@@ -269,3 +269,4 @@ export {
 } from "./roles.ts";
 export { consulPolicyChange, isElsewhere, problemOfDatacenters } from "./consul-policy.ts";
 export { REJECTED_RELOAD } from "./insight/problems/rejected-reload.ts";
+export { idAndNode, instanceWithId, listedId } from "./named-instance.ts";

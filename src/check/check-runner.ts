@@ -53,6 +53,8 @@ interface Running {
   notRunSince: number | undefined;
   /** At its last turn, the check had no server that could run it. */
   wasStranded: boolean;
+  /** When the last run began that passed. */
+  passedAt: number;
 }
 
 /** Checks that this server should run but is not allowed to. */
@@ -74,6 +76,7 @@ const DERIVED_MS = 1000;
 const UNRUN_INTERVALS = 3;
 /** A server registers its node within this time, such as after a restore. */
 const STRANDED_MS = 2000;
+const DERIVED = new Set(["alias", "session"]);
 const IDLE = new Set(["none", "ttl"]);
 
 /** Runs the health checks that `placementOf` gives this server, each on its own schedule. Only changes are written to the log. */
@@ -106,6 +109,12 @@ export class CheckRunner {
 
   get unrun(): UnrunChecks {
     return this.#unrun;
+  }
+
+  /** Whether a run that began at this time or later has passed. True for a check that is not run. */
+  hasPassedSince(row: CheckRow, time: number): boolean {
+    const isProbed = !IDLE.has(row.definition.kind) && !DERIVED.has(row.definition.kind) && row.runner !== "nobody";
+    return !isProbed || (this.#checks.get(checkKeyText(row))?.passedAt ?? -Infinity) >= time;
   }
 
   get #isLeading(): boolean {
@@ -192,6 +201,7 @@ export class CheckRunner {
       isRepeated: false,
       notRunSince: undefined,
       wasStranded: false,
+      passedAt: -Infinity,
     };
     this.#checks.set(key, running);
     this.#schedule.add(running, now + random() * spreadMs);
@@ -286,6 +296,7 @@ export class CheckRunner {
     if (running.isRepeated) return;
     if (result.status === "not-run") return this.#noteUnrun(running, result);
     onRun?.(result.status);
+    if (result.status === "passing") running.passedAt = startedAt;
     if (running.notRunSince !== undefined) this.#setUnrun(this.#unrun.count - 1, this.#unrun.reason);
     running.notRunSince = undefined;
     this.#judge(running, result);
@@ -351,5 +362,5 @@ export class CheckRunner {
 }
 
 function intervalOf({ definition: { kind, intervalMs } }: CheckRow): number {
-  return kind === "alias" || kind === "session" ? DERIVED_MS : Math.max(SWEEP_MS, intervalMs);
+  return DERIVED.has(kind) ? DERIVED_MS : Math.max(SWEEP_MS, intervalMs);
 }

@@ -1,12 +1,15 @@
-import { Client, failure, warnIfPending } from "./agent-api/client.ts";
+import { Client, failure, isUnknownParameter, warnIfPending } from "./agent-api/client.ts";
 import { listIn, toRecord } from "./agent-api/json-record.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
+import { instanceLabel } from "./services.ts";
 import { plural, printResult, text } from "./terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "./terminal/prompt.ts";
 
 const NODE_CHECK = { CheckID: "_node_maintenance", Name: "Node Maintenance Mode", Type: "maintenance" };
 const FILTERED = "This token cannot read all services: to see the full impact, use one with service:read for all";
+
+type Fields = Readonly<Record<string, unknown>>;
 
 interface Target {
   /** For messages, such as `machine app-04`. */
@@ -17,7 +20,8 @@ interface Target {
   readonly lastInstanceOf: readonly string[] | null;
   /** The token cannot read all services, so others than those of `lastInstanceOf` may be affected. */
   readonly isFiltered?: boolean;
-  readonly write: () => Promise<unknown>;
+  /** Returns the label, which the response may have completed. */
+  readonly write: () => Promise<string>;
 }
 
 export async function serviceMaintenance(args: ParsedArgs): Promise<number> {
@@ -28,35 +32,54 @@ export async function serviceMaintenance(args: ParsedArgs): Promise<number> {
   const client = new Client(args);
   const path = `/services/${encodeURIComponent(name)}`;
   const query = new URLSearchParams({ id, enable: String(isEnabling), reason: args.one("reason") ?? "" });
+  const found = await findInstance(client, { path, name, id });
   return apply(args, {
-    label: `instance ${id} of ${name}`,
+    label: instanceLabel({ name, id, node: found?.["machine"] }),
     fields: { name, id },
-    lastInstanceOf: await serviceImpact(client, { path, name, id }),
+    lastInstanceOf: found === undefined ? null : await serviceImpact(client, { path, name, id: text(found["id"]) }),
     write: async () => {
       const response = await client.request("PUT", `${path}/maintenance?${query.toString()}`);
       if (response.status >= 300) throw failure(response);
       warnIfPending(response.headers);
+      return instanceLabel({ name, id, node: toRecord(response.bytes)["node"] ?? found?.["machine"] });
     },
   });
 }
 
-/** A token that may register a service need not be allowed to read it. The impact is then unknown. */
-async function serviceImpact(
-  client: Client,
-  { path, name, id }: Readonly<Record<"path" | "name" | "id", string>>,
-): Promise<readonly string[] | null> {
-  let response = await client.request("GET", path);
-  const instances = (): ReturnType<typeof listIn> => listIn(toRecord(response.bytes), "instances");
-  const isListed = (): boolean => instances().some((one) => one["id"] === id);
+type Instance = Readonly<Record<"path" | "name" | "id", string>>;
+
+/**
+ * The instance that the ID means at this agent. Undefined: the token may register the service but not read it, or only
+ * the agent has the instance so far. @throws CommandFailed
+ */
+async function findInstance(client: Client, { path, name, id }: Instance): Promise<Fields | undefined> {
+  const one = `${path}?id=${encodeURIComponent(id)}`;
+  let response = await client.request("GET", one);
   // A follower may not have applied a recent registration yet.
-  if (!isListed()) response = await client.request("GET", `${path}?consistent`);
-  if (response.status === 403) return null;
-  if (response.status >= 300) throw failure(response);
-  if (!isListed())
+  if (response.status === 404) response = await client.request("GET", `${one}&consistent`);
+  const isEarlierRelease = isUnknownParameter(response);
+  if (isEarlierRelease) response = await client.request("GET", `${path}?consistent`);
+  if (response.status === 403) return undefined;
+  const body = toRecord(response.bytes);
+  const found = listIn(body, "instances").find((listed) => !isEarlierRelease || listed["id"] === id);
+  // With a node, the agent's message says how to name that node's instance.
+  const isMissing = isEarlierRelease
+    ? response.status === 200 && found === undefined
+    : "id" in body && !("node" in body);
+  if (isMissing)
     throw new CommandFailed(
       `There is no instance ${id} of ${name}: use --id with an ID from konsul service get ${name}`,
     );
-  return instances().some((one) => one["id"] !== id && one["status"] !== "critical") ? [] : [name];
+  if (response.status >= 300) throw failure(response);
+  return found;
+}
+
+async function serviceImpact(client: Client, { path, name, id }: Instance): Promise<readonly string[]> {
+  let response = await client.request("GET", path);
+  if (response.status === 404) response = await client.request("GET", `${path}?consistent`);
+  if (response.status >= 300) throw failure(response);
+  const instances = listIn(toRecord(response.bytes), "instances");
+  return instances.some((one) => one["id"] !== id && one["status"] !== "critical") ? [] : [name];
 }
 
 /** The native API has no route for this, so it writes the node's check through Consul's catalog, like the web UI. */
@@ -73,8 +96,9 @@ export async function machineMaintenance(args: ParsedArgs): Promise<number> {
   // Servers before 0.4.0 do not report the services. An empty list that was filtered proves nothing.
   const isKnown = Array.isArray(services) && (services.length > 0 || !isFiltered);
   const check = { ...NODE_CHECK, Status: "critical", Notes: args.one("reason") ?? "" };
+  const label = isFiltered ? `machine ${node}` : `machine ${node} (${count})`;
   return apply(args, {
-    label: isFiltered ? `machine ${node}` : `machine ${node} (${count})`,
+    label,
     fields: { name: node, services_filtered: isFiltered },
     lastInstanceOf: isKnown ? services.map(text) : null,
     isFiltered,
@@ -84,6 +108,7 @@ export async function machineMaintenance(args: ParsedArgs): Promise<number> {
         : client.request("PUT", "/v1/catalog/deregister", { Node: node, CheckID: check.CheckID }));
       // Consul's API returns its errors as plain text.
       if (response.status >= 300) throw new CommandFailed(new TextDecoder().decode(response.bytes).trim());
+      return label;
     },
   });
 }
@@ -99,17 +124,16 @@ function readMode(args: ParsedArgs): boolean {
 async function apply(args: ParsedArgs, target: Target): Promise<number> {
   const { label, fields, lastInstanceOf, isFiltered = false, write } = target;
   if (args.has("disable")) {
-    await write();
-    return printResult(args, { ...fields, maintenance: false }, { note: `Ended the maintenance of ${label}` });
+    const note = `Ended the maintenance of ${await write()}`;
+    return printResult(args, { ...fields, maintenance: false }, { note });
   }
   const isDryRun = args.has("dry-run");
   const services = (lastInstanceOf ?? []).join(", ");
   if (services !== "" && shouldPrompt(args))
     await confirmOrCancel(`This leaves no healthy instance of ${services}. Continue?`);
-  if (!isDryRun) await write();
   const result = isDryRun
     ? `Would put ${label} into maintenance. Nothing was changed`
-    : `Put ${label} into maintenance`;
+    : `Put ${await write()} into maintenance`;
   const json = { ...fields, maintenance: true, dry_run: isDryRun, last_instance_of: lastInstanceOf };
   return printResult(args, json, { note: [result, impactText(lastInstanceOf), ...(isFiltered ? [FILTERED] : [])] });
 }

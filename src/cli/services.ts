@@ -1,10 +1,13 @@
-import { Client } from "./agent-api/client.ts";
+import { printable } from "../base/index.ts";
+import { Client, failure, isUnknownParameter, warnIfPending } from "./agent-api/client.ts";
 import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
 import { timeOf } from "./cluster/problems.ts";
 import { metaOf } from "./arguments.ts";
 import type { ParsedArgs } from "./command.ts";
 import { UsageError } from "./errors.ts";
-import { printConfirmation, printResult, rowsOf, table } from "./terminal/output.ts";
+import { say } from "./terminal/messages.ts";
+import { namesText, plural, printResult, rowsOf, table, text } from "./terminal/output.ts";
+import { confirmOrCancel, shouldPrompt } from "./terminal/prompt.ts";
 
 const NODES_TIMEOUT_MS = 3000;
 
@@ -107,7 +110,7 @@ export async function register(args: ParsedArgs): Promise<number> {
     checks: checksOf(args),
     ...Object.fromEntries(optional),
   };
-  return printConfirmation(args, await new Client(args).change("PUT", "/register", body));
+  return printChanged(args, await new Client(args).change("PUT", "/register", body));
 }
 
 function checksOf(args: ParsedArgs): readonly Readonly<Record<string, string>>[] {
@@ -119,23 +122,59 @@ function checksOf(args: ParsedArgs): readonly Readonly<Record<string, string>>[]
   });
 }
 
-function withId(args: ParsedArgs, path: string): string {
-  const id = args.one("id");
-  return id === undefined ? path : `${path}?id=${encodeURIComponent(id)}`;
-}
-
 export async function deregister(args: ParsedArgs): Promise<number> {
   const [name = ""] = args.positionals;
-  return printConfirmation(
-    args,
-    await new Client(args).change("DELETE", withId(args, `/deregister/${encodeURIComponent(name)}`)),
-  );
+  const client = new Client(args);
+  if (!args.has("id") && shouldPrompt(args)) await confirmSeveral(client, args);
+  const plain = instancePath(args, "deregister");
+  let response = await client.write("DELETE", args.has("json") ? plain : instancePath(args, "deregister", "detail"));
+  if (isUnknownParameter(response)) response = await client.write("DELETE", plain);
+  if (response.status >= 300) throw failure(response);
+  warnIfPending(response.headers);
+  const body = toRecord(response.bytes);
+  const [removed, spared] = [listIn(body, "instances"), listIn(body, "spared")];
+  const note = [
+    ...(removed.length === 0 ? [`Deregistered ${plural(body["count"], "instance")} of ${name}`] : []),
+    ...removed.map(({ id, node }) => `Deregistered ${instanceLabel({ name, id, node })}`),
+    ...(spared.length === 0 ? [] : [sparedText(spared)]),
+  ];
+  return printResult(args, body, { note: note.map(printable) });
+}
+
+/** @throws CommandFailed */
+async function confirmSeveral(client: Client, args: ParsedArgs): Promise<void> {
+  const [name = ""] = args.positionals;
+  let response = await client.request("DELETE", instancePath(args, "deregister", "dry_run"));
+  // An agent of an earlier release removes all that it lists.
+  if (isUnknownParameter(response)) response = await client.request("GET", `/services/${encodeURIComponent(name)}`);
+  const instances = listIn(toRecord(response.bytes), "instances");
+  if (instances.length < 2) return;
+  for (const { id, node } of instances) say.info(`  ${instanceLabel({ name, id, node })}`);
+  await confirmOrCancel(`Deregister these ${instances.length} instances?`);
+}
+
+function sparedText(spared: readonly Readonly<Record<string, unknown>>[]): string {
+  const nodes = namesText([...new Set(spared.map(({ node }) => node))]);
+  return `Kept ${plural(spared.length, "instance")} of other running client agents, on ${nodes}: deregister them there`;
+}
+
+/** Such as `instance web of web on app-01`. An agent of an earlier release does not report the node. */
+export function instanceLabel({ name, id, node }: Readonly<Record<string, unknown>>): string {
+  return printable(`instance ${text(id)} of ${text(name)}${typeof node === "string" ? ` on ${node}` : ""}`);
 }
 
 export async function heartbeat(args: ParsedArgs): Promise<number> {
-  const [name = ""] = args.positionals;
-  return printConfirmation(
-    args,
-    await new Client(args).json("PUT", withId(args, `/heartbeat/${encodeURIComponent(name)}`)),
-  );
+  return printChanged(args, await new Client(args).json("PUT", instancePath(args, "heartbeat")));
+}
+
+function instancePath(args: ParsedArgs, route: string, flag?: string): string {
+  const id = args.one("id");
+  const query = [...(id === undefined ? [] : [`id=${encodeURIComponent(id)}`]), ...(flag === undefined ? [] : [flag])];
+  return `/${route}/${encodeURIComponent(args.positionals[0] ?? "")}${query.length === 0 ? "" : "?"}${query.join("&")}`;
+}
+
+function printChanged(args: ParsedArgs, body: Readonly<Record<string, unknown>>): number {
+  const { message, name, node } = body;
+  const note = `${text(message)} ${text(name)}${typeof node === "string" ? ` on ${node}` : ""}`;
+  return printResult(args, body, { note: printable(note) });
 }

@@ -142,6 +142,10 @@ export class CatalogSync {
     this.#synced.set(key, { rows, index: 0 });
   }
 
+  isSynced(key: EntryKey): boolean {
+    return !this.#unsynced.has(key);
+  }
+
   markChanged(key: EntryKey): void {
     this.#unsynced.add(key);
     // Compared with the cache, a new header or body of a check would not show.

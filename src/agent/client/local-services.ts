@@ -43,6 +43,8 @@ type Annotate = (entry: StoredEntry, rows: NodeRows) => Partial<StoredEntry>;
 export class LocalServices extends Replica {
   readonly node: LocalNode;
   readonly sync: CatalogSync;
+  /** When a client last registered each service, even if that changed nothing. */
+  readonly registeredAt = new Map<EntryKey, number>();
   readonly #options: LocalServicesOptions;
   readonly #tracker: ChangeTracker;
   /** The rows of each entry, as they were last given to the store. */
@@ -201,7 +203,7 @@ export class LocalServices extends Replica {
     const entries = Array.from(keys, (key): StoredEntry => {
       const [stored, rows] = [store.entries.get(key) ?? emptyEntry(key), rowsOfEntry(this.fsm.registry, name, key)];
       const commands = differences(name, rows, NO_ROWS).map(({ command }) => encodeCommand(command));
-      if (commands.length === 0) this.#rows.delete(key);
+      if (commands.length === 0) for (const map of [this.#rows, this.registeredAt]) map.delete(key);
       else this.#rows.set(key, rows);
       this.sync.markChanged(key);
       const times = new Map(stored.renewedAt);
@@ -228,6 +230,7 @@ export class LocalServices extends Replica {
     const changes = this.#tracker.take();
     const checks = command.kind === "registry-register" ? command.checks : [];
     const service = native?.id ?? (command.kind === "registry-register" ? command.service?.id : undefined);
+    if (service !== undefined) this.registeredAt.set(service, this.#options.clock.now());
     const isNamed = (id: string): boolean => native !== undefined || checks.some((check) => check.id === id);
     for (const key of checks.map(keyOfCheck))
       if (store.entries.get(key)?.fileChecks.some(isNamed) === true) changes.keys.add(key);

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { ApiError } from "../../app/index.ts";
 import { RequestRouter } from "./routing.ts";
 
-test("a write for a service of another machine is forwarded with its client's cancellation", async () => {
+test("a write for a migrated copy is forwarded with its client's cancellation", async () => {
   const aborted: boolean[] = [];
   const forward = async ({ signal }) => {
     aborted.push(signal.aborted);
@@ -19,6 +19,7 @@ test("a write for a service of another machine is forwarded with its client's ca
   const url = new URL("http://m/deregister/web?id=web-1");
   const request = new Request(url.href, { method: "DELETE", signal: AbortSignal.abort() });
   const incoming = { request, url, effect: "write", requestId: "1", caller: { open: () => undefined } };
-  await router.execute({ atClient: "local-or-server", handle }, {}, incoming);
+  const context = { replica: { fsm: { registry: { copiesFrom: () => [{}] } } }, ownNodeName: () => "m" };
+  await router.execute({ atClient: "local-or-copy", handle }, context, incoming);
   expect(aborted).toEqual([true]);
 });

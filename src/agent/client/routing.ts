@@ -1,21 +1,21 @@
-import { hasBody, mayWait, needsMetering, readBytes, type AtClient, type Endpoint } from "../../api/http/index.ts";
+import { hasBody, mayWait, needsMetering, type AtClient, type Endpoint } from "../../api/http/index.ts";
 import {
   ApiError,
   ATTEMPT_HEADER,
   AUDIT_HEADER,
   Caller,
-  Failure,
   hashSecret,
   mayDoNothing,
   type Context,
   type RequestContext,
 } from "../../app/index.ts";
-import { pause, type LogIndex } from "../../base/index.ts";
+import { defined, pause, type LogIndex } from "../../base/index.ts";
 import { commandSince } from "../../fsm/index.ts";
 import type { AclCache } from "./acl-cache.ts";
 import type { ClusterInfo } from "./cluster-info.ts";
 import { datacenterNames } from "./datacenter-names.ts";
 import { forwardToServer, type ForwardOptions } from "./forward.ts";
+import { copier, InstanceRouter, unlessMissing, type InstanceRequest } from "./instance-router.ts";
 import type { RegistryCache } from "./registry-cache.ts";
 import type { ServiceHost } from "./service-host.ts";
 
@@ -23,7 +23,7 @@ export interface RequestRouterOptions extends ForwardOptions {
   readonly cache: RegistryCache;
   readonly acl: AclCache;
   readonly access: Pick<ClusterInfo["access"], "isEnabled">;
-  readonly services: Pick<ServiceHost, "own" | "parts">;
+  readonly services: Pick<ServiceHost, "own" | "parts" | "isConfirmed">;
   readonly clusterVersion: () => number;
 }
 
@@ -31,11 +31,10 @@ export interface RequestRouterOptions extends ForwardOptions {
 const OWN_HEADERS: ReadonlySet<string> = new Set(["x-request-id", ATTEMPT_HEADER, AUDIT_HEADER]);
 /** Parameters that the cache cannot satisfy. */
 const FOR_SERVERS = ["consistent", "max_stale", "detail"];
-/** More than any route accepts that runs here or on a server. */
-const LOCAL_BODY_BYTES_MAX = 1024 * 1024;
 /** Several times what a change takes to reach the cache. */
 const CATCH_UP_MS_MAX = 3_000;
 const CATCH_UP_POLL_MS = 20;
+const RETRY = { headers: { "Retry-After": "1" } };
 
 /** A route that a client agent may handle itself. */
 type Local = Extract<Endpoint, { readonly atClient: AtClient }>;
@@ -44,11 +43,13 @@ type Local = Extract<Endpoint, { readonly atClient: AtClient }>;
 export class RequestRouter {
   readonly datacenters: () => Promise<readonly string[] | undefined>;
   readonly #options: RequestRouterOptions;
+  readonly #instances: InstanceRouter;
   /** The index of the last catalog change that this agent's clients made. */
   #writtenTo = 0;
 
   constructor(options: RequestRouterOptions) {
     this.#options = options;
+    this.#instances = new InstanceRouter(options.services);
     this.datacenters = datacenterNames(options);
   }
 
@@ -71,13 +72,15 @@ export class RequestRouter {
       case "local":
         return this.#locally(endpoint, context, incoming);
       case "local-or-server":
-        return this.#locallyOrForward(endpoint, context, incoming);
+        return this.#toInstance(endpoint, context, incoming);
       case "local-or-copy":
         return context.replica.fsm.registry.copiesFrom(context.ownNodeName()).length === 0
           ? this.#locally(endpoint, context, incoming)
-          : this.#locallyOrForward(endpoint, context, incoming);
+          : this.#locallyOrAtCopy(endpoint, context, incoming);
       case "cache":
-        return this.#fromCache(endpoint, context, incoming);
+        return endpoint.instanceAddress !== undefined && incoming.url.searchParams.has("id")
+          ? this.#toInstance(endpoint, context, incoming)
+          : this.#fromCache(endpoint, context, incoming);
       case undefined:
       default: {
         const response = await this.#forward(endpoint, incoming);
@@ -101,10 +104,8 @@ export class RequestRouter {
   }
 
   async #locally(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
-    const { cache, acl, access, services, link, clusterVersion } = this.#options;
-    // Before that version the catalog has no client agents, and services are registered on the servers.
-    if (link.server !== undefined && clusterVersion() < commandSince("registry-machine"))
-      return this.#forward(endpoint, incoming);
+    const { cache, acl, access, services } = this.#options;
+    if (this.#isBeforeMachines) return this.#forward(endpoint, incoming);
     const isKnown = !access.isEnabled || (await acl.lookUp(hashSecret(incoming.caller.secret) ?? ""));
     // The token may be valid, and a client does not retry a denial.
     if (isKnown === undefined) throw noServer();
@@ -116,27 +117,43 @@ export class RequestRouter {
     return response;
   }
 
-  /** A service that is not registered on this agent may be registered elsewhere. */
-  async #locallyOrForward(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
-    const { request, url } = incoming;
-    const { method, headers } = request;
-    const body = await readBytes(request, LOCAL_BODY_BYTES_MAX);
-    const again = (signal: AbortSignal | null = null): RequestContext => {
-      const given = body.length === 0 ? {} : { body };
-      const repeated = new Request(request.url, { method, headers: [...headers], signal, ...given });
-      return { ...incoming, request: repeated };
+  /** The server looks only at the copies of this agent's services. */
+  async #locallyOrAtCopy(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
+    const copy = await copier(incoming);
+    return (await unlessMissing(this.#locally(endpoint, context, copy()))) ?? this.#forward(endpoint, copy());
+  }
+
+  async #toInstance(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
+    if (this.#isBeforeMachines) return this.#forward(endpoint, incoming);
+    const isRead = incoming.effect === "read";
+    const request: InstanceRequest = {
+      address: defined(endpoint.instanceAddress, "the instance address of a route"),
+      context,
+      incoming,
+      here: async (one) => (isRead ? this.#fromCache(endpoint, context, one) : this.#locally(endpoint, context, one)),
+      forward: async (one) => this.#forward(endpoint, one),
+      catchUp: async () => this.#catchUpWithLeader(incoming),
     };
-    // Without an ID, the request means all instances of the name, here and elsewhere. The servers come first, since a
-    // rejection must mean that nothing was changed.
-    const isForAll = method === "DELETE" && !/[?&]id=/.test(url.search);
-    const others = isForAll ? await this.#forward(endpoint, again()) : undefined;
-    if (others !== undefined && !others.ok && others.status !== 404) return others;
-    const own = await this.#locally(endpoint, context, again()).catch((cause: unknown) => {
-      if (cause instanceof Failure && cause.status === 404) return undefined;
-      throw cause;
-    });
-    if (others === undefined) return own ?? this.#forward(endpoint, again(request.signal));
-    return others.ok ? others : (own ?? others);
+    return isRead ? this.#instances.read(request) : this.#instances.write(request);
+  }
+
+  /** Before that version the catalog has no client agents, and services are registered on the servers. */
+  get #isBeforeMachines(): boolean {
+    const { link, clusterVersion } = this.#options;
+    return link.server !== undefined && clusterVersion() < commandSince("registry-machine");
+  }
+
+  /** Uses the readiness probe, which needs no token. @throws ApiError */
+  async #catchUpWithLeader({ request: { url, signal }, requestId }: RequestContext): Promise<Headers> {
+    const probe = new Request(new URL("/health/ready?consistent", url).href, { signal });
+    const headers = [["x-request-id", requestId] as const];
+    const outcome = await forwardToServer(this.#options, probe, { headers, effect: "read" });
+    if (outcome.kind !== "answer") throw noServer();
+    await outcome.response.bytes();
+    if (!outcome.response.ok)
+      throw new ApiError("no_leader", "The server of this agent is not ready: nothing was done, try again", RETRY);
+    await this.#untilCached(outcome.index);
+    return outcome.response.headers;
   }
 
   async #fromCache(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
@@ -190,15 +207,21 @@ export class RequestRouter {
 
   /** Waits until DNS, which has only the caches, serves the catalog of this index. @throws ApiError */
   async #catchUp(index: LogIndex): Promise<void> {
-    const { clock, cache, acl, access } = this.#options;
+    const { acl, access } = this.#options;
+    await this.#untilCached(index);
+    if (access.isEnabled && !(await acl.resolve("")))
+      throw stale("This agent has not received the permissions of the anonymous token: try again");
+  }
+
+  /** @throws ApiError */
+  async #untilCached(index: LogIndex): Promise<void> {
+    const { clock, cache } = this.#options;
     const end = clock.now() + CATCH_UP_MS_MAX;
     while (!cache.isReady || cache.index < index) {
       if (cache.isUnreadable) throw stale("This agent cannot decode the servers' catalog: upgrade it");
       if (clock.now() >= end) throw stale("The cache of this agent is behind the servers' catalog: try again");
       await pause(clock, CATCH_UP_POLL_MS);
     }
-    if (access.isEnabled && !(await acl.resolve("")))
-      throw stale("This agent has not received the permissions of the anonymous token: try again");
   }
 }
 
@@ -210,11 +233,9 @@ function authorizedBy(context: Context, incoming: RequestContext): RequestContex
 }
 
 function stale(message: string): ApiError {
-  return new ApiError("stale", message, { headers: { "Retry-After": "1" } });
+  return new ApiError("stale", message, RETRY);
 }
 
 function noServer(): ApiError {
-  return new ApiError("no_leader", "No server can be reached from this machine: nothing was done, try again", {
-    headers: { "Retry-After": "1" },
-  });
+  return new ApiError("no_leader", "No server can be reached from this machine: nothing was done, try again", RETRY);
 }

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Context } from "../../app/index.ts";
 import { messageOf, repeat, type MemberKey } from "../../base/index.ts";
 import { readInBackground, SerialTask } from "../../disk/index.ts";
+import type { PlacedInstance } from "../../fsm/index.ts";
 import { RegistryKeeper } from "../../replica/index.ts";
 import type { Metrics } from "../../telemetry/index.ts";
 import { ActiveChecks } from "../active-checks.ts";
@@ -101,6 +102,19 @@ export class ServiceHost {
       services: { ...services, refuseCheck: this.#checks.refuse.bind(this.#checks) },
       refuseDefinition: this.#checks.refuseCheck.bind(this.#checks),
     };
+  }
+
+  /**
+   * Whether the servers have this instance as it is, and its checks have passed since its last registration. A repeated
+   * registration keeps their results, which may be those of the application's previous release.
+   */
+  isConfirmed({ instance: { id }, checks }: PlacedInstance): boolean {
+    const since = this.own.registeredAt.get(id) ?? -Infinity;
+    const own = checks.filter(({ serviceId }) => serviceId === id);
+    return (
+      this.own.sync.isSynced(id) &&
+      own.every((check) => check.status === "passing" && this.#checks.hasPassedSince(check, since))
+    );
   }
 
   /** Applies the files even if they are unchanged, which undoes what the API did to their services. */

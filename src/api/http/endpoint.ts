@@ -20,11 +20,19 @@ export type Method = "GET" | "PUT" | "POST" | "DELETE";
  * - `process`: in the agent's process, which the request is about.
  * - `process-until-joined`: the same while the agent has no server, and otherwise on a server.
  * - `local`: against the services that are registered on this agent.
- * - `local-or-server`: the same, or on a server if the agent does not have the service.
- * - `local-or-copy`: as `local-or-server` while the cluster has migrated copies of the agent's services, else `local`.
+ * - `local-or-server`: the same, or on a server if the agent does not have the instance. It needs an `instanceAddress`.
+ * - `local-or-copy`: the same, or on a server while the cluster has migrated copies of the agent's services.
  * - `cache`: from the agent's cache of the registry.
  */
 export type AtClient = "process" | "process-until-joined" | "local" | "local-or-server" | "local-or-copy" | "cache";
+
+/** Where a request has the service instance that it is about. */
+export interface InstanceAddress {
+  /** `id` undefined: the request gives none. @throws Failure */
+  readonly read: (incoming: RequestContext) => { readonly name: string; readonly id: string | undefined };
+  /** Changes the request's URL so that it has this ID. */
+  readonly write: (url: URL, instance: { readonly name: string; readonly id: string }) => void;
+}
 
 /** What a route declares about itself. Audit, limits, timeouts and retries read this, and never a path. */
 export interface RouteTraits {
@@ -40,6 +48,8 @@ export interface RouteTraits {
   readonly awaitsCaches?: true | undefined;
   /** A write that a client agent sends to another server if the first one fails before its response. */
   readonly isRepeatable?: true | undefined;
+  /** For a client agent, at which an ID may mean another instance than in the catalog. */
+  readonly instanceAddress?: InstanceAddress | undefined;
   /** A client agent passes on what this makes of the server's response. */
   readonly rewriteAtClient?:
     | ((context: Context, request: ApiRequest, response: Response) => Promise<Response>)

@@ -30,6 +30,7 @@ export {
   isOfOwnAgent,
   mayWait,
   type AtClient,
+  type InstanceAddress,
   type Endpoint,
   type Execute,
   type Handler,

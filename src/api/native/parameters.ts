@@ -24,7 +24,7 @@ export const CAS = parameter(
 export const INSTANCE = parameter(
   "id",
   "string",
-  "the instance ID; by default the service's name, or all instances for a deregistration",
+  "the instance ID, or `ID@NODE`; by default the service's name, or all instances for a deregistration",
 );
 
 export const PASSING = parameter("passing", "boolean", "only passing instances");

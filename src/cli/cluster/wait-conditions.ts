@@ -2,6 +2,7 @@ import { nameSuffix, printable, serversCalled } from "../../base/index.ts";
 import { listIn, toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
+import { instanceLabel } from "../services.ts";
 import { plural, text } from "../terminal/output.ts";
 import { namedServers } from "./named-servers.ts";
 import { backupLine } from "./backup-line.ts";
@@ -29,13 +30,20 @@ export function conditionsOf(args: ParsedArgs): readonly Condition[] {
     (flag) => countOf(args, flag),
   );
   if (instances !== undefined && !args.has("service")) throw new UsageError("--instances needs --service");
+  const id = args.one("id");
+  if (id !== undefined && args.all("service").length !== 1) throw new UsageError("--id needs exactly one --service");
   const named = [
     ...(voters === undefined ? [] : [ofServers((status) => status["voters"] === voters && isSettled(status))]),
     ...(tolerance === undefined ? [] : [ofServers((status) => Number(status["failure_tolerance"]) >= tolerance)]),
     ...args.all("leader").map(leaderIs),
     ...(machines === undefined ? [] : [machinesConnected(machines)]),
     ...args.all("machine").map(machineConnected),
-    ...args.all("service").map((name) => servicePasses(name, instances ?? 1)),
+    ...args
+      .all("service")
+      .flatMap((name) => [
+        ...(id === undefined || instances !== undefined ? [servicePasses(name, instances ?? 1)] : []),
+        ...(id === undefined ? [] : [instancePasses(name, id)]),
+      ]),
     ...(args.has("backup") ? [backedUp()] : []),
   ];
   return [READY, ...(named.length > 0 || args.has("ready") ? named : [HEALTHY])];
@@ -127,6 +135,24 @@ function servicePasses(name: string, count: number): Condition {
     return { isMet: length >= count, text: `${name} has ${plural(length, "passing instance")}` };
   };
   return { path: `/services/${encodeURIComponent(name)}?passing`, alsoJudges: 404, judge };
+}
+
+function instancePasses(name: string, id: string): Condition {
+  const judge = (body: Fields): Finding => {
+    const [found] = listIn(body, "instances");
+    if (found === undefined)
+      return { isMet: false, text: printable(text(body["message"] ?? `The servers do not have ${id} of ${name} yet`)) };
+    const { status, confirmed, machine: node } = found;
+    const subject = `The ${instanceLabel({ name, id, node })}`;
+    return status === "passing" && confirmed === false
+      ? { isMet: false, text: `${subject} has no confirmed result since its registration` }
+      : { isMet: status === "passing", text: `${subject} is ${text(status)}` };
+  };
+  return {
+    path: `/services/${encodeURIComponent(name)}?id=${encodeURIComponent(id)}&consistent`,
+    alsoJudges: 404,
+    judge,
+  };
 }
 
 /** Later writes do not count, or the wait would never end on a busy cluster. */

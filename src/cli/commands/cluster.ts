@@ -37,6 +37,11 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
       { name: "machines", value: "N", help: "at least N client agents are connected" },
       { name: "machine", value: "NAME", help: "this client agent is connected", isRepeatable: true },
       { name: "service", value: "NAME", help: "this service has a passing instance", isRepeatable: true },
+      {
+        name: "id",
+        value: "ID",
+        help: "with --service: this instance passes; at a client agent, its own one with this ID",
+      },
       { name: "instances", value: "N", help: "with --service: at least N passing instances (default: 1)" },
       { name: "backup", help: "continuous backup has stored all earlier writes, and a snapshot after any erasure" },
       { name: "timeout", value: "DURATION", help: "maximum time to wait; 0s checks once (default: 2m)" },

@@ -1,6 +1,11 @@
 import { agentCommand, CONSISTENT_FLAG, type Command, type Flag, type Positional } from "../command.ts";
 
 const SERVICE: Positional = { name: "NAME", help: "name of the service" };
+const INSTANCE: Flag = {
+  name: "id",
+  value: "ID",
+  help: "ID of the instance (default: the service name); ID@NODE names that of another client agent",
+};
 const SERVICE_FILTERS: readonly Flag[] = [
   { name: "tag", value: "TAG", help: "only instances with this tag" },
   { name: "meta", value: "NAME:VALUE", help: "only instances with this metadata" },
@@ -57,13 +62,17 @@ export const SERVICE_COMMANDS: readonly Command[] = [
   }),
   agentCommand("service deregister", "Deregister one instance of a service, or all", {
     positionals: [SERVICE],
-    flags: [{ name: "id", value: "ID", help: "only this instance" }],
+    flags: [
+      { name: "id", value: "ID", help: "only this instance; ID@NODE names that of another client agent" },
+      { name: "yes", help: "on a terminal, do not ask before deregistering several instances" },
+    ],
+    note: "Without --id, a client agent spares the instances of other running client agents.",
     meansOwnAgent: () => true,
     load: async () => (await import("../services.ts")).deregister,
   }),
   agentCommand("service heartbeat", "Renew the TTL of a service instance", {
     positionals: [SERVICE],
-    flags: [{ name: "id", value: "ID", help: "ID of the instance (default: the service name)" }],
+    flags: [INSTANCE],
     meansOwnAgent: (args) => !args.has("id"),
     load: async () => (await import("../services.ts")).heartbeat,
   }),
@@ -72,10 +81,7 @@ export const SERVICE_COMMANDS: readonly Command[] = [
     "Start or end the maintenance of a service instance, which removes it from discovery",
     {
       positionals: [SERVICE],
-      flags: [
-        { name: "id", value: "ID", help: "ID of the instance (default: the service name)" },
-        ...MAINTENANCE_FLAGS,
-      ],
+      flags: [INSTANCE, ...MAINTENANCE_FLAGS],
       meansOwnAgent: (args) => !args.has("id"),
       load: async () => (await import("../maintenance.ts")).serviceMaintenance,
     },

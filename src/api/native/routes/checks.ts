@@ -1,4 +1,4 @@
-import { badRequest, isRenewed, noInstance, write, type Context } from "../../../app/index.ts";
+import { badRequest, isRenewed, listedId, noInstance, write, type Context } from "../../../app/index.ts";
 import type { ServiceEntry } from "../../../fsm/index.ts";
 import { CHECK_REPORT_BODY, jsonBody } from "../bodies/request-schemas.ts";
 import { checkName, readCheckReport } from "../bodies/service-body.ts";
@@ -10,6 +10,7 @@ import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { CHECK_LIST, CHECK_UPDATED, SERVICE_HEALTH } from "../schemas/services.ts";
 import { splitCheckId } from "../services/check-id.ts";
+import { ID_IN_CHECK } from "../services/instance-address.ts";
 import { checksOf, instanceFields } from "../services/instance-fields.ts";
 import { instancesResponse } from "../services/matching-instances.ts";
 
@@ -38,6 +39,7 @@ export function checkRoutes(router: Router): void {
     .put("/health/check/:id", updateCheck, {
       needs: onCheck,
       atClient: "local-or-server",
+      instanceAddress: ID_IN_CHECK,
       effect: "heartbeat",
       summary: "Reports the status of a check",
       name: "the check ID, `service:NAME:INSTANCE`",
@@ -78,7 +80,7 @@ async function updateCheck(context: Context, call: Call): Promise<Response> {
   const check = nameOf(call);
   const [kind, name = "", ...rest] = splitCheckId(check);
   if (kind !== "service" || name === "") throw badRequest("id", 'must be "service:NAME" or "service:NAME:INSTANCE"');
-  const id = rest.length === 0 ? name : rest.join(":");
+  const id = listedId(context.replica.fsm.registry, name, rest.length === 0 ? name : rest.join(":"));
   if (isRunByCluster(context, name, rest)) {
     throw badRequest(
       "id",

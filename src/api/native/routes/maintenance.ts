@@ -1,4 +1,12 @@
-import { ApiError, badRequest, MAINTENANCE, readFailure, write, type Context } from "../../../app/index.ts";
+import {
+  ApiError,
+  badRequest,
+  instanceWithId,
+  MAINTENANCE,
+  readFailure,
+  write,
+  type Context,
+} from "../../../app/index.ts";
 import { checkInput, nodeInput, registration } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import { decodeName } from "../keys/key-path.ts";
@@ -8,11 +16,13 @@ import { onNamed } from "../permissions.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { MAINTENANCE_SET } from "../schemas/services.ts";
+import { ID_IN_QUERY } from "../services/instance-address.ts";
 
 export function maintenanceRoute(router: Router): void {
   router.put("/services/:name/maintenance", setMaintenance, {
     needs: onNamed("service", "register"),
     atClient: "local-or-server",
+    instanceAddress: ID_IN_QUERY,
     summary: "Enables or disables maintenance mode, in which an instance is not passing",
     name: "the name of the service",
     query: [
@@ -29,12 +39,12 @@ async function setMaintenance(context: Context, call: Call, query: Query): Promi
   const id = query.raw("id") ?? name;
   if (!query.has("enable")) throw badRequest("enable", "must be true or false");
   const { registry } = context.replica.fsm;
-  if (registry.instance(name, id) === undefined) {
+  if (instanceWithId(registry, name, id) === undefined) {
     // A follower may not have applied a recent registration yet.
     const failure = await context.replica.prepareRead({ isConsistent: true });
     if (failure !== undefined) throw readFailure(failure);
   }
-  const placed = registry.instance(name, id);
+  const placed = instanceWithId(registry, name, id);
   const notFound = new ApiError("not_found", `There is no instance ${id} of ${name}`, { fields: { name, id } });
   if (placed === undefined) throw notFound;
   const isEnabled = query.flag("enable");
@@ -55,5 +65,6 @@ async function setMaintenance(context: Context, call: Call, query: Query): Promi
       : { kind: "registry-deregister", node, checkId },
   );
   if (result.kind === "registry-no-service") throw notFound;
-  return call.respond.json({ message: isEnabled ? "Maintenance mode enabled" : "Maintenance mode disabled", name, id });
+  const message = isEnabled ? "Maintenance mode enabled" : "Maintenance mode disabled";
+  return call.respond.json({ message, name, id, node });
 }

@@ -1,10 +1,14 @@
 import {
   ApiError,
+  idAndNode,
+  instanceWithId,
   isRenewed,
   isServer,
+  listedId,
   localNode,
   noInstance,
   NotLeaderError,
+  readFailure,
   unexpectedResult,
   write,
   writeOptionsOf,
@@ -13,7 +17,7 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { CLUSTER_VERSION_MIN } from "../../../base/index.ts";
-import type { ServiceEntry, ServiceResult } from "../../../fsm/index.ts";
+import type { PlacedInstance, ServiceEntry, ServiceResult } from "../../../fsm/index.ts";
 import { agentNodeFields } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
 import { jsonBody, REGISTRATION_BODY } from "../bodies/request-schemas.ts";
@@ -28,6 +32,7 @@ import { READABLE } from "../readable.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { DEREGISTERED, HEARTBEAT_RECEIVED, REGISTERED, SERVICE, SERVICE_LIST } from "../schemas/services.ts";
+import { ID_IN_QUERY } from "../services/instance-address.ts";
 import { instanceFields } from "../services/instance-fields.ts";
 import { ENDPOINT, rejectReplaced } from "../services/replaced-instance.ts";
 import { instancesResponse } from "../services/matching-instances.ts";
@@ -39,6 +44,11 @@ const DETAIL = parameter(
   "boolean",
   "adds the start and the cause of the current status, and a timeline of the last 24 hours",
 );
+const ONE_INSTANCE = parameter("id", "string", "only the instance that a write with this ID would change");
+const REPORT = [
+  parameter("detail", "boolean", "lists the instances with their nodes"),
+  parameter("dry_run", "boolean", "changes nothing, and lists the instances that it would deregister"),
+];
 
 /** Service instances. */
 export function serviceRoutes(router: Router): void {
@@ -54,9 +64,11 @@ export function serviceRoutes(router: Router): void {
     .delete("/deregister/:name", deregister, {
       needs: onNamed("service", "deregister"),
       atClient: "local-or-server",
-      summary: "Deregisters one instance of a service, or all",
+      instanceAddress: ID_IN_QUERY,
+      summary:
+        "Deregisters one instance of a service, or all; a client agent spares those of other running client agents",
       name: NAME,
-      query: [INSTANCE, ...ENDPOINT],
+      query: [INSTANCE, ...ENDPOINT, ...REPORT],
       idempotencyKey: "accepted",
       responses: {
         200: DEREGISTERED,
@@ -68,6 +80,7 @@ export function serviceRoutes(router: Router): void {
     .put("/heartbeat/:name", heartbeat, {
       needs: onNamed("service", "register"),
       atClient: "local-or-server",
+      instanceAddress: ID_IN_QUERY,
       effect: "heartbeat",
       summary: "Renews the TTL of an instance",
       name: NAME,
@@ -93,11 +106,12 @@ export function serviceRoutes(router: Router): void {
       needs: onNamed("service", "read"),
       atClient: "cache",
       takesLinkToken: { unless: DETAIL.name },
+      instanceAddress: ID_IN_QUERY,
       catalogRead: "one-service",
       summary: "Lists the instances of a service",
       name: NAME,
-      query: [DETAIL, PASSING, MAX_AGE, ...FILTERS, ...READ],
-      responses: { 200: SERVICE, 404: "the service has no instances" },
+      query: [ONE_INSTANCE, DETAIL, PASSING, MAX_AGE, ...FILTERS, ...READ],
+      responses: { 200: SERVICE, 404: "the service has no instances, or none with this `id`" },
     });
 }
 
@@ -117,7 +131,8 @@ export async function register(context: Context, call: Call): Promise<Response> 
     : await write(context, call, command, options);
   const { address } = instance;
   if (result.kind !== "service-registered") throw conflictOf(result, { address });
-  return respond.json({ message: "Registered", name, id, address, modify_index: result.modifyIndex });
+  const node = isServer(context) ? {} : { node: context.ownNodeName() };
+  return respond.json({ message: "Registered", name, id, address, modify_index: result.modifyIndex, ...node });
 }
 
 /** The address of the agent that got the request. A new server is ready shortly before the catalog lists it. */
@@ -132,12 +147,36 @@ function localAddress(context: Context, call: Call): string | undefined {
 
 async function deregister(context: Context, call: Call, query: Query): Promise<Response> {
   const name = nameOf(call);
-  const id = idOf(query);
+  const { replica } = context;
+  const { registry } = replica.fsm;
+  const [given, isDryRun, hasDetail] = [idOf(query), query.flag("dry_run"), query.flag("detail")];
+  // A follower may not have applied a recent registration yet.
+  if ((isDryRun || hasDetail || given?.includes("@") === true) && !replica.isSettledLeader()) {
+    const failure = await replica.prepareRead({ isConsistent: true });
+    if (failure !== undefined) throw readFailure(failure);
+  }
+  const id = given === undefined ? undefined : listedId(registry, name, given);
   rejectReplaced(context, query, { name, id });
+  const found = (): readonly PlacedInstance[] =>
+    id === undefined ? registry.instancesOf(name) : [registry.instance(name, id) ?? []].flat();
+  const instances = isDryRun || hasDetail ? found().map(idAndNode) : undefined;
+  if (isDryRun) {
+    const count = instances?.length ?? 0;
+    if (count === 0) throw conflictOf({ kind: "service-not-found" });
+    return call.respond.json({
+      message: "Would deregister",
+      name,
+      count,
+      modify_index: replica.fsm.stateIndex,
+      instances,
+    });
+  }
   const one = id === undefined ? {} : { id };
   const result = await write(context, call, { kind: "service-deregister", name, ...one });
   if (result.kind !== "service-deregistered") throw conflictOf(result);
-  return call.respond.json({ message: "Deregistered", name, count: result.count, modify_index: result.modifyIndex });
+  const { count, modifyIndex } = result;
+  const listed = instances?.length === count ? { instances } : {};
+  return call.respond.json({ message: "Deregistered", name, count, modify_index: modifyIndex, ...listed });
 }
 
 /** After a redirect, the leader would give the service its own address. @throws unknown */
@@ -150,11 +189,14 @@ function rejectRedirect(cause: unknown): never {
 async function heartbeat(context: Context, call: Call, query: Query): Promise<Response> {
   const { respond } = call;
   const name = nameOf(call);
-  const id = idOf(query) ?? name;
+  const { registry } = context.replica.fsm;
+  const id = listedId(registry, name, idOf(query) ?? name);
   rejectReplaced(context, query, { name, id });
   const outcome = await context.registry.heartbeat(name, id);
   if (!isRenewed(outcome)) throw noInstance(name, id);
-  return respond.json({ message: "Renewed", name, id, status: outcome.status });
+  const node = registry.instance(name, id)?.node;
+  const ofAgent = !isServer(context) || node?.kind === "machine" ? { node: node?.name } : {};
+  return respond.json({ message: "Renewed", name, id, status: outcome.status, ...ofAgent });
 }
 
 async function listServices(context: Context, call: Call, query: Query): Promise<Response> {
@@ -175,12 +217,24 @@ async function getService(context: Context, call: Call, query: Query): Promise<R
     ...instanceFields(entry),
     ...(server === undefined || day === undefined ? {} : instanceDetail(server, day, entry)),
   });
+  const id = idOf(query);
+  const only = (
+    wanted: string,
+    entries: IteratorObject<ServiceEntry | undefined>,
+  ): IteratorObject<object | undefined> => {
+    const placed = instanceWithId(context.replica.fsm.registry, name, wanted);
+    if (placed === undefined) throw noInstance(name, wanted);
+    const { instance, node } = placed;
+    return entries.map((entry) =>
+      entry?.id === instance.instance ? { ...show(entry), machine: node.name } : undefined,
+    );
+  };
   return instancesResponse(context, call, query, {
     name,
     prepare: async () => void (day = await server?.insight.day.get()),
     fields: (instances) => [
       ["name", name],
-      ["instances", instances.map((entry) => entry && show(entry))],
+      ["instances", id === undefined ? instances.map((entry) => entry && show(entry)) : only(id, instances)],
       ...(day === undefined ? [] : [["events", serviceEvents(day, name)] as const]),
     ],
     isOfNow: server !== undefined,

@@ -1,6 +1,7 @@
 import { WRITE_INDEX } from "./keys.ts";
 import {
   array,
+  boolean,
   choice,
   integer,
   map,
@@ -60,7 +61,10 @@ export const INSTANCE_FIELDS = {
   modify_index: integer("the index of its last change; use it as `cas`"),
   "since?": nullable(time("with `detail`: since when it has this status; null: not known")),
   "day?": TIMELINE,
-  "machine?": string("with `detail`: the node that it is registered on"),
+  "machine?": string("with `detail` or `id`: the node that it is registered on"),
+  "confirmed?": boolean(
+    "with `id`, at its own client agent: the servers have its state, and its checks have passed since its last registration",
+  ),
   "node_unreachable_since?": time(
     "with `detail`: since when that node is unreachable; its checks keep their last result",
   ),
@@ -111,12 +115,16 @@ export const SERVICE_HEALTH = model("ServiceHealth", "the instances of the servi
 
 export const CHECK_LIST = model("CheckList", "the checks", { checks: array(CHECK, "sorted by service") });
 
+const AGENT_NODE = string("the node, if the instance is registered at a client agent");
+const ON_NODE = object("an instance", { id: INSTANCE_ID, node: string("the node that it is registered on") });
+
 export const REGISTERED = model("Registered", "the instance was registered", {
   message: MESSAGE,
   name: SERVICE_NAME,
   id: INSTANCE_ID,
   address: string("the address of the instance; empty if it follows the address of a client agent's node"),
   modify_index: integer("the index of the instance's last change"),
+  "node?": AGENT_NODE,
 });
 
 export const DEREGISTERED = model("Deregistered", "the instances were deregistered", {
@@ -124,6 +132,8 @@ export const DEREGISTERED = model("Deregistered", "the instances were deregister
   name: SERVICE_NAME,
   count: integer("the number of removed instances"),
   modify_index: WRITE_INDEX,
+  "instances?": array(ON_NODE, "with `detail` or `dry_run`: those instances; missing if they changed meanwhile"),
+  "spared?": array(ON_NODE, "with `detail` or `dry_run`: the instances of other running client agents, which stay"),
 });
 
 export const HEARTBEAT_RECEIVED = model("HeartbeatReceived", "the TTL was renewed", {
@@ -131,6 +141,7 @@ export const HEARTBEAT_RECEIVED = model("HeartbeatReceived", "the TTL was renewe
   name: SERVICE_NAME,
   id: INSTANCE_ID,
   status: choice(STATUSES, "the status of the instance's own check"),
+  "node?": AGENT_NODE,
 });
 
 export const CHECK_UPDATED = model("CheckUpdated", "the status was stored", {
@@ -143,6 +154,7 @@ export const MAINTENANCE_SET = model("MaintenanceSet", "maintenance mode was ena
   message: MESSAGE,
   name: SERVICE_NAME,
   id: INSTANCE_ID,
+  "node?": string("the node of the instance"),
 });
 
 export const INSTANCE_SEARCH = model("InstanceSearch", "the matches", {

@@ -1,0 +1,221 @@
+// Several hosts register the same service with the same ID. A command on one of them must leave the others alone.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { apisOf } from "../../src/agent/compose-http.ts";
+import { effectOf } from "../../src/api/http/endpoint.ts";
+import { loadConfig } from "../../src/config/index.ts";
+import { healthCheck, nodeInput, registration } from "../../src/fsm/index.ts";
+import { konsul } from "../cli/command.ts";
+import { KONSUL } from "../executable.ts";
+import { expectListed } from "../listed.ts";
+import { requires } from "../requires.ts";
+import { startCluster, startMachine, stopAgents, untilCaughtUp } from "./agent.ts";
+
+let server, peers, a, b, c, admin;
+beforeAll(async () => {
+  const cluster = await startCluster({ "dns.port": 0, "acl.enabled": true }, 1);
+  [server] = cluster.nodes;
+  peers = cluster.peers;
+  admin = { "x-konsul-token": cluster.token };
+  [a, b, c] = await Promise.all(["a", "b", "c"].map(async (name) => startMachine(peers, { "raft.node_name": name })));
+});
+afterAll(stopAgents);
+
+/** A team with a token for only its service. */
+async function team(name: string, capabilities = ["read", "register", "deregister"]) {
+  const rules = [
+    { resource: "service", exact: name, capabilities },
+    { resource: "health", exact: name, capabilities: ["write"] },
+  ];
+  await server.call(`PUT /acl/policies/${name}`, { rules }, admin);
+  const { secret } = (await server.call("POST /acl/tokens", { policies: [name] }, admin)).body;
+  const call = async (agent, request: string, body?) => agent.call(request, body, { "x-konsul-token": secret });
+  return {
+    secret,
+    call,
+    run: async ({ url }, line: string) => konsul(line.split(" "), { url, environment: { KONSUL_TOKEN: secret } }),
+    register: async (agents, more = {}) => {
+      for (const agent of agents) {
+        const address = agent === server ? { address: "192.0.2.9" } : {};
+        const body = { name, port: 80, ttl: "1h", ...address, ...more };
+        expect((await call(agent, "PUT /register", body)).status).toBe(200);
+      }
+    },
+    listed: async () => {
+      const { body } = await server.call(`GET /services/${name}?detail&consistent`, undefined, admin);
+      return (body.instances ?? []).map(({ machine, status }) => `${machine} ${status}`).toSorted();
+    },
+  };
+}
+
+const FAILING = { status: "critical", output: "down" };
+/** Each route that writes an instance or a check of the agent's clients, with a request for an ID. */
+const BY_ID: Record<string, (name: string, id: string) => [string, unknown?]> = {
+  "PUT /heartbeat/:name": (name, id) => [`PUT /heartbeat/${name}?id=${id}`],
+  "PUT /services/:name/maintenance": (name, id) => [`PUT /services/${name}/maintenance?enable=true&id=${id}`],
+  "PUT /health/check/:id": (name, id) => [`PUT /health/check/service:${name}:${id}`, FAILING],
+  "DELETE /deregister/:name": (name, id) => [`DELETE /deregister/${name}?id=${id}`],
+  "PUT /v1/agent/service/deregister/{id}": (_, id) => [`PUT /v1/agent/service/deregister/${id}`],
+  "PUT /v1/agent/service/maintenance/{id}": (_, id) => [`PUT /v1/agent/service/maintenance/${id}?enable=true`],
+  "PUT /v1/agent/check/deregister/{id}": (_, id) => [`PUT /v1/agent/check/deregister/service:${id}`],
+  "PUT /v1/agent/check/update/{id}": (_, id) => [`PUT /v1/agent/check/update/service:${id}`, { Status: "critical" }],
+  ...Object.fromEntries(
+    ["PUT", "GET"].flatMap((method) =>
+      ["pass", "warn", "fail"].map((verb) => [
+        `${method} /v1/agent/check/${verb}/{id}`,
+        (_, id) => [`${method} /v1/agent/check/${verb}/service:${id}`],
+      ]),
+    ),
+  ),
+};
+const NATIVE = Object.entries(BY_ID).filter(([route]) => !route.includes("/v1/"));
+
+test("the list has every route that writes an instance or a check by its ID", () => {
+  const routes: string[] = [];
+  const add = (method, path, endpoint) => {
+    const isNamed = /(service|check|register|heartbeat).*[:{]/.test(path) && effectOf(endpoint, method) !== "read";
+    if (isNamed || endpoint.atClient?.startsWith("local-or-")) routes.push(`${method} ${path}`);
+  };
+  const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "", text: "{}" } });
+  for (const api of apisOf(config.value)) api.addRoutes({ described: [], add });
+  expectListed("BY_ID in test/api/own-instances.test.ts", Object.keys(BY_ID), routes);
+});
+
+test.each(["shop", "main"])("no route changes another agent's instance by the shared ID %s", async (id) => {
+  const name = id === "shop" ? id : "search";
+  const { call, register, listed } = await team(name);
+  const hosts = id === name ? [a] : [a, b];
+  await register(hosts, { id });
+  const before = await listed();
+  for (const [route, request] of Object.entries(BY_ID))
+    expect([route, (await call(c, ...request(name, id))).status]).toEqual([route, 404]);
+  expect((await call(c, `PUT /heartbeat/${name}?id=${id}`)).body.message).toContain(`use the ID ${id}@a`);
+  expect((await call(c, `PUT /health/check/service:${name}`, FAILING)).status).toBe(404);
+  expect(await listed()).toEqual(before);
+});
+
+test.each(NATIVE.map(([route, request], at) => [route, request, `mail${at}`] as const))(
+  "%s reaches another agent's instance by ID@NODE or a unique ID, and one without an agent by its ID",
+  async (_, request, name) => {
+    const { call, register } = await team(name);
+    await register([a, b]);
+    await register([a], { id: `${name}-1` });
+    expect((await call(server, `PUT /heartbeat/${name}?id=${name}@a`)).body).toMatchObject({ id: name, node: "a" });
+    for (const id of [`${name}@a`, `${name}@b`, `${name}-1`])
+      expect([id, (await call(c, ...request(name, id))).status]).toEqual([id, 200]);
+    const external = await team(`${name}-db`);
+    await external.register([server]);
+    expect((await external.call(c, ...request(`${name}-db`, `${name}-db`))).status).toBe(200);
+  },
+);
+
+test("a deploy on a new host drains nobody, and each message names the node", async () => {
+  const { run, register, listed } = await team("web");
+  await register([a, b]);
+  const refused = await run(c, "service maintenance web --enable");
+  expect([refused.code, refused.problems]).toEqual([
+    1,
+    expect.stringContaining("on c. For the one on a, use the ID web@a"),
+  ]);
+  expect((await run(c, "service register web --port 80")).problems).toBe("Registered web on c\n");
+  expect((await run(b, "service heartbeat web")).problems).toBe("Renewed web on b\n");
+  expect((await run(c, "service maintenance web --enable")).problems).toContain("instance web of web on c into");
+  expect((await run(b, "service maintenance web --enable --id web@a")).problems).toContain("of web on a into");
+  expect(await listed()).toEqual(["a maintenance", "b passing", "c maintenance"]);
+  expect((await run(b, "service maintenance web --enable --dry-run")).problems).toContain("leaves no healthy");
+  expect((await run(b, "service deregister web --id web@b")).problems).toContain("of web on b");
+  expect((await b.call("GET /v1/agent/services", undefined, admin)).body).not.toHaveProperty("web");
+});
+
+test.each(["api", "blue"])("a repeated deregistration of %s stays on its host", async (id) => {
+  const name = id === "api" ? id : "pay";
+  const { run, register, listed } = await team(name);
+  await register([a, b], { id });
+  expect((await run(b, `service deregister ${name} --id ${id}`)).code).toBe(0);
+  expect((await run(b, `service deregister ${name} --id ${id}`)).code).toBe(1);
+  expect(await listed()).toEqual(["a passing"]);
+});
+
+test("without an ID, a deregistration spares other running agents, and prints what it removed", async () => {
+  const { run, call, register, listed } = await team("cart", ["register", "deregister"]);
+  await register([a, b]);
+  await register([server], { id: "external" });
+  const other = await team("other");
+  expect((await other.call(b, "DELETE /deregister/cart")).status).toBe(403);
+  expect((await call(b, "DELETE /deregister/cart?dry_run")).body).toMatchObject({ count: 2, spared: [{ node: "a" }] });
+  expect(await listed()).toHaveLength(3);
+  expect(await run(b, "service deregister cart")).toMatchObject({
+    code: 0,
+    out: "",
+    problems: `Deregistered instance cart@b of cart on b
+Deregistered instance external of cart on 192.0.2.9
+Kept 1 instance of other running client agents, on "a": deregister them there\n`,
+  });
+  expect(await listed()).toEqual(["a passing"]);
+  const again = await run(b, "service deregister cart --json");
+  const released = { message: "Deregistered", name: "cart", count: 0, modify_index: expect.any(Number) };
+  expect([again.code, JSON.parse(again.out)]).toEqual([0, released]);
+  expect((await run(a, "service deregister cart")).problems).toBe("Deregistered instance cart of cart on a\n");
+  expect((await run(a, "service deregister cart")).code).toBe(1);
+});
+
+test("the instance of an agent that is down is not spared", async () => {
+  const { call, register, listed } = await team("cron");
+  const lost = await startMachine(peers, { "raft.node_name": "lost" });
+  await register([a, lost]);
+  await lost.stop();
+  await server
+    .replica()
+    .write(
+      registration(nodeInput("lost", { kind: "machine" }), { checks: [healthCheck("critical")], skipNodeUpdate: true }),
+    );
+  expect((await call(b, "DELETE /deregister/cron")).body.count).toBe(1);
+  expect(await listed()).toEqual(["a passing"]);
+});
+
+test.if(requires("script"))("on a terminal, it asks before it removes several", async () => {
+  const { secret, register, listed } = await team("feed", ["register", "deregister"]);
+  await register([a, b]);
+  await register([server], { id: "external" });
+  const answering = async (typed: string) => {
+    const child = Bun.spawn(["script", "-qec", `exec ${KONSUL} service deregister feed`, "/dev/null"], {
+      env: { PATH: process.env["PATH"] ?? "", KONSUL_HTTP_ADDR: b.url, KONSUL_TOKEN: secret },
+      stdin: "pipe",
+    });
+    let shown = "";
+    for await (const chunk of child.stdout) {
+      const wasAsked = shown.includes("[y/N]");
+      shown += new TextDecoder().decode(chunk);
+      if (!wasAsked && shown.includes("[y/N]")) await child.stdin.write(typed);
+    }
+    return shown;
+  };
+  expect(await answering("n\n")).toContain("instance feed@b of feed on b\r\nDeregister these 2 instances?");
+  expect(await listed()).toHaveLength(3);
+  await answering("y\n");
+  expect(await listed()).toEqual(["a passing"]);
+});
+
+test("a wait for the own instance counts neither another host's, nor a result from before the registration", async () => {
+  const { run, register } = await team("site");
+  const wait = async (agent, timeout = "0s", id = "site") =>
+    run(agent, `cluster wait --service site --id ${id} --timeout ${timeout}`);
+  await register([a]);
+  await untilCaughtUp(b);
+  expect(await wait(b)).toMatchObject({ code: 1, problems: expect.stringContaining("no instance site of site on b") });
+  for (const [agent, id] of [
+    [b, "site@a"],
+    [server, "site"],
+  ])
+    expect((await wait(agent, "2m", id)).problems).toContain("of site on a is passing");
+  let status = 200;
+  using application = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Response("", { status }) });
+  // The threshold keeps the old result, as a long interval would.
+  const check = { name: "http", http: application.url.href, interval: "1s", failure_threshold: 100 };
+  await register([b], { checks: [check] });
+  expect((await wait(b, "2m")).problems).toContain("of site on b is passing");
+  status = 500;
+  await register([b], { checks: [check] });
+  expect(await wait(b)).toMatchObject({ code: 1, problems: expect.stringContaining("since its registration") });
+  status = 200;
+  expect((await wait(b, "2m")).code).toBe(0);
+});
