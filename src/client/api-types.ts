@@ -848,6 +848,20 @@ export interface Deregistered {
   readonly count: number;
   /** The index of this write. */
   readonly modify_index: number;
+  /** With `detail` or `dry_run`: those instances; missing if they changed meanwhile. */
+  readonly instances?: ReadonlyArray<{
+    /** The ID of the instance. */
+    readonly id: string;
+    /** The node that it is registered on. */
+    readonly node: string;
+  }>;
+  /** With `detail` or `dry_run`: the instances of other running client agents, which stay. */
+  readonly spared?: ReadonlyArray<{
+    /** The ID of the instance. */
+    readonly id: string;
+    /** The node that it is registered on. */
+    readonly node: string;
+  }>;
 }
 
 /** The login has started. */
@@ -936,6 +950,8 @@ export interface ErrorResponse {
   readonly name?: string;
   /** The instance or session that was not found. */
   readonly id?: string;
+  /** The client agent that does not have the instance, while another one does. */
+  readonly node?: string;
   /** The server that the error is about. */
   readonly node_id?: string;
   /** The address of the server that could not join, or of the instance that was not registered. */
@@ -1086,6 +1102,8 @@ export interface HeartbeatReceived {
   readonly id: string;
   /** The status of the instance's own check. */
   readonly status: "passing" | "warning" | "critical";
+  /** The node, if the instance is registered at a client agent. */
+  readonly node?: string;
 }
 
 /** With `history`: the past values were erased. */
@@ -1652,8 +1670,10 @@ export interface Machine {
     readonly since?: string | null;
     /** The last 24 hours as intervals `[state, from, to]`, oldest first, in ms since 1970; `to` is null for the current one. */
     readonly day?: Timeline;
-    /** With `detail`: the node that it is registered on. */
+    /** With `detail` or `id`: the node that it is registered on. */
     readonly machine?: string;
+    /** With `id`, at its own client agent: the servers have its state, and its checks have passed since its last registration. */
+    readonly confirmed?: boolean;
     /** With `detail`: since when that node is unreachable; its checks keep their last result. */
     readonly node_unreachable_since?: string;
   }>;
@@ -1733,6 +1753,8 @@ export interface MaintenanceSet {
   readonly name: string;
   /** The ID of the instance. */
   readonly id: string;
+  /** The node of the instance. */
+  readonly node?: string;
 }
 
 /** The role of the server was changed. */
@@ -2108,6 +2130,8 @@ export interface Registered {
   readonly address: string;
   /** The index of the instance's last change. */
   readonly modify_index: number;
+  /** The node, if the instance is registered at a client agent. */
+  readonly node?: string;
 }
 
 /** Changes were missed: read the keys again. */
@@ -2459,8 +2483,10 @@ export interface ServiceInstance {
   readonly since?: string | null;
   /** The last 24 hours as intervals `[state, from, to]`, oldest first, in ms since 1970; `to` is null for the current one. */
   readonly day?: Timeline;
-  /** With `detail`: the node that it is registered on. */
+  /** With `detail` or `id`: the node that it is registered on. */
   readonly machine?: string;
+  /** With `id`, at its own client agent: the servers have its state, and its checks have passed since its last registration. */
+  readonly confirmed?: boolean;
   /** With `detail`: since when that node is unreachable; its checks keep their last result. */
   readonly node_unreachable_since?: string;
 }
