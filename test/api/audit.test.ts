@@ -68,3 +68,15 @@ test.each([
 ])("%j is rejected", async (settings, message) => {
   expect(await openAgent(settings).catch(String)).toContain(message);
 });
+
+test("a loop with a deleted token gets 100 lines a minute, and the others keep theirs", async () => {
+  const file = join(temporaryFolder(), "audit.jsonl");
+  const { call } = await startAgent({ "acl.enabled": true, "audit.file": file });
+  const root = { "x-konsul-token": (await call("POST /acl/bootstrap")).body.secret };
+  const gone = { "x-konsul-token": crypto.randomUUID() };
+  for (let at = 0; at < 250; at += 1) await call(`GET /kv/orders/${at}`, undefined, gone);
+  await call("PUT /kv/shop/db", "1", root);
+  const lines = await untilLines(file, (found) => found.at(-1)?.includes("shop/db") === true);
+  // The minute may end during the loop.
+  expect(lines.length).toBeWithin(102, 204);
+});

@@ -11,6 +11,7 @@ import {
 import type { Clock } from "../../base/index.ts";
 import type { Routed } from "./api.ts";
 import { fullResponse, type ApiResponse } from "./light.ts";
+import { RepeatedRejections } from "./repeated-rejections.ts";
 
 /** A request that may have changed something, with the names of what it asked to change; or one that was denied. */
 export interface AuditLine extends AuditFacts {
@@ -37,6 +38,7 @@ const PATH_CHARACTERS_MAX = 4096;
 export class Audit {
   readonly #clock: Clock;
   readonly #write: ((line: AuditLine) => void) | undefined;
+  readonly #rejections: RepeatedRejections<AuditLine>;
   /** The writes of a batch end in the same millisecond, and formatting a time is slow. */
   #timeMs = NaN;
   #time = "";
@@ -45,6 +47,7 @@ export class Audit {
   constructor(clock: Clock, write: ((line: AuditLine) => void) | undefined) {
     this.#clock = clock;
     this.#write = write;
+    this.#rejections = new RepeatedRejections(clock, (line) => write?.(line));
   }
 
   /** Undefined: nobody audits this request. */
@@ -65,7 +68,8 @@ export class Audit {
     if (this.#write !== undefined && !isFromServer(routed)) {
       const line = this.#lineOf(routed, requestId, status);
       trail.complete(line);
-      this.#write(line);
+      if (isRejection(routed, status)) this.#rejections.note(routed.target.path, line);
+      else this.#write(line);
     }
     if (!isReported(routed)) return response;
     const reported = fullResponse(response);
@@ -107,6 +111,11 @@ function takeForwardedFacts(trail: AuditTrail, headers: Headers): void {
 
 function isLogged(effect: Effect, status: number): boolean {
   return effect === "write" || (effect === "heartbeat" ? status >= 400 : status === 401 || status === 403);
+}
+
+/** Other failures may have changed something. In etcd's API, so may a 503. */
+function isRejection({ url }: Routed, status: number): boolean {
+  return (status >= 400 && status < 500) || (status === 503 && !url.pathname.startsWith("/v3"));
 }
 
 /** The path with its query. */
