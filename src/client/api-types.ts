@@ -438,8 +438,10 @@ export interface BriefKeyDifferences {
     readonly lines?: number;
     /** One of the values is not text. */
     readonly binary?: boolean;
-    /** A value was erased from the history. */
+    /** A value is missing: it was erased or dropped from the history. */
     readonly erased?: boolean;
+    /** With `erased`: the history had no room for the value. */
+    readonly dropped?: boolean;
     /** The index of its last change. */
     readonly index: number;
     /** The time of the change; null: not known. */
@@ -491,6 +493,15 @@ export interface ChangeCounts {
   readonly counts: ReadonlyArray<ReadonlyArray<string | number | null>>;
   /** The start of the history; null: it is empty. */
   readonly begun: string | null;
+  /** With an index as `until`: what would keep a revert from undoing the writes up to it. */
+  readonly losses?: {
+    /** The changes up to this index are not known. */
+    readonly known_since: number;
+    /** The last writes that were recorded without the values that they replaced. */
+    readonly oversized: ReadonlyArray<number>;
+    /** `history.exclude` covers `prefix`. */
+    readonly excluded: boolean;
+  };
 }
 
 /** With `since`, `until`, `prefix`, `by` or `kind`: the changes in that range. */
@@ -515,8 +526,10 @@ export interface ChangePage {
     readonly lines?: number;
     /** One of the values is not text. */
     readonly binary?: boolean;
-    /** A value was erased from the history. */
+    /** A value is missing: it was erased or dropped from the history. */
     readonly erased?: boolean;
+    /** With `erased`: the history had no room for the value. */
+    readonly dropped?: boolean;
     /** The index of the change. */
     readonly modify_index: number;
     /** The time of the change; null: not known. */
@@ -887,12 +900,14 @@ export interface EndEvent {
   };
 }
 
-/** A past version whose value was erased. */
+/** A past version whose value was erased or dropped. */
 export interface ErasedKey {
   /** The key. */
   readonly key: string;
   /** Always true. */
   readonly erased: boolean;
+  /** The history had no room for the value. */
+  readonly dropped?: boolean;
 }
 
 /** The stable code of an error. */
@@ -1190,8 +1205,10 @@ export interface KeyChange {
   readonly lines?: number;
   /** One of the values is not text. */
   readonly binary?: boolean;
-  /** A value was erased from the history. */
+  /** A value is missing: it was erased or dropped from the history. */
   readonly erased?: boolean;
+  /** With `erased`: the history had no room for the value. */
+  readonly dropped?: boolean;
   /** Lines that start with `-` or `+`; absent if `was` and `now` are the whole values. */
   readonly diff?: ReadonlyArray<string>;
   /** The number of further lines. */
@@ -1253,8 +1270,10 @@ export interface KeyDifferences {
       readonly session?: string;
       /** The key's own TTL, such as `1m`. */
       readonly ttl?: string;
-      /** A value was erased from the history. */
+      /** A value is missing: it was erased or dropped from the history. */
       readonly erased?: boolean;
+      /** With `erased`: the history had no room for the value. */
+      readonly dropped?: boolean;
     } | null;
     /** Its entry at `until`; null: it did not exist. */
     readonly after: {
@@ -1276,8 +1295,10 @@ export interface KeyDifferences {
       readonly session?: string;
       /** The key's own TTL, such as `1m`. */
       readonly ttl?: string;
-      /** A value was erased from the history. */
+      /** A value is missing: it was erased or dropped from the history. */
       readonly erased?: boolean;
+      /** With `erased`: the history had no room for the value. */
+      readonly dropped?: boolean;
     } | null;
   }>;
   /** Pass it as `from` for the next page. */
@@ -1420,7 +1441,7 @@ export interface KeyTreeLevel {
   readonly names: ReadonlyArray<string>;
 }
 
-/** A version of a key; it has no value if deleted or erased, and with `brief` a one-line diff instead. */
+/** A version of a key; it has no value if deleted, erased or dropped, and with `brief` a one-line diff instead. */
 export interface KeyVersion {
   /** The index of the last write; use it as `cas`. */
   readonly modify_index: number;
@@ -1465,8 +1486,10 @@ export interface KeyVersion {
   readonly lines?: number;
   /** One of the values is not text. */
   readonly binary?: boolean;
-  /** A value was erased from the history. */
+  /** A value is missing: it was erased or dropped from the history. */
   readonly erased?: boolean;
+  /** With `erased`: the history had no room for the value. */
+  readonly dropped?: boolean;
 }
 
 /** With `versions`: the history of the key. */
@@ -1481,6 +1504,8 @@ export interface KeyVersions {
   readonly complete: boolean;
   /** A full disk is why this server does not know older versions. */
   readonly lost_to_full_disk?: boolean;
+  /** The value before the oldest listed version was dropped from the history. */
+  readonly older_dropped?: boolean;
   /** `history.exclude` covers the key, so its past versions count as erased. */
   readonly excluded?: boolean;
 }
@@ -2010,8 +2035,8 @@ export interface PrefixReverted {
   readonly skipped: ReadonlyArray<{
     /** The key. */
     readonly key: string;
-    /** A lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased, or `history.exclude` covers the key. */
-    readonly reason: "locked" | "leased" | "changed" | "erased" | "excluded";
+    /** A lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased or dropped, or `history.exclude` covers the key. */
+    readonly reason: "locked" | "leased" | "changed" | "erased" | "dropped" | "excluded";
   }>;
   /** The keys of `skipped`. */
   readonly left: ReadonlyArray<string>;

@@ -78,10 +78,14 @@ export async function readPrefix(
   return readAll(transport, { parameters, signal, isStrict: true });
 }
 
-/** A list of the past can name a key whose value was erased. @throws KonsulError, as a read of that key does */
+/** A list of the past can name a key whose value was erased or dropped. @throws KonsulError, as a read of that key does */
 export function unerased(entry: KeyEntry | ErasedKey): KeyEntry {
   if (!("erased" in entry)) return entry;
-  const message = `That version of ${entry.key} was erased from the history, or history.exclude covers the key`;
+  const why =
+    entry.dropped === true
+      ? "dropped from the history, which had no room for it"
+      : "erased from the history, or history.exclude covers the key";
+  const message = `That version of ${entry.key} was ${why}`;
   throw new KonsulError("forgotten", message, { status: 410, details: { key: entry.key } });
 }
 

@@ -85,7 +85,7 @@ export interface Version {
   readonly kind: "set" | "delete" | "lock" | "unlock";
   /** The index of the change. Pass it as `to` to revert to this version. */
   readonly modifyIndex: number;
-  /** Undefined after a delete, and if the value was erased. */
+  /** Undefined after a delete, and if the value was erased or dropped. */
   readonly entry: Entry | undefined;
   /** Undefined if the exact time is not known. */
   readonly time: Date | undefined;
@@ -116,6 +116,6 @@ export interface RevertResult {
   readonly created: number;
   readonly changed: number;
   readonly deleted: number;
-  /** Keys under a prefix that were left as they are, with the reason: `locked`, `leased`, `changed`, `erased` or `excluded`. */
+  /** Keys under a prefix that were left as they are, with the reason: `locked`, `leased`, `changed`, `erased`, `dropped` or `excluded`. */
   readonly skipped: readonly { readonly key: string; readonly reason: string }[];
 }

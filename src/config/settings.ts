@@ -286,7 +286,7 @@ export const SETTING_TREE = {
       key: "history.max_bytes",
       default: "2GiB",
       max: 2 ** 45,
-      help: "maximum size of the history file; the oldest changes are deleted first",
+      help: "maximum size of the history file; old values of keys that change often are dropped first, then the oldest changes",
     }),
     exclude: list({
       key: "history.exclude",

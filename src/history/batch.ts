@@ -20,6 +20,11 @@ export interface DatedEntry extends EntryTimestamp {
   readonly subject?: AclSubject | undefined;
 }
 
+export type Author = Pick<DatedEntry, "by" | "subject">;
+
+/** Why the history lacks a value. `erased`: a user erased or excluded it. `dropped`: there was no room for it. */
+export type MissingValue = "erased" | "dropped";
+
 /** The changes of the entries from `first` to `last`, in log order. */
 export interface Batch {
   readonly first: LogIndex;
@@ -44,7 +49,7 @@ export interface RowChange extends DatedEntry {
   readonly table: number;
   readonly key: Uint8Array;
   /** The stored row that was replaced; undefined: the row is new. */
-  readonly before: Uint8Array | "erased" | undefined;
+  readonly before: Uint8Array | MissingValue | undefined;
   /** The new row, if it is short; `large`: it is not stored here; undefined: the row was deleted. */
   readonly after: Uint8Array | "large" | undefined;
 }
@@ -68,13 +73,14 @@ const ENTRY = 0;
 const ENTRY_BYTES = 21;
 /** An author is an accessor, or accessor, auth method and name with this between them. Only the name may contain it. */
 const AUTHOR_SEPARATOR = "\n";
-const FLAGS = { before: 1, after: 2, large: 4, erased: 8 } as const;
+/** `dropped` is set only together with `erased`, so that releases before 0.8.0 know that the value is missing. */
+const FLAGS = { before: 1, after: 2, large: 4, erased: 8, dropped: 16 } as const;
 /** The dating is stored in the time field, in multiples of this. 0.3.0 reads such a time as one in the far future. */
 const DATING_UNIT = 2 ** 48;
 
 /** Encodes changes in log order. */
 export class BatchWriter {
-  readonly #writer: ByteWriter;
+  #writer: ByteWriter;
   first: LogIndex = 0;
   last: LogIndex = 0;
   #beforeLast: LogIndex = 0;
@@ -106,6 +112,20 @@ export class BatchWriter {
     this.#writer.u8(table).u8(flags).bytes(key);
     if (before !== undefined) this.#writer.u32(before.remaining).rest(before);
     if (after !== undefined && !isLarge) this.#writer.bytes(after);
+  }
+
+  /** As `row` for a key, without its values. */
+  droppedRow(key: Uint8Array, hasBefore: boolean, hasAfter: boolean): void {
+    const flags = (hasBefore ? FLAGS.before : 0) | (hasAfter ? FLAGS.after : 0);
+    this.#writer.u8(KEYS_TABLE).u8(flagsWithoutValues(flags, "dropped")).bytes(key);
+  }
+
+  /** Drops the values of the keys that the last entry has changed, and frees their memory. */
+  dropValues(): void {
+    const whole = this.release();
+    const bytes = withoutValues(whole, "dropped", ({ index }) => index === this.last) ?? whole;
+    this.#writer = new ByteWriter(2 * bytes.length);
+    this.#writer.rest(new ByteReader(bytes));
   }
 
   /** Gives the entry that begins at this offset its exact time. */
@@ -179,7 +199,7 @@ export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Genera
         sub,
         table,
         key,
-        before: (flags & FLAGS.erased) === 0 ? before : "erased",
+        before: (flags & FLAGS.erased) === 0 ? before : (flags & FLAGS.dropped) === 0 ? "erased" : "dropped",
         after: (flags & FLAGS.large) === 0 ? after : "large",
       };
     } else {
@@ -193,6 +213,8 @@ export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Genera
 /** A change without its rows. The key is given by its offsets in the batch. */
 export interface ChangePlace extends EntryTimestamp {
   readonly index: LogIndex;
+  /** Where the header of its entry begins. */
+  readonly entryFrom: number;
   readonly table: number;
   readonly keyFrom: number;
   readonly keyTo: number;
@@ -202,7 +224,7 @@ export interface ChangePlace extends EntryTimestamp {
 
 /** Visits each change of a batch, reusing one object: every new segment is scanned this way. */
 export function eachChange(bytes: Uint8Array, visit: (place: ChangePlace) => void): void {
-  const place = { index: 0, time: 0, dating: datingOf(0), table: 0, keyFrom: 0, keyTo: 0, end: 0 };
+  const place = { index: 0, time: 0, dating: datingOf(0), entryFrom: 0, table: 0, keyFrom: 0, keyTo: 0, end: 0 };
   for (let at = 0; at < bytes.length;) {
     place.table = bytes[at] ?? 0;
     if (place.table === ENTRY) {
@@ -210,6 +232,7 @@ export function eachChange(bytes: Uint8Array, visit: (place: ChangePlace) => voi
       place.index = readU32(bytes, at + 1) + readU32(bytes, at + 5) * 0x100000000;
       place.time = stored % DATING_UNIT;
       place.dating = datingOf(stored);
+      place.entryFrom = at;
       at += ENTRY_BYTES + readU32(bytes, at + 17);
       continue;
     }
@@ -224,24 +247,33 @@ export function eachChange(bytes: Uint8Array, visit: (place: ChangePlace) => voi
   }
 }
 
-/**
- * The batch without the values that the erasures cover; undefined: it has none. A change keeps whether its key existed
- * before and after. The value that it wrote counts as large, so that readers look it up: it may be the current one.
- */
+/** The batch without the values that the erasures cover; undefined: it has none. */
 export function withoutErased(bytes: Uint8Array, erasures: readonly Erasure[]): Uint8Array | undefined {
-  const parts: Uint8Array[] = [];
-  let copied = 0;
-  eachChange(bytes, ({ index, table, keyFrom, keyTo, end }) => {
-    if (table !== KEYS_TABLE || end === keyTo) return;
+  return withoutValues(bytes, "erased", ({ index, table, keyFrom, keyTo }) => {
     const size = keyTo - keyFrom;
     const covers = ({ index: until, key, isPrefix }: Erasure): boolean =>
       index <= until && (isPrefix ? size >= key.length : size === key.length) && beginsWith(bytes, keyFrom, key);
-    if (!erasures.some(covers)) return;
+    return table === KEYS_TABLE && erasures.some(covers);
+  });
+}
+
+/**
+ * The batch without the values of the selected changes of keys; undefined: they have none. A change keeps whether its key
+ * existed before and after. The value that it wrote counts as large, so that readers look it up: it may be the current one.
+ */
+export function withoutValues(
+  bytes: Uint8Array,
+  why: MissingValue,
+  isSelected: (place: ChangePlace) => boolean,
+): Uint8Array | undefined {
+  const parts: Uint8Array[] = [];
+  let copied = 0;
+  eachChange(bytes, (place) => {
+    const { table, keyFrom, keyTo, end } = place;
+    if (!isSelected(place) || table !== KEYS_TABLE || end === keyTo) return;
     const flagsAt = keyFrom - 5;
-    const flags = bytes[flagsAt] ?? 0;
-    const before = (flags & (FLAGS.before | FLAGS.erased)) === 0 ? 0 : FLAGS.erased;
-    const after = (flags & (FLAGS.after | FLAGS.large)) === 0 ? 0 : FLAGS.large;
-    parts.push(bytes.subarray(copied, flagsAt), Uint8Array.of(before | after), bytes.subarray(flagsAt + 1, keyTo));
+    const flags = flagsWithoutValues(bytes[flagsAt] ?? 0, why);
+    parts.push(bytes.subarray(copied, flagsAt), Uint8Array.of(flags), bytes.subarray(flagsAt + 1, keyTo));
     copied = end;
   });
   return parts.length === 0 ? undefined : Buffer.concat([...parts, bytes.subarray(copied)]);
@@ -280,6 +312,19 @@ export function cutBatch(bytes: Uint8Array, { afterIndex, until }: IndexRange): 
     ended: last.time,
     bytes: copyBytes(bytes, from, to),
   };
+}
+
+/** The author of the entry that begins at this offset. */
+export function authorAt(bytes: Uint8Array, entryFrom: number): Author {
+  const author = new ByteReader(bytes, entryFrom + ENTRY_BYTES - 4).text();
+  const end = author.indexOf(AUTHOR_SEPARATOR);
+  return end < 0 ? { by: author } : { by: author.slice(0, end), subject: toSubject(author.slice(end + 1)) };
+}
+
+function flagsWithoutValues(flags: number, why: MissingValue): number {
+  const missing = why === "erased" ? FLAGS.erased : FLAGS.erased | FLAGS.dropped;
+  const before = (flags & FLAGS.before) === 0 ? flags & (FLAGS.erased | FLAGS.dropped) : missing;
+  return before | ((flags & (FLAGS.after | FLAGS.large)) === 0 ? 0 : FLAGS.large);
 }
 
 function toSubject(stored: string): AclSubject {

@@ -8,10 +8,10 @@ import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { hideInChange, hideInRow } from "./hide-erased.ts";
 import { HistoryThread } from "./history-thread.ts";
 import type { IndexAt } from "./index-at.ts";
-import { Recorder } from "./recorder.ts";
+import { NAMES_BYTES_MAX, Recorder } from "./recorder.ts";
 import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, OldRowsPage, OldRowsQuery } from "./scan.ts";
 import type { IndexTime } from "./times-table.ts";
-import type { Backfill, HistoryLimits, HistoryState, Skip } from "./worker-protocol.ts";
+import type { Backfill, HistoryLimits, HistoryState, Shortage, Skip } from "./worker-protocol.ts";
 
 export interface HistoryOptions extends HistoryLimits {
   readonly path: string;
@@ -26,7 +26,7 @@ export interface HistoryOptions extends HistoryLimits {
    * ones leave a gap, which hides all that came before it. Default: none.
    */
   readonly spareBytes?: number;
-  /** The limit for the changes of one entry. A larger one leaves a gap. Default: as much as may wait for the Worker. */
+  /** The limit for the changes of one entry. A larger one loses its values. Default: as much as may wait for the Worker. */
   readonly entryBytesMax?: () => number;
   /** Reports a problem with the file. The server works without it. */
   readonly warn: (message: string) => void;
@@ -43,8 +43,13 @@ type FollowedState = Pick<KonsulFsm, "follow" | "erasures" | "settings" | "appli
 const TRIM_MS = 10_000;
 /** How often changes are passed to the Worker. */
 const FLUSH_MS = 250;
+/** The limit for the values of one entry, together with the changes that wait for the Worker. */
+const ENTRY_BYTES_MAX = 64 * 1024 * 1024;
 /** The limit for changes that wait for the Worker. Further ones are dropped, and backfilled from a peer later. */
-const WAITING_BYTES_MAX = 64 * 1024 * 1024;
+const WAITING_BYTES_MAX = ENTRY_BYTES_MAX + NAMES_BYTES_MAX;
+/** One entry may take this share of the file, so that it does not displace all others. */
+const ENTRY_SHARE = 1 / 4;
+const OVERSIZED_KEPT_MAX = 100;
 
 /** A server's record of recent changes. No write waits for it, or fails because of it. */
 export class History {
@@ -66,11 +71,24 @@ export class History {
   #droppedUntil: LogIndex = 0;
   /** The file is known to lack the values of the erasures up to this index. */
   #erasedUntil: LogIndex = 0;
+  #oversized: readonly LogIndex[] = [];
+  #shortage: Shortage | undefined;
+  #isTrimming = false;
   readonly #stops: (() => void)[] = [];
 
   constructor(options: HistoryOptions) {
     this.#options = options;
     this.#time = { wall: () => options.clock.wall(), isLive: () => false, isAgreed: () => false };
+  }
+
+  /** What the size limit costs, as of the last trim. Undefined: nothing. */
+  get shortage(): Shortage | undefined {
+    return this.#shortage;
+  }
+
+  /** The last entries since startup that were recorded without their values. */
+  get oversized(): readonly LogIndex[] {
+    return this.#oversized;
   }
 
   /** Opens the file and follows the state, which must not have applied anything yet. */
@@ -92,10 +110,21 @@ export class History {
       known: until,
       onBatch: this.#append.bind(this),
       oversized: {
-        bytesMax: () => Math.min(WAITING_BYTES_MAX, this.#options.entryBytesMax?.() ?? Infinity),
-        onEntry: (index) => {
+        bytesMax: () =>
+          Math.min(
+            ENTRY_BYTES_MAX - this.#waitingBytes,
+            bytesMax * ENTRY_SHARE,
+            this.#options.entryBytesMax?.() ?? Infinity,
+          ),
+        onDropped: (index) => {
+          this.#oversized = [...this.#oversized, index].slice(-OVERSIZED_KEPT_MAX);
+          warn(
+            `The history dropped the values that index ${index} replaced, because one request changed too much data`,
+          );
+        },
+        onLeftOut: (index) => {
           this.#passedUntil = index;
-          this.#drop(index, false, "one request changed too much data");
+          this.#drop(index, false, "one request changed too many keys");
         },
       },
       isRestorePending: () => marker.text !== undefined,
@@ -122,9 +151,16 @@ export class History {
     const trim = (): void => {
       const isClockSure = steady.isSure(clock.now(), time.isAgreed() ? time.wall() : undefined);
       // A persistent failure is reported when changes are written.
-      Promise.all([this.#erase(), this.#thread.call("trim", { isClockSure })]).catch(() => undefined);
+      Promise.all([this.#erase(), this.trim(isClockSure)]).catch(() => undefined);
     };
     this.#stops.push(repeat(clock, Math.min(TRIM_MS, Math.max(FLUSH_MS, keptMs / 2)), trim));
+  }
+
+  /** Applies the limits, unless that is still in progress. */
+  async trim(isClockSure: boolean): Promise<void> {
+    if (this.#isTrimming) return;
+    this.#isTrimming = true;
+    this.#shortage = await this.#thread.call("trim", { isClockSure }).finally(() => (this.#isTrimming = false));
   }
 
   /** Resolves when all changes that were applied so far are durable, or the file has failed. */

@@ -41,7 +41,7 @@ const handlers: Handlers = {
     file().exclude(excluded);
     file().catchUp(erasures);
   },
-  trim: ({ isClockSure }, now) => fileAt(now).trim(isClockSure),
+  trim: async ({ isClockSure }, now) => inSteps(fileAt(now).trim(isClockSure, now)),
   sync: () => file().segments.sync(),
   shrink: () => file().segments.shrink(),
   state: (_, now) => fileAt(now).state,

@@ -1,4 +1,4 @@
-export type { Batch, ChangeFilter, DatedEntry, IndexRange, RowChange } from "./batch.ts";
+export type { Batch, ChangeFilter, DatedEntry, IndexRange, MissingValue, RowChange } from "./batch.ts";
 export type { ChangeCount } from "./change-counts.ts";
 export type { HealthChange } from "./health-change.ts";
 export { History, type HistoryOptions } from "./history.ts";

@@ -1,5 +1,5 @@
 import { runSlowly, type ByteReader, type Clock, type LogIndex, type Steps } from "../base/index.ts";
-import type { FollowedEntry, RowFollower } from "../fsm/index.ts";
+import { KEYS_TABLE, type FollowedEntry, type RowFollower } from "../fsm/index.ts";
 import { BatchWriter, type Batch, type DatedEntry } from "./batch.ts";
 import { EntryDater, type CurrentTime } from "./entry-dater.ts";
 
@@ -9,6 +9,9 @@ const BATCH_BYTES = 512 * 1024;
 const UNDATED_WAIT_MS = 3000;
 /** Extra capacity for the last rows, so that the buffer of a full batch need not grow. */
 const SPARE_BYTES = 16 * 1024;
+
+/** An entry that exceeds its limit, and this size even without the values of its keys, is left out. */
+export const NAMES_BYTES_MAX = 16 * 1024 * 1024;
 
 export interface RecorderOptions {
   readonly clock: Pick<Clock, "now" | "wall" | "defer">;
@@ -25,8 +28,12 @@ export interface RecorderOptions {
   readonly onBatch: (batch: Batch | undefined, until: LogIndex, time: number) => void;
   /** A snapshot was installed, so the changes up to this index are missing. */
   readonly onInstalled: (index: LogIndex) => void;
-  /** An entry's changes are copied within one turn, so those of a larger one are left out. Missing: no limit. */
-  readonly oversized?: { readonly bytesMax: () => number; readonly onEntry: (index: LogIndex) => void };
+  /** An entry's changes are copied within one turn, so a larger one loses its values. Missing: no limit. */
+  readonly oversized?: {
+    readonly bytesMax: () => number;
+    readonly onDropped: (index: LogIndex) => void;
+    readonly onLeftOut: (index: LogIndex) => void;
+  };
   /** Whether the state is the empty one of a new cluster that waits for its backup. */
   readonly isRestorePending?: () => boolean;
   /** Such a cluster got its data at this index. The state before it must not be shown as its past. */
@@ -41,7 +48,7 @@ export class Recorder implements RowFollower {
   /** The entry that is being applied, and whether its header is written. */
   #entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
   #isOpen = false;
-  #isOversized = false;
+  #recorded: "whole" | "without values" | "nothing" = "whole";
   /** Asked for once, when the entry exceeds a batch. */
   #entryBytesMax: number | undefined;
   #wasRestorePending = false;
@@ -77,7 +84,7 @@ export class Recorder implements RowFollower {
 
   row(table: number, key: Uint8Array, before: ByteReader | undefined, after: Uint8Array | undefined): void {
     const entry = this.#entry;
-    if (entry.index <= this.#options.known || this.#isOversized) return;
+    if (entry.index <= this.#options.known || this.#recorded === "nothing") return;
     if (!this.#isOpen) {
       if (this.#writer.length === 0) this.#begun = entry.time;
       this.#entryFrom = this.#writer.length;
@@ -88,17 +95,23 @@ export class Recorder implements RowFollower {
       this.#ended = entry.time;
       this.#isOpen = true;
     }
-    this.#writer.row(table, key, before, after);
+    if (this.#recorded === "whole" || table !== KEYS_TABLE) this.#writer.row(table, key, before, after);
+    else this.#writer.droppedRow(key, before !== undefined, after !== undefined);
     const entryBytes = this.#writer.length - this.#entryFrom;
     if (entryBytes <= BATCH_BYTES) return;
     this.#entryBytesMax ??= this.#options.oversized?.bytesMax() ?? Infinity;
     if (entryBytes <= this.#entryBytesMax) return;
-    this.takeBack();
-    this.#isOversized = true;
+    if (this.#recorded === "whole") {
+      this.#writer.dropValues();
+      this.#recorded = "without values";
+    } else if (entryBytes > NAMES_BYTES_MAX) {
+      this.takeBack();
+      this.#recorded = "nothing";
+    }
   }
 
   takeBack(): void {
-    this.#isOversized = false;
+    this.#recorded = "whole";
     if (!this.#isOpen) return;
     this.#writer.cut(this.#entryFrom);
     this.#undated = this.#undated.filter(([at]) => at < this.#entryFrom);
@@ -139,7 +152,10 @@ export class Recorder implements RowFollower {
   }
 
   applied(index: LogIndex): void {
-    if (this.#isOversized) return this.#leaveOut(index);
+    const recorded = this.#recorded;
+    this.#recorded = "whole";
+    if (recorded === "nothing") return this.#leaveOut(index);
+    if (recorded === "without values") this.#options.oversized?.onDropped(index);
     this.#until = index;
     if (this.#writer.length >= BATCH_BYTES) this.flush();
   }
@@ -181,13 +197,12 @@ export class Recorder implements RowFollower {
   }
 
   #leaveOut(index: LogIndex): void {
-    this.#isOversized = false;
     this.flush();
     // The old one has grown to the limit.
     this.#writer = new BatchWriter();
     this.#until = index;
     this.#flushed = index;
-    this.#later(() => this.#options.oversized?.onEntry(index));
+    this.#later(() => this.#options.oversized?.onLeftOut(index));
   }
 
   #dateEarlier(): void {

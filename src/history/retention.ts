@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, fromUtf8, utf8, type LogIndex } from "../base/index.ts";
 import { readErasure, readRecorded, RECORDED_TABLES, TIME_OF_DAY, type Erasure } from "../fsm/index.ts";
-import { eachChange, readBatch, withoutErased, type Batch, type IndexRange } from "./batch.ts";
+import { eachChange, readBatch, withoutErased, type Author, type Batch, type IndexRange } from "./batch.ts";
 import { exclusionsOf } from "./exclusions.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { indexAt, type IndexAt } from "./index-at.ts";
@@ -10,7 +10,10 @@ import { hashOfKey } from "./segment-summary.ts";
 import type { Segments } from "./segments.ts";
 import type { ClockReading } from "./timeline.ts";
 import type { IndexTime } from "./times-table.ts";
-import type { HistoryLimits, HistoryState, WorkerCalls } from "./worker-protocol.ts";
+import type { HistoryLimits, HistoryState, Shortage, WorkerCalls } from "./worker-protocol.ts";
+
+/** For how long dropped values count as a shortage. */
+const SHORTAGE_MS = 3_600_000;
 
 /**
  * Applies the retention. Readers see the stored changes with corrected times, without erased values, and without those
@@ -28,6 +31,9 @@ export class RetainedHistory {
   #unnoted: ClockReading[] = [];
   /** The newest expired change, and the cutoff time for which it was found. */
   #expired: (IndexAt & { readonly cutoff: number }) | undefined;
+  /** When values were last dropped: Unix time in ms. */
+  #droppedAt = -Infinity;
+  #largestAuthor: Author | undefined;
 
   constructor(segments: Segments, limits: HistoryLimits) {
     this.segments = segments;
@@ -109,11 +115,16 @@ export class RetainedHistory {
   }
 
   /** Deletes what exceeds the size limit and, if `isClockSure`, what has expired. */
-  trim(isClockSure: boolean): void {
+  *trim(isClockSure: boolean, now: number): Generator<undefined, Shortage | undefined> {
     this.#pages.dropIdle();
     const { index, time } = this.#expired ?? NOTHING_EXPIRED;
     if (isClockSure && index !== undefined) this.segments.deleteUntil(index, time);
-    this.segments.trim(this.#limits.bytesMax);
+    const { hasDropped, author } = yield* this.segments.trim(this.#limits.bytesMax);
+    if (hasDropped) this.#droppedAt = now;
+    this.#largestAuthor = author ?? this.#largestAuthor;
+    const isCut = this.#floor === this.segments.sizeFloor;
+    if (!isCut && now - this.#droppedAt > SHORTAGE_MS) return undefined;
+    return { begun: isCut ? this.#begun() : undefined, author: this.#largestAuthor };
   }
 
   indexAt(time: number, now: number): IndexAt {

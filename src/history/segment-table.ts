@@ -12,11 +12,17 @@ const SCHEMA = `
   CREATE INDEX IF NOT EXISTS places ON segments (first, last);
 `;
 
+const AFTER = "first >= ?1 AND (first, rowid) > (?1, ?2)";
+
 export type BatchBounds = Omit<Batch, "bytes">;
 
-interface SegmentRow {
-  readonly rowid: number;
+/** Orders the segments as in the log. */
+export interface SegmentPosition {
   readonly first: number;
+  readonly rowid: number;
+}
+
+interface SegmentRow extends SegmentPosition {
   readonly keys: Uint8Array;
 }
 
@@ -27,6 +33,8 @@ export class SegmentTable {
   /** By row ID. */
   readonly #changeCounts = new Map<number, readonly ChangeCount[]>();
   #lastRowId: number;
+  /** The stored size of the segments that were added since startup. */
+  addedBytes = 0;
 
   /** Segments beyond `until` hold a part of an entry. They are deleted, as the entry is replayed from the log. */
   constructor(database: Database, until: LogIndex) {
@@ -53,7 +61,34 @@ export class SegmentTable {
 
   add({ first, last, begun, ended, bytes }: Batch, keyHashes: Uint8Array): void {
     this.#lastRowId += 1;
-    this.#insert.run(this.#lastRowId, first, last, begun, ended, compress(bytes), keyHashes);
+    const compressed = compress(bytes);
+    this.#insert.run(this.#lastRowId, first, last, begun, ended, compressed, keyHashes);
+    this.addedBytes += compressed.length + keyHashes.length;
+  }
+
+  /** The next segment, with its stored size. */
+  after({ first, rowid }: SegmentPosition): (SegmentPosition & { readonly size: number }) | undefined {
+    const sql = `SELECT first, rowid, length(bytes) + length(keys) AS size FROM segments WHERE ${AFTER} ORDER BY first, rowid LIMIT 1`;
+    return (
+      this.#database.query<SegmentPosition & { size: number }, [number, number]>(sql).get(first, rowid) ?? undefined
+    );
+  }
+
+  /** The stored size of all later segments. */
+  bytesAfter({ first, rowid }: SegmentPosition): number {
+    const sql = `SELECT total(length(bytes) + length(keys)) AS size FROM segments WHERE ${AFTER}`;
+    return this.#database.query<{ size: number }, [number, number]>(sql).get(first, rowid)?.size ?? 0;
+  }
+
+  /** Replaces the bytes of a segment if `edit` returns new ones, and says so. Call it in a transaction. */
+  shrink(rowid: number, edit: (bytes: Uint8Array) => Uint8Array | undefined): boolean {
+    const bytes = edit(this.#bytesOf(rowid) ?? EMPTY_BYTES);
+    if (bytes === undefined) return false;
+    // After an UPDATE, SQLite would not merge the pages that have become nearly empty.
+    const sql = "DELETE FROM segments WHERE rowid = ? RETURNING first, last, begun, ended, keys";
+    for (const old of this.#database.query<BatchBounds & { keys: Uint8Array }, [number]>(sql).all(rowid))
+      this.#insert.run(rowid, old.first, old.last, old.begun, old.ended, compress(bytes), old.keys);
+    return true;
   }
 
   /** The segments that overlap the range and may have a key of this hash. Those added after this call are left out. */

@@ -1,16 +1,19 @@
 import type { LogIndex } from "../base/index.ts";
-import type { Batch, IndexRange } from "./batch.ts";
+import type { Author, Batch, IndexRange } from "./batch.ts";
 import { countChanges, type ChangeCount } from "./change-counts.ts";
 import { ClockTable } from "./clock-table.ts";
 import { healthChangesOf } from "./health-change.ts";
 import { HealthTable, type FoundHealth, type HealthQuery } from "./health-table.ts";
 import { HistoryFile } from "./history-file.ts";
 import { summaryOf } from "./segment-summary.ts";
-import { SegmentTable, type BatchBounds } from "./segment-table.ts";
+import { SegmentTable, type BatchBounds, type SegmentPosition } from "./segment-table.ts";
+import { Thinner } from "./thinner.ts";
 import { TimesTable } from "./times-table.ts";
 
 /** New batches are buffered until they have this size together. Then they are written as one segment. */
 const SEGMENT_BYTES = 512 * 1024;
+/** The newest segments are not thinned while they fit into this share of the size limit. */
+const WHOLE_SHARE = 1 / 2;
 
 /**
  * The recorded changes, in memory and on disk, and which indexes they cover: from the floor to `until`, except for the
@@ -22,6 +25,7 @@ export class Segments {
   readonly clock: ClockTable;
   readonly #stored: SegmentTable;
   readonly #health: HealthTable;
+  readonly #thinner = new Thinner();
   /** A crash loses them. The Raft log keeps their entries until `sync`, and is replayed at the next start. */
   #buffered: readonly Batch[] = [];
   #bufferedBytes = 0;
@@ -70,6 +74,12 @@ export class Segments {
   /** The last floor and the end of the last gap that a full disk has caused. */
   get fullDiskLosses(): readonly LogIndex[] {
     return ["full_disk_floor", "full_disk_gap"].map((name) => Number(this.file.fact(name) ?? 0)).filter((at) => at > 0);
+  }
+
+  /** The last floor that the size limit has caused. */
+  get sizeFloor(): LogIndex | undefined {
+    const floor = this.file.fact("size_floor");
+    return floor === undefined ? undefined : Number(floor);
   }
 
   get oldest(): BatchBounds | undefined {
@@ -159,17 +169,40 @@ export class Segments {
     return this.#health.find(query, buffered);
   }
 
-  /** Deletes the oldest segments while the file is larger than this. */
-  trim(bytesMax: number, isDiskFull = false): void {
-    for (let found = this.#stored.oldest; found && this.file.sizeBytes > bytesMax; found = this.#stored.oldest)
-      this.#raiseFloor(found.last, found.ended, isDiskFull);
+  /**
+   * While the file is larger than this, thins the oldest whole segment, or else deletes the oldest one. Yields after each.
+   * `author`: who wrote most of the thinned ones.
+   */
+  *trim(bytesMax: number): Generator<undefined, { readonly hasDropped: boolean; readonly author: Author | undefined }> {
+    const { file } = this;
+    const stored = this.#stored;
+    let hasDropped = false;
+    // To sum the whole segments is slow, and more are added between the steps.
+    let wholeOffset = file.sizeBytes > bytesMax ? stored.bytesAfter(this.#thinnedUntil) - stored.addedBytes : 0;
+    for (let oldest = stored.oldest; oldest && file.sizeBytes > bytesMax; oldest = stored.oldest) {
+      const isThinning = wholeOffset + stored.addedBytes > bytesMax * WHOLE_SHARE;
+      const next = isThinning ? stored.after(this.#thinnedUntil) : undefined;
+      if (next === undefined) this.#raiseFloor(oldest.last, oldest.ended, "size_floor");
+      else {
+        file.transaction(() => {
+          if (stored.shrink(next.rowid, (bytes) => this.#thinner.thin(bytes))) hasDropped = true;
+          file.setFact("thinned_until", `${next.first} ${next.rowid}`);
+        });
+        file.vacuum();
+        wholeOffset -= next.size;
+      }
+      yield undefined;
+    }
+    return { hasDropped, author: this.#thinner.takeLargestAuthor() };
   }
 
   /** Deletes the older half, and frees its disk space. Returns the new floor; undefined: nothing was deleted. */
   shrink(): LogIndex | undefined {
     const before = this.floor;
     try {
-      this.trim(this.file.sizeBytes / 2, true);
+      const bytesMax = this.file.sizeBytes / 2;
+      for (let found = this.#stored.oldest; found && this.file.sizeBytes > bytesMax; found = this.#stored.oldest)
+        this.#raiseFloor(found.last, found.ended, "full_disk_floor");
       this.file.truncateWal();
     } catch (cause) {
       // Deleting needs space too, so it may fail midway.
@@ -204,7 +237,14 @@ export class Segments {
     this.file.close();
   }
 
-  #raiseFloor(floor: LogIndex, time: number, isDiskFull = false): void {
+  /** The position of the last segment that was thinned. */
+  get #thinnedUntil(): SegmentPosition {
+    const stored = this.file.fact("thinned_until");
+    const [first = 0, rowid = 0] = typeof stored === "string" ? stored.split(" ").map(Number) : [];
+    return { first, rowid };
+  }
+
+  #raiseFloor(floor: LogIndex, time: number, cause?: "full_disk_floor" | "size_floor"): void {
     const { file } = this;
     file.transaction(() => {
       this.#stored.deleteUntil(floor);
@@ -215,7 +255,7 @@ export class Segments {
       this.clock.deleteUntil(floor);
       file.setFact("floor", floor);
       file.setFact("floor_time", `${floor} ${time}`);
-      if (isDiskFull) file.setFact("full_disk_floor", floor);
+      if (cause !== undefined) file.setFact(cause, floor);
     });
     file.vacuum();
   }

@@ -1,6 +1,6 @@
 import type { LogIndex } from "../base/index.ts";
 import type { Erasure } from "../fsm/index.ts";
-import type { Batch, IndexRange } from "./batch.ts";
+import type { Author, Batch, IndexRange } from "./batch.ts";
 import type { ChangeCount } from "./change-counts.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import type { IndexAt } from "./index-at.ts";
@@ -25,6 +25,14 @@ export interface HistoryState {
   readonly sizeBytes: number;
   /** The earliest time at which the state is known: Unix time in ms; undefined: there is no change yet. */
   readonly begun: number | undefined;
+}
+
+/** The size limit has dropped values within the last hour, or has cut the retention. */
+export interface Shortage {
+  /** If the retention is cut, where the history begins: Unix time in ms. */
+  readonly begun: number | undefined;
+  /** Who wrote most of the changes that were thinned last. */
+  readonly author: Author | undefined;
 }
 
 /** The changes up to `until` that were not appended are missing. */
@@ -70,7 +78,7 @@ export interface WorkerCalls {
     readonly response: void;
   };
   /** Deletes what exceeds the limits. */
-  trim: { readonly request: { readonly isClockSure: boolean }; readonly response: void };
+  trim: { readonly request: { readonly isClockSure: boolean }; readonly response: Shortage | undefined };
   /** Makes all changes so far durable. */
   sync: { readonly request: undefined; readonly response: void };
   /** Deletes the older half, to free disk space. Returns the new floor; undefined: nothing was deleted. */

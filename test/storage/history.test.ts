@@ -128,19 +128,40 @@ describe("the history", () => {
     await history.close();
   });
 
-  test("leaves out an entry that deletes more than it may copy, and goes on after the gap", async () => {
+  test("records an entry that deletes more than it may copy without its values, and leaves no gap", async () => {
     const fsm = createKonsulFsm();
     const { history, warnings } = await follow("oversized", fsm, { entryBytesMax: () => 600_000 });
     for (let at = 0; at < 10; at += 1) set(fsm, `large/${at}`, "v".repeat(100_000));
     applyNext(fsm, { kind: "kv-delete-prefix", prefix: utf8("large/"), limit: 100, whenMore: "slice" });
-    const state = async () => history.sync().then(async () => history.state());
-    await waitUntil("the gap is recorded", state, { is: (now) => now.until === 11 });
     set(fsm, "a", "1");
     const wanted = present(fsm);
     set(fsm, "a", "2");
-    expect(await state()).toMatchObject({ until: 13, gaps: [{ afterIndex: 10, until: 11 }] });
+    expect(await history.state()).toMatchObject({ until: 13, gaps: [] });
     expect(sorted(await past(fsm, history, 12))).toEqual(sorted(wanted));
-    expect(warnings).toEqual([expect.stringContaining("a gap at index 11, because one request changed too much data")]);
+    const { changes } = await history.changes({ afterIndex: 10, until: 11, limit: 100 });
+    expect(changes.map(({ before, after }) => [before, after])).toEqual(
+      Array.from({ length: 10 }, () => ["dropped", undefined]),
+    );
+    expect([history.oversized, warnings]).toEqual([
+      [11],
+      [expect.stringContaining("dropped the values that index 11")],
+    ]);
+    await history.close();
+  });
+
+  test("leaves a gap for an entry whose keys alone are too much, and goes on after it", async () => {
+    const fsm = createKonsulFsm();
+    const { history, warnings } = await follow("names", fsm, { entryBytesMax: () => 600_000 });
+    for (let at = 0; at < 4300; at += 1) set(fsm, `large/${at}${"k".repeat(4000)}`, "");
+    await history.sync();
+    applyNext(fsm, { kind: "kv-delete-prefix", prefix: utf8("large/"), limit: 5000, whenMore: "slice" });
+    const state = async () => history.sync().then(async () => history.state());
+    await waitUntil("the gap is recorded", state, { is: (now) => now.until === 4301 });
+    set(fsm, "a", "1");
+    expect(await state()).toMatchObject({ until: 4302, gaps: [{ afterIndex: 4300, until: 4301 }] });
+    expect(warnings).toEqual([
+      expect.stringContaining("a gap at index 4301, because one request changed too many keys"),
+    ]);
     await history.close();
   });
 

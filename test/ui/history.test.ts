@@ -73,6 +73,18 @@ describe.if(requires(BROWSER))("history and TTLs in the browser", () => {
     expect(await page.content()).not.toContain("hunter2");
   });
 
+  test("a dropped version is shown as dropped", async () => {
+    const small = await startAgent({ "history.max_bytes": "1MiB" });
+    const put = async (key) => (await small.call(`PUT /kv/${key}`, "v".repeat(300_000))).body.modify_index;
+    const index = await put("large/a");
+    await put("large/b");
+    await small.call("DELETE /kv/large/?recurse");
+    await small.call("PUT /kv/large/a", "new");
+    const page = await openTab();
+    await page.goto(`${small.url}/ui/key?name=large/a&at=${index}`);
+    await sees(page, "This version was dropped from the history");
+  });
+
   test("versions without a time, and the end of the known ones, are shown as such", async () => {
     await node.call("PUT /kv/stable", "1");
     const page = await openTab();

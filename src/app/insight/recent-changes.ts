@@ -88,6 +88,8 @@ function describe(
   after: PastRow,
 ): Omit<RecentChange, "key" | "service" | "index" | "time" | "by"> | undefined {
   if (before === "erased" || after === "erased" || isLock(after)) return undefined;
+  // A change whose value was dropped may still be the cause.
+  if (before === "dropped" || after === "dropped") return diffValues(before, after);
   if (before !== undefined && after !== undefined && Buffer.compare(before.value, after.value) === 0) return undefined;
   const summary = diffValues(before, after);
   const [was, now] = [before && textOf(before.value), after && textOf(after.value)];

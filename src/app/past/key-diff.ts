@@ -65,7 +65,7 @@ export async function diffKeys(
 /** It was changed and changed back. */
 function isSame({ before, after, beforeTtlMs, afterTtlMs }: KeyDiff): boolean {
   if (before === undefined || after === undefined) return before === after;
-  if (before === "erased" || after === "erased") return false;
+  if (typeof before === "string" || typeof after === "string") return false;
   if ((before.lease === undefined) !== (after.lease === undefined) || beforeTtlMs !== afterTtlMs) return false;
   return before.flags === after.flags && compareBytes(before.value, after.value) === 0;
 }

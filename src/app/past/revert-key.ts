@@ -28,7 +28,7 @@ export async function planKeyRevert(
   const onceKey = idempotencyKeyOf(call);
   const writtenAt = onceKey === undefined ? undefined : fsm.writeIndexOf(onceKey);
   const replaced = writtenAt === undefined ? fsm.kv.get(key) : await keyAt(context, key, writtenAt - 1);
-  const one = { key, old, ttlMs, current: replaced === "erased" ? undefined : replaced };
+  const one = { key, old, ttlMs, current: typeof replaced === "string" ? undefined : replaced };
   const step = planRevert(context, one);
   const holder = keepsLock(step, one.current) ? currentLease(context, one) : currentHolder(context, one);
   return { step: writtenAt === undefined ? (holder ?? step) : step, current: one.current };

@@ -6,7 +6,7 @@ import type { PastRow } from "./past-row.ts";
 import { historyOf } from "./point-in-time.ts";
 
 /** Why a revert skips a key. */
-export type SkipReason = "locked" | "leased" | "changed" | "erased" | "excluded";
+export type SkipReason = "locked" | "leased" | "changed" | "erased" | "dropped" | "excluded";
 
 /** How one key is reverted. */
 export type RevertStep =
@@ -30,7 +30,7 @@ export function planRevert(context: Context, { key, old, current, ttlMs }: Rever
   // To delete only its new keys would leave the prefix in a state that it never had.
   if (isExcluded(context, key)) return "excluded";
   if (old === undefined) return { kind: "delete" };
-  if (old === "erased") return "erased";
+  if (typeof old === "string") return old;
   if (holderOf(old) !== "" && holderOf(old) !== holderOf(current)) return "locked";
   const { lease } = old;
   if (lease === undefined) return { kind: "set", row: old };

@@ -97,7 +97,7 @@ async function planPage(
   const { found, next } = await diffKeys(context, { since: to, prefix, from, limit });
   const steps: CheckedStep[] = [];
   for (const { key, before, after, index, beforeTtlMs: ttlMs } of found) {
-    const one = { key, old: before, current: after === "erased" ? undefined : after, ttlMs };
+    const one = { key, old: before, current: typeof after === "string" ? undefined : after, ttlMs };
     const step = currentHolder(context, one) ?? (index > until ? "changed" : planRevert(context, one));
     if (typeof step === "string") report.skipped.push({ key, reason: step });
     else steps.push({ key, step, cas: one.current?.modifyIndex ?? 0 });

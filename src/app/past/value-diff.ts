@@ -11,8 +11,10 @@ export interface ValueDiff {
   readonly lines: number;
   /** One of the values is not text. */
   readonly binary?: true;
-  /** One of the values was erased, and counts as empty. */
+  /** One of the values is missing, and its side is empty. */
   readonly erased?: true;
+  /** It is missing because the history had no room for it. */
+  readonly dropped?: true;
 }
 
 export function diffValues(before: PastRow, after: PastRow): ValueDiff {
@@ -24,7 +26,8 @@ export function diffValues(before: PastRow, after: PastRow): ValueDiff {
     now: after === undefined ? null : oneLine(come[0] ?? ""),
     lines: binary ? 1 : Math.max(gone.length, come.length, Number(old !== young)),
     ...(binary ? { binary } : {}),
-    ...(before === "erased" || after === "erased" ? { erased: true } : {}),
+    ...(typeof before === "string" || typeof after === "string" ? { erased: true } : {}),
+    ...(before === "dropped" || after === "dropped" ? { dropped: true } : {}),
   };
 }
 

@@ -1,5 +1,5 @@
 import { printable } from "../../base/index.ts";
-import type { Client } from "../agent-api/client.ts";
+import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { say } from "../terminal/messages.ts";
 import { namesText, plural, printResult } from "../terminal/output.ts";
@@ -37,6 +37,7 @@ const REASONS: Readonly<Record<string, string>> = {
   leased: "it is or was attached to an etcd lease",
   changed: "it has changed since",
   erased: "its old value was erased",
+  dropped: "its old value was dropped from the history, which had no room for it",
   excluded: "history.exclude covers it",
   unknown_ttl: "it has a TTL or lease that has just expired, or that a server before 0.4.0 does not report",
   consul_ttl: "it has a TTL, which Consul's format cannot hold",
@@ -50,8 +51,6 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 const KEYS_SHOWN = 10;
-
-export const NO_UNDO = "This cannot be undone: the server retains no history";
 
 export function warnSkipped({ key, reason }: Skipped): void {
   say.warn(`Skipped ${printable(key)}: ${REASONS[reason] ?? printable(reason)}`);
@@ -88,8 +87,8 @@ export class BulkChange {
   keyCount = 0;
   /** False: the server does not say which keys existed. */
   hasCounts = true;
-  /** False: the server is known to retain no history. */
-  canUndo = true;
+  /** The message that replaces an undo that cannot work. */
+  noUndo: string | undefined;
   #isInterrupted = false;
   #restoreInterrupt: (() => void) | undefined;
   readonly #args: ParsedArgs;
@@ -120,6 +119,7 @@ export class BulkChange {
       await withProgress(() => `${doing}: ${this.keyCount}${total === undefined ? "" : ` of ${total}`} keys`, work);
       this.stopIfInterrupted();
     } catch (cause) {
+      await this.checkUndo(new Client(this.#args));
       this.#tellPart("Stopped early");
       throw cause;
     } finally {
@@ -161,16 +161,21 @@ export class BulkChange {
     return `${head}: ${created} created, ${changed} changed, ${deleted} deleted${rest}`;
   }
 
+  /** Finds out whether the writes so far can be undone. */
+  async checkUndo(client: Client): Promise<void> {
+    this.noUndo ??= await this.undo.obstacle(client);
+  }
+
   /** Prints the result. `fields` are added to the JSON, and `notes` follow the summary. Returns the exit code. */
   async report(client: Client, fields: Fields, notes: readonly string[] = []): Promise<number> {
     const command = this.undo.command(this.#args);
-    this.canUndo &&= command !== undefined && (await hasHistory(client));
+    await this.checkUndo(client);
     const json = {
       ...fields,
       ...(this.hasCounts ? this.counts : {}),
       skipped: skippedFields(this.skipped),
       ...(this.isDryRun ? { dry_run: true } : {}),
-      ...(this.canUndo ? { undo_command: command } : {}),
+      ...(this.noUndo === undefined ? { undo_command: command } : { no_undo: this.noUndo }),
     };
     if (!this.#args.has("json")) warnAllSkipped(this.skipped);
     const end = this.isDryRun ? ["Dry run: nothing was changed"] : this.#undoLines();
@@ -185,7 +190,7 @@ export class BulkChange {
   #undoLines(): readonly string[] {
     const command = this.undo.command(this.#args);
     if (command === undefined) return [];
-    if (!this.canUndo) return [NO_UNDO];
+    if (this.noUndo !== undefined) return [this.noUndo];
     const warning = "The undo also reverts what other clients wrote to its prefix while this command ran";
     return [
       ...(this.undo.isInterleaved && command.includes("--prefix") ? [warning] : []),

@@ -34,11 +34,13 @@ async function removeTree(args: ParsedArgs, prefix: string): Promise<number> {
   }
   const total = shouldPrompt(args) ? await askToDelete(client, prefix, wanted) : undefined;
   let last: Readonly<Record<string, unknown>> = {};
-  const take = (response: ApiResponse): void => {
+  const take = async (response: ApiResponse): Promise<void> => {
     if (response.status >= 300) throw failure(response);
     last = toRecord(response.bytes);
     change.keyCount = change.counts.deleted += Number(last["deleted"]);
     if (last["deleted"] !== 0) change.undo.wrote(Number(last["modify_index"]));
+    // An interrupted command cannot ask any more.
+    if (last["more"] === true) await change.checkUndo(client);
     change.stopIfInterrupted();
   };
   change.undo.covers({ prefix });
@@ -46,7 +48,7 @@ async function removeTree(args: ParsedArgs, prefix: string): Promise<number> {
     const whole = wanted === Infinity ? await client.request("DELETE", path()) : undefined;
     if (whole !== undefined && whole.status !== 413) return take(whole);
     // With its Idempotency-Key, a slice is one log entry, so its index says where the undo begins.
-    do take(await client.write("DELETE", path(Math.min(SLICE, wanted - change.keyCount))));
+    do await take(await client.write("DELETE", path(Math.min(SLICE, wanted - change.keyCount))));
     while (last["more"] === true && change.keyCount < wanted);
   }, total);
   return change.report(client, last, last["more"] === true ? ["More keys are left"] : []);

@@ -55,6 +55,7 @@ async function versionBefore(client: Client, key: string, version: Fields | unde
 
 /** Ends a sentence about unknown versions with the cause, unless that is the retention. */
 export function lossOf(body: Fields): string {
+  if (body["older_dropped"] === true) return ", because the history dropped the value for lack of room";
   return body["lost_to_full_disk"] === true ? ", because the server lost history when its disk was full" : "";
 }
 
@@ -143,16 +144,16 @@ export function columnsOf({
 
 /** The API's summary has only the beginning of one line, so the values are read unless it is all that there is. */
 async function changeText(client: Client, change: Fields): Promise<string> {
-  const { name, was, now, binary, lines, erased } = change;
+  const { name, was, now, binary, lines, erased, dropped } = change;
   const isWhole = (was === null || now === null) && Number(lines) <= 1 && text(was ?? now).length <= SUMMARY_MAX;
   const sides =
     (isWhole && binary !== true) || erased === true ? undefined : await sidesOf(client, String(name), change);
   if (sides !== undefined) return changeCell(sides.before, sides.after);
   if (binary === true) return "(binary)";
   if (lines === 0 && erased !== true && was !== null && now !== null) return "(same value)";
-  // An erased value comes as an empty one.
+  // An erased or dropped value comes as an empty one.
   const [old, current] = [was, now].map((value) =>
-    valueCell(typeof value === "string" ? { value, erased: erased === true && value === "" } : null),
+    valueCell(typeof value === "string" ? { value, erased: erased === true && value === "", dropped } : null),
   );
   return `${old} -> ${current}${Number(lines) > 1 ? ` (${plural(Number(lines) - 1, "more changed line")})` : ""}`;
 }

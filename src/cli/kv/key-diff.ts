@@ -135,7 +135,7 @@ function textOf(side: Side): string | undefined {
 
 /** A long binary value is identified by its size and hash. */
 function wholeText(side: Fields): string {
-  if (side["erased"] === true) return "(erased)";
+  if (side["erased"] === true) return side["dropped"] === true ? "(dropped)" : "(erased)";
   const [value, base64] = [textOf(side), String(side["value_base64"])];
   if (value !== undefined) return quotedText(value);
   if (base64.length <= CELL_MAX) return `base64 ${base64}`;

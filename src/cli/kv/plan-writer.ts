@@ -8,6 +8,7 @@ import { BulkChange } from "./bulk-change.ts";
 import { allowingLargeValues, operationsOf, type Send } from "./key-writer.ts";
 import { pathOf } from "./keys.ts";
 import { entryOf, hasTtl, type KeyStep, type RestorePlan } from "./restore-plan.ts";
+import { NO_UNDO } from "./undo.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -81,7 +82,7 @@ export class PlanWriter {
   /** Skips the keys that have changed since the plan. With `isAtomic`, it then writes no other key either. */
   async write({ isAtomic = false, canUndo = true } = {}): Promise<BulkChange> {
     const [change, { steps }] = [this.#newChange(false), this.#options.plan];
-    change.canUndo = canUndo;
+    if (!canUndo) change.noUndo = NO_UNDO;
     await change.run(async () => {
       if (isAtomic && steps.length > 1) await this.#writeTogether(change, steps, { maySplit: false });
       else for await (const batch of batches(steps, BATCH)) await this.#writeBatch(change, batch);

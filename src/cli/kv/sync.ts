@@ -6,7 +6,7 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
-import { hasHistory, keysText, NO_UNDO, type BulkChange, type Skipped } from "./bulk-change.ts";
+import { hasHistory, keysText, type BulkChange, type Skipped } from "./bulk-change.ts";
 import { toEntry, valueBytes } from "./entry.ts";
 import { directoriesOf, directoryPrefix, exclusionOf, readFileKeys, type FileKeys } from "./file-keys.ts";
 import { PlanWriter } from "./plan-writer.ts";
@@ -14,6 +14,7 @@ import { readDirectory, type Directory } from "./read-directory.ts";
 import { planRestore, type KeyStep, type RestorePlan } from "./restore-plan.ts";
 import { showDifferences } from "./sync-differences.ts";
 import { syncWarnings } from "./sync-warnings.ts";
+import { NO_UNDO } from "./undo.ts";
 
 const EMPTY = "empty_directory";
 const LARGE = "This sync does not fit one transaction (64 keys, and limits.max_txn_bytes)";
@@ -53,7 +54,11 @@ export async function sync(args: ParsedArgs): Promise<number> {
     await confirmOrCancel(`${summary}. Continue?`);
   }
   const change = await writer.write({ isAtomic, canUndo });
-  const needs = canUndo && change.keyCount > 0 ? ["With ACLs, the undo also needs kv:delete on the prefix"] : [];
+  await change.checkUndo(client);
+  const needs =
+    change.noUndo === undefined && change.keyCount > 0
+      ? ["With ACLs, the undo also needs kv:delete on the prefix"]
+      : [];
   const conflicts = change.skipped.filter(({ reason }) => reason === "changed").map(({ key }) => key);
   const unwritten = new Set(conflicts);
   const applied = change.keyCount === 0 ? [] : plan.steps.filter(({ key }) => !unwritten.has(key));

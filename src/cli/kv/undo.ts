@@ -1,9 +1,13 @@
 import { keyText, prefixBytes } from "../../base/index.ts";
+import type { Client } from "../agent-api/client.ts";
+import { toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { commandText, type Scope } from "./command-text.ts";
 
 /** With keys in more top-level prefixes than this, one command covers all of them. */
 const SCOPES_MAX = 8;
+
+export const NO_UNDO = "This cannot be undone: the server retains no history";
 
 /** Collects the writes of a command, and gives the command that undoes them. */
 export class Undo {
@@ -12,6 +16,7 @@ export class Undo {
   #to = Infinity;
   #until = 0;
   #writeCount = 0;
+  readonly #ranges: (readonly [to: number, until: number])[] = [];
   /** For a move, whose source is named first: its copies must stay unless every key of the source is back. */
   stopsAtSkipped = false;
 
@@ -29,6 +34,31 @@ export class Undo {
   wrote(until: number, to = until - 1, count = 1): void {
     [this.#to, this.#until] = [Math.min(this.#to, to), Math.max(this.#until, until)];
     this.#writeCount += count;
+    this.#ranges.push([to, until]);
+  }
+
+  /** Asks the server why the undo cannot work. Undefined: no reason is known. */
+  async obstacle(client: Client): Promise<string | undefined> {
+    if (this.#writeCount === 0) return undefined;
+    const isOwn = (index: number): boolean => this.#ranges.some(([to, until]) => index > to && index <= until);
+    // An undo still reverts its other scopes if one is excluded.
+    for (const scope of this.#scopes.values()) {
+      const query = new URLSearchParams({
+        counts: "true",
+        since: "1s",
+        until: String(this.#until),
+        prefix: nameOf(scope),
+      });
+      const response = await client.attempt("GET", `/changes?${query.toString()}`).catch(() => undefined);
+      if (response?.status === 410) return NO_UNDO;
+      if (response?.status !== 200) return undefined;
+      const { known_since: knownSince, oversized, excluded } = toFields(toRecord(response.bytes)["losses"]);
+      if (Array.isArray(oversized) && oversized.map(Number).some(isOwn))
+        return "This cannot be undone: the old values were too large for the history, and were dropped";
+      if (Number(knownSince) > this.#to) return "This cannot be undone: the history lacks these changes";
+      if (excluded !== true) return undefined;
+    }
+    return "This cannot be undone: history.exclude covers the keys";
   }
 
   /** Whether other clients may have written between the first and the last write. */

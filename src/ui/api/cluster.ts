@@ -18,6 +18,7 @@ const KEY_CHANGE_FIELDS = {
   now: or(nullable(text), null),
   lines: or(number, 1),
   erased: or(flag, false),
+  dropped: or(flag, false),
   binary: or(flag, false),
   by: or(nullable(text), null),
 };

@@ -51,6 +51,7 @@ const EVERY = object({
       lines: or(number, 1),
       binary: or(flag, false),
       erased: or(flag, false),
+      dropped: or(flag, false),
       ...CHANGE_TIME,
       modify_index: number,
     }),

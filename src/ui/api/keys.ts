@@ -135,6 +135,7 @@ const VERSION = authored({
   now: or(nullable(text), null),
   lines: or(number, 1),
   erased: or(flag, false),
+  dropped: or(flag, false),
   binary: or((value) => value === true, false),
 });
 const VERSIONS = object({ versions: list(VERSION), more: or(flag, false), complete: or(flag, true) });

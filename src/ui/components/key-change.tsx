@@ -8,7 +8,7 @@ import { recordKeyAction } from "../state/undo.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 
-type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased">;
+type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased" | "dropped">;
 
 /** A link to a key, with its prefix muted. */
 export function KeyLink({ name }: { readonly name: string }): JSX.Element {
@@ -24,9 +24,13 @@ export function KeyLink({ name }: { readonly name: string }): JSX.Element {
 }
 
 /** A change in one line: the old and the new value. */
-export function ChangeSummary({ of: { was, now, lines, binary, erased } }: { readonly of: Sides }): JSX.Element {
-  // An erased value arrives as an empty one.
-  const empty = erased ? "erased" : "empty";
+export function ChangeSummary({
+  of: { was, now, lines, binary, erased, dropped },
+}: {
+  readonly of: Sides;
+}): JSX.Element {
+  // An erased or dropped value arrives as an empty one.
+  const empty = dropped ? "dropped" : erased ? "erased" : "empty";
   if (now === null) {
     return (
       <>
@@ -36,7 +40,7 @@ export function ChangeSummary({ of: { was, now, lines, binary, erased } }: { rea
     );
   }
   if (binary) return <>binary value changed</>;
-  if (lines > 1) return <>{was === null ? `new, ${lines} lines` : `${lines} lines changed`}</>;
+  if (lines > 1 && !dropped) return <>{was === null ? `new, ${lines} lines` : `${lines} lines changed`}</>;
   // The summary has only the beginning of a line, without its spacing.
   if (lines === 1 && was === now && !erased) return <>1 line changed</>;
   return (

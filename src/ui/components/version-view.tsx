@@ -35,7 +35,9 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
   const [seen] = useState(latest);
   const [failure, setFailure] = useState("");
   if (error !== undefined && version?.erased === true && version.now === "")
-    return <EmptyState title="This version was erased" />;
+    return (
+      <EmptyState title={version.dropped ? "This version was dropped from the history" : "This version was erased"} />
+    );
   if (old === undefined) return <Placeholder error={error} />;
   const [then, now, before] = [old.value, latest?.value ?? "", seen?.value ?? ""];
   const finish = (write: () => Promise<number>): void => {

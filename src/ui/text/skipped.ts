@@ -9,6 +9,7 @@ const REASONS: Readonly<Record<string, string>> = {
   leased: "attached to a lease",
   changed: "changed later",
   erased: "erased",
+  dropped: "dropped from the history",
   excluded: "excluded from the history",
   unknown_ttl: "unknown TTL",
 };

@@ -1,4 +1,12 @@
-import { historyOf, type Caller, type ServerContext } from "../../../app/index.ts";
+import {
+  historyOf,
+  isExcluded,
+  knownSince,
+  untilReadable,
+  type Caller,
+  type ServerContext,
+} from "../../../app/index.ts";
+import type { LogIndex } from "../../../base/index.ts";
 import { KEYS_TABLE, RECORDED_TABLES } from "../../../fsm/index.ts";
 import type { KeyFields } from "../keys/key-fields.ts";
 
@@ -34,4 +42,16 @@ export async function countFields(context: ServerContext, caller: Caller, since:
     }),
     begun: begun === undefined ? null : new Date(begun).toISOString(),
   };
+}
+
+/** What would keep a revert from undoing the writes to a prefix up to an index. It needs no search, and names no key. */
+export async function lossFields(
+  context: ServerContext,
+  { prefix, until }: { readonly prefix: Uint8Array; readonly until: LogIndex },
+  signal: AbortSignal,
+): Promise<KeyFields> {
+  const history = historyOf(context);
+  if (context.replica.fsm.stateIndex < until) await untilReadable(context.replica, { isConsistent: true, signal });
+  const state = await history.state();
+  return { known_since: knownSince(state), oversized: history.oversized, excluded: isExcluded(context, prefix) };
 }

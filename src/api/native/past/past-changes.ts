@@ -20,7 +20,7 @@ import { outageFields, serviceChangeFields } from "../insight/outage-fields.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
 import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
-import { countFields } from "./count-changes.ts";
+import { countFields, lossFields } from "./count-changes.ts";
 import { KINDS, listChanges } from "./list-changes.ts";
 import { indexParameter, timeParameter } from "./time-parameter.ts";
 import { authorOf } from "./versions.ts";
@@ -28,10 +28,15 @@ import { authorOf } from "./versions.ts";
 const LIMIT = { default: 200, max: 10_000 };
 
 /** The changes between two points in time, newest first, or the differences between them. @throws ApiError */
-export async function pastChanges(context: ServerContext, { caller }: Call, query: Query): Promise<KeyFields> {
+export async function pastChanges(context: ServerContext, { caller, request }: Call, query: Query): Promise<KeyFields> {
   if (query.has("after")) throw badRequest("after", "does not go with a range of time: use since and until");
   const prefix = checkPrefix(query.key("prefix") ?? EMPTY_BYTES);
-  if (query.flag("counts")) return countFields(context, caller, countedSince(context, query));
+  if (query.flag("counts")) {
+    const counts = await countFields(context, caller, countedSince(context, query));
+    const last = timeParameter(context, query, "until");
+    if (last?.kind !== "index") return counts;
+    return { ...counts, losses: await lossFields(context, { prefix, until: last.index }, request.signal) };
+  }
   const now = context.replica.fsm.stateIndex;
   const use = query.flag("differences") ? "difference" : "list";
   const since = await indexParameter(context, query, "since", use);

@@ -12,7 +12,7 @@ import type { Query } from "../query.ts";
 /** The errors of every route that takes a point in time. */
 export const HISTORY_FAILURES = {
   409: "the index is in the future or was skipped by a restore, or the history is disabled",
-  410: "the history does not retain that point in time, or the value was erased or excluded",
+  410: "the history does not retain that point in time, or the value was erased, excluded or dropped",
 } as const;
 
 /** The syntax of a parameter that names a point in time. */

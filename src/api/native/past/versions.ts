@@ -25,6 +25,8 @@ export interface Versions {
   readonly complete: boolean;
   readonly lost_to_full_disk?: true;
   readonly excluded?: true;
+  /** The version before the oldest listed one was dropped. */
+  readonly older_dropped?: true;
 }
 
 interface VersionQuery {
@@ -61,7 +63,7 @@ export async function versionsOf(
       ttlMs = await ttlOf(context, before, change.index - 1, change.index);
     after = before;
   }
-  const oldest = found.hasMore || after === "erased" ? undefined : after;
+  const oldest = found.hasMore || typeof after === "string" ? undefined : after;
   const more = found.hasMore || (oldest !== undefined && versions.length === limit);
   if (oldest !== undefined && !more) {
     const value = isBrief ? diffValues(undefined, oldest) : pastFields(name, oldest, gate, ttlMs);
@@ -75,6 +77,7 @@ export async function versionsOf(
     more,
     complete: afterIndex === 0 && (await history.state()).floor === 0,
     ...(isCutByFullDisk(state) && { lost_to_full_disk: true }),
+    ...(!found.hasMore && after === "dropped" && { older_dropped: true }),
     ...(isExcluded(context, key) && { excluded: true }),
   };
 }
@@ -100,7 +103,7 @@ export function timeFields({ time, dating }: Pick<DatedEntry, "time" | "dating">
 
 export function kindOf(before: PastRow, after: PastRow): string {
   if (after === undefined) return "delete";
-  if (before === "erased" || after === "erased") return "set";
+  if (typeof before === "string" || typeof after === "string") return "set";
   const [held, holds] = [before?.lock?.session ?? "", after.lock?.session ?? ""];
   if (holds !== "" && holds !== held) return "lock";
   return held !== "" && holds === "" ? "unlock" : "set";

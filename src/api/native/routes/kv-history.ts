@@ -35,6 +35,7 @@ const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
     "it is attached to an etcd lease that it did not have then, or that version had a lease that has expired. Write the value instead",
   changed: "it was changed concurrently",
   erased: "that version was erased",
+  dropped: "that version was dropped from the history, which had no room for it",
   excluded: "history.exclude covers it, so its past values are not retained",
 };
 

@@ -91,7 +91,12 @@ const RANGE_FIELDS = {
 
 const NEXT_KEY = { "next?": string("pass it as `from` for the next page") };
 
-const PAST_ENTRY_FIELDS = { ...optional(ENTRY_FIELDS), ...TTL_FIELD, "erased?": DIFF_FIELDS["erased?"] };
+const PAST_ENTRY_FIELDS = {
+  ...optional(ENTRY_FIELDS),
+  ...TTL_FIELD,
+  "erased?": DIFF_FIELDS["erased?"],
+  "dropped?": DIFF_FIELDS["dropped?"],
+};
 
 const KEY_DIFFERENCES = model(
   "KeyDifferences",
@@ -147,6 +152,11 @@ const CHANGE_COUNTS = model("ChangeCounts", "with `counts`: the number of change
     "`[start in ms since 1970, kind, count]`; empty unless the token may read all keys and services",
   ),
   begun: nullable(time("the start of the history; null: it is empty")),
+  "losses?": object("with an index as `until`: what would keep a revert from undoing the writes up to it", {
+    known_since: integer("the changes up to this index are not known"),
+    oversized: array(integer("an index"), "the last writes that were recorded without the values that they replaced"),
+    excluded: boolean("`history.exclude` covers `prefix`"),
+  }),
 });
 
 export const CAUSE_KINDS = ["machine", "address", "text"];

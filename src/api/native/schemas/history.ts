@@ -36,14 +36,15 @@ export const DIFF_FIELDS = {
   "now?": nullable(string("the first added line; null: the key was deleted")),
   "lines?": integer("the number of lines that differ"),
   "binary?": boolean("one of the values is not text"),
-  "erased?": boolean("a value was erased from the history"),
+  "erased?": boolean("a value is missing: it was erased or dropped from the history"),
+  "dropped?": boolean("with `erased`: the history had no room for the value"),
 };
 
 export const CHANGE_KINDS = ["set", "delete", "lock", "unlock"];
 
 const KEY_VERSION = model(
   "KeyVersion",
-  "a version of a key; it has no value if deleted or erased, and with `brief` a one-line diff instead",
+  "a version of a key; it has no value if deleted, erased or dropped, and with `brief` a one-line diff instead",
   {
     modify_index: integer("the index of the change"),
     kind: choice(CHANGE_KINDS, "what the change did"),
@@ -60,6 +61,7 @@ const KEY_VERSIONS = model("KeyVersions", "with `versions`: the history of the k
   more: boolean("`limit` left out older versions"),
   complete: boolean("false: the key may have had versions that the history does not retain"),
   "lost_to_full_disk?": boolean("a full disk is why this server does not know older versions"),
+  "older_dropped?": boolean("the value before the oldest listed version was dropped from the history"),
   "excluded?": boolean("`history.exclude` covers the key, so its past versions count as erased"),
 });
 
@@ -103,8 +105,8 @@ export const PREFIX_REVERTED = model("PrefixReverted", "the keys were reverted, 
     object("a key that was not reverted", {
       key: KEY,
       reason: choice(
-        ["locked", "leased", "changed", "erased", "excluded"],
-        "a lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased, or `history.exclude` covers the key",
+        ["locked", "leased", "changed", "erased", "dropped", "excluded"],
+        "a lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased or dropped, or `history.exclude` covers the key",
       ),
     }),
     "the keys that were left as they are",

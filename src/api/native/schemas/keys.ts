@@ -37,9 +37,10 @@ const EXPIRY_FIELDS = {
 
 export const KEY_ENTRY = model("KeyEntry", "a key with its value", { ...ENTRY_FIELDS, ...EXPIRY_FIELDS });
 
-export const ERASED_KEY = model("ErasedKey", "a past version whose value was erased", {
+export const ERASED_KEY = model("ErasedKey", "a past version whose value was erased or dropped", {
   key: KEY,
   erased: boolean("always true"),
+  "dropped?": boolean("the history had no room for the value"),
 });
 
 export const KEY_WRITTEN = model("KeyWritten", "the value was stored", {

@@ -1,4 +1,5 @@
 import type { ServerContext } from "../../context.ts";
+import { HISTORY_PROBLEMS } from "./history.ts";
 import { MEMBER_PROBLEMS } from "./members.ts";
 import type { Problem, ProblemEntry } from "./problem.ts";
 import { RESOURCE_PROBLEMS } from "./resources.ts";
@@ -8,6 +9,7 @@ import { SETUP_PROBLEMS } from "./setup.ts";
 export const PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   ...MEMBER_PROBLEMS,
   ...RESOURCE_PROBLEMS,
+  ...HISTORY_PROBLEMS,
   ...SETUP_PROBLEMS,
 ];
 
