@@ -15,6 +15,7 @@ test.each([
   "<%= @token %>",
   '"${TOKEN}"',
   "'$TOKEN'",
+  "${TOKEN}\n",
 ])("%s is a placeholder", (secret) => expect(isPlaceholder(secret)).toBe(true));
 
 test.each(["", "$", "pa$SWORD", "$xK3jD9fj3kdL", "$2b$12$abcdefgh", "prod-${TOKEN}-x", "%x", "{a}", "$TOKEN!"])(

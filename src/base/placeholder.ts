@@ -6,5 +6,5 @@ const VARIABLE = /^(?:\$\{.+\}|\$\(.+\)|\$[A-Z_][A-Z\d_]*|\$[a-z_][a-z\d_]*|%[A-
 
 /** Whether a secret is nothing but a variable that was never expanded, such as `${TOKEN}`, with or without quotes. */
 export function isPlaceholder(secret: string): boolean {
-  return VARIABLE.test(secret.replace(/^(["'])(.*)\1$/, "$2"));
+  return VARIABLE.test(secret.trim().replace(/^(["'])(.*)\1$/, "$2"));
 }
