@@ -1,5 +1,6 @@
 // Several hosts register the same service with the same ID. A command on one of them must leave the others alone.
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { RegistryCache } from "../../src/agent/client/registry-cache.ts";
 import { apisOf } from "../../src/agent/compose-http.ts";
 import { effectOf } from "../../src/api/http/endpoint.ts";
 import { loadConfig } from "../../src/config/index.ts";
@@ -218,4 +219,24 @@ test("a wait for the own instance counts neither another host's, nor a result fr
   expect(await wait(b)).toMatchObject({ code: 1, problems: expect.stringContaining("since its registration") });
   status = 200;
   expect((await wait(b, "2m")).code).toBe(0);
+});
+
+test("without a usable cache, a request that names its instance still works, and no other reaches another host", async () => {
+  const { call, run, register, listed } = await team("jobs");
+  await register([a]);
+  await register([server], { id: "external" });
+  const getters = Object.getOwnPropertyDescriptors(RegistryCache.prototype);
+  Object.defineProperties(RegistryCache.prototype, {
+    isReady: { get: () => false },
+    isUnreadable: { get: () => true },
+  });
+  try {
+    expect((await run(c, "service maintenance jobs --enable --id jobs@a")).problems).toContain("of jobs on a into");
+    expect((await call(c, "DELETE /deregister/jobs?id=external")).status).toBe(200);
+    for (const request of ["GET /services/jobs?id=jobs", "DELETE /deregister/jobs?id=jobs", "DELETE /deregister/jobs"])
+      expect([request, (await call(c, request)).status]).toEqual([request, 503]);
+  } finally {
+    Object.defineProperties(RegistryCache.prototype, getters);
+  }
+  expect(await listed()).toEqual(["a maintenance"]);
 });

@@ -20,6 +20,7 @@ export interface InstanceRequest {
   readonly address: InstanceAddress;
   /** Its registry is the cache of the catalog. */
   readonly context: Context;
+  readonly isCacheReady: boolean;
   readonly incoming: RequestContext;
   /** Handles it in this agent, which also authorises it. @throws Failure */
   readonly here: Send;
@@ -59,7 +60,8 @@ export class InstanceRouter {
     if (own !== undefined) return own;
     const id = given ?? name;
     const isListed = context.replica.fsm.registry.instance(name, id) !== undefined;
-    if (incoming.effect !== "heartbeat" || !isListed) await catchUp();
+    if ((incoming.effect !== "heartbeat" || !isListed) && !(await this.#hasCache(catchUp, name, id)))
+      return forward(copy());
     const placed = this.#find(context, name, id);
     // Another agent may register the default ID at any moment. But only a server has the response for a retry.
     if (placed === undefined && id === name && !incoming.request.headers.has("idempotency-key"))
@@ -82,7 +84,8 @@ export class InstanceRouter {
   }
 
   /** Narrows a service's list to the instance that a write with the same ID would change. @throws Failure */
-  async read({ address, incoming, context, here, catchUp }: InstanceRequest): Promise<Response> {
+  async read(request: InstanceRequest): Promise<Response> {
+    const { address, incoming, context, isCacheReady, here, forward, catchUp } = request;
     const { name, id = name } = address.read(incoming);
     const own = instanceWithId(this.#services.own.fsm.registry, name, id);
     // Before the read, so that the list is at least as new as what is confirmed.
@@ -90,7 +93,9 @@ export class InstanceRouter {
     const copy = await copier(incoming);
     const response = await here(copy((url) => url.searchParams.delete("id")));
     if (!response.ok) return response;
-    if (hasFlag(incoming, "consistent")) await catchUp();
+    const needsCache = hasFlag(incoming, "consistent") || (own === undefined && !isCacheReady);
+    if (needsCache && own !== undefined) await catchUp();
+    else if (needsCache && !(await this.#hasCache(catchUp, name, id))) return forward(copy());
     const { registry } = context.replica.fsm;
     const placed = own ? registry.instanceOn(context.ownNodeName(), own.instance.id) : this.#find(context, name, id);
     if (placed === undefined && own === undefined) throw noInstance(name, id);
@@ -102,14 +107,28 @@ export class InstanceRouter {
     }));
   }
 
+  /** Waits for the cache. False: it is unusable, and the ID is one that a server may resolve. @throws ApiError */
+  async #hasCache(catchUp: InstanceRequest["catchUp"], name: string, id: string): Promise<boolean> {
+    try {
+      await catchUp();
+      return true;
+    } catch (cause) {
+      if (cause instanceof ApiError && cause.code === "stale" && !this.#meansThisHost(name, id)) return false;
+      throw cause;
+    }
+  }
+
+  #meansThisHost(name: string, id: string): boolean {
+    return id === name || this.#formerIds.has(JSON.stringify([name, id]));
+  }
+
   /** The catalog's instance for an ID that this agent does not have. @throws ApiError if the ID does not name it */
   #find(context: Context, name: string, id: string): PlacedInstance | undefined {
     const { registry } = context.replica.fsm;
     const placed = instanceWithId(registry, name, id);
     if (placed === undefined || !isOfOtherAgent(context, placed) || placed.instance.id !== id) return placed;
     const isShared =
-      id === name ||
-      this.#formerIds.has(JSON.stringify([name, id])) ||
+      this.#meansThisHost(name, id) ||
       registry.instancesOf(name).filter(({ instance }) => instance.id === id).length > 1;
     if (!isShared) return placed;
     const [own, other] = [context.ownNodeName(), placed.node.name];
