@@ -3,7 +3,7 @@ import { parseArguments } from "./arguments.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { say } from "./terminal/messages.ts";
 import { print } from "./terminal/output.ts";
-import { missingSubcommand, resolveCommand, type CommandNode } from "./tree.ts";
+import { missingSubcommand, nodeAt, resolveCommand, type CommandNode } from "./tree.ts";
 
 /** Runs a command line and returns the exit code: 0 success, 1 failure, 2 usage error. */
 export async function run(argv: readonly string[]): Promise<number> {
@@ -43,6 +43,20 @@ async function warnOfVariables(): Promise<void> {
   for (const { source, message } of misspeltCliVariables(process.env)) say.warn(`${source} ${message}`);
 }
 
+/** In `konsul kv put KEY -h`, the help would let a script succeed without its write. */
+function hasHelpAsValue(argv: readonly string[]): boolean {
+  const { command } = argv.includes("-h") ? nodeAt(argv.slice(0, 2)) : {};
+  const at = command?.positionals.findIndex(({ name }) => name === "VALUE") ?? -1;
+  if (command === undefined || at < 0) return false;
+  try {
+    const { positionals } = parseArguments(command, argv.slice(2));
+    return positionals.indexOf("-h") === at;
+  } catch (cause) {
+    if (cause instanceof UsageError) return false;
+    throw cause;
+  }
+}
+
 /**
  * Finds `--help` and `--no-color` anywhere before `--`, and accepts `konsul help kv` and `konsul --version` as other
  * programs do.
@@ -50,7 +64,7 @@ async function warnOfVariables(): Promise<void> {
 function extractHelpFlag(argv: readonly string[]): { readonly isHelp: boolean; readonly words: readonly string[] } {
   const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
   const before = argv.slice(0, end).filter((word) => word !== "--no-color");
-  const words = before.filter((word) => word !== "--help" && word !== "-h");
+  const words = hasHelpAsValue(before) ? before : before.filter((word) => word !== "--help" && word !== "-h");
   const isHelp = words.length < before.length;
   const rest = argv.slice(end);
   if (words[0] === "help" || words[0] === "-help") return { isHelp: true, words: [...words.slice(1), ...rest] };
