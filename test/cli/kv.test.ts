@@ -73,7 +73,7 @@ describe("kv import", () => {
     expect(await stored()).toEqual({ "s/0": "8080", "s/1": "prod", "s/2": "true", "s/3": "AAAA" });
   });
 
-  test("does not retry where no agent has responded, and announces later retries", async () => {
+  test("announces its retries, which are brief where no agent has responded", async () => {
     const input = file('{"key":"r/a","value":"1"}');
     let requestCount = 0;
     const proxy = Bun.serve({
@@ -94,7 +94,7 @@ describe("kv import", () => {
     });
     await proxy.stop(true);
     const { code, problems } = await konsul(["kv", "import", input], { url });
-    expect([code, problems.includes("connection refused"), problems.includes("Retrying")]).toEqual([1, true, false]);
+    expect([code, problems]).toEqual([1, expect.stringMatching(/^.*Retrying for up to 3 s: .*connection refused/)]);
   });
 
   test("names line, key and cause of a wrong entry, and writes nothing then", async () => {

@@ -19,6 +19,8 @@ const BATCH = {
 };
 /** How long an import retries while the cluster is unavailable. */
 const RETRY_TIMEOUT_MS = 60_000;
+/** An agent that a script has just started responds within this time. */
+const FIRST_RESPONSE_MS = 3000;
 const RETRY_MS = 500;
 /** Transient errors, from a leader election or overload. */
 const TRANSIENT_ERRORS = new Set([
@@ -137,25 +139,27 @@ async function store(writer: KeyWriter, change: BulkChange, batch: readonly Inpu
 
 /**
  * Writing the same keys again is harmless, so an unknown outcome is retried too. An address at which no agent has ever
- * responded is probably wrong, and fails at once.
+ * responded is probably wrong, and is given up soon.
  */
 function retryingSender(client: Client): Send {
   let hasResponded = false;
+  const limitMs = (): number => (hasResponded ? RETRY_TIMEOUT_MS : FIRST_RESPONSE_MS);
   return async (...request) => {
-    const deadline = performance.now() + RETRY_TIMEOUT_MS;
-    for (let attempt = 0; ; attempt += 1) {
-      const isLate = performance.now() >= deadline;
+    const startedAt = performance.now();
+    for (let announcedMs = 0; ;) {
+      const waitedMs = performance.now() - startedAt;
       let problem: CommandFailed;
       try {
         const reply = await client.request(...request);
         hasResponded = true;
-        if (isLate || !TRANSIENT_ERRORS.has(String(toRecord(reply.bytes)["error"]))) return reply;
+        if (waitedMs >= limitMs() || !TRANSIENT_ERRORS.has(String(toRecord(reply.bytes)["error"]))) return reply;
         problem = failure(reply);
       } catch (cause) {
-        if (isLate || !hasResponded || !(cause instanceof Unreachable)) throw cause;
+        if (waitedMs >= limitMs() || !(cause instanceof Unreachable)) throw cause;
         problem = cause;
       }
-      if (attempt === 0) say.warn(`Retrying for up to ${RETRY_TIMEOUT_MS / 1000} s: ${problem.message}`);
+      if (announcedMs !== limitMs()) say.warn(`Retrying for up to ${limitMs() / 1000} s: ${problem.message}`);
+      announcedMs = limitMs();
       await Bun.sleep(RETRY_MS);
     }
   };
