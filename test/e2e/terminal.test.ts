@@ -164,7 +164,8 @@ test("every command that needs an agent fails without one, and names the address
         if (code !== 2)
           expect([path, code, problems], ADVICE).toEqual([
             path,
-            1,
+            // Its code 1 means that the quorum needs the server.
+            path.at(-1) === "can-stop" ? 3 : 1,
             expect.stringContaining("http://127.0.0.1:9 (connection refused)"),
           ]);
       }),

@@ -3,6 +3,7 @@ import { Client, failure } from "../agent-api/client.ts";
 import { listIn, toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
+import { say } from "../terminal/messages.ts";
 import { plural, printResult, text } from "../terminal/output.ts";
 import { namedServers } from "./named-servers.ts";
 
@@ -19,9 +20,10 @@ const UNKNOWN_EXIT_CODE = 3;
 export async function canStop(args: ParsedArgs): Promise<number> {
   const [server = ""] = args.positionals;
   const { canStop: can, message } = await askEachAgent(args, server);
-  printResult(args, { can_stop: can ?? null, message }, { text: printable(message) });
-  if (can === undefined) return UNKNOWN_EXIT_CODE;
-  return can ? 0 : 1;
+  printResult(args, { can_stop: can ?? null, message }, can === undefined ? {} : { text: printable(message) });
+  if (can !== undefined) return can ? 0 : 1;
+  say.error(printable(message));
+  return UNKNOWN_EXIT_CODE;
 }
 
 /** An agent that is cut off knows no leader, while the others may still have their quorum. */
