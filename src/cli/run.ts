@@ -3,6 +3,7 @@ import { parseArguments } from "./arguments.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { say } from "./terminal/messages.ts";
 import { print } from "./terminal/output.ts";
+import { stdout } from "./terminal/standard-output.ts";
 import { missingSubcommand, nodeAt, resolveCommand, type CommandNode } from "./tree.ts";
 
 /** Runs a command line and returns the exit code: 0 success, 1 failure, 2 usage error. */
@@ -43,9 +44,9 @@ async function warnOfVariables(): Promise<void> {
   for (const { source, message } of misspeltCliVariables(process.env)) say.warn(`${source} ${message}`);
 }
 
-/** In `konsul kv put KEY -h`, the help would let a script succeed without its write. */
+/** In `konsul kv put KEY -h`, the help would let a script succeed without its write. A person at a terminal wants it. */
 function hasHelpAsValue(argv: readonly string[]): boolean {
-  const { command } = argv.includes("-h") ? nodeAt(argv.slice(0, 2)) : {};
+  const { command } = argv.includes("-h") && !stdout.isTerminal ? nodeAt(argv.slice(0, 2)) : {};
   const at = command?.positionals.findIndex(({ name }) => name === "VALUE") ?? -1;
   if (command === undefined || at < 0) return false;
   try {
