@@ -1,5 +1,5 @@
 /** Characters of a value in a list. */
-const TEXT_MAX = 120;
+export const TEXT_MAX = 120;
 /** Characters shown before a match. */
 export const CHARACTERS_BEFORE_MATCH = 24;
 

@@ -20,3 +20,14 @@ test("a created or deleted key has one side, and binary values have no text", ()
   expect(told(undefined, "")).toEqual({ was: null, now: "", lines: 0 });
   expect(told(new Uint8Array([255]), "1")).toEqual({ was: "", now: "", lines: 1, binary: true });
 });
+
+test("the summary of a long line shows where it changes, and marks what it omits", () => {
+  const [head, tail] = ["h".repeat(200), "t".repeat(200)];
+  const shown = `…${"h".repeat(24)}`;
+  expect(told(`${head}require`, `${head}disable`)).toEqual({
+    was: `${shown}require`,
+    now: `${shown}disable`,
+    lines: 1,
+  });
+  expect(told(undefined, `a${" ".repeat(200)}${tail}`).now).toBe(`a ${"t".repeat(117)}…`);
+});

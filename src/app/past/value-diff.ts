@@ -1,4 +1,5 @@
-import { oneLine, textOf } from "../keys/value-text.ts";
+import { characterStart } from "../../base/index.ts";
+import { CHARACTERS_BEFORE_MATCH, TEXT_MAX, textOf } from "../keys/value-text.ts";
 import type { PastRow } from "./past-row.ts";
 
 /** A one-line diff of a value: the first removed line and the first added one. */
@@ -21,14 +22,30 @@ export function diffValues(before: PastRow, after: PastRow): ValueDiff {
   const [old, young] = [textIn(before), textIn(after)];
   const binary = old === undefined || young === undefined;
   const [gone, come] = binary ? [[], []] : [without(old, young), without(young, old)];
+  const [was = "", now = ""] = [gone[0], come[0]].map((line = "") => line.replaceAll(/\s+/g, " "));
+  const from = excerptStart(was, now);
   return {
-    was: before === undefined ? null : oneLine(gone[0] ?? ""),
-    now: after === undefined ? null : oneLine(come[0] ?? ""),
+    was: before === undefined ? null : excerpt(was, from),
+    now: after === undefined ? null : excerpt(now, from),
     lines: binary ? 1 : Math.max(gone.length, come.length, Number(old !== young)),
     ...(binary ? { binary } : {}),
     ...(typeof before === "string" || typeof after === "string" ? { erased: true } : {}),
     ...(before === "dropped" || after === "dropped" ? { dropped: true } : {}),
   };
+}
+
+/** Where the excerpts of two lines begin, so that they show the first difference. */
+function excerptStart(was: string, now: string): number {
+  let same = 0;
+  while (same < was.length && was[same] === now[same]) same += 1;
+  const isHidden = Math.max(was.length, now.length) > TEXT_MAX && same > TEXT_MAX - CHARACTERS_BEFORE_MATCH;
+  return isHidden ? characterStart(was, same - CHARACTERS_BEFORE_MATCH) : 0;
+}
+
+/** An ellipsis marks each omission. */
+function excerpt(line: string, from: number): string {
+  const rest = from === 0 ? line : `…${line.slice(from)}`;
+  return rest.length <= TEXT_MAX ? rest : `${rest.slice(0, characterStart(rest, TEXT_MAX - 1))}…`;
 }
 
 /** Undefined: it is not text. */
