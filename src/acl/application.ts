@@ -10,6 +10,8 @@ export interface Application {
   readonly key: string;
   /** For operators, such as `orders` or `kubernetes: shop/orders`. Only `acl:admin` may read that of a login. */
   readonly name: string;
+  /** The name without the subject of a login, or the names of identities; missing: it has neither. */
+  readonly redactedName?: string;
   /** The auth method of a login. */
   readonly method?: string;
 }
@@ -34,7 +36,12 @@ export function applicationOfWriter(acl: AclQueries, { by, subject }: Writer): A
 }
 
 function applicationOfLogin({ method, name }: AclSubject): Application {
-  return { key: JSON.stringify({ method, name }), name: `${method}: ${name}`, method };
+  return {
+    key: JSON.stringify({ method, name }),
+    name: `${method}: ${name}`,
+    redactedName: `${method}: (hidden)`,
+    method,
+  };
 }
 
 function derive(acl: AclQueries, { accessor, subject }: AclIdentity): Application {
@@ -46,5 +53,8 @@ function derive(acl: AclQueries, { accessor, subject }: AclIdentity): Applicatio
     `${template ?? kind} ${name}`.trim(),
   );
   const parts = [...new Set([...grants.policies.toSorted(), ...roles.toSorted(), ...identities.toSorted()])];
-  return { key: JSON.stringify(parts), name: parts.join(", ") || "(no policy)" };
+  const application = { key: JSON.stringify(parts), name: parts.join(", ") || "(no policy)" };
+  if (identities.length === 0) return application;
+  const others = parts.filter((part) => !identities.includes(part));
+  return { ...application, redactedName: [...others, "identity (hidden)"].join(", ") };
 }

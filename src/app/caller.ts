@@ -44,6 +44,8 @@ export class Caller {
   secret: string | undefined;
   /** The attempts of this request to write a command. If one may have succeeded, the request must not run again. */
   writeCount = 0;
+  /** The size of the request's body, if its handler knows it better than `Content-Length`. */
+  bodyBytes: number | undefined;
   readonly #token: CallerToken;
   readonly #granted: Check[] = [];
   /** The rules of the last decision that allowed the request. */

@@ -130,8 +130,9 @@ export {
 } from "./insight/condition.ts";
 export { freeSpaceAdvice } from "./insight/disk-advice.ts";
 export { instanceAt, type HealthReport, type Incident } from "./insight/incidents.ts";
-export { Insight } from "./insight/insight.ts";
+export { Insight, type InsightOptions } from "./insight/insight.ts";
 export { conditionSince, currentStateSince, DAY_MS, dayOfService, eventsIn, type Day } from "./insight/last-day.ts";
+export { textFor } from "./insight/problems/problem.ts";
 export { ProblemWatch } from "./insight/problems/problem-watch.ts";
 export { findProblems, PROBLEMS } from "./insight/problems/table.ts";
 export { recentChanges, type RecentChanges, type RecentChangesQuery } from "./insight/recent-changes.ts";
@@ -259,6 +260,10 @@ export {
 } from "./schema.ts";
 export { isExcluded, replaysExcluded } from "./past/excluded.ts";
 export { erasedMeanwhile, rechecked, recheckOfList, recheckOfState, whileAllowed, type Recheck } from "./retracted.ts";
+export { applicationNameFor, type Reader } from "./usage/application-name.ts";
+export { STATE_PARTS, statePartsOf } from "./usage/state-parts.ts";
+export { mergeRows, type UsageRow } from "./usage/usage-row.ts";
+export type { CountedRequest, RequestUse, Usage } from "./usage/usage.ts";
 export { untilReadable, untilReadableBy } from "./until-readable.ts";
 export {
   forwardsWrites,

@@ -5,6 +5,7 @@ import { Client, failure } from "./agent-api/client.ts";
 import { toFields, toRecord } from "./agent-api/json-record.ts";
 import { NoResponse } from "./agent-api/unreachable.ts";
 import type { ParsedArgs } from "./command.ts";
+import { deleteListed } from "./delete-listed.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { say } from "./terminal/messages.ts";
 import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
@@ -125,6 +126,7 @@ export async function tokenUpdate(args: ParsedArgs): Promise<number> {
 }
 
 export async function tokenDelete(args: ParsedArgs): Promise<number> {
+  if (args.positionals[0] === "-") return deleteListed(args, "token", "/acl/tokens");
   return printConfirmation(
     args,
     await send(args, "DELETE", `/acl/tokens/${encodeURIComponent(args.positionals[0] ?? "")}`),

@@ -75,6 +75,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "cluster status": { lines: ["konsul cluster status"] },
   "cluster wait": { lines: ["konsul cluster wait", "konsul cluster wait --voters 1 --timeout 30s"] },
   "cluster can-stop": { lines: ["konsul cluster can-stop 10.0.1.11"], notRun: CLUSTER },
+  top: { lines: ["konsul top --once", "konsul top --sort added --json", "konsul top --keys"] },
   "cluster leader": { lines: ["konsul cluster leader"] },
   "cluster peers": { lines: ["konsul cluster peers"] },
   "cluster config": { lines: ["konsul cluster config"] },

@@ -1,5 +1,6 @@
 import { Client } from "./agent-api/client.ts";
 import type { ParsedArgs } from "./command.ts";
+import { deleteListed } from "./delete-listed.ts";
 import { UsageError } from "./errors.ts";
 import { fieldTable, plural, printResult, rowsOf, table, text } from "./terminal/output.ts";
 
@@ -30,6 +31,7 @@ export async function renew(args: ParsedArgs): Promise<number> {
 }
 
 export async function remove(args: ParsedArgs): Promise<number> {
+  if (args.positionals[0] === "-") return deleteListed(args, "session", "/sessions");
   const body = await new Client(args).json("DELETE", sessionPath(args));
   return printResult(args, body, {
     note: `Destroyed session ${text(body["id"])}, which held ${plural(body["locks"], "lock")}`,

@@ -93,6 +93,8 @@ export interface KonsulFsm {
   stateHash(): string;
   /** About how much memory the rows take. The same on every node with the same state. */
   stateBytes(): number;
+  /** The tables that make up that size. */
+  tableSizes(): readonly { readonly name: string; readonly sizeBytes: number }[];
   /** Calls back after each entry that changes that size, except a restore. An idempotency result that expires is credited to its token. */
   onGrowth(listener: GrowthListener): void;
   /** The same of the rows that a restore has brought in so far, which are not part of the state before its end. */

@@ -47,6 +47,7 @@ const NEEDS = {
   "POST /backup/skip-restore": "cluster:admin",
   "GET /backup/status": "cluster:read",
   "GET /cluster/backups": "cluster:read",
+  "GET /cluster/usage": "cluster:read",
   "GET /find": "service:read",
   "GET /cluster/times": "any token",
   "GET /cluster/peers": "cluster:read",

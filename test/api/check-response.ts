@@ -76,7 +76,8 @@ function problemsOf(schema: Schema, value: unknown, at: string): readonly string
     return anyOf.map((variant) => problemsOf(variant, value, at)).toSorted((a, b) => a.length - b.length)[0];
   }
   if (type === undefined || (value === null && schema.nullable === true)) return [];
-  if (typeOf(value) !== type) return [`${at} is ${JSON.stringify(value)?.slice(0, 80)}, not of type ${type}`];
+  if ((type === "number" ? typeof value : typeOf(value)) !== type)
+    return [`${at} is ${JSON.stringify(value)?.slice(0, 80)}, not of type ${type}`];
   if (typeof value === "string") {
     if (schema.enum?.includes(value) === false) return [`${at} is "${value}", not one of ${schema.enum.join(", ")}`];
     return format === "date-time" && !/^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(value)

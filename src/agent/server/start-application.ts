@@ -4,6 +4,7 @@ import { RequestMetrics } from "../../api/http/index.ts";
 import {
   bindKvCounters,
   Insight,
+  type InsightOptions,
   lastBackupAt,
   notReady,
   PagingSnapshots,
@@ -98,7 +99,7 @@ export interface ApplicationParts {
 export function startApplication(given: ApplicationParts): NodeAgent {
   const { parts, clocks } = agreeOnTime(given);
   const { options, node, replica, history, peers, fullDisks, forgetRecord, tracing } = parts;
-  const { config, clock, logger, server, isDev } = options;
+  const { config, clock, logger, server } = options;
   const { metrics } = options.files;
   metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
   const startedAtMs = clock.wall() - performance.now();
@@ -116,8 +117,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const { hasFullDisk } = keepers;
   const forgetRaft = observeRaft(metrics, { node, replica, config, hasFullDisk, stalls, links });
   const requests = new RequestMetrics(metrics);
-  const dataDir = isDev ? undefined : config.dataDir;
-  const insight = new Insight({ replica, history, clock, health: config.health, hasFullDisk, stalls, dataDir });
+  const insight = startInsight(parts, { hasFullDisk, stalls, limits: () => context.limits });
   const backup = startBackup(parts, clocks);
   const endInsight = observeInsight(metrics, { insight, replica, backup });
   const stopNode = (): void => stopRequest.emit(undefined);
@@ -346,4 +346,12 @@ function forwarderOf({ forwarding }: Peers, { config, logger }: NodeStart, repli
     toServer: forwarding.ask.bind(forwarding),
     forwardsWrites: shouldForwardWrites({ config, logger, status: replica.status.bind(replica) }),
   };
+}
+
+function startInsight(
+  { options: { config, clock, isDev }, replica, history }: ApplicationParts,
+  more: Pick<InsightOptions, "hasFullDisk" | "stalls" | "limits">,
+): Insight {
+  const dataDir = isDev ? undefined : config.dataDir;
+  return new Insight({ replica, history, clock, health: config.health, dataDir, ...more });
 }

@@ -103,6 +103,7 @@ async function handleCall(
   const isLight = request instanceof LightRequest;
   const bytesMax = method.needs === undefined ? 2 * SMALL_MESSAGE_BYTES_MAX : BODY_BYTES_MAX;
   const bytes = await (isLight ? request.bytes() : readBytes(request, bytesMax));
+  caller.bodyBytes = bytes.length;
   const pacer = pacerOf(context);
   const decode = (): unknown => readMessage(request, method.request, bytes);
   const given = bytes.length < UNPACED_BYTES ? decode() : await pacer.run(decode, bytes.length);

@@ -7,7 +7,9 @@ import {
   withoutIdempotency,
   type ApiError,
   type Caller,
+  type CountedRequest,
   type Failure,
+  type RequestUse,
   type ServerContext,
   type RequestContext,
   type ApiRequest,
@@ -52,6 +54,7 @@ export class Call {
   #hasDemanded = false;
   #demanded: Set<string> | undefined;
   #isUncancellable = false;
+  #counted: CountedRequest | undefined;
 
   constructor(context: ServerContext, incoming: RequestContext, options: ApiOptions) {
     const { request, requestId, caller } = incoming;
@@ -121,6 +124,13 @@ export class Call {
     const { fsm, retractions } = this.context.replica;
     const index = fsm.stateIndex;
     return () => this.denial() ?? (this.keys && retractions.hasErasure(index, this.keys) ? ERASED : undefined);
+  }
+
+  /** Counts a message of a stream for `konsul top`. The call itself is counted like any request. */
+  countMessage({ requests = 0, sentBytes = 0, isRejected = false }: Partial<RequestUse>): void {
+    const { request, method, origin, listener, url } = this.incoming;
+    this.#counted ??= { request, method, origin, listener, target: { path: url.pathname } };
+    this.context.insight.usage.count(this.#counted, this.caller, { requests, sentBytes, writtenBytes: 0, isRejected });
   }
 
   /** Further writes complete or undo what the call has done, so they are proposed even if the client has disconnected. */

@@ -19,6 +19,8 @@ export interface OutputListener {
   readonly onTick: () => void;
   /** Responses begin to wait. The returned function says why they may no longer be sent. */
   readonly onQueue?: () => () => Failure | undefined;
+  /** So many bytes have left for the client. */
+  readonly onSend?: (bytes: number) => void;
   /** Nothing more can be sent. */
   readonly onEnd: () => void;
 }
@@ -196,6 +198,7 @@ export class Output<Value, Given> {
       if (this.#takenBytes === 0) this.#queue.drop(1);
     }
     this.#count(-chunk.length);
+    this.#listener.onSend?.(chunk.length);
     return chunk;
   }
 }

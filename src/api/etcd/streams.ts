@@ -99,6 +99,7 @@ function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclar
     };
     const out = new Output(incoming.request, response, openStreamsOf(context), {
       onTick,
+      onSend: (bytes) => call.countMessage({ sentBytes: bytes }),
       onQueue: () => call.recheckOfQueue(),
       onEnd: () => {
         stopListening?.();
@@ -116,6 +117,7 @@ function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclar
           const one = decoded instanceof Promise ? await decoded : decoded;
           if (!out.hasRoom()) await out.untilRoom();
           if (out.isEnded) return;
+          call.countMessage({ requests: 1 });
           const taken = running.take(one);
           if (taken !== undefined) await taken;
           if (denial === undefined) continue;

@@ -29,6 +29,7 @@ function world() {
       demand: async () => state.permissions,
       release: () => undefined,
     },
+    countMessage: () => undefined,
     denial: () => undefined,
     readable: async () => undefined,
     header: (revision = fsm.keysChangedAt) => ({ revision }),

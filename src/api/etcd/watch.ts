@@ -116,6 +116,7 @@ export class WatchStream {
     const freeSlot = reason === undefined ? replica.watchSlots.take(evict, application) : undefined;
     if (freeSlot === undefined) {
       this.#call.caller.release(needs);
+      this.#call.countMessage({ isRejected: true });
       const cancel_reason = reason ?? TOO_MANY_WATCHES;
       return this.#out.send({ header, watch_id: NO_WATCH, created: true, canceled: true, cancel_reason });
     }

@@ -1,6 +1,7 @@
 // A request and a response without the runtime's `Request` and `Response`, which cost a third of a gRPC call. They pass
 // the same pipeline.
 import type { ApiRequest, RequestHeaders } from "../../app/index.ts";
+import { measured } from "./budget/response-size.ts";
 
 type Fields = Readonly<Record<string, string | undefined>>;
 
@@ -84,7 +85,7 @@ export class LightResponse {
   }
 
   toResponse(): Response {
-    return new Response(this.body, { headers: this.headerFields() });
+    return measured(new Response(this.body, { headers: this.headerFields() }), this.body.length);
   }
 }
 

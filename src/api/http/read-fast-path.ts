@@ -1,6 +1,7 @@
 import { asciiKey, FORWARDED_HEADER, type ServerContext } from "../../app/index.ts";
 import type { KeyRoute, PathRoutes, Routed } from "./api.ts";
 import { UNCOUNTED_BYTES_MAX } from "./budget/response-size.ts";
+import { countUsage } from "./count-usage.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
 
@@ -46,6 +47,7 @@ export class ReadFastPath {
     if (response === undefined) return undefined;
     kvCounters.get.increase();
     recordResponse(context, routed, { startedAt, requestId: id }, 200);
+    countUsage(context.insight.usage, routed, undefined, response);
     return response;
   }
 }

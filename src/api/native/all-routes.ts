@@ -29,6 +29,7 @@ import { permissionsRoute } from "./routes/token-permissions.ts";
 import { tokenRoutes } from "./routes/tokens.ts";
 import { transactionRoute } from "./routes/txn.ts";
 import { upgradeRoutes } from "./routes/upgrade.ts";
+import { usageRoute } from "./routes/usage.ts";
 import { watchRoute } from "./routes/watch.ts";
 
 /** All routes of the native API, in the order of the OpenAPI document. */
@@ -45,6 +46,7 @@ export function addRoutes(router: Router, { isMetricsPublic }: { readonly isMetr
   clusterRoutes(router);
   findRoute(router);
   insightRoutes(router);
+  usageRoute(router);
   membershipRoutes(router);
   machineRoutes(router);
   joiningRoutes(router);

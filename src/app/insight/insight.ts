@@ -4,6 +4,7 @@ import { registryScope, SERVERS } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { ReachabilityOptions } from "../cluster/reachability.ts";
+import { Usage } from "../usage/usage.ts";
 import { CachedView } from "./cached-view.ts";
 import { HealthReporter } from "./incidents.ts";
 import { lastDay } from "./last-day.ts";
@@ -27,6 +28,8 @@ export interface InsightOptions extends ReachabilityOptions {
   readonly history: History | undefined;
   readonly clock: Clock;
   readonly health: { readonly lagEntriesMax: number; readonly lastContactMsMax: number };
+  /** A reload may change them. */
+  readonly limits: () => { readonly stateBytesMax: number };
   /** Undefined: the state is in memory only. */
   readonly dataDir: string | undefined;
 }
@@ -45,6 +48,7 @@ export interface Backup {
 export class Insight {
   readonly day: ReturnType<typeof lastDay>;
   readonly health: HealthReporter;
+  readonly usage: Usage;
   /** The index of the last change of any key that this server has seen. */
   keysChangedAt: LogIndex;
   /** The response of `/cluster/servers`. */
@@ -80,6 +84,7 @@ export class Insight {
     const { clock, replica } = options;
     this.day = lastDay(options);
     this.health = new HealthReporter({ replica, clock });
+    this.usage = new Usage(replica, clock, options.limits);
     this.serversView = new CachedView(clock);
     this.securityView = new CachedView(clock);
     this.backupViews = new CachedView(clock);
@@ -95,6 +100,7 @@ export class Insight {
     this.#stop = () => {
       unsubscribe();
       stopTimer();
+      this.usage.stop();
     };
   }
 

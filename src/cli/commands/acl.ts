@@ -70,7 +70,7 @@ export const ACL_COMMANDS: readonly Command[] = [
     load: async () => (await import("../acl.ts")).tokenUpdate,
   }),
   agentCommand("acl token delete", "Delete a token, which revokes it at once", {
-    positionals: [ACCESSOR],
+    positionals: [{ ...ACCESSOR, help: `${ACCESSOR.help}; - reads one from each line of standard input` }],
     load: async () => (await import("../acl.ts")).tokenDelete,
   }),
   agentCommand("acl policy set", "Create or replace a policy", {

@@ -49,6 +49,20 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     note: "A server can stop if the failure tolerance is at least 1, or if it is not a healthy voter. Exits with 0 if it can, with 1 if it cannot, and with 3 if no agent reports the leader's view.",
     load: async () => (await import("../cluster/can-stop.ts")).canStop,
   }),
+  agentCommand("top", "Show what each application uses: requests, bytes, state and watches", {
+    positionals: [{ name: "PREFIX", help: "with --keys: only the keys that start with it", isOptional: true }],
+    flags: [
+      { name: "keys", help: "show the largest prefixes of the keys that the token may read, once" },
+      {
+        name: "sort",
+        value: "COLUMN",
+        help: "requests, sent, written, added, watches or rejected (default: the overall load)",
+      },
+      { name: "once", help: "print once, also on a terminal" },
+    ],
+    note: "On a terminal it refreshes until Ctrl-C. Rates are those of the last 15 to 20 seconds; ADDED and REJECTED cover the last day. Without ACLs, requests are counted by host. It needs cluster:read, and acl:admin for the subjects of logins and for accessor IDs.",
+    load: async () => (await import("../cluster/top.ts")).top,
+  }),
   agentCommand("cluster leader", "Show the leader", {
     load: async () => (await import("../cluster/cluster.ts")).leader,
   }),

@@ -39,7 +39,7 @@ export const SESSION_COMMANDS: readonly Command[] = [
     load: async () => (await import("../sessions.ts")).renew,
   }),
   agentCommand("session delete", "Destroy a session, which loses its locks", {
-    positionals: [SESSION],
+    positionals: [{ ...SESSION, help: "ID of the session; - reads one ID from each line of standard input" }],
     note: "Its locked keys are unlocked or deleted, according to its behavior, and its lock delay begins.",
     load: async () => (await import("../sessions.ts")).remove,
   }),

@@ -14,6 +14,7 @@ import { mayView } from "../state/permissions.ts";
 import { attention, serviceCounts, unreachableSince } from "../state/poll.ts";
 import { GroupedNumber, plural } from "../text/numbers.tsx";
 import { Time, when } from "../text/times.tsx";
+import { Busiest } from "./busiest.tsx";
 import { ChangesBefore, IncidentItem } from "./incident.tsx";
 import { ClusterFacts, ServerTable } from "./servers.tsx";
 
@@ -38,6 +39,7 @@ export function Overview(): JSX.Element {
           {incidents.length + items.length > 0 && <Problems incidents={incidents} items={items} />}
           {!isDisconnected && incidents.length + items.length === 0 && <SinceLastVisit />}
           {data !== undefined && <ServerTable servers={data.servers} />}
+          {data !== undefined && !isDisconnected && <Busiest />}
           {data === undefined && mayView(["cluster"]) && <Placeholder error={error} />}
         </div>
         <div>

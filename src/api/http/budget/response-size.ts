@@ -13,6 +13,21 @@ export interface ResponseSize {
 /** The runtime does not tell the size of a body without consuming it. */
 const sizes = new WeakMap<object, ResponseSize>();
 
+/** A property costs a small response much less than an entry in `sizes`. */
+const BODY_BYTES = Symbol("body bytes");
+type Measured = Response & { [BODY_BYTES]?: number };
+
+/** Notes the size of a response's body, for `bodyBytesOf`. */
+export function measured(response: Measured, bytes: number): Response {
+  response[BODY_BYTES] = bytes;
+  return response;
+}
+
+/** Text is counted in characters. 0: the size is not known. */
+export function bodyBytesOf(response: Measured): number {
+  return response[BODY_BYTES] ?? sizes.get(response)?.retainedBytes() ?? 0;
+}
+
 /** Like `new Response`, for any body that may be large. */
 export function sizedResponse(
   body: string | Uint8Array | ReadableStream<Uint8Array> | null,
@@ -21,6 +36,7 @@ export function sizedResponse(
   const response = new Response(body, init);
   if (typeof body === "string" || body instanceof Uint8Array) {
     const { length } = body;
+    measured(response, length);
     if (length > UNCOUNTED_BYTES_MAX) sizes.set(response, { retainedBytes: () => length, isShared: false });
   } else if (body !== null) {
     const retainedBytes = retainedBy(body);

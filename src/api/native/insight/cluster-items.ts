@@ -1,8 +1,8 @@
-import { findProblems, type ServerContext } from "../../../app/index.ts";
+import { findProblems, textFor, type Reader, type ServerContext } from "../../../app/index.ts";
 import type { AttentionItem } from "./attention-item.ts";
 
 /** The problems of the servers: those that this server finds, and those that the others announce. */
-export function clusterItems(context: ServerContext): readonly AttentionItem[] {
+export function clusterItems(context: ServerContext, reader?: Reader): readonly AttentionItem[] {
   const all = [
     ...findProblems(context).filter(({ type }) => type.isHeadline !== true),
     ...context.problems.announced(),
@@ -13,6 +13,7 @@ export function clusterItems(context: ServerContext): readonly AttentionItem[] {
       .slice(0, at)
       .some((one) => one.server === server && (one.type.costsVoter === true || one.type.kind === "server_behind"));
   return all
+    .map((problem) => Object.assign({}, problem, { text: textFor(problem, reader) }))
     .filter(({ type, server }, at) => type.kind !== "server_behind" || !isExplained(server, at))
     .map(({ type: { kind }, level, server, since, title, text, command }) => ({
       kind,

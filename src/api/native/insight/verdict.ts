@@ -217,6 +217,7 @@ const SHORT_TITLES: Readonly<Record<string, string>> = {
   disk_stalled: "Disk stalled",
   server_behind: "Server behind",
   server_stalled: "Server stalled",
+  watches_full: "Out of watches",
 };
 
 function withWarnings(context: ServerContext, servers: Verdict): Verdict {

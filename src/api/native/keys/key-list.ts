@@ -7,6 +7,7 @@ import type { Query } from "../query.ts";
 import { ReadableNames } from "../readable.ts";
 import { expiryFields, keyFields, pastFields, type KeyFields } from "./key-fields.ts";
 import { expiringKeys, previews, search, treeLevel } from "./kv-browse.ts";
+import { prefixSizes } from "./prefix-sizes.ts";
 import { visibleKeys, type VisibleKeys } from "./visible-keys.ts";
 
 /** Limits the values in a page of a snapshot, so that one server can forward the page to another. */
@@ -14,7 +15,7 @@ const FORWARDED_BYTES_MAX = 1024 * 1024;
 
 /** Whether the response has only key names. Every other form reveals something about the values. */
 export function listsOnlyNames(query: Query): boolean {
-  if (query.has("search") || query.flag("ending")) return false;
+  if (query.has("search") || query.flag("ending") || query.flag("sizes")) return false;
   return query.flag("folders") || (query.flag("keys") && !query.flag("rows"));
 }
 
@@ -61,12 +62,13 @@ export function keyList(
     };
     return { ...list, fields };
   }
+  if (query.flag("sizes")) return { ...list, fields: browse((keys, gate) => prefixSizes(keys, prefix, gate)) };
   if (query.flag("folders")) return { ...list, fields: browse((keys, gate) => treeLevel(keys, prefix, gate)) };
   if (query.flag("rows")) {
     const offset = query.integer("offset", { min: 0, max: Number.MAX_SAFE_INTEGER }) ?? 0;
     return { ...list, fields: browse((keys, gate) => previews(keys, prefix, { offset, limit, gate })) };
   }
-  if (isPartial) throw badRequest("readable", "requires folders, rows, ending or search");
+  if (isPartial) throw badRequest("readable", "requires folders, rows, sizes, ending or search");
   const range = {
     prefix,
     limit,

@@ -137,7 +137,7 @@ async function ownView(context: ServerContext, { caller }: Call): Promise<Fields
   const { since, ...verdict } = (seesCluster ? verdictOf : restrictedVerdictOf)(context, report, seesServices);
   const { fsm } = context.replica;
   const items = [
-    ...(seesCluster ? [...clusterItems(context), ...machineItems(context, report, seesServices)] : []),
+    ...(seesCluster ? [...clusterItems(context, caller), ...machineItems(context, report, seesServices)] : []),
     ...serviceItems(fsm, report),
     ...maintenanceItems(fsm, report),
   ].toSorted((a, b) => Number(a.level === "warning") - Number(b.level === "warning"));

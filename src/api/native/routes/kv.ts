@@ -46,6 +46,7 @@ import {
   KEY_PAGE,
   KEY_PREVIEW_PAGE,
   KEY_SEARCH,
+  KEY_SIZES,
   KEY_TREE_LEVEL,
   KEY_WRITTEN,
   LOCK_WRITTEN,
@@ -89,6 +90,7 @@ export function keyRoutes(router: Router): void {
           `lists the keys at a point in time: ${POINT_IN_TIME}. For consistent paging, pass 0, then the \`at\` of the first page`,
         ),
         parameter("folders", "boolean", "only the next level: longer prefixes with their key counts, and keys"),
+        parameter("sizes", "boolean", "the 100 largest prefixes that end in a slash, with their bytes and key counts"),
         parameter("rows", "boolean", "keys with an excerpt of their values, and the total count"),
         parameter("ending", "boolean", "like `rows`, but only keys with a TTL or lease, sorted by expiry"),
         parameter("offset", "integer", "with `rows`: the number of keys to skip"),
@@ -102,7 +104,7 @@ export function keyRoutes(router: Router): void {
         ...READ,
       ],
       responses: {
-        200: anyOf([KEY_PAGE, KEY_NAME_PAGE, KEY_TREE_LEVEL, KEY_PREVIEW_PAGE, KEY_SEARCH], "a page"),
+        200: anyOf([KEY_PAGE, KEY_NAME_PAGE, KEY_TREE_LEVEL, KEY_PREVIEW_PAGE, KEY_SEARCH, KEY_SIZES], "a page"),
         ...HISTORY_FAILURES,
       },
     })
@@ -379,7 +381,7 @@ async function deleteBatch(
 
 async function listKeys(context: ServerContext, call: Call, query: Query): Promise<Response> {
   const at = await indexParameter(context, query, "at");
-  for (const name of ["folders", "rows", "ending", "search"])
+  for (const name of ["folders", "rows", "sizes", "ending", "search"])
     if (at !== undefined && query.has(name))
       throw badRequest(name, "applies only to the current state: it does not go with at");
   const { caller } = call;

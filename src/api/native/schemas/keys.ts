@@ -99,6 +99,16 @@ export const KEY_TREE_LEVEL = model("KeyTreeLevel", "with `folders`: the next le
   names: array(STRING, "the first 200 keys that have no further slash"),
 });
 
+const SIZE_FIELDS = { keys: integer("the number of keys"), bytes: integer("the size of their names and values") };
+
+export const KEY_SIZES = model("KeySizes", "with `sizes`: the space that the keys under the prefix take", {
+  ...SIZE_FIELDS,
+  prefixes: array(
+    model("PrefixSize", "a prefix with the keys under it", { prefix: string("it ends in a slash"), ...SIZE_FIELDS }),
+    "the largest prefixes, up to eight levels deep, largest first",
+  ),
+});
+
 const KEY_PREVIEW = model("KeyPreview", "a key with an excerpt of its value", {
   key: KEY,
   size: integer("the size of the value in bytes"),

@@ -3,7 +3,7 @@ export interface Schema {
   /** The name of a shared component: the document and the generated types refer to the schema by it. */
   readonly title?: string;
   readonly description?: string;
-  readonly type?: "string" | "integer" | "boolean" | "array" | "object";
+  readonly type?: "string" | "integer" | "number" | "boolean" | "array" | "object";
   readonly format?: string;
   readonly nullable?: true;
   readonly enum?: readonly (string | null)[];

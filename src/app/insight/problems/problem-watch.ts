@@ -1,7 +1,7 @@
 import { format, parseMemberKey, repeat } from "../../../base/index.ts";
 import { Announcements, tryDecode, type AnnouncementsOptions } from "../../../cluster/index.ts";
 import type { Logger } from "../../../telemetry/index.ts";
-import type { Problem } from "./problem.ts";
+import { textFor, type Problem } from "./problem.ts";
 
 const POLL_MS = 500;
 const TEXT_LENGTH_MAX = 2000;
@@ -61,7 +61,7 @@ export class ProblemWatch {
       if (type.hasOwnLog !== true) logger.info(`Cleared: ${title}`, { problem: type.kind });
     }
     for (const [id, problem] of found) {
-      const { type, level, stage, server, title, text } = problem;
+      const { type, level, stage, server, title } = problem;
       const firstSeenAt = this.#firstSeenAt.get(id) ?? clock.now();
       this.#firstSeenAt.set(id, firstSeenAt);
       if (clock.now() - firstSeenAt < (type.delayMs ?? 0)) continue;
@@ -69,19 +69,22 @@ export class ProblemWatch {
       this.#lasting.set(id, problem);
       if (type.hasOwnLog === true || (before?.level === level && before.stage === stage)) continue;
       const isOfPeer = server !== undefined && server !== parseMemberKey(status().self).id;
-      logger[level === "critical" && !isOfPeer ? "error" : "warn"](title, { problem: type.kind, advice: text });
+      logger[level === "critical" && !isOfPeer ? "error" : "warn"](title, {
+        problem: type.kind,
+        advice: textFor(problem),
+      });
     }
   }
 
   #announcement(): Uint8Array | undefined {
     const own = this.lasting()
       .filter(({ type }) => type.isAnnounced === true)
-      .map(({ type: { kind }, level, title, text, command = "" }) => ({
-        kind,
-        isCritical: level === "critical",
-        title,
-        text: text.slice(0, TEXT_LENGTH_MAX),
-        command,
+      .map((problem) => ({
+        kind: problem.type.kind,
+        isCritical: problem.level === "critical",
+        title: problem.title,
+        text: textFor(problem).slice(0, TEXT_LENGTH_MAX),
+        command: problem.command ?? "",
       }));
     return own.length === 0 ? undefined : format.encode(announcedFormat, own);
   }

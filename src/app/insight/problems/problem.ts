@@ -1,6 +1,8 @@
+import type { Application } from "../../../acl/index.ts";
 import { parseMemberKey, type MemberKey } from "../../../base/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import { serverLabel } from "../../cluster/server-names.ts";
+import { applicationNameFor, type Reader } from "../../usage/application-name.ts";
 
 export type Status = ReturnType<Replica["status"]>;
 
@@ -18,6 +20,8 @@ export interface Finding {
   readonly title: string;
   /** The consequence and the remedy. */
   readonly text: string;
+  /** Who causes it, as in `orders` `holds 40 of them`. Only `textFor` shows it, as not every reader may see the name. */
+  readonly culprit?: { readonly application: Application; readonly predicate: string } | undefined;
   /** A helpful command to run on a server. */
   readonly command?: string | undefined;
   /** The check of this server's `/health` that reports the finding; missing: none does. */
@@ -48,6 +52,15 @@ export interface ProblemEntry<Context> extends ProblemType {
 
 export interface Problem extends Finding {
   readonly type: ProblemType;
+}
+
+const NAME_LENGTH_MAX = 200;
+
+/** The text with its culprit, for a reader with `cluster:read`. The log and the other servers count as none. */
+export function textFor({ text, culprit }: Finding, reader?: Reader): string {
+  if (culprit === undefined) return text;
+  const name = applicationNameFor(culprit.application, reader).slice(0, NAME_LENGTH_MAX);
+  return `The application ${JSON.stringify(name)} ${culprit.predicate}. ${text}`;
 }
 
 /** A member's ID, and its name for messages. By default the member is this server. */
