@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../until.ts";
 import { startAgent, startCluster, startMachine, stopAgents } from "./agent.ts";
+import { addLoginMethod } from "./login-method.ts";
 
 afterEach(stopAgents);
 
@@ -99,6 +100,27 @@ test("the status names who fills the state, to those who may read the name", asy
   expect(health.text).toContain("consists of keys");
   expect(health.text).not.toContain("orders");
   expect(usage.text).not.toContain("payroll");
+});
+
+test("the logins of a subject are one application, whose name only acl:admin may read", async () => {
+  const { agent, admin } = await secured();
+  const monitor = await tokenOf(agent, admin, "monitor", {
+    rules: [CLUSTER_READ, { resource: "service", prefix: "", capabilities: ["read"] }],
+  });
+  const send = async (request, body) => (await agent.call(request, body, admin)).body;
+  const { login } = await addLoginMethod(send, { bind_type: "policy", bind_name: "monitor" });
+  for (let count = 0; count < 3; count += 1) {
+    const { secret } = (await agent.call("POST /acl/login", login)).body;
+    await agent.call("GET /cluster/leader", undefined, as(secret));
+  }
+  const rowsFor = async (headers) =>
+    (await agent.call("GET /cluster/usage", undefined, headers)).body.applications.filter(({ name }) =>
+      name.startsWith(login.auth_method),
+    );
+  const [row] = await rowsFor(admin);
+  expect(row).toMatchObject({ name: `${login.auth_method}: workload`, requests: 3 });
+  expect(row.added_bytes).toBeGreaterThan(0);
+  expect(await rowsFor(monitor.headers)).toMatchObject([{ name: `${login.auth_method}: (hidden)`, accessor_id: null }]);
 });
 
 test("the status names who holds the watches", async () => {

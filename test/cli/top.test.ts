@@ -1,12 +1,13 @@
 import { afterEach, expect, test } from "bun:test";
-import { startAgent, stopAgents } from "../api/agent.ts";
+import { startAgent, startCluster, stopAgents } from "../api/agent.ts";
 import { konsul } from "./command.ts";
 
 afterEach(stopAgents);
 
 test("top prints once in a pipe, and a prefix stays text", async () => {
-  const { url, call } = await startAgent();
-  expect((await call("PUT /v1/kv/a%1B%5B2J/b", "1234")).status).toBe(200);
+  const { url, call } = (await startCluster({ "etcd.port": 0 }, 1)).leader;
+  // Only etcd's API accepts control characters in a key.
+  expect((await call("POST /v3/kv/put", { key: btoa("a\u001B[2J/b"), value: btoa("1234") })).status).toBe(200);
   expect((await konsul(["top"], { url })).out).toMatch(/^State: 0 % of .*\n\nAPPLICATION .*\n[^]*127\.0\.0\.1/);
   const { out } = await konsul(["top", "--keys"], { url });
   expect(out).toMatch(/\[2J\/ +11 bytes +100 % +1\n/);
