@@ -13,7 +13,7 @@ export const IDENTIFYING_FIELDS: Readonly<Record<string, readonly string[]>> = {
   "find": ["instances"],
   "health": ["checks", "instances", "id"],
   "sessions": ["sessions", "id"],
-  "cluster": ["id", "node_id", "voters", "peers", "servers", "verdict", "backups", "times", "members", "cluster_version", "min_quorum", "modify_index"],
+  "cluster": ["id", "node_id", "voters", "peers", "servers", "verdict", "backups", "times", "members", "cluster_version", "min_quorum", "modify_index", "applications"],
   "leave": ["node_id"],
   "machines": ["machines", "name"],
   "snapshot": ["modify_index", "index"],

@@ -19,6 +19,34 @@ export interface AnonymousToken {
   readonly policies: ReadonlyArray<string>;
 }
 
+/** What one application or host uses. */
+export interface ApplicationUsage {
+  /** Its policies, roles and identities, or its auth method and subject; without ACLs, the host. */
+  readonly name: string;
+  /** `host`: the requests of one host that have no known token. */
+  readonly kind: "application" | "host";
+  /** In the last 15 to 20 seconds, as are the other rates. */
+  readonly requests_per_second: number;
+  /** The bodies of responses. */
+  readonly sent_bytes_per_second: number;
+  /** The bodies of accepted writes. */
+  readonly written_bytes_per_second: number;
+  /** In the last day. */
+  readonly requests: number;
+  /** The requests of the last day that were denied, exceeded a limit, or failed at the server. */
+  readonly rejected: number;
+  /** The growth of the state by its writes in the last day; negative: it has deleted more. */
+  readonly added_bytes: number;
+  /** Its blocking queries and watches that wait now. */
+  readonly watches: number;
+  /** The method and route of most of its recent requests. */
+  readonly route: string | null;
+  /** The address, or the client agent, of most of them. */
+  readonly host: string | null;
+  /** The token of most of them; null without `acl:admin`. */
+  readonly accessor_id: string | null;
+}
+
 /** The overall status, and the current problems. */
 export interface Attention {
   /** The status as a headline. */
@@ -729,6 +757,33 @@ export interface ClusterStatus {
   };
 }
 
+/** Who uses what, on all servers. */
+export interface ClusterUsage {
+  /** The replicated state. */
+  readonly state: {
+    /** Its size. */
+    readonly bytes: number;
+    /** `limits.max_state_bytes`. */
+    readonly bytes_max: number;
+    /** What it consists of, largest first. */
+    readonly parts: ReadonlyArray<{
+      /** What it is. */
+      readonly kind: "keys" | "idempotency_results" | "sessions" | "leases" | "services" | "tokens" | "other";
+      /** Its size. */
+      readonly bytes: number;
+    }>;
+  };
+  /** The busiest first. */
+  readonly applications: ReadonlyArray<ApplicationUsage>;
+  /** The servers whose requests and watches are not included. */
+  readonly missing: ReadonlyArray<{
+    /** Its name for messages. */
+    readonly server: string;
+    /** Why it has sent no counts. */
+    readonly reason: "unreachable" | "earlier_release" | "rejected";
+  }>;
+}
+
 /** The leader and its term. */
 export interface CurrentLeader {
   /** The node ID. */
@@ -1410,6 +1465,16 @@ export interface KeySearch {
   readonly next?: string;
 }
 
+/** With `sizes`: the space that the keys under the prefix take. */
+export interface KeySizes {
+  /** The number of keys. */
+  readonly keys: number;
+  /** The size of their names and values. */
+  readonly bytes: number;
+  /** The largest prefixes, up to eight levels deep, largest first. */
+  readonly prefixes: ReadonlyArray<PrefixSize>;
+}
+
 /** With `folders`: the next level below the prefix. */
 export interface KeyTreeLevel {
   /** The number of keys under the prefix. */
@@ -2017,6 +2082,16 @@ export interface PrefixReverted {
   readonly left: ReadonlyArray<string>;
   /** `limit` was reached: pass it as `from` to continue. */
   readonly next?: string;
+}
+
+/** A prefix with the keys under it. */
+export interface PrefixSize {
+  /** It ends in a slash. */
+  readonly prefix: string;
+  /** The number of keys. */
+  readonly keys: number;
+  /** The size of their names and values. */
+  readonly bytes: number;
 }
 
 /** A key was written. */
