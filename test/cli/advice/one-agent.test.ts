@@ -24,7 +24,7 @@ const OTHERS = `watch, lock, health, migrate, debug, login, logout, service list
   cluster autopilot set, cluster autopilot state, cluster status, cluster wait, cluster leader, cluster peers,
   cluster config, cluster health, cluster upgrade, cluster upgrade finalize, cluster join, cluster leave,
   cluster transfer, cluster promote, cluster demote, cluster accept-size, datacenter invite, datacenter link,
-  datacenter list, datacenter unlink`;
+  datacenter list, datacenter unlink, top`;
 
 const commandOf = (path: string) => COMMANDS.find((one) => one.path.join(" ") === path);
 
