@@ -1,5 +1,5 @@
-import type { AclSubject } from "./authored.ts";
-import type { DecodedEntry } from "./decode-entry.ts";
+import type { AclSubject, Authored } from "./authored.ts";
+import type { BareCommand } from "./commands.ts";
 
 /** To whom a change of the state's size is attributed. Without both fields, no token has made it. */
 export interface Writer {
@@ -16,7 +16,13 @@ export type GrowthListener = (writer: Writer, bytes: number) => void;
 
 const NOBODY: Writer = {};
 
-export function writerOf({ command, author }: DecodedEntry): Writer {
+export function writerOf({
+  command,
+  author,
+}: {
+  readonly command: BareCommand;
+  readonly author: Authored | undefined;
+}): Writer {
   if (command.kind === "acl-login") return { subject: { method: command.method, name: command.subject } };
   return author ?? NOBODY;
 }

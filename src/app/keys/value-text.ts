@@ -9,7 +9,7 @@ export function shortText(value: Uint8Array, from = 0): string | null {
   return text === undefined ? null : oneLine(text, from);
 }
 
-export function oneLine(text: string, from = 0): string {
+function oneLine(text: string, from = 0): string {
   return text
     .slice(from, from + CHARACTERS_BEFORE_MATCH + TEXT_MAX)
     .replaceAll(/\s+/g, " ")

@@ -1,4 +1,5 @@
-// Ordinary bugs of an application, in each API that has them. Each runs until the cluster rejects it.
+// Ordinary bugs of an application, in each API that has them. Each runs until it has used up a limit.
+import { randomBytes } from "node:crypto";
 import { until } from "../../until.ts";
 import { senderOf, WATCHERS_MAX } from "./shared-cluster.ts";
 
@@ -68,6 +69,12 @@ export const BUGS = {
   },
   "a loop that deletes nothing": {
     native: leak((team, at) => [`DELETE /kv/${team}/absent`, undefined, { "idempotency-key": `k${at}` }]),
+  },
+  "a large value that is rewritten in a loop": {
+    Consul: async ({ agent, token, team }: Run) => {
+      const send = senderOf(agent, token);
+      for (let at = 0; at < 60; at += 1) await send(`PUT /v1/kv/${team}/blob`, randomBytes(200_000));
+    },
   },
   "a leak of watches": {
     native: watchLeak(async ({ agent, token, team, signal }) => {

@@ -1,6 +1,8 @@
 // One team's application has a bug, while another team does its work.
 import { afterEach, expect, test } from "bun:test";
 import { createPrng } from "../../../src/base/index.ts";
+import { run as runCommand } from "../../../src/cli/run.ts";
+import { captured } from "../../cli/in-process.ts";
 import { TEAM_NAMES } from "../../company/company.ts";
 import { seedsOf } from "../../fuzz.ts";
 import { until } from "../../until.ts";
@@ -32,8 +34,20 @@ for (const seed of seedsOf(CASES.length)) {
   test(`seed ${seed}: ${team} has ${bug} in the ${api} API at the ${place}, and ${neighbour} works on`, async () => {
     const cluster = await startSharedCluster();
     const agent = cluster.places[place];
+    const send = senderOf(agent, cluster.tokens[neighbour]);
+    const earlier = (await send(`PUT /kv/${neighbour}/earlier`, { value: "right" })).body.modify_index;
+    await send(`PUT /kv/${neighbour}/earlier`, { value: "wrong" });
+
     await run({ agent, token: cluster.tokens[team], team, signal: watches.signal });
     await doDailyWork(agent, cluster.tokens[neighbour], neighbour);
+
+    expect((await send(`PUT /kv/${neighbour}/earlier?revert=${earlier}`)).body).toMatchObject({ changed: 1 });
+
+    // The column that the manual names for this kind of bug.
+    const column = bug.includes("watches") ? "watches" : bug.includes("rewritten") ? "written" : "added";
+    const words = ["top", "--json", "--sort", column, "--http-addr", agent.url, "--token", cluster.token];
+    const [, out] = await captured(async () => runCommand(words));
+    expect(JSON.parse(out).applications[0].name).toBe(`team-${team}`);
 
     const operator = senderOf(cluster.leader, cluster.token);
     const rules = [{ resource: "kv", prefix: `${team}/`, capabilities: ["read"] }];

@@ -11,6 +11,7 @@ export const WATCHERS_MAX = 12;
 export async function startSharedCluster(settings = {}) {
   const limits = {
     "limits.max_state_bytes": "1MiB",
+    "history.max_bytes": "8MiB",
     "limits.max_watchers": WATCHERS_MAX,
     "limits.max_etcd_watches": WATCHERS_MAX,
   };
