@@ -25,7 +25,7 @@ export class WriteLanes {
   readonly #scans: Lane;
   readonly #large = new Map<string, Lane>();
   /** The application of the last applied write of a token. */
-  #last = { by: "", application: "", time: -Infinity };
+  readonly #last = { by: "", application: "", time: -Infinity };
   /** The cluster time at which another one than that has written last. */
   #otherAt = -Infinity;
 

@@ -1,13 +1,16 @@
 import { compareBytes, byteText } from "../../base/index.ts";
 import type { StateTable } from "../state/state-table.ts";
 import { prefixEnd } from "../table/byte-keys.ts";
-import type { KvPair } from "./kv-queries.ts";
 import { readKvHead, type KvHead, type KvRow } from "./kv-row.ts";
 
 interface Pending {
   readonly key: Uint8Array;
   /** Undefined: it was deleted. */
   readonly row: KvRow | undefined;
+}
+
+interface Found extends Pending {
+  readonly row: KvRow;
 }
 
 /** The table with the changes of a transaction that is not decided yet. */
@@ -32,10 +35,10 @@ export class KvOverlay {
   }
 
   /** In byte order. Undefined: more than `countMax`. */
-  pairsUnder(prefix: Uint8Array, countMax: number): readonly KvPair[] | undefined {
+  pairsUnder(prefix: Uint8Array, countMax: number): readonly Found[] | undefined {
     const start = byteText(prefix);
     const changed = [...this.#pending].flatMap(([name, one]) => (name.startsWith(start) ? [one] : []));
-    const pairs: KvPair[] = [];
+    const pairs: Found[] = [];
     const to = prefixEnd(prefix);
     for (const [key, row] of this.#table.range({ from: prefix, ...(to === undefined ? {} : { to }) })) {
       if (changed.length === 0 || !this.#pending.has(byteText(key))) pairs.push({ key, row });

@@ -80,6 +80,7 @@ export class CappedCluster {
   }
 
   /** Undefined: the connection failed. */
+  // oxlint-disable-next-line max-params -- few callers need a token of their own
   async call(at: number, method: string, path: string, body?: BodyInit, token?: string): Promise<Response | undefined> {
     this.requireAlive();
     const { tls } = this.#setup.admin;

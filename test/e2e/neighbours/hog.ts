@@ -21,4 +21,3 @@ await Bun.stdin.text();
 isOver = true;
 await Promise.all(running);
 console.log(JSON.stringify(counts));
-export {};

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import { utf8 } from "../base/index.ts";
-import { createKonsulFsm, encodeCommand } from "../fsm/index.ts";
-import { applyAt } from "../fsm/testing/switched-restore.ts";
-import { TestClock } from "../http2/testing/peer.ts";
-import { isScan } from "./is-scan.ts";
-import { WriteLanes } from "./write-lanes.ts";
+import { utf8 } from "../../src/base/index.ts";
+import { createKonsulFsm, encodeCommand } from "../../src/fsm/index.ts";
+import { applyAt } from "../../src/fsm/testing/switched-restore.ts";
+import { TestClock } from "../../src/http2/testing/peer.ts";
+import { isScan } from "../../src/replica/is-scan.ts";
+import { WriteLanes } from "../../src/replica/write-lanes.ts";
 
 const set = (key: string, size = 1) => ({ kind: "kv-set", key: utf8(key), value: new Uint8Array(size), flags: 0n });
 
