@@ -81,10 +81,10 @@ function optionsOf(context: Context, call: WriteCall, onceKey: string | undefine
     by,
     subject,
     secret: caller.secret ?? "",
-    confirm: () => {
+    confirm: (isSameAttempt) => {
       if (call.isUncancellable !== true) refuseIfCancelled(request);
       caller.confirm();
-      caller.writeCount += 1;
+      if (isSameAttempt !== true) caller.writeCount += 1;
     },
     onWrite: call.trail?.noteFor(context.replica.fsm, caller),
   };

@@ -33,9 +33,10 @@ export interface WriteOptions {
   readonly secret?: string | undefined;
   /**
    * Checks the client's permissions again before each attempt: they may have been revoked since the request began, for
-   * example while its body arrived. Throws if the write is no longer allowed.
+   * example while its body arrived. Throws if the write is no longer allowed. `isSameAttempt`: the attempt was
+   * checked before, and has only waited since.
    */
-  readonly confirm?: (() => void) | undefined;
+  readonly confirm?: ((isSameAttempt?: boolean) => void) | undefined;
   /** Receives the command before it is proposed, for the audit log. */
   readonly onWrite?: ((command: Command) => void) | undefined;
 }
