@@ -80,3 +80,17 @@ test("a loop with a deleted token gets 100 lines a minute, and the others keep t
   // The minute may end during the loop.
   expect(lines.length).toBeWithin(102, 204);
 });
+
+test("a loop that a full state rejects with Consul's 500 is counted, at the server and at a client agent", async () => {
+  const files = ["server", "client"].map((name) => join(temporaryFolder(), `${name}.jsonl`));
+  const { leader, peers } = await startCluster({ "limits.max_state_bytes": "1MiB", "audit.file": files[0] }, 1);
+  const machine = await startMachine(peers, { "raft.node_name": "app-1", "audit.file": files[1] });
+  for (const key of ["a", "b", "c"]) await leader.call(`PUT /v1/kv/${key}`, "x".repeat(400_000));
+  for (let at = 0; at < 250; at += 1) expect((await machine.call("PUT /v1/kv/leak", "1")).status).toBe(500);
+  await machine.call("DELETE /v1/kv/last");
+  for (const file of files) {
+    const lines = await untilLines(file, (found) => found.at(-1)?.includes("kv/last") === true);
+    // The minute may end during the loop.
+    expect(lines.filter((line) => line.includes("kv/leak")).length).toBeWithin(100, 204);
+  }
+});

@@ -68,7 +68,7 @@ export class Audit {
     if (this.#write !== undefined && !isFromServer(routed)) {
       const line = this.#lineOf(routed, requestId, status);
       trail.complete(line);
-      if (isRejection(routed, status)) this.#rejections.note(routed.target.path, line);
+      if (isRejection(routed, status, trail)) this.#rejections.note(routed.target.path, line);
       else this.#write(line);
     }
     if (!isReported(routed)) return response;
@@ -114,7 +114,8 @@ function isLogged(effect: Effect, status: number): boolean {
 }
 
 /** Other failures may have changed something. In etcd's API, so may a 503. */
-function isRejection({ url }: Routed, status: number): boolean {
+function isRejection({ url }: Routed, status: number, trail: AuditTrail): boolean {
+  if (status >= 500 && trail.isRejected) return true;
   return (status >= 400 && status < 500) || (status === 503 && !url.pathname.startsWith("/v3"));
 }
 

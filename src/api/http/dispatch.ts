@@ -103,8 +103,10 @@ function stepsOf(context: Context, { here, detour }: Places): { work: Step; reco
     if (accessor === null || isJudgedByServer(context, routed)) return run(execute, routed, incoming);
     return seenAs(incoming, accessor).then(async (other) => run(execute, routed, other));
   };
-  const refuse: Step<[unknown]> = (routed, incoming, cause) =>
-    errorResponse(context, routed, incoming.requestId, cause);
+  const refuse: Step<[unknown]> = (routed, { trail, requestId: id }, cause) => {
+    if (trail !== undefined) trail.isRejected = cause instanceof ApiError && cause.status === 503;
+    return errorResponse(context, routed, id, cause);
+  };
   if (detour === undefined) return { work: workHere, recover: refuse };
   const workAtLeader: Step = async (routed, incoming) =>
     detour

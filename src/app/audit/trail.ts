@@ -25,6 +25,8 @@ const NO_SUBJECTS: readonly Subject[] = [];
 
 /** Collects who made one request, and the names of what it changes, from the commands that it writes. */
 export class AuditTrail {
+  /** The request did not happen. Consul's status 500 does not tell that from an unknown outcome. */
+  isRejected = false;
   /** Without repetitions. `isImplied` stays only with a name that the client may not know. */
   #subjects: Subject[] | undefined;
   /** The keys of `#subjects`. Most requests have one name or none, and need no set. */
@@ -76,6 +78,7 @@ export class AuditTrail {
     if (!isObject(given)) return;
     this.#actor ??= readActor(given);
     this.#login ??= readLogin(given);
+    this.isRejected = given["rejected"] === true;
     // What was tried here and did not fit is counted there, too.
     this.#omitted = typeof given["omitted"] === "number" ? given["omitted"] : 0;
     for (const field of SUBJECT_FIELDS) {
@@ -91,7 +94,7 @@ export class AuditTrail {
 
   /** The value of `AUDIT_HEADER`. A client agent has proved no more than its client, so it learns no more. */
   header(isForServer = false): string {
-    const facts: AuditFacts = {};
+    const facts: AuditFacts & { readonly rejected?: true } = this.isRejected ? { rejected: true } : {};
     this.#fill(facts, this.#subjects?.filter(([, , isImplied]) => isForServer || isImplied !== true) ?? NO_SUBJECTS);
     return Buffer.from(JSON.stringify(facts)).toString("base64");
   }
