@@ -1,6 +1,6 @@
 // What a cluster accepts when its state has reached `limits.max_state_bytes`, or its disks are down to their reserve.
 // It is decided before a command is proposed, so servers of different releases apply the same.
-import { EMPTY_BYTES } from "../base/index.ts";
+import { byteText, EMPTY_BYTES } from "../base/index.ts";
 import {
   decodeInner,
   isOnce,
@@ -131,7 +131,8 @@ export function isAcceptedWhenFull<Kind extends Command["kind"]>(
 
 /**
  * Of the accepted commands, those that a loop could repeat without bound while each adds a row and frees none: a login,
- * and the first attempt of a write with an idempotency key that finds nothing to delete or release.
+ * and the first attempt of a write with an idempotency key that finds nothing to delete or release, or whose
+ * condition fails.
  */
 export function addsOnlyOverhead(command: Command, fsm: KonsulFsm): boolean {
   if (!isOnce(command)) return command.kind === "acl-login";
@@ -139,16 +140,33 @@ export function addsOnlyOverhead(command: Command, fsm: KonsulFsm): boolean {
 }
 
 function findsNothing(command: Command, { kv, sessions, services }: KonsulFsm): boolean {
-  if (command.kind === "kv-delete") return kv.get(command.key) === undefined;
+  if (command.kind === "kv-delete") {
+    const index = kv.get(command.key)?.modifyIndex;
+    return index === undefined || index !== (command.cas ?? index);
+  }
   if (command.kind === "kv-delete-prefix") return kv.names({ prefix: command.prefix }).next().done === true;
-  if (command.kind === "kv-txn")
-    return !command.operations.some(({ op, key }) => op === "delete" && kv.get(key) !== undefined);
+  if (command.kind === "kv-txn") return !deletesSomething(command.operations, kv);
   if (command.kind === "session-destroy") return sessions.get(command.id) === undefined;
   if (command.kind === "lock-release" || command.kind === "lock-return")
     return kv.get(command.key)?.lock?.session !== command.session;
   if (command.kind !== "service-deregister") return false;
   const { name, id } = command;
   return id === undefined ? services.list(name).next().done === true : services.get(name, id) === undefined;
+}
+
+/** Of a transaction without a `set`. It deletes nothing if one of its conditions fails. */
+function deletesSomething(
+  operations: Extract<Command, { readonly kind: "kv-txn" }>["operations"],
+  kv: State["kv"],
+): boolean {
+  const deleted = new Set<string>();
+  for (const one of operations) {
+    const name = byteText(one.key);
+    const index = deleted.has(name) ? 0 : (kv.get(one.key)?.modifyIndex ?? 0);
+    if (one.op === "check-index" ? index !== one.index : one.op === "get" && index === 0) return false;
+    if (one.op === "delete" && index > 0) deleted.add(name);
+  }
+  return deleted.size > 0;
 }
 
 /** With an idempotency key, the values that a transaction reads are stored once more, in its result. */

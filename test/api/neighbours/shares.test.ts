@@ -61,6 +61,24 @@ test("the retry of a delete is served beyond the share, also without ACLs", asyn
   expect([(await remove("a")).body.modify_index, (await remove("b")).status]).toEqual([first.body.modify_index, 200]);
 });
 
+test("a loop of deletes whose condition fails is rejected beyond the share", async () => {
+  const agent = await startAgent({ "limits.max_state_bytes": "1MiB" });
+  const send = senderOf(agent, "");
+  const { modify_index: index } = (await send("PUT /kv/a", { value: "1" })).body;
+  await leakKeys({ agent, token: "", team: "app" });
+  await BUGS["a loop that deletes nothing"].native({ agent, token: "", team: "app" });
+  const once = async (request: string, body?: unknown) =>
+    (await send(request, body, { "idempotency-key": crypto.randomUUID() })).body.error;
+  const deleteIf = async (condition) => once("POST /kv/txn", { operations: [condition, { op: "delete", key: "a" }] });
+  // A smaller command may still fit.
+  await until("the share is used up", async () => once(`DELETE /kv/a?cas=${index + 1}`), { equals: "state_full" });
+  expect([
+    await deleteIf({ op: "check-index", key: "a", index: index + 1 }),
+    await deleteIf({ op: "get", key: "absent" }),
+    await deleteIf({ op: "check-index", key: "a", index }),
+  ]).toEqual(["state_full", "state_full", undefined]);
+});
+
 test("an open stream keeps its slot between events, and loses it only to another application", async () => {
   const { leader, tokens } = await startSharedCluster();
   const watches = new AbortController();
