@@ -131,7 +131,7 @@ describe(`beside a key that is rewritten in a loop (seed ${SEED})`, () => {
     const item = await until("the status warns", async () =>
       (await get("/cluster/attention")).items.find(({ kind }) => kind === "history_short"),
     );
-    expect(item.text).toContain("The largest writer is orders.");
+    expect(item.text).toContain('The application "orders" has written the most.');
   });
 });
 

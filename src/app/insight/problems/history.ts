@@ -10,18 +10,16 @@ export const HISTORY_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
       if (shortage === undefined) return;
       const { begun, author } = shortage;
       const application = author && applicationOfWriter(replica.fsm.acl, author);
-      // The subject of a login is only for `acl:admin`.
-      const name = application?.method === undefined ? application?.name : `a login of ${application.method}`;
       const loss =
         begun === undefined
           ? "Old values of keys that change often are dropped."
           : `Changes before ${new Date(begun).toISOString()} were deleted, although history.keep covers them.`;
-      const writer = name === undefined ? "" : ` The largest writer is ${name}.`;
       yield {
         level: "warning",
         stage: begun === undefined ? "values" : "changes",
         title: "The history is at its size limit",
-        text: `${loss}${writer} Write less, or raise history.max_bytes or lower history.keep on all servers.`,
+        text: `${loss} Write less, or raise history.max_bytes or lower history.keep on all servers.`,
+        culprit: application && { application, predicate: "has written the most" },
       };
     },
   },
