@@ -16,7 +16,7 @@ export async function inTurnOfScans<T>(
   { replica, clock, limits }: Context,
   { caller, request }: Pick<RequestContext, "caller" | "request">,
   txn: Command,
-  read: () => Promise<T>,
+  read: () => T | Promise<T>,
 ): Promise<T> {
   if (!isScan(txn, replica.fsm.kv)) return read();
   const lane = lanes.getOrInsertComputed(replica, () => new Lane(clock, 1));
@@ -25,9 +25,12 @@ export async function inTurnOfScans<T>(
       headers: { "Retry-After": "1" },
     });
   try {
+    // Otherwise those that read in one go would follow each other without a turn for heartbeats.
+    await new Promise<void>((resolve) => clock.defer(resolve));
     refuseIfCancelled(request);
     // The server may have begun to install a snapshot meanwhile.
     await untilReadable(replica, { isConsistent: false });
+    caller.confirm();
     return await read();
   } finally {
     lane.leave(1);

@@ -1,4 +1,4 @@
-import { ApiError } from "../../app/index.ts";
+import { ApiError, inTurnOfScans } from "../../app/index.ts";
 import { EMPTY_BYTES, type LogIndex } from "../../base/index.ts";
 import {
   COMMAND_LIMITS,
@@ -41,8 +41,12 @@ export async function txn(call: Call, request: M.TxnRequestValue): Promise<M.Txn
 /** The state machine only chooses the branches. Their ranges are read in steps, so they may have any number of keys. */
 async function read(call: Call, branches: EtcdBranches, revisions: Revisions): Promise<Outcome> {
   const { fsm } = call.context.replica;
-  const chosen = doneOrThrow(fsm.look({ kind: "etcd-txn", ...withoutReads(branches, () => true) }));
-  const current = fsm.kv.moment();
+  const choice = { kind: "etcd-txn", ...withoutReads(branches, () => true) } as const;
+  // A comparison may cover a range, which is read in one go.
+  const { chosen, current } = await inTurnOfScans(call.context, call.incoming, choice, () => ({
+    chosen: doneOrThrow(fsm.look(choice)),
+    current: fsm.kv.moment(),
+  }));
   const reads = new Reads(call);
   for (const one of chosenReads(branches, chosen)) {
     const revision = revisions.get(one);

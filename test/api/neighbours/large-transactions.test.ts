@@ -1,5 +1,6 @@
-import { afterEach, expect, test } from "bun:test";
-import { startCluster, stopAgents } from "../agent.ts";
+import { afterEach, expect, spyOn, test } from "bun:test";
+import { freePorts } from "../../e2e/free-ports.ts";
+import { call, startAgent, startCluster, stopAgents } from "../agent.ts";
 
 afterEach(stopAgents);
 
@@ -36,5 +37,32 @@ test("a large get-tree gives the same results in steps as in a writing transacti
   expect((await leader.call("PUT /v1/txn", changed)).body.Results.map(({ KV }) => KV.Key)).toEqual([
     "tree/00",
     "tree/00",
+  ]);
+});
+
+test("reading transactions that scan in one go each get a turn of the event loop, in Consul's and etcd's API", async () => {
+  const agent = await startAgent({ "etcd.port": freePorts(1)[0] });
+  const keys = ["large/1", "large/2", "large/3"];
+  for (const key of keys) await agent.call(`PUT /v1/kv/${key}`, "x".repeat(400_000));
+  const { fsm } = agent.replica();
+  const look = fsm.look.bind(fsm);
+  let [countInTurn, most] = [0, 0];
+  spyOn(fsm, "look").mockImplementation((txn) => {
+    most = Math.max(most, (countInTurn += 1));
+    setImmediate(() => (countInTurn = 0));
+    return look(txn);
+  });
+  const compare = [{ key: btoa("large/"), range_end: btoa("large0"), target: "MOD", result: "GREATER" }];
+  const checks = [...keys, ...keys].map((key) => op("get", key));
+  const responses = await Promise.all(
+    Array.from({ length: 6 }, () => [
+      call(agent.etcd, "POST /v3/kv/txn", { compare }),
+      agent.call("PUT /v1/txn", checks),
+    ]).flat(),
+  );
+  expect([responses.filter(({ status }) => status === 200).length, responses[0].body.succeeded, most]).toEqual([
+    12,
+    true,
+    1,
   ]);
 });
