@@ -1,7 +1,7 @@
 import { printable } from "../base/index.ts";
 import { Client, failure } from "./agent-api/client.ts";
 import type { ParsedArgs } from "./command.ts";
-import { UsageError } from "./errors.ts";
+import { CommandFailed, UsageError } from "./errors.ts";
 import { readText } from "./input.ts";
 import { plural, printResult } from "./terminal/output.ts";
 import { withProgress } from "./terminal/progress.ts";
@@ -10,8 +10,8 @@ import { withProgress } from "./terminal/progress.ts";
 const CONCURRENCY = 16;
 
 /**
- * Deletes the IDs of standard input, one in each line, below `path`. Those that are gone already are counted, so the
- * command can be repeated. It stops at any other failure.
+ * Deletes the IDs of standard input, one in each line, below `path`. Those that are gone already are counted, so an
+ * interrupted command can be repeated. It stops at any other failure.
  */
 export async function deleteListed(args: ParsedArgs, noun: string, path: string): Promise<number> {
   const lines = readText("-").split("\n");
@@ -37,6 +37,11 @@ export async function deleteListed(args: ParsedArgs, noun: string, path: string)
     // After a failure, the other workers find no further ID.
     async () => Promise.all(Array.from({ length: CONCURRENCY }, async () => work().finally(() => ids.clear()))),
   );
+  // A secret in place of an accessor ID must not look like a revocation.
+  if (counts.deleted === 0 && counts.not_found > 0)
+    throw new CommandFailed(
+      `Nothing was deleted, as no ${noun} has one of these IDs. konsul ${noun === "token" ? "acl " : ""}${noun} list shows the IDs`,
+    );
   const gone = counts.not_found === 0 ? "" : `; ${counts.not_found} did not exist`;
   return printResult(args, counts, { note: `Deleted ${plural(counts.deleted, noun)}${gone}` });
 }

@@ -137,7 +137,8 @@ export class Usage {
       written_bytes_per_second: (totals.writtenBytes - recent.writtenBytes) / seconds,
       requests: totals.requests - day.requests,
       rejected: totals.rejected - day.rejected,
-      added_bytes: totals.addedBytes - day.addedBytes,
+      // Another token may have deleted it, as an operator does after a leak.
+      added_bytes: Math.min(totals.addedBytes - day.addedBytes, this.#replica.fsm.stateBytes()),
       watches: 0,
       route: route.value === "" ? null : `${route.detail} ${route.value}`,
       host: tally.host.value || null,

@@ -1,7 +1,14 @@
 import { expect, test } from "bun:test";
 import { forSeeds } from "../../../test/fuzz.ts";
 import { utf8 } from "../../base/index.ts";
-import { createKonsulFsm, decodeCommand, encodeCommand, UndecodableCommand } from "../index.ts";
+import {
+  createKonsulFsm,
+  decodeCommand,
+  decodeEntryData,
+  encodeCommand,
+  UndecodableCommand,
+  writerOf,
+} from "../index.ts";
 import { goldenProblems } from "../testing/golden-bytes.ts";
 import { applyAt, copyOf } from "../testing/switched-restore.ts";
 
@@ -51,4 +58,15 @@ test("a result lasts for its own lifetime or that of a retry for the hour, and i
     apply({ kind: "registry-convert" }, fsm.appliedTime + HOUR_MS);
     expect(Object.fromEntries(grown)).toEqual({ a: 0, b: 0 });
   });
+});
+
+test("a proposal is decoded with its writer, unless a later release has encoded it", () => {
+  const entry = decodeEntryData(
+    encodeCommand({ kind: "authored", by: "a", command: encodeCommand(once("k", 10_000)) }),
+  );
+  expect([entry.command.kind, writerOf(entry).by, decodeEntryData(Uint8Array.of(1, 0x7f))]).toEqual([
+    "once-for",
+    "a",
+    undefined,
+  ]);
 });

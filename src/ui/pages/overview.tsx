@@ -10,13 +10,15 @@ import { isHelpShown } from "../keyboard.tsx";
 import { to } from "../router.ts";
 import { verdict } from "../state/cluster-status.ts";
 import { useLive } from "../state/live.ts";
+import { lazy } from "../components/lazy.tsx";
 import { mayView } from "../state/permissions.ts";
 import { attention, serviceCounts, unreachableSince } from "../state/poll.ts";
 import { GroupedNumber, plural } from "../text/numbers.tsx";
 import { Time, when } from "../text/times.tsx";
-import { Busiest } from "./busiest.tsx";
 import { ChangesBefore, IncidentItem } from "./incident.tsx";
 import { ClusterFacts, ServerTable } from "./servers.tsx";
+
+const Busiest = lazy(async () => (await import("./busiest.tsx")).Busiest, true);
 
 const SinceLastVisit = lazy(async () => (await import("./since-last-visit.tsx")).SinceLastVisit, true);
 
