@@ -1,7 +1,10 @@
 import type { Clock } from "../base/index.ts";
 
-/** Time for all long reads together in one turn of the event loop. Heartbeats and other requests wait no longer. */
-const TURN_MS = 5;
+/**
+ * Time for all long reads together in one turn of the event loop: as much as the other work took in the last one. A
+ * write needs several turns, so they are short on a quiet server, and a busy one does not starve the reads.
+ */
+const TURN_MS = { min: 1, max: 5 };
 /** Steps of all long reads together in one turn, however quick they are. */
 const STEPS_IN_TURN = 250;
 /** The time slice of one read, so that a short one need not wait for a long one. */
@@ -16,7 +19,9 @@ interface Job {
 export class StepQueue {
   readonly #clock: Pick<Clock, "now" | "defer">;
   readonly #jobs: Job[] = [];
-  #leftMs = TURN_MS;
+  #leftMs = TURN_MS.min;
+  /** When the reads first paused in this turn. */
+  #pausedAt = 0;
   #leftSteps = STEPS_IN_TURN;
   #isDeferred = false;
 
@@ -44,13 +49,14 @@ export class StepQueue {
       this.#leftMs -= this.#clock.now() - start;
     }
     if (this.#isDeferred) return;
+    this.#pausedAt = this.#clock.now();
     this.#isDeferred = true;
     this.#clock.defer(() => this.#nextTurn());
   }
 
   #nextTurn(): void {
     this.#isDeferred = false;
-    this.#leftMs = TURN_MS;
+    this.#leftMs = Math.min(Math.max(this.#clock.now() - this.#pausedAt, TURN_MS.min), TURN_MS.max);
     this.#leftSteps = STEPS_IN_TURN;
     if (this.#jobs.length > 0) this.#go();
   }

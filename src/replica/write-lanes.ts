@@ -12,8 +12,8 @@ const PENDING_BYTES_MAX = 256 * 1024;
 /** An application's large writes wait only if another one has written within this time. */
 const NEIGHBOUR_MS = 60_000;
 
-/** A scan that took longer has waited for something else, such as a leader. */
-const PAUSE_MS_MAX = 1000;
+/** Times the write's duration. A very slow one has waited for something else, such as a leader. */
+const PAUSE = { factor: 2, msMax: 1000 };
 
 const TIMED_OUT: WriteOutcome = { kind: "refused", refusal: { kind: "overloaded" } };
 
@@ -46,12 +46,11 @@ export class WriteLanes {
     const application = this.#applicationOf(writer);
     const lane = this.#large.getOrInsertComputed(application, () => new Lane(clock, PENDING_BYTES_MAX));
     if (!(await lane.enter(application, bytes, limits.requestTimeoutMs))) return TIMED_OUT;
-    try {
-      return await write();
-    } finally {
+    const leave = (): void => {
       lane.leave(bytes);
       if (lane.isIdle) this.#large.delete(application);
-    }
+    };
+    return this.#thenPause(write, () => lane.hasWaiters, leave);
   }
 
   async writeScan(writer: Writer, write: () => Promise<WriteOutcome>): Promise<WriteOutcome> {
@@ -63,19 +62,27 @@ export class WriteLanes {
     return (await this.#scan(writer, this.#options.limits.requestTimeoutMs / 2, write)) ?? encodeOutcomes([TIMED_OUT]);
   }
 
-  /** Undefined: the time is up. If others need the servers, the next scan waits for as long as this one took. */
+  /** Undefined: the time is up. */
   async #scan<T>(writer: Writer, waitMs: number, write: () => Promise<T>): Promise<T | undefined> {
-    const { clock } = this.#options;
     const lane = this.#scans;
     if (!(await lane.enter(this.#applicationOf(writer), 1, waitMs))) return undefined;
+    return this.#thenPause(
+      write,
+      () => lane.hasWaiters || this.hasNeighbour(writer),
+      () => lane.leave(1),
+    );
+  }
+
+  /** Under contention, the lane stays taken for a while after the write, which leaves the servers to small writes. */
+  async #thenPause<T>(write: () => Promise<T>, isContended: () => boolean, leave: () => void): Promise<T> {
+    const { clock } = this.#options;
     const startedAt = clock.now();
     try {
       return await write();
     } finally {
       const now = clock.now();
-      const pauseMs = Math.min(now - startedAt, PAUSE_MS_MAX);
-      if (lane.hasWaiters || this.hasNeighbour(writer)) clock.at(now + pauseMs, () => lane.leave(1));
-      else lane.leave(1);
+      if (isContended()) clock.at(now + Math.min(PAUSE.factor * (now - startedAt), PAUSE.msMax), leave);
+      else leave();
     }
   }
 

@@ -40,6 +40,8 @@ test("large writes wait only for those of their own application, and are rejecte
   expect(names()).toEqual(["orders-1", "shop-1"]);
   running[0].end({ kind: "done" });
   await clock.settle();
+  await clock.pass(1);
+  await clock.settle();
   await clock.pass(10_000);
   expect([names(), await outcomes[2]]).toEqual([
     ["orders-1", "shop-1", "orders-2"],
@@ -47,7 +49,7 @@ test("large writes wait only for those of their own application, and are rejecte
   ]);
 });
 
-test("scans run one at a time with a pause of their own length, and applications take turns", async () => {
+test("scans run one at a time with a pause of twice their length, and applications take turns", async () => {
   const { clock, lanes, work, running, names } = setUp();
   for (const by of ["orders-1", "orders-2", "orders-3", "orders-4"]) void lanes.writeScan({ by }, work(by));
   void lanes.forwardedScan({ by: "shop-1" }, work("shop-1"));
@@ -56,7 +58,7 @@ test("scans run one at a time with a pause of their own length, and applications
     await clock.pass(200);
     running.at(-1).end({ kind: "done" });
     await clock.settle();
-    await clock.pass(199);
+    await clock.pass(399);
     expect(running).toHaveLength(count);
     await clock.pass(1);
     await clock.settle();
