@@ -10,7 +10,6 @@ import { isHelpShown } from "../keyboard.tsx";
 import { to } from "../router.ts";
 import { verdict } from "../state/cluster-status.ts";
 import { useLive } from "../state/live.ts";
-import { lazy } from "../components/lazy.tsx";
 import { mayView } from "../state/permissions.ts";
 import { attention, serviceCounts, unreachableSince } from "../state/poll.ts";
 import { GroupedNumber, plural } from "../text/numbers.tsx";
