@@ -20,6 +20,7 @@ const FEW_KEYS = 4;
 export function isScan(command: Command, kv: KvQueries): boolean {
   if (isOnce(command)) return isScan(decodeInner(command), kv);
   if (command.kind !== "etcd-txn" && command.kind !== "txn" && command.kind !== "kv-txn") return false;
+  if (command.kind === "etcd-txn" && isOnePut(command)) return false;
   const reads = readsOf(command);
   if (reads.length <= FEW_KEYS && reads.every((one) => one instanceof Uint8Array)) return false;
   let work = 0;
@@ -32,6 +33,11 @@ export function isScan(command: Command, kv: KvQueries): boolean {
       }
   }
   return work > WORK_MAX;
+}
+
+/** The most frequent command of etcd's API, which is spared the lists below. */
+function isOnePut({ comparisons, success, failure }: EtcdBranches): boolean {
+  return comparisons.length + failure.length === 0 && success.length === 1 && success[0]?.kind === "put";
 }
 
 type Read = Uint8Array | KeyRange;

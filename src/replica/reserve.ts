@@ -54,7 +54,8 @@ export class Reserve {
     const { command, isGrowing } = proposal;
     const base = this.#measure();
     if (!isGrowing && base === undefined) return NO_LOAN;
-    const [stateBytes, { stateBytesMax }] = [fsm.stateBytes(), limits];
+    const stateBytes = fsm.stateBytes();
+    const { stateBytesMax } = limits;
     const bytes = command.length + (applicationOf === undefined ? 0 : OVERHEAD_BYTES);
     if (isGrowing && stateBytes + this.#pendingBytes < stateBytesMax) return this.#lend(undefined, bytes);
     // Below the limit, pending writes may fill the state, or only replace values. A retry finds out.

@@ -23,7 +23,7 @@ import { VERSION } from "./cluster.ts";
 import { CODE, EtcdError, toEtcdError } from "./errors.ts";
 import { health } from "./health.ts";
 import type { Method } from "./method.ts";
-import { isLargeMessage, jsonInSteps } from "./json-in-steps.ts";
+import { isLargeResponse, jsonInSteps } from "./json-in-steps.ts";
 import { METHODS } from "./methods.ts";
 import { withOwnMember } from "./own-member.ts";
 import { pacerOf, screen } from "./screening.ts";
@@ -112,7 +112,7 @@ async function handleCall(
   call.checkLeader();
   const result = await method.handle(call, given);
   const encoded =
-    !isGrpc(request) && isLargeMessage(result)
+    !isGrpc(request) && isLargeResponse(result)
       ? context.replica.lists.run(jsonInSteps(method.response, result))
       : pacer.run(() => writeMessage(request, method.response, result));
   const body = encoded instanceof Promise ? await encoded : encoded;

@@ -8,7 +8,12 @@ const BYTES_AT_ONCE = 64 * 1024;
 const ITEM_BYTES = 64;
 const CHUNK_LENGTH = 16 * 1024;
 
-export function isLargeMessage(value: unknown): boolean {
+/** Only a response with a list of keys is measured, which spares the puts that work. */
+export function isLargeResponse(value: unknown): boolean {
+  return isObject(value) && ("kvs" in value || "prev_kvs" in value || "responses" in value) && isLargeMessage(value);
+}
+
+function isLargeMessage(value: unknown): boolean {
   return spend(value, BYTES_AT_ONCE) < 0;
 }
 
@@ -56,10 +61,7 @@ function* partsOf(type: AnyMessage, value: unknown): Generator<string> {
 function spend(value: unknown, budget: number): number {
   if (value instanceof Uint8Array) return budget - ITEM_BYTES - value.length;
   let left = budget - ITEM_BYTES;
-  if (typeof value !== "object" || value === null) return left;
-  for (const part of Array.isArray(value) ? value : Object.values(value)) {
-    left = spend(part, left);
-    if (left < 0) break;
-  }
+  if (Array.isArray(value)) for (let at = 0; at < value.length && left >= 0; at += 1) left = spend(value[at], left);
+  else if (isObject(value)) for (const name in value) left = spend(value[name], left);
   return left;
 }

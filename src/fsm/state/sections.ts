@@ -35,7 +35,9 @@ export class Sections {
 }
 
 export function bytesOf(sections: readonly Section[]): number {
-  return sections.reduce((sum, section) => sum + section.sizeBytes, 0);
+  let sum = 0;
+  for (const section of sections) sum += section.sizeBytes;
+  return sum;
 }
 
 function byNumber(sections: readonly Section[]): readonly Section[] {
