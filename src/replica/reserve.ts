@@ -57,7 +57,8 @@ export class Reserve {
     const stateBytes = fsm.stateBytes();
     const { stateBytesMax } = limits;
     const bytes = command.length + (applicationOf === undefined ? 0 : OVERHEAD_BYTES);
-    if (isGrowing && stateBytes + this.#pendingBytes < stateBytesMax) return this.#lend(undefined, bytes);
+    const isAtLimit = stateBytes + this.#pendingBytes >= stateBytesMax;
+    if (isGrowing && !isAtLimit) return this.#lend(undefined, bytes);
     // Below the limit, pending writes may fill the state, or only replace values. A retry finds out.
     const refusal: WriteRefusal =
       base === undefined ? { kind: "overloaded" } : { kind: "state-full", stateBytes, stateBytesMax };
@@ -88,8 +89,9 @@ export class Reserve {
   #measure(): number | undefined {
     const { fsm, limits } = this.#options;
     const stateBytes = fsm.stateBytes();
-    if (stateBytes < limits.stateBytesMax) this.#forget();
-    else this.#base = Math.min(this.#base ?? stateBytes, limits.stateBytesMax + OVERSHOOT_BYTES_MAX);
+    if (stateBytes >= limits.stateBytesMax)
+      this.#base = Math.min(this.#base ?? stateBytes, limits.stateBytesMax + OVERSHOOT_BYTES_MAX);
+    else this.#forget();
     return this.#base;
   }
 

@@ -41,7 +41,7 @@ test("every form of every operation's successful response is seen, and matches i
   await useSingleSignOn(send, { agent: leader, token });
   await watch(send, leader);
   await useLinks(send);
-  for (const path of ["/debug?collect", "/machines/app-1"]) await send(`GET ${path}`);
+  for (const path of ["/debug?collect", "/kv/?sizes", "/machines/app-1"]) await send(`GET ${path}`);
   for (const { path } of declaredRoutes().filter(isUnseenRead)) await send(`GET ${path}`);
   await send("PUT /cluster/autopilot", { min_quorum: 3 });
   await send("POST /cluster/accept-size");
