@@ -3,7 +3,6 @@ import { parseArguments } from "./arguments.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { say } from "./terminal/messages.ts";
 import { print } from "./terminal/output.ts";
-import { stdout } from "./terminal/standard-output.ts";
 import { missingSubcommand, nodeAt, resolveCommand, type CommandNode } from "./tree.ts";
 
 /** Runs a command line and returns the exit code: 0 success, 1 failure, 2 usage error. */
@@ -11,6 +10,8 @@ export async function run(argv: readonly string[]): Promise<number> {
   const { isHelp, words } = extractHelpFlag(argv);
   let code = 0;
   try {
+    if (isHelp && hasHelpAsValue(argv.filter((word) => word !== "--no-color")))
+      throw new UsageError("Nothing was written: use --help for the help, or put -- before the value -h");
     await resolveCommand(words, async (node, rest) => {
       code = isHelp || node.path.length === 0 ? await printHelp(node, isHelp) : await execute(node, rest);
     });
@@ -44,9 +45,9 @@ async function warnOfVariables(): Promise<void> {
   for (const { source, message } of misspeltCliVariables(process.env)) say.warn(`${source} ${message}`);
 }
 
-/** In `konsul kv put KEY -h`, the help would let a script succeed without its write. A person at a terminal wants it. */
+/** In `konsul kv put KEY -h`, the help would let a script succeed without its write, and a write would surprise a person. */
 function hasHelpAsValue(argv: readonly string[]): boolean {
-  const { command } = argv.includes("-h") && !stdout.isTerminal ? nodeAt(argv.slice(0, 2)) : {};
+  const { command } = argv.includes("-h") ? nodeAt(argv.slice(0, 2)) : {};
   const at = command?.positionals.findIndex(({ name }) => name === "VALUE") ?? -1;
   if (command === undefined || at < 0) return false;
   try {
@@ -65,7 +66,7 @@ function hasHelpAsValue(argv: readonly string[]): boolean {
 function extractHelpFlag(argv: readonly string[]): { readonly isHelp: boolean; readonly words: readonly string[] } {
   const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
   const before = argv.slice(0, end).filter((word) => word !== "--no-color");
-  const words = hasHelpAsValue(before) ? before : before.filter((word) => word !== "--help" && word !== "-h");
+  const words = before.filter((word) => word !== "--help" && word !== "-h");
   const isHelp = words.length < before.length;
   const rest = argv.slice(end);
   if (words[0] === "help" || words[0] === "-help") return { isHelp: true, words: [...words.slice(1), ...rest] };

@@ -26,11 +26,12 @@ async function stored(): Promise<Readonly<Record<string, string>>> {
   );
 }
 
-test("kv put stores the value -h, which elsewhere asks for help", async () => {
+test("kv put rejects the value -h without --, as it could ask for help", async () => {
   const run = async (line: string) => (await konsul(line.split(" "), { url: agent.url })).out;
   for (const line of ["kv put -h", "kv put -h v", "kv put dash v -h", "kv put dash --help", "kv get dash -h"])
     expect([line, await run(line)]).toEqual([line, expect.stringContaining("--http-addr")]);
-  await run("kv put --flags 1 dash -h");
+  expect((await konsul("kv put --flags 1 dash -h".split(" "), { url: agent.url })).code).toBe(2);
+  await run("kv put --flags 1 dash -- -h");
   expect((await run("kv get dash")).trim()).toBe("-h");
   await run("kv delete dash");
 });
