@@ -60,7 +60,7 @@ export class InstanceRouter {
     if (own !== undefined) return own;
     const id = given ?? name;
     const isListed = context.replica.fsm.registry.instance(name, id) !== undefined;
-    if ((incoming.effect !== "heartbeat" || !isListed) && !(await this.#hasCache(catchUp, name, id)))
+    if ((incoming.effect !== "heartbeat" || !isListed) && !(await this.#hasCache(request, name, id)))
       return forward(copy());
     const placed = this.#find(context, name, id);
     // Another agent may register the default ID at any moment. But only a server has the response for a retry.
@@ -95,7 +95,7 @@ export class InstanceRouter {
     if (!response.ok) return response;
     const needsCache = hasFlag(incoming, "consistent") || (own === undefined && !isCacheReady);
     if (needsCache && own !== undefined) await catchUp();
-    else if (needsCache && !(await this.#hasCache(catchUp, name, id))) return forward(copy());
+    else if (needsCache && !(await this.#hasCache(request, name, id))) return forward(copy());
     const { registry } = context.replica.fsm;
     const placed = own ? registry.instanceOn(context.ownNodeName(), own.instance.id) : this.#find(context, name, id);
     if (placed === undefined && own === undefined) throw noInstance(name, id);
@@ -108,18 +108,23 @@ export class InstanceRouter {
   }
 
   /** Waits for the cache. False: it is unusable, and the ID is one that a server may resolve. @throws ApiError */
-  async #hasCache(catchUp: InstanceRequest["catchUp"], name: string, id: string): Promise<boolean> {
+  async #hasCache({ context, catchUp }: InstanceRequest, name: string, id: string): Promise<boolean> {
     try {
       await catchUp();
       return true;
     } catch (cause) {
-      if (cause instanceof ApiError && cause.code === "stale" && !this.#meansThisHost(name, id)) return false;
+      if (cause instanceof ApiError && cause.code === "stale" && !this.#isShared(context, name, id)) return false;
       throw cause;
     }
   }
 
-  #meansThisHost(name: string, id: string): boolean {
-    return id === name || this.#formerIds.has(JSON.stringify([name, id]));
+  /** Whether hosts use this ID alike, so that it does not name another one's instance. */
+  #isShared({ replica }: Context, name: string, id: string): boolean {
+    return (
+      id === name ||
+      this.#formerIds.has(JSON.stringify([name, id])) ||
+      replica.fsm.registry.instancesOf(name).filter(({ instance }) => instance.id === id).length > 1
+    );
   }
 
   /** The catalog's instance for an ID that this agent does not have. @throws ApiError if the ID does not name it */
@@ -127,10 +132,7 @@ export class InstanceRouter {
     const { registry } = context.replica.fsm;
     const placed = instanceWithId(registry, name, id);
     if (placed === undefined || !isOfOtherAgent(context, placed) || placed.instance.id !== id) return placed;
-    const isShared =
-      this.#meansThisHost(name, id) ||
-      registry.instancesOf(name).filter(({ instance }) => instance.id === id).length > 1;
-    if (!isShared) return placed;
+    if (!this.#isShared(context, name, id)) return placed;
     const [own, other] = [context.ownNodeName(), placed.node.name];
     throw new ApiError(
       "not_found",
