@@ -12,9 +12,13 @@ function world() {
     },
   };
   const slots = { limit: 100, holders: () => [] };
-  const usage = new Usage({ fsm: { onGrowth: () => undefined }, querySlots: slots, watchSlots: slots }, clock, () => ({
-    stateBytesMax: 1e9,
-  }));
+  const usage = new Usage(
+    { fsm: { onGrowth: () => undefined, stateBytes: () => 0 }, querySlots: slots, watchSlots: slots },
+    clock,
+    () => ({
+      stateBytesMax: 1e9,
+    }),
+  );
   const pass = async (ms) => {
     const end = now + ms;
     while (timer.time <= end) {
