@@ -127,13 +127,15 @@ test("the status names who holds the watches", async () => {
   const { agent, admin } = await secured({ "limits.max_watchers": 4 });
   const orders = await tokenOf(agent, admin, "orders", { rules: [keysUnder("")] });
   const abort = new AbortController();
-  for (let count = 0; count < 4; count += 1)
-    await fetch(`${agent.url}/watch?prefix=a`, { headers: orders.headers, signal: abort.signal });
+  // Bun closes the connection of a response that is collected unread.
+  const streams = [];
+  while (streams.length < 4)
+    streams.push(await fetch(`${agent.url}/watch?prefix=a`, { headers: orders.headers, signal: abort.signal }));
   const get = async (path) => (await agent.call(`GET ${path}`, undefined, admin)).body;
   await until("the status warns", async () => get("/cluster/attention"), {
     is: ({ items }) => items.some(({ kind, text }) => kind === "watches_full" && text.includes('"orders" holds 4')),
   });
-  expect((await get("/cluster/usage")).applications[0]).toMatchObject({ name: "orders", watches: 4 });
+  expect((await get("/cluster/usage")).applications[0]).toMatchObject({ name: "orders", watches: streams.length });
   abort.abort();
 });
 
