@@ -185,7 +185,7 @@ export { describeChange, permissionToSee, withoutLoginTokens } from "./past/chan
 export { entriesNewestFirst } from "./past/entries-newest-first.ts";
 export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
 export { diffKeys, type DiffQuery } from "./past/key-diff.ts";
-export { keyAt, keysAt, rowAfter, withOldRows } from "./past/past-keys.ts";
+export { keyAt, keysAt, rowAfter } from "./past/past-keys.ts";
 export { pastOutages, type PastOutage, type ServerOutage } from "./past/past-outages.ts";
 export { leaseOf, rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
 export {

@@ -6,8 +6,12 @@ export type Steps = Generator<undefined, void, undefined>;
 /** Time for steps in one go, in ms. A leader must never be silent for long. */
 const GO_MS = 5;
 
-export function runAll(steps: Steps): void {
-  while (steps.next().done !== true);
+/** Runs all steps at once. */
+export function runAll<Result>(steps: Iterator<unknown, Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
 }
 
 /**

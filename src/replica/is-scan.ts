@@ -5,6 +5,8 @@ import {
   isOnKey,
   prefixEnd,
   rangeOf,
+  rowsRead,
+  scanOf,
   type Command,
   type EtcdBranches,
   type KvQueries,
@@ -27,8 +29,8 @@ export function isScan(command: Command, kv: KvQueries): boolean {
   for (const read of reads) {
     if (read instanceof Uint8Array) work += kv.valueBytesOf(read);
     else
-      for (const [, { value }] of kv.range(read)) {
-        work += KEY_WORK + value.length;
+      for (const { row } of Iterator.from(kv.entries(read.range)).take(read.rowsMax)) {
+        work += KEY_WORK + row.remaining;
         if (work > WORK_MAX) return true;
       }
   }
@@ -40,7 +42,7 @@ function isOnePut({ comparisons, success, failure }: EtcdBranches): boolean {
   return comparisons.length + failure.length === 0 && success.length === 1 && success[0]?.kind === "put";
 }
 
-type Read = Uint8Array | KeyRange;
+type Read = Uint8Array | { readonly range: KeyRange; readonly rowsMax: number };
 
 function readsOf(command: Extract<Command, { readonly kind: "etcd-txn" | "txn" | "kv-txn" }>): readonly Read[] {
   if (command.kind === "etcd-txn") return readsOfBranches(command, []);
@@ -48,7 +50,7 @@ function readsOf(command: Extract<Command, { readonly kind: "etcd-txn" | "txn" |
   return command.operations.filter(isOnKey).flatMap(({ verb, key }): readonly Read[] => {
     if (!verb.endsWith("-tree")) return verb.startsWith("get") || verb.startsWith("check") ? [key] : [];
     const to = prefixEnd(key);
-    return [to === undefined ? { from: key } : { from: key, to }];
+    return [{ range: to === undefined ? { from: key } : { from: key, to }, rowsMax: Infinity }];
   });
 }
 
@@ -57,15 +59,20 @@ function readsOfBranches({ comparisons, success, failure }: EtcdBranches, reads:
   for (const branch of [success, failure])
     for (const one of branch) {
       if (one.kind === "txn") readsOfBranches(one.txn, reads);
-      else if (one.kind !== "put") reads.push(readOf(one.kind === "read" ? one.read : one.deletion));
+      else if (one.kind === "read")
+        reads.push(readOf(one.read, { range: scanOf(one.read), rowsMax: rowsRead(one.read) }));
+      else if (one.kind === "delete") reads.push(readOf(one.deletion));
       else if (one.put.wantsBefore) reads.push(one.put.key);
     }
   return reads;
 }
 
 /** The range of one key ends at that key with a zero byte behind it. */
-function readOf(bounds: Parameters<typeof rangeOf>[0]): Read {
+function readOf(
+  bounds: Parameters<typeof rangeOf>[0],
+  ofRange: Read = { range: rangeOf(bounds), rowsMax: Infinity },
+): Read {
   const { from, to } = bounds;
   const isOneKey = to?.length === from.length + 1 && to.at(-1) === 0 && from.every((byte, at) => byte === to[at]);
-  return isOneKey ? from : rangeOf(bounds);
+  return isOneKey ? from : ofRange;
 }

@@ -72,6 +72,8 @@ test("a transaction is a scan if it reads many keys or bytes, in any API and bra
   for (const key of ["large/1", "large/2", "large/3"]) applyAt(fsm, set(key, 400_000));
   applyAt(fsm, set("few/1"));
   const etcd = (fields) => ({ kind: "etcd-txn", comparisons: [], success: [], failure: [], ...fields });
+  const any = { min: 0, max: 0 };
+  const all = { limit: 0, order: "none", by: "key", isCount: false, modified: any, created: any };
   const commandsOf = (name: string) => {
     const bounds = { from: utf8(`${name}/`), to: utf8(`${name}0`) };
     return [
@@ -79,11 +81,14 @@ test("a transaction is a scan if it reads many keys or bytes, in any API and bra
       { kind: "txn", operations: [{ verb: "delete-tree", key: bounds.from }] },
       etcd({ comparisons: [bounds] }),
       etcd({ success: [{ kind: "delete", deletion: bounds }] }),
-      etcd({ failure: [{ kind: "txn", txn: etcd({ success: [{ kind: "read", read: bounds }] }) }] }),
+      etcd({ failure: [{ kind: "txn", txn: etcd({ success: [{ kind: "read", read: { ...all, ...bounds } }] }) }] }),
     ];
   };
   const scansOf = (name: string) => commandsOf(name).filter((command) => isScan(command, fsm.kv)).length;
   expect(["many", "large", "few"].map(scansOf)).toEqual([5, 5, 0]);
+  const part = (options) => etcd({ success: [{ kind: "read", read: { ...all, from: utf8("many/"), ...options } }] });
+  const parts = [{ isCount: true }, { limit: 10 }, { limit: 10, order: "descending" }, { limit: 1050 }];
+  expect(parts.map((options) => isScan(part(options), fsm.kv))).toEqual([false, false, false, true]);
   const gets = (key: string) => ({
     kind: "kv-txn",
     operations: Array.from({ length: 9 }, () => ({ op: "get", key: utf8(key) })),

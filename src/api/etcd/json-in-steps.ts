@@ -1,5 +1,6 @@
 import { isObject } from "../../base/index.ts";
-import { toJson } from "./json.ts";
+import { EncodedList } from "./encoded-list.ts";
+import { isList, toJson } from "./json.ts";
 import type { AnyMessage } from "./message.ts";
 
 /** A message with more is written in steps. */
@@ -45,10 +46,12 @@ function* partsOf(type: AnyMessage, value: unknown): Generator<string> {
     yield separator + start;
     separator = ",";
     if (inner === undefined) continue;
-    if (!Array.isArray(one)) yield* partsOf(inner, one);
+    if (!isList(one)) yield* partsOf(inner, one);
     else {
-      for (const [at, item] of one.entries()) {
-        yield at === 0 ? "[" : ",";
+      let before = "[";
+      for (const item of one) {
+        yield before;
+        before = ",";
         yield* partsOf(inner, item);
       }
       yield "]";
@@ -60,6 +63,8 @@ function* partsOf(type: AnyMessage, value: unknown): Generator<string> {
 /** What is left of the budget. It stops looking below 0. */
 function spend(value: unknown, budget: number): number {
   if (value instanceof Uint8Array) return budget - ITEM_BYTES - value.length;
+  // JSON has several times the bytes of a short key.
+  if (value instanceof EncodedList) return budget - 4 * (value.to - value.from);
   let left = budget - ITEM_BYTES;
   if (Array.isArray(value)) for (let at = 0; at < value.length && left >= 0; at += 1) left = spend(value[at], left);
   else if (isObject(value)) for (const name in value) left = spend(value[name], left);

@@ -1,4 +1,5 @@
 import { isBase64, isObject } from "../../base/index.ts";
+import { EncodedList } from "./encoded-list.ts";
 import { invalid } from "./errors.ts";
 import { fromInt64, type AnyField, type AnyMessage, type Kind, type ValueOf } from "./message.ts";
 import { decode, emptyOf } from "./protobuf.ts";
@@ -69,11 +70,16 @@ export function toJson(type: AnyMessage, value: unknown): Readonly<Record<string
   for (const [name, field] of Object.entries(type.fields)) {
     const one = given[name];
     if (one === undefined) continue;
-    if (field.isList && Array.isArray(one)) {
-      if (one.length > 0) json[name] = one.map((item) => writeValue(field, item));
+    if (field.isList && isList(one)) {
+      const items = Array.from(one, (item) => writeValue(field, item));
+      if (items.length > 0) json[name] = items;
     } else if (typeof one === "object" ? !isEmpty(one) : Boolean(one)) json[name] = writeValue(field, one);
   }
   return json;
+}
+
+export function isList(value: unknown): value is Iterable<unknown> {
+  return Array.isArray(value) || value instanceof EncodedList;
 }
 
 function isEmpty(value: object | null): boolean {

@@ -1,6 +1,8 @@
-import { findKeys, type FoundKeys, type KeyRead } from "../../fsm/index.ts";
+import { runAll } from "../../base/index.ts";
+import { findKeys, type KeyRead, type KeySource } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import { directReadsOf } from "./direct-reads.ts";
+import { encodeKeys, type KeyListTerms } from "./encode-keys.ts";
 import type { GivenOf } from "./message.ts";
 import type * as M from "./messages.ts";
 import { keysAt } from "./past-keys.ts";
@@ -17,17 +19,19 @@ export async function range(call: Call, request: RangeRequest): Promise<GivenOf<
   kvCounters[request.range_end.length === 0 ? "get" : "list"].increase();
   const now = replica.fsm.keysChangedAt;
   const direct = directReadsOf(call.context);
+  const { gate } = call.caller;
   // One key needs no frozen view of the table, after which later writes would copy its pages.
   const isOneValue = request.range_end.length === 0 && request.revision <= 0 && hasNoOptions(read);
   if (isOneValue && direct.admits(replica.fsm.kv, read.from)) {
-    const row = replica.fsm.kv.get(read.from);
-    direct.count(row?.value.length ?? 0);
-    const kvs = row === undefined ? [] : [toKeyValue({ key: read.from, row }, call.caller.gate)];
-    return { header: call.header(now), kvs, count: kvs.length };
+    const view = replica.fsm.kv.view(read.from);
+    if (view === undefined) return { header: call.header(now) };
+    direct.count(view.value.to - view.value.from);
+    return { header: call.header(now), kvs: runAll(encodeKeys([view], { gate })), count: 1 };
   }
   const source = await keysAt(call.context, request.revision, read);
-  const knownBytes = isOneValue ? replica.fsm.kv.valueBytesOf(read.from) : 0;
-  const found = await replica.lists.run(rangeInSteps(source, read, { call, knownBytes }));
+  // A response without room in the budget is refused as soon as its size is known.
+  const reserve = call.request instanceof UnreadRequest ? call.request.reserveResponse : undefined;
+  const found = await replica.lists.run(rangeInSteps(source, read, { gate, reserve }));
   return { header: call.header(now), ...found };
 }
 
@@ -36,18 +40,12 @@ function hasNoOptions({ isCount, isNames, modified, created }: KeyRead): boolean
   return !isCount && !isNames && modified.min + modified.max + created.min + created.max === 0;
 }
 
-/** A response without room in the budget is refused as soon as its size is known. */
 function* rangeInSteps(
-  source: Parameters<typeof findKeys>[0],
+  source: KeySource,
   read: KeyRead,
-  { call, knownBytes }: { readonly call: Call; readonly knownBytes: number },
+  terms: KeyListTerms,
 ): Generator<undefined, GivenOf<typeof M.RangeResponse>> {
-  const { gate } = call.caller;
-  const reserve = call.request instanceof UnreadRequest ? call.request.reserveResponse : undefined;
-  reserve?.(knownBytes);
-  const found: FoundKeys = yield* findKeys(source, read);
-  reserve?.(found.pairs.reduce((sum, { row }) => sum + row.value.length, 0));
-  return yield* toRange(found, gate);
+  return yield* toRange(yield* findKeys(source, read), terms);
 }
 
 export async function put(call: Call, request: PutRequest): Promise<GivenOf<typeof M.PutResponse>> {

@@ -1,3 +1,5 @@
+import type { EncodedList } from "./encoded-list.ts";
+
 /**
  * A field of a protobuf message. `Value`: what decoding gives; a missing field has its zero value. `Given`: what may be
  * encoded.
@@ -74,4 +76,10 @@ export function list<Value, Given>({
   kind,
 }: Field<Value, Given>): Field<readonly Exclude<Value, undefined>[], readonly Given[]> {
   return { number: at, kind, isList: true };
+}
+/** A list that may be given encoded. */
+export function encodableList<Value, Given>(
+  item: Field<Value, Given>,
+): Field<readonly Exclude<Value, undefined>[], readonly Given[] | EncodedList> {
+  return list(item);
 }

@@ -1,6 +1,7 @@
 // The messages of etcd's API, version 3, with the numbers and names of its own declarations.
 import {
   bytes,
+  encodableList,
   flag,
   id,
   inner,
@@ -47,7 +48,7 @@ export const RangeRequest = message({
 });
 export const RangeResponse = message({
   header,
-  kvs: list(inner(2, () => KeyValue)),
+  kvs: encodableList(inner(2, () => KeyValue)),
   more: flag(3),
   count: number(4),
 });
@@ -65,7 +66,11 @@ export const PutRequest = message({
 export const PutResponse = message({ header, prev_kv: inner(2, () => KeyValue) });
 
 export const DeleteRangeRequest = message({ key: bytes(1), range_end: bytes(2), prev_kv: flag(3) });
-export const DeleteRangeResponse = message({ header, deleted: number(2), prev_kvs: list(inner(3, () => KeyValue)) });
+export const DeleteRangeResponse = message({
+  header,
+  deleted: number(2),
+  prev_kvs: encodableList(inner(3, () => KeyValue)),
+});
 
 export const Compare = message({
   result: named(1, ["EQUAL", "GREATER", "LESS", "NOT_EQUAL"]),

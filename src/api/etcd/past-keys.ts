@@ -1,19 +1,10 @@
-import {
-  historyOf,
-  rejectErased,
-  rowOf,
-  skippedRangeAround,
-  whileKnown,
-  withOldRows,
-  type ServerContext,
-} from "../../app/index.ts";
-import { compareBytes, type KeyRange, type LogIndex } from "../../base/index.ts";
-import { KEYS_TABLE, type KeySource, type KvRow } from "../../fsm/index.ts";
+import { historyOf, rejectErased, skippedRangeAround, whileKnown, type ServerContext } from "../../app/index.ts";
+import { ByteReader, compareBytes, type KeyRange, type LogIndex, type TableEntry } from "../../base/index.ts";
+import { keyAfter, KEYS_TABLE, type KeySource } from "../../fsm/index.ts";
+import type { OldRow } from "../../history/index.ts";
 import { compactedAt } from "./compaction.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
 import { commonPrefix, future, isOneKey, type Bounds } from "./requests.ts";
-
-type Old = readonly [key: Uint8Array, row: KvRow | undefined];
 
 /** If more has changed since a revision, it counts as compacted. Clients then read the current one. */
 const CHANGED_MAX = 100_000;
@@ -45,20 +36,31 @@ async function fromHistory(context: ServerContext, revision: LogIndex, bounds: B
   });
   if (found.next !== undefined && (to === undefined || compareBytes(found.next, to) < 0))
     throw new EtcdError(CODE.outOfRange, COMPACTED);
-  const old = found.rows
-    .filter(({ key }) => to === undefined || compareBytes(key, to) < 0)
-    .map(({ key, row }): Old => [key, rejectErased(rowOf(row))]);
-  const source: KeySource = {
-    range: (asked) =>
-      withOldRows(
-        now.range(asked),
-        old.filter(([key]) => isIn(key, asked)),
-      ),
-    *keys(asked) {
-      for (const [key] of source.range(asked)) yield key;
+  const old = found.rows.filter(({ key }) => isIn(key, bounds));
+  for (const { row } of old) if (typeof row === "string") rejectErased(row);
+  return {
+    entries: (range) => withOldRows(now, old, range),
+    countIn: (range) => {
+      let count = now.countIn(range);
+      for (const { key, row, last } of old)
+        if (isIn(key, range)) count += Number(row !== undefined) - Number(last.after !== undefined);
+      return count;
     },
   };
-  return source;
+}
+
+/** The present rows between the keys that have changed, and the old rows of those. */
+function* withOldRows(now: KeySource, old: readonly OldRow[], range: KeyRange): Generator<TableEntry> {
+  const changed = old.filter(({ key }) => isIn(key, range));
+  let rest = range;
+  for (const { key, row } of range.reverse === true ? changed.toReversed() : changed) {
+    const below = { ...rest, to: key };
+    const above = { ...rest, from: keyAfter(key) };
+    yield* now.entries(range.reverse === true ? above : below);
+    if (row instanceof Uint8Array) yield { key: new ByteReader(key), row: new ByteReader(row) };
+    rest = range.reverse === true ? below : above;
+  }
+  yield* now.entries(rest);
 }
 
 function isIn(key: Uint8Array, { from, to }: KeyRange): boolean {

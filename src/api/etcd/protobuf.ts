@@ -1,4 +1,5 @@
 import { copyBytes, copyInto, isObject } from "../../base/index.ts";
+import { EncodedList } from "./encoded-list.ts";
 import {
   fromInt64,
   type AnyField,
@@ -246,17 +247,26 @@ class Writer {
       const one = value[field.name];
       if (one === undefined) continue;
       if (field.isList && Array.isArray(one)) this.#list(field, one);
+      else if (field.isList && one instanceof EncodedList) this.#encodedList(one);
       else if (!isZero(one)) this.#field(field, one);
     }
   }
 
   #list(field: PlannedField, items: readonly unknown[]): void {
-    // One allocation for a large range, whose keys are already encoded.
-    let size = 0;
-    for (const item of items) if (item instanceof Uint8Array) size += item.length + VARINT_BYTES_MAX;
-    this.#reserve(size);
-    this.#at += size;
     for (let i = items.length - 1; i >= 0; i -= 1) this.#field(field, items[i]);
+  }
+
+  /** Goes on in the list's own buffer, if what is written fits into its margin. */
+  #encodedList(list: EncodedList): void {
+    const written = { bytes: this.#buffer, from: this.#at, to: this.#buffer.length };
+    const end = list.to + written.to - written.from;
+    if (list.from === 0 || end > list.bytes.length) {
+      this.#reserve(list.to - list.from);
+      return copyInto(this.#buffer, this.#at, list);
+    }
+    copyInto(list.bytes, list.to, written);
+    this.#buffer = list.bytes.subarray(0, end);
+    this.#at = list.from;
   }
 
   #field({ number, isNumeric, inner }: PlannedField, value: unknown): void {

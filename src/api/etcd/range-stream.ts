@@ -1,27 +1,37 @@
 import { erasedMeanwhile } from "../../app/index.ts";
-import { EMPTY_BYTES } from "../../base/index.ts";
-import { findKeys, rangeOf, type KeyRead, type KeySource, type OutputGate } from "../../fsm/index.ts";
+import { copySpan } from "../../base/index.ts";
+import {
+  rangeOf,
+  viewOfEntry,
+  withoutValue,
+  type KeyRead,
+  type KeySource,
+  type KvView,
+  type OutputGate,
+} from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
+import { encodedSizeOf, encodeKeys } from "./encode-keys.ts";
+import type { EncodedList } from "./encoded-list.ts";
 import { CODE, EtcdError, overLimit } from "./errors.ts";
 import type { GivenOf } from "./message.ts";
-import { KeyValue, type RangeStreamResponse } from "./messages.ts";
+import type { RangeStreamResponse } from "./messages.ts";
 import type { Output } from "./output.ts";
 import { keysAt } from "./past-keys.ts";
 import { neededToRead } from "./permissions.ts";
-import { encode } from "./protobuf.ts";
 import { toRead, type RangeRequest } from "./requests.ts";
-import { toKeyValue } from "./responses.ts";
 
 /** A part ends before the key that would take it above this size, as long as it has one. */
 const PART_BYTES_MAX = 1.5 * 1024 * 1024;
-const ENCODED_IN_STEP = 10;
+const READ_IN_STEP = 200;
 const SORTED = { ascending: 1, byKey: 0 } as const;
 const CANCELLED = new EtcdError(CODE.unavailable, "the server is short of memory, and has cancelled this read");
 
 type RangeOutput = Output<unknown, GivenOf<typeof RangeStreamResponse>>;
 
 interface Part {
-  readonly kvs: readonly Uint8Array[];
+  readonly kvs: EncodedList;
+  /** The number of its keys. */
+  readonly size: number;
   /** The first key after the part; undefined: there is none. */
   readonly next: Uint8Array | undefined;
 }
@@ -53,7 +63,7 @@ async function sendRange(call: Call, request: RangeRequest, out: RangeOutput): P
   for (let [from, count] = [read.from, 0]; !out.isEnded; await out.untilRoom()) {
     const denial = call.denial();
     if (denial !== undefined) throw denial;
-    const { kvs, next } = await replica.lists.run(
+    const { kvs, size, next } = await replica.lists.run(
       readPart(source, { ...read, from, limit: limit - count }, call.caller.gate),
     );
     const unsent = rangeOf({ ...read, from });
@@ -61,11 +71,10 @@ async function sendRange(call: Call, request: RangeRequest, out: RangeOutput): P
     if (request.revision > 0 ? retractions.hasErasure(index, unsent) : retractions.affectsState(index, unsent))
       throw erasedMeanwhile();
     if (out.isOverBudget) throw overLimit("too many responses of streams wait for their clients");
-    count += kvs.length;
+    count += size;
     if (next === undefined || count === limit) {
-      const rest = next && (await replica.lists.run(findKeys(source, { ...read, from: next, isCount: true })));
-      const more = rest !== undefined && !read.isCount;
-      return out.send({ range_response: { header, kvs, more, count: count + (rest?.count ?? 0) } });
+      const rest = next === undefined ? 0 : source.countIn(rangeOf({ ...read, from: next }));
+      return out.send({ range_response: { header, kvs, more: rest > 0 && !read.isCount, count: count + rest } });
     }
     out.send({ range_response: { kvs } });
     from = next;
@@ -73,14 +82,17 @@ async function sendRange(call: Call, request: RangeRequest, out: RangeOutput): P
 }
 
 function* readPart(source: KeySource, read: KeyRead, gate: OutputGate): Generator<undefined, Part> {
-  const kvs: Uint8Array[] = [];
+  const views: KvView[] = [];
   let size = 0;
-  for (const [key, row] of source.range(rangeOf(read))) {
-    if (kvs.length === read.limit) return { kvs, next: key };
-    const kv = encode(KeyValue, toKeyValue({ key, row: read.isNames ? { ...row, value: EMPTY_BYTES } : row }, gate));
-    size += kv.length;
-    if (size > PART_BYTES_MAX && kvs.length > 0) return { kvs, next: key };
-    if (kvs.push(kv) % ENCODED_IN_STEP === 0) yield;
+  let next: Uint8Array | undefined;
+  for (const entry of source.entries(rangeOf(read))) {
+    const view = read.isNames ? withoutValue(viewOfEntry(entry)) : viewOfEntry(entry);
+    size += encodedSizeOf(view);
+    if (views.length === read.limit || (size > PART_BYTES_MAX && views.length > 0)) {
+      next = copySpan(view.key);
+      break;
+    }
+    if (views.push(view) % READ_IN_STEP === 0) yield;
   }
-  return { kvs, next: undefined };
+  return { kvs: yield* encodeKeys(views, { gate }), size: views.length, next };
 }

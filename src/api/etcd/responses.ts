@@ -3,14 +3,16 @@ import type { LogIndex } from "../../base/index.ts";
 import {
   leaseNumber,
   versionOf,
+  viewOfPair,
   type EtcdFound,
   type FoundKeys,
   type KvPair,
+  type KvView,
   type OutputGate,
 } from "../../fsm/index.ts";
+import { encodeKeys, type KeyListTerms } from "./encode-keys.ts";
 import type { GivenOf } from "./message.ts";
-import { KeyValue, type RangeResponse, type ResponseOpGiven } from "./messages.ts";
-import { encode } from "./protobuf.ts";
+import type { KeyValue, RangeResponse, ResponseOpGiven } from "./messages.ts";
 
 export function toKeyValue({ key, row }: KvPair, gate: OutputGate): GivenOf<typeof KeyValue> {
   return {
@@ -23,40 +25,36 @@ export function toKeyValue({ key, row }: KvPair, gate: OutputGate): GivenOf<type
   };
 }
 
-const ENCODED_IN_STEP = 10;
-
 export function* toRange(
-  { pairs, count, hasMore }: FoundKeys,
-  gate: OutputGate,
+  { pairs, count, hasMore }: FoundKeys<KvView>,
+  terms: KeyListTerms,
 ): Generator<undefined, GivenOf<typeof RangeResponse>> {
-  return { kvs: yield* encodePairs(pairs, gate), count, more: hasMore };
+  return { kvs: yield* encodeKeys(pairs, terms), count, more: hasMore };
 }
 
-/** Encodes the keys in steps, as a response may have any number of them. */
-function* encodePairs(pairs: readonly KvPair[], gate: OutputGate): Generator<undefined, Uint8Array[]> {
-  const kvs: Uint8Array[] = [];
-  for (const pair of pairs) {
-    kvs.push(encode(KeyValue, toKeyValue(pair, gate)));
-    if (kvs.length % ENCODED_IN_STEP === 0) yield;
-  }
-  return kvs;
-}
+/** What an operation of a transaction has found, in the state machine or outside it. */
+export type Found =
+  | EtcdFound
+  | { readonly kind: "views"; readonly found: FoundKeys<KvView> }
+  | { readonly kind: "txn"; readonly hasSucceeded: boolean; readonly found: readonly Found[] };
 
 /** The responses to the operations of a transaction. With few keys, it ends in its first step. */
 export function* toResponses(
-  found: readonly EtcdFound[],
+  found: readonly Found[],
   revision: LogIndex,
   gate: OutputGate,
 ): Generator<undefined, readonly ResponseOpGiven[]> {
   const header = { revision };
   const responses: ResponseOpGiven[] = [];
   for (const one of found) {
-    if (one.kind === "read") responses.push({ response_range: { header, ...(yield* toRange(one.found, gate)) } });
-    else if (one.kind === "put") {
+    if (one.kind === "read" || one.kind === "views") {
+      const keys = one.kind === "views" ? one.found : { ...one.found, pairs: one.found.pairs.map(viewOfPair) };
+      responses.push({ response_range: { header, ...(yield* toRange(keys, { gate })) } });
+    } else if (one.kind === "put") {
       const before = one.before === undefined ? {} : { prev_kv: toKeyValue(one.before, gate) };
       responses.push({ response_put: { header, ...before } });
     } else if (one.kind === "delete") {
-      const prev_kvs = yield* encodePairs(one.before, gate);
+      const prev_kvs = yield* encodeKeys(one.before.map(viewOfPair), { gate, field: "prev_kvs" });
       responses.push({ response_delete_range: { header, deleted: one.deleted, prev_kvs } });
     } else {
       const inner = yield* toResponses(one.found, revision, gate);

@@ -5,11 +5,11 @@ import {
   findKeys,
   type EtcdBranches,
   type EtcdChosen,
-  type EtcdFound,
   type EtcdOperation,
   type FoundKeys,
   type KeyRead,
   type KeySource,
+  type KvView,
 } from "../../fsm/index.ts";
 import { onlyIfDeleting } from "../../replica/index.ts";
 import { doneOrThrow, tooManyKeys, type Call } from "./call.ts";
@@ -17,11 +17,16 @@ import type * as M from "./messages.ts";
 import { keysAt } from "./past-keys.ts";
 import { neededForTxn } from "./permissions.ts";
 import { toTxn } from "./requests.ts";
-import { toResponses } from "./responses.ts";
+import { toResponses, type Found } from "./responses.ts";
 
 /** The reads that name a revision. */
 type Revisions = ReadonlyMap<KeyRead, LogIndex>;
-type Outcome = EtcdChosen & { readonly revision: LogIndex };
+
+interface Outcome {
+  readonly revision: LogIndex;
+  readonly hasSucceeded: boolean;
+  readonly found: readonly Found[];
+}
 
 /** An empty range. */
 const NOTHING = { from: EMPTY_BYTES, to: EMPTY_BYTES };
@@ -71,7 +76,7 @@ async function write(call: Call, branches: EtcdBranches, revisions: Revisions): 
 }
 
 /** A full cluster rejects a transaction with a put. It is still done if its comparisons choose no put. */
-async function writeOrDelete(call: Call, branches: EtcdBranches): Promise<Outcome> {
+async function writeOrDelete(call: Call, branches: EtcdBranches): Promise<Outcome & EtcdChosen> {
   try {
     return await call.write(branches);
   } catch (cause) {
@@ -87,7 +92,7 @@ async function writeOrDelete(call: Call, branches: EtcdBranches): Promise<Outcom
 /** The ranges of a transaction that are read outside the state machine. */
 class Reads {
   readonly #call: Call;
-  readonly #found = new Map<KeyRead, FoundKeys>();
+  readonly #found = new Map<KeyRead, FoundKeys<KvView>>();
   #keysLeft: number = COMMAND_LIMITS.deletePrefixMax;
   #bytesLeft: number = COMMAND_LIMITS.etcdFoundBytesMax;
 
@@ -99,18 +104,18 @@ class Reads {
   async run(one: KeyRead, source: KeySource): Promise<void> {
     const found = await this.#call.context.replica.lists.run(findKeys(source, one));
     this.#keysLeft -= found.pairs.length;
-    for (const { key, row } of found.pairs) this.#bytesLeft -= key.length + row.value.length;
+    for (const { key, value } of found.pairs) this.#bytesLeft -= key.to - key.from + value.to - value.from;
     if (this.#keysLeft < 0 || this.#bytesLeft < 0) throw tooManyKeys();
     this.#found.set(one, found);
   }
 
-  mergeInto(branches: EtcdBranches, chosen: EtcdChosen): readonly EtcdFound[] {
+  mergeInto(branches: EtcdBranches, chosen: EtcdChosen): readonly Found[] {
     const operations = branchOf(branches, chosen);
-    return chosen.found.map((result, at): EtcdFound => {
+    return chosen.found.map((result, at): Found => {
       const one = operations[at];
       if (one?.kind === "txn" && result.kind === "txn") return { ...result, found: this.mergeInto(one.txn, result) };
       const found = one?.kind === "read" ? this.#found.get(one.read) : undefined;
-      return found === undefined ? result : { kind: "read", found };
+      return found === undefined ? result : { kind: "views", found };
     });
   }
 }

@@ -62,7 +62,7 @@ export async function keysAt(
 }
 
 /** The current rows, with old versions in place of those that have changed since; undefined: the key did not exist. */
-export function* withOldRows<Row>(
+function* withOldRows<Row>(
   present: Iterable<readonly [Uint8Array, KvRow]>,
   old: readonly (readonly [key: Uint8Array, row: Row | undefined])[],
 ): Generator<readonly [Uint8Array, KvRow | Row]> {

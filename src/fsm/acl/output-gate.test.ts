@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { utf8 } from "../../base/index.ts";
+import { compareBytes, createPrng, spanOf, utf8 } from "../../base/index.ts";
 import { grantOf, isAllowed, type AclNeed } from "./acl-rule.ts";
 import { OutputDenied, OutputGate } from "./output-gate.ts";
 
@@ -37,4 +37,32 @@ test("the open gate passes everything, and a key may be bytes", () => {
   expect(passing(OutputGate.OPEN, "app/a")).toEqual(["key", "keyName", "service"]);
   const gate = gateOf({ resource: "kv", capability: "read", scope: { exact: "é" } });
   expect([gate.key(utf8("é")), gate.keyName(utf8("é"))]).toEqual([utf8("é"), "é"]);
+});
+
+test("a list's keys pass exactly if each passes alone, and those under a readable prefix need few decisions (seed 2)", () => {
+  const random = createPrng(2);
+  const name = (): string => Array.from({ length: random.between(0, 4) }, () => random.pick(["a", "/", "é"])).join("");
+  const passes = (pass: () => unknown): boolean => {
+    try {
+      pass();
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  for (let round = 0; round < 300; round += 1) {
+    const rules = Array.from({ length: 3 }, () => ({
+      resource: "kv",
+      match: { kind: random.pick(["prefix", "prefix", "exact"]), pattern: name() },
+      capabilities: [random.pick(["read", "read", "deny"])],
+    }));
+    const gate = new OutputGate((need) => isAllowed(rules, need));
+    const keys = Array.from({ length: 30 }, () => utf8(name()).subarray(0, random.between(1, 9)));
+    for (const key of keys.toSorted(compareBytes))
+      expect(passes(() => gate.listedKey(spanOf(key)))).toBe(passes(() => gate.key(key)));
+  }
+  let decisions = 0;
+  const gate = new OutputGate(() => ++decisions > 0);
+  for (let at = 1000; at < 9000; at += 1) gate.listedKey(spanOf(utf8(`app/${at}`)));
+  expect(decisions).toBeLessThan(10);
 });

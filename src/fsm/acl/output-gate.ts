@@ -1,4 +1,4 @@
-import { keyText } from "../../base/index.ts";
+import { copySpan, keyText, prefixText, type ByteSpan } from "../../base/index.ts";
 import type { AclNeed } from "./acl-rule.ts";
 
 /** A handler tried to return data that its client may not read. The message names no data: clients may see it. */
@@ -18,6 +18,10 @@ export class OutputGate {
   static readonly OPEN = new OutputGate(undefined);
 
   readonly #may: ((need: AclNeed) => boolean) | undefined;
+  /** The last key of a list that had a decision of its own. */
+  #lastKey: Uint8Array | undefined;
+  /** A prefix under which the client may read every key. */
+  #readable: Uint8Array | undefined;
 
   constructor(may: ((need: AclNeed) => boolean) | undefined) {
     this.#may = may;
@@ -27,6 +31,18 @@ export class OutputGate {
   key<Key extends string | Uint8Array>(key: Key): Key {
     if (this.#may === undefined || this.#allows("kv", "read", textOf(key))) return key;
     throw new OutputDenied("The response was withheld: it contains a value that the token may not read");
+  }
+
+  /** As `key`, for the keys of a list. One decision about a prefix that they share serves all keys under it. @throws OutputDenied */
+  listedKey(span: ByteSpan): void {
+    if (this.#may === undefined) return;
+    if (this.#readable !== undefined && sharedLength(this.#readable, span) === this.#readable.length) return;
+    const before = this.#lastKey;
+    this.#lastKey = this.key(copySpan(span));
+    if (before === undefined) return;
+    const prefix = before.subarray(0, sharedLength(before, span));
+    if (this.#may({ resource: "kv", capability: "read", scope: { prefix: prefixText(prefix) } }))
+      this.#readable = prefix;
   }
 
   /** Passes a key of which only the name is returned. @throws OutputDenied */
@@ -50,4 +66,11 @@ export class OutputGate {
 
 function textOf(key: string | Uint8Array): string {
   return typeof key === "string" ? key : keyText(key);
+}
+
+function sharedLength(key: Uint8Array, { bytes, from, to }: ByteSpan): number {
+  const end = Math.min(key.length, to - from);
+  let length = 0;
+  while (length < end && key[length] === bytes[from + length]) length += 1;
+  return length;
 }

@@ -1,10 +1,10 @@
-import { assert, compareBytes, type KeyRange, type LogIndex } from "../../base/index.ts";
+import { assert, compareBytes, spanOf, type KeyRange, type LogIndex, type TableEntry } from "../../base/index.ts";
 import type { ChangeFeed } from "../feed/change-feed.ts";
 import type { TableMoment } from "../state/state-table.ts";
 import { keyAfter, prefixEnd } from "../table/byte-keys.ts";
 import type { KeyMarks } from "./key-marks.ts";
 import type { KvTable } from "./kv-apply.ts";
-import { readCreateIndex, readKvHead, readValueBytes, type KvRow } from "./kv-row.ts";
+import { readCreateIndex, readKvHead, readKvView, readValueBytes, type KvRow, type KvView } from "./kv-row.ts";
 
 export interface KvPair {
   readonly key: Uint8Array;
@@ -24,16 +24,19 @@ export interface KvRange {
 /** One item after the other. Returns the last key of a page if there are more behind it. */
 export type KvPage<Item> = Generator<Item, Uint8Array | undefined>;
 
-/** Keys between two bounds, in byte order. */
+/** Keys between two bounds, in byte order or its reverse. */
 export interface KeySource {
-  range(range: KeyRange): Iterable<readonly [Uint8Array, KvRow]>;
-  keys(range: KeyRange): Iterable<Uint8Array>;
-  /** Of the same rows. Missing: the source has no cheaper way to them than `range`. */
-  createIndexes?(range: KeyRange): Iterable<LogIndex>;
+  /** Keys and rows in place. Never write to them. */
+  entries(range: KeyRange): Iterable<TableEntry>;
+  /** The time hardly grows with the number of keys. */
+  countIn(range: KeyRange): number;
 }
 
 /** Keys and pairs in byte order. They are shared: never write to them. */
-export interface KvRows extends Required<KeySource> {
+export interface KvRows extends KeySource {
+  range(range: KeyRange): Iterable<readonly [Uint8Array, KvRow]>;
+  keys(range: KeyRange): Iterable<Uint8Array>;
+  createIndexes(range: KeyRange): Iterable<LogIndex>;
   pairs(range: KvRange): KvPage<KvPair>;
   names(range: KvRange): KvPage<Uint8Array>;
 }
@@ -53,6 +56,8 @@ export type KvScope = { readonly key: Uint8Array } | { readonly prefix: Uint8Arr
 /** Reads of the state at the applied index. Its pages must not be advanced across a change. */
 export interface KvQueries extends KvRows {
   get(key: Uint8Array): KvRow | undefined;
+  /** The same without copying the value. It is valid until the next change. */
+  view(key: Uint8Array): KvView | undefined;
   /** The size of a key's value, without copying it; 0 for a missing key. */
   valueBytesOf(key: Uint8Array): number;
   /** The keys as they are now, for reads that take several turns of the event loop. */
@@ -78,6 +83,7 @@ const PAGE_BYTES_MAX = 8 * 1024 * 1024;
 export function createKvQueries(table: KvTable, feed: ChangeFeed, marks: KeyMarks): KvQueries {
   return {
     get: (key) => table.get(key),
+    view: (key) => table.getPart(key, (row) => readKvView(spanOf(key), row)),
     valueBytesOf: (key) => table.getPart(key, readValueBytes) ?? 0,
     ...rowsOf(table),
     moment: () => momentOf(table.moment()),
@@ -104,10 +110,13 @@ function momentOf(moment: TableMoment<KvRow>): KvMoment {
   };
 }
 
-type Rows = Pick<KvTable, "range" | "keys" | "parts">;
+type Rows = KvTable | TableMoment<KvRow>;
 
 export function rowsOf(table: Rows): KvRows {
   return {
+    entries: (range) => table.entries(range),
+    // Only a frozen table knows the places of its keys.
+    countIn: (range) => ("moment" in table ? table.moment() : table).countIn(range),
     range: (range) => table.range(range),
     keys: (range) => table.keys(range),
     createIndexes: (range) => table.parts(range, readCreateIndex),

@@ -146,6 +146,8 @@ class Run {
     const { prng, known, shape } = this;
     const key = prng.chance(0.5) && known.length > 0 ? prng.pick(known) : shape.key(prng, prng.between(0, 4000));
     expect(frozen.placeOf(key)).toBe(array.placeOf(key));
+    for (const range of [{ from: key }, { to: key }, { from: key, to: shape.key(prng, prng.between(0, 4000)) }])
+      for (const measure of ["rows", "bytes"]) expect(frozen.sumOf(range, measure)).toBe(array.sumOf(range, measure));
     for (const place of [0, prng.between(0, array.size), array.size - 1, array.size]) {
       const [found, wanted] = [frozen, array].map((view) => view.keyAt(place)?.rest());
       expect(found && hex(found)).toBe(wanted && hex(wanted));

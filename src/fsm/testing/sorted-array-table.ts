@@ -51,6 +51,8 @@ export function createSortedArrayTable(): Table {
           const pair = copy[place];
           return pair === undefined ? undefined : new ByteReader(pair[0]);
         },
+        sumOf: (range, measure) =>
+          within(copy, range).reduce((sum, [, row]) => sum + (measure === "rows" ? 1 : row.length), 0),
         release: () => {
           copy = [];
         },
