@@ -1,11 +1,10 @@
 // The rows of `reaction` for client agents. Two agents are real, and the others are simulated in this process.
 import { createSystemClock } from "../../src/agent/system-clock.ts";
-import { startAgent, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { resolverOf } from "../resolver.ts";
 import { until } from "../until.ts";
 import { PlayedMachine } from "./fleet/played-machine.ts";
-import { JOIN_TOKEN, type KonsulCluster } from "./konsul-cluster.ts";
+import { startClientAgent, type KonsulCluster } from "./konsul-cluster.ts";
 import { rounds, seconds, setting } from "./options.ts";
 
 const AGENTS = setting("AGENTS", 100, 2);
@@ -14,7 +13,8 @@ const PAUSE_MS = 30;
 /** From the start of the request that fails a check at one client agent, until another one no longer lists the service. */
 export async function measureCriticalService(cluster: KonsulCluster): Promise<Record<string, number[]>> {
   const [dnsPort] = freePorts(1);
-  const [host, reader] = [await startClient(cluster, 1, 0), await startClient(cluster, 2, dnsPort)];
+  const { url: host } = await startClientAgent(cluster, 1, 0);
+  const { url: reader } = await startClientAgent(cluster, 2, dnsPort);
   const others = await simulate(cluster, AGENTS - 2);
   const call = async (url: string, init = {}) => {
     const response = await fetch(url, { ...init, headers: cluster.admin.headers });
@@ -58,22 +58,6 @@ export async function measureCriticalService(cluster: KonsulCluster): Promise<Re
   } finally {
     for (const machine of others) machine.stop();
   }
-}
-
-/** Starts a client agent at a server, counted from the leader, and returns its URL. */
-async function startClient(cluster: KonsulCluster, server: number, dnsPort: number): Promise<string> {
-  const ca = cluster.admin.tls?.ca;
-  const agent = await startAgent([
-    "--client",
-    `--node-name=real-${server}`,
-    `--data-dir=${temporaryFolder()}`,
-    `--join=${cluster.peers[((await cluster.leaderAt()) + server) % 3]}`,
-    `--join-token=${JOIN_TOKEN}`,
-    `--dns-port=${dnsPort}`,
-    "--dns-permissions=all",
-    ...(ca === undefined ? [] : [`--auto-tls-ca=${ca}`]),
-  ]);
-  return agent.url;
 }
 
 async function simulate({ peers, admin }: KonsulCluster, count: number): Promise<PlayedMachine[]> {

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { generateKey } from "../../src/backup/index.ts";
-import { KONSUL, temporaryFolder } from "../e2e/agent-process.ts";
+import { KONSUL, startAgent, temporaryFolder, type AgentProcess } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { createCertificates, NODES, urlOf, type Cluster, type Inside } from "./cluster.ts";
@@ -117,4 +117,19 @@ export async function startKonsulCluster(
       await until("the backup has every write", status, { is: ({ state, lag_ms }) => state === "ok" && lag_ms === 0 });
     },
   };
+}
+
+/** Starts a client agent at a server, counted from the leader. */
+export async function startClientAgent(cluster: KonsulCluster, server: number, dnsPort: number): Promise<AgentProcess> {
+  const ca = cluster.admin.tls?.ca;
+  return startAgent([
+    "--client",
+    `--node-name=real-${server}`,
+    `--data-dir=${temporaryFolder()}`,
+    `--join=${cluster.peers[((await cluster.leaderAt()) + server) % 3]}`,
+    `--join-token=${JOIN_TOKEN}`,
+    `--dns-port=${dnsPort}`,
+    "--dns-permissions=all",
+    ...(ca === undefined ? [] : [`--auto-tls-ca=${ca}`]),
+  ]);
 }

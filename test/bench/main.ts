@@ -24,6 +24,7 @@ import { machines } from "./machines.ts";
 import { mistakes, options } from "./options.ts";
 import { past } from "./past.ts";
 import { reaction } from "./reaction.ts";
+import { requests } from "./requests.ts";
 import { revert } from "./revert.ts";
 import { prototype } from "./prototype.ts";
 import { security } from "./security.ts";
@@ -46,6 +47,7 @@ const ALL: readonly Bench[] = [
   grpc,
   etcdApi,
   etcdCalls,
+  requests,
   steady,
   reaction,
   prototype,

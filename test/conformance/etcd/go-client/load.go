@@ -48,15 +48,19 @@ func load(call func(context.Context, *clientv3.Client, string) (any, error)) fun
 				}
 			}
 		})
-		elapsed := time.Since(from).Seconds()
-		all := slices.Concat(took...)
 		if len(failures.counts) > 0 {
 			check(fmt.Errorf("calls failed: %v", failures.counts))
 		}
-		slices.Sort(all)
-		ms := func(share float64) float64 { return all[int(share*float64(len(all)-1))].Seconds() * 1000 }
-		return map[string]any{
-			"perSecond": float64(len(all)) / elapsed, "requests": len(all), "p50Ms": ms(0.5), "p99Ms": ms(0.99), "failures": 0,
-		}
+		return summary(took, time.Since(from))
+	}
+}
+
+// summary has the fields of Load in test/bench/wrk.ts.
+func summary(took [][]time.Duration, elapsed time.Duration) any {
+	all := slices.Concat(took...)
+	slices.Sort(all)
+	ms := func(share float64) float64 { return all[int(share*float64(len(all)-1))].Seconds() * 1000 }
+	return map[string]any{
+		"perSecond": float64(len(all)) / elapsed.Seconds(), "requests": len(all), "p50Ms": ms(0.5), "p99Ms": ms(0.99), "failures": 0,
 	}
 }

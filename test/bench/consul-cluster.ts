@@ -1,0 +1,101 @@
+// Consul itself, to compare with: three servers, a client agent, and one with its DNS cache on.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { temporaryFolder } from "../e2e/agent-process.ts";
+import { freePorts } from "../e2e/free-ports.ts";
+import { createCertificates, NODES, urlOf } from "./cluster.ts";
+import { runNodes, type Running } from "./running.ts";
+import { sent, type Access } from "./systems.ts";
+
+export const CONSUL = process.env["CONSUL"] ?? Bun.which("consul");
+
+const ROOT_TOKEN = "00000000-0000-4000-8000-000000000001";
+const AGENTS = [...NODES, 3, 4];
+
+export interface ClientAgent {
+  readonly url: string;
+  readonly dns: string;
+}
+
+export interface ConsulCluster extends Running {
+  readonly caFile: string;
+  readonly admin: Access;
+  readonly agent: ClientAgent;
+  readonly cachingAgent: ClientAgent;
+}
+
+/** Undefined: there is none, or the command is Konsul's. */
+export function consulVersion(): string | undefined {
+  if (CONSUL === null) return undefined;
+  const text = Bun.spawnSync([CONSUL, "version"]).stdout.toString();
+  return /konsul/i.test(text) ? undefined : text.split("\n")[0];
+}
+
+/** Secured: ACLs, TLS on the servers' HTTP ports, and mutual TLS for RPC. */
+export async function startConsulCluster(isSecured: boolean): Promise<ConsulCluster> {
+  const certificates = isSecured ? createCertificates() : undefined;
+  const folder = temporaryFolder("consul-bench");
+  const free = freePorts(4 * AGENTS.length);
+  const ports = AGENTS.map((at) => ({
+    http: free[at],
+    dns: free[5 + at],
+    serf_lan: free[10 + at],
+    server: free[15 + at],
+  }));
+  const hasHttps = (at: number): boolean => isSecured && at < NODES.length;
+  const security = certificates && {
+    ca_file: certificates.caFile,
+    cert_file: certificates.certFile,
+    key_file: certificates.keyFile,
+    verify_outgoing: true,
+    verify_incoming_rpc: true,
+    primary_datacenter: "dc1",
+    // DNS has no token of its own.
+    acl: { enabled: true, default_policy: "deny", tokens: { master: ROOT_TOKEN, default: ROOT_TOKEN } },
+  };
+  const commands = ports.map((own, at) => {
+    const file = join(folder, `n${at}.json`);
+    const config = {
+      node_name: `consul-${at}`,
+      data_dir: join(folder, `n${at}`),
+      bind_addr: "127.0.0.1",
+      ports: { ...own, serf_wan: -1, ...(hasHttps(at) ? { http: -1, https: own.http } : {}) },
+      retry_join: NODES.map((other) => `127.0.0.1:${ports[other].serf_lan}`),
+      retry_interval: "1s",
+      disable_update_check: true,
+      disable_host_node_id: true,
+      log_level: "err",
+      performance: { raft_multiplier: 1 },
+      dns_config: { use_cache: at === AGENTS.at(-1) },
+      ...(at < NODES.length ? { server: true, bootstrap_expect: 3 } : {}),
+      ...security,
+    };
+    writeFileSync(file, JSON.stringify(config));
+    return [CONSUL ?? "consul", "agent", `-config-file=${file}`];
+  });
+  const urls = ports.map(({ http }, at) => urlOf(hasHttps(at), http));
+  const admin: Access = certificates ? { tls: { ca: certificates.ca }, headers: { "x-consul-token": ROOT_TOKEN } } : {};
+  const get = async (url: string) => (await fetch(url, admin)).json();
+  const leaderAt = async (): Promise<number | undefined> => {
+    const seen = new Set(await Promise.all(urls.map(async (url) => get(`${url}/v1/status/leader`))));
+    const at = ports.findIndex(({ server }) => seen.has(`127.0.0.1:${server}`));
+    const isWhole = (await get(`${urls[0]}/v1/catalog/nodes`)).length >= AGENTS.length;
+    return seen.size === 1 && at >= 0 && isWhole ? at : undefined;
+  };
+  const term = async (): Promise<number> => Number((await get(`${urls[0]}/v1/agent/self`)).Stats.raft.term);
+  const plan = { folder, commands, urls: urls.slice(0, 3), readyPath: "/v1/status/leader", leaderAt, term };
+  const agentAt = (at: number): ClientAgent => ({ url: urls[at], dns: `127.0.0.1:${ports[at].dns}` });
+  const caFile = certificates?.caFile ?? "";
+  return { ...(await runNodes(plan)), caFile, admin, agent: agentAt(3), cachingAgent: agentAt(4) };
+}
+
+/** Through Consul's API, of either system: a token for the keys under `k/`, the services `s…` and the nodes `n…`. */
+export async function createNarrowToken(url: string, admin: Access): Promise<string> {
+  if (admin.headers === undefined) return "";
+  const prefixes = { key: "k/", service: "s", node: "n" };
+  const Rules = Object.entries(prefixes)
+    .map(([resource, prefix]) => `${resource}_prefix "${prefix}" { policy = "write" }`)
+    .join("\n");
+  await sent(`${url}/v1/acl/policy`, { Name: "narrow", Rules }, admin, "PUT");
+  return (await sent(`${url}/v1/acl/token`, { Policies: [{ Name: "narrow" }] }, admin, "PUT")).SecretID;
+}
