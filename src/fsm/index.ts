@@ -29,7 +29,7 @@ export * from "./kv/kv-command.ts";
 export * from "./kv/kv-result.ts";
 export type * from "./kv/kv-queries.ts";
 export { KEYS_TABLE, lockCount, readKvRow, type KvRow, type KvView } from "./kv/kv-row.ts";
-export { viewOfEntry, viewOfPair, withoutValue } from "./kv/kv-view.ts";
+export { viewOfPair, viewsIn, type KvViews } from "./kv/kv-view.ts";
 export type * from "./leases/lease-command.ts";
 export * from "./limits.ts";
 export { isNamedQuery } from "./prepared/prepared-queries.ts";

@@ -1,5 +1,6 @@
 import {
   copyBytes,
+  freeBuffer,
   GREETING_MS,
   PAUSE_MS,
   type Claim,
@@ -10,7 +11,7 @@ import {
 import { FloodGuard } from "./flood-guard.ts";
 import { FrameReader, type Settings } from "./frame-reader.ts";
 import { FrameWriter } from "./frame-writer.ts";
-import { ConnectionError, ERROR, SETTING, UINT31_MAX, type ErrorCode } from "./frames.ts";
+import { ConnectionError, FRAME_BYTES_MAX, ERROR, SETTING, UINT31_MAX, type ErrorCode } from "./frames.ts";
 import { Streams, type StreamParts } from "./streams.ts";
 
 /** How long a closed connection waits for the client to close it too. To destroy it at once could discard the GOAWAY. */
@@ -22,7 +23,8 @@ const ROUND_TRIP_MS_MAX = 1000;
 
 /** The part of `net.Socket` that a connection uses. Its owner handles `error`, which `close` follows. */
 export interface Http2Socket {
-  write(bytes: Uint8Array): boolean;
+  /** `onWritten`: the socket no longer needs the bytes. */
+  write(bytes: Uint8Array, onWritten?: () => void): boolean;
   end(): unknown;
   destroy(): unknown;
   pause(): unknown;
@@ -151,12 +153,17 @@ export class Connection implements Holder {
       this.#hasSentPreface = true;
       outflow.sendQueued();
       const { unsentBytes } = this.#writer;
-      if (unsentBytes > 0 && !this.#socket.write(this.#writer.take())) this.#blockedBytes = unsentBytes;
+      if (unsentBytes > 0 && !this.#write(this.#writer.take())) this.#blockedBytes = unsentBytes;
     }
     this.#isFlushScheduled = false;
     if (this.#blockedBytes > 0) this.#options.requestAccounting(this);
     if (this.#state === "draining" && this.streams.openCount === 0) this.#close();
     else if (this.#blockedBytes === 0 && outflow.canSendQueued) this.#scheduleFlush();
+  }
+
+  /** A large buffer is freed at once, so that the next one is in memory that needs no page faults. */
+  #write(frames: Uint8Array): boolean {
+    return this.#socket.write(frames, frames.length > FRAME_BYTES_MAX ? () => freeBuffer(frames.buffer) : undefined);
   }
 
   acknowledgePing(): void {

@@ -3,6 +3,8 @@ import type { HeaderBlock } from "./hpack-encoder.ts";
 
 /** The smallest buffer, and the largest of which an idle connection keeps the unused part. */
 const BUFFER_BYTES = 4096;
+/** Room for the frame headers of a large write, and for the trailers behind it. */
+const SPARE_BYTES = 512;
 /** A dynamic table size update to 0. */
 const EMPTY_TABLE = Uint8Array.of(0x20);
 
@@ -23,7 +25,7 @@ export class FrameWriter {
     return this.#end - this.#start;
   }
 
-  /** Removes the frames. Their bytes are never overwritten, so the socket may keep them. */
+  /** Removes the frames. Their bytes are never overwritten, and above `FRAME_BYTES_MAX` their buffer is the caller's. */
   take(): Uint8Array {
     const bytes = this.#buffer.subarray(this.#start, this.#end);
     this.#start = this.#end;
@@ -58,6 +60,11 @@ export class FrameWriter {
       flags = 0;
     }
     this.#frame(type, flags | FLAG.endHeaders, id, rest);
+  }
+
+  /** Makes room for the DATA frames of so many bytes at once, as each growth would copy the frames before. */
+  expectData(bytes: number): void {
+    if (bytes > FRAME_BYTES_MAX && this.#end + bytes > this.#buffer.length) this.#grow(bytes);
   }
 
   data(id: number, bytes: Uint8Array, isLast: boolean): void {
@@ -109,7 +116,7 @@ export class FrameWriter {
 
   #grow(size: number): void {
     const used = this.unsentBytes;
-    const grown = Buffer.allocUnsafe(Math.max(BUFFER_BYTES, 2 * (used + size)));
+    const grown = Buffer.allocUnsafeSlow(Math.max(BUFFER_BYTES, 2 * used + size + SPARE_BYTES));
     this.#buffer.copy(grown, 0, this.#start, this.#end);
     this.#buffer = grown;
     this.#start = 0;

@@ -46,6 +46,12 @@ export class Outflow {
     if (this.#window > UINT31_MAX) throw windowTooLarge();
   }
 
+  /** So many bytes are about to be sent, as far as the connection permits. */
+  expect(bytes: number): void {
+    // The last frame of a write may end beyond its limit.
+    this.writer.expectData(Math.min(bytes, this.#window, WRITE_BYTES + FRAME_BYTES_MAX - this.writer.unsentBytes));
+  }
+
   send(id: number, bytes: Uint8Array): void {
     this.#window -= bytes.length;
     this.writer.data(id, bytes, false);

@@ -250,6 +250,7 @@ export class Stream implements Http2Stream, Sender, BodyOwner, Holder {
   /** Returns the bytes that did not fit. */
   #sendFrame(bytes: Uint8Array): Uint8Array {
     const { outflow } = this.#owner;
+    outflow.expect(Math.min(bytes.length, this.#window));
     const size = Math.min(bytes.length, this.#window, outflow.frameBytesMax);
     const isWhole = size === bytes.length;
     this.#window -= size;

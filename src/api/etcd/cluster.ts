@@ -1,6 +1,6 @@
 import { diskFault } from "../../app/index.ts";
 import { copySpan, type LogIndex } from "../../base/index.ts";
-import { viewOfEntry, type KeySource } from "../../fsm/index.ts";
+import { viewsIn, type KeySource } from "../../fsm/index.ts";
 import { toEtcdId, type Call } from "./call.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import type * as M from "./messages.ts";
@@ -88,8 +88,7 @@ const HASHED_IN_STEP = 100;
 
 function* hashInSteps(source: KeySource): Generator<undefined, number> {
   let [hash, count] = [0, 0];
-  for (const entry of source.entries({})) {
-    const { key, value, modifyIndex } = viewOfEntry(entry);
+  for (const { key, value, modifyIndex } of viewsIn(source, {}, { length: source.countIn({}), isNames: false })) {
     hash = Bun.hash.xxHash32(copySpan(value), Bun.hash.xxHash32(copySpan(key), hash ^ (modifyIndex >>> 0)));
     count += 1;
     if (count % HASHED_IN_STEP === 0) yield;

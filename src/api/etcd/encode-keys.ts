@@ -1,6 +1,6 @@
 // Encodes lists of keys straight from their stored rows: one buffer, and one copy of each value.
-import { copyInto, EMPTY_BYTES, type ByteSpan } from "../../base/index.ts";
-import { leaseNumber, versionOf, type KvView, type OutputGate } from "../../fsm/index.ts";
+import { assert, copyInto, EMPTY_BYTES, type ByteSpan } from "../../base/index.ts";
+import { leaseNumber, versionOf, type KvView, type KvViews, type OutputGate } from "../../fsm/index.ts";
 import { EncodedList } from "./encoded-list.ts";
 import { KeyValue } from "./messages.ts";
 import { encode } from "./protobuf.ts";
@@ -27,10 +27,7 @@ export interface KeyListTerms {
 }
 
 /** The bytes that `encode` gives for each `KeyValue`. */
-export function* encodeKeys(
-  views: readonly KvView[],
-  { gate, field, reserve }: KeyListTerms,
-): Generator<undefined, EncodedList> {
+export function* encodeKeys(views: KvViews, { gate, field, reserve }: KeyListTerms): Generator<undefined, EncodedList> {
   let size = 0;
   let count = 0;
   for (const view of views) {
@@ -50,6 +47,7 @@ export function* encodeKeys(
     }
     at = writeKeyValue(list.bytes, writeNumber(list.bytes, at, tag, encodedSizeOf(view)), view);
   }
+  assert(at === list.to, "A list must not change while it is encoded");
   return list;
 }
 

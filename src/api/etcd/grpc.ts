@@ -1,5 +1,5 @@
 import { isStreamStatus, type StreamStatus as Status } from "../../app/index.ts";
-import { messageOf, type Rejection } from "../../base/index.ts";
+import { freeBuffer, messageOf, type Rejection } from "../../base/index.ts";
 import { encodeHeaders, type HeaderBlock, type Http2Stream } from "../../http2/index.ts";
 import { LightRequest, LightResponse } from "../http/index.ts";
 import { GRPC, isGrpcType } from "./body.ts";
@@ -18,6 +18,8 @@ const HEADER_FIELDS = [
 ] as const;
 const HEADERS = encodeHeaders(HEADER_FIELDS);
 const SUCCESS = encodeHeaders([["grpc-status", "0"]]);
+/** A larger response is freed once it is sent, so that the next one is in memory that needs no page faults. */
+const FREED_BYTES_MIN = 16 * 1024;
 /** Clients reject larger trailers. */
 const STATUS_MESSAGE_MAX = 4096;
 
@@ -103,8 +105,9 @@ class GrpcCall {
     const body = response instanceof LightResponse ? response.body : await response.bytes();
     if (isRead) this.#reserve(body.length);
     if (body.length > 0 && this.#respond()) this.#stream.write(body);
-    if (response instanceof LightResponse) this.#end("0", "");
-    else this.#endAs(response);
+    if (!(response instanceof LightResponse)) return this.#endAs(response);
+    this.#end("0", "");
+    if (body.length > FREED_BYTES_MIN) void this.#stream.untilDrained().then(() => freeBuffer(body.buffer));
   }
 
   async serveStream(): Promise<void> {

@@ -1,14 +1,6 @@
 import { erasedMeanwhile } from "../../app/index.ts";
 import { copySpan } from "../../base/index.ts";
-import {
-  rangeOf,
-  viewOfEntry,
-  withoutValue,
-  type KeyRead,
-  type KeySource,
-  type KvView,
-  type OutputGate,
-} from "../../fsm/index.ts";
+import { rangeOf, viewsIn, type KeyRead, type KeySource, type OutputGate } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import { encodedSizeOf, encodeKeys } from "./encode-keys.ts";
 import type { EncodedList } from "./encoded-list.ts";
@@ -31,7 +23,7 @@ type RangeOutput = Output<unknown, GivenOf<typeof RangeStreamResponse>>;
 interface Part {
   readonly kvs: EncodedList;
   /** The number of its keys. */
-  readonly size: number;
+  readonly length: number;
   /** The first key after the part; undefined: there is none. */
   readonly next: Uint8Array | undefined;
 }
@@ -63,7 +55,7 @@ async function sendRange(call: Call, request: RangeRequest, out: RangeOutput): P
   for (let [from, count] = [read.from, 0]; !out.isEnded; await out.untilRoom()) {
     const denial = call.denial();
     if (denial !== undefined) throw denial;
-    const { kvs, size, next } = await replica.lists.run(
+    const { kvs, length, next } = await replica.lists.run(
       readPart(source, { ...read, from, limit: limit - count }, call.caller.gate),
     );
     const unsent = rangeOf({ ...read, from });
@@ -71,7 +63,7 @@ async function sendRange(call: Call, request: RangeRequest, out: RangeOutput): P
     if (request.revision > 0 ? retractions.hasErasure(index, unsent) : retractions.affectsState(index, unsent))
       throw erasedMeanwhile();
     if (out.isOverBudget) throw overLimit("too many responses of streams wait for their clients");
-    count += size;
+    count += length;
     if (next === undefined || count === limit) {
       const rest = next === undefined ? 0 : source.countIn(rangeOf({ ...read, from: next }));
       return out.send({ range_response: { header, kvs, more: rest > 0 && !read.isCount, count: count + rest } });
@@ -82,17 +74,18 @@ async function sendRange(call: Call, request: RangeRequest, out: RangeOutput): P
 }
 
 function* readPart(source: KeySource, read: KeyRead, gate: OutputGate): Generator<undefined, Part> {
-  const views: KvView[] = [];
+  const { isNames } = read;
+  const range = rangeOf(read);
+  let length = 0;
   let size = 0;
   let next: Uint8Array | undefined;
-  for (const entry of source.entries(rangeOf(read))) {
-    const view = read.isNames ? withoutValue(viewOfEntry(entry)) : viewOfEntry(entry);
+  for (const view of viewsIn(source, range, { length: source.countIn(range), isNames })) {
     size += encodedSizeOf(view);
-    if (views.length === read.limit || (size > PART_BYTES_MAX && views.length > 0)) {
+    if (length === read.limit || (size > PART_BYTES_MAX && length > 0)) {
       next = copySpan(view.key);
       break;
     }
-    if (views.push(view) % READ_IN_STEP === 0) yield;
+    if (++length % READ_IN_STEP === 0) yield;
   }
-  return { kvs: yield* encodeKeys(views, { gate }), size: views.length, next };
+  return { kvs: yield* encodeKeys(viewsIn(source, range, { length, isNames }), { gate }), length, next };
 }

@@ -7,7 +7,7 @@ import {
   type EtcdFound,
   type FoundKeys,
   type KvPair,
-  type KvView,
+  type KvViews,
   type OutputGate,
 } from "../../fsm/index.ts";
 import { encodeKeys, type KeyListTerms } from "./encode-keys.ts";
@@ -26,7 +26,7 @@ export function toKeyValue({ key, row }: KvPair, gate: OutputGate): GivenOf<type
 }
 
 export function* toRange(
-  { pairs, count, hasMore }: FoundKeys<KvView>,
+  { pairs, count, hasMore }: FoundKeys<KvViews>,
   terms: KeyListTerms,
 ): Generator<undefined, GivenOf<typeof RangeResponse>> {
   return { kvs: yield* encodeKeys(pairs, terms), count, more: hasMore };
@@ -35,7 +35,7 @@ export function* toRange(
 /** What an operation of a transaction has found, in the state machine or outside it. */
 export type Found =
   | EtcdFound
-  | { readonly kind: "views"; readonly found: FoundKeys<KvView> }
+  | { readonly kind: "views"; readonly found: FoundKeys<KvViews> }
   | { readonly kind: "txn"; readonly hasSucceeded: boolean; readonly found: readonly Found[] };
 
 /** The responses to the operations of a transaction. With few keys, it ends in its first step. */

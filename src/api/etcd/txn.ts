@@ -9,7 +9,7 @@ import {
   type FoundKeys,
   type KeyRead,
   type KeySource,
-  type KvView,
+  type KvViews,
 } from "../../fsm/index.ts";
 import { onlyIfDeleting } from "../../replica/index.ts";
 import { doneOrThrow, tooManyKeys, type Call } from "./call.ts";
@@ -92,7 +92,7 @@ async function writeOrDelete(call: Call, branches: EtcdBranches): Promise<Outcom
 /** The ranges of a transaction that are read outside the state machine. */
 class Reads {
   readonly #call: Call;
-  readonly #found = new Map<KeyRead, FoundKeys<KvView>>();
+  readonly #found = new Map<KeyRead, FoundKeys<KvViews>>();
   #keysLeft: number = COMMAND_LIMITS.deletePrefixMax;
   #bytesLeft: number = COMMAND_LIMITS.etcdFoundBytesMax;
 
@@ -104,8 +104,9 @@ class Reads {
   async run(one: KeyRead, source: KeySource): Promise<void> {
     const found = await this.#call.context.replica.lists.run(findKeys(source, one));
     this.#keysLeft -= found.pairs.length;
+    if (this.#keysLeft < 0) throw tooManyKeys();
     for (const { key, value } of found.pairs) this.#bytesLeft -= key.to - key.from + value.to - value.from;
-    if (this.#keysLeft < 0 || this.#bytesLeft < 0) throw tooManyKeys();
+    if (this.#bytesLeft < 0) throw tooManyKeys();
     this.#found.set(one, found);
   }
 

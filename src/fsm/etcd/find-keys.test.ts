@@ -77,7 +77,7 @@ test("a read finds what sorting all rows gives, outside a transaction and within
     const wanted = expected(fsm, read);
     expect(found.at(-1).found).toEqual(wanted);
     const views = runAll(findKeys(fsm.kv.moment(), read));
-    expect({ ...views, pairs: views.pairs.map(pairOfView) }).toEqual(wanted);
+    expect({ ...views, pairs: Array.from(views.pairs, pairOfView) }).toEqual(wanted);
   }
   expect(fsm.kv.countIn({})).toBeGreaterThan(500);
 });
@@ -118,8 +118,8 @@ test.each([
   const { fsm, read } = counting(3000);
   const page = { ...ALL, ...options };
   read.rows = 0;
-  expect(runAll(findKeys(fsm.kv.moment(), page))).toMatchObject({ count: 3000, pairs: { length: size } });
-  expect(read.rows).toBeLessThanOrEqual(size + 1);
+  const { count, pairs } = runAll(findKeys(fsm.kv.moment(), page));
+  expect([count, [...pairs].length, read.rows]).toEqual([3000, size, size]);
   read.rows = 0;
   const { found } = apply(fsm, put("k-new", utf8("1")), { kind: "read", read: page });
   expect(found[1].found).toMatchObject({ count: 3001, pairs: { length: size } });

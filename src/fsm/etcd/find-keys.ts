@@ -1,7 +1,7 @@
 import { compareBytes, compareSpans, format, type KeyRange, type LogIndex, type TableEntry } from "../../base/index.ts";
 import type { KeySource, KvPair } from "../kv/kv-queries.ts";
-import { readCreateIndex, type KvView } from "../kv/kv-row.ts";
-import { viewOfEntry, withoutValue } from "../kv/kv-view.ts";
+import { KvViewReader, readCreateIndex, type KvView } from "../kv/kv-row.ts";
+import { viewsIn, type KvViews } from "../kv/kv-view.ts";
 import { COMMAND_LIMITS } from "../limits.ts";
 import { sortInSteps } from "./sort-in-steps.ts";
 
@@ -33,8 +33,8 @@ export const keyRead = record({
 
 export type KeyRead = format.ValueOf<typeof keyRead>;
 
-export interface FoundKeys<Pair = KvPair> {
-  readonly pairs: readonly Pair[];
+export interface FoundKeys<Pairs = readonly KvPair[]> {
+  readonly pairs: Pairs;
   /** Of all keys in the range, whatever the limit. */
   readonly count: number;
   /** The limit left something out. */
@@ -68,34 +68,45 @@ function matchesRead(read: KeyRead): number {
 }
 
 /** Reads in small steps. The source must not change until the last use of the result. */
-export function* findKeys(source: KeySource, read: KeyRead): Generator<undefined, FoundKeys<KvView>> {
+export function* findKeys(source: KeySource, read: KeyRead): Generator<undefined, FoundKeys<KvViews>> {
   const { limit, by, order, isNames } = read;
-  if (read.isCount) return { pairs: [], count: source.countIn(rangeOf(read)), hasMore: false };
   if (asksForOneByAge(read)) return yield* findOneByAge(source, read);
-  const enough = matchesRead(read);
-  const matches: KvView[] = [];
-  let count = 0;
-  for (const entry of source.entries(scanOf(read))) {
-    const view = viewOfEntry(entry);
-    if (isWithin(read.modified, view.modifyIndex) && isWithin(read.created, view.createIndex)) matches.push(view);
-    count += 1;
-    if (matches.length === enough) break;
-    if (count % READ_IN_STEP === 0) yield;
+  const count = source.countIn(rangeOf(read));
+  if (read.isCount) return { pairs: [], count, hasMore: false };
+  if (by === "key" && !hasFilter(read)) {
+    const length = Math.min(count, limit || Infinity);
+    return { pairs: viewsIn(source, scanOf(read), { length, isNames }), count, hasMore: count > length };
   }
-  if (matches.length === enough) count = source.countIn(rangeOf(read));
+  const matches = yield* findMatches(source, read);
   const sorted = by === "key" ? matches : yield* sortInSteps(matches, comparison(by, order));
-  const hasMore = limit > 0 && sorted.length > limit;
-  const found = hasMore ? sorted.slice(0, limit) : sorted;
-  return { pairs: isNames ? found.map(withoutValue) : found, count, hasMore };
+  const found = sorted.slice(0, limit || Infinity);
+  if (isNames) for (const view of found) view.dropValue();
+  return { pairs: found, count, hasMore: sorted.length > found.length };
+}
+
+function* findMatches(source: KeySource, read: KeyRead): Generator<undefined, readonly KvViewReader[]> {
+  const enough = matchesRead(read);
+  const matches: KvViewReader[] = [];
+  let view = new KvViewReader();
+  let count = 0;
+  for (const entry of source.entries({ ...scanOf(read), reusesEntry: true })) {
+    view.read(entry);
+    if (isWithin(read.modified, view.modifyIndex) && isWithin(read.created, view.createIndex)) {
+      if (matches.push(view) === enough) break;
+      view = new KvViewReader();
+    }
+    if (++count % READ_IN_STEP === 0) yield;
+  }
+  return matches;
 }
 
 /** The oldest or the newest key: each waiter of a lock or an election asks for it among all the others. */
-function asksForOneByAge({ limit, by, order, modified }: KeyRead): boolean {
-  return limit === 1 && by === "created" && order !== "none" && modified.min + modified.max === 0;
+function asksForOneByAge({ limit, by, order, isCount, modified }: KeyRead): boolean {
+  return limit === 1 && by === "created" && order !== "none" && !isCount && modified.min + modified.max === 0;
 }
 
 /** Reads only the create index of the rows that it does not return. */
-function* findOneByAge(source: KeySource, read: KeyRead): Generator<undefined, FoundKeys<KvView>> {
+function* findOneByAge(source: KeySource, read: KeyRead): Generator<undefined, FoundKeys<KvViews>> {
   const sign = read.order === "descending" ? -1 : 1;
   let count = 0;
   let matchCount = 0;
@@ -111,8 +122,9 @@ function* findOneByAge(source: KeySource, read: KeyRead): Generator<undefined, F
     count += 1;
     if (count % READ_IN_STEP === 0) yield;
   }
-  const found = best === undefined ? [] : [viewOfEntry(best)];
-  return { pairs: read.isNames ? found.map(withoutValue) : found, count, hasMore: matchCount > 1 };
+  const found = best === undefined ? [] : [new KvViewReader().read(best)];
+  if (read.isNames) found[0]?.dropValue();
+  return { pairs: found, count, hasMore: matchCount > 1 };
 }
 
 /** Empty if the end is not behind the beginning. */

@@ -1,10 +1,10 @@
-import { assert, compareBytes, spanOf, type KeyRange, type LogIndex, type TableEntry } from "../../base/index.ts";
+import { assert, ByteReader, compareBytes, type KeyRange, type LogIndex, type TableEntry } from "../../base/index.ts";
 import type { ChangeFeed } from "../feed/change-feed.ts";
 import type { TableMoment } from "../state/state-table.ts";
 import { keyAfter, prefixEnd } from "../table/byte-keys.ts";
 import type { KeyMarks } from "./key-marks.ts";
 import type { KvTable } from "./kv-apply.ts";
-import { readCreateIndex, readKvHead, readKvView, readValueBytes, type KvRow, type KvView } from "./kv-row.ts";
+import { readCreateIndex, readKvHead, KvViewReader, readValueBytes, type KvRow, type KvView } from "./kv-row.ts";
 
 export interface KvPair {
   readonly key: Uint8Array;
@@ -83,7 +83,7 @@ const PAGE_BYTES_MAX = 8 * 1024 * 1024;
 export function createKvQueries(table: KvTable, feed: ChangeFeed, marks: KeyMarks): KvQueries {
   return {
     get: (key) => table.get(key),
-    view: (key) => table.getPart(key, (row) => readKvView(spanOf(key), row)),
+    view: (key) => table.getPart(key, (row) => new KvViewReader().read({ key: new ByteReader(key), row })),
     valueBytesOf: (key) => table.getPart(key, readValueBytes) ?? 0,
     ...rowsOf(table),
     moment: () => momentOf(table.moment()),
@@ -110,13 +110,12 @@ function momentOf(moment: TableMoment<KvRow>): KvMoment {
   };
 }
 
-type Rows = KvTable | TableMoment<KvRow>;
+type Rows = Pick<KvTable, "range" | "keys" | "parts" | "entries" | "countIn">;
 
 export function rowsOf(table: Rows): KvRows {
   return {
     entries: (range) => table.entries(range),
-    // Only a frozen table knows the places of its keys.
-    countIn: (range) => ("moment" in table ? table.moment() : table).countIn(range),
+    countIn: (range) => table.countIn(range),
     range: (range) => table.range(range),
     keys: (range) => table.keys(range),
     createIndexes: (range) => table.parts(range, readCreateIndex),

@@ -1,12 +1,43 @@
-// Converts between keys whose bytes stay in the table, and those that own their bytes.
-import { copySpan, EMPTY_BYTES, spanOf, type TableEntry } from "../../base/index.ts";
-import type { KvPair } from "./kv-queries.ts";
-import { kvRow, readKvView, type KvView } from "./kv-row.ts";
+// Keys whose bytes stay in the table.
+import { copySpan, spanOf, type KeyRange, type TableEntry } from "../../base/index.ts";
+import type { KeySource, KvPair } from "./kv-queries.ts";
+import { kvRow, KvViewReader, type KvView } from "./kv-row.ts";
 
-const NO_VALUE = spanOf(EMPTY_BYTES);
+/** It can be read several times. Each view is valid only until the next one is taken. */
+export interface KvViews extends Iterable<KvView> {
+  readonly length: number;
+}
 
-export function viewOfEntry({ key, row }: TableEntry): KvView {
-  return readKvView({ bytes: key.source, from: key.at, to: key.at + key.remaining }, row);
+/** The first `length` keys of a range, which must have so many. */
+export function viewsIn(
+  source: KeySource,
+  range: KeyRange,
+  { length, isNames }: { readonly length: number; readonly isNames: boolean },
+): KvViews {
+  const entries = (): Iterator<TableEntry> => source.entries({ ...range, reusesEntry: true })[Symbol.iterator]();
+  return { length, [Symbol.iterator]: () => new ViewCursor(entries(), length, isNames) };
+}
+
+class ViewCursor implements Iterator<KvView, undefined> {
+  readonly #entries: Iterator<TableEntry>;
+  readonly #isNames: boolean;
+  readonly #result = { done: false, value: new KvViewReader() } as const;
+  #left: number;
+
+  constructor(entries: Iterator<TableEntry>, length: number, isNames: boolean) {
+    this.#entries = entries;
+    this.#left = length;
+    this.#isNames = isNames;
+  }
+
+  next(): IteratorResult<KvView, undefined> {
+    const step = this.#left === 0 ? undefined : this.#entries.next();
+    if (step === undefined || step.done === true) return { done: true, value: undefined };
+    this.#left -= 1;
+    const view = this.#result.value.read(step.value);
+    if (this.#isNames) view.dropValue();
+    return this.#result;
+  }
 }
 
 export function viewOfPair({ key, row }: KvPair): KvView {
@@ -26,8 +57,4 @@ export function pairOfView({ key, value, flags, createIndex, modifyIndex, lock, 
     ...(lease === undefined ? {} : { lease }),
   };
   return { key: copySpan(key), row: kvRow(row) };
-}
-
-export function withoutValue({ key, flags, createIndex, modifyIndex, lock, version, lease }: KvView): KvView {
-  return { key, value: NO_VALUE, flags, createIndex, modifyIndex, lock, version, lease };
 }

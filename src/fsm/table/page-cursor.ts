@@ -15,6 +15,8 @@ export class PageCursor implements IterableIterator<TableEntry> {
   #at: number;
   /** The place in the leaf that is behind the last one to give. */
   #end = 0;
+  /** The last result, if the range lets it serve again. */
+  #reused: IteratorYieldResult<TableEntry> | undefined;
 
   constructor(root: Node, range: KeyRange) {
     this.#range = range;
@@ -35,7 +37,7 @@ export class PageCursor implements IterableIterator<TableEntry> {
       const place = this.#at;
       if (this.#by === 1 ? place < this.#end : place > this.#end) {
         this.#at += this.#by;
-        return { done: false, value: { key: leaf.key(place), row: leaf.row(place) } };
+        return this.#resultAt(leaf, place);
       }
       const isLast = this.#by === 1 ? this.#end < leaf.count : this.#end >= 0;
       const next = isLast ? undefined : this.#nextLeaf();
@@ -43,6 +45,18 @@ export class PageCursor implements IterableIterator<TableEntry> {
       this.#enter(next);
     }
     return { done: true, value: undefined };
+  }
+
+  #resultAt(leaf: Leaf, place: number): IteratorYieldResult<TableEntry> {
+    const reused = this.#reused;
+    if (reused !== undefined) {
+      leaf.key(place, reused.value.key);
+      leaf.row(place, reused.value.row);
+      return reused;
+    }
+    const result = { done: false, value: { key: leaf.key(place), row: leaf.row(place) } } as const;
+    if (this.#range.reusesEntry === true) this.#reused = result;
+    return result;
   }
 
   #enter(leaf: Leaf | undefined): void {
