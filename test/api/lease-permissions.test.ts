@@ -63,9 +63,33 @@ describe.each(["follower", "client agent"])("at a %s", (place) => {
       const secret = await tokenOf(rules);
       for (const path of paths) {
         const { text } = await etcd(secret, path, path.endsWith("grant") ? { TTL: 3600 } : { ID: 404 });
-        expect([rules, path, !text.includes("permission denied")]).toEqual([rules, path, isAllowed]);
+        const isOpen = isAllowed || (path.endsWith("timetolive") && !JSON.stringify(rules).includes("session"));
+        expect([rules, path, !text.includes("permission denied")]).toEqual([rules, path, isOpen]);
       }
     }
+  });
+
+  test("the reader of a key reads the TTL of its lease, and learns no other key", async () => {
+    const reading = kv({ prefix: "dns/" }, "read");
+    const reader = await tokenOf([reading]);
+    const ID = await grant(root);
+    const ask = async (secret, keys = false) => etcd(secret, "lease/timetolive", { ID, keys });
+    expect((await ask(reader)).status).toBe(403);
+    await attach(root, "hidden/1", ID);
+    expect((await ask(reader)).status).toBe(403);
+    await attach(root, "dns/1", ID);
+    for (const secret of [reader, await tokenOf('key_prefix "dns/" { policy = "read" }')]) {
+      const { body } = await ask(secret);
+      expect([body.grantedTTL, body.keys]).toEqual(["3600", undefined]);
+    }
+    const denied = await ask(reader, true);
+    expect([denied.status, denied.text.includes("hidden")]).toEqual([403, false]);
+    await remove("hidden/1");
+    expect((await ask(reader, true)).body.keys).toEqual([btoa("dns/1")]);
+    expect((await ask(await tokenOf([reading, { resource: "session", capabilities: ["deny"] }]))).status).toBe(403);
+    await etcd(root, "lease/revoke", { ID });
+    expect((await ask(reader)).body.TTL).toBe("-1");
+    expect((await ask(await tokenOf('node_prefix "" { policy = "read" }'))).status).toBe(403);
   });
 
   test("an application ends its own leases, and no other lease or session", async () => {

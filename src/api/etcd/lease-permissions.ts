@@ -1,8 +1,8 @@
 // Who may do what with a lease. `session:write` and `session:read` cover all leases, and all sessions of the other APIs.
 // An application needs neither: as in etcd, writing keys is enough to hold leases. It can end only its own.
-import { isAllowedBy, tokenRulesOf } from "../../acl/index.ts";
-import { missingPermission, type Caller } from "../../app/index.ts";
-import { EMPTY_BYTES } from "../../base/index.ts";
+import { hasRuleFor, isAllowedBy, tokenRulesOf } from "../../acl/index.ts";
+import { missingPermission, type Caller, type ServerContext } from "../../app/index.ts";
+import { EMPTY_BYTES, keyText } from "../../base/index.ts";
 import { commandSince, leaseOwnerOf, type AclIdentity, type AclNeed, type LeaseRow } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import { scopeOf } from "./permissions.ts";
@@ -13,22 +13,41 @@ const WRITE_ALL: AclNeed = { resource: "session", capability: "write", scope: { 
 const READ_ALL: AclNeed = { ...WRITE_ALL, capability: "read" };
 
 /** To grant and renew any lease, and to try a revoke. */
-export const HOLD_LEASES: Demand = keyWriterOr(WRITE_ALL);
-/** To inspect any lease, and to list those that `mayList`. */
-export const READ_LEASES: Demand = keyWriterOr(READ_ALL);
+export const HOLD_LEASES: Demand = keyUserOr(WRITE_ALL, writesKeys);
+/** To list the leases that `mayList`. */
+export const READ_LEASES: Demand = keyUserOr(READ_ALL, writesKeys);
+/** To ask for the TTL of a lease. `demandTtlOf` decides when its keys are known. */
+export const ASK_FOR_TTL: Demand = keyUserOr(
+  READ_ALL,
+  (identity, { replica, access }) => access.isAllowedByDefault || hasRuleFor(replica.fsm.acl, identity, "kv"),
+);
 
-function keyWriterOr(need: AclNeed): Demand {
-  return (caller, { replica, access }) => {
+/** The reader of a key may know when it expires. So one readable key is enough, and the others stay unknown. */
+export async function demandTtlOf({ caller, context }: Call, id: string): Promise<void> {
+  const readsKey = (identity: AclIdentity): boolean =>
+    context.replica.fsm.leases
+      .keysOf(id)
+      .some((key) => caller.allows(identity, { resource: "kv", capability: "read", scope: { exact: keyText(key) } }));
+  await keyUserOr(READ_ALL, (identity) => writesKeys(identity, context) || readsKey(identity))(caller, context);
+}
+
+type UsesKeys = (identity: AclIdentity, context: ServerContext) => boolean;
+
+function keyUserOr(need: AclNeed, usesKeys: UsesKeys): Demand {
+  return (caller, context) => {
     const decide = (identity: AclIdentity): void => {
       if (caller.allows(identity, need)) return;
-      const rules = tokenRulesOf(replica.fsm.acl).of(identity);
+      const rules = tokenRulesOf(context.replica.fsm.acl).of(identity);
       // Only a rule that denies sessions outweighs the default.
       const isDenied = !isAllowedBy(rules, READ_ALL, true);
-      if (isDenied || !rules.writesSomeKey(access.isAllowedByDefault))
-        throw missingPermission(need, caller.isAnonymous);
+      if (isDenied || !usesKeys(identity, context)) throw missingPermission(need, caller.isAnonymous);
     };
     return caller.whenKnown(() => caller.grant({ decide, isOfCluster: false }));
   };
+}
+
+function writesKeys(identity: AclIdentity, { replica, access }: ServerContext): boolean {
+  return tokenRulesOf(replica.fsm.acl).of(identity).writesSomeKey(access.isAllowedByDefault);
 }
 
 /** The owner of a lease that is granted now; undefined: it has none. */

@@ -3,7 +3,15 @@ import { leaseNumber, type AclNeed } from "../../fsm/index.ts";
 import { atLeader } from "./at-leader.ts";
 import type { Call } from "./call.ts";
 import { CODE, EtcdError } from "./errors.ts";
-import { HOLD_LEASES, mayList, neededToRevoke, newOwnerOf, READ_LEASES } from "./lease-permissions.ts";
+import {
+  ASK_FOR_TTL,
+  demandTtlOf,
+  HOLD_LEASES,
+  mayList,
+  neededToRevoke,
+  newOwnerOf,
+  READ_LEASES,
+} from "./lease-permissions.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import * as M from "./messages.ts";
 
@@ -69,7 +77,7 @@ export async function timeToLive(
   call: Call,
   request: ValueOf<typeof M.LeaseTimeToLiveRequest>,
 ): Promise<GivenOf<typeof M.LeaseTimeToLiveResponse>> {
-  await READ_LEASES(call.caller, call.context);
+  await ASK_FOR_TTL(call.caller, call.context);
   const { ID, keys } = request;
   const forwarded = {
     path: "lease/timetolive",
@@ -83,6 +91,7 @@ export async function timeToLive(
     const { leases } = call.context.replica.fsm;
     const leftMs = call.context.leases.leftMs(id);
     if (leftMs === undefined) return [{ TTL: -1 }];
+    await demandTtlOf(call, id);
     const attached = keys ? leases.keysOf(id) : [];
     await call.demand(...onEach("read", attached));
     const { gate } = call.caller;

@@ -7,7 +7,7 @@ import { campaign, leaderOf, lock, proclaim, resign, unlock } from "./elections.
 import { CODE, EtcdError } from "./errors.ts";
 import { deleteRange } from "./delete-range.ts";
 import { put, range } from "./keys.ts";
-import { HOLD_LEASES, READ_LEASES } from "./lease-permissions.ts";
+import { ASK_FOR_TTL, HOLD_LEASES, READ_LEASES } from "./lease-permissions.ts";
 import { grant, listLeases, revoke, timeToLive } from "./leases.ts";
 import * as M from "./messages.ts";
 import { method, type Method } from "./method.ts";
@@ -97,7 +97,7 @@ export const METHODS: readonly Method[] = [
     request: M.LeaseTimeToLiveRequest,
     response: M.LeaseTimeToLiveResponse,
     handle: timeToLive,
-    needs: READ_LEASES,
+    needs: ASK_FOR_TTL,
     effect: "read",
   }),
   method("Lease/LeaseLeases", ["lease/leases", "kv/lease/leases"], {
