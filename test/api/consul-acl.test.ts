@@ -182,6 +182,20 @@ describe("rules", () => {
     expect((await put("catalog/deregister", { Node: "ext", ServiceID: "theirs" }, token)).status).toBe(403);
   });
 
+  test("a node's token deregisters the services and checks of that node alone", async () => {
+    const { SecretID: token } = await tokenWith('node "db1" { policy = "write" }\nnode "db2" { policy = "read" }');
+    for (const [Node, status] of [
+      ["db1", 200],
+      ["db2", 403],
+    ]) {
+      const rows = { Service: { Service: "web" }, Check: { Name: "up", ServiceID: "web" } };
+      await put("catalog/register", { Node, Address: "127.10.0.20", ...rows });
+      for (const part of [{ CheckID: "up" }, { ServiceID: "web" }])
+        expect((await put("catalog/deregister", { Node, ...part }, token)).status).toBe(status);
+      expect("web" in (await ask(`catalog/node/${Node}`)).body.Services).toBe(status === 403);
+    }
+  });
+
   test("a transaction reads a tree without the keys that are denied", async () => {
     for (const key of ["tree/a", "tree/hidden/b"]) expect((await put(`kv/${key}`, "v")).status).toBe(200);
     const { SecretID: token } = await tokenWith(`

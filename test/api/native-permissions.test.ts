@@ -119,9 +119,14 @@ const ACTIONS = {
   "deregister in the catalog": {
     before: async () => admin("PUT /v1/catalog/register", { Node: "old", Address: "h", Service: { Service: "gone" } }),
     isUsedUp: true,
+    alsoBy: ["PUT /v1/catalog/deregister", { Node: "old" }],
+    ways: [["DELETE /deregister/none"], ["PUT /v1/catalog/deregister", { Node: "old", ServiceID: "gone" }]],
+  },
+  "deregister in a transaction": {
+    before: async () => admin("PUT /v1/catalog/register", { Node: "old", Address: "h", Service: { Service: "gone" } }),
+    isUsedUp: true,
     ways: [
       ["DELETE /deregister/none"],
-      ["PUT /v1/catalog/deregister", { Node: "old", ServiceID: "gone" }],
       ["PUT /v1/txn", [{ Service: { Verb: "delete", Node: "old", Service: { ID: "gone" } } }]],
     ],
   },

@@ -152,10 +152,9 @@ async function deregister(call: Call): Promise<Reply> {
   const [serviceId, checkId] = [fields.text("ServiceID"), fields.text("CheckID")];
   const { registry } = call.context.replica.fsm;
   const owner = serviceId === "" ? registry.checkOn(node, checkId) : registry.instanceOn(node, serviceId)?.instance;
-  call.access.authorize({
-    ...checkPermission({ node, service: owner?.service ?? "" }, "write"),
-    isRemoval: serviceId !== "",
-  });
+  // Who may remove the whole node may remove any part of it.
+  const service = call.access.allows({ resource: "node", level: "write", name: node }) ? "" : (owner?.service ?? "");
+  call.access.authorize({ ...checkPermission({ node, service }, "write"), isRemoval: serviceId !== "" });
   const part = serviceId !== "" ? { serviceId } : checkId !== "" ? { checkId } : {};
   if (serviceId + checkId === "") await drainLargeNode(call.context.replica.fsm, node, async (one) => write(call, one));
   await write(call, { kind: "registry-deregister", node, ...part });
