@@ -42,7 +42,7 @@ export {
   type CheckRow,
   isMaintenance,
 } from "./registry/check-row.ts";
-export { withoutSecrets, type ChangedKeys } from "./registry/copied-rows.ts";
+export { redactedCheckOf, withoutSecrets, type ChangedKeys } from "./registry/copied-rows.ts";
 export type { CopiedRow } from "./state/copied-row.ts";
 export { asciiLower, pairsOf } from "./registry/fields.ts";
 export { isServerInstance, type InstanceRow } from "./registry/instance-row.ts";

@@ -3,7 +3,7 @@ import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
+import { startCluster, startMachine, stopAgents, temporaryFolder, untilCaughtUp } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -23,7 +23,7 @@ async function securedServer() {
     return { "x-consul-token": (await ask("PUT /v1/acl/token", { Policies: [{ Name }] })).body.SecretID };
   };
   const addressOf = async (node) => (await ask(`GET /v1/catalog/node/${node}`)).body.Node.Address;
-  return { peers, ask, tokenFor, addressOf, root: { "x-konsul-token": token } };
+  return { peers, leader, ask, tokenFor, addressOf, root: { "x-konsul-token": token } };
 }
 
 const untilRejected = async (machine) =>
@@ -93,15 +93,35 @@ test("without ACLs, an agent without a data directory sends the headers of its c
   expect(new Set(seen)).toEqual(new Set(["SECRET"]));
 });
 
-test("the cache of a client agent has no secrets of catalog checks, and a consistent read gets them", async () => {
-  const { peers, ask, root } = await securedServer();
+test("a client agent gets the secrets of catalog checks from a server, and its cache has none", async () => {
+  const { peers, leader, ask, root } = await securedServer();
+  const register = async (Node, Service, Check) =>
+    ask("PUT /v1/catalog/register", { Node, Address: "127.0.0.50", Service: { Service }, Check });
   await ask("PUT /v1/catalog/register", EXTERNAL);
+  await register("Queue", "MQ", { Name: "of the node", Definition });
+  await register("plain", "web", { Name: "c", ServiceID: "web", Definition });
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
-  const read = async (query) => (await machine.call(`GET /v1/health/checks/db${query}`, undefined, root)).body[0];
-  await until("the cache has the check, without secrets", () => read(""), {
-    is: (check) => Bun.deepEquals(check?.Definition, { HTTP: Definition.HTTP }),
-  });
-  expect((await read("?consistent")).Definition).toEqual(Definition);
+  await register("plain", "web", { Name: "c", ServiceID: "web", Definition: { HTTP: Definition.HTTP, Body: "" } });
+  await untilCaughtUp(leader, machine);
+  const read = async (path) => machine.call(`GET /v1/health/${path}`, undefined, root);
+  const paths = ["checks/db", "service/db", "service/MQ", "node/rds", "node/Queue", "state/critical"];
+  for (const path of paths) expect((await read(path)).text, path).toContain(JSON.stringify(Definition));
+  // Only a server returns the empty body.
+  for (const path of ["checks/web", "service/web", "node/plain"]) {
+    expect((await ask(`GET /v1/health/${path}`)).text).toContain('"Body":""');
+    expect((await read(path)).text, path).toContain(JSON.stringify({ HTTP: Definition.HTTP }));
+  }
+
+  const index = (await read("checks/db")).headers.get("x-consul-index");
+  expect((await read(`checks/db?index=${index}&wait=10ms`)).body[0].Definition).toEqual(Definition);
+  const waiting = read(`checks/db?index=${index}`);
+  const changed = { ...Definition, Body: "SECRET 2" };
+  await ask("PUT /v1/catalog/register", { ...EXTERNAL, Check: { ...EXTERNAL.Check, Definition: changed } });
+  expect((await waiting).body[0].Definition).toEqual(changed);
+
+  await leader.stop();
+  expect((await read("checks/db")).body[0].Definition).toEqual({ HTTP: Definition.HTTP });
+  for (const path of paths) expect((await read(path)).text).not.toContain("SECRET");
 });
 
 test("without ACLs, a client agent shows the header and body of a catalog check", async () => {

@@ -2,6 +2,7 @@ import { MalformedBytes, type LogIndex } from "../../base/index.ts";
 import type { KonsulFsm } from "../../fsm/index.ts";
 import type { MessageOf } from "../protocol/messages.ts";
 import { unpackRows } from "../protocol/packed-rows.ts";
+import { RedactedChecks } from "./redacted-checks.ts";
 
 export interface RegistryCacheOptions {
   /** Holds the cached rows, so that the code that reads a server's state can read them. */
@@ -16,6 +17,7 @@ export interface RegistryCacheOptions {
 export class RegistryCache {
   /** The cache has every change that was acknowledged before this time. */
   currentAt = -Infinity;
+  readonly redacted = new RedactedChecks();
   readonly #options: RegistryCacheOptions;
   /** The lineage that the cache's index belongs to. */
   #lineage = "";
@@ -81,7 +83,10 @@ export class RegistryCache {
     const parts = isWhole ? this.#parts.splice(0) : [rows];
     try {
       for (const [at, part] of parts.entries()) {
-        fsm.takeRows({ index: to, rows: unpackRows(part), isWhole: isWhole && at === 0 });
+        const [unpacked, isFirst] = [unpackRows(part), isWhole && at === 0];
+        if (isFirst) this.redacted.clear();
+        for (const row of unpacked) this.redacted.note(row);
+        fsm.takeRows({ index: to, rows: unpacked, isWhole: isFirst });
         // Decoding leaves several times a part's size as garbage. An allocator that retains freed memory would retain
         // that of all parts.
         if (parts.length > 1) Bun.gc(true);

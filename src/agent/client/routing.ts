@@ -171,7 +171,26 @@ export class RequestRouter {
       if (answer !== undefined && answer.status < 500) return answer;
     }
     const isKnown = !access.isEnabled || (await acl.resolve(hashSecret(incoming.caller.secret) ?? ""));
-    return isKnown ? endpoint.handle(context, incoming) : this.#forward(endpoint, incoming);
+    if (!isKnown) return this.#forward(endpoint, incoming);
+    const cached = await endpoint.handle(context, incoming);
+    const isRedacted =
+      cached.ok &&
+      endpoint.shownChecks !== undefined &&
+      cache.redacted.areAmong(endpoint.shownChecks, incoming.rawName, context.replica.fsm.registry);
+    return isRedacted && link.server !== undefined ? this.#completed(endpoint, incoming, cached) : cached;
+  }
+
+  /** A server's response, or else the cached one. A blocking query has already waited at the cache. */
+  async #completed(endpoint: Local, incoming: RequestContext, cached: Response): Promise<Response> {
+    const copy = await copier(incoming);
+    const atOnce = copy(({ searchParams }) => {
+      searchParams.delete("index");
+      searchParams.set("stale", "");
+    });
+    const answer = await this.#forward(endpoint, atOnce).catch(() => undefined);
+    const isAnswered = answer !== undefined && answer.status < 500 && answer.status !== 429;
+    await (isAnswered ? cached : answer)?.body?.cancel();
+    return isAnswered ? answer : cached;
   }
 
   /** @throws ApiError */

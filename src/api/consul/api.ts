@@ -37,6 +37,7 @@ export const CONSUL_API: Api = {
         hasTokenFields: route.body !== undefined && "json" in route.body,
         takesLinkToken: route.takesLinkToken,
         catalogRead: route.catalogRead,
+        shownChecks: route.shownChecks,
         isOperatorAction: isOperatorAction(route),
       };
       const authorize: Endpoint["authorize"] = (context, incoming) => authorizeRoute(route, context, incoming);

@@ -31,6 +31,7 @@ export interface RouteOptions extends Pick<
   | "datacenterInBody"
   | "takesLinkToken"
   | "catalogRead"
+  | "shownChecks"
 > {
   readonly method: Method;
   /**

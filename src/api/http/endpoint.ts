@@ -26,6 +26,9 @@ export type Method = "GET" | "PUT" | "POST" | "DELETE";
  */
 export type AtClient = "process" | "process-until-joined" | "local" | "local-or-server" | "local-or-copy" | "cache";
 
+/** The checks in a response, by the name in its path. `of-instances` includes those of the instances' nodes. */
+export type ShownChecks = "all" | "of-node" | "of-service" | "of-instances";
+
 /** Where a request has the service instance that it is about. */
 export interface InstanceAddress {
   /** `id` undefined: the request gives none. @throws Failure */
@@ -50,6 +53,8 @@ export interface RouteTraits {
   readonly isRepeatable?: true | undefined;
   /** For a client agent, at which an ID may mean another instance than in the catalog. */
   readonly instanceAddress?: InstanceAddress | undefined;
+  /** It returns the definitions of these checks. If its cache lacks a part of one, a client agent asks a server. */
+  readonly shownChecks?: ShownChecks | undefined;
   /** A client agent passes on what this makes of the server's response. */
   readonly rewriteAtClient?:
     | ((context: Context, request: ApiRequest, response: Response) => Promise<Response>)

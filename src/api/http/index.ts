@@ -37,6 +37,7 @@ export {
   type Method,
   type Placement,
   type RouteTraits,
+  type ShownChecks,
 } from "./endpoint.ts";
 export { BlockingRequestLimit } from "./guard/blocking-request-limit.ts";
 export { Cors } from "./guard/cors.ts";

@@ -5,7 +5,7 @@ import { createKonsulFsm } from "../index.ts";
 import { answersOf } from "../testing/answers.ts";
 import { applyNext } from "../testing/log.ts";
 import { checkDefinition } from "./check-row.ts";
-import { withoutSecrets } from "./copied-rows.ts";
+import { redactedCheckOf, withoutSecrets } from "./copied-rows.ts";
 import { checkInput, instanceInput, nodeInput, registration } from "./registry-input.ts";
 import { randomRegistryCommand } from "../testing/registry-commands.ts";
 
@@ -98,4 +98,20 @@ test("secrets are removed from a catalog check's definition in any spelling, and
   expect(extraOf('{"Body": "SECRET"')).toBe("");
   // It would be written with 21 digits.
   expect(extraOf("1e20")).toBe("");
+});
+
+test.each([
+  [{ Header: { a: ["SECRET"] } }, true],
+  [{ body: "x" }, true],
+  [{ ScriptArgs: ["SECRET"] }, true],
+  [{ Header: {}, Body: "", Args: [], Method: '"Body":"x"' }, false],
+])("the copy of a catalog check with %j is marked as redacted: %p", (fields, isMarked) => {
+  const source = createKonsulFsm();
+  const extra = JSON.stringify({ Definition: { HTTP: "http://a/", ...fields } });
+  applyNext(source, registration(nodeInput("n"), { checks: [checkInput("c", { extra })] }));
+  const marked = (isPublic) => [...source.registry.rows.all(isPublic)].flatMap((row) => redactedCheckOf(row)?.id ?? []);
+  expect([marked(false), marked(true)]).toEqual([isMarked ? ["c"] : [], []]);
+  // Otherwise an agent would register the check again and again, without its secrets.
+  const [cached, whole] = [follow(source).copy, source].map((fsm) => withoutSecrets(fsm.registry.checkOn("n", "c")));
+  expect(cached).toEqual(whole);
 });

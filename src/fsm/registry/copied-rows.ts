@@ -50,7 +50,8 @@ function rowOf(table: Pick<StateTable<unknown>, "number" | "getPart">, name: str
 }
 
 /** The same fields in the definition of a catalog check, which is stored as its client spelled it. */
-const SECRET_FIELDS = /^(?:headers?|body|args|script_?args|script|token)$/i;
+const SECRET_NAMES = "(?:headers?|body|args|script_?args|script|token)";
+const SECRET_FIELDS = new RegExp(`^${SECRET_NAMES}$`, "i");
 
 /** Headers, bodies and commands of checks may hold secrets, and a join token is enough to get the cache. */
 export function withoutSecrets<Check extends Pick<CheckRow, "definition" | "extra">>(check: Check): Check {
@@ -70,10 +71,38 @@ function extraWithoutSecrets(extra: string): string {
   }
 }
 
+/**
+ * Ends the `extra` of a cached catalog check that had secrets. Its name is one of `SECRET_FIELDS`, so that client agents
+ * of every release ignore it when they compare checks.
+ */
+const REDACTED = ',"Args":1}';
+
+/** The check of a row, if the servers have more of its definition. @throws MalformedBytes */
+export function redactedCheckOf({ section, row }: CopiedRow): CheckRow | undefined {
+  if (section !== checkRowFormat.section || row === undefined) return undefined;
+  if (!Buffer.from(row.buffer, row.byteOffset, row.length).includes(REDACTED)) return undefined;
+  const check = checkRowFormat.read(new ByteReader(row));
+  return check.extra.endsWith(REDACTED) ? check : undefined;
+}
+
+/** Go's clients send every field, so most of `SECRET_FIELDS` are empty. */
+const SET_SECRET = new RegExp(String.raw`"${SECRET_NAMES}":(?!""|\{\}|\[\]|null)`, "i");
+
+function cachedExtra(extra: string): string {
+  const shown = extra === "" ? "" : extraWithoutSecrets(extra);
+  const marked = shown.slice(0, -1) + REDACTED;
+  const isMarked =
+    shown.endsWith("}}") && SET_SECRET.test(extra) && Buffer.byteLength(marked) <= Buffer.byteLength(extra);
+  return isMarked ? marked : shown;
+}
+
 function copiedCheck({ section, key, row }: CopiedRow, isPublic: boolean): CopiedRow {
   if (row === undefined) return { section, key, row };
   const whole = checkRowFormat.read(new ByteReader(row));
-  const check = isPublic ? { ...withoutSecrets(whole), extra: whole.extra } : withoutSecrets(whole);
+  const check = {
+    ...withoutSecrets({ ...whole, extra: "" }),
+    extra: isPublic ? whole.extra : cachedExtra(whole.extra),
+  };
   const writer = new ByteWriter(row.length);
   checkRowFormat.write(writer, { ...check, output: firstBytes(check.output, OUTPUT_BYTES_MAX) });
   return { section, key, row: writer.finish() };

@@ -19,6 +19,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/service/{name}",
+    shownChecks: "of-instances",
     takesLinkToken: true,
     catalogRead: "service-health",
     atClient: "cache",
@@ -31,6 +32,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/node/{name}",
+    shownChecks: "of-node",
     takesLinkToken: true,
     catalogRead: "whole-catalog",
     atClient: "cache",
@@ -43,6 +45,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/checks/{name}",
+    shownChecks: "of-service",
     takesLinkToken: true,
     catalogRead: "service-health",
     covers: ({ name }) => [{ resource: "service", level: "read", name, isOfHealth: true }],
@@ -56,6 +59,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/state/{name}",
+    shownChecks: "all",
     takesLinkToken: true,
     catalogRead: "whole-catalog",
     atClient: "cache",
