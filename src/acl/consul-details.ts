@@ -20,6 +20,8 @@ export interface TokenDetail {
   readonly isLocal: boolean;
   /** It is never sent to another datacenter, although it is not local. */
   readonly isBootstrap?: true;
+  /** The offset from UTC with which its expiry was written, such as `+02:00`. Earlier releases ignore it. */
+  readonly expiryOffset?: string | undefined;
   /** As they were sent. */
   readonly serviceIdentities: readonly unknown[];
   readonly nodeIdentities: readonly unknown[];
@@ -53,6 +55,7 @@ export function tokenDetail(acl: Pick<AclRows, "detail">, accessor: string): Tok
     createTime: textOf(fields["createTime"]),
     isLocal: fields["isLocal"] === true,
     ...(fields["isBootstrap"] === true ? { isBootstrap: true } : {}),
+    ...("expiryOffset" in fields ? { expiryOffset: textOf(fields["expiryOffset"]) } : {}),
     serviceIdentities: listOf(fields["serviceIdentities"]),
     nodeIdentities: listOf(fields["nodeIdentities"]),
     templatedPolicies: listOf(fields["templatedPolicies"]),

@@ -23,7 +23,7 @@ export { writeBackup } from "./backup/write-backup.ts";
 export type { CallerContext } from "./caller-token.ts";
 export { Caller, TOKEN_SOURCE_HEADER } from "./caller.ts";
 export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
-export { changeAutopilot } from "./cluster/autopilot.ts";
+export { autopilotTags, changeAutopilot } from "./cluster/autopilot.ts";
 export { withAgeLimit } from "./datacenters/age-limit.ts";
 export { isFromLink } from "./datacenters/from-link.ts";
 export * from "./datacenters/link-view.ts";
@@ -173,6 +173,7 @@ export {
   HIDDEN_SECRET,
   LOGIN_BODY_BYTES_MAX,
   visibleConfig,
+  writtenLocality,
   type AuthMethodType,
   type Casing,
   type ConfigField,

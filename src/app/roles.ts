@@ -42,6 +42,8 @@ export interface TokenEdit extends Grants {
   readonly description: string;
   /** Makes a token that exists local. No edit makes one global again. */
   readonly becomesLocal?: boolean;
+  /** As in `TokenDetail`. Missing: the token keeps what it has. */
+  readonly expiryOffset?: string | undefined;
   /** Missing: the token exists, and keeps these. */
   readonly created?: {
     readonly secretHash: string;
@@ -55,6 +57,7 @@ export interface TokenEdit extends Grants {
 
 export interface NewLogin extends Grants, Omit<AclCommand<"acl-login">, "kind" | "detail" | "nodeId"> {
   readonly isLocal: boolean;
+  readonly expiryOffset?: string | undefined;
   /** Rules in Consul's language, which the token keeps through every edit. */
   readonly denials?: readonly string[];
 }
@@ -112,7 +115,7 @@ export function tokenChanges(
   const roles = checkedRoles(look, edit.roles);
   const ofRoles = roles.length + before.roles.length > 0 ? [{ kind: "acl-token-roles", accessor, roles } as const] : [];
   const token = { accessor, description, policies: storedPolicies(grants) };
-  const kept = edit.becomesLocal === true ? { ...keptDetail(look, edit), isLocal: true } : keptDetail(look, edit);
+  const kept = editedDetail(keptDetail(look, edit), edit);
   const isPlain = kept === undefined && FIELD_LISTS.every((list) => grants[list].length === 0);
   if (isPlain && !grants.policies.includes(READ_ONLY_POLICY)) {
     if (created === undefined) return [{ kind: "acl-token-update", ...token }, ...ofRoles];
@@ -136,7 +139,7 @@ export function loginCommand(
   const grants = checked(look, login, undefined);
   const token = { accessor, secretHash, description, expiresAt, policies: storedPolicies(grants) };
   const roles = checkedRoles(look, login.roles);
-  const detail = detailOf(cluster, grants, { isLocal, rules: login.denials ?? [] });
+  const detail = detailOf(cluster, grants, { isLocal, expiryOffset: login.expiryOffset, rules: login.denials ?? [] });
   const nodeId = cluster.replica.fsm.registry.node(node)?.id ?? "";
   return { kind: "acl-login", method, subject, node, nodeId, revision, tokensMax, ...token, roles, detail };
 }
@@ -182,7 +185,14 @@ function storedPolicies({ policies }: AclGrants): readonly string[] {
   return policies.filter((name) => name !== READ_ONLY_POLICY);
 }
 
-type KeptDetail = Partial<Pick<TokenDetail, "secret" | "createTime" | "isLocal" | "isBootstrap" | "rules">>;
+type KeptDetail = Partial<
+  Pick<TokenDetail, "secret" | "createTime" | "isLocal" | "isBootstrap" | "expiryOffset" | "rules">
+>;
+
+function editedDetail(kept: KeptDetail | undefined, { becomesLocal, expiryOffset }: TokenEdit): KeptDetail | undefined {
+  const local = becomesLocal === true ? { ...kept, isLocal: true } : kept;
+  return expiryOffset === undefined ? local : { ...local, expiryOffset };
+}
 
 /** Undefined: the token has no detail so far. */
 function keptDetail(look: AclEditView, { accessor, created }: TokenEdit): KeptDetail | undefined {
@@ -201,7 +211,7 @@ function detailOf({ clock, datacenter }: Cluster, grants: AclGrants, kept: KeptD
   const rules = distinct([...granted, ...loginDenialsIn(kept.rules ?? [])]);
   const isReadOnly = grants.policies.includes(READ_ONLY_POLICY);
   const detail: TokenDetail = { secret, createTime, isLocal, ...identitiesToConsul(grants), rules, isReadOnly };
-  const text = JSON.stringify({ ...detail, isBootstrap: kept.isBootstrap });
+  const text = JSON.stringify({ ...detail, isBootstrap: kept.isBootstrap, expiryOffset: kept.expiryOffset });
   if (Buffer.byteLength(text) > ACL_LIMITS.detailBytesMax)
     throw new ApiError("bad_request", "The token has too many identities and templated policies: use a policy");
   return text;

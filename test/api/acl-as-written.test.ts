@@ -54,6 +54,7 @@ test.each([
     OidcScopes: [],
   },
   { JWTValidationPubKeys: [pemOf(KEY)], JWTSupportedAlgs: ["ES256"], BoundAudiences: ["a"] },
+  { JWTValidationPubKeys: pemOf(KEY), JwtSupportedAlgs: "ES256", BoundAudiences: "a" },
 ])("Consul's API returns an auth method's Config as it was written (%#)", async (Config) => {
   for (const agent of agents) {
     expect((await send(agent, "PUT /v1/acl/auth-method", { Name: "m", Type: "jwt", Config })).body.Config).toEqual(
@@ -78,4 +79,43 @@ test("a secret is hidden in any spelling", async () => {
   const { body } = await send(leader, "GET /v1/acl/auth-method/k", undefined, SecretID);
   expect(body.Config).toEqual({ ...Config, ServiceAccountJwt: "<hidden>" });
   expect((await send(leader, "PUT /v1/acl/auth-method/k", body)).body.Config).toEqual(Config);
+});
+
+test("TokenLocality reads back as it was written, also if it was left out", async () => {
+  const Config = { JWTValidationPubKeys: [pemOf(KEY)], JWTSupportedAlgs: ["ES256"], BoundAudiences: ["a"] };
+  for (const TokenLocality of [undefined, "global", "local", undefined]) {
+    await send(agents[0], "PUT /v1/acl/auth-method", { Name: "l", Type: "jwt", TokenLocality, Config });
+    const listed = (await send(agents[1], "GET /v1/acl/auth-methods")).body.find(({ Name }) => Name === "l");
+    const { body } = await send(agents[1], "GET /v1/acl/auth-method/l");
+    expect([listed.TokenLocality, body.TokenLocality, body.Config]).toEqual([TokenLocality, TokenLocality, Config]);
+    expect((await send(cluster.leader, "GET /acl/auth-methods/l")).body.token_locality).toBe(TokenLocality ?? "local");
+  }
+});
+
+test.each([
+  ["2099-01-01T00:30:00+02:00", "2099-01-01T00:30:00+02:00"],
+  ["2099-12-31T23:30:00.250-09:30", "2099-12-31T23:30:00.250-09:30"],
+  // Go's clients could not parse this hour.
+  ["2099-01-01T24:00:00+02:00", "2099-01-02T00:00:00+02:00"],
+  ["2099-01-01T00:30:00Z", "2099-01-01T00:30:00.000Z"],
+])("the expiry %s reads back as %s, also after edits and in a clone", async (ExpirationTime, shown) => {
+  const [agent] = agents;
+  const { AccessorID, ExpirationTime: created } = (await send(agent, "PUT /v1/acl/token", { ExpirationTime })).body;
+  const path = `/v1/acl/token/${AccessorID}`;
+  expect((await send(agent, `PUT /acl/tokens/${AccessorID}`, { description: "natively" })).status).toBe(200);
+  const edited = (await send(agent, `PUT ${path}`, { Local: true })).body.ExpirationTime;
+  const cloned = (await send(agent, `PUT ${path}/clone`, {})).body.ExpirationTime;
+  expect([created, edited, cloned]).toEqual([shown, shown, shown]);
+  expect(Date.parse(shown)).toBe(Date.parse(ExpirationTime));
+});
+
+test("only the copy of a policy chooses its ID, and never that of another policy", async () => {
+  const create = async (Name, fields) => send(agents[0], "PUT /v1/acl/policy", { Name, ...fields });
+  const ID = crypto.randomUUID();
+  expect((await create("copy", { ID })).status).toBe(400);
+  expect((await create("copy", { ID: "x", CreateIndex: 9 })).text).toContain("not a valid UUID");
+  expect((await create("copy", { ID, CreateIndex: 9 })).body.ID).toBe(ID);
+  for (const taken of [ID, "00000000-0000-0000-0000-000000000001"])
+    expect((await create("other", { ID: taken, CreateIndex: 9 })).text).toContain("another policy has it");
+  expect((await send(agents[1], `GET /v1/acl/policy/${ID}`)).body.Name).toBe("copy");
 });

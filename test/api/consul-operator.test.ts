@@ -75,6 +75,17 @@ test("autopilot's settings are read and set on every server", async () => {
   expect(after.ServerStabilizationTime).toBe(before.ServerStabilizationTime);
 });
 
+test("autopilot's tags and a stabilization time of 0s read back, also after a native change", async () => {
+  const path = "/v1/operator/autopilot/configuration";
+  const before = (await leader.call(`GET ${path}`)).body;
+  const wanted = { RedundancyZoneTag: "az", UpgradeVersionTag: "build", ServerStabilizationTime: "0s" };
+  await follower.call(`PUT ${path}`, { ...before, ...wanted });
+  expect((await leader.call("PUT /cluster/autopilot", { max_trailing_logs: 600 })).status).toBe(200);
+  expect((await leader.call(`GET ${path}`)).body).toMatchObject({ ...wanted, MaxTrailingLogs: 600 });
+  await follower.call(`PUT ${path}`, before);
+  expect((await leader.call(`GET ${path}`)).body).toMatchObject({ RedundancyZoneTag: "", UpgradeVersionTag: "" });
+});
+
 test("health and state of all servers come from the leader, through any server", async () => {
   // Without a leader for the moment, clients repeat the request.
   const health = await until("a leader responds", () => follower.call("GET /v1/operator/autopilot/health"), {

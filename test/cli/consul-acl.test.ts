@@ -79,9 +79,7 @@ test("the roles of a token are replaced, or added to", async () => {
 test("an update of an auth method or a binding rule keeps what it does not name", async () => {
   await printed("auth-method create -type=jwt -name=m -max-token-ttl=90m", `-config=${JSON.stringify(CONFIG)}`);
   const [head, config] = (await printed("auth-method update -name=m -description=d")).split("Config:\n");
-  expect(head).toBe(
-    "Name:          m\nType:          jwt\nDescription:   d\nMaxTokenTTL:   1h30m0s\nTokenLocality: local\n",
-  );
+  expect(head).toBe("Name:          m\nType:          jwt\nDescription:   d\nMaxTokenTTL:   1h30m0s\n");
   expect(JSON.parse(config)).toEqual(CONFIG);
   expect(await printed("auth-method list")).toBe("m:\n   Type:         jwt\n   Description:  d\n");
   const flags =

@@ -1,9 +1,29 @@
-import type { LogIndex } from "../../base/index.ts";
+import { isObject, type LogIndex } from "../../base/index.ts";
 import { commandSince, type SettingsResult } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
 import { retryOnConflict } from "../retry.ts";
 import { withoutIdempotency, write, type WriteCall } from "../write.ts";
 import { autopilotFields, mergeAutopilot } from "./autopilot-settings.ts";
+
+/** The names of node metadata that Consul's API was given. They are only returned. Earlier releases ignore them. */
+export interface AutopilotTags {
+  readonly zone: string;
+  readonly version: string;
+}
+
+interface AutopilotChange {
+  readonly body: Readonly<Record<string, unknown>>;
+  readonly index: LogIndex | undefined;
+  /** Missing: they stay. */
+  readonly tags?: AutopilotTags;
+}
+
+export function autopilotTags({ replica }: Pick<ServerContext, "replica">): AutopilotTags {
+  const text = replica.fsm.settings("autopilot") ?? "";
+  const stored: unknown = text === "" ? {} : JSON.parse(text);
+  const { zone_tag: zone, version_tag: version } = isObject(stored) ? stored : {};
+  return { zone: typeof zone === "string" ? zone : "", version: typeof version === "string" ? version : "" };
+}
 
 /**
  * Changes the given settings and keeps the others. `index`: only if they were last changed there. From now on the
@@ -12,14 +32,16 @@ import { autopilotFields, mergeAutopilot } from "./autopilot-settings.ts";
 export async function changeAutopilot(
   context: ServerContext,
   call: WriteCall,
-  { body, index }: { readonly body: Readonly<Record<string, unknown>>; readonly index: LogIndex | undefined },
+  { body, index, tags }: AutopilotChange,
 ): Promise<SettingsResult> {
   const { replica, autopilot } = context;
   // Only the leader knows which settings count now.
   const terms = { ...withoutIdempotency(context, call), forwards: false };
   return retryOnConflict(async () => {
     const present = replica.fsm.settingsRow("autopilot")?.modifyIndex ?? 0;
-    const text = JSON.stringify(autopilotFields(mergeAutopilot(autopilot.settings(), body)));
+    const { zone, version } = tags ?? autopilotTags(context);
+    const fields = autopilotFields(mergeAutopilot(autopilot.settings(), body));
+    const text = JSON.stringify({ ...fields, zone_tag: zone || undefined, version_tag: version || undefined });
     const group = { name: "autopilot", text };
     // Servers of the first release know no condition.
     const command =

@@ -27,6 +27,7 @@ export interface AuthMethodInput {
   readonly description?: string | undefined;
   /** 0: its tokens never expire. */
   readonly maxTokenTtlMs?: number | undefined;
+  /** Missing: local, and in Consul's API it reads back as unset. */
   readonly isGlobal?: boolean | undefined;
   readonly config: unknown;
   readonly casing: Casing;
@@ -94,7 +95,9 @@ function commandFor(input: AuthMethodInput, before: AclAuthMethodRow | undefined
   checkSize(inCasing("DisplayName", casing), displayName, ACL_LIMITS.descriptionBytesMax);
   checkSize(inCasing("Description", casing), description, ACL_LIMITS.descriptionBytesMax);
   checkTtl(inCasing("MaxTokenTTL", casing), maxTokenTtlMs, type);
-  const config = readConfig(input.config, { type, casing, previous: before === undefined ? {} : storedConfig(before) });
+  const previous = before === undefined ? {} : storedConfig(before);
+  const isWithoutLocality = casing === "consul" && input.isGlobal === undefined;
+  const config = readConfig(input.config, { type, casing, previous, isWithoutLocality });
   checkSize(inCasing("Config", casing), config, ACL_LIMITS.detailBytesMax);
   checkConfig(type, configOf({ config }), casing);
   const secret = before?.secret ?? crypto.randomUUID();

@@ -9,9 +9,13 @@ export const HIDDEN_SECRET = "<hidden>";
 
 /**
  * The key, in a stored configuration, of the fields that Consul's API got in another spelling or without a value. Earlier
- * releases ignore it. A field that is stored under its own name is null here.
+ * releases ignore it. A field that is stored under its own name is null here, unless it is a list that was written as
+ * one string.
  */
 export const AS_WRITTEN = "AsWritten";
+
+/** The key, in a stored configuration, that marks a method written without `TokenLocality`. Earlier releases ignore it. */
+export const WITHOUT_LOCALITY = "WithoutLocality";
 
 /** A login needs no token, so its limit is low. */
 export const LOGIN_BODY_BYTES_MAX = 64 * 1024;
@@ -90,6 +94,12 @@ export function storedConfig({ config }: { readonly config: string }): Readonly<
   return isObject(stored) ? stored : {};
 }
 
+/** `TokenLocality` as Consul's API got it; undefined: it was left out, which means `local`. */
+export function writtenLocality(method: { readonly config: string; readonly isGlobal: boolean }): string | undefined {
+  if (method.isGlobal) return "global";
+  return storedConfig(method)[WITHOUT_LOCALITY] === true ? undefined : "local";
+}
+
 /** A method's configuration for a response. Only a caller who may write ACLs sees its secrets. */
 export function visibleConfig(
   method: { readonly config: string },
@@ -106,6 +116,8 @@ export function visibleConfig(
     const isNanoseconds = casing === "native" && kind === "duration" && typeof value === "number";
     const shown = isNanoseconds ? formatGoDuration(value) : value;
     const spelling = Object.keys(written).find((key) => foldName(key) === foldName(name)) ?? name;
+    const isOneString = kind === "texts" && typeof written[spelling] === "string";
+    if (isOneString) continue;
     visible[casing === "consul" ? spelling : native] = isHidden ? HIDDEN_SECRET : shown;
   }
   return visible;

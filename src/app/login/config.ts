@@ -5,6 +5,7 @@ import {
   CONFIG_FIELDS,
   HIDDEN_SECRET,
   storedConfig,
+  WITHOUT_LOCALITY,
   type AuthMethodType,
   type Casing,
   type ConfigField,
@@ -19,6 +20,7 @@ interface Reading {
   readonly casing: Casing;
   /** The configuration that this one replaces. */
   readonly previous: Stored;
+  readonly isWithoutLocality?: boolean;
 }
 
 /**
@@ -42,7 +44,9 @@ export function readConfig(given: unknown, reading: Reading): string {
     if (field.name in stored) throw badRequest(nameOf(field, casing), "is given twice");
     if (value !== null) stored[field.name] = readValue(field, value, casing);
     if (value === null || key !== field.name) written[key] = null;
+    if (field.kind === "texts" && isText(value)) written[key] = value;
   }
+  if (reading.isWithoutLocality === true) stored[WITHOUT_LOCALITY] = true;
   if (casing === "consul" && !isEmpty(written)) stored[AS_WRITTEN] = written;
   for (const field of CONFIG_FIELDS.filter(({ isSecret }) => isSecret)) {
     const { name } = field;

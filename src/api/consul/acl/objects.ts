@@ -22,6 +22,7 @@ import {
   type AclTokenRow,
 } from "../../../fsm/index.ts";
 import { policyNameOf } from "./policy-ids.ts";
+import { expiryText } from "./token-expiry.ts";
 
 export type Json = Readonly<Record<string, unknown>>;
 
@@ -156,7 +157,7 @@ export function tokenFields(acl: AclRows, [accessor, row]: TokenEntry, showsSecr
     ),
     ...(grants.login === undefined ? {} : { AuthMethod: grants.login.method }),
     Local: detail?.isLocal ?? false,
-    ...(row.expiresAt === 0 ? {} : { ExpirationTime: new Date(row.expiresAt).toISOString() }),
+    ...(row.expiresAt === 0 ? {} : { ExpirationTime: expiryText(row.expiresAt, detail?.expiryOffset) }),
     CreateTime: detail?.createTime ?? "0001-01-01T00:00:00Z",
     Hash: hashOf([row.description, grants.policies, ...grantsBesidePolicies(grants), ...grants.roles]),
     CreateIndex: row.createIndex,

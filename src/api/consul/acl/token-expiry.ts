@@ -10,6 +10,7 @@ const TTL_MS_MAX = 2 ** 63 / NANOSECONDS_PER_MS;
 const TOLERANCE_MS = 1000;
 
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/;
+const OFFSET = /[+-](?:[01]\d|2[0-3]):[0-5]\d$/;
 /** Begins with the year and month, or names the month. `Date` also takes "3600" for a year, and guesses at "01.02.2030". */
 const UNAMBIGUOUS = /^\s*\d{4}(?:-\d\d$|[-/.]\d\d?[-/.]\d)|\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)/i;
 /** How Go and .NET write a time that is not set. */
@@ -37,6 +38,19 @@ export function* expiryWarnings(fields: Fields, now: number, expiresAt: number):
   if (asked > expiresAt + TOLERANCE_MS) yield `The token keeps its expiry, ${time}, which is earlier than requested`;
   else if (expirationTimeOf(fields) < Infinity && !RFC_3339.test(fields.text("ExpirationTime")))
     yield `ExpirationTime is not in RFC 3339 format with a time zone. The token expires at ${time}`;
+}
+
+/** The offset from UTC in the body's `ExpirationTime`; undefined: it has none. */
+export function expiryOffsetOf(fields: Fields): string | undefined {
+  if (expirationTimeOf(fields) === Infinity) return undefined;
+  return OFFSET.exec(fields.text("ExpirationTime"))?.[0];
+}
+
+/** A time with the offset that its client wrote. Terraform compares the text, and replaces a token if it differs. */
+export function expiryText(expiresAt: number, offset: string | undefined): string {
+  if (offset === undefined) return new Date(expiresAt).toISOString();
+  const offsetMs = -Date.parse(`1970-01-01T00:00:00${offset}`);
+  return new Date(expiresAt + offsetMs).toISOString().replace(/(?:\.000)?Z$/, offset);
 }
 
 /** Infinity: the body asks for none. */

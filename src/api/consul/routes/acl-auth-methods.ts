@@ -1,4 +1,4 @@
-import { loadLogin, visibleConfig } from "../../../app/index.ts";
+import { loadLogin, visibleConfig, writtenLocality } from "../../../app/index.ts";
 import { formatGoDuration, NANOSECONDS_PER_MS } from "../../../base/index.ts";
 import type { AclAuthMethodRow } from "../../../fsm/index.ts";
 import { written } from "../acl/login-errors.ts";
@@ -71,7 +71,7 @@ function listedFields(name: string, row: AclAuthMethodRow): Json {
     ...(row.displayName === "" ? {} : { DisplayName: row.displayName }),
     ...(row.description === "" ? {} : { Description: row.description }),
     ...(row.maxTokenTtlMs === 0 ? {} : { MaxTokenTTL: formatGoDuration(row.maxTokenTtlMs * NANOSECONDS_PER_MS) }),
-    TokenLocality: row.isGlobal ? "global" : "local",
+    TokenLocality: writtenLocality(row),
     CreateIndex: row.createIndex,
     ModifyIndex: row.modifyIndex,
   };
@@ -96,7 +96,7 @@ async function putMethod(call: ServerCall): Promise<Reply> {
     displayName: fields.text("DisplayName"),
     description: descriptionIn(fields),
     maxTokenTtlMs: wholeMs(fields.duration("MaxTokenTTL") ?? 0),
-    isGlobal: locality === "global",
+    isGlobal: locality === "" ? undefined : locality === "global",
     config: fields.value("Config") ?? {},
     casing: "consul",
   });

@@ -1,6 +1,7 @@
 import { toNativeRules } from "../../../acl/index.ts";
 import { consulPolicyChange, problemOfDatacenters, unexpectedResult, type AclView } from "../../../app/index.ts";
 import type { AclResult } from "../../../fsm/index.ts";
+import { objectId } from "../acl/object-id.ts";
 import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID } from "../acl/objects.ts";
 import { descriptionIn, readAclFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
@@ -64,6 +65,8 @@ export const POLICY_ROUTES: readonly Route[] = [
 ];
 
 const BUILT_IN = "Changes of built-in policies are not permitted";
+/** `konsul migrate` recognises these words, and then lets the server choose the ID. */
+const NO_OWN_ID = "Cannot specify the ID when creating a new policy";
 const NAME = /^[A-Za-z0-9_-]{1,128}$/;
 
 async function listPolicies(call: Call): Promise<Reply> {
@@ -80,15 +83,17 @@ async function putPolicy(call: Call, id: string | undefined): Promise<Reply> {
   fields.rejectUnknown("ID Name Description Rules Datacenters Hash Meta");
   const { acl } = call.context.replica.fsm;
   const given = fields.text("ID");
-  if (id === undefined && given !== "") throw badRequest("Cannot specify the ID when creating a new policy");
+  if (id === undefined && given !== "" && !fields.isSet("CreateIndex")) throw badRequest(NO_OWN_ID);
   if (id !== undefined && given !== "" && given !== id) throw badRequest("Policy ID in URL and payload do not match");
   const datacenters = fields.strings("Datacenters");
   const problem = problemOfDatacenters(call.context, datacenters);
   if (problem !== undefined) throw serverError(`Invalid Policy: it ${problem}`);
   const text = fields.text("Rules");
-  const detail = { id: id ?? crypto.randomUUID(), text, datacenters };
+  const detail = { id: objectId("Policy", fields, id), text, datacenters };
   const policy = { ...detail, description: descriptionIn(fields), rules: nativeRules(text) };
   const result = await writeAclEdit(call, (look) => {
+    if (id === undefined && policyWithId(acl, detail.id, look) !== undefined)
+      throw badRequest(`${NO_OWN_ID}: another policy has it`);
     const before = id === undefined ? undefined : policyWithId(acl, id, look)?.name;
     const name = newName(look, { id, before, given: fields.text("Name") });
     const change = consulPolicyChange(call.context, { ...policy, name });

@@ -33,7 +33,7 @@ import {
   readBootstrapSecret,
   readCredentials,
 } from "../acl/token-body.ts";
-import { checkKeptExpiry, expiryWarnings, newExpiry } from "../acl/token-expiry.ts";
+import { checkKeptExpiry, expiryOffsetOf, expiryWarnings, newExpiry } from "../acl/token-expiry.ts";
 import { descriptionIn, readAclFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
@@ -256,6 +256,7 @@ async function createToken(call: Call): Promise<Reply> {
   const { accessor, secret } = readCredentials(fields);
   const now = context.clock.wall();
   const expiresAt = newExpiry(fields, now);
+  const expiryOffset = expiryOffsetOf(fields);
   const method = fields.text("AuthMethod");
   await editToken(call, (look) => {
     const { acl } = context.replica.fsm;
@@ -263,7 +264,7 @@ async function createToken(call: Call): Promise<Reply> {
     for (const [name, id] of Object.entries({ AccessorID: accessor, SecretID: secret }))
       if (acl.token(id) !== undefined || acl.identify(hashOf(id)) !== undefined)
         throw serverError(`Invalid Token: ${name} is already in use`);
-    const token = { accessor, description: descriptionIn(fields), ...grantsIn(call, fields, look) };
+    const token = { accessor, description: descriptionIn(fields), expiryOffset, ...grantsIn(call, fields, look) };
     const created = { expiresAt, isLocal: fields.boolean("Local"), secretHash: hashOf(secret) };
     if (acl.authMethod(method) === undefined)
       return tokenChanges(context, look, { ...token, created: { ...created, secret } });
@@ -287,7 +288,11 @@ async function updateToken(call: Call): Promise<Reply> {
     ({ expiresAt } = token[1]);
     checkKeptExpiry(fields, now, accessor, expiresAt);
     const edit = { accessor, description: descriptionIn(fields), becomesLocal: fields.boolean("Local") };
-    return tokenChanges(context, look, { ...edit, ...grantsIn(call, fields, look) });
+    return tokenChanges(context, look, {
+      ...edit,
+      expiryOffset: expiryOffsetOf(fields),
+      ...grantsIn(call, fields, look),
+    });
   });
   logWarnings(call, accessor, [...bodyWarnings(fields), ...expiryWarnings(fields, now, expiresAt)]);
   return json(tokenResponse(call, accessor));
@@ -320,7 +325,8 @@ async function cloneToken(call: Call): Promise<Reply> {
     const isLocal = fields.boolean("Local") || (tokenDetail(look, source)?.isLocal ?? false);
     const created = { secret, secretHash: hashOf(secret), expiresAt, isLocal };
     const description = descriptionIn(fields) || row.description;
-    return tokenChanges(context, look, { accessor, description, ...grants, created });
+    const expiryOffset = expiryOffsetOf(fields) ?? tokenDetail(look, source)?.expiryOffset;
+    return tokenChanges(context, look, { accessor, description, expiryOffset, ...grants, created });
   });
   logWarnings(call, accessor, [...bodyWarnings(fields), ...expiryWarnings(fields, now, expiresAt)]);
   return json(tokenResponse(call, accessor));

@@ -1,4 +1,4 @@
-import { changeAutopilot } from "../../../app/index.ts";
+import { autopilotTags, changeAutopilot } from "../../../app/index.ts";
 import { formatGoDuration, NANOSECONDS_PER_MS } from "../../../base/index.ts";
 import type { ServerState } from "../../../cluster/index.ts";
 import { json, type Reply } from "../reply.ts";
@@ -63,6 +63,7 @@ const UNSET_INDEX = 1;
 
 function settingsOf({ context }: ServerCall): Readonly<Record<string, unknown>> {
   const settings = context.autopilot.settings();
+  const tags = autopilotTags(context);
   const index = context.replica.fsm.settingsRow("autopilot")?.modifyIndex ?? UNSET_INDEX;
   return {
     CleanupDeadServers: settings.cleanupDeadServers,
@@ -70,9 +71,9 @@ function settingsOf({ context }: ServerCall): Readonly<Record<string, unknown>> 
     MaxTrailingLogs: settings.trailingLogsMax,
     MinQuorum: settings.minQuorum,
     ServerStabilizationTime: formatGoDuration(settings.stabilizationMs * NANOSECONDS_PER_MS),
-    RedundancyZoneTag: settings.hasRedundancyZones ? "zone" : "",
+    RedundancyZoneTag: settings.hasRedundancyZones ? tags.zone || "zone" : "",
     DisableUpgradeMigration: !settings.hasUpgradeMigration,
-    UpgradeVersionTag: "",
+    UpgradeVersionTag: tags.version,
     CreateIndex: index,
     ModifyIndex: index,
   };
@@ -80,7 +81,7 @@ function settingsOf({ context }: ServerCall): Readonly<Record<string, unknown>> 
 
 /**
  * Updates the configuration. Clients send every field, unset ones as `null`, 0 or "", so an unset duration is left
- * unchanged.
+ * unchanged. "0s" is set.
  */
 async function putSettings(call: ServerCall, given: Fields): Promise<Reply> {
   const known = call.query.index("cas", (text) => serverError(`invalid cas value ${text}`));
@@ -89,16 +90,19 @@ async function putSettings(call: ServerCall, given: Fields): Promise<Reply> {
   const isUnset = known === UNSET_INDEX && call.context.replica.fsm.settingsRow("autopilot") === undefined;
   const contact = given.duration("LastContactThreshold") ?? 0;
   const stable = given.duration("ServerStabilizationTime") ?? 0;
+  const isStableSet = stable !== 0 || given.value("ServerStabilizationTime") === "0s";
+  const tags = { zone: given.text("RedundancyZoneTag"), version: given.text("UpgradeVersionTag") };
   const body = {
     cleanup_dead_servers: given.boolean("CleanupDeadServers"),
     ...(contact === 0 ? {} : { last_contact_threshold: msText(Math.max(contact, CONTACT_NANOSECONDS_MIN)) }),
-    ...(stable === 0 ? {} : { server_stabilization_time: msText(stable) }),
+    ...(isStableSet ? { server_stabilization_time: msText(stable) } : {}),
     ...(given.number("MaxTrailingLogs") === 0 ? {} : { max_trailing_logs: given.number("MaxTrailingLogs") }),
     min_quorum: given.number("MinQuorum"),
-    redundancy_zones: given.text("RedundancyZoneTag") !== "",
+    redundancy_zones: tags.zone !== "",
     upgrade_migration: !given.boolean("DisableUpgradeMigration"),
   };
-  const { kind } = await changeAutopilot(call.context, call, { body, index: isUnset ? 0 : known });
+  const { kind } = await changeAutopilot(call.context, call, { body, tags, index: isUnset ? 0 : known });
+  if (tags.version !== "") call.context.logger.warn("UpgradeVersionTag has no effect: autopilot compares releases");
   return json(kind === "settings-changed");
 }
 
