@@ -35,7 +35,7 @@ export const BUILT_IN: ReadonlyMap<unknown, string> = new Map([
   ["00000000-0000-0000-0000-000000000002", READS_ALL_KEYS.policy],
 ]);
 
-/** The permissions of a copy. Policies have other IDs in Konsul, so they are linked by name. */
+/** The permissions of a copy. Policies may have other IDs in Konsul, so they are linked by name. */
 export function grantsOf(holder: Grants, policies: PlanOutcome, datacenter: Datacenter): Grants {
   const names = (holder.Policies ?? []).map(({ ID, Name = "" }) => BUILT_IN.get(ID) ?? Name);
   const identities = IDENTITIES.map((list) => [list, holder[list]?.map((one) => rescoped(one, datacenter))] as const);

@@ -65,7 +65,7 @@ async function planMethods(
       own: own && { ...own, id: Name },
       source: method,
       body: pick(method, METHOD_FIELDS),
-      differs: differIn(own, { ...method, TokenLocality: method.TokenLocality ?? "local" }, METHOD_FIELDS),
+      differs: differIn(own && withLocality(own), withLocality(method), METHOD_FIELDS),
       problem: (isSkipped) => (isSkipped ? undefined : problemOfFields(method, METHOD_FIELDS)),
     });
   }
@@ -74,6 +74,10 @@ async function planMethods(
     [...known.values()].flatMap(({ Name }) => (sourceMethods.has(Name) ? [] : { key: Name, name: Name })),
   );
   return { methods, sourceMethods, unsupportedMethods: new Set(ofAws) };
+}
+
+function withLocality(method: Method): Method {
+  return { ...method, TokenLocality: method.TokenLocality ?? "local" };
 }
 
 /**

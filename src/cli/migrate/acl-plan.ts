@@ -45,6 +45,8 @@ export type PlanOutcome = Pick<AclPlan, "deleted" | "altered" | "problemOfLinks"
 
 /** Consul's API rejects an invalid ACL object or query with these words and the status 500, which otherwise means an unknown outcome. */
 const REJECTED = /^(?:Invalid |No such ACL |Cannot |Deletion of )/;
+/** Konsul's words if another policy has the ID of a copy. Before release 0.8.0, it rejected every ID so. */
+const ID_REJECTED = "Cannot specify the ID";
 
 /**
  * Decides which objects of one kind are copied, and later writes them. Any rule may restrict, as `read` does below a
@@ -69,6 +71,8 @@ export class AclPlan<Body extends object = object> {
   readonly #conflicts: string[] = [];
   /** The names of the objects that took the place of something that was made or changed in Konsul. */
   readonly #replaced: string[] = [];
+  /** The names of the objects whose copy has another ID than they have. */
+  readonly #withOtherId: string[] = [];
   #onlyHere: readonly string[] = [];
 
   constructor(migration: Migration, kind: AclKind) {
@@ -205,6 +209,9 @@ export class AclPlan<Body extends object = object> {
     addDifference(migration, namesakes, `${noun} ${stays}`, Infinity);
     const replaced = "that {was|were} made or changed in Konsul {was|were} replaced with Consul's";
     addDifference(migration, this.#replaced, `${noun} ${replaced}`, Infinity);
+    const otherId =
+      "{has|have} another ID in Konsul (a tool that stores IDs, such as Terraform, must import {it|them} again)";
+    addDifference(migration, this.#withOtherId, `${noun} ${otherId}`, Infinity);
     const conflict =
       "{was|were} changed in both Consul and Konsul, and {was|were} not copied (resolve the conflict: make both sides equal, or use --overwrite)";
     if (this.#conflicts.length > 0) migration.failures.push(listed(this.#conflicts, `${noun} ${conflict}`));
@@ -231,8 +238,14 @@ export class AclPlan<Body extends object = object> {
     const identity = this.identityOf(key);
     const isCopy = record.wasCopied(identity) && record.mayBeCopy(identity, own?.ModifyIndex ?? 0);
     const path = own === undefined ? `acl/${this.#kind.name}` : `acl/${this.#kind.name}/${own.id}`;
+    const put = async (fields: object): Promise<OwnRow & { readonly ID?: string }> =>
+      to.json(path, { method: "PUT", body: JSON.stringify(fields) });
     return rejectionOf(async () => {
-      const row = await to.json<OwnRow>(path, { method: "PUT", body: JSON.stringify(body) });
+      const row = await put(body).catch(async (cause: unknown) => {
+        if (failedResponseOf(cause)?.body.startsWith(ID_REJECTED) !== true) throw cause;
+        return put({ ...body, ID: undefined });
+      });
+      if (row.ID !== undefined && "ID" in source && row.ID !== source.ID) this.#withOtherId.push(name);
       record.noteCopied(identity, row);
       record.noteSource(identity, fingerprintOf(source));
       if (own !== undefined && differs && !isCopy && !isBlank) this.#replaced.push(name);

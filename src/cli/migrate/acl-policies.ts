@@ -11,6 +11,7 @@ import type { Migration } from "./run.ts";
 interface Policy extends Link, Scoped, OwnRow {
   readonly Description: string;
   readonly Rules: string;
+  readonly CreateIndex: number;
 }
 
 export interface PolicyPlan {
@@ -33,15 +34,18 @@ export async function planPolicies(migration: Migration, settings: AclSettings, 
     const isUnlike = own === undefined || appliesIn(datacenter.own, own) !== applies;
     const differs = isUnlike || differIn(own, policy, ["Rules"]);
     const taken = own && differs ? inUse(policies.identityOf(Name), own) : undefined;
+    const content = pick(policy, ["Name", "Description", "Rules", "Datacenters"]);
+    // `CreateIndex` marks a copy, which may choose its ID. A policy that Konsul already has keeps its own.
+    const origin = own === undefined ? pick(policy, ["ID", "CreateIndex"]) : {};
     await policies.add({
       key: Name,
       name: Name,
       own: own && { ...own, id: own.ID },
       differs,
       source: policy,
-      body: pick(policy, ["Name", "Description", "Rules", "Datacenters"]),
+      body: { ...origin, ...content },
       // Below cluster version 6, Konsul rejects a policy for other datacenters.
-      ...(applies ? {} : { substitute: { ...pick(policy, ["Name", "Description"]), Rules: "" } }),
+      ...(applies ? {} : { substitute: { ...origin, ...pick(policy, ["Name", "Description"]), Rules: "" } }),
       problem: (isSkipped) => {
         if (BUILT_IN.has(ownId)) return "Konsul has a built-in policy of that name";
         if (!isSkipped) return taken ?? (applies ? problemOf(policy, settings) : undefined);

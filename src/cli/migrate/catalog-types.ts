@@ -2,8 +2,10 @@
 import type { OwnRow } from "./copy-record.ts";
 
 export interface Node extends OwnRow {
+  readonly ID?: string;
   readonly Node: string;
   readonly Address: string;
+  readonly TaggedAddresses?: Readonly<Record<string, string>> | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
 }
 

@@ -109,8 +109,8 @@ class ExternalNodes {
     return isCopied;
   }
 
-  async #register({ Node: name, Address, Meta }: Node, rows: object): Promise<void> {
-    const body = JSON.stringify({ Node: name, Address, NodeMeta: Meta ?? {}, ...rows });
+  async #register({ ID, Node: name, Address, TaggedAddresses, Meta }: Node, rows: object): Promise<void> {
+    const body = JSON.stringify({ ID, Node: name, Address, TaggedAddresses, NodeMeta: Meta ?? {}, ...rows });
     await this.#migration.to.request("catalog/register", { method: "PUT", body });
   }
 }

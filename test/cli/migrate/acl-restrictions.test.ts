@@ -160,7 +160,10 @@ test("a policy of Konsul is not taken for a copy, and is named when it is replac
   await ask("PUT /acl/policies/app", { rules: [] });
   consul.policy.push(policyOf("app", ALL));
   consul.policy[0].Rules = "";
-  expect((await migrate()).differences).toEqual([expect.stringMatching(/Konsul has its own .*: "app"$/)]);
+  expect((await migrate()).differences).toEqual([
+    expect.stringMatching(/Konsul has its own .*: "app"$/),
+    expect.stringMatching(/another ID .*: "all"$/),
+  ]);
   consul.token.push(tokenOf({ Policies: [linkTo(consul.policy[2])] }));
   await failing("--overwrite would replace it, also for Konsul's own tokens");
   expect(await replaced("--overwrite")).toEqual([expect.stringMatching(/^1 policy .*: "app"$/)]);
