@@ -10,7 +10,7 @@ const MANUAL_FILE = /^docs\/|\.md$/;
 /** Messages of the product name pages of the manual, but only test code reads them. */
 const TEST_CODE = /^(?:test|scripts)\/|\/testing\/|\.test\.tsx?$/;
 /** Where `scripts/test` installs them. */
-const S3_SERVERS = [".cache/minio/bin", ".cache/seaweedfs/bin"];
+const INSTALLED = ["minio", "seaweedfs", "terraform", "consul"].map((name) => `.cache/${name}/bin`);
 const VARIABLE_PREFIX = /^(?:KONSUL|FUZZ|BUN|MIMALLOC)_/;
 
 /** What test code says, without its comments, when it reads more than the shared inputs. */
@@ -52,7 +52,7 @@ export class Inputs {
         where((path) => isForAll(path) && !MANUAL_FILE.test(path)),
         // Tests are skipped without root, or without a program.
         process.getuid?.(),
-        programsIn([...(env["PATH"] ?? "").split(delimiter), ...S3_SERVERS.map((path) => join(root, path))]),
+        programsIn([...(env["PATH"] ?? "").split(delimiter), ...INSTALLED.map((path) => join(root, path))]),
       ]),
       // The manual names files, which must exist.
       manual: hashOf([
