@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { describe, expect, test } from "bun:test";
 import { parse } from "yaml";
 import { addRoutes } from "../src/api/native/all-routes.ts";
@@ -11,7 +11,7 @@ import { EXAMPLES } from "../src/cli/examples.ts";
 import { resolveCommand } from "../src/cli/tree.ts";
 import { flagOf, SETTINGS, variableOf } from "../src/config/index.ts";
 import { CATALOGUE } from "../src/telemetry/index.ts";
-import { readPages, strayCommands, unguarded, untagged } from "../test/e2e/runbooks/pages.ts";
+import { manualPages, readPages, strayCommands, unguarded, untagged } from "../test/e2e/runbooks/pages.ts";
 import { API_FIELDS, API_TYPES, GENERATED, regenerate } from "./docs.ts";
 import { apiFields, identifyingFields } from "./docs/api-fields.ts";
 import { apiTypes } from "./docs/api-types.ts";
@@ -25,15 +25,25 @@ const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...p
 const filesOf = (pattern: string): string[] => [...new Bun.Glob(pattern).scanSync({ cwd: TOP, dot: true })];
 const OTHER_PAGES = ["docs/internals/adr/*.md", ".github/*.md", "{src,test,deploy,monitoring}/**/*.md"];
 
-/** The texts that a page lacks. */
+/** The pages of the guide, in the order of reading. */
+const GUIDE = [
+  "quick-start.md",
+  "concepts.md",
+  "production.md",
+  "clustering.md",
+  "first-month.md",
+  "rolling-upgrades.md",
+];
+
+/** The texts that a page of docs/ lacks. */
 function missingIn(name: string, wanted: readonly string[]): readonly string[] {
   expect(wanted.length).toBeGreaterThan(10);
   const page = read(`docs/${name}`);
   return wanted.filter((text) => !page.includes(text));
 }
 
-test.each(Object.keys(GENERATED))("docs/%s is up to date: bun scripts/docs.ts writes it", (name) => {
-  expect(read(`docs/${name}`)).toBe(regenerate(name));
+test.each(Object.keys(GENERATED))("docs/reference/%s is up to date: bun scripts/docs.ts writes it", (name) => {
+  expect(read(`docs/reference/${name}`)).toBe(regenerate(name));
 });
 
 test("the client's response types are up to date: bun scripts/docs.ts writes them", () => {
@@ -51,18 +61,18 @@ describe("the reference has every", () => {
   test("command and flag", () => {
     const headings = COMMANDS.map(({ path }) => `### konsul ${path.join(" ")}\n`);
     const flags = COMMANDS.flatMap((command) => command.flags).filter(({ isSetting }) => isSetting !== true);
-    expect(missingIn("cli.md", [...headings, ...flags.map(({ name }) => `| \`--${name}`)])).toEqual([]);
+    expect(missingIn("reference/cli.md", [...headings, ...flags.map(({ name }) => `| \`--${name}`)])).toEqual([]);
   });
 
   test("setting, with its flag and environment variable", () => {
     const names = SETTINGS.flatMap((one) => [`\`${one.key}\``, `\`--${flagOf(one)}\``, `\`${variableOf(one)}\``]);
-    expect(missingIn("settings.md", names)).toEqual([]);
+    expect(missingIn("reference/settings.md", names)).toEqual([]);
   });
 
   test("metric and alert", () => {
     const alerts = [...read("monitoring/prometheus/raft-alerts.yaml").matchAll(/- alert: (\w+)/g)];
     const wanted = [...CATALOGUE.map(({ name }) => `| \`${name}\``), ...alerts.map(([, name]) => `### ${name}\n`)];
-    expect(missingIn("metrics.md", wanted)).toEqual([]);
+    expect(missingIn("reference/metrics.md", wanted)).toEqual([]);
   });
 
   test("error code and route", () => {
@@ -73,11 +83,11 @@ describe("the reference has every", () => {
       if (described !== undefined && !isKey) wanted.push(`| \`${method} ${path.replace(/:(\w+)/, "{$1}")}\` |`);
     };
     addRoutes(new Router({ add, described: [] }), { isMetricsPublic: false });
-    expect(missingIn("api.md", wanted)).toEqual([]);
+    expect(missingIn("reference/api.md", wanted)).toEqual([]);
   });
 
   test("Helm value", () => {
-    const page = read("docs/helm-values.md");
+    const page = read("docs/reference/helm-values.md");
     const missing = (values: object, parent: string): string[] =>
       Object.entries(values).flatMap(([key, value]) => {
         if (page.includes(`| \`${parent}${key}\` |`)) return [];
@@ -91,7 +101,7 @@ describe("the reference has every", () => {
   test("package", () => {
     const { dependencies, devDependencies } = JSON.parse(read("package.json"));
     const names = Object.keys({ ...dependencies, ...devDependencies }).map((name) => `\`${name}\``);
-    expect(missingIn("dependencies.md", names)).toEqual([]);
+    expect(missingIn("internals/dependencies.md", names)).toEqual([]);
   });
 });
 
@@ -158,7 +168,7 @@ describe("alerts and dashboard", () => {
 });
 
 describe("pages link only to what is there:", () => {
-  const pages = ["README.md", ...filesOf("docs/*.md"), ...filesOf("docs/internals/*.md")];
+  const pages = ["README.md", ...filesOf("docs/*.md"), ...filesOf("docs/{reference,internals}/*.md")];
   /** A repeated heading gets a number, as on GitHub. */
   const headings = (text: string): readonly string[] => {
     const all = headingsOf(text).map(anchorOf);
@@ -206,9 +216,9 @@ describe("required content:", () => {
       Features: ["](docs/page.png)"],
       "Quick start": [EXAMPLE],
       "High Availability": ["Raft", DIAGRAM, EXAMPLE, "--bootstrap-expect 3", "](docs/clustering.md)"],
-      "Performance and limits": [/\d\/s/, "Failover", "](docs/limits.md)"],
+      "Performance and limits": [/\d\/s/, "Failover", "](docs/reference/limits.md)"],
       "Compared with Consul and etcd": ["Not supported"],
-      Documentation: ["](docs/index.md)"],
+      Documentation: ["](docs/index.md)", "](docs/reference/README.md)"],
     },
     "docs/clustering.md": {
       "Overview and concepts": ["Raft", DIAGRAM],
@@ -263,25 +273,41 @@ describe("required content:", () => {
     ];
     const text = sources.map((name) => read(`src/${name}.ts`)).join("");
     const codes = [...text.matchAll(/(?:code: |withoutEffect\(\s*)"(\w+)"/g)].map(([, code]) => code);
-    const table = read("docs/insecure-configurations.md");
+    const table = read("docs/reference/insecure-configurations.md");
     expect(codes).toContain("old_credentials");
     expect(codes.filter((code) => !table.includes(`\`${code}\``))).toEqual([]);
   });
 
-  test("the entry page for contributors links their pages, and the index only that one", () => {
-    const pages = ["docs/dependencies.md", ...filesOf("docs/internals/*.md")];
-    const links = pages.map((page) => `](${page.slice("docs/".length)})`);
-    expect(links.filter((link) => !read("docs/architecture.md").includes(link))).toEqual([]);
-    expect(links.filter((link) => read("docs/index.md").includes(link))).toEqual([]);
+  test("the entry page for contributors links their pages, and the indexes only that one", () => {
+    const pages = filesOf("docs/internals/*.md").map((path) => basename(path));
+    const others = pages.filter((name) => name !== "architecture.md");
+    const indexes = read("docs/index.md") + read("docs/reference/README.md");
+    expect(others.filter((name) => !read("docs/internals/architecture.md").includes(`](${name})`))).toEqual([]);
+    expect(pages.filter((name) => indexes.includes(`internals/${name})`))).toEqual(["architecture.md"]);
   });
 
-  test("the index and the README's table link every page", () => {
-    const pages = readdirSync(join(TOP, "docs")).filter((name) => name.endsWith(".md") && name !== "index.md");
-    const links = [...pages, "../CHANGELOG.md"];
-    const table = section("README.md", "Documentation");
-    const forUsers = links.filter((name) => name !== "dependencies.md").map((name) => `](${name})`);
-    expect(missingIn("index.md", forUsers)).toEqual([]);
-    expect(links.filter((name) => !table.includes(`](${join("docs", name)})`))).toEqual([]);
+  test("the index of the reference links each of its pages", () => {
+    const pages = readdirSync(join(TOP, "docs/reference")).filter((name) => name !== "README.md");
+    const links = [...pages, "../../CHANGELOG.md"].map((name) => `](${name})`);
+    expect(missingIn("reference/README.md", links)).toEqual([]);
+  });
+
+  test("the README links each page of the guide, and leaves the reference to its index", () => {
+    const links = section("README.md", "Documentation").match(/(?<=\]\(docs\/)[^)]+/g);
+    expect(links).toEqual(["index.md", ...GUIDE, "reference/README.md"]);
+  });
+});
+
+describe("the guide", () => {
+  test("is all that docs/ holds, beside the reference and the internals", () => {
+    const others = ["index.md", "page.png", "reference", "internals"];
+    expect(readdirSync(join(TOP, "docs")).toSorted(), "A page for look-up belongs in docs/reference").toEqual(
+      [...GUIDE, ...others].toSorted(),
+    );
+  });
+
+  test("is listed in its index, in order", () => {
+    expect(read("docs/index.md").match(/(?<=^\d+\. \[[^\]]+\]\()[^)]+/gm)).toEqual(GUIDE);
   });
 });
 
@@ -299,9 +325,8 @@ describe("commands in pages", () => {
   });
 
   test("stand in fenced blocks, where the tests see them", () => {
-    const pages = readdirSync(join(TOP, "docs")).filter((name) => name.endsWith(".md"));
     const all = [...strayCommands("README.md", read("README.md"))];
-    for (const name of pages) all.push(...strayCommands(`docs/${name}`, read("docs", name)));
+    for (const name of manualPages()) all.push(...strayCommands(`docs/${name}`, read("docs", name)));
     expect(all).toEqual([]);
   });
 });

@@ -12,7 +12,7 @@ import { metricsReference } from "./docs/metrics.ts";
 import { routesReference } from "./docs/routes.ts";
 import { settingsReference } from "./docs/settings.ts";
 
-const DOCS = join(import.meta.dir, "..", "docs");
+const REFERENCE = join(import.meta.dir, "..", "docs", "reference");
 export const API_TYPES = join(import.meta.dir, "..", "src", "client", "api-types.ts");
 export const API_FIELDS = join(import.meta.dir, "..", "src", "client", "api-fields.ts");
 const PART = /(<!-- made by scripts\/docs\.ts -->).*?(<!-- end -->)/gs;
@@ -27,16 +27,17 @@ export const GENERATED: Readonly<Record<string, readonly (() => string)[]>> = {
   "settings.md": [settingsReference],
 };
 
-/** A page of docs/ with its generated parts up to date. */
+/** A page of docs/reference with its generated parts up to date. */
 export function regenerate(name: string): string {
-  const page = readFileSync(join(DOCS, name), "utf8");
+  const page = readFileSync(join(REFERENCE, name), "utf8");
   const parts = (GENERATED[name] ?? []).map((generate) => generate());
-  if (page.match(PART)?.length !== parts.length) throw new Error(`docs/${name} needs ${parts.length} marker pairs`);
+  if (page.match(PART)?.length !== parts.length)
+    throw new Error(`docs/reference/${name} needs ${parts.length} marker pairs`);
   return page.replaceAll(PART, (_, begin: string, end: string) => `${begin}\n\n${parts.shift()}\n\n${end}`);
 }
 
 if (import.meta.main) {
-  for (const name of Object.keys(GENERATED)) writeFileSync(join(DOCS, name), regenerate(name));
+  for (const name of Object.keys(GENERATED)) writeFileSync(join(REFERENCE, name), regenerate(name));
   await Bun.write(API_TYPES, apiTypes());
   await Bun.write(API_FIELDS, apiFields());
 }

@@ -18,7 +18,7 @@ await konsul.kv.put("app/colour", "blue");
 console.log((await konsul.kv.get("app/colour"))?.value);
 \`\`\`
 
-The type declarations document every call. The guide is \`docs/typescript-client.md\` in Konsul's manual.
+The type declarations document every call. The guide is \`docs/reference/typescript-client.md\` in Konsul's manual.
 `;
 
 /** Writes the package into `directory`, and returns the name of its file. */

@@ -32,7 +32,9 @@ function run(command: readonly string[], input = ""): string {
 
 /** The paths in a column of the manual's table of package contents. */
 function documentedPaths(column: number): readonly string[] {
-  const [, table] = /### Package contents\n\n(.*?)\n\n/s.exec(readFileSync(join(root, "docs/install.md"), "utf8"));
+  const [, table] = /### Package contents\n\n(.*?)\n\n/s.exec(
+    readFileSync(join(root, "docs/reference/install.md"), "utf8"),
+  );
   const paths = table.split("\n").flatMap((row) => /`(\S+)`/.exec(row.split("|")[column])?.[1] ?? []);
   expect(paths.length).toBeGreaterThan(2);
   return paths;

@@ -6,7 +6,10 @@ import { anchorOf } from "./docs/markdown.ts";
 
 const TOP = join(import.meta.dir, "..");
 
-/** What any release has printed or shipped. Never remove an entry. */
+/**
+ * What any release has printed or shipped. Never remove an entry. A page that is no part of the guide keeps its name and
+ * headings in docs/reference, where docs/index.md sends the reader.
+ */
 const RELEASED = [
   "cli.md",
   "clustering.md",
@@ -22,12 +25,10 @@ const RELEASED = [
   "typescript-client.md",
 ];
 
-const SOURCES = [
-  "{src,deploy,monitoring}/**/*",
-  "scripts/{man-page.ts,pack-client.ts,packages.ts}",
-  "src/cli/scripts/*.sh",
-  "docker-compose-cluster.yml",
-];
+const SOURCES = ["{src,deploy,monitoring}/**/*", "{scripts,test}/**/*.{ts,tsx,sh}", "docker-compose-cluster.yml"];
+
+/** Its pages are those of a made-up repository. */
+const INVENTED = ["scripts/test-passes.test.ts"];
 
 /** Takes `docs/PAGE`, `docs/PAGE#ANCHOR` and `"HEADING" in docs/PAGE`. */
 function linksIn(text: string): readonly string[] {
@@ -46,14 +47,15 @@ function isBroken(link: string): boolean {
 }
 
 test("the pages and headings that earlier releases name exist", () => {
-  expect(RELEASED.filter(isBroken)).toEqual([]);
+  expect(RELEASED.filter((link) => isBroken(link) && isBroken(`reference/${link}`))).toEqual([]);
+  expect(readFileSync(join(TOP, "docs", "index.md"), "utf8")).toContain("under the same name in `docs/reference`");
 });
 
-test("the pages and headings that this release names exist", () => {
+test("the pages and headings that messages, comments and tests name exist", () => {
   const files = SOURCES.flatMap((pattern) => [...new Bun.Glob(pattern).scanSync(TOP)]);
   const links = files
-    .filter((path) => !/\.(?:md|test\.tsx?)$/.test(path))
+    .filter((path) => !path.endsWith(".md") && !INVENTED.includes(path))
     .flatMap((path) => linksIn(readFileSync(join(TOP, path), "utf8")));
-  expect(links).toContain("kubernetes.md#grow-the-volumes");
+  expect(links).toContain("reference/kubernetes.md#grow-the-volumes");
   expect(links.filter(isBroken)).toEqual([]);
 });

@@ -12,7 +12,7 @@ test("every source file that a page names exists", () => {
   const missing = [
     ...filesOf("{src,test}/**/README.md"),
     ...filesOf("docs/*.md"),
-    ...filesOf("docs/internals/*.md"),
+    ...filesOf("docs/{reference,internals}/*.md"),
   ].flatMap((page) => {
     const named = readFileSync(join(TOP, page), "utf8").matchAll(/`(?:\.\.?\/)*([\w/-]+(?:\.\w+)*\.tsx?)`/g);
     const isOfSource = (name: string) => !page.startsWith("docs/") || name.includes("/");

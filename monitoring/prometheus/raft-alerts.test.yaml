@@ -14,7 +14,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover. If the cluster is healthy, Prometheus cannot scrape it: check its targets for token or certificate errors. For a cluster that was removed, see docs/monitoring.md"
+              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover. If the cluster is healthy, Prometheus cannot scrape it: check its targets for token or certificate errors. For a cluster that was removed, see docs/reference/monitoring.md"
               summary: "konsul has no leader: writes and linearizable reads fail"
   - name: KonsulNoLeader fires when all nodes are gone
     interval: 30s
@@ -28,7 +28,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover. If the cluster is healthy, Prometheus cannot scrape it: check its targets for token or certificate errors. For a cluster that was removed, see docs/monitoring.md"
+              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover. If the cluster is healthy, Prometheus cannot scrape it: check its targets for token or certificate errors. For a cluster that was removed, see docs/reference/monitoring.md"
               summary: "konsul has no leader: writes and linearizable reads fail"
   - name: KonsulNoLeader is silent
     interval: 30s
@@ -169,7 +169,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, instance: a }
             exp_annotations:
-              action: "Check the agent's log, then restart or replace it (docs/recovery.md). If it is healthy, check the target in Prometheus for token or certificate errors"
+              action: "Check the agent's log, then restart or replace it (docs/reference/recovery.md). If it is healthy, check the target in Prometheus for token or certificate errors"
               summary: "a is unreachable"
   - name: KonsulNodeDown is silent
     interval: 30s
@@ -376,7 +376,7 @@ tests:
         exp_alerts: &KonsulBackupLag
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "Run konsul backup status for the cause (docs/continuous-backup.md). Until it is fixed, take backups with konsul snapshot save"
+              action: "Run konsul backup status for the cause (docs/reference/continuous-backup.md). Until it is fixed, take backups with konsul snapshot save"
               summary: "konsul has writes that were not backed up for more than 5 minutes"
       - alertname: KonsulBackupLag
         eval_time: 12m

@@ -77,7 +77,7 @@ function exampleOf(name: string, synopsis: string): string {
     throw new Error(
       `konsul ${name} has no example. Add this to EXAMPLES in src/cli/examples.ts, with real arguments:\n` +
         `  ${line}\n` +
-        'The runbook "cli" runs it against one agent, in the order of docs/cli.md. If it cannot run there, add\n' +
+        'The runbook "cli" runs it against one agent, in the order of docs/reference/cli.md. If it cannot run there, add\n' +
         '  notRun: "the reason"',
     );
   }

@@ -33,7 +33,7 @@ describe("the command table", () => {
 
   test("says of each command and flag what it does, in one line that fits", () => {
     for (const { path, summary, flags, positionals } of COMMANDS) {
-      // Texts of settings belong to the table of docs/settings.md, where a line may wrap.
+      // Texts of settings belong to the table of docs/reference/settings.md, where a line may wrap.
       const own = flags.filter(({ isSetting }) => isSetting !== true);
       const texts = [summary, ...own.map(({ help }) => help), ...positionals.map(({ help }) => help)];
       for (const text of texts) {

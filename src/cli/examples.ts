@@ -1,6 +1,6 @@
 export interface Example {
   readonly lines: readonly string[];
-  /** Why the runbook of docs/cli.md, which has one agent, cannot run it. It is still parsed by a test. */
+  /** Why the runbook of docs/reference/cli.md, which has one agent, cannot run it. It is still parsed by a test. */
   readonly notRun?: string;
 }
 
@@ -11,7 +11,7 @@ const PROVIDER = "needs an identity provider";
 const SETUP = "part of the setup above";
 
 /**
- * Examples for each command, shown in its help, the man page and docs/cli.md. A test runs that page from top to bottom,
+ * Examples for each command, shown in its help, the man page and docs/reference/cli.md. A test runs that page from top to bottom,
  * so an example can rely on the setup there and on those of earlier commands.
  */
 export const EXAMPLES: Readonly<Record<string, Example>> = {

@@ -1,4 +1,4 @@
-// The leader's side of the failures in docs/machines.md, on a manual clock.
+// The leader's side of the failures in docs/reference/machines.md, on a manual clock.
 import { describe, expect, test } from "bun:test";
 import { createKonsulFsm, encodeCommand, SERF_HEALTH, type Command } from "../fsm/index.ts";
 import { MachineKeeper, type FailureDetection } from "./machine-keeper.ts";

@@ -17,7 +17,7 @@ const TCP = { tcp: target, interval };
 const GRPC = { grpc: target, interval };
 const H2PING = { h2ping: target, interval };
 
-/** `used`: it changes the registration. `accepted`: it need not. `rejected`: docs/consul-compatibility.md lists it. */
+/** `used`: it changes the registration. `accepted`: it need not. `rejected`: docs/reference/consul-compatibility.md lists it. */
 type Outcome = "used" | "accepted" | "rejected";
 /** A field as files and as the API spell it, a value, and the other fields that it needs. */
 type Field = readonly [snake: string, camel: string, value: unknown, others?: object, outcome?: Outcome];
@@ -104,7 +104,7 @@ const PLACES = [
 ] as const;
 
 const DIFFERENCES = /^## Differences$[^]*?^#/m.exec(
-  readFileSync(`${import.meta.dir}/../../docs/consul-compatibility.md`, "utf8"),
+  readFileSync(`${import.meta.dir}/../../docs/reference/consul-compatibility.md`, "utf8"),
 )[0];
 let agent: TestAgent;
 

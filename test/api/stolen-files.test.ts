@@ -17,7 +17,7 @@ import { enrol, getsCatalog, passesAsServer } from "./peer-caller.ts";
 
 afterAll(stopAgents);
 
-const MANUAL = readFileSync(join(import.meta.dir, "../../docs/security.md"), "utf8");
+const MANUAL = readFileSync(join(import.meta.dir, "../../docs/reference/security.md"), "utf8");
 const [[, ...ABILITIES], , ...ROWS] = (/### Stolen files[^|]*((?:\|.*\n)+)/.exec(MANUAL)?.[1] ?? "")
   .trim()
   .split("\n")

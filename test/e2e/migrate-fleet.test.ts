@@ -1,4 +1,4 @@
-// "Migrate a fleet, machine by machine" of docs/consul.md, with a second Konsul in the role of the old Consul.
+// "Migrate a fleet, machine by machine" of docs/reference/consul.md, with a second Konsul in the role of the old Consul.
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";

@@ -1,4 +1,4 @@
-// The limits of the fault model in docs/guarantees.md: where a test shows a loss, the manual must admit it.
+// The limits of the fault model in docs/reference/guarantees.md: where a test shows a loss, the manual must admit it.
 import { expect, test } from "bun:test";
 import { Cluster, type TestNode } from "../../src/raft/testing/cluster.ts";
 import type { Disk } from "../../src/raft/testing/fixtures.ts";

@@ -1,4 +1,4 @@
-// The link to another datacenter: docs/datacenters.md.
+// The link to another datacenter: docs/reference/datacenters.md.
 import type { Cluster } from "./cluster.ts";
 import type { Host } from "./host.ts";
 

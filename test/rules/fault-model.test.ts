@@ -11,7 +11,7 @@ function read(file: string): string {
 }
 
 test("the faults in the manual's fault model are those that have tests", () => {
-  const section = read("docs/guarantees.md")
+  const section = read("docs/reference/guarantees.md")
     .split(/^## /m)
     .find((text) => text.startsWith("Fault model"));
   const rows = section.split("\n").filter((line) => line.startsWith("|"));

@@ -9,7 +9,7 @@ const DIVERGED: Proof = [
   "a quorum of an older copy and a server that lags loses writes",
 ];
 
-/** The tests of each fault in the table of docs/guarantees.md. Those of a fault that is not noticed show the loss. */
+/** The tests of each fault in the table of docs/reference/guarantees.md. Those of a fault that is not noticed show the loss. */
 export const FAULT_TESTS: Readonly<Record<string, readonly Proof[]>> = {
   "A server crashes or is killed": [
     ["test/e2e/sigkill.test.ts", "every acknowledged key is found with its exact bytes"],

@@ -5,7 +5,7 @@
 # A client agent reports the gauges of servers as 0. Only a server has a konsul_raft_quorum_size above 0.
 groups:
   # The clusters that should exist, and the least number of servers of each: here, every job that was scraped in the last 7 days.
-  # A fixed list in place of this group never expires (docs/monitoring.md). The Helm chart replaces the group with its release.
+  # A fixed list in place of this group never expires (docs/reference/monitoring.md). The Helm chart replaces the group with its release.
   - name: konsul-expected
     rules:
       # One series for each cluster keeps the long range cheap.
@@ -25,7 +25,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has no leader: writes and linearizable reads fail"
-          action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover. If the cluster is healthy, Prometheus cannot scrape it: check its targets for token or certificate errors. For a cluster that was removed, see docs/monitoring.md"
+          action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover. If the cluster is healthy, Prometheus cannot scrape it: check its targets for token or certificate errors. For a cluster that was removed, see docs/reference/monitoring.md"
       - alert: KonsulNoTargets
         # Needs no history, so it neither expires nor ends when Prometheus loses its data.
         expr: absent(up{job=~"konsul.*"} or konsul_raft_has_leader)
@@ -45,7 +45,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "At least {{ $value }} of the servers of {{ $labels.job }} are down or not scraped"
-          action: "Compare konsul cluster status with the targets of Prometheus. Start the missing servers, or scrape them. Remove a server that is gone for good from the cluster, and from the expected number (docs/monitoring.md)"
+          action: "Compare konsul cluster status with the targets of Prometheus. Start the missing servers, or scrape them. Remove a server that is gone for good from the cluster, and from the expected number (docs/reference/monitoring.md)"
       - alert: KonsulQuorumAtRisk
         expr: >-
           max by (job) (konsul_raft_healthy_voters) <= max by (job) (konsul_raft_quorum_size)
@@ -88,7 +88,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is unreachable"
-          action: "Check the agent's log, then restart or replace it (docs/recovery.md). If it is healthy, check the target in Prometheus for token or certificate errors"
+          action: "Check the agent's log, then restart or replace it (docs/reference/recovery.md). If it is healthy, check the target in Prometheus for token or certificate errors"
       - alert: KonsulSlowCommit
         expr: histogram_quantile(0.99, sum by (job, le) (rate(konsul_raft_commit_time_seconds_bucket[5m]))) > 0.5
         for: 5m
@@ -157,7 +157,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has writes that were not backed up for more than 5 minutes"
-          action: "Run konsul backup status for the cause (docs/continuous-backup.md). Until it is fixed, take backups with konsul snapshot save"
+          action: "Run konsul backup status for the cause (docs/reference/continuous-backup.md). Until it is fixed, take backups with konsul snapshot save"
       - alert: KonsulBackupFails
         # The range bridges an election.
         expr: max by (job, kind) (max_over_time(konsul_backup_problems{kind=~"probe|upload|snapshot|check|configuration"}[2m])) == 1

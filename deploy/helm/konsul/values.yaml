@@ -95,7 +95,7 @@ service:
   annotations: {}
 
 persistence:
-  # Size of each server's volume. An upgrade alone cannot change it: see "Grow the volumes" in docs/kubernetes.md.
+  # Size of each server's volume. An upgrade alone cannot change it: see "Grow the volumes" in docs/reference/kubernetes.md.
   size: 10Gi
   # Defaults to the cluster's default class. The storage must honour fsync.
   storageClass: ""

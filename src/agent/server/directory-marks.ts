@@ -10,7 +10,7 @@ export const ROLLED_BACK =
 
 export const ROLLED_BACK_ADVICE = `if the other servers have no quorum without this one, ${RECOVER_STEPS}`;
 
-export const DIVERGED_RUNBOOK = '"Diverged histories" in docs/recovery.md';
+export const DIVERGED_RUNBOOK = '"Diverged histories" in docs/reference/recovery.md';
 
 export const DIVERGED_ADVICE = `Keep all data directories, and follow ${DIVERGED_RUNBOOK}`;
 

@@ -64,7 +64,7 @@ const ALIASES_MAX = 8;
 /** For all lookups of a chain together. */
 const CHAIN_MS_MAX = 1900;
 
-/** Answers questions from the registry. docs/dns.md explains the names. */
+/** Answers questions from the registry. docs/reference/dns.md explains the names. */
 export class Zone {
   readonly #options: ZoneOptions;
   readonly #endpoints: Endpoints;

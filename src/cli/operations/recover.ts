@@ -38,7 +38,7 @@ function markWarnings({ folder, mark }: DirectorySummary): readonly string[] {
     "second-cluster": "is that of a second cluster",
   }[mark];
   return [
-    `The log in ${folder} ${found}. Each side may hold acknowledged writes that the other lacks: see "Diverged histories" in docs/recovery.md`,
+    `The log in ${folder} ${found}. Each side may hold acknowledged writes that the other lacks: see "Diverged histories" in docs/reference/recovery.md`,
   ];
 }
 

@@ -1,4 +1,4 @@
-// Keeps the rule in docs/sessions.md, "Which processes are stopped".
+// Keeps the rule in docs/reference/sessions.md, "Which processes are stopped".
 import { closeSync, openSync } from "node:fs";
 import { printable } from "../../base/index.ts";
 import { limitMarkOf, markTerminated, withLimitMark } from "./limit-mark.ts";

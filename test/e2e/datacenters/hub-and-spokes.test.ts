@@ -1,4 +1,4 @@
-// docs/datacenters.md on three clusters. The cases build on each other.
+// docs/reference/datacenters.md on three clusters. The cases build on each other.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { requires } from "../../requires.ts";
@@ -48,7 +48,7 @@ async function setUp(): Promise<void> {
     [...west.urls, exposedApiOf(sites.app)],
   ];
   for (const spoke of [west, north]) await sites.link(east, spoke);
-  const template = JSON.parse(/-d '([^']+)'/.exec(printed("prepared-queries.md", '"NearestN"'))[1]);
+  const template = JSON.parse(/-d '([^']+)'/.exec(printed("reference/prepared-queries.md", '"NearestN"'))[1]);
   for (const site of [east, west, north]) await site.untilDone("POST /v1/query", template);
   for (const site of [east, north]) await register(site, "web", WEB[site.name]);
   const Check = { CheckID: "web", TTL: "1h", Status: "passing" };
@@ -193,9 +193,11 @@ async function expectShown(site: Site, other: Site, state: "up" | "down"): Promi
 
 async function rehearses(): Promise<void> {
   const [host] = sites.named("copy");
-  await east.untilPrinted(printed("backup-rehearsal.md", "cluster wait --backup"));
+  await east.untilPrinted(printed("reference/backup-rehearsal.md", "cluster wait --backup"));
   writeFileSync(sites.hosts.path("push.sh"), "");
-  await east.shell(printed("backup-rehearsal.md", "--datacenter rehearsal").replaceAll("10.0.1.30", host.address));
+  await east.shell(
+    printed("reference/backup-rehearsal.md", "--datacenter rehearsal").replaceAll("10.0.1.30", host.address),
+  );
   await expectIsolatedCopy(host, "copy");
 }
 
@@ -291,7 +293,7 @@ async function continuesOnStandby(): Promise<void> {
 async function unlinks(): Promise<void> {
   await setWeb("fail");
   await untilDug(agents, "web.query.consul", WEB.east);
-  await east.shell(printed("datacenters.md", "datacenter unlink"));
+  await east.shell(printed("reference/datacenters.md", "datacenter unlink"));
   await untilDug(east.servers, "web.service.west.consul", "NXDOMAIN");
   expect((await east.call("GET /v1/catalog/nodes?dc=west")).text).toContain("No path to datacenter");
   for (const name of ["web.service.east", "web.query"]) await untilDug(agents, `${name}.consul`, "SERVFAIL");

@@ -101,7 +101,9 @@ export class Sites {
 
   /** With the manual's commands. */
   async link(inviter: Site, invited: Site): Promise<void> {
-    const [invite, link] = printed("datacenters.md", "datacenter invite").replaceAll("west", invited.name).split("\n");
+    const [invite, link] = printed("reference/datacenters.md", "datacenter invite")
+      .replaceAll("west", invited.name)
+      .split("\n");
     await inviter.untilPrinted(invite);
     await invited.untilPrinted(link);
     await inviter.untilLink(invited, ({ state }) => state === "up");

@@ -8,7 +8,7 @@ import { freePorts } from "../free-ports.ts";
 import { readPages } from "../runbooks/pages.ts";
 import { CopiedServers } from "./copied-servers.ts";
 
-const RUNBOOK = '"Diverged histories" in docs/recovery.md';
+const RUNBOOK = '"Diverged histories" in docs/reference/recovery.md';
 
 afterEach(cleanUp);
 
@@ -34,7 +34,9 @@ async function divergedServers() {
 
 /** Runs a block of the manual's runbook in the servers' folder. */
 async function runStep(servers: CopiedServers, step: string): Promise<void> {
-  const { text } = readPages().find(({ place, tags }) => place.includes("recovery.md") && tags.get("step") === step);
+  const { text } = readPages().find(
+    ({ place, tags }) => place.includes("reference/recovery.md") && tags.get("step") === step,
+  );
   const log = join(servers.folder, `${step}.log`);
   const child = Bun.spawn(["bash", "-euc", text.replaceAll("18888", String(freePorts(1)[0]))], {
     cwd: servers.folder,

@@ -73,7 +73,7 @@ describe.if(requires("dig"))("dig", () => {
 });
 
 describe.if(requires("dnsmasq", "dig"))("dnsmasq", () => {
-  test("hands names below consul to an agent, as docs/dns.md says", async () => {
+  test("hands names below consul to an agent, as docs/reference/dns.md says", async () => {
     const [port = 0] = freePorts(1);
     const words = [
       "--keep-in-foreground",

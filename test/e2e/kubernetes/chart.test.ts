@@ -53,7 +53,7 @@ scenario("upgrade: a release of 0.5.0 keeps its volumes and services, also in a 
   await release.sh(`mkdir old; git -C '${TOP}' archive ${commit} deploy/helm | tar -x -C old`);
   // That release has neither the record limits of today's `konsul init` nor the agents' directory.
   const install = release
-    .block("kubernetes.md", "install")
+    .block("reference/kubernetes.md", "install")
     .replace("deploy/helm", "old/deploy/helm")
     .replace("kubectl create secret", "sed -i '/max_addresses:/d; /max_srv_records:/d' prod/*.yaml; $&");
   const { dataDirectory, ...agents } = release.agents;
@@ -73,7 +73,9 @@ scenario("upgrade: a release of 0.5.0 keeps its volumes and services, also in a 
   await release.expectService("db");
   await release.register();
   await release.sh(
-    release.block("kubernetes.md", "upgrade").replace("--set", `--set image.repository=${IMAGE.repository} --set`),
+    release
+      .block("reference/kubernetes.md", "upgrade")
+      .replace("--set", `--set image.repository=${IMAGE.repository} --set`),
   );
   await release.expectService("db");
   await release.expectRegistered();
@@ -88,7 +90,7 @@ scenario("upgrade: a release of 0.5.0 keeps its volumes and services, also in a 
 scenario("rotation: services and writes survive new credentials", async (release) => {
   await release.install();
   await release.register();
-  await release.sh(release.block("kubernetes.md", "rotate"));
+  await release.sh(release.block("reference/kubernetes.md", "rotate"));
   Object.assign(release.variables, adminOf(join(release.folder, "prod-2")));
   await release.sh("helm test konsul");
   await release.expectRegistered();
@@ -177,7 +179,7 @@ scenario("install: without konsul init, in a strict namespace, and through an ou
   };
   release.write("values.yaml", { ...SMALL, podSecurityContext, extraEnvironment, dns: { enabled: true } });
   const out = await release.sh(
-    release.block("kubernetes.md", "install-plain").replace("--set", "-f values.yaml --set"),
+    release.block("reference/kubernetes.md", "install-plain").replace("--set", "-f values.yaml --set"),
   );
   release.variables["KONSUL_TOKEN"] = out.split("\n").at(-1);
   await release.startApplication("http");
@@ -215,8 +217,8 @@ scenario("scale: from 3 to 5 to 3 servers, by an upgrade and by a rollback, with
   await release.install();
   await release.register();
   const before = await release.podIds();
-  await release.sh(release.block("kubernetes.md", "scale-up"));
-  await release.sh(release.block("kubernetes.md", "scale-down"));
+  await release.sh(release.block("reference/kubernetes.md", "scale-up"));
+  await release.sh(release.block("reference/kubernetes.md", "scale-down"));
   await release.konsul("cluster wait --voters 3");
   const withThree = await release.revision();
   await release.sh(`${UPGRADE} --set replicas=5`);
@@ -237,10 +239,10 @@ scenario("volumes: the loss of one and of all, and a reinstall over them", async
   };
   await release.install(
     store,
-    release.block("kubernetes.md", "install").replace("--out", "--backup file:///store --out"),
+    release.block("reference/kubernetes.md", "install").replace("--out", "--backup file:///store --out"),
   );
   await release.register();
-  await release.sh(release.block("recovery.md", "replace-volume"));
+  await release.sh(release.block("reference/recovery.md", "replace-volume"));
   await release.sh(ROLLED_OUT);
   await release.konsul("cluster wait --voters 3");
   await release.expectNoLostWrite();
@@ -269,7 +271,7 @@ scenario("recovery: the runbook restores the quorum from one volume, in a strict
   await release.sh("kubectl delete pvc data-konsul-{0,2} --wait=false; kubectl delete pod konsul-{0,2}");
   await release.sh("kubectl wait --for=condition=Ready=false pod/konsul-1 --timeout=5m");
   const steps = ["recover-stop", "recover-inspect", "recover", "recover-start"];
-  await release.sh(steps.map((step) => release.block("recovery.md", step)).join("\n"));
+  await release.sh(steps.map((step) => release.block("reference/recovery.md", step)).join("\n"));
   await release.konsul("cluster wait --voters 3");
   await release.expectNoLostWrite(replicated);
 });
@@ -304,11 +306,11 @@ scenario("login: the pod of the manual logs in with its service account", async 
   release.write("method.json", { jwt_validation_pub_keys: [pem], bound_issuer: issuer, bound_audiences: ["konsul"] });
   await release.sh(`kubectl exec -i konsul-0 -c konsul -- konsul acl auth-method set kubernetes --type jwt --config - --token "$KONSUL_TOKEN" < method.json
     kubectl create serviceaccount web
-    ${release.block("workloads.md", "kubernetes-ca")}`);
+    ${release.block("reference/workloads.md", "kubernetes-ca")}`);
   const binding = "--bind-type templated-policy --bind-name konsul/key-prefix --bind-variable apps/shop/web";
   await release.konsul(`acl binding-rule create --method kubernetes ${binding}`);
-  const pod = Bun.YAML.parse(release.block("workloads.md", "pod.yaml"));
-  const command = ["sh", "-ec", release.block("workloads.md", "kubernetes-job")];
+  const pod = Bun.YAML.parse(release.block("reference/workloads.md", "pod.yaml"));
+  const command = ["sh", "-ec", release.block("reference/workloads.md", "kubernetes-job")];
   Object.assign(pod.spec, { restartPolicy: "Never", securityContext: RESTRICTED_POD });
   Object.assign(pod.spec.containers[0], { image: IMAGE.name, command });
   pod.spec.containers[0].env.push({ name: "HOME", value: "/tmp" });

@@ -38,8 +38,8 @@ export class Release extends Namespace {
   #nodeId = "";
 
   /** Installs as the manual does, with konsul init. */
-  async install(values: object = {}, script = this.block("kubernetes.md", "install")): Promise<void> {
-    const manual = Bun.YAML.parse(this.block("kubernetes.md", "values.yaml"));
+  async install(values: object = {}, script = this.block("reference/kubernetes.md", "install")): Promise<void> {
+    const manual = Bun.YAML.parse(this.block("reference/kubernetes.md", "values.yaml"));
     this.write("values.yaml", {
       ...manual,
       image: { ...IMAGE, name: undefined },

@@ -23,7 +23,7 @@ function step(text: string, on = ""): Block {
   return { place: text, language: "sh", tags: new Map([["on", on]]), text: own };
 }
 
-const manual = (name: string) => testedBlock("etcd.md", `patroni-${name}`);
+const manual = (name: string) => testedBlock("reference/etcd.md", `patroni-${name}`);
 const waitFor = (condition: string, on = "") =>
   step(`until ${condition}; do [ $SECONDS -lt 120 ]; sleep 0.5; done`, on);
 /** The running Patroni has completed several cycles in this role. */

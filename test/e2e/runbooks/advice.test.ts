@@ -25,7 +25,7 @@ const STEPS = [
     konsul kv put kept 1`),
 
   step(`mv prod lost && unset KONSUL_HTTP_ADDR KONSUL_TOKEN KONSUL_CA_CERT`),
-  ...["ca", "reset", "revoke", "hash"].map((name) => step(testedBlock("acl.md", `lost-${name}`))),
+  ...["ca", "reset", "revoke", "hash"].map((name) => step(testedBlock("reference/acl.md", `lost-${name}`))),
   step(`(. lost/admin.env; konsul kv get kept --consistent 2>&1 || true) | grep unauthenticated
     unset KONSUL_HTTP_ADDR KONSUL_TOKEN KONSUL_CA_CERT && . prod/admin.env && konsul acl token list
     ssh 10.0.1.11 "grep -q $(printf %s "$KONSUL_TOKEN" | sha256sum | cut -c1-64) /etc/konsul/konsul.yaml"`),

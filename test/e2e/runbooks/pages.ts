@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 
 const TOP = join(import.meta.dir, "..", "..", "..");
 /** A fenced block of a page. The tags behind its language describe it: `run=NAME`, `not-run="REASON"` and more. */
@@ -14,17 +14,22 @@ export interface Block {
 const TAG = /([\w-]+)(?:=(?:"([^"]*)"|(\S+)))?/g;
 
 /** Other pages continue with their clusters. */
-const FIRST_PAGES = ["production.md", "continuous-backup.md"];
+const FIRST_PAGES = ["production.md", "reference/continuous-backup.md"];
 /** Replaces a server that other pages address. */
 const LAST_PAGE = "first-month.md";
 
-/** All fenced blocks of the README and of docs/, in order. */
+/** The pages of the guide and of the reference, as paths below docs/, in the order of their names. */
+export function manualPages(): readonly string[] {
+  return ["", "reference"]
+    .flatMap((directory) => readdirSync(join(TOP, "docs", directory)).map((name) => join(directory, name)))
+    .filter((path) => path.endsWith(".md"))
+    .toSorted((a, b) => (basename(a) < basename(b) ? -1 : 1));
+}
+
+/** All fenced blocks of the README, the guide and the reference, in order. */
 export function readPages(): readonly Block[] {
-  const docs = readdirSync(join(TOP, "docs")).filter((name) => name.endsWith(".md") && name !== LAST_PAGE);
-  const pages = [
-    "README.md",
-    ...[...new Set([...FIRST_PAGES, ...docs.toSorted(), LAST_PAGE])].map((name) => `docs/${name}`),
-  ];
+  const docs = manualPages().filter((name) => name !== LAST_PAGE);
+  const pages = ["README.md", ...[...new Set([...FIRST_PAGES, ...docs, LAST_PAGE])].map((name) => `docs/${name}`)];
   return pages.flatMap((page) => blocksOf(page, readFileSync(join(TOP, page), "utf8")));
 }
 

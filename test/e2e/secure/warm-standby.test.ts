@@ -1,4 +1,4 @@
-// docs/warm-standby.md, with a slow link between the sites. The cases build on each other.
+// docs/reference/warm-standby.md, with a slow link between the sites. The cases build on each other.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

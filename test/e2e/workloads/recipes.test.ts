@@ -1,4 +1,4 @@
-// The recipes of docs/workloads.md, against a local issuer that signs each platform's claims.
+// The recipes of docs/reference/workloads.md, against a local issuer that signs each platform's claims.
 import { afterEach, expect, test } from "bun:test";
 import { bindingRuleWarning } from "../../../src/app/index.ts";
 import { stopAgents } from "../../api/agent.ts";
@@ -132,32 +132,35 @@ test.if(requires("jq", "curl"))("GitHub Actions", async () => {
   for (const claims of refused) expect([claims, await writable(claims)]).toEqual([claims, "no-binding"]);
 });
 
-test.if(requires("jq", "curl"))("the job of docs/kv-sync.md plans a pull request, and applies a merge", async () => {
-  const { reader, issuer } = await startWithIssuer("github", "https://token.actions.githubusercontent.com");
-  await reader.asAdmin(testedBlock("kv-sync.md", "rules"));
-  await reader.admin("PUT /kv/app/old", { value: "1" });
-  await reader.sh("mkdir config && printf 80 > config/port");
-  const job = { sub: "repo:example/shop", aud: "konsul.example.com", repository_id: "74", repository_owner_id: "65" };
-  const { steps } = Bun.YAML.parse(testedBlock("kv-sync.md", "workflow.yaml")).jobs.config;
-  const runJob = async (event_name: string, ref: string) => {
-    const value = issuer.sign({ ...job, event_name, ref, ref_protected: String(event_name === "push") });
-    issuer.intercept = ({ url }) => (url.includes("audience=") ? Response.json({ value }) : undefined);
-    const due = steps.filter((step) =>
-      [undefined, "always()", `github.event_name == '${event_name}'`].includes(step.if),
-    );
-    const environment = {
-      ACTIONS_ID_TOKEN_REQUEST_URL: `${issuer.url}/token?v=2`,
-      ACTIONS_ID_TOKEN_REQUEST_TOKEN: "job",
+test.if(requires("jq", "curl"))(
+  "the job of docs/reference/kv-sync.md plans a pull request, and applies a merge",
+  async () => {
+    const { reader, issuer } = await startWithIssuer("github", "https://token.actions.githubusercontent.com");
+    await reader.asAdmin(testedBlock("reference/kv-sync.md", "rules"));
+    await reader.admin("PUT /kv/app/old", { value: "1" });
+    await reader.sh("mkdir config && printf 80 > config/port");
+    const job = { sub: "repo:example/shop", aud: "konsul.example.com", repository_id: "74", repository_owner_id: "65" };
+    const { steps } = Bun.YAML.parse(testedBlock("reference/kv-sync.md", "workflow.yaml")).jobs.config;
+    const runJob = async (event_name: string, ref: string) => {
+      const value = issuer.sign({ ...job, event_name, ref, ref_protected: String(event_name === "push") });
+      issuer.intercept = ({ url }) => (url.includes("audience=") ? Response.json({ value }) : undefined);
+      const due = steps.filter((step) =>
+        [undefined, "always()", `github.event_name == '${event_name}'`].includes(step.if),
+      );
+      const environment = {
+        ACTIONS_ID_TOKEN_REQUEST_URL: `${issuer.url}/token?v=2`,
+        ACTIONS_ID_TOKEN_REQUEST_TOKEN: "job",
+      };
+      const out = await reader.sh(due.map(({ run }) => run).join("\n"), environment);
+      const { keys } = (await reader.admin("GET /kv/?keys")).body;
+      return { out, keys, writable: await reader.writable("github", value, ["app/a", "app2/a"]) };
     };
-    const out = await reader.sh(due.map(({ run }) => run).join("\n"), environment);
-    const { keys } = (await reader.admin("GET /kv/?keys")).body;
-    return { out, keys, writable: await reader.writable("github", value, ["app/a", "app2/a"]) };
-  };
-  const plan = expect.stringContaining('- app/old "1"\n+ app/port "80"');
-  expect(await runJob("pull_request", "refs/pull/1/merge")).toEqual({ out: plan, keys: ["app/old"], writable: [] });
-  expect(await runJob("push", "refs/heads/main")).toMatchObject({ keys: ["app/port"], writable: ["app/a"] });
-  expect(await reader.authorOf("app/port")).toBe(job.sub);
-});
+    const plan = expect.stringContaining('- app/old "1"\n+ app/port "80"');
+    expect(await runJob("pull_request", "refs/pull/1/merge")).toEqual({ out: plan, keys: ["app/old"], writable: [] });
+    expect(await runJob("push", "refs/heads/main")).toMatchObject({ keys: ["app/port"], writable: ["app/a"] });
+    expect(await reader.authorOf("app/port")).toBe(job.sub);
+  },
+);
 
 test("GitLab", async () => {
   const { reader, issuer } = await startWithIssuer("gitlab", "https://gitlab.com");

@@ -1,4 +1,4 @@
-// The bounds of docs/guarantees.md and docs/machines.md while a fault lasts, in simulated time.
+// The bounds of docs/reference/guarantees.md and docs/reference/machines.md while a fault lasts, in simulated time.
 import { expect, test } from "bun:test";
 import { forSeeds } from "../../fuzz.ts";
 import { tokenCreation, World } from "./world.ts";

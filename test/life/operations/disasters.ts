@@ -1,4 +1,4 @@
-// The operations that may lose data. Each tells the ledgers which loss docs/guarantees.md permits, and no more.
+// The operations that may lose data. Each tells the ledgers which loss docs/reference/guarantees.md permits, and no more.
 import { keysAt, untilBackedUp, untilHealthy, type Life } from "../claims.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Point } from "../ledger.ts";

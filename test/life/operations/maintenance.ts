@@ -1,4 +1,4 @@
-// Restarts, rotations and upgrades: docs/operating.md, tls.md, continuous-backup.md and rolling-upgrades.md.
+// Restarts, rotations and upgrades: docs/reference/operating.md, tls.md, continuous-backup.md and rolling-upgrades.md.
 import { readFileSync } from "node:fs";
 import { testServices, untilHealthy, type Life } from "../claims.ts";
 import type { Cluster } from "../cluster.ts";

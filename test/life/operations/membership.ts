@@ -1,4 +1,4 @@
-// Adding, removing, replacing and moving servers: docs/operating.md and docs/recovery.md.
+// Adding, removing, replacing and moving servers: docs/reference/operating.md and docs/reference/recovery.md.
 import { untilHealthy, type Life } from "../claims.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Host } from "../host.ts";
