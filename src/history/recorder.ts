@@ -179,7 +179,7 @@ export class Recorder implements RowFollower {
     const { time } = this.#entry;
     if (writer.length === 0) return this.#later(() => onBatch(undefined, until, time));
     const { first, last } = writer;
-    this.#writer = new BatchWriter(SPARE_BYTES + Math.min(writer.length, BATCH_BYTES));
+    this.#writer = new BatchWriter(SPARE_BYTES + Math.min(writer.length, 2 * BATCH_BYTES));
     this.#undated = [];
     const batch = { first, last, begun: this.#begun, ended: this.#ended, bytes: writer.release() };
     this.#later(() => onBatch(batch, until, time));

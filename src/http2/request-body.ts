@@ -133,7 +133,9 @@ export class BodyBuffer implements RequestBody {
   #append(bytes: Uint8Array): void {
     if (this.#end + bytes.length > this.#buffer.length) {
       const size = this.#unreadBytes;
-      const grown = new Uint8Array(Math.max(size + bytes.length, Math.min(2 * size + bytes.length, this.#allowance)));
+      // The budget counts an allowance above the default window already, so the buffer may take it at once.
+      const expected = this.#allowance > DEFAULT_WINDOW_BYTES ? this.#allowance : 2 * size + bytes.length;
+      const grown = new Uint8Array(Math.max(size + bytes.length, Math.min(expected, this.#allowance)));
       if (size > 0) grown.set(this.unread);
       this.#buffer = grown;
       this.#start = 0;

@@ -54,8 +54,9 @@ export function writeRun(writer: ByteWriter, run: readonly Entry[]): void {
   writeEntryPoint(writer, last);
 }
 
+/** The entries are valid until the message is answered. */
 export function readRun(reader: ByteReader): EntryRun {
-  return { entries: reader.bytes(), last: readEntryPoint(reader) };
+  return { entries: reader.bytesInPlace(), last: readEntryPoint(reader) };
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { ByteReader, ByteWriter, LogIndex } from "../base/index.ts";
 import type { EntryPoint, HardState, Persist } from "../raft/index.ts";
+import { bytesOf } from "./entry-codec.ts";
 import { readRun, runsOf, writeRun, type EntryRun } from "./entry-run.ts";
 import { readEntryPoint, writeEntryPoint } from "./head-record.ts";
 
@@ -36,6 +37,7 @@ function writeOperation(writer: ByteWriter, operation: Persist): void {
   );
   if (reset !== undefined) writeEntryPoint(writer, reset);
   if (truncateFrom !== undefined) writer.u53(truncateFrom);
+  if (append !== undefined) writer.expect(bytesOf(append));
   for (const run of runsOf(append ?? [])) writeRun(writer.u8(1), run);
   writer.u8(0);
   if (compactTo !== undefined) writeEntryPoint(writer, compactTo);
