@@ -77,7 +77,7 @@ export function checkPermission(
   level: ConsulPermission["level"],
 ): ConsulPermission {
   if (service === "") return { resource: "node", level, name: node };
-  return { ...servicePermission({ service }, level), isOfHealth: level === "read" };
+  return { resource: "service", level, name: service, isImplied: true, isOfHealth: level === "read" };
 }
 
 /** The permission for the service of an instance or check that a request names by ID. */

@@ -4,12 +4,45 @@ export type Texts<Note = { readonly isEmpty?: boolean }> = Generator<string | un
 /** One row after the other. Undefined: a step whose row is not shown. */
 export type Rows<Row> = Iterable<Row | undefined>;
 
+/** A longer text is not kept: escapes and repeated parts may make it far larger than its source. */
+const KEPT_CHARACTERS_MAX = 4096;
+
+/** A row that is serialized once for all lists that have it. */
+export class Serialized<Value> {
+  readonly value: Value;
+  #text: string | undefined;
+
+  constructor(value: Value) {
+    this.value = value;
+  }
+
+  get text(): string {
+    if (this.#text !== undefined) return this.#text;
+    const text = JSON.stringify(this.value);
+    if (text.length <= KEPT_CHARACTERS_MAX) this.#text = text;
+    return text;
+  }
+}
+
+/** One or more rows as JSON, with commas between them. */
+export class RawJson {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+function textOf(row: unknown): string {
+  return row instanceof Serialized || row instanceof RawJson ? row.text : JSON.stringify(row);
+}
+
 /** The rows as a JSON array. */
 export function* listText(rows: Rows<unknown>): Texts {
   let isEmpty = true;
   for (const row of rows) {
     if (row === undefined) yield undefined;
-    else yield (isEmpty ? "[" : ",") + JSON.stringify(row);
+    else yield (isEmpty ? "[" : ",") + textOf(row);
     isEmpty &&= row === undefined;
   }
   yield isEmpty ? "[]" : "]";

@@ -1,5 +1,5 @@
 // Keys are bytes. Wherever one is shown or named as text, it has the form of this file.
-import { fromUtf8, utf8 } from "./bytes.ts";
+import { copySpan, fromUtf8, spanText, utf8, type ByteSpan } from "./bytes.ts";
 
 /** U+FFFD and two upper-case hexadecimal digits stand for one byte. */
 export const KEY_ESCAPE = /\uFFFD(00|[89A-F][0-9A-F])/g;
@@ -17,6 +17,15 @@ export function keyText(key: Uint8Array): string {
     from = at + 1;
   }
   return from === 0 ? fromUtf8(key) : text + fromUtf8(key.subarray(from));
+}
+
+/** As `keyText`. Most keys are ASCII, and need no copy. */
+export function keyTextOfSpan(key: ByteSpan): string {
+  for (let at = key.from; at < key.to; at += 1) {
+    const byte = key.bytes[at] ?? 0;
+    if (byte === 0 || byte >= 0x80) return keyText(copySpan(key));
+  }
+  return spanText(key, "utf8");
 }
 
 /**

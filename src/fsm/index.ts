@@ -28,7 +28,7 @@ export * from "./konsul-fsm.ts";
 export * from "./kv/kv-command.ts";
 export * from "./kv/kv-result.ts";
 export type * from "./kv/kv-queries.ts";
-export { KEYS_TABLE, lockCount, readKvRow, type KvRow, type KvView } from "./kv/kv-row.ts";
+export { KEYS_TABLE, KvViewReader, lockCount, readKvRow, type KvRow, type KvView } from "./kv/kv-row.ts";
 export { viewOfPair, viewsIn, type KvViews } from "./kv/kv-view.ts";
 export type * from "./leases/lease-command.ts";
 export * from "./limits.ts";
@@ -67,7 +67,7 @@ export {
   SERF_HEALTH,
 } from "./registry/node-health.ts";
 export { isHostAlive, lostServers } from "./registry/lost-servers.ts";
-export type { LocatedInstance, PlacedInstance } from "./registry/placed-instance.ts";
+export type { LocatedInstance, PlacedInstance, TaggedCheck } from "./registry/placed-instance.ts";
 export type { RegistryQueries } from "./registry/registry-queries.ts";
 export type { RegistryMoment } from "./registry/registry-moment.ts";
 export type { RegistryChange } from "./registry/registry-change.ts";

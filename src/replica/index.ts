@@ -39,3 +39,4 @@ export { TokenKeeper } from "./token-keeper.ts";
 export type { WatchHolder } from "./watch-slots.ts";
 export type { WriteOptions } from "./own-write.ts";
 export { isLiteralKey } from "./literal-keys.ts";
+export { keysUnder } from "./retractions.ts";

@@ -1,8 +1,8 @@
-import { exactNumber } from "../../base/index.ts";
-import { lockCount, type KvRow, type OutputGate } from "../../fsm/index.ts";
+import { exactNumber, spanText, type ByteSpan } from "../../base/index.ts";
+import { lockCount, type KvRow, type KvView, type OutputGate } from "../../fsm/index.ts";
 
 /** A key in Consul's JSON form. */
-export function keyFields(name: string, row: KvRow, gate: OutputGate): Readonly<Record<string, unknown>> {
+export function keyFields(name: string, row: KvRow | KvView, gate: OutputGate): Readonly<Record<string, unknown>> {
   const { lock, flags, value, createIndex, modifyIndex } = row;
   const fields = {
     LockIndex: lockCount(lock),
@@ -16,6 +16,7 @@ export function keyFields(name: string, row: KvRow, gate: OutputGate): Readonly<
 }
 
 /** Consul encodes an empty value as `null`. */
-export function base64(bytes: Uint8Array): string | null {
-  return bytes.length === 0 ? null : bytes.toBase64();
+export function base64(bytes: Uint8Array | ByteSpan): string | null {
+  const text = bytes instanceof Uint8Array ? bytes.toBase64() : spanText(bytes, "base64");
+  return text === "" ? null : text;
 }

@@ -4,7 +4,15 @@ import type { TableMoment } from "../state/state-table.ts";
 import { keyAfter, prefixEnd } from "../table/byte-keys.ts";
 import type { KeyMarks } from "./key-marks.ts";
 import type { KvTable } from "./kv-apply.ts";
-import { readCreateIndex, readKvHead, KvViewReader, readValueBytes, type KvRow, type KvView } from "./kv-row.ts";
+import {
+  readCreateIndex,
+  readKvHead,
+  KvViewReader,
+  readModifyIndex,
+  readValueBytes,
+  type KvRow,
+  type KvView,
+} from "./kv-row.ts";
 
 export interface KvPair {
   readonly key: Uint8Array;
@@ -87,12 +95,11 @@ export function createKvQueries(table: KvTable, feed: ChangeFeed, marks: KeyMark
     valueBytesOf: (key) => table.getPart(key, readValueBytes) ?? 0,
     ...rowsOf(table),
     moment: () => momentOf(table.moment()),
-    count: (prefix, max) => count(table, prefix, max),
+    count: (prefix, max) => Math.min(max, table.countIn(rangeOf({ prefix }))),
     hasChangedSince: (scope, index) => hasChangedSince(table, feed, scope, index),
     indexOf: (key) => table.getPart(key, readKvHead)?.modifyIndex ?? marks.deletionOf(key),
     indexUnder: (prefix, indexMin) => {
-      const heads = table.moment().parts(rangeOf({ prefix }), readKvHead);
-      const changes = heads.map(({ modifyIndex }) => modifyIndex);
+      const changes = table.moment().parts({ ...rangeOf({ prefix }), reusesEntry: true }, readModifyIndex);
       return newest(Math.max(indexMin, marks.resetAt()), marks.deletionsUnder(prefix), changes);
     },
   };
@@ -159,14 +166,6 @@ function rangeOf({ prefix, after }: KvRange): KeyRange {
   const to = prefixEnd(prefix);
   const from = after !== undefined && compareBytes(after, prefix) >= 0 ? keyAfter(after) : prefix;
   return to === undefined ? { from } : { from, to };
-}
-
-function count(table: KvTable, prefix: Uint8Array, max: number): number {
-  if (prefix.length === 0) return Math.min(table.size, max);
-  let found = 0;
-  const keys = table.keys(rangeOf({ prefix }));
-  while (found < max && keys.next().done !== true) found++;
-  return found;
 }
 
 function* newest(first: LogIndex, ...others: readonly Iterable<LogIndex>[]): Generator<undefined, LogIndex> {

@@ -60,6 +60,10 @@ export function isServerInstance(section: number, row: Uint8Array): boolean {
 }
 
 /** The keys of a service's instances stand together. */
-export function instanceKey({ service, instance: id }: Pick<InstanceRow, "service" | "instance">): Uint8Array {
-  return utf8(`${service}\0${id}`);
+export function instanceKeyText({ service, instance: id }: Pick<InstanceRow, "service" | "instance">): string {
+  return `${service}\0${id}`;
+}
+
+export function instanceKey(row: Pick<InstanceRow, "service" | "instance">): Uint8Array {
+  return utf8(instanceKeyText(row));
 }

@@ -81,19 +81,19 @@ export function nativeRow(
  * An instance as the native API shows it, without the checks of its node. Its status is at most as good as that of the
  * node.
  */
-function* entryOf({ instance, node, checks }: PlacedInstance): Generator<ServiceEntry> {
-  if (instance.origin === "server") return;
+function entryOf({ instance, node, checks }: PlacedInstance): ServiceEntry {
   const { true: ofNode = [], false: own = [] } = Object.groupBy(checks, ({ service }) => String(service === ""));
   const row = toServiceRow(instance, own, node.address);
   const status = worstOf(checks.map((check) => check.status));
   const isByNode = status !== worstOf(own.map((check) => check.status));
   const reason = isByNode ? ofNode.find((check) => check.status === status) : undefined;
   const byNode = reason === undefined ? {} : { status, output: `${reason.name}: ${outputOf(reason)}` };
-  yield { name: instance.service, id: instance.instance, row: { ...row, ...byNode } };
+  return { name: instance.service, id: instance.instance, row: { ...row, ...byNode } };
 }
 
 /** The registry as the native API sees it. */
 export function createNativeQueries(tables: RegistryTables): ServiceQueries {
+  const entries = new WeakMap<PlacedInstance, ServiceEntry>();
   return {
     get: (name, id) => {
       const instance = tables.instances.get(instanceKey({ service: name, instance: id }));
@@ -102,10 +102,11 @@ export function createNativeQueries(tables: RegistryTables): ServiceQueries {
     get count() {
       return tables.instances.size - tables.instancesOf(SERVERS).filter(({ origin }) => origin === "server").length;
     },
-    list: (name) => {
-      const moment = new RegistryMoment(tables);
-      return moment.instances(name).flatMap((located) => entryOf(moment.place(located)));
-    },
+    list: (name) =>
+      new RegistryMoment(tables)
+        .placedInstances(name)
+        .filter(({ instance }) => instance.origin !== "server")
+        .map((placed) => entries.getOrInsertComputed(placed, entryOf)),
   };
 }
 

@@ -9,6 +9,12 @@ export interface LocatedInstance {
   readonly node: NodeRow;
 }
 
+/** A check with the tags of its instance. A check of a node has none. */
+export interface TaggedCheck {
+  readonly check: CheckRow;
+  readonly tags: readonly string[];
+}
+
 /** An instance with all that an answer about it needs. */
 export interface PlacedInstance extends LocatedInstance {
   /** Checks of the instance, and those of its node that count for it, sorted by id. */

@@ -1,21 +1,34 @@
-import { fromUtf8, utf8, type FrozenTable, type KeyRange, type Table } from "../../base/index.ts";
+import {
+  EMPTY_BYTES,
+  fromUtf8,
+  utf8,
+  type FrozenTable,
+  type KeyRange,
+  type Table,
+  type TableEntry,
+} from "../../base/index.ts";
 import { parseServiceKey } from "../services/service-row.ts";
+import { RowHasher } from "../state/row-hash.ts";
 import type { TableFactory } from "../state/state-table.ts";
 import { prefixEnd } from "../table/byte-keys.ts";
-import { checkKey, type CheckRow } from "./check-row.ts";
+import { checkKey, checkKeyText, type CheckRow } from "./check-row.ts";
 import { asciiLower } from "./fields.ts";
-import { instanceKey, type InstanceRow } from "./instance-row.ts";
+import { instanceKey, instanceKeyText, type InstanceRow } from "./instance-row.ts";
+import { JoinCache, OwnerVersions } from "./join-cache.ts";
 import { copySourceOf } from "./migrated-row.ts";
 import type { NodeRow } from "./node-row.ts";
+import type { LocatedInstance, PlacedInstance, TaggedCheck } from "./placed-instance.ts";
 
 type Checked = Pick<CheckRow, "node" | "service" | "instance" | "id" | "status">;
-type Placed = Pick<InstanceRow, "node" | "service" | "instance" | "id" | "address" | "extra">;
+type Placed = Pick<InstanceRow, "node" | "service" | "instance" | "id" | "address" | "extra" | "tags">;
 
 /** Every migrated copy and former server is also indexed under this place. */
 const ANYWHERE = "\u0001";
 
+const tagHasher = new RowHasher();
+
 /**
- * Finds rows by node and id, by address, or by status, as the keys of the tables begin with other fields. It is derived
+ * Finds rows by node and id, by address, by tags, or by status, as the keys of the tables begin with other fields. It is derived
  * from the rows, so it is in no snapshot. Letter case does not matter in names of nodes, but it does in everything
  * else.
  */
@@ -25,12 +38,21 @@ export class Places {
   readonly #addresses: Table;
   /** Checks that do not pass, by their status: they are few, and often asked for. */
   readonly #failing: Table;
+  /** Instances by service and the hash of their tags. */
+  readonly #tagged: Table;
+  readonly #versions = new OwnerVersions();
+  readonly #joins: Joins = {
+    located: new JoinCache(this.#versions, ({ instance }) => instance),
+    placed: new JoinCache(this.#versions, ({ instance }) => instance),
+    checks: new JoinCache(this.#versions, ({ check }) => check),
+  };
 
   constructor(tables: TableFactory) {
     this.#instances = tables();
     this.#checks = tables();
     this.#addresses = tables();
     this.#failing = tables();
+    this.#tagged = tables();
   }
 
   instanceOn(node: string, id: string): Uint8Array | undefined {
@@ -106,36 +128,47 @@ export class Places {
   }
 
   addNode({ name, address, id, kind }: Pick<NodeRow, "name" | "address" | "id" | "kind">): void {
+    this.#versions.change({ node: name, service: "", instance: "" });
     this.#addresses.set(utf8(`${address}\0node\0${asciiLower(name)}`), utf8(name));
     if (id !== "") this.#addresses.set(utf8(`${id}\0id\0${asciiLower(name)}`), utf8(name));
     if (isOfServer({ id, kind })) this.#addresses.set(serverKey(name), utf8(name));
   }
 
   removeNode({ name, address, id, kind }: Pick<NodeRow, "name" | "address" | "id" | "kind">): void {
+    this.#versions.change({ node: name, service: "", instance: "" });
     this.#addresses.delete(utf8(`${address}\0node\0${asciiLower(name)}`));
     if (id !== "") this.#addresses.delete(utf8(`${id}\0id\0${asciiLower(name)}`));
     if (isOfServer({ id, kind })) this.#addresses.delete(serverKey(name));
   }
 
   addInstance(row: Placed): void {
+    this.#versions.change(row);
     const key = instanceKey(row);
     this.#instances.set(placeKey(row.node, row.id), key);
+    this.#tagged.set(taggedKey(row), key);
     if (hasOwnAddress(row)) this.#addresses.set(addressKey(row), key);
     for (const place of copyKeys(row)) this.#addresses.set(place, key);
   }
 
   removeInstance(row: Placed): void {
+    this.#versions.change(row);
+    this.#joins.located.delete(instanceKeyText(row));
+    this.#joins.placed.delete(instanceKeyText(row));
     this.#instances.delete(placeKey(row.node, row.id));
+    this.#tagged.delete(taggedKey(row));
     if (hasOwnAddress(row)) this.#addresses.delete(addressKey(row));
     for (const place of copyKeys(row)) this.#addresses.delete(place);
   }
 
   addCheck(row: Checked): void {
+    this.#versions.change(row);
     this.#checks.set(placeKey(row.node, row.id), checkKey(row));
     if (row.status !== "passing") this.#failing.set(failingKey(row), checkKey(row));
   }
 
   removeCheck(row: Checked): void {
+    this.#versions.change(row);
+    this.#joins.checks.delete(checkKeyText(row));
     this.#checks.delete(placeKey(row.node, row.id));
     if (row.status !== "passing") this.#failing.delete(failingKey(row));
   }
@@ -143,23 +176,50 @@ export class Places {
   /** Later changes do not show. */
   moment(): PlacesMoment {
     const [instances, checks, failing] = [this.#instances.freeze(), this.#checks.freeze(), this.#failing.freeze()];
+    const tagged = this.#tagged.freeze();
     return {
+      version: this.#versions.current,
+      joins: this.#joins,
       instancesOn: (node) => keysUnder(instances, placeKey(node, "")),
       checksOn: (node) => keysUnder(checks, placeKey(node, "")),
       failing: (status) => keysUnder(failing, utf8(`${status}\0`)),
+      onePerTagList: () => firstOfEachTagList(tagged),
     };
   }
 
   clear(): void {
-    for (const table of [this.#instances, this.#checks, this.#addresses, this.#failing]) table.clear();
+    for (const table of [this.#instances, this.#checks, this.#addresses, this.#failing, this.#tagged]) table.clear();
+    for (const cache of Object.values(this.#joins)) cache.clear();
+    this.#versions.changeAll();
   }
 }
 
+/** What moments have read, by the key of its row. */
+type Joins = Readonly<{
+  located: JoinCache<LocatedInstance>;
+  placed: JoinCache<PlacedInstance>;
+  checks: JoinCache<TaggedCheck>;
+}>;
+
 /** As the look-ups of `Places`, one key after the other. */
 export interface PlacesMoment {
+  /** Of this moment, for `joins`. */
+  readonly version: number;
+  readonly joins: Joins;
   instancesOn(node: string): Iterable<Uint8Array>;
   checksOn(node: string): Iterable<Uint8Array>;
   failing(status: "warning" | "critical"): Iterable<Uint8Array>;
+  onePerTagList(): Iterable<Uint8Array>;
+}
+
+function* firstOfEachTagList(table: FrozenTable): Iterable<Uint8Array> {
+  for (let from: Uint8Array | undefined = EMPTY_BYTES; from !== undefined;) {
+    const first: IteratorResult<TableEntry> = table.rows({ from }).next();
+    if (first.done === true) return;
+    const key = first.value.key.rest();
+    yield first.value.row.rest();
+    from = prefixEnd(key.subarray(0, key.lastIndexOf(0) + 1));
+  }
 }
 
 function* keysUnder(table: FrozenTable, prefix: Uint8Array): Iterable<Uint8Array> {
@@ -187,6 +247,12 @@ function hasOwnAddress({ address, node }: Placed): boolean {
 
 function addressKey(row: Placed): Uint8Array {
   return utf8(`${row.address}\0instance\0${row.service}\0${row.instance}`);
+}
+
+/** A hash of 64 bits stands for the tags, which may be long. */
+function taggedKey({ service, tags, instance }: Placed): Uint8Array {
+  const { low, high } = tagHasher.start(0).text(JSON.stringify(tags)).finish();
+  return utf8(`${service}\0${low}.${high}\0${instance}`);
 }
 
 function isOfServer({ id, kind }: Pick<NodeRow, "id" | "kind">): boolean {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { createKonsulFsm, type KonsulFsm } from "../index.ts";
+import { createKonsulFsm, type CheckRow, type KonsulFsm, type TaggedCheck } from "../index.ts";
 import { applyNext } from "../testing/log.ts";
 import type { RegistryMoment } from "./registry-moment.ts";
 import { checkInput, instanceInput, nodeInput, registration } from "./registry-input.ts";
@@ -17,6 +17,10 @@ function registered(): KonsulFsm {
   return fsm;
 }
 
+function checksOf(tagged: Iterable<TaggedCheck>): readonly CheckRow[] {
+  return Array.from(tagged, ({ check }) => check);
+}
+
 /** What a moment tells, in the words of the live reads. */
 function told(moment: RegistryMoment): object {
   const placedAll = (located: ReturnType<RegistryMoment["instances"]>) =>
@@ -25,10 +29,10 @@ function told(moment: RegistryMoment): object {
     nodes: [...moment.nodes()],
     on: placedAll(moment.instancesOn("N1")),
     of: placedAll(moment.instances("web")),
-    checksOn: [...moment.checksOn("n1")],
-    warning: [...moment.failing("warning")],
-    critical: [...moment.failing("critical")],
-    all: [...moment.checks()],
+    checksOn: checksOf(moment.checksOn("n1")),
+    warning: checksOf(moment.failing("warning")),
+    critical: checksOf(moment.failing("critical")),
+    all: checksOf(moment.checks()),
   };
 }
 
@@ -57,7 +61,7 @@ test("a moment tells what the live reads told then, whatever changes later", () 
 test("a check leads to its instance, and a check of a node to none", () => {
   const moment = registered().registry.moment();
   const checks = [...moment.checks()];
-  expect(checks.map((check) => moment.instanceWith(check)?.service)).toEqual([undefined, undefined, "web", "web"]);
+  expect(checks.map(({ check }) => moment.instanceWith(check)?.service)).toEqual([undefined, undefined, "web", "web"]);
   expect([...moment.checksOf("web")]).toEqual(checks.slice(2));
   expect([...moment.checksOf("we")]).toEqual([]);
 });

@@ -1,22 +1,23 @@
-import { fromUtf8, utf8 } from "../../base/index.ts";
+import { fromUtf8, utf8, type ByteReader, type FrozenTable, type TableEntry } from "../../base/index.ts";
 import type { TableMoment } from "../state/state-table.ts";
-import type { CheckRow } from "./check-row.ts";
+import { keyAfter } from "../table/byte-keys.ts";
+import { checkRowFormat, type CheckRow } from "./check-row.ts";
 import { asciiLower } from "./fields.ts";
-import { instanceKey, type InstanceRow } from "./instance-row.ts";
+import { instanceKey, instanceRowFormat, type InstanceRow } from "./instance-row.ts";
 import { nodeKey, type NodeRow } from "./node-row.ts";
 import { under, type PlacesMoment } from "./places.ts";
 import { parseServiceKey } from "../services/service-row.ts";
-import { placed, type LocatedInstance, type PlacedInstance } from "./placed-instance.ts";
+import { placed, type LocatedInstance, type PlacedInstance, type TaggedCheck } from "./placed-instance.ts";
 import type { RegistryTables } from "./registry-tables.ts";
 
 /**
  * Nodes, instances and checks of one moment, for reads that take several turns of the event loop. Each step of an
- * iterator reads one row.
+ * iterator reads one row. The results are shared with other moments until their rows change: never write to them.
  */
 export class RegistryMoment {
   readonly #nodes: TableMoment<NodeRow>;
-  readonly #instances: TableMoment<InstanceRow>;
-  readonly #checks: TableMoment<CheckRow>;
+  readonly #instances: FrozenTable;
+  readonly #checks: FrozenTable;
   readonly #places: PlacesMoment;
   /** Many instances share a node, which is read once. */
   readonly #known = new Map<string, NodeRow | undefined>();
@@ -24,8 +25,8 @@ export class RegistryMoment {
 
   constructor({ nodes, instances, checks, places }: Pick<RegistryTables, "nodes" | "instances" | "checks" | "places">) {
     this.#nodes = nodes.moment();
-    this.#instances = instances.moment();
-    this.#checks = checks.moment();
+    this.#instances = instances.freezeRows();
+    this.#checks = checks.freezeRows();
     this.#places = places.moment();
   }
 
@@ -42,13 +43,36 @@ export class RegistryMoment {
 
   /** The instances of a service, or of all services in the order of their names. */
   *instances(service?: string): Generator<LocatedInstance> {
-    const range = service === undefined ? {} : under(utf8(`${service}\0`));
-    for (const [, instance] of this.#instances.range(range)) yield* this.#located(instance);
+    const { joins, version } = this.#places;
+    for (const { key, row } of rowsOf(this.#instances, service)) {
+      const text = key.restText();
+      const found = joins.located.get(text, version) ?? joins.located.keep(text, version, this.#locate(row));
+      if (found !== undefined) yield found;
+    }
+  }
+
+  /** The same with their checks. */
+  *placedInstances(service?: string): Generator<PlacedInstance> {
+    const { joins, version } = this.#places;
+    for (const { key, row } of rowsOf(this.#instances, service)) {
+      const text = key.restText();
+      let found = joins.placed.get(text, version);
+      if (found === undefined) {
+        const located = this.#locate(row);
+        found = joins.placed.keep(text, version, located && this.place(located));
+      }
+      if (found !== undefined) yield found;
+    }
   }
 
   /** Sorted by id. */
-  *instancesOn(node: string): Generator<LocatedInstance> {
-    for (const key of this.#places.instancesOn(node)) yield* this.#located(this.#instances.get(key));
+  instancesOn(node: string): Generator<LocatedInstance> {
+    return this.#instancesWith(this.#places.instancesOn(node));
+  }
+
+  /** As `instances()`, but only one of those instances of a service that have the same tags. */
+  onePerTagList(): Generator<LocatedInstance> {
+    return this.#instancesWith(this.#places.onePerTagList());
   }
 
   /** Services with an instance on the node. */
@@ -59,32 +83,31 @@ export class RegistryMoment {
   /** An instance with its checks. */
   place(located: LocatedInstance): PlacedInstance {
     const { instance } = located;
-    let ofNode = this.#checksOfNodes.get(instance.node);
-    if (ofNode === undefined) {
-      ofNode = [...this.#checksUnder(`\0${asciiLower(instance.node)}\0`)];
-      this.#checksOfNodes.set(instance.node, ofNode);
-    }
-    return placed(located, ofNode, [...this.#checksUnder(`${instance.service}\0${instance.instance}\0`)]);
+    const ofNode = this.#checksOfNodes.getOrInsertComputed(instance.node, (node) =>
+      this.#checksUnder(`\0${asciiLower(node)}\0`),
+    );
+    return placed(located, ofNode, this.#checksUnder(`${instance.service}\0${instance.instance}\0`));
   }
 
   /** The instance that a check belongs to; undefined: it belongs to a node. */
-  instanceWith({ service, instance }: Pick<CheckRow, "service" | "instance">): InstanceRow | undefined {
-    return service === "" ? undefined : this.#instances.get(instanceKey({ service, instance }));
+  instanceWith(check: Pick<CheckRow, "service" | "instance">): InstanceRow | undefined {
+    const row = check.service === "" ? undefined : storedRow(this.#instances, instanceKey(check));
+    return row && instanceRowFormat.read(row);
   }
 
   /** All checks, those of nodes first. */
-  *checks(): Generator<CheckRow> {
-    for (const [, check] of this.#checks.range({})) yield check;
+  checks(): Generator<TaggedCheck> {
+    return this.#checksIn(undefined);
   }
 
   /** Checks of the node and of its instances, sorted by id. */
-  *checksOn(node: string): Generator<CheckRow> {
-    yield* this.#checksWith(this.#places.checksOn(node));
+  checksOn(node: string): Generator<TaggedCheck> {
+    return this.#checksWith(this.#places.checksOn(node));
   }
 
   /** Checks of all instances of a service, without those of their nodes. */
-  *checksOf(service: string): Generator<CheckRow> {
-    yield* this.#checksUnder(`${service}\0`);
+  checksOf(service: string): Generator<TaggedCheck> {
+    return this.#checksIn(service);
   }
 
   /** Services with a check that does not pass, or with an instance on a node that has one. A name may come again. */
@@ -97,23 +120,57 @@ export class RegistryMoment {
     }
   }
 
-  *failing(status: "warning" | "critical"): Generator<CheckRow> {
-    yield* this.#checksWith(this.#places.failing(status));
+  failing(status: "warning" | "critical"): Generator<TaggedCheck> {
+    return this.#checksWith(this.#places.failing(status));
   }
 
-  *#located(instance: InstanceRow | undefined): Generator<LocatedInstance> {
-    const node = instance === undefined ? undefined : this.node(instance.node);
-    if (instance !== undefined && node !== undefined) yield { instance, node };
-  }
-
-  *#checksUnder(prefix: string): Generator<CheckRow> {
-    for (const [, check] of this.#checks.range(under(utf8(prefix)))) yield check;
-  }
-
-  *#checksWith(keys: Iterable<Uint8Array>): Generator<CheckRow> {
+  *#instancesWith(keys: Iterable<Uint8Array>): Generator<LocatedInstance> {
+    const { joins, version } = this.#places;
     for (const key of keys) {
-      const check = this.#checks.get(key);
-      if (check !== undefined) yield check;
+      const text = fromUtf8(key);
+      const located =
+        joins.located.get(text, version) ??
+        joins.located.keep(text, version, this.#locate(storedRow(this.#instances, key)));
+      if (located !== undefined) yield located;
     }
   }
+
+  #locate(row: ByteReader | undefined): LocatedInstance | undefined {
+    const instance = row && instanceRowFormat.read(row);
+    const node = instance && this.node(instance.node);
+    return instance && node && { instance, node };
+  }
+
+  #checksUnder(prefix: string): readonly CheckRow[] {
+    return Array.from(this.#checks.rows(under(utf8(prefix))), ({ row }) => checkRowFormat.read(row));
+  }
+
+  *#checksIn(service: string | undefined): Generator<TaggedCheck> {
+    for (const { key, row } of rowsOf(this.#checks, service)) yield this.#tagged(key.restText(), row);
+  }
+
+  *#checksWith(keys: Iterable<Uint8Array>): Generator<TaggedCheck> {
+    for (const key of keys) {
+      const row = storedRow(this.#checks, key);
+      if (row !== undefined) yield this.#tagged(fromUtf8(key), row);
+    }
+  }
+
+  #tagged(key: string, row: ByteReader): TaggedCheck {
+    const { joins, version } = this.#places;
+    const cached = joins.checks.get(key, version);
+    if (cached !== undefined) return cached;
+    const check = checkRowFormat.read(row);
+    return joins.checks.keep(key, version, { check, tags: this.instanceWith(check)?.tags ?? [] });
+  }
+}
+
+/** The rows of a service, or of all. An entry is valid until the next one is taken. */
+function rowsOf(table: FrozenTable, service: string | undefined): Iterable<TableEntry> {
+  return table.rows({ ...(service === undefined ? {} : under(utf8(`${service}\0`))), reusesEntry: true });
+}
+
+function storedRow(table: FrozenTable, key: Uint8Array): ByteReader | undefined {
+  const found = table.rows({ from: key, to: keyAfter(key) }).next();
+  return found.done === true ? undefined : found.value.row;
 }

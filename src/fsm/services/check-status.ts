@@ -8,5 +8,6 @@ export type CheckStatus = (typeof STATUSES)[number];
 export const status = format.oneOf(STATUSES);
 
 export function worstOf(statuses: readonly CheckStatus[]): CheckStatus {
-  return STATUSES[Math.max(0, ...statuses.map((one) => STATUSES.indexOf(one)))] ?? "critical";
+  if (statuses.includes("critical")) return "critical";
+  return statuses.includes("warning") ? "warning" : "passing";
 }

@@ -55,7 +55,7 @@ const REGISTRY: Questions<RegistryQueries, "onChange" | "moment"> = {
   instancesAt: (registry) => placedOf(registry).map(({ address }) => registry.instancesAt(address)),
   serviceNames: (registry) => registry.serviceNames(),
   serviceNamesLike: (registry) => registry.serviceNames().map((name) => registry.serviceNamesLike(name)),
-  checkOn: (registry) => [...registry.moment().checks()].map(({ node, id }) => registry.checkOn(node, id)),
+  checkOn: (registry) => [...registry.moment().checks()].map(({ check }) => registry.checkOn(check.node, check.id)),
   checksOn: (registry) => namesOf(registry).map((name) => registry.checksOn(name)),
   criticalOfNodes: (registry) => registry.criticalOfNodes(),
   checksWith: (registry) => [registry.checksWith("warning"), registry.checksWith("critical")],

@@ -4,6 +4,7 @@ import type { Call } from "../route.ts";
 /** Whether an instance matches the `tag` and `node-meta` parameters, which may both be repeated. */
 export function instanceMatcher(call: Call): (placed: LocatedInstance) => boolean {
   const tags = call.query.all("tag").filter((tag) => tag !== "");
+  if (tags.length === 0 && !call.query.has("node-meta")) return () => true;
   const hasMeta = nodeMetaMatcher(call);
   return ({ instance, node }) => tags.every((tag) => instance.tags.includes(tag)) && hasMeta(node.meta);
 }

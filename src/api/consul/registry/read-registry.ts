@@ -1,4 +1,4 @@
-import { listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
+import { listText, objectText, Serialized, type Rows, type Texts } from "../../../base/index.ts";
 import { registryScope, type OutputGate, type RegistryMoment, type RegistryScope } from "../../../fsm/index.ts";
 import type { ListMetadata } from "../../../replica/index.ts";
 import { filterOf } from "../filter/filter.ts";
@@ -9,6 +9,9 @@ import type { Call } from "../route.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
+/** A row of a response. */
+export type Shown = Fields | Serialized<Fields>;
+
 /** A list of rows of the registry. */
 export interface RegistryList<Row> {
   /** The fields that `?filter=` may name. */
@@ -16,7 +19,7 @@ export interface RegistryList<Row> {
   /** The candidate rows, lazily. */
   readonly find: (snapshot: RegistryMoment) => Iterable<Row>;
   /** Undefined: the row is denied by ACLs, or does not match the query. */
-  readonly show: (row: Row, snapshot: RegistryMoment) => Fields | undefined;
+  readonly show: (row: Row, snapshot: RegistryMoment) => Shown | undefined;
 }
 
 /** Serves a list of registry rows. */
@@ -42,8 +45,8 @@ export async function localRegistry<Row>(
 }
 
 /** Pairs each row with its key. */
-export function* keyedBy(id: string, rows: Rows<Fields>): Rows<readonly [string, Fields]> {
-  for (const row of rows) yield row === undefined ? undefined : [String(row[id]), row];
+export function* keyedBy(id: string, rows: Rows<Shown>): Rows<readonly [string, Fields]> {
+  for (const row of rows) yield row === undefined ? undefined : [String(fieldsOf(row)[id]), fieldsOf(row)];
 }
 
 /** The rows that pass ACLs, the query parameters and `?filter=`. */
@@ -51,12 +54,16 @@ export function* registryRows<Row>(
   call: Call,
   snapshot: RegistryMoment,
   { shape, find, show }: RegistryList<Row>,
-): Generator<Fields | undefined, void> {
+): Generator<Shown | undefined, void> {
   const passesFilter = filterOf(call, shape);
   for (const row of find(snapshot)) {
-    const fields = show(row, snapshot);
-    yield fields !== undefined && passesFilter(fields) ? fields : undefined;
+    const shown = show(row, snapshot);
+    yield shown !== undefined && passesFilter(fieldsOf(shown)) ? shown : undefined;
   }
+}
+
+function fieldsOf(row: Shown): Fields {
+  return row instanceof Serialized ? row.value : row;
 }
 
 /** The snapshot is taken in the first step. */

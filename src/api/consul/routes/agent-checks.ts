@@ -137,11 +137,11 @@ async function list(call: Call): Promise<Reply> {
     (allows, gate) => ({
       shape: CHECK,
       find: (snapshot) => snapshot.checksOn(localNode(call.context, call)),
-      show: (check, snapshot) => {
+      show: ({ check, tags }, snapshot) => {
         const instance = snapshot.instanceWith(check);
         if (check.id === SERF_HEALTH || instance?.origin === "server" || !allows(checkPermission(check, "read")))
           return undefined;
-        return { ...checkFields(check, instance?.tags ?? [], gate), CreateIndex: 0, ModifyIndex: 0 };
+        return { ...checkFields(check, tags, gate), CreateIndex: 0, ModifyIndex: 0 };
       },
     }),
     "CheckID",

@@ -17,10 +17,11 @@ import { filterOf } from "../filter/filter.ts";
 import { readList, type Allows } from "../lists.ts";
 import { INSTANCES, ROWS } from "../parameters.ts";
 import { instanceMatcher, nodeMetaMatcher } from "../registry/access-filters.ts";
+import { listRowsOf } from "../registry/list-rows.ts";
 import { readCatalogCheck } from "../registry/read-catalog-check.ts";
-import { keyedBy, readRegistry, registryRows, withSnapshot, type Fields as Row } from "../registry/read-registry.ts";
+import { keyedBy, readRegistry, registryRows, withSnapshot, type Shown } from "../registry/read-registry.ts";
 import { readInstance, readNode } from "../registry/read-service.ts";
-import { catalogServiceFields, nodeFields, serviceFields } from "../registry/rows.ts";
+import { nodeFields, serviceFields } from "../registry/rows.ts";
 import { CATALOG_SERVICE, NODE, SERVICE } from "../registry/shapes.ts";
 import { json, type Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
@@ -175,12 +176,13 @@ async function nodes(call: Call): Promise<Reply> {
 
 async function instances(call: Call): Promise<Reply> {
   const matches = instanceMatcher(call);
+  const rows = listRowsOf(call.context);
   return readRegistry(call, registryScope.service(call.name), (allows, gate) => ({
     shape: CATALOG_SERVICE,
     find: (snapshot) => snapshot.instances(call.name),
     show: (located) => {
       const visible = matches(located) ? visibleInstance(allows, located) : undefined;
-      return visible && matches(visible) ? catalogServiceFields(visible, call.context.datacenter, gate) : undefined;
+      return visible && matches(visible) ? rows.catalog(located, visible, gate) : undefined;
     },
   }));
 }
@@ -201,17 +203,19 @@ function* tagsByService(
 ): Generator<TagsOfService | undefined> {
   const [matches, passesFilter] = [instanceMatcher(call), filterOf(call, CATALOG_SERVICE)];
   const hasFilter = call.query.has("filter");
+  const rows = listRowsOf(call.context);
   let name = "";
   let tags: Set<string> | undefined;
   const known = (): TagsOfService | undefined =>
     tags === undefined ? undefined : [gate.service(name), [...tags].toSorted()];
-  for (const placed of snapshot.instances()) {
+  const isByTagsAlone = !hasFilter && !call.query.has("node-meta");
+  for (const placed of isByTagsAlone ? snapshot.onePerTagList() : snapshot.instances()) {
     const { instance } = placed;
     const isNext = instance.service !== name;
     yield isNext ? known() : undefined;
     if (isNext) [name, tags] = [instance.service, undefined];
     if (!matches(placed) || !allows({ resource: "service", level: "read", name })) continue;
-    if (hasFilter && !passesFilter(catalogServiceFields(placed, call.context.datacenter, gate))) continue;
+    if (hasFilter && !passesFilter(rows.catalog(placed, placed, gate).value)) continue;
     tags ??= new Set();
     for (const tag of instance.tags) tags.add(tag);
   }
@@ -223,7 +227,7 @@ type TagsOfService = readonly [name: string, tags: readonly string[]];
 interface OnNode {
   /** The response if the node does not exist. */
   readonly absent: unknown;
-  readonly list: (rows: Rows<Row>) => Texts;
+  readonly list: (rows: Rows<Shown>) => Texts;
 }
 
 /** The path has the node's name or ID. */

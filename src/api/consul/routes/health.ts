@@ -1,16 +1,10 @@
 import { checkPermission } from "../../../acl/index.ts";
-import { checksWithoutNode, visibleInstance } from "../../../app/index.ts";
-import {
-  registryScope,
-  type CheckRow,
-  type InstanceRow,
-  type RegistryMoment,
-  type RegistryScope,
-} from "../../../fsm/index.ts";
+import { visibleInstance } from "../../../app/index.ts";
+import { registryScope, type RegistryMoment, type RegistryScope, type TaggedCheck } from "../../../fsm/index.ts";
 import { INSTANCES, ROWS } from "../parameters.ts";
 import { instanceMatcher, nodeMetaMatcher } from "../registry/access-filters.ts";
+import { listRowsOf } from "../registry/list-rows.ts";
 import { readRegistry } from "../registry/read-registry.ts";
-import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
 import { CHECK, HEALTH } from "../registry/shapes.ts";
 import type { Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
@@ -72,51 +66,43 @@ export const HEALTH_ROUTES: readonly Route[] = [
 ];
 
 async function service(call: Call): Promise<Reply> {
-  const { datacenter } = call.context;
+  const rows = listRowsOf(call.context);
   const isPassingOnly = call.query.boolean("passing") === true;
   const matches = instanceMatcher(call);
   return readRegistry(call, registryScope.serviceHealth(call.name), (allows, gate) => ({
     shape: HEALTH,
-    find: (snapshot) => snapshot.instances(call.name),
-    show: (located, snapshot) => {
-      const visible = matches(located) ? visibleInstance(allows, located, true) : undefined;
+    find: (snapshot) => snapshot.placedInstances(call.name),
+    show: (placed) => {
+      const visible = matches(placed) ? visibleInstance(allows, placed, true) : undefined;
       if (visible === undefined || !matches(visible)) return undefined;
-      const placed = snapshot.place(located);
       if (isPassingOnly && placed.status !== "passing") return undefined;
-      const shown = visible === located ? placed.checks : checksWithoutNode(placed);
-      return {
-        Node: nodeFields(visible.node, datacenter),
-        Service: serviceFields(placed.instance, gate),
-        Checks: shown.map((check) => checkFields(check, tagsFor(placed.instance, check), gate)),
-      };
+      return rows.health(placed, visible, gate);
     },
   }));
 }
 
-/** A check of a node has no service, and so no tags. */
-function tagsFor(instance: InstanceRow | undefined, check: CheckRow): readonly string[] {
-  return check.service === "" ? [] : (instance?.tags ?? []);
-}
-
-function* withStatus(status: string, snapshot: RegistryMoment): Iterable<CheckRow | undefined> {
+function* withStatus(status: string, snapshot: RegistryMoment): Iterable<TaggedCheck | undefined> {
   if (status === "warning" || status === "critical") yield* snapshot.failing(status);
   if (status !== "any" && status !== "passing") return;
-  for (const check of snapshot.checks()) yield status === "any" || check.status === "passing" ? check : undefined;
+  for (const one of snapshot.checks()) yield status === "any" || one.check.status === "passing" ? one : undefined;
 }
 
 async function checks(
   call: Call,
   scope: RegistryScope,
-  find: (snapshot: RegistryMoment) => Iterable<CheckRow | undefined>,
+  find: (snapshot: RegistryMoment) => Iterable<TaggedCheck | undefined>,
 ): Promise<Reply> {
   const hasMeta = call.query.has("node-meta") ? nodeMetaMatcher(call) : undefined;
-  return readRegistry<CheckRow | undefined>(call, scope, (allows, gate) => ({
+  const rows = listRowsOf(call.context);
+  return readRegistry<TaggedCheck | undefined>(call, scope, (allows, gate) => ({
     shape: CHECK,
     find,
-    show: (check, snapshot) => {
-      if (check === undefined || !allows(checkPermission(check, "read"))) return undefined;
+    show: (tagged, snapshot) => {
+      if (tagged === undefined) return undefined;
+      const { check } = tagged;
+      if (!allows(checkPermission(check, "read"))) return undefined;
       if (hasMeta?.(snapshot.node(check.node)?.meta ?? []) === false) return undefined;
-      return checkFields(check, tagsFor(snapshot.instanceWith(check), check), gate);
+      return rows.check(tagged, gate);
     },
   }));
 }

@@ -1,10 +1,12 @@
 import { lockLimitProblem, uncancellable, unexpectedResult, type Context } from "../../../app/index.ts";
 import { byteText, keyBytes, keyText, listText, prefixText, type Rows } from "../../../base/index.ts";
-import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows, type OutputGate } from "../../../fsm/index.ts";
+import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvMoment, type OutputGate } from "../../../fsm/index.ts";
+import { keysUnder } from "../../../replica/index.ts";
 import { readBytes } from "../body.ts";
 import { badRequest, serverError, type ConsulError } from "../consul-error.ts";
 import { keyFields } from "../key-fields.ts";
 import { checkEscapes, keyNamed } from "../key-name.ts";
+import { keyRows } from "../key-rows.ts";
 import { checkKeySize } from "../key-size.ts";
 import { readList, type Allows } from "../lists.ts";
 import { READ } from "../parameters.ts";
@@ -93,12 +95,8 @@ function readKey(call: ServerCall): Reply | Promise<Reply> {
 }
 
 async function readTree(call: ServerCall): Promise<Reply> {
-  return readKeys(call, NONE, function* (keys, allows, gate) {
-    for (const { key, row } of keys.pairs({ prefix: keyBytes(call.name) })) {
-      const name = keyText(key);
-      yield allows({ resource: "key", level: "read", name }) ? keyFields(name, row, gate) : undefined;
-    }
-  });
+  const range = keysUnder(keyBytes(call.name));
+  return readKeys(call, NONE, (keys, allows, gate) => keyRows(keys, range, { allows, gate }));
 }
 
 async function readNames(call: ServerCall): Promise<Reply> {
@@ -123,7 +121,7 @@ async function readNames(call: ServerCall): Promise<Reply> {
 async function readKeys(
   call: ServerCall,
   none: Reply | undefined,
-  rows: (keys: KvRows, allows: Allows, gate: OutputGate) => Rows<unknown>,
+  rows: (keys: KvMoment, allows: Allows, gate: OutputGate) => Rows<unknown>,
 ): Promise<Reply> {
   const reply = await readList(call, {
     scope: { prefix: keyBytes(call.name) },

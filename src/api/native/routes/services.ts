@@ -33,7 +33,7 @@ import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { DEREGISTERED, HEARTBEAT_RECEIVED, REGISTERED, SERVICE, SERVICE_LIST } from "../schemas/services.ts";
 import { ID_IN_QUERY } from "../services/instance-address.ts";
-import { instanceFields } from "../services/instance-fields.ts";
+import { instanceFields, serializedInstance } from "../services/instance-fields.ts";
 import { ENDPOINT, rejectReplaced } from "../services/replaced-instance.ts";
 import { instancesResponse } from "../services/matching-instances.ts";
 import { summaries } from "../services/summaries.ts";
@@ -217,6 +217,7 @@ async function getService(context: Context, call: Call, query: Query): Promise<R
     ...instanceFields(entry),
     ...(server === undefined || day === undefined ? {} : instanceDetail(server, day, entry)),
   });
+  const listed = server === undefined ? serializedInstance : show;
   const id = idOf(query);
   const only = (
     wanted: string,
@@ -234,7 +235,7 @@ async function getService(context: Context, call: Call, query: Query): Promise<R
     prepare: async () => void (day = await server?.insight.day.get()),
     fields: (instances) => [
       ["name", name],
-      ["instances", id === undefined ? instances.map((entry) => entry && show(entry)) : only(id, instances)],
+      ["instances", id === undefined ? instances.map((entry) => entry && listed(entry)) : only(id, instances)],
       ...(day === undefined ? [] : [["events", serviceEvents(day, name)] as const]),
     ],
     isOfNow: server !== undefined,

@@ -1,4 +1,5 @@
 import { formatDuration } from "../../../app/index.ts";
+import { Serialized } from "../../../base/index.ts";
 import { overallStatus, type ServiceEntry } from "../../../fsm/index.ts";
 import { toCheckId } from "./check-id.ts";
 
@@ -18,6 +19,13 @@ export function instanceFields(entry: ServiceEntry): Readonly<Record<string, unk
     create_index: row.createIndex,
     modify_index: row.modifyIndex,
   };
+}
+
+const SERIALIZED = new WeakMap<ServiceEntry, Serialized<object>>();
+
+/** The same for a list. The registry shares an entry until it changes, so it is serialized once. */
+export function serializedInstance(entry: ServiceEntry): Serialized<object> {
+  return SERIALIZED.getOrInsertComputed(entry, () => new Serialized(instanceFields(entry)));
 }
 
 function runFields(check: ServiceEntry["row"]["checks"][number]): Readonly<Record<string, unknown>> {

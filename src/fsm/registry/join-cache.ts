@@ -1,0 +1,128 @@
+import type { CheckRow } from "./check-row.ts";
+
+/** The node and the instance that a row belongs to. `service` is empty for a node and its own checks. */
+export type Owner = Pick<CheckRow, "node" | "service" | "instance">;
+
+/** Nodes and instances share these by their hash. A collision only costs a cache miss. */
+const SLOT_COUNT = 4096;
+
+/** The limit of one cache. Rows that several values share count for each, so the real memory is about half. */
+const CACHE_BYTES_MAX = 16 * 1024 * 1024;
+const VALUE_BYTES_MAX = 64 * 1024;
+/**
+ * A full cache is emptied after this many misses for each of its values. Evicting for each miss would give a list that
+ * is larger than the cache no hit at all.
+ */
+const MISSES_PER_VALUE = 32;
+
+/** When each node and instance last changed, with its checks. A version counts the changes in this process. */
+export class OwnerVersions {
+  readonly #versions = new Float64Array(SLOT_COUNT);
+  #current = 0;
+
+  get current(): number {
+    return this.#current;
+  }
+
+  at(slot: number): number {
+    return this.#versions[slot] ?? Infinity;
+  }
+
+  change(owner: Owner): void {
+    this.#current += 1;
+    this.#versions[slotOf(owner)] = this.#current;
+  }
+
+  changeAll(): void {
+    this.#current += 1;
+    this.#versions.fill(this.#current);
+  }
+}
+
+interface Entry<Value> {
+  readonly value: Value;
+  readonly bytes: number;
+  /** The version of the moment that the value was read from. */
+  readonly version: number;
+  readonly slot: number;
+  readonly nodeSlot: number;
+}
+
+/**
+ * Keeps values that are decoded and joined from the rows of one instance and its node, until one of the two changes. A
+ * long list then decodes only what has changed, and callers can memoize by the identity of a value.
+ */
+export class JoinCache<Value extends object> {
+  readonly #versions: OwnerVersions;
+  readonly #ownerOf: (value: Value) => Owner;
+  readonly #bytesMax: number;
+  readonly #entries = new Map<string, Entry<Value>>();
+  #bytes = 0;
+  #missCount = 0;
+
+  constructor(versions: OwnerVersions, ownerOf: (value: Value) => Owner, bytesMax = CACHE_BYTES_MAX) {
+    this.#versions = versions;
+    this.#ownerOf = ownerOf;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** The value as the moment of this version has it; undefined: it is not cached. */
+  get(key: string, version: number): Value | undefined {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return undefined;
+    const changedAt = Math.max(this.#versions.at(entry.slot), this.#versions.at(entry.nodeSlot));
+    return changedAt <= Math.min(entry.version, version) ? entry.value : undefined;
+  }
+
+  /** Offers a value that was read from the moment of this version, and returns it. */
+  keep<Found extends Value | undefined>(key: string, version: number, value: Found): Found {
+    if (value === undefined) return value;
+    this.delete(key);
+    if (this.#bytes >= this.#bytesMax) {
+      this.#missCount += 1;
+      if (this.#missCount > MISSES_PER_VALUE * this.#entries.size) this.clear();
+      return value;
+    }
+    const owner = this.#ownerOf(value);
+    const [slot, nodeSlot] = [slotOf(owner), slotOf({ node: owner.node, service: "", instance: "" })];
+    const bytes = bytesOf(key) + bytesOf(value);
+    if (bytes > VALUE_BYTES_MAX) return value;
+    this.#entries.set(key, { value, bytes, version, slot, nodeSlot });
+    this.#bytes += bytes;
+    return value;
+  }
+
+  delete(key: string): void {
+    this.#bytes -= this.#entries.get(key)?.bytes ?? 0;
+    this.#entries.delete(key);
+  }
+
+  clear(): void {
+    this.#entries.clear();
+    this.#bytes = 0;
+    this.#missCount = 0;
+  }
+}
+
+function slotOf({ node, service, instance }: Owner): number {
+  return (service === "" ? hashOf(node, 0) : hashOf(instance, hashOf(service, 1))) % SLOT_COUNT;
+}
+
+/** Ignores letter case, as names of nodes do, and all beyond ASCII, as storing a name replaces half a surrogate pair. */
+function hashOf(name: string, seed: number): number {
+  let hash = seed;
+  for (let at = 0; at < name.length; at += 1) {
+    const code = name.charCodeAt(at);
+    if (code < 0x80) hash = Math.imul(hash ^ (code | 0x20), 0x0100_0193);
+  }
+  return (hash ^ (hash >>> 15)) >>> 0;
+}
+
+/** An estimate of the memory of a decoded value. */
+function bytesOf(value: unknown): number {
+  if (typeof value === "string") return value === "" ? 8 : 32 + value.length;
+  if (typeof value !== "object" || value === null) return 8;
+  let bytes = 32;
+  for (const part of Array.isArray(value) ? value : Object.values(value)) bytes += bytesOf(part);
+  return bytes;
+}
