@@ -12,7 +12,9 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
   const queue = [...rest];
   for (let word = queue.shift(); word !== undefined; word = queue.shift()) {
     if (word === "--") {
-      positionals.push(...queue.splice(0));
+      // After a list of arguments, only the separator tells where the command begins.
+      if (command.positionals.at(-2)?.isRepeatable === true) flags.set("--", queue);
+      else positionals.push(...queue);
       break;
     }
     if (!word.startsWith("--")) {

@@ -16,7 +16,7 @@ export interface Positional {
   readonly name: string;
   readonly help: string;
   readonly isOptional?: boolean;
-  /** Takes all remaining words. Only for the last argument. */
+  /** Takes all remaining words. Only for the last argument, or before `-- COMMAND`, which is then the flag `--`. */
   readonly isRepeatable?: boolean;
 }
 

@@ -43,6 +43,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "kv move": { lines: ["konsul kv move staging/ test/"] },
   "kv watch": { lines: ["konsul kv watch --prefix app/"], notRun: "runs until stopped" },
   "kv export": { lines: ["konsul kv export app/ > app.jsonl", "konsul kv export app/ --dir config"] },
+  "kv env": { lines: ["konsul kv env app/ -- printenv PORT", "konsul kv env app/"] },
   "kv import": { lines: ["konsul kv import app.jsonl"] },
   "kv sync": { lines: ["konsul kv sync config app/ --prune --dry-run", "konsul kv sync config app/ --prune --yes"] },
   watch: { lines: ["konsul watch --key app/port --once -- tee port.txt"] },

@@ -11,8 +11,8 @@ import { confirmOrCancel, shouldPrompt } from "./terminal/prompt.ts";
 
 const NODES_TIMEOUT_MS = 3000;
 
-function filters(args: ParsedArgs): string {
-  const query = new URLSearchParams();
+function filters(args: ParsedArgs, more: Readonly<Record<string, string>> = {}): string {
+  const query = new URLSearchParams(more);
   for (const name of ["tag", "meta"]) {
     const value = args.one(name);
     if (value !== undefined) query.set(name, value);
@@ -22,9 +22,18 @@ function filters(args: ParsedArgs): string {
 }
 
 export async function list(args: ParsedArgs): Promise<number> {
-  const body = await new Client(args).json("GET", `/services/${filters(args)}`);
+  const client = new Client(args);
+  const all = await client.request("GET", `/services/${filters(args)}`);
+  // Only the denial tells that a list of the readable services is partial.
+  const isPartial = all.status === 403;
+  const response = isPartial ? await client.request("GET", `/services/${filters(args, { readable: "true" })}`) : all;
+  if (response.status >= 300) throw failure(isUnknownParameter(response) ? all : response);
+  const body = toRecord(response.bytes);
   const rows = rowsOf(body["services"], ["name", "instances", "passing", "tags"]);
-  return printResult(args, body, { text: table(["NAME", "INSTANCES", "PASSING", "TAGS"], rows) });
+  return printResult(args, isPartial ? { ...body, partial: true } : body, {
+    text: table(["NAME", "INSTANCES", "PASSING", "TAGS"], rows),
+    note: isPartial ? "Partial list: the token may read only some services" : [],
+  });
 }
 
 export async function get(args: ParsedArgs): Promise<number> {

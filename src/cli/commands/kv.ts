@@ -138,6 +138,24 @@ export const KV_COMMANDS: readonly Command[] = [
     note: TTL_NOTE,
     load: async () => (await import("../kv/export.ts")).exportKeys,
   }),
+  agentCommand("kv env", "Run a command with keys as environment variables, or print them for a shell", {
+    positionals: [
+      {
+        name: "PREFIX",
+        help: "db/host under this prefix becomes DB_HOST; app means app/. Of several prefixes, the later one wins",
+        isRepeatable: true,
+      },
+      {
+        name: "-- COMMAND",
+        help: "replaces this process; without a command, export lines for a POSIX shell are printed",
+        isOptional: true,
+        isRepeatable: true,
+      },
+    ],
+    flags: [CONSISTENT_FLAG],
+    note: "A variable that is already set wins. Nothing is run or printed if a prefix has no keys, two keys give one name, or a key would set a variable such as PATH or LD_PRELOAD.",
+    load: async () => (await import("../kv/env.ts")).env,
+  }),
   agentCommand("kv import", "Write keys from JSON lines, or from a Consul export", {
     positionals: [{ name: "FILE", help: "file to read; - is standard input", isOptional: true }],
     flags: [

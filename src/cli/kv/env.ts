@@ -1,0 +1,135 @@
+import { printable } from "../../base/index.ts";
+import { keyPages, KonsulError } from "../../client/index.ts";
+import { Client, withCommandErrors } from "../agent-api/client.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { say } from "../terminal/messages.ts";
+import { print, printResult } from "../terminal/output.ts";
+import { stdout, write } from "../terminal/standard-output.ts";
+import { toEntry, valueBytes, type Entry } from "./entry.ts";
+import { variableName } from "./variable-names.ts";
+
+/** Linux starts no program with a longer `NAME=VALUE`, or with more of them in all. */
+const VARIABLE_BYTES_MAX = 128 * 1024 - 1;
+const PREFIX_BYTES_MAX = 6 * 2 ** 20;
+const PREFIX_KEYS_MAX = 10_000;
+const ATTEMPTS_MAX = 20;
+
+/** Runs a command with the keys of some prefixes as environment variables, or prints these. */
+export async function env(args: ParsedArgs): Promise<number> {
+  if (args.positionals.includes("")) throw new UsageError("PREFIX is empty");
+  const prefixes = args.positionals.map((prefix) => (prefix.endsWith("/") ? prefix : `${prefix}/`));
+  if (!args.has("--")) return printVariables(args, await readVariables(args, prefixes));
+  const words = args.all("--");
+  // Printing instead would put secrets into the log of a script whose "$@" is empty.
+  if (words.length === 0) throw new UsageError("The command after -- is missing");
+  if (args.has("json")) throw new UsageError("Use either --json or a command");
+  if (process.platform !== "linux")
+    throw new CommandFailed("Only on Linux can this become a command: evaluate its output in a shell instead");
+  const { execCommand, inheritedDescriptors } = await import("../exec-self.ts");
+  // Before any connection is open.
+  const descriptors = inheritedDescriptors();
+  const variables = await readVariables(args, prefixes);
+  const values = new Map([...variables].map(([name, entry]) => [name, valueBytes(entry)]));
+  const { code, reason } = execCommand(words.length, values, descriptors);
+  say.error(printable(`Cannot run ${words[0] ?? ""}: ${reason}`));
+  return code;
+}
+
+/** By name, without those that are already set. @throws CommandFailed */
+async function readVariables(args: ParsedArgs, prefixes: readonly string[]): Promise<ReadonlyMap<string, Entry>> {
+  const client = new Client(args);
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const listed = await Array.fromAsync(withCommandErrors(listsAtOneIndex(client, prefixes, args.has("consistent"))));
+    if (listed.length < prefixes.length) continue;
+    const all = listed.flatMap((entries, position) => [...variablesOf(prefixes[position] ?? "", entries)]);
+    return new Map(all.filter(([name]) => process.env[name] === undefined));
+  }
+  throw new CommandFailed(
+    "Cannot read the prefixes at one index: the cluster keeps changing, and the history lacks the earlier values. Try again, or use one prefix",
+  );
+}
+
+/** The keys of each prefix. It ends early if the state of the first list is no longer known. @throws KonsulError */
+async function* listsAtOneIndex(
+  client: Client,
+  prefixes: readonly string[],
+  isConsistent: boolean,
+): AsyncGenerator<readonly Entry[]> {
+  let index: number | undefined;
+  try {
+    for (const prefix of prefixes) {
+      const parameters = { prefix, ...(index === undefined ? { consistent: isConsistent } : { min_index: index }) };
+      // The present state needs no history, which may be disabled.
+      const present = await list(client, parameters, undefined);
+      index ??= present.index;
+      yield present.index === index ? present.entries : (await list(client, parameters, String(index))).entries;
+    }
+  } catch (cause) {
+    if (!(cause instanceof KonsulError) || ![409, 410].includes(cause.status ?? 0)) throw cause;
+  }
+}
+
+/** @throws KonsulError, CommandFailed */
+async function list(
+  client: Client,
+  parameters: { readonly prefix: string },
+  at: string | undefined,
+): Promise<{ readonly entries: readonly Entry[]; readonly index: number | undefined }> {
+  const entries: Entry[] = [];
+  let index: number | undefined;
+  let bytes = 0;
+  const query = { parameters, at, isStrict: true, shouldRetry: client.retryPolicy() };
+  for await (const page of keyPages(client.transport, query)) {
+    if (page.entries?.some((entry) => "erased" in entry) === true)
+      throw new KonsulError("forgotten", "The history lacks a value", { status: 410 });
+    const more = (page.entries ?? []).map(toEntry);
+    entries.push(...more);
+    index = page.at;
+    bytes += more.reduce((sum, entry) => sum + valueBytes(entry).length, 0);
+    if (entries.length > PREFIX_KEYS_MAX || bytes > PREFIX_BYTES_MAX)
+      throw new CommandFailed(
+        printable(`The prefix ${parameters.prefix} is too large for an environment: it has over 10,000 keys or 6 MiB`),
+      );
+  }
+  return { entries, index };
+}
+
+/** @throws CommandFailed */
+function variablesOf(prefix: string, entries: readonly Entry[]): ReadonlyMap<string, Entry> {
+  const variables = new Map<string, Entry>();
+  for (const entry of entries) {
+    const value = valueBytes(entry);
+    // Consul's web UI creates such keys as folders.
+    if (entry.key.endsWith("/") && value.length === 0) continue;
+    const rejection = (why: string): CommandFailed => new CommandFailed(printable(`The key ${entry.key} ${why}`));
+    const named = variableName(entry.key.slice(prefix.length));
+    if (!named.ok) throw rejection(named.error);
+    const name = named.value;
+    const other = variables.get(name);
+    if (other !== undefined) throw rejection(`and the key ${other.key} would both set ${name}: rename one`);
+    if (value.includes(0)) throw rejection("has a NUL byte in its value, which no variable can hold");
+    if (name.length + 1 + value.length > VARIABLE_BYTES_MAX)
+      throw rejection("is too long for a variable, which holds less than 128 KiB with its name");
+    variables.set(name, entry);
+  }
+  if (variables.size === 0) throw new CommandFailed(printable(`There are no keys under the prefix ${prefix}`));
+  return variables;
+}
+
+async function printVariables(args: ParsedArgs, variables: ReadonlyMap<string, Entry>): Promise<number> {
+  if (args.has("json")) {
+    const all = [...variables].map(([name, { key, value, value_base64 }]) => ({ name, key, value, value_base64 }));
+    return printResult(args, { variables: all }, {});
+  }
+  // Latin-1 keeps each byte, also of a value that is not UTF-8.
+  const lines = [...variables].map(([name, entry]) => {
+    const quoted = valueBytes(entry)
+      .toString("latin1")
+      .replaceAll("'", String.raw`'\''`);
+    return Buffer.from(`export ${name}='${quoted}'\n`, "latin1");
+  });
+  if (stdout.isTerminal) for (const line of lines) print(printable(line.toString().trimEnd()));
+  else await write(Buffer.concat(lines));
+  return 0;
+}
