@@ -275,6 +275,26 @@ tests:
       - alertname: KonsulCertificateExpiry
         eval_time: 5m
         exp_alerts: []
+  - name: KonsulTokenExpiry fires
+    interval: 30s
+    input_series:
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="token_expiring",level="warning"}', values: '1x20' }
+    alert_rule_test:
+      - alertname: KonsulTokenExpiry
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: konsul }
+            exp_annotations:
+              action: "konsul cluster status names it to a management token. Give the application a new token, and delete the old one"
+              summary: "A long-lived ACL token expires soon"
+  - name: KonsulTokenExpiry is silent
+    interval: 30s
+    input_series:
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="upgrade_open",level="warning"}', values: '1x20' }
+    alert_rule_test:
+      - alertname: KonsulTokenExpiry
+        eval_time: 5m
+        exp_alerts: []
   - name: KonsulStateNearlyFull fires
     interval: 30s
     input_series:

@@ -135,7 +135,7 @@ export { conditionSince, currentStateSince, DAY_MS, dayOfService, eventsIn, type
 export { textFor } from "./insight/problems/problem.ts";
 export { ProblemWatch } from "./insight/problems/problem-watch.ts";
 export { findProblems, PROBLEMS } from "./insight/problems/table.ts";
-export { recentChanges, type RecentChanges, type RecentChangesQuery } from "./insight/recent-changes.ts";
+export { authorKey, recentChanges, type RecentChanges, type RecentChangesQuery } from "./insight/recent-changes.ts";
 export {
   elections,
   leaderRecord,

@@ -1268,7 +1268,7 @@ export interface KeyChange {
   readonly key: string;
   /** The index of the change. */
   readonly index: number;
-  /** The affected service or node whose name the key contains; empty: none. */
+  /** The affected service or node whose name the key contains, with any of `-_./` as separators; empty: none. */
   readonly service: string;
   /** The first removed line; null: the key did not exist. */
   readonly was?: string | null;
@@ -1288,7 +1288,7 @@ export interface KeyChange {
   readonly diff_omitted?: number;
   /** The key has not changed since. */
   readonly is_latest: boolean;
-  /** A likely cause: the latest change, or one of a key that names an affected service. */
+  /** A likely cause: its key names an affected service, or its author also changed such a key. */
   readonly is_suspect?: boolean;
   /** The time of the change; null: not known. */
   readonly time: string | null;

@@ -60,7 +60,7 @@ export interface ChangeFilter {
   readonly tables?: readonly number[];
   readonly key?: Uint8Array;
   readonly prefix?: Uint8Array;
-  /** The key contains one of these strings. */
+  /** The key contains one of these strings, where all separators count as one. */
   readonly holds?: readonly string[];
   readonly by?: string;
 }
@@ -148,7 +148,8 @@ export class BatchWriter {
 
 /** The changes of a batch that match the filter, in order. Only these are decoded. @throws MalformedBytes */
 export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Generator<RowChange, void> {
-  const { table: wantedTable, tables, by, key: wantedKey, prefix = wantedKey, holds } = filter;
+  const { table: wantedTable, tables, by, key: wantedKey, prefix = wantedKey } = filter;
+  const holds = filter.holds?.map(withOneSeparator);
   let entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
   let storedSubject: string | undefined;
   let sub = 0;
@@ -336,8 +337,13 @@ function datingOf(storedTime: number): TimeAccuracy {
   return storedTime < DATING_UNIT ? "exact" : (TIME_ACCURACIES[Math.floor(storedTime / DATING_UNIT)] ?? "after");
 }
 
+/** The service `payments-api` keeps its keys under `payments/api/`, or in `payments_api.yaml`. */
+export function withOneSeparator(text: string): string {
+  return text.replaceAll(/[-_.]/g, "/");
+}
+
 function containsAny(key: Uint8Array, texts: readonly string[]): boolean {
-  const text = Buffer.from(key.buffer, key.byteOffset, key.length);
+  const text = withOneSeparator(Buffer.from(key.buffer, key.byteOffset, key.length).toString());
   return texts.some((one) => text.includes(one));
 }
 

@@ -1,3 +1,4 @@
+export { withOneSeparator } from "./batch.ts";
 export type { Batch, ChangeFilter, DatedEntry, IndexRange, MissingValue, RowChange } from "./batch.ts";
 export type { ChangeCount } from "./change-counts.ts";
 export type { HealthChange } from "./health-change.ts";

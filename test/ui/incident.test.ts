@@ -65,12 +65,12 @@ describe.if(requires(BROWSER))("an incident", () => {
     await stopAgents();
   });
 
-  test("cluster status begins with the quorum, says its figures once, and names the change for both services", async () => {
+  test("cluster status begins with the quorum, says its figures once, and names an author's change for both services", async () => {
     const status = await konsul("cluster status");
     expect(status).toStartWith("One more server failure stops");
     expect(status).not.toContain("servers healthy");
     expect(status).toMatch(
-      /^.*\nServer .* is unreachable.*\nshop is down.*last result before.*HTTP 503.*\n {2}config\/shop\/db was changed.*\ncart is down.*\n {2}config\/shop\/db was changed.*\n(?! )/,
+      /^.*\nServer .* is unreachable.*\nshop is down.*last result before.*HTTP 503.*\n {2}config\/shop\/db was changed.*\ncart is down.*\n {2}config\/shop\/db was changed.*\n( {2}config\/cart\/. was created.*\n){3}(?! )/,
     );
     const monitoring = await tokenWith("monitoring", [RULES.cluster]);
     expect(await konsul("cluster status", monitoring)).toContain("may not read services");

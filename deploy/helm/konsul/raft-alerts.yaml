@@ -117,6 +117,12 @@ groups:
         annotations:
           summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           action: "Replace the certificate files. The agent reloads them without a restart"
+      - alert: KonsulTokenExpiry
+        expr: max by (job) (konsul_problems{kind="token_expiring"}) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "A long-lived ACL token expires soon"
+          action: "konsul cluster status names it to a management token. Give the application a new token, and delete the old one"
       - alert: KonsulStateNearlyFull
         expr: max by (job, instance) (konsul_state_bytes / konsul_state_limit_bytes) > 0.8
         for: 5m

@@ -6,6 +6,7 @@ import type { Replica } from "../../replica/index.ts";
 import type { ReachabilityOptions } from "../cluster/reachability.ts";
 import { Usage } from "../usage/usage.ts";
 import { CachedView } from "./cached-view.ts";
+import { ExpiringTokens } from "./expiring-tokens.ts";
 import { HealthReporter } from "./incidents.ts";
 import { lastDay } from "./last-day.ts";
 import type { RecentChanges } from "./recent-changes.ts";
@@ -49,6 +50,7 @@ export class Insight {
   readonly day: ReturnType<typeof lastDay>;
   readonly health: HealthReporter;
   readonly usage: Usage;
+  readonly expiringTokens: ExpiringTokens;
   /** The index of the last change of any key that this server has seen. */
   keysChangedAt: LogIndex;
   /** The response of `/cluster/servers`. */
@@ -85,6 +87,7 @@ export class Insight {
     this.day = lastDay(options);
     this.health = new HealthReporter({ replica, clock });
     this.usage = new Usage(replica, clock, options.limits);
+    this.expiringTokens = new ExpiringTokens(options);
     this.serversView = new CachedView(clock);
     this.securityView = new CachedView(clock);
     this.backupViews = new CachedView(clock);
@@ -96,6 +99,7 @@ export class Insight {
       this.#observeServers();
       void this.#measureSpace();
       void this.#countFailing();
+      void this.expiringTokens.poll();
     });
     this.#stop = () => {
       unsubscribe();

@@ -1,6 +1,6 @@
 import { difference, firstRows, keyText, type Hunk, type LogIndex } from "../../base/index.ts";
-import { KEYS_TABLE } from "../../fsm/index.ts";
-import type { History, RowChange } from "../../history/index.ts";
+import { ANONYMOUS, KEYS_TABLE } from "../../fsm/index.ts";
+import { withOneSeparator, type History, type RowChange } from "../../history/index.ts";
 import { textOf } from "../keys/value-text.ts";
 import { diffValues, type ValueDiff } from "../past/value-diff.ts";
 import { rowOf, type PastRow } from "../past/past-row.ts";
@@ -17,7 +17,7 @@ export interface RecentChange extends ValueDiff, Pick<RowChange, "index" | "time
 }
 
 export interface RecentChanges {
-  /** Those with one of the names first, then newest first. */
+  /** Those with one of the names, then other edits by their authors, then the rest; each newest first. */
   readonly changes: readonly RecentChange[];
   readonly isTruncated: boolean;
 }
@@ -55,21 +55,27 @@ export async function recentChanges(
     isNewestFirst: true,
     limit: SCANNED_MAX,
   };
+  const words = names.map(withOneSeparator);
   const changes: RecentChange[] = [];
   let isTruncated = false;
   for (const isRelated of withOthers ? [true, false] : [true]) {
     const found = await history.changes(isRelated ? { ...query, holds: names } : query);
     isTruncated ||= found.hasMore;
+    const authors = new Set(changes.map(authorKey).filter((author) => author !== undefined));
+    // Their edits must not be pushed out by other teams' later changes. An import must not push out those.
+    const rank = (change: RowChange): number =>
+      Number(change.before !== undefined && authors.has(authorKey(change) ?? ""));
     const candidates = [...Map.groupBy(found.changes, ({ key }) => keyText(key))]
       .flatMap(([key, ofKey]) => {
-        const service = names.find((name) => containsWord(key, name)) ?? "";
+        const path = withOneSeparator(key);
+        const service = names[words.findIndex((word) => containsWord(path, word))] ?? "";
         if ((service !== "") !== isRelated) return [];
         isTruncated ||= ofKey.length > PER_KEY_MAX;
         const kept = isRelated || ofKey.length <= PER_KEY_MAX ? ofKey.slice(0, PER_KEY_MAX) : [];
         return kept.map((change) => ({ key, service, change }));
       })
       .filter(({ change }) => change.dating === "exact" && !isLock(rowOf(change.before)))
-      .toSorted((a, b) => b.change.index - a.change.index);
+      .toSorted((a, b) => rank(b.change) - rank(a.change) || b.change.index - a.change.index);
     const end = changes.length + (isRelated ? RELATED_MAX : OTHERS_MAX);
     for (const { key, service, change } of candidates) {
       isTruncated ||= changes.length === end;
@@ -80,6 +86,12 @@ export async function recentChanges(
     }
   }
   return { changes, isTruncated };
+}
+
+/** Who made a change: a person or workload with all of its logins, or a token. Undefined: anybody. */
+export function authorKey({ by, subject }: Pick<RowChange, "by" | "subject">): string | undefined {
+  if (subject !== undefined) return JSON.stringify([subject.method, subject.name]);
+  return by === "" || by === ANONYMOUS ? undefined : by;
 }
 
 /** Undefined: the value stayed the same, was erased, or is that of a lock. */

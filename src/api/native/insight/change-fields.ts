@@ -1,4 +1,5 @@
 import {
+  authorKey,
   LOOK_BACK_MS,
   recentChanges,
   rowAfter,
@@ -19,7 +20,10 @@ export interface ChangeFields {
 }
 
 /** Which changes can explain an outage. */
-export type SuspectChangeFilter = Pick<RecentChangesQuery, "names" | "withOthers">;
+export interface SuspectChangeFilter extends Pick<RecentChangesQuery, "names" | "withOthers"> {
+  /** Those of the names whose services only fail in the same way. Their keys are listed, but count as unrelated. */
+  readonly alike?: readonly string[];
+}
 
 /** Each name is searched for in each changed key. */
 const NAMES_MAX = 200;
@@ -28,10 +32,11 @@ const NAMES_MAX = 200;
 export function suspectsOf(
   cause: { readonly kind: string; readonly name: string },
   services: readonly string[],
+  failingAlike: readonly string[] = [],
 ): SuspectChangeFilter {
-  return cause.kind === "machine"
-    ? { names: [cause.name], withOthers: false }
-    : { names: services.slice(0, NAMES_MAX), withOthers: true };
+  if (cause.kind === "machine") return { names: [cause.name], withOthers: false };
+  const alike = failingAlike.filter((name) => !services.includes(name));
+  return { names: [...services, ...alike].slice(0, NAMES_MAX), alike, withOthers: true };
 }
 
 const CACHED_MAX = 200;
@@ -55,27 +60,32 @@ export async function changesBefore(
     const until = index ?? end.index;
     return until === undefined ? undefined : { afterIndex: start.index ?? 0, until, ...suspects };
   });
-  return found && readableFields(context, caller, found);
+  return found && readableFields(context, caller, found, suspects);
 }
 
 /** The changes of keys in a range of indexes. Undefined: this server does not know them. */
 export async function changesIn(
   context: ServerContext,
   caller: Caller,
-  query: RecentChangesQuery,
+  query: RecentChangesQuery & SuspectChangeFilter,
 ): Promise<ChangeFields | undefined> {
   const found = await cached(context, query, async () => Promise.resolve(query));
-  return found && readableFields(context, caller, found);
+  return found && readableFields(context, caller, found, query);
 }
 
-function readableFields(context: ServerContext, caller: Caller, found: RecentChanges): ChangeFields {
+function readableFields(
+  context: ServerContext,
+  caller: Caller,
+  found: RecentChanges,
+  { alike = [] }: SuspectChangeFilter,
+): ChangeFields {
   const { fsm } = context.replica;
   const readable = found.changes.filter(({ key }) =>
     caller.may({ resource: "kv", capability: "read", scope: { exact: key } }),
   );
   const isLatest = ({ key, now, index }: Pick<Change, "key" | "now" | "index">): boolean =>
     (fsm.kv.get(keyBytes(key))?.modifyIndex ?? 0) === (now === null ? 0 : index);
-  const suspects = suspectsIn(readable, isLatest);
+  const suspects = suspectsIn(readable, alike, isLatest);
   return {
     isTruncated: found.isTruncated && readable.length > 0,
     changes: readable.map(({ time, by, subject, ...change }, at) => ({
@@ -91,22 +101,30 @@ function readableFields(context: ServerContext, caller: Caller, found: RecentCha
 type Change = RecentChanges["changes"][number];
 
 const CREATED_MAX = 3;
+/** A token that many teams share would otherwise bring all of their changes. */
+const OF_AUTHORS_MAX = 3;
 
-/**
- * Whether each change is a likely cause: the latest one, whatever its key, and those of keys that name an affected
- * service. The creation of such a key counts only if no existing key was changed later, and if it is no import.
- */
-function suspectsIn(changes: readonly Change[], isLatest: (change: Change) => boolean): readonly boolean[] {
-  const [latest] = changes.toSorted((a, b) => b.index - a.index);
-  const modifiedAt = Math.max(0, ...changes.filter(({ was }) => was !== null).map(({ index }) => index));
-  const created = changes.filter(
-    (one) => one.service !== "" && one.was === null && one.index >= modifiedAt && isLatest(one),
-  );
-  return changes.map(
-    (one) =>
-      one === latest ||
-      (one.was === null ? created.length <= CREATED_MAX && created.includes(one) : one.service !== ""),
-  );
+/** Whether each change is a likely cause: its key names an affected service, or its author made such a change. */
+function suspectsIn(
+  changes: readonly Change[],
+  alike: readonly string[],
+  isLatest: (change: Change) => boolean,
+): readonly boolean[] {
+  const isNamed = ({ service }: Change): boolean => service !== "" && !alike.includes(service);
+  const named = likelyCauses(changes.filter(isNamed), isLatest);
+  const authors = new Set(named.map(authorKey).filter((author) => author !== undefined));
+  const ofAuthors = changes.filter((one) => !isNamed(one) && authors.has(authorKey(one) ?? ""));
+  const further = likelyCauses([...named, ...ofAuthors], isLatest)
+    .filter((one) => !isNamed(one))
+    .slice(0, OF_AUTHORS_MAX);
+  return changes.map((one) => named.includes(one) || further.includes(one));
+}
+
+/** The creation of a key counts only if no existing one of these keys was changed later, and if it is no import. */
+function likelyCauses(related: readonly Change[], isLatest: (change: Change) => boolean): readonly Change[] {
+  const modifiedAt = Math.max(0, ...related.filter(({ was }) => was !== null).map(({ index }) => index));
+  const created = related.filter((one) => one.was === null && one.index >= modifiedAt && isLatest(one));
+  return related.filter((one) => one.was !== null || (created.length <= CREATED_MAX && created.includes(one)));
 }
 
 /** The UI polls every second, and the past does not change, except by an erasure. */

@@ -1,4 +1,4 @@
-import { findProblems, textFor, type Reader, type ServerContext } from "../../../app/index.ts";
+import { findProblems, textFor, type Caller, type Reader, type ServerContext } from "../../../app/index.ts";
 import type { AttentionItem } from "./attention-item.ts";
 
 /** The problems of the servers: those that this server finds, and those that the others announce. */
@@ -24,4 +24,13 @@ export function clusterItems(context: ServerContext, reader?: Reader): readonly 
       text,
       command: command ?? null,
     }));
+}
+
+/** The expiry of the caller's own token, which a team must learn without a permission on the cluster or the ACLs. */
+export function ownTokenItems({ insight }: ServerContext, { accessor }: Caller): readonly AttentionItem[] {
+  const token = accessor === undefined ? undefined : insight.expiringTokens.find(accessor);
+  if (token === undefined) return [];
+  const title = `Your token expires at ${new Date(token.expiresAt).toISOString()}`;
+  const text = "Requests with it are then rejected. An administrator can create a new one.";
+  return [{ kind: "own_token_expiring", level: "warning", subject: {}, since: undefined, title, text, command: null }];
 }

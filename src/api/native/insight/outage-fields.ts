@@ -131,7 +131,7 @@ async function changeFields(
 ): Promise<Fields> {
   if (index === 0 || cause.kind.endsWith("maintenance")) return {};
   const alike = impacts.slice(0, 1).flatMap((first) => servicesFailingLike(first, starts));
-  const suspects = suspectsOf(cause, [...new Set([...impacts.map(({ service }) => service), ...alike])]);
+  const suspects = suspectsOf(cause, [...new Set(impacts.map(({ service }) => service))], alike);
   const before = await changesBefore(context, caller, { since: from, index, ...suspects });
   const end = to === Infinity ? context.insight.keysChangedAt : (await context.history?.indexAt(to))?.index;
   const during = await changesIn(context, caller, {

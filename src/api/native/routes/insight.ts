@@ -20,7 +20,7 @@ import { withBackupItems } from "../insight/backup-items.ts";
 import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
 import { withDatacenterItems, withFailoverItem } from "../insight/datacenter-items.ts";
 import { datacenterViews, DATACENTERS_CACHE_MS } from "../insight/datacenter-view.ts";
-import { clusterItems } from "../insight/cluster-items.ts";
+import { clusterItems, ownTokenItems } from "../insight/cluster-items.ts";
 import { incidentFields, iso } from "../insight/incident.ts";
 import { machineItems } from "../insight/machine-items.ts";
 import { withQuorumFirst } from "../insight/quorum-first.ts";
@@ -34,7 +34,7 @@ import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ } from
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { ATTENTION, BACKUP_LIST, INDEX_TIMES, SECURITY_REPORT, SERVER_OVERVIEW } from "../schemas/insight.ts";
-import { changesBefore } from "../insight/change-fields.ts";
+import { changesBefore, suspectsOf } from "../insight/change-fields.ts";
 import { maintenanceItems, serviceItems } from "../insight/service-items.ts";
 import { servicesByState } from "../insight/services-verdict.ts";
 import { ReadableNames } from "../readable.ts";
@@ -138,6 +138,7 @@ async function ownView(context: ServerContext, { caller }: Call): Promise<Fields
   const { fsm } = context.replica;
   const items = [
     ...(seesCluster ? [...clusterItems(context, caller), ...machineItems(context, report, seesServices)] : []),
+    ...ownTokenItems(context, caller),
     ...serviceItems(fsm, report),
     ...maintenanceItems(fsm, report),
   ].toSorted((a, b) => Number(a.level === "warning") - Number(b.level === "warning"));
@@ -149,8 +150,14 @@ async function ownView(context: ServerContext, { caller }: Call): Promise<Fields
   );
   const itemFields = async (item: (typeof items)[number]): Promise<Fields> => {
     const failure = explained.get(item);
-    const names = failure && servicesFailingLike(failure, explained.values());
-    const before = names && (await changesBefore(context, caller, { since: item.since, names, withOthers: true }));
+    const suspects =
+      failure &&
+      suspectsOf(
+        { kind: "text", name: failure.output },
+        [failure.service],
+        servicesFailingLike(failure, explained.values()),
+      );
+    const before = suspects && (await changesBefore(context, caller, { since: item.since, ...suspects }));
     return {
       ...item,
       since: iso(item.since),

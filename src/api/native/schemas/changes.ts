@@ -62,12 +62,14 @@ const CHANGE_PAGE = model("ChangePage", "with `since`, `until`, `prefix`, `by` o
 export const KEY_CHANGE = model("KeyChange", "a change of a key that may explain an outage", {
   key: KEY,
   index: integer("the index of the change"),
-  service: string("the affected service or node whose name the key contains; empty: none"),
+  service: string(
+    "the affected service or node whose name the key contains, with any of `-_./` as separators; empty: none",
+  ),
   ...DIFF_FIELDS,
   "diff?": array(STRING, "lines that start with `-` or `+`; absent if `was` and `now` are the whole values"),
   "diff_omitted?": integer("the number of further lines"),
   is_latest: boolean("the key has not changed since"),
-  "is_suspect?": boolean("a likely cause: the latest change, or one of a key that names an affected service"),
+  "is_suspect?": boolean("a likely cause: its key names an affected service, or its author also changed such a key"),
   ...AUTHOR_FIELDS,
 });
 

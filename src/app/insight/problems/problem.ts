@@ -1,6 +1,7 @@
 import type { Application } from "../../../acl/index.ts";
 import { parseMemberKey, type MemberKey } from "../../../base/index.ts";
 import type { Replica } from "../../../replica/index.ts";
+import { MANAGEMENT } from "../../caller-token.ts";
 import { serverLabel } from "../../cluster/server-names.ts";
 import { applicationNameFor, type Reader } from "../../usage/application-name.ts";
 
@@ -22,6 +23,8 @@ export interface Finding {
   readonly text: string;
   /** Who causes it, as in `orders` `holds 40 of them`. Only `textFor` shows it, as not every reader may see the name. */
   readonly culprit?: { readonly application: Application; readonly predicate: string } | undefined;
+  /** A sentence that names tokens. Only `textFor` shows it, to a reader who may list them. */
+  readonly tokensText?: string;
   /** A helpful command to run on a server. */
   readonly command?: string | undefined;
   /** The check of this server's `/health` that reports the finding; missing: none does. */
@@ -56,8 +59,9 @@ export interface Problem extends Finding {
 
 const NAME_LENGTH_MAX = 200;
 
-/** The text with its culprit, for a reader with `cluster:read`. The log and the other servers count as none. */
-export function textFor({ text, culprit }: Finding, reader?: Reader): string {
+/** The text with its culprit or tokens, for a reader with `cluster:read`. The log and the other servers count as none. */
+export function textFor({ text, culprit, tokensText }: Finding, reader?: Reader): string {
+  if (tokensText !== undefined && reader?.may(MANAGEMENT) === true) return `${tokensText} ${text}`;
   if (culprit === undefined) return text;
   const name = applicationNameFor(culprit.application, reader).slice(0, NAME_LENGTH_MAX);
   return `The application ${JSON.stringify(name)} ${culprit.predicate}. ${text}`;

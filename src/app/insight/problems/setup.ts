@@ -8,6 +8,7 @@ import { REJECTED_RELOAD } from "./rejected-reload.ts";
 const START_MS = 5000;
 /** As early as the alert `KonsulCertificateExpiry`. */
 const CERTIFICATE_DAYS_MIN = 14;
+const TOKENS_NAMED_MAX = 5;
 const CLOCK = { level: "warning", command: "timedatectl", health: ["clocks", "warn"] } as const;
 const CLOCK_ADVICE = "Synchronise the clocks of all servers with a time service such as chrony.";
 const UNITS = [
@@ -76,6 +77,24 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
           text: `${use === "peer" ? "Servers reject an expired peer certificate" : "Clients reject an expired certificate"}. Replace the files: no restart is needed.`,
         };
       }
+    },
+  },
+  {
+    kind: "token_expiring",
+    *find({ insight, access }) {
+      const { soonest, count } = insight.expiringTokens.current();
+      if (soonest.length === 0 || !access.isEnabled) return;
+      const named = soonest.slice(0, TOKENS_NAMED_MAX).map(({ accessor, description, expiresAt }) => {
+        const name = description === "" ? accessor : `${JSON.stringify(description.slice(0, 80))} (${accessor})`;
+        return `${name} expires at ${new Date(expiresAt).toISOString()}.`;
+      });
+      yield {
+        level: "warning",
+        title: count === 1 ? "1 token expires soon" : `${count} tokens expire soon`,
+        tokensText: named.join(" "),
+        text: "Requests with an expired token are rejected. Give the application a new token, and delete the old one.",
+        command: "konsul acl token list",
+      };
     },
   },
   {
