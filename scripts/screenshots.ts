@@ -1,4 +1,4 @@
-// Takes screenshots of dist/konsul: `bun scripts/screenshots.ts DIR [much|incident|none|errors|access] [PICTURES]`.
+// Takes screenshots of dist/konsul: `bun scripts/screenshots.ts DIR [much|teams|incident|none|errors|access] [PICTURES]`.
 // PICTURES is a regular expression, such as `.*-390-light`.
 // Without arguments, it builds the executable and renews docs/page.png, the picture of the README.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -92,6 +92,21 @@ const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
     const nodes = await startNodes(3);
     await fill(nodes.url);
     return { nodes, views: FILLED };
+  },
+  /** The same with ACLs, as the operator and as the payments team. */
+  teams: async () => {
+    const root = crypto.randomUUID();
+    const nodes = await startNodes(1, root);
+    const team = await fill(nodes.url, root);
+    const opened: View = {
+      path: "service?name=payments-api&q=host-01",
+      act: async (page) => page.locator(".opener").first().click(),
+    };
+    const views = Object.entries({ ...VIEWS, opened }).flatMap(([name, view]) => [
+      [`operator-${name}`, { ...view, token: root }] as const,
+      [`team-${name}`, { ...view, token: team }] as const,
+    ]);
+    return { nodes, views: Object.fromEntries(views) };
   },
   /** A machine is dead and another one in maintenance, while other services fail for their own reasons. */
   incident: async () => {

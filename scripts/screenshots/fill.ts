@@ -17,25 +17,31 @@ const FAILURES = [
   { service: "shop-image-resizer", count: 1, status: "warning", output: BUSY },
 ] as const;
 
-/** Loads the whole company, takes locks, and lets three services fail after a change of a key. */
-export async function fill(url: string): Promise<void> {
+/**
+ * Loads the whole company and takes locks. Two teams then change a key each, and three services fail, one of them
+ * because of its key. Returns the secret of the payments team; it is empty without a management token.
+ */
+export async function fill(url: string, token?: string): Promise<string> {
   const company = createCompany();
-  await loadCompany({ url }, company);
+  const admin = { url, token };
+  const tokens = await loadCompany(admin, company);
   for (const [name, key] of [
     ["ledger-export", "payments/locks/ledger-export"],
     ["deploy 4821", "shop/locks/migrations"],
     ["shell on host-002", ""],
   ] as const) {
-    const { id } = await send({ url }, "POST /sessions", { name, ttl: "1h" });
-    if (key !== "") await send({ url }, `PUT /kv/${key}?acquire=${String(id)}`, { value: name });
+    const { id } = await send(admin, "POST /sessions", { name, ttl: "1h" });
+    if (key !== "") await send(admin, `PUT /kv/${key}?acquire=${String(id)}`, { value: name });
   }
-  await send({ url }, `PUT /kv/${POOL_SIZE}`, { value: "4" });
+  await send({ url, token: tokens.payments }, `PUT /kv/${POOL_SIZE}`, { value: "4" });
+  await send({ url, token: tokens.search }, "PUT /kv/search/ranking/staging/flags/feature-3", { value: "on" });
   await Bun.sleep(2000);
   const instances = company.teams.flatMap((team) => team.instances);
   for (const { service, count, ...result } of FAILURES) {
     for (const instance of instances.filter((one) => one.service === service).slice(0, count))
-      await register({ url }, instance, result);
+      await register(admin, instance, result);
   }
+  return tokens.payments ?? "";
 }
 
 /** Three client agents: app-01 is killed, app-03 is in maintenance, and unrelated services fail before that. */

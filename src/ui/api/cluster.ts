@@ -119,8 +119,8 @@ const ATTENTION = object({
 });
 export type Attention = ReturnType<typeof ATTENTION>;
 
-export async function readAttention(): Promise<Attention> {
-  return requestJson("/cluster/attention", ATTENTION, { timeoutMs: 3000 });
+export async function readAttention(timeoutMs: number): Promise<Attention> {
+  return requestJson("/cluster/attention", ATTENTION, { timeoutMs });
 }
 
 /** `[kind, from, to]` in Unix milliseconds; `to` is null while it lasts. */

@@ -1,15 +1,14 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useState } from "preact/hooks";
-import type { Key } from "../api/keys.ts";
-import { timeOf } from "../state/index-times.ts";
 import type { Draft } from "../state/drafts.ts";
-import type { SyntaxProblem } from "../text/check-syntax.ts";
-import { mergeChanges, difference, linesOf, type Hunk } from "../../base/line-diff.ts";
+import { checkSyntax, type SyntaxProblem } from "../text/check-syntax.ts";
+import type { Syntax } from "../text/highlight.tsx";
+import { linesOf, type Hunk } from "../../base/line-diff.ts";
 import { GroupedNumber, plural } from "../text/numbers.tsx";
-import { at, clock } from "../text/times.tsx";
-import { Hunks } from "./hunks.tsx";
+import { clock } from "../text/times.tsx";
+import { lazy } from "./lazy.tsx";
 import { StatusIcon } from "./status-icon.tsx";
-import { ConfirmDialog } from "./confirm-dialog.tsx";
+
+const Hunks = lazy(async () => (await import("./hunks.tsx")).Hunks, true);
 
 /** The result of the last attempt to save. */
 export type Outcome =
@@ -23,7 +22,7 @@ interface SavedChange {
   readonly undo: () => void;
 }
 
-interface Actions {
+export interface Actions {
   readonly onSave: (text: string) => void;
   readonly onClose: () => void;
 }
@@ -31,16 +30,17 @@ interface Actions {
 export interface ChangePanelOptions extends Actions {
   readonly draft: Draft;
   readonly mine: readonly Hunk[];
-  readonly syntaxError: { readonly found: SyntaxProblem; readonly syntax: string } | undefined;
+  readonly syntax: Syntax;
+  readonly syntaxError: SyntaxProblem | undefined;
   readonly outcome: Outcome;
   readonly isNew: boolean;
 }
 
 /** The panel beside the editor. The diff is always visible, so saving needs no confirmation. */
 export function ChangePanel(options: ChangePanelOptions): JSX.Element {
-  const { draft, mine, syntaxError, outcome, isNew, onSave, onClose } = options;
+  const { draft, mine, syntax, syntaxError, outcome, isNew, onSave, onClose } = options;
   const lines = linesOf(mine);
-  const isBusy = outcome.kind === "busy";
+  const isDisabled = outcome.kind === "busy" || (lines === 0 && !isNew);
   const saved = outcome.kind === "saved" && lines === 0 ? outcome.change : undefined;
   return (
     <Panel>
@@ -65,8 +65,8 @@ export function ChangePanel(options: ChangePanelOptions): JSX.Element {
       {syntaxError !== undefined && (
         <p class="with-icon">
           <StatusIcon of="warning" />
-          Invalid {syntaxError.syntax}
-          {syntaxError.found.line === undefined ? "" : `, line ${syntaxError.found.line}`}: {syntaxError.found.message}.
+          Invalid {syntax}
+          {syntaxError.line === undefined ? "" : `, line ${syntaxError.line}`}: {syntaxError.message}.
         </p>
       )}
       {lines > 0 && !isNew && <Hunks of={mine} whose="mine" />}
@@ -76,15 +76,10 @@ export function ChangePanel(options: ChangePanelOptions): JSX.Element {
         </p>
       )}
       <div class="actions">
-        <button
-          type="button"
-          class="primary"
-          data-save
-          disabled={isBusy || (lines === 0 && !isNew)}
-          onClick={() => onSave(draft.text)}
-        >
+        <button type="button" class="primary" disabled={isDisabled} onClick={() => onSave(draft.text)}>
           {syntaxError === undefined ? "Save" : "Save anyway"}
         </button>
+        <button type="button" hidden data-save disabled={isDisabled} onClick={() => void saveIfValid(options)} />
         <button type="button" onClick={onClose}>
           {lines > 0 ? "Discard" : "Close"}
         </button>
@@ -98,79 +93,15 @@ export function ChangePanel(options: ChangePanelOptions): JSX.Element {
   );
 }
 
-function Panel({ children }: { readonly children: ComponentChildren }): JSX.Element {
+/** For Ctrl S. It checks the text itself, because the error on the page appears only after typing has paused. */
+async function saveIfValid({ draft: { text }, syntax, onSave }: ChangePanelOptions): Promise<void> {
+  if ((await checkSyntax(text, syntax).catch(() => undefined)) === undefined) onSave(text);
+}
+
+export function Panel({ children }: { readonly children: ComponentChildren }): JSX.Element {
   return (
     <aside class="change" aria-label="Your change">
       {children}
     </aside>
-  );
-}
-
-export interface ConflictOptions extends Actions {
-  readonly draft: Draft;
-  readonly mine: readonly Hunk[];
-  /** The current key; undefined: it was deleted. */
-  readonly latest: Key | undefined;
-}
-
-/**
- * Shown when the key changed during the edit, with both diffs and the choices. Overwriting needs a confirmation. Give
- * it the other change's index as its `key`, so that a confirmation never applies to a later change.
- */
-export function Conflict({ draft, mine, latest, onSave, onClose }: ConflictOptions): JSX.Element {
-  const [isDialogOpen, setDialog] = useState(false);
-  const { base, text } = draft;
-  const theirs = latest?.value ?? undefined;
-  const both = theirs === undefined ? undefined : mergeChanges(base.value, text, theirs);
-  const time = latest === undefined ? undefined : timeOf(latest.modify_index);
-  return (
-    <Panel>
-      <div role="alert">
-        <h2 class="with-icon">
-          <StatusIcon of="warning" />
-          This key {latest === undefined ? "was deleted" : "changed"} while you were editing
-        </h2>
-        <p>
-          {latest !== undefined && (
-            <>
-              {time === undefined ? "At" : `${at(time).replace(/^a/, "A").replace(/^o/, "O")},`} index{" "}
-              <GroupedNumber of={latest.modify_index} />.{" "}
-            </>
-          )}
-          Your edit is still here.
-        </p>
-      </div>
-      {theirs !== undefined && <Hunks of={difference(base.value, theirs)} whose="theirs" />}
-      {latest !== undefined && theirs === undefined && <p>Its new value is binary.</p>}
-      <h2>Your change</h2>
-      <Hunks of={mine} whose="mine" />
-      {theirs !== undefined && <p>{both === undefined ? "The changes conflict." : "The changes can be merged."}</p>}
-      <div class="actions" data-choices>
-        {both !== undefined && (
-          <button type="button" class="primary" onClick={() => onSave(both)}>
-            Merge and save
-          </button>
-        )}
-        <button
-          type="button"
-
-          onClick={() => (latest === undefined ? onSave(text) : setDialog(true))}
-        >
-          {latest === undefined ? "Recreate key" : "Save only mine…"}
-        </button>
-        <button type="button" onClick={onClose}>
-          Discard mine
-        </button>
-      </div>
-      {isDialogOpen && (
-        <ConfirmDialog
-          confirmLabel="Overwrite"
-          onConfirm={async () => Promise.resolve(onSave(text))}
-          onClose={() => setDialog(false)}
-        >
-          This overwrites the other change. It remains in the key's versions.
-        </ConfirmDialog>
-      )}
-    </Panel>
   );
 }

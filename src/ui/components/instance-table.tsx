@@ -1,9 +1,12 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { mayDo, type Permissions } from "../api/permissions.ts";
-import type { Check, Instance } from "../api/services.ts";
+import type { Instance } from "../api/services.ts";
 import { to } from "../router.ts";
 import { Time, when } from "../text/times.tsx";
+import { naturalKey } from "../text/natural-order.ts";
+import { Output } from "./check-output.tsx";
+import { lazy } from "./lazy.tsx";
 import { Timeline, TimelineHeader } from "./timeline.tsx";
 import { hasOwnMaintenance, isUsable, Maintenance } from "./maintenance.tsx";
 import { StatusIcon } from "./status-icon.tsx";
@@ -12,10 +15,16 @@ import { StaleResult } from "./stale-result.tsx";
 import { VirtualRows } from "./virtual-rows.tsx";
 import { width } from "./virtual-list.ts";
 
+const InstanceDetails = lazy(async () => (await import("./instance-details.tsx")).InstanceDetails);
+
 const RANKS = ["critical", "warning", "maintenance", "passing"];
 
-export function worstFirst(a: Instance, b: Instance): number {
-  return RANKS.indexOf(a.status) - RANKS.indexOf(b.status) || (a.id < b.id ? -1 : 1);
+/** The worst status first, and then in the natural order of the IDs. */
+export function worstFirst<T extends Instance>(instances: readonly T[]): readonly T[] {
+  return instances
+    .map((one) => ({ one, key: `${RANKS.indexOf(one.status)}${naturalKey(one.id)}` }))
+    .toSorted((a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)))
+    .map(({ one }) => one);
 }
 
 interface NamedInstance extends Instance {
@@ -25,6 +34,8 @@ interface NamedInstance extends Instance {
 interface InstanceTableOptions {
   readonly title: string;
   readonly instances: readonly NamedInstance[];
+  /** Selects the instances that are listed. Missing: all. */
+  readonly filter?: (instance: Instance) => boolean;
   /** The machine of all instances. Missing: they are those of one service. */
   readonly machine?: string;
   /** With `machine`: the services that have no usable instance on another node. */
@@ -36,7 +47,9 @@ interface InstanceTableOptions {
 
 /** The instances of a service or a machine, with the output of their failing checks. */
 export function InstanceTable(options: InstanceTableOptions): JSX.Element {
-  const { title, instances, machine, lastOf, permissions, reload } = options;
+  const { title, instances, filter, machine, lastOf, permissions, reload } = options;
+  const shown = filter === undefined ? instances : instances.filter(filter);
+  const [opened, setOpened] = useState("");
   const usable = Map.groupBy(instances.filter(isUsable), ({ service }) => service);
   const isMaintainable = mayDo(permissions, "register");
   const hasMachineColumn = machine === undefined && instances.some((one) => !["", one.address].includes(one.machine));
@@ -44,31 +57,18 @@ export function InstanceTable(options: InstanceTableOptions): JSX.Element {
   return (
     <section>
       <header>
-        <h2>{title}</h2>
+        <h2>
+          {title}
+          {shown.length < instances.length && `: ${shown.length} of ${instances.length}`}
+        </h2>
         {permissions !== undefined && !isMaintainable && (
           <ReadOnly of={{ resource: "service", name: instances[0]?.service ?? "" }} />
         )}
       </header>
-      <table aria-rowcount={instances.length + 1}>
-        <thead>
-          <tr>
-            <th class="w-12">Instance</th>
-            <th class="w-10 medium">Address</th>
-            {hasMachineColumn && <th class="w-6 wide">Machine</th>}
-            <TimelineHeader class="wide" hasData={instances.some(({ day }) => day.length > 0)} />
-            <th class="w-8 medium">Status</th>
-            <th class="w-5 right medium">Since</th>
-            <th class="w-8">
-              <span class="sr-only">Actions</span>
-            </th>
-          </tr>
-        </thead>
+      <table aria-rowcount={shown.length + 1}>
+        <Head hasMachineColumn={hasMachineColumn} hasDays={instances.some(({ day }) => day.length > 0)} />
         {[0, DETAILED_MAX].map((from) => (
-          <VirtualRows
-            key={from}
-            of={from === 0 ? instances.slice(0, DETAILED_MAX) : instances.slice(from)}
-            nameOf={nameOf}
-          >
+          <VirtualRows key={from} of={from === 0 ? shown.slice(0, DETAILED_MAX) : shown.slice(from)} nameOf={nameOf}>
             {(instance, { row, isOneLine }) => (
               <InstanceRows
                 {...{ instance, reload, isMaintainable, isOneLine, hasMachineColumn, columns }}
@@ -79,12 +79,32 @@ export function InstanceTable(options: InstanceTableOptions): JSX.Element {
                   (lastOf?.includes(instance.service) ?? true)
                 }
                 row={from + row}
+                isOpen={opened === nameOf(instance)}
+                onToggle={() => setOpened(opened === nameOf(instance) ? "" : nameOf(instance))}
               />
             )}
           </VirtualRows>
         ))}
       </table>
     </section>
+  );
+}
+
+function Head({ hasMachineColumn, hasDays }: Readonly<Record<"hasMachineColumn" | "hasDays", boolean>>): JSX.Element {
+  return (
+    <thead>
+      <tr>
+        <th class="instance-id">Instance</th>
+        <th class="w-10 medium">Address</th>
+        {hasMachineColumn && <th class="w-6 wide">Machine</th>}
+        <TimelineHeader class="wide" hasData={hasDays} />
+        <th class="w-7 medium">Status</th>
+        <th class="w-5 right medium">Since</th>
+        <th class="w-7">
+          <span class="sr-only">Actions</span>
+        </th>
+      </tr>
+    </thead>
   );
 }
 
@@ -107,6 +127,9 @@ interface InstanceRowsOptions {
   /** It is the only usable instance of its service. */
   readonly isLast: boolean;
   readonly isMaintainable: boolean;
+  /** It shows its metadata and checks. */
+  readonly isOpen: boolean;
+  readonly onToggle: () => void;
   readonly reload: () => void;
 }
 
@@ -114,18 +137,17 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
   const { instance, row, isLast, isOneLine, isMaintainable, isOnMachine, hasMachineColumn, columns, reload } = options;
   /** The instance whose dialog is open. */
   const [dialogFor, setDialog] = useState("");
-  const { service, id, address, port, machine, status, day, checks } = instance;
+  const { service, id, address, port, machine, status, day } = instance;
   const since = instance.since === null ? undefined : Date.parse(instance.since);
   const isInMaintenance = status === "maintenance";
   const endpoint = port === 0 ? address : `${address}:${port}`;
   const isDialogOpen = dialogFor === nameOf(instance);
-  const failing = isOneLine ? [] : checks.filter((check) => check.status !== "passing" && check.output !== "");
   return (
     <>
       <tr class={isOneLine ? "one-line" : ""} aria-rowindex={row}>
         <th class="with-icon">
           <StatusIcon of={status === "warning" ? "notice" : status} />
-          {isOnMachine ? <ServiceLink instance={instance} /> : id}
+          {isOnMachine ? <ServiceLink instance={instance} /> : <Opener {...options} />}
           {instance.tags.length > 0 && <Tags text={instance.tags.join(", ")} />}
           <span class="narrow-detail">
             {status}
@@ -169,6 +191,35 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
           </td>
         </tr>
       )}
+      <CheckRows {...options} />
+    </>
+  );
+}
+
+function Opener({ instance, isOpen, onToggle }: InstanceRowsOptions): JSX.Element {
+  return (
+    <button type="button" class="opener" data-row aria-expanded={isOpen} onClick={onToggle}>
+      {instance.id}
+    </button>
+  );
+}
+
+/** Below an instance: the output of its failing checks, or all details once it is opened. */
+function CheckRows({ instance, isOpen, isOneLine, columns }: InstanceRowsOptions): JSX.Element {
+  if (isOpen) {
+    return (
+      <tr class="attached">
+        <td colSpan={columns}>
+          <InstanceDetails of={instance} />
+        </td>
+      </tr>
+    );
+  }
+  const failing = isOneLine
+    ? []
+    : instance.checks.filter(({ status, output }) => status !== "passing" && output !== "");
+  return (
+    <>
       {failing.map((check) => (
         <tr key={check.id} class="attached">
           <td colSpan={columns}>
@@ -190,25 +241,5 @@ function ServiceLink({ instance: { service, id } }: { readonly instance: NamedIn
     <a href={to("service", { name: service })} data-row>
       {id}
     </a>
-  );
-}
-
-const LINES_SHOWN = 7;
-
-export function Output({ check: { name, output } }: { readonly check: Pick<Check, "name" | "output"> }): JSX.Element {
-  const [isExpanded, setExpanded] = useState(false);
-  const lines = output.split("\n");
-  const isLong = lines.length > LINES_SHOWN + 2;
-  return (
-    <>
-      <pre class="output" aria-label={`Output of the check ${name}`}>
-        {isLong && !isExpanded ? lines.slice(0, LINES_SHOWN).join("\n") : output}
-      </pre>
-      {isLong && (
-        <button type="button" class="text-button" onClick={() => setExpanded(!isExpanded)}>
-          {isExpanded ? "Show less" : `Show all ${lines.length} lines`}
-        </button>
-      )}
-    </>
   );
 }

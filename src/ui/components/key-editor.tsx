@@ -8,8 +8,11 @@ import { serverTime } from "../state/server-time.ts";
 import { checkSyntax, type SyntaxProblem } from "../text/check-syntax.ts";
 import { syntaxOf, type Syntax } from "../text/highlight.tsx";
 import { difference } from "../../base/line-diff.ts";
-import { ChangePanel, Conflict, type Outcome } from "./change-panel.tsx";
+import { ChangePanel, type Outcome } from "./change-panel.tsx";
+import { lazy } from "./lazy.tsx";
 import { TextEditor } from "./text-editor.tsx";
+
+const Conflict = lazy(async () => (await import("./conflict.tsx")).Conflict);
 
 export interface KeyEditorOptions {
   readonly name: string;
@@ -86,7 +89,7 @@ export function KeyEditor({ name, draft, latest, reload }: KeyEditorOptions): JS
         <ChangePanel
           draft={draft}
           mine={mine}
-          syntaxError={syntaxError === undefined ? undefined : { found: syntaxError, syntax }}
+          {...{ syntax, syntaxError }}
           outcome={outcome}
           isNew={false}
           {...actions}

@@ -6,7 +6,7 @@ import { clock, isUtc } from "../text/times.tsx";
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const SPAN = 1440;
-/** The label "now" covers this many minutes in the narrowest column. */
+/** The label "now" covers this many minutes in the narrowest column that has all labels. */
 const NOW_MINUTES = 330;
 /** A shorter interval would be invisible. */
 const MINUTES_MIN = 7;
@@ -60,22 +60,24 @@ export function TimelineHeader({ class: more = "", hasData }: TimelineHeaderOpti
   return (
     <th class={`timeline ${more}`}>
       <span class="sr-only">Last 24 hours</span>
-      <svg aria-hidden="true">
-        {marks.map(({ at, text }) => (
-          <text
-            key={text}
-            class={at > SPAN - 480 ? "medium" : ""}
-            x={`${(100 * at) / SPAN}%`}
-            y="14.4"
-            text-anchor="middle"
-          >
-            {text}
+      <div class="axis">
+        <svg aria-hidden="true">
+          {marks.map(({ at, text }) => (
+            <text
+              key={text}
+              class={at < SPAN / 2 && at >= SPAN / 4 ? "middle" : "hour"}
+              x={`${(100 * at) / SPAN}%`}
+              y="14.4"
+              text-anchor="middle"
+            >
+              {text}
+            </text>
+          ))}
+          <text x="100%" y="14.4" text-anchor="end">
+            now
           </text>
-        ))}
-        <text x="100%" y="14.4" text-anchor="end">
-          now
-        </text>
-      </svg>
+        </svg>
+      </div>
     </th>
   );
 }

@@ -4,8 +4,8 @@ import { Command } from "../components/copy.tsx";
 import { lazy } from "../components/lazy.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { clearCache } from "../state/live.ts";
-import { attention, poll, authError } from "../state/poll.ts";
-import { impersonation, isLoginOpen, storeToken, token } from "../state/token.ts";
+import { attention, poll, authError, rejectedIdentity } from "../state/poll.ts";
+import { identity, impersonation, isLoginOpen, storeToken, token } from "../state/token.ts";
 
 const SingleSignOn = lazy(async () => (await import("../components/single-sign-on.tsx")).SingleSignOn, true);
 
@@ -13,7 +13,8 @@ const SingleSignOn = lazy(async () => (await import("../components/single-sign-o
 export function Login(): JSX.Element {
   const field = useRef<HTMLInputElement>(null);
   const [isEntered, setEntered] = useState(false);
-  const isInvalid = token.value !== "" && authError.value !== undefined;
+  const isJudged = authError.value !== undefined && rejectedIdentity.value === identity.value;
+  const isInvalid = token.value !== "" && isJudged;
   const isRejected = isInvalid && isEntered;
   const logIn = (event: Event): void => {
     event.preventDefault();
@@ -45,6 +46,7 @@ export function Login(): JSX.Element {
           />
           <button class="primary">Log in</button>
         </div>
+        {isEntered && !isJudged && <p role="status">Checking the token…</p>}
         {isRejected && (
           <p id="rejected" class="with-icon red" role="alert">
             <StatusIcon of="critical" />

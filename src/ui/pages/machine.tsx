@@ -5,7 +5,8 @@ import { RequestError } from "../api/request.ts";
 import { mayDo } from "../api/permissions.ts";
 import { Command } from "../components/copy.tsx";
 import { PropertyList } from "../components/property-list.tsx";
-import { InstanceTable, Output, worstFirst } from "../components/instance-table.tsx";
+import { Output } from "../components/check-output.tsx";
+import { InstanceTable, worstFirst } from "../components/instance-table.tsx";
 import { MaintenanceDialog } from "../components/maintenance.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
@@ -70,7 +71,7 @@ export function MachinePage(): JSX.Element {
             <InstanceTable
               title="Instances"
               lastOf={data.last_instance_of}
-              instances={instances.toSorted(worstFirst)}
+              instances={worstFirst(instances)}
               machine={data.name}
               {...{ permissions, reload }}
             />

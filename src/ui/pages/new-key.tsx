@@ -107,7 +107,7 @@ export function NewKey(): JSX.Element {
           <ChangePanel
             draft={draft}
             mine={difference("", draft.text)}
-            syntaxError={syntaxError === undefined ? undefined : { found: syntaxError, syntax }}
+            {...{ syntax, syntaxError }}
             outcome={outcome}
             isNew
             onSave={(value) => void save(name, value)}

@@ -2,20 +2,21 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { RequestError } from "../api/request.ts";
 import { mayDo, type Permissions } from "../api/permissions.ts";
-import { readService, type Check, type Instance, type ServiceDetail } from "../api/services.ts";
-import { PropertyList } from "../components/property-list.tsx";
+import { readService, type Instance } from "../api/services.ts";
 import { InstanceTable, worstFirst } from "../components/instance-table.tsx";
 import { hasOwnMaintenance, isUsable, Maintenance } from "../components/maintenance.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
-import { StatusChanges } from "../components/status-changes.tsx";
 import { query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { lazy } from "../components/lazy.tsx";
+import { FilterBar } from "../components/filter-bar.tsx";
+import { instanceFilter } from "./instance-filter.ts";
 import { plural } from "../text/numbers.tsx";
 
 const ServiceHistory = lazy(async () => (await import("./service-history.tsx")).ServiceHistory, true);
+const ServiceSidebar = lazy(async () => (await import("./service-sidebar.tsx")).ServiceSidebar, true);
 
 export function ServicePage(): JSX.Element {
   const name = query.value.get("name") ?? "";
@@ -35,20 +36,25 @@ export function ServicePage(): JSX.Element {
       </>
     );
   }
-  const instances = data.instances.toSorted(worstFirst);
+  const instances = worstFirst(data.instances);
+  const words = query.value.get("q") ?? "";
   return (
     <>
       <Header key={`${name} ${query.value.get("ask") ?? ""}`} {...{ service: name, instances, permissions, reload }} />
+      {(instances.length > 1 || words !== "") && (
+        <FilterBar label="Filter instances" placeholder="ID, address, machine, tag:v2 or zone=a" />
+      )}
       <div class="with-sidebar">
         <div>
           <InstanceTable
             title="Instances"
             instances={instances.map((one) => ({ ...one, service: name }))}
+            filter={instanceFilter(words)}
             {...{ permissions, reload }}
           />
           <ServiceHistory key={name} service={name} />
         </div>
-        <Details data={data} />
+        <ServiceSidebar data={data} />
       </div>
     </>
   );
@@ -134,44 +140,4 @@ function NotFound({ name }: { readonly name: string }): JSX.Element {
       </EmptyState>
     </>
   );
-}
-
-function Details({ data: { instances, events } }: { readonly data: ServiceDetail }): JSX.Element {
-  // The names of maintenance checks begin with an underscore.
-  const checks = [
-    ...new Set(instances.flatMap((one) => one.checks.filter(({ name }) => !name.startsWith("_")).map(checkText))),
-  ];
-  const meta = new Map<string, Set<string>>();
-  for (const [name, value] of instances.flatMap((one) => [...one.meta]))
-    meta.set(name, (meta.get(name) ?? new Set()).add(value));
-  return (
-    <div>
-      <section>
-        <header>
-          <h2>Registration</h2>
-        </header>
-        <PropertyList
-          of={[
-            ["Checks", checks.length === 0 ? "none" : checks.slice(0, 4).join(", ")],
-            ...[...meta].map(([name, values]) => [name, [...values].toSorted().slice(0, 8).join(", ")] as const),
-          ]}
-        />
-      </section>
-      {events.length > 0 && (
-        <section>
-          <header>
-            <h2>Status changes</h2>
-          </header>
-          <StatusChanges events={events} />
-        </section>
-      )}
-    </div>
-  );
-}
-
-function checkText({ name, http, tcp, interval }: Check): string {
-  const target = http === "" ? tcp : http;
-  if (target === "") return name;
-  const path = URL.canParse(http) ? `GET ${new URL(http).pathname}` : `tcp`;
-  return `${path}, every ${interval}`;
 }

@@ -8,6 +8,9 @@ import { setServerTime, serverTime } from "./server-time.ts";
 const INTERVAL_MS = 1000;
 /** A background tab still shows the cluster status in its title. */
 const HIDDEN_INTERVAL_MS = 10_000;
+const TIMEOUT_MS = 3000;
+/** After a slow poll: an overloaded agent is still of use, although it was first reported as not responding. */
+const SLOW_TIMEOUT_MS = 10_000;
 
 /** The latest response of `/cluster/attention`. */
 export const attention = signal<Attention | undefined>(undefined);
@@ -16,6 +19,8 @@ export const lastResponseAt = signal(0);
 export const unreachableSince = signal(0);
 /** The agent requires a token, or rejects this tab's. */
 export const authError = signal<RequestError | undefined>(undefined);
+/** The identity that `authError` is about. Another one has not been judged yet. */
+export const rejectedIdentity = signal("");
 /** Any other error, such as an internal one. */
 export const pollError = signal<Error | undefined>(undefined);
 
@@ -42,6 +47,7 @@ export function changeIndexOf(kinds: string): number {
 
 let timer: ReturnType<typeof setTimeout> | undefined;
 let isPolling = false;
+let wasSlow = false;
 /** Another poll was requested while one was in flight. */
 let isRepeatNeeded = false;
 
@@ -51,7 +57,9 @@ export function poll(): void {
   isRepeatNeeded = isPolling;
   if (isPolling) return;
   isPolling = true;
+  const startedAt = performance.now();
   void pollOnce().finally(() => {
+    wasSlow = performance.now() - startedAt > TIMEOUT_MS / 2;
     isPolling = false;
     timer = setTimeout(poll, isRepeatNeeded ? 0 : document.hidden ? HIDDEN_INTERVAL_MS : INTERVAL_MS);
   });
@@ -60,7 +68,7 @@ export function poll(): void {
 async function pollOnce(): Promise<void> {
   const requester = identity.peek();
   try {
-    const response = await readAttention();
+    const response = await readAttention(wasSlow ? SLOW_TIMEOUT_MS : TIMEOUT_MS);
     if (requester !== identity.peek()) return;
     setServerTime(Date.parse(response.now));
     if (attention.peek() !== undefined && attention.peek()?.lineage !== response.lineage) lineages.value += 1;
@@ -70,11 +78,17 @@ async function pollOnce(): Promise<void> {
   } catch (cause) {
     if (cause instanceof RequestError && cause.code === "unreachable") {
       unreachableSince.value ||= lastResponseAt.value || serverTime();
+      if (rejectedIdentity.peek() !== identity.peek()) authError.value = undefined;
       return;
     }
     if (requester !== identity.peek()) return;
-    if (cause instanceof RequestError && isDenial(cause)) authError.value = cause;
-    else pollError.value = cause instanceof Error ? cause : new Error(String(cause));
+    if (cause instanceof RequestError && isDenial(cause)) {
+      rejectedIdentity.value = requester;
+      authError.value = cause;
+    } else {
+      if (rejectedIdentity.peek() !== requester) authError.value = undefined;
+      pollError.value = cause instanceof Error ? cause : new Error(String(cause));
+    }
   }
   lastResponseAt.value = serverTime();
   unreachableSince.value = 0;

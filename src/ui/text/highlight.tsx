@@ -23,7 +23,8 @@ export const HIGHLIGHTED_MAX = 100_000;
 
 const NAME = /^(\s*(?:- )*(?:"(?:[^"\\]|\\.)*"|'[^']*'|[\w./-]+)\s*:(?=\s|$))?(.*)$/s;
 const PARTS: Readonly<Record<Exclude<Syntax, "Text">, RegExp>> = {
-  JSON: /("(?:[^"\\]|\\.)*"(?!\s*:)|(?<![\w"])-?\d[\d.eE+-]*|\b(?:true|false|null)\b)/,
+  // A name is matched with its colon, or its closing quote would begin a string.
+  JSON: /("(?:[^"\\]|\\.)*"(?:\s*:)?|(?<![\w"])-?\d[\d.eE+-]*|\b(?:true|false|null)\b)/,
   YAML: /("(?:[^"\\]|\\.)*"|'[^']*'|(?:^|(?<=\s))#.*$|(?<=^|[\s[,:])-?\d[\w.%]*(?=$|[\s,\]])|\b(?:true|false|null)\b)/,
 };
 
@@ -50,7 +51,7 @@ function Line({ line, syntax }: { readonly line: string; readonly syntax: Exclud
     <>
       {name}
       {rest.split(PARTS[syntax]).map((part, position) =>
-        position % 2 === 1 ? (
+        position % 2 === 1 && !(syntax === "JSON" && part.endsWith(":")) ? (
           <span key={position} class={kindOf(part)}>
             {part}
           </span>
