@@ -1,4 +1,12 @@
-import { assert, ByteReader, compareBytes, type KeyRange, type LogIndex, type TableEntry } from "../../base/index.ts";
+import {
+  assert,
+  ByteReader,
+  compareBytes,
+  copySpan,
+  type KeyRange,
+  type LogIndex,
+  type TableEntry,
+} from "../../base/index.ts";
 import type { ChangeFeed } from "../feed/change-feed.ts";
 import type { TableMoment } from "../state/state-table.ts";
 import { keyAfter, prefixEnd } from "../table/byte-keys.ts";
@@ -46,6 +54,8 @@ export interface KvRows extends KeySource {
   keys(range: KeyRange): Iterable<Uint8Array>;
   createIndexes(range: KeyRange): Iterable<LogIndex>;
   pairs(range: KvRange): KvPage<KvPair>;
+  /** The same in place. Each is valid only until the next one is taken. */
+  views(range: KvRange): KvPage<KvView>;
   names(range: KvRange): KvPage<Uint8Array>;
 }
 
@@ -132,6 +142,14 @@ export function rowsOf(table: Rows): KvRows {
         keyOf: ({ key }) => key,
         sizeOf: ({ row }) => row.value.length,
       }),
+    views: (range) => {
+      const view = new KvViewReader();
+      return page(table, range, {
+        rows: Iterator.from(table.entries({ ...rangeOf(range), reusesEntry: true })).map((entry) => view.read(entry)),
+        keyOf: ({ key }) => copySpan(key),
+        sizeOf: ({ value }) => value.to - value.from,
+      });
+    },
     names: (range) => page(table, range, { rows: table.keys(rangeOf(range)), keyOf: (key) => key, sizeOf: () => 0 }),
   };
 }

@@ -5,6 +5,7 @@ import type { KvQueries } from "../kv/kv-queries.ts";
 import type { InstanceRow } from "../registry/instance-row.ts";
 import type { LeaseQueries } from "../leases/lease-table.ts";
 import { registryScope } from "../registry/marks.ts";
+import { pairOfView } from "../kv/kv-view.ts";
 import type { RegistryQueries } from "../registry/registry-queries.ts";
 import type { ServiceQueries } from "../services/service-queries.ts";
 import type { SessionQueries } from "../sessions/session-queries.ts";
@@ -23,11 +24,14 @@ const ALL = utf8("");
 const ABSENT = "none";
 
 /** A moment reads as the others do. */
-const KEYS: Questions<KvQueries, "moment" | "hasChangedSince" | "range" | "keys"> = {
+const KEYS: Questions<KvQueries, "moment" | "hasChangedSince" | "range" | "keys" | "entries"> = {
   get: (kv) => [...kv.names({ prefix: ALL })].map((key) => kv.get(key)),
   valueBytesOf: (kv) => [...kv.names({ prefix: ALL })].map((key) => kv.valueBytesOf(key)),
   pairs: (kv) => [...kv.pairs({ prefix: ALL })],
   names: (kv) => [...kv.names({ prefix: ALL })],
+  view: (kv) => Array.from(kv.names({ prefix: ALL }), (key) => kv.view(key)?.modifyIndex),
+  views: (kv) => Array.from(kv.views({ prefix: ALL, limit: 3 }), pairOfView),
+  countIn: (kv) => kv.countIn({}),
   count: (kv) => kv.count(ALL, LIMIT),
   indexOf: (kv) => ["k/0", "k/1", "k/2", "k/3", ABSENT].map((key) => kv.indexOf(utf8(key))),
   indexUnder: (kv) => ["", "k/", "k/1", ABSENT].map((prefix) => resultOf(kv.indexUnder(utf8(prefix), 1))),

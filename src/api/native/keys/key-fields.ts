@@ -1,19 +1,31 @@
+import { isUtf8 } from "node:buffer";
 import { formatDuration, type PastRow } from "../../../app/index.ts";
-import { exactNumber, fromUtf8 } from "../../../base/index.ts";
-import type { KonsulFsm, KvRow, OutputGate } from "../../../fsm/index.ts";
+import { copySpan, exactNumber, keyTextOfSpan, spanOf, spanText, type ByteSpan } from "../../../base/index.ts";
+import type { KonsulFsm, KvRow, KvView, OutputGate } from "../../../fsm/index.ts";
+
+/** The fields of a key in responses and events. */
+export function keyFields(key: string, row: KvRow, gate: OutputGate): KeyFields {
+  return passedFields(gate.key(key), row);
+}
+
+/** The same for one of the keys of a list. */
+export function listedFields(view: KvView, gate: OutputGate): KeyFields {
+  gate.listedKey(view.key);
+  return passedFields(keyTextOfSpan(view.key), view);
+}
 
 /**
- * The fields of a key in responses and events. The value is text if it is UTF-8, else base64. Each case is one object
- * literal, because building the object step by step would cost more than the read.
+ * The value is text if it is UTF-8, else base64. Each case is one object literal, because building the object step by
+ * step would cost more than the read.
  */
-export function keyFields(key: string, row: KvRow, gate: OutputGate): KeyFields {
-  gate.key(key);
-  const { value: bytes, modifyIndex: modify_index, createIndex: create_index, lock } = row;
+function passedFields(key: string, row: KvRow | KvView): KeyFields {
+  const { modifyIndex: modify_index, createIndex: create_index, lock } = row;
+  const bytes = row.value instanceof Uint8Array ? spanOf(row.value) : row.value;
   const value = textOf(bytes);
   const flags = exactNumber(row.flags);
   const fields =
     value === undefined
-      ? { key, value_base64: Buffer.from(bytes).toString("base64"), modify_index, create_index, flags }
+      ? { key, value_base64: spanText(bytes, "base64"), modify_index, create_index, flags }
       : { key, value, modify_index, create_index, flags };
   return lock === undefined ? fields : { ...fields, ...lockFields(lock) };
 }
@@ -32,12 +44,9 @@ export function expiryFields(fsm: Pick<KonsulFsm, "leases" | "dateOf">, { lease 
 
 export type KeyFields = Readonly<Record<string, unknown>>;
 
-function textOf(value: Uint8Array): string | undefined {
-  try {
-    return fromUtf8(value);
-  } catch {
-    return undefined;
-  }
+function textOf(value: ByteSpan): string | undefined {
+  const text = spanText(value, "utf8");
+  return text.includes("\uFFFD") && !isUtf8(copySpan(value)) ? undefined : text;
 }
 
 /** `lock_index` is the fencing token; `session` is present only while a session holds the lock. */

@@ -1,17 +1,29 @@
 import type { TokenScope } from "../../../acl/index.ts";
 import { badRequest, checkPrefix, type Caller, type ServerContext } from "../../../app/index.ts";
-import { EMPTY_BYTES, keyText, type LogIndex } from "../../../base/index.ts";
-import type { KonsulFsm, KvPair, KvRange, OutputGate } from "../../../fsm/index.ts";
+import { EMPTY_BYTES, keyText, RawJson, type LogIndex } from "../../../base/index.ts";
+import {
+  pairOfView,
+  type KonsulFsm,
+  type KvPage,
+  type KvPair,
+  type KvRange,
+  type KvView,
+  type OutputGate,
+} from "../../../fsm/index.ts";
 import { ageMsMaxOf, type IncrementalFields, type List } from "../lists.ts";
 import type { Query } from "../query.ts";
 import { ReadableNames } from "../readable.ts";
-import { expiryFields, keyFields, pastFields, type KeyFields } from "./key-fields.ts";
+import { expiryFields, keyFields, listedFields, pastFields, type KeyFields } from "./key-fields.ts";
 import { expiringKeys, previews, search, treeLevel } from "./kv-browse.ts";
 import { prefixSizes } from "./prefix-sizes.ts";
 import { visibleKeys, type VisibleKeys } from "./visible-keys.ts";
 
 /** Limits the values in a page of a snapshot, so that one server can forward the page to another. */
 const FORWARDED_BYTES_MAX = 1024 * 1024;
+
+const BATCH_BYTES = 16 * 1024;
+/** What an item takes besides its value. */
+const ITEM_BYTES = 100;
 
 /** Whether the response has only key names. Every other form reveals something about the values. */
 export function listsOnlyNames(query: Query): boolean {
@@ -97,17 +109,21 @@ function* pageOf(
   const index = at === 0 ? fsm.stateIndex : at;
   const snapshot = at === undefined || at === 0 ? fsm.kv.moment() : pagingSnapshots.at(at);
   let next: Uint8Array | undefined;
-  const items = function* (): Generator {
-    const page = hasValues ? snapshot.pairs(range) : snapshot.names(range);
-    let step = page.next();
-    for (; step.done !== true; step = page.next()) {
-      const { value } = step;
-      if (value instanceof Uint8Array) yield gate.keyName(value);
-      else if (at !== undefined && at > 0 && retractions.affectsRow(at, value))
-        yield pastFields(keyText(value.key), "erased", gate);
-      else yield entryFields(fsm, value, gate);
-    }
-    next = step.value;
+  const entryOf = (view: KvView): KeyFields | null => {
+    const mayBeErased = at !== undefined && at > 0 && retractions.hasErasure(at);
+    if (view.lease === undefined && !mayBeErased) return listedFields(view, gate);
+    const pair = pairOfView(view);
+    if (mayBeErased && retractions.affectsRow(at, pair)) return pastFields(keyText(pair.key), "erased", gate);
+    return entryFields(fsm, pair, gate);
+  };
+  const items = function* (): Generator<RawJson> {
+    next = yield* hasValues
+      ? inBatches(snapshot.views(range), entryOf, ({ value }) => value.to - value.from)
+      : inBatches(
+          snapshot.names(range),
+          (key) => gate.keyName(key),
+          ({ length }) => length,
+        );
   };
   yield [hasValues ? "entries" : "keys", items()];
   if (next !== undefined) yield ["next", gate.keyName(next)];
@@ -115,6 +131,24 @@ function* pageOf(
   yield ["at", index];
   // A list that fits on one page needs no snapshot.
   if (at === 0 && next !== undefined) pagingSnapshots.keep(index, snapshot);
+}
+
+/** Serializes several items of a page in each step, as a step costs more than a small item. */
+function* inBatches<Item>(
+  page: KvPage<Item>,
+  show: (item: Item) => unknown,
+  sizeOf: (item: Item) => number,
+): Generator<RawJson, Uint8Array | undefined> {
+  let step = page.next();
+  while (step.done !== true) {
+    const batch: unknown[] = [];
+    for (let bytes = 0; step.done !== true && bytes < BATCH_BYTES; step = page.next()) {
+      bytes += sizeOf(step.value) + ITEM_BYTES;
+      batch.push(show(step.value));
+    }
+    yield new RawJson(JSON.stringify(batch).slice(1, -1));
+  }
+  return step.value;
 }
 
 function entryFields(fsm: KonsulFsm, { key, row }: KvPair, gate: OutputGate): KeyFields {
