@@ -317,6 +317,14 @@ test("--prune spares the keys of an empty directory at any depth, and names it",
   );
 });
 
+test("--prune deletes the keys of a directory that has only dot files or excluded ones", async () => {
+  await konsul(`kv sync ${tree({ a: "1", "kept/x": "1", "module/x": "1", "docs/x": "1" })} bare --yes`);
+  const root = tree({ a: "1", "kept/.gitkeep": "", "module/.git": "", "module/.gitignore": "", "docs/a.md": "1" });
+  const { code } = await konsul(`kv sync ${root} bare --prune --yes --exclude *.md`);
+  expect([code, await values("bare/")]).toEqual([0, { a: "1" }]);
+  expect(await konsul(`kv sync ${tree({ ".gitkeep": "" })} bare --prune --yes`)).toMatchObject(failed("has no files"));
+});
+
 test("--exclude leaves files and keys alone at any depth, and an applied sync names its keys without values", async () => {
   const others = { "run/pid": "1", "a/run/pid": "1", "db.local": "key", top: "1" };
   await konsul(`kv sync ${tree({ ...others, old: "secret", port: "secret", "a/top": "1" })} ex --yes`);

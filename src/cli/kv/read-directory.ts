@@ -34,7 +34,7 @@ export function realDirectory(given: string): string {
 export interface Directory {
   /** The content of each file, by its relative path. */
   readonly files: ReadonlyMap<string, Buffer>;
-  /** The directories that have nothing but dot files and excluded ones. */
+  /** The directories that have no entry but `.git`. Any other one, such as `.gitkeep`, shows that it was checked out. */
   readonly empty: ReadonlySet<string>;
 }
 
@@ -63,10 +63,9 @@ export async function readDirectory(given: string, isExcluded: PathTest): Promis
     const visitCount = (visits.get(real) ?? 0) + 1;
     if (visitCount > VISITS_MAX) throw rejected(shown, `is reached by more than ${VISITS_MAX} paths of symbolic links`);
     visits.set(real, visitCount);
-    const names = readOrFail(shown, () => readdirSync(pathBytes(real), "buffer"))
-      .map(keyText)
-      .filter((name) => !name.startsWith(".") && !isExcluded(join(path, name)));
-    if (names.length === 0) empty.add(path);
+    const entries = readOrFail(shown, () => readdirSync(pathBytes(real), "buffer")).map(keyText);
+    if (entries.every((name) => name === ".git")) empty.add(path);
+    const names = entries.filter((name) => !name.startsWith(".") && !isExcluded(join(path, name)));
     for (const name of names.toSorted()) await visit(join(path, name), join(real, name), [...above, real]);
   };
   await withProgress(
