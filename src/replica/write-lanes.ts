@@ -12,6 +12,9 @@ const PENDING_BYTES_MAX = 256 * 1024;
 /** An application's large writes wait only if another one has written within this time. */
 const NEIGHBOUR_MS = 60_000;
 
+/** A large write waits for at most this share of the request timeout. A burst is then served as without a lane. */
+const WAIT_SHARE = 1 / 3;
+
 /** Times the write's duration. A very slow one has waited for something else, such as a leader. */
 const PAUSE = { factor: 2, msMax: 1000 };
 
@@ -45,7 +48,7 @@ export class WriteLanes {
     const { clock, limits } = this.#options;
     const application = this.#applicationOf(writer);
     const lane = this.#large.getOrInsertComputed(application, () => new Lane(clock, PENDING_BYTES_MAX));
-    if (!(await lane.enter(application, bytes, limits.requestTimeoutMs))) return TIMED_OUT;
+    if (!(await lane.enter(application, bytes, limits.requestTimeoutMs * WAIT_SHARE))) return write();
     const leave = (): void => {
       lane.leave(bytes);
       if (lane.isIdle) this.#large.delete(application);

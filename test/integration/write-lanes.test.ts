@@ -31,7 +31,7 @@ test("an application has a neighbour only for a minute after another one's write
   expect(neighbours()).toEqual([false, true]);
 });
 
-test("large writes wait only for those of their own application, and are rejected when their time is up", async () => {
+test("large writes wait only for those of their own application, and for at most a third of the request timeout", async () => {
   const { clock, lanes, work, running, names } = setUp();
   const outcomes = ["orders-1", "orders-2", "orders-3", "shop-1"].map(async (by) =>
     lanes.writeLarge({ by }, 400_000, work(by)),
@@ -42,11 +42,26 @@ test("large writes wait only for those of their own application, and are rejecte
   await clock.settle();
   await clock.pass(1);
   await clock.settle();
+  await clock.pass(3300);
+  expect(names()).toEqual(["orders-1", "shop-1", "orders-2"]);
+  await clock.pass(100);
+  await clock.settle();
+  expect(names()).toEqual(["orders-1", "shop-1", "orders-2", "orders-3"]);
+  running[3].end({ kind: "done" });
+  expect(await outcomes[2]).toEqual({ kind: "done" });
+  // That write held no place in the lane, so its end frees none.
+  void lanes.writeLarge({ by: "orders-4" }, 400_000, work("orders-4"));
+  await clock.pass(2000);
+  await clock.settle();
+  expect(running).toHaveLength(4);
+});
+
+test("a scan that has waited for the request timeout is rejected", async () => {
+  const { clock, lanes, work, names } = setUp();
+  const outcomes = ["orders-1", "orders-2"].map(async (by) => lanes.writeScan({ by }, work(by)));
+  await clock.settle();
   await clock.pass(10_000);
-  expect([names(), await outcomes[2]]).toEqual([
-    ["orders-1", "shop-1", "orders-2"],
-    { kind: "refused", refusal: { kind: "overloaded" } },
-  ]);
+  expect([names(), await outcomes[1]]).toEqual([["orders-1"], { kind: "refused", refusal: { kind: "overloaded" } }]);
 });
 
 test("scans run one at a time with a pause of twice their length, and applications take turns", async () => {
