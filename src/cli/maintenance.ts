@@ -1,4 +1,4 @@
-import { Client, failure, isUnknownParameter, warnIfPending } from "./agent-api/client.ts";
+import { Client, failure, isUnknownParameter, warnIfPending, type ApiResponse } from "./agent-api/client.ts";
 import { listIn, toRecord } from "./agent-api/json-record.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
@@ -58,7 +58,7 @@ async function findInstance(client: Client, { path, name, id }: Instance): Promi
   // A follower may not have applied a recent registration yet.
   if (response.status === 404) response = await client.request("GET", `${one}&consistent`);
   const isEarlierRelease = isUnknownParameter(response);
-  if (isEarlierRelease) response = await client.request("GET", `${path}?consistent`);
+  if (isEarlierRelease) response = await listWith(client, { path, name, id });
   if (response.status === 403) return undefined;
   const body = toRecord(response.bytes);
   const found = listIn(body, "instances").find((listed) => !isEarlierRelease || listed["id"] === id);
@@ -72,6 +72,13 @@ async function findInstance(client: Client, { path, name, id }: Instance): Promi
     );
   if (response.status >= 300) throw failure(response);
   return found;
+}
+
+/** A consistent read needs a leader, without which a client agent can still change its own instance. */
+async function listWith(client: Client, { path, id }: Instance): Promise<ApiResponse> {
+  const response = await client.request("GET", path);
+  const isListed = listIn(toRecord(response.bytes), "instances").some((one) => one["id"] === id);
+  return isListed ? response : client.request("GET", `${path}?consistent`);
 }
 
 async function serviceImpact(client: Client, { path, name, id }: Instance): Promise<readonly string[]> {

@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from "bun:test";
-import { call } from "../api/agent.ts";
+import { call, untilCaughtUp } from "../api/agent.ts";
+import { konsul } from "../cli/command.ts";
 import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import { cleanUp, launchAgent, startAgent, temporaryFolder } from "./agent-process.ts";
@@ -79,5 +80,35 @@ test.if(requires(RELEASE_HISTORY))(
     const put = async (key) =>
       (await decided(old.url, `PUT /v1/kv/${key}`, "1", { "x-konsul-token": SecretID })).status;
     expect([await put("web/a"), await put("web-admin/a")]).toEqual([200, 403]);
+  },
+);
+
+test.if(requires(RELEASE_HISTORY))(
+  "the service commands work at a client agent of 0.7.0, also without a server",
+  async () => {
+    const executable = buildReleased({ commit: "6b7c3706" });
+    const { flags, peer } = site(1);
+    const server = await startAgent(flags(0, "--bootstrap", "--dns-port=0"));
+    const own = [
+      "--client",
+      "--dns-port=0",
+      "--node-name=old",
+      `--data-dir=${temporaryFolder()}`,
+      "--join-token=secret",
+    ];
+    const client = await startAgent([...own, `--join=127.0.0.1:${peer[0]}`], {}, { isReadyAwaited: true, executable });
+    const succeeds = async (line: string, { url } = client) =>
+      expect({ line, ...(await konsul(line.split(" "), { url })) }).toMatchObject({ line, code: 0 });
+
+    await succeeds("service register db --port 5432 --address 192.0.2.9", server);
+    await succeeds("service deregister db");
+    expect((await call(server.url, "GET /services/db")).status).toBe(404);
+
+    await succeeds("service register web --port 80 --ttl 1h");
+    await until("the server has it", async () => (await call(server.url, "GET /services/web")).status, { equals: 200 });
+    await untilCaughtUp(client);
+    await server.end("SIGKILL");
+    await succeeds("service maintenance web --enable");
+    await succeeds("service deregister web --id web");
   },
 );

@@ -1,5 +1,6 @@
 import {
   ApiError,
+  badRequest,
   idAndNode,
   instanceWithId,
   isRenewed,
@@ -150,6 +151,9 @@ async function deregister(context: Context, call: Call, query: Query): Promise<R
   const { replica } = context;
   const { registry } = replica.fsm;
   const [given, isDryRun, hasDetail] = [idOf(query), query.flag("dry_run"), query.flag("detail")];
+  // A client agent before 0.8.0 forwards this request first, and only then rejects the parameter itself.
+  if (hasDetail && !isDryRun && given === undefined && call.origin.kind === "client-agent")
+    throw badRequest("detail", "is no parameter of this route at a client agent before release 0.8.0");
   // A follower may not have applied a recent registration yet.
   if ((isDryRun || hasDetail || given?.includes("@") === true) && !replica.isSettledLeader()) {
     const failure = await replica.prepareRead({ isConsistent: true });
