@@ -77,6 +77,7 @@ test.each([
   [{ path: "a" }, "path would set PATH"],
   [{ "node.options": "a" }, "node.options would set NODE_OPTIONS"],
   [{ "konsul/http-addr": "a" }, "konsul/http-addr would set KONSUL_HTTP_ADDR"],
+  [{ columns: "a" }, "columns would set COLUMNS"],
   [{ nul: "a\0b" }, "nul has a NUL byte"],
   [{ big: "x".repeat(128 * 1024 - 4) }, "big is too long"],
   [{ "2fa": "a" }, "2fa gives no variable name"],
@@ -121,6 +122,14 @@ test.if(requires("bash"))("a variable that a shell knows is rejected, or is plai
     expect(await shell(script, program)).toBe(`${value}\n`.repeat(allowed.length));
   }
   expect(["node/env", "python_version", "env/name", "home-page"].every((name) => variableName(name).ok)).toBe(true);
+});
+
+test.if(requires("zsh"))("no variable that is accepted is evaluated by zsh", async () => {
+  const names = (await shell("print -l ${(k)parameters}", "zsh")).split("\n");
+  const allowed = names.filter((name) => variableName(name).ok && name === name.toUpperCase());
+  await put("zsh/", Object.fromEntries(allowed.map((name) => [name, "path[$(echo evaluated >&3)1]"])));
+  const script = '"$0" kv env zsh/ | while read -r line; do (eval "$line") 3>&1 2>/dev/null; done; echo end';
+  expect(await shell(script, "zsh")).toBe("end\n");
 });
 
 test("the command has the process, its signals, and exactly what a shell would pass on", async () => {
