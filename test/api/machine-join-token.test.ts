@@ -102,12 +102,15 @@ test("a client agent gets the secrets of catalog checks from a server, and its c
   await register("plain", "web", { Name: "c", ServiceID: "web", Definition });
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
   await register("plain", "web", { Name: "c", ServiceID: "web", Definition: { HTTP: Definition.HTTP, Body: "" } });
+  const passing = { Name: "ok", Status: "passing" };
+  await register("plain", "web", { ...passing, Definition });
+  await register("plain", "web", { ...passing, Definition: { HTTP: Definition.HTTP, Body: "" } });
   await untilCaughtUp(leader, machine);
   const read = async (path) => machine.call(`GET /v1/health/${path}`, undefined, root);
-  const paths = ["checks/db", "service/db", "service/MQ", "node/rds", "node/Queue", "state/critical"];
+  const paths = ["checks/db", "service/db", "service/MQ", "node/rds", "node/QUEUE", "state/critical", "state/any"];
   for (const path of paths) expect((await read(path)).text, path).toContain(JSON.stringify(Definition));
   // Only a server returns the empty body.
-  for (const path of ["checks/web", "service/web", "node/plain"]) {
+  for (const path of ["checks/web", "service/web", "node/plain", "state/passing"]) {
     expect((await ask(`GET /v1/health/${path}`)).text).toContain('"Body":""');
     expect((await read(path)).text, path).toContain(JSON.stringify({ HTTP: Definition.HTTP }));
   }

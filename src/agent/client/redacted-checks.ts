@@ -1,33 +1,53 @@
 import type { ShownChecks } from "../../api/http/index.ts";
-import { redactedCheckOf, type CopiedRow, type RegistryQueries } from "../../fsm/index.ts";
+import { asciiLower, redactedCheckOf, type CheckRow, type CopiedRow, type RegistryQueries } from "../../fsm/index.ts";
+
+/** A list of checks, with the name in its path. `own` has a node's checks without those of its instances. */
+type List = `${Exclude<ShownChecks, "of-instances"> | "own"} ${string}`;
 
 /** The cached catalog checks that lack their headers, body or command. Most clusters have none. */
 export class RedactedChecks {
-  /** By the row's section and key. The names are in lower case. */
-  readonly #places = new Map<string, { readonly node: string; readonly service: string }>();
+  /** The lists that have each check, by its row's section and key. */
+  readonly #lists = new Map<string, readonly List[]>();
+  readonly #counts = new Map<List, number>();
 
   clear(): void {
-    this.#places.clear();
+    this.#lists.clear();
+    this.#counts.clear();
   }
 
   /** Call this for each row that the cache takes. @throws MalformedBytes */
   note(row: CopiedRow): void {
     const check = redactedCheckOf(row);
-    if (check === undefined && this.#places.size === 0) return;
+    if (check === undefined && this.#lists.size === 0) return;
     const key = `${row.section} ${row.key.toBase64()}`;
-    if (check === undefined) this.#places.delete(key);
-    else this.#places.set(key, { node: check.node.toLowerCase(), service: check.service.toLowerCase() });
+    this.#count(this.#lists.get(key) ?? [], -1);
+    if (check === undefined) return void this.#lists.delete(key);
+    const lists = listsOf(check);
+    this.#lists.set(key, lists);
+    this.#count(lists, 1);
   }
 
-  /** Whether a response may have one of them. `rawName` is that of the request's path. */
-  areAmong(shown: ShownChecks, rawName: string, registry: Pick<RegistryQueries, "instancesOn">): boolean {
-    if (this.#places.size === 0) return false;
-    const name = decodeURIComponent(rawName).toLowerCase();
-    return this.#places.values().some(({ node, service }) => {
-      if (shown === "all") return true;
-      if (shown === "of-node") return node === name;
-      if (service !== "" || shown === "of-service") return service === name;
-      return registry.instancesOn(node).some(({ instance }) => instance.service.toLowerCase() === name);
-    });
+  /** Whether a response may have one of them. `rawName` is that of the request's path. Their number does not matter. */
+  areAmong(shown: ShownChecks, rawName: string, registry: Pick<RegistryQueries, "moment">): boolean {
+    if (this.#lists.size === 0) return false;
+    const name = decodeURIComponent(rawName);
+    if (shown !== "of-instances") return this.#counts.has(`${shown} ${shown === "of-node" ? asciiLower(name) : name}`);
+    if (this.#counts.has(`of-service ${name}`)) return true;
+    const instances = this.#counts.has("of-service ") ? registry.moment().instances(name) : [];
+    return instances.some(({ node }) => this.#counts.has(`own ${asciiLower(node.name)}`));
   }
+
+  #count(lists: readonly List[], change: 1 | -1): void {
+    for (const list of lists) {
+      const count = (this.#counts.get(list) ?? 0) + change;
+      if (count === 0) this.#counts.delete(list);
+      else this.#counts.set(list, count);
+    }
+  }
+}
+
+/** A node's own checks are those of the service without a name. */
+function listsOf({ node, service, status }: CheckRow): readonly List[] {
+  const lists: List[] = ["of-state any", `of-state ${status}`, `of-service ${service}`, `of-node ${asciiLower(node)}`];
+  return service === "" ? [...lists, `own ${asciiLower(node)}`] : lists;
 }

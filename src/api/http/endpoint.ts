@@ -27,7 +27,7 @@ export type Method = "GET" | "PUT" | "POST" | "DELETE";
 export type AtClient = "process" | "process-until-joined" | "local" | "local-or-server" | "local-or-copy" | "cache";
 
 /** The checks in a response, by the name in its path. `of-instances` includes those of the instances' nodes. */
-export type ShownChecks = "all" | "of-node" | "of-service" | "of-instances";
+export type ShownChecks = "of-state" | "of-node" | "of-service" | "of-instances";
 
 /** Where a request has the service instance that it is about. */
 export interface InstanceAddress {

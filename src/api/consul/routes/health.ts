@@ -53,7 +53,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/state/{name}",
-    shownChecks: "all",
+    shownChecks: "of-state",
     takesLinkToken: true,
     catalogRead: "whole-catalog",
     atClient: "cache",
