@@ -48,6 +48,7 @@ export type { CopiedRow } from "./state/copied-row.ts";
 export { asciiLower, pairsOf } from "./registry/fields.ts";
 export { isServerInstance, type InstanceRow } from "./registry/instance-row.ts";
 export { hasLocalTarget, isOnHost } from "./registry/host-local.ts";
+export type { RowCache } from "./registry/join-cache.ts";
 export { copySourceOf } from "./registry/migrated-row.ts";
 export { registryScope, type RegistryScope } from "./registry/marks.ts";
 export { ownCheckId, SERVERS } from "./registry/native-view.ts";

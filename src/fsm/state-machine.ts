@@ -42,6 +42,8 @@ export interface KonsulFsmOptions {
   readonly watchWindowBytes?: number;
   /** All services stand on this node. Otherwise one of the native API stands on a node that is named like its address. */
   readonly onlyNode?: string;
+  /** The limit of each cache of joined rows, until a restore. */
+  readonly joinBytesMax?: number;
 }
 
 /** The replicated state: satisfies the port `StateMachine` of the node, and answers reads. */

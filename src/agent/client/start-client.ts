@@ -16,6 +16,7 @@ import type { Agent } from "../running-agent.ts";
 import { startDns } from "../start-dns.ts";
 import type { StartOptions } from "../start-options.ts";
 import { StickyEvent } from "../sticky-event.ts";
+import { sweepRowCaches } from "../sweep-row-caches.ts";
 import { AclCache } from "./acl-cache.ts";
 import { AclMarker } from "./acl-marker.ts";
 import { initialClusterInfo, updateClusterInfo, type ClusterInfo } from "./cluster-info.ts";
@@ -47,6 +48,8 @@ export function startClientAgent(
 const DEPARTURE_MS_MAX = 8_000;
 const JOIN_MS_MAX = 10_000;
 const JOIN_POLL_MS = 20;
+/** An eighth of a server's: a client agent has no memory guard, and its memory counts on every host. */
+const JOIN_BYTES_MAX = 2 * 1024 * 1024;
 
 class ClientAgent implements Agent {
   readonly #options: StartOptions;
@@ -70,6 +73,7 @@ class ClientAgent implements Agent {
   readonly #process: ReturnType<typeof observeProcess>;
   readonly #lookups: ClientLookups;
   readonly #stopDns: () => void;
+  readonly #stopSweeps: () => void;
   readonly #halt = new StickyEvent<string>();
   readonly #stopRequest = new StickyEvent<undefined>();
   readonly onHalt = this.#halt.listen;
@@ -81,7 +85,7 @@ class ClientAgent implements Agent {
   constructor(options: StartOptions, server: HttpServer, files: CertificateFiles) {
     [this.#options, this.#server, this.#files] = [options, server, files];
     const { config, clock, logger } = options;
-    const fsm = createKonsulFsm({ watchWindow: 1 });
+    const fsm = createKonsulFsm({ watchWindow: 1, joinBytesMax: JOIN_BYTES_MAX });
     const { id, self, dialer } = clientDialer(options, files);
     this.#id = id;
     this.#problems = new OwnProblems(options, files.metrics, (message) => this.#link.server?.send(message));
@@ -136,6 +140,7 @@ class ClientAgent implements Agent {
     const isSupported = (): boolean => this.#replica.clusterVersion() >= commandSince("query-set");
     this.#lookups = new ClientLookups({ clock, settings: config.dns, link: this.#link, isSupported });
     this.#stopDns = this.#startDns();
+    this.#stopSweeps = sweepRowCaches(clock, fsm.registry);
     if (config.raft.nodeId !== "")
       logger.warn("raft.node_id has no effect on a client agent: its ID is derived from its key", { id });
     if (this.#isWaitingForJoin) logger.warn("This client agent knows no server, and waits for a join");
@@ -171,6 +176,7 @@ class ClientAgent implements Agent {
     const late = async (): Promise<void> => pause(clock, deadline - clock.now());
     await Promise.race([this.#server.drain?.(), late()]);
     this.#stopDns();
+    this.#stopSweeps();
     this.#replica.stop();
     this.#services.stop();
     await Promise.race([this.#server.stop(false), late()]);

@@ -24,6 +24,7 @@ import { auditFileOf } from "../audit-file.ts";
 import { certificateEnds } from "../certificates.ts";
 import type { NodeStart } from "../start-options.ts";
 import { StickyEvent } from "../sticky-event.ts";
+import { sweepRowCaches } from "../sweep-row-caches.ts";
 import { aclResetFile } from "./acl-reset-file.ts";
 import { agreeOnTime } from "./agreed-time.ts";
 import { awaitRestore } from "./await-restore.ts";
@@ -125,6 +126,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const watched = { clocks, fullDisks, links, stalls, problems };
   const detour = peers && startDetour(options, replica, peers, remembered.ownNodeName);
   stops.push(relieveMemory(options, replica.fsm, remembered.pagingSnapshots), detour?.stop);
+  stops.push(sweepRowCaches(options.clock, replica.fsm.registry));
   const lasting = { ...remembered, ...linked, ...watched, startedAtMs, insight, stopNode, backup };
   const file = auditFileOf(options);
   const audit = file?.write.bind(file);

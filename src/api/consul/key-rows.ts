@@ -7,7 +7,7 @@ import {
   type Rows,
   type TableEntry,
 } from "../../base/index.ts";
-import { keyAfter, KvViewReader, type KvMoment, type OutputGate } from "../../fsm/index.ts";
+import { keyAfter, KvViewReader, type KvMoment, type OutputGate, type RowCache } from "../../fsm/index.ts";
 import { keyFields } from "./key-fields.ts";
 import type { Allows } from "./lists.ts";
 
@@ -36,6 +36,20 @@ interface Run {
  */
 let runs = new WeakMap<Uint8Array, Run>();
 let addedBytes = 0;
+let addedCount = 0;
+let useCount = 0;
+
+export const KEY_ROWS_CACHE: RowCache = {
+  clear: () => {
+    runs = new WeakMap();
+    addedBytes = 0;
+    addedCount = 0;
+  },
+  clearIfIdle: () => {
+    if (useCount < addedCount) KEY_ROWS_CACHE.clear();
+    useCount = 0;
+  },
+};
 
 interface Reader {
   readonly allows: Allows;
@@ -50,6 +64,7 @@ export function* keyRows(keys: KvMoment, range: KeyRange, reader: Reader): Rows<
     const first = entries.next();
     if (first.done === true) return;
     const { source, at } = first.value.key;
+    useCount += 1;
     const run = runs.get(source);
     if (run?.at === at && (range.to === undefined || compareBytes(run.end, range.to) <= 0)) {
       yield shownOf(run, reader);
@@ -101,10 +116,8 @@ function* render(
 }
 
 function keep(page: Uint8Array, run: Run, bytes: number): void {
-  if (addedBytes + bytes > CACHE_BYTES_MAX) {
-    runs = new WeakMap();
-    addedBytes = 0;
-  }
+  if (addedBytes + bytes > CACHE_BYTES_MAX) KEY_ROWS_CACHE.clear();
   addedBytes += bytes;
+  addedCount += 1;
   runs.set(page, run);
 }

@@ -95,7 +95,8 @@ test("a change leaves the other instances of its node and service cached", () =>
 });
 
 test("a cache keeps no more than its limit, serves a part of a longer list, and makes room for another", () => {
-  const cache = new JoinCache<Owner>(new OwnerVersions(), (owner) => owner, 10_000);
+  const cache = new JoinCache<Owner>(new OwnerVersions(), (owner) => owner);
+  cache.bytesMax = 10_000;
   const hitsOf = (service: string, count: number): number => {
     let hits = 0;
     for (let at = 0; at < count; at += 1) {
@@ -109,4 +110,16 @@ test("a cache keeps no more than its limit, serves a part of a longer list, and 
   expect(Array.from({ length: 100 }, () => hitsOf("db", 5)).at(-1)).toBe(5);
   cache.keep("large", 0, { node: "n".repeat(100_000), service: "", instance: "" });
   expect(cache.get("large", 0)).toBeUndefined();
+});
+
+test("a state's caches have its limit, and an idle one is emptied", () => {
+  for (const joinBytesMax of [0, 100_000]) {
+    const fsm = createKonsulFsm({ joinBytesMax });
+    applyNext(fsm, registration(nodeInput("n1"), { service: instanceInput("web", { id: "a" }) }));
+    const read = (): unknown => fsm.registry.moment().instances().next().value;
+    const first = read();
+    expect(read() === first).toBe(joinBytesMax > 0);
+    for (const cache of [...fsm.registry.caches(), ...fsm.registry.caches()]) cache.clearIfIdle();
+    expect(read()).not.toBe(first);
+  }
 });

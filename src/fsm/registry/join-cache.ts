@@ -15,6 +15,13 @@ const VALUE_BYTES_MAX = 64 * 1024;
  */
 const MISSES_PER_VALUE = 32;
 
+/** A cache that only saves time. Its owner empties it, as the state machine has no clock. */
+export interface RowCache {
+  clear(): void;
+  /** Empties it if fewer rows were asked for since the last call than it holds. */
+  clearIfIdle(): void;
+}
+
 /** When each node and instance last changed, with its checks. A version counts the changes in this process. */
 export class OwnerVersions {
   readonly #versions = new Float64Array(SLOT_COUNT);
@@ -52,22 +59,23 @@ interface Entry<Value> {
  * Keeps values that are decoded and joined from the rows of one instance and its node, until one of the two changes. A
  * long list then decodes only what has changed, and callers can memoize by the identity of a value.
  */
-export class JoinCache<Value extends object> {
+export class JoinCache<Value extends object> implements RowCache {
+  bytesMax = CACHE_BYTES_MAX;
   readonly #versions: OwnerVersions;
   readonly #ownerOf: (value: Value) => Owner;
-  readonly #bytesMax: number;
   readonly #entries = new Map<string, Entry<Value>>();
   #bytes = 0;
   #missCount = 0;
+  #useCount = 0;
 
-  constructor(versions: OwnerVersions, ownerOf: (value: Value) => Owner, bytesMax = CACHE_BYTES_MAX) {
+  constructor(versions: OwnerVersions, ownerOf: (value: Value) => Owner) {
     this.#versions = versions;
     this.#ownerOf = ownerOf;
-    this.#bytesMax = bytesMax;
   }
 
   /** The value as the moment of this version has it; undefined: it is not cached. */
   get(key: string, version: number): Value | undefined {
+    this.#useCount += 1;
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
     const changedAt = Math.max(this.#versions.at(entry.slot), this.#versions.at(entry.nodeSlot));
@@ -78,7 +86,7 @@ export class JoinCache<Value extends object> {
   keep<Found extends Value | undefined>(key: string, version: number, value: Found): Found {
     if (value === undefined) return value;
     this.delete(key);
-    if (this.#bytes >= this.#bytesMax) {
+    if (this.#bytes >= this.bytesMax) {
       this.#missCount += 1;
       if (this.#missCount > MISSES_PER_VALUE * this.#entries.size) this.clear();
       return value;
@@ -101,6 +109,11 @@ export class JoinCache<Value extends object> {
     this.#entries.clear();
     this.#bytes = 0;
     this.#missCount = 0;
+  }
+
+  clearIfIdle(): void {
+    if (this.#useCount < this.#entries.size) this.clear();
+    this.#useCount = 0;
   }
 }
 

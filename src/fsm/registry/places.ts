@@ -14,7 +14,7 @@ import { prefixEnd } from "../table/byte-keys.ts";
 import { checkKey, checkKeyText, type CheckRow } from "./check-row.ts";
 import { asciiLower } from "./fields.ts";
 import { instanceKey, instanceKeyText, type InstanceRow } from "./instance-row.ts";
-import { JoinCache, OwnerVersions } from "./join-cache.ts";
+import { JoinCache, OwnerVersions, type RowCache } from "./join-cache.ts";
 import { copySourceOf } from "./migrated-row.ts";
 import type { NodeRow } from "./node-row.ts";
 import type { LocatedInstance, PlacedInstance, TaggedCheck } from "./placed-instance.ts";
@@ -53,6 +53,10 @@ export class Places {
     this.#addresses = tables();
     this.#failing = tables();
     this.#tagged = tables();
+  }
+
+  get caches(): readonly (RowCache & { bytesMax: number })[] {
+    return Object.values(this.#joins);
   }
 
   instanceOn(node: string, id: string): Uint8Array | undefined {
@@ -189,7 +193,7 @@ export class Places {
 
   clear(): void {
     for (const table of [this.#instances, this.#checks, this.#addresses, this.#failing, this.#tagged]) table.clear();
-    for (const cache of Object.values(this.#joins)) cache.clear();
+    for (const cache of this.caches) cache.clear();
     this.#versions.changeAll();
   }
 }

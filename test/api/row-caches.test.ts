@@ -1,0 +1,68 @@
+import { afterEach, expect, spyOn, test } from "bun:test";
+import { MemoryGuard } from "../../src/agent/server/memory-guard.ts";
+import { rowCachesOf } from "../../src/agent/sweep-row-caches.ts";
+import { keyRows } from "../../src/api/consul/key-rows.ts";
+import { OutputGate } from "../../src/fsm/index.ts";
+import { JoinCache } from "../../src/fsm/registry/join-cache.ts";
+import { until } from "../until.ts";
+import { speedUpClocks, startAgent, startCluster, startMachine, stopAgents } from "./agent.ts";
+
+afterEach(stopAgents);
+
+/** `reread` tells for each cache whether it still had the rows of the last read. */
+async function withCachedRows() {
+  const agent = await startAgent();
+  for (const id of ["a", "b"]) {
+    await agent.call("PUT /register", { name: "web", id, address: "127.0.0.1", port: 80, ttl: "1h" });
+    await agent.call(`PUT /kv/${id}`, "1");
+  }
+  const { registry, kv } = agent.replica().fsm;
+  const rows = () => {
+    const moment = registry.moment();
+    return [moment.instances("web"), moment.placedInstances("web"), moment.checksOf("web")].map((all) => [...all][0]);
+  };
+  let before = [];
+  const reread = () => {
+    const areSame = rows().map((row, at) => row === before[at]);
+    before = rows();
+    // A cached page is one step.
+    return [...areSame, [...keyRows(kv.moment(), {}, { allows: () => true, gate: OutputGate.OPEN })].length === 1];
+  };
+  for (const cache of rowCachesOf(registry)) cache.clear();
+  reread();
+  return { registry, reread };
+}
+
+test("memory pressure empties the caches of rows", async () => {
+  using onPressure = spyOn(MemoryGuard.prototype, "onPressure");
+  const { reread } = await withCachedRows();
+  expect(reread()).toEqual([true, true, true, true]);
+  onPressure.mock.calls[0][0]();
+  expect(reread()).toEqual([false, false, false, false]);
+});
+
+test("a sweep empties only the caches that were hardly used since the last one", async () => {
+  const { registry, reread } = await withCachedRows();
+  const sweep = () => rowCachesOf(registry).forEach((cache) => cache.clearIfIdle());
+  for (let count = 0; count < 2; count += 1) {
+    sweep();
+    expect(reread()).toEqual([true, true, true, true]);
+  }
+  sweep();
+  registry.moment().instances("web").next();
+  sweep();
+  expect(reread()).toEqual([false, false, false, false]);
+});
+
+test("servers and client agents sweep their caches, and those of a client agent are smaller", async () => {
+  using clearIfIdle = spyOn(JoinCache.prototype, "clearIfIdle");
+  speedUpClocks(30);
+  const timeouts = { "raft.heartbeat_timeout": "2s", "raft.election_timeout": "2s", "raft.leader_lease_timeout": "2s" };
+  const { leader, peers } = await startCluster(timeouts, 1);
+  await startMachine(peers);
+  const ofServer = leader.replica().fsm.registry.caches();
+  const swept = await until("both have swept", () => [...new Set(clearIfIdle.mock.contexts)], {
+    is: ({ length }) => length === 2 * ofServer.length,
+  });
+  expect(swept.filter(({ bytesMax }) => bytesMax < ofServer[0].bytesMax)).toHaveLength(ofServer.length);
+});
