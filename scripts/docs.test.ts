@@ -29,6 +29,11 @@ const OTHER_PAGES = ["docs/internals/adr/*.md", ".github/*.md", "{src,test,deplo
 const GUIDE = [
   "quick-start.md",
   "concepts.md",
+  "keys.md",
+  "applications.md",
+  "discovery.md",
+  "locks.md",
+  "teams.md",
   "production.md",
   "clustering.md",
   "first-month.md",
@@ -212,8 +217,13 @@ describe("required content:", () => {
   /** For each page its sections, with what each must contain. */
   const REQUIRED: Record<string, Record<string, (string | RegExp)[]>> = {
     "README.md": {
-      "Install, run and test": ["scripts/konsul agent", "scripts/test", "npm install -g --prefix ~/.local ."],
-      Features: ["](docs/page.png)"],
+      "Install, run and test": [
+        "scripts/konsul agent",
+        "scripts/test",
+        "npm install -g --prefix ~/.local .",
+        "docker-compose -f docker-compose-cluster.yml up",
+      ],
+      Features: ["](docs/page.png)", "`/swagger`"],
       "Quick start": [EXAMPLE],
       "High Availability": ["Raft", DIAGRAM, EXAMPLE, "--bootstrap-expect 3", "](docs/clustering.md)"],
       "Performance and limits": [/\d\/s/, "Failover", "](docs/reference/limits.md)"],
@@ -292,9 +302,9 @@ describe("required content:", () => {
     expect(missingIn("reference/README.md", links)).toEqual([]);
   });
 
-  test("the README links each page of the guide, and leaves the reference to its index", () => {
+  test("the README leaves the lists of pages to the two indexes", () => {
     const links = section("README.md", "Documentation").match(/(?<=\]\(docs\/)[^)]+/g);
-    expect(links).toEqual(["index.md", ...GUIDE, "reference/README.md"]);
+    expect(links).toEqual(["index.md", "reference/README.md"]);
   });
 });
 
@@ -308,6 +318,16 @@ describe("the guide", () => {
 
   test("is listed in its index, in order", () => {
     expect(read("docs/index.md").match(/(?<=^\d+\. \[[^\]]+\]\()[^)]+/gm)).toEqual(GUIDE);
+  });
+
+  test("ends each page with a link to the next", () => {
+    const next = GUIDE.map((name) => /\nNext: [^\n(]*\(([^)]+)\)[^\n]*\n$/.exec(read("docs", name))?.[1]);
+    expect(next).toEqual([...GUIDE.slice(1), "reference/README.md"]);
+  });
+
+  test("stays short enough to be read in full", () => {
+    const words = GUIDE.flatMap((name) => read("docs", name).split(/\s+/));
+    expect(words.length, "Move a rare case to docs/reference").toBeLessThanOrEqual(15_000);
   });
 });
 

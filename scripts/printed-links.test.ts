@@ -25,10 +25,17 @@ const RELEASED = [
   "typescript-client.md",
 ];
 
-const SOURCES = ["{src,deploy,monitoring}/**/*", "{scripts,test}/**/*.{ts,tsx,sh}", "docker-compose-cluster.yml"];
+const SOURCES = [
+  "{src,deploy,monitoring}/**/*",
+  "scripts/{man-page.ts,pack-client.ts,packages.ts}",
+  "docker-compose-cluster.yml",
+];
 
-/** Its pages are those of a made-up repository. */
-const INVENTED = ["scripts/test-passes.test.ts"];
+/** The contents of the matching files. Markdown has relative links, which docs.test.ts checks. */
+function textsOf(pattern: string): readonly string[] {
+  const paths = [...new Bun.Glob(pattern).scanSync(TOP)].filter((path) => !path.endsWith(".md"));
+  return paths.map((path) => readFileSync(join(TOP, path), "utf8"));
+}
 
 /** Takes `docs/PAGE`, `docs/PAGE#ANCHOR` and `"HEADING" in docs/PAGE`. */
 function linksIn(text: string): readonly string[] {
@@ -51,11 +58,16 @@ test("the pages and headings that earlier releases name exist", () => {
   expect(readFileSync(join(TOP, "docs", "index.md"), "utf8")).toContain("under the same name in `docs/reference`");
 });
 
-test("the pages and headings that messages, comments and tests name exist", () => {
-  const files = SOURCES.flatMap((pattern) => [...new Bun.Glob(pattern).scanSync(TOP)]);
-  const links = files
-    .filter((path) => !path.endsWith(".md") && !INVENTED.includes(path))
-    .flatMap((path) => linksIn(readFileSync(join(TOP, path), "utf8")));
+test("the pages and headings that this release names exist", () => {
+  const links = SOURCES.flatMap(textsOf).flatMap(linksIn);
   expect(links).toContain("reference/kubernetes.md#grow-the-volumes");
+  expect(links.filter(isBroken)).toEqual([]);
+});
+
+test("the pages and headings that the comments of scripts and tests name exist", () => {
+  // Their other lines also name made-up files.
+  const comments = textsOf("{scripts,test}/**/*.ts").flatMap((text) => text.match(/^ *(?:\/\/|\/?\*).*/gm) ?? []);
+  const links = comments.flatMap(linksIn);
+  expect(links).toContain("reference/guarantees.md");
   expect(links.filter(isBroken)).toEqual([]);
 });

@@ -275,6 +275,26 @@ tests:
       - alertname: KonsulCertificateExpiry
         eval_time: 5m
         exp_alerts: []
+  - name: KonsulTokenExpiry fires
+    interval: 30s
+    input_series:
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="token_expiring",level="warning"}', values: '1x20' }
+    alert_rule_test:
+      - alertname: KonsulTokenExpiry
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: konsul }
+            exp_annotations:
+              action: "konsul cluster status names it to a management token. Give the application a new token, and delete the old one"
+              summary: "A long-lived ACL token expires soon"
+  - name: KonsulTokenExpiry is silent
+    interval: 30s
+    input_series:
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="upgrade_open",level="warning"}', values: '1x20' }
+    alert_rule_test:
+      - alertname: KonsulTokenExpiry
+        eval_time: 5m
+        exp_alerts: []
   - name: KonsulStateNearlyFull fires
     interval: 30s
     input_series:
@@ -327,7 +347,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, instance: a }
             exp_annotations:
-              action: "Free disk space or delete keys. A server with a full disk rejects writes that add data"
+              action: "Enlarge the volume or delete other files on it (docs/reference/recovery.md). A server with a full disk no longer counts for the failure tolerance, and writes that add data fail once no majority has space"
               summary: "a has 1GiB of free disk space for its data directory"
   - name: KonsulDiskNearlyFull is silent
     interval: 30s

@@ -117,6 +117,12 @@ groups:
         annotations:
           summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           action: "Replace the certificate files. The agent reloads them without a restart"
+      - alert: KonsulTokenExpiry
+        expr: max by (job) (konsul_problems{kind="token_expiring"}) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "A long-lived ACL token expires soon"
+          action: "konsul cluster status names it to a management token. Give the application a new token, and delete the old one"
       - alert: KonsulStateNearlyFull
         expr: max by (job, instance) (konsul_state_bytes / konsul_state_limit_bytes) > 0.8
         for: 5m
@@ -136,7 +142,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of free disk space for its data directory"
-          action: "Free disk space or delete keys. A server with a full disk rejects writes that add data"
+          action: "Enlarge the volume or delete other files on it (docs/reference/recovery.md). A server with a full disk no longer counts for the failure tolerance, and writes that add data fail once no majority has space"
       - alert: KonsulOldBackup
         # Continuous backup takes no snapshot of an idle cluster, and has its own alerts.
         # The timestamp 0 means never. Such a cluster has two days, by its servers' uptime or by Prometheus' history.

@@ -23,7 +23,7 @@ const MEANINGS: Readonly<Record<string, string | undefined>> = {
   no_leader: "An election is in progress, there is no quorum, or the agent cannot reach the leader. A write waits up to 2 s for a new leader first. Retry.",
   overloaded: "Too many writes or blocking queries are pending. Retry with backoff.",
   shutting_down: "The agent is stopping. Use another one.",
-  disk_full: "Free disk space is below `limits.disk_reserve_bytes`. Delete keys or free space.",
+  disk_full: "No majority of the voters has `limits.disk_reserve_bytes` of free disk space. [Free space on their disks](recovery.md#full-disk).",
   state_full: "The state exceeds `limits.max_state_bytes`. Delete keys, or give all servers the [memory](memory.md) for a higher limit.",
   untrusted_node: "The server's storage lost or corrupted data, or the server was removed. Use another one.",
   stale: "The agent's state is older than `?max_stale` or `acl.max_stale` allows, or the server is behind and cannot forward to the leader. Use another agent.",

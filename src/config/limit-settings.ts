@@ -128,7 +128,7 @@ export const LIMITS = {
     key: "limits.disk_reserve_bytes",
     default: "64MiB",
     max: 2 ** 40,
-    help: "disk space reserved for deletes; with less free space, writes that add data are rejected",
+    help: "disk space reserved for deletes; writes that add data are rejected while no majority of the voters has more",
   }),
   watchWindow: integer({
     key: "limits.watch_window",

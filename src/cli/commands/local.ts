@@ -76,7 +76,7 @@ export const LOCAL_COMMANDS: readonly Command[] = [
       { name: "keep-ca", help: "replace only the join tokens" },
       JSON_FLAG,
     ],
-    note: "It changes no running agent. Your other settings, the backup key and the management token stay.",
+    note: "It changes no running agent. Your other settings, the backup key and the bootstrap token stay.",
     load: async () => (await import("../init/rotate.ts")).rotate,
   }),
   command("tls ca create", "Create a certificate authority (CA) for a cluster", {

@@ -14,7 +14,9 @@ import {
 } from "./declaration.ts";
 import { out } from "./output.ts";
 
-const NO_ENTERPRISE = "Konsul has nothing like this feature of Consul Enterprise";
+const ZONES = "Set raft.zone on each server, and run konsul cluster autopilot set redundancy_zones=true";
+const MIGRATION = "Use konsul cluster autopilot set upgrade_migration=false";
+const VERSION_TAG = "Upgrade migration compares the releases of the servers: see konsul cluster autopilot set";
 
 /** The settings, each with its flag. */
 const SETTINGS: Readonly<Record<string, readonly [name: string, flag: Flag]>> = {
@@ -23,9 +25,9 @@ const SETTINGS: Readonly<Record<string, readonly [name: string, flag: Flag]>> = 
   MaxTrailingLogs: ["max-trailing-logs", number("log entries by which a healthy server may lag")],
   MinQuorum: ["min-quorum", number("dead servers are removed only while more than this are left")],
   ServerStabilizationTime: ["server-stabilization-time", duration("how long a new server is healthy before it votes")],
-  RedundancyZoneTag: ["redundancy-zone-tag", rejected(string("metadata that names a zone"), NO_ENTERPRISE)],
-  DisableUpgradeMigration: ["disable-upgrade-migration", rejected(boolean("no migration"), NO_ENTERPRISE)],
-  UpgradeVersionTag: ["upgrade-version-tag", rejected(string("metadata that names a version"), NO_ENTERPRISE)],
+  RedundancyZoneTag: ["redundancy-zone-tag", rejected(string("metadata that names a zone"), ZONES)],
+  DisableUpgradeMigration: ["disable-upgrade-migration", rejected(boolean("no migration"), MIGRATION)],
+  UpgradeVersionTag: ["upgrade-version-tag", rejected(string("metadata that names a version"), VERSION_TAG)],
 };
 const PATH = "operator/autopilot/configuration";
 

@@ -2,7 +2,6 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { join } from "node:path";
 import { KONSUL, temporaryFolder } from "../agent-process.ts";
 
-const TOP = join(import.meta.dir, "..", "..", "..");
 /** Replace the commands that need root or other hosts: systemctl, journalctl, ssh, scp, chown and install. */
 const STAND_INS = join(import.meta.dir, "stand-ins");
 const OWN_DIRECTORIES = ["/etc/konsul", "/var/lib/konsul", "/usr/local/bin"];
@@ -39,10 +38,6 @@ export class Machines {
       symlinkSync(KONSUL, join(this.#root(on), "usr/local/bin/consul"));
       writeFileSync(join(this.#root(on), "addresses"), on === "" ? "" : this.text(`${on} 127.0.0.1\n`, on));
       writeFileSync(join(this.#root(on), "api"), this.apiOf(on));
-      symlinkSync(
-        join(TOP, "scripts/rolling-upgrade.sh"),
-        join(this.#root(on), "usr/local/bin/konsul-rolling-upgrade"),
-      );
       writeFileSync(this.variablesFile(on), "");
       writeFileSync(this.environmentFile(on), "");
     }

@@ -1,5 +1,6 @@
 import {
   ApiError,
+  badRequest,
   idAndNode,
   instanceWithId,
   isRenewed,
@@ -33,7 +34,7 @@ import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { DEREGISTERED, HEARTBEAT_RECEIVED, REGISTERED, SERVICE, SERVICE_LIST } from "../schemas/services.ts";
 import { ID_IN_QUERY } from "../services/instance-address.ts";
-import { instanceFields } from "../services/instance-fields.ts";
+import { instanceFields, serializedInstance } from "../services/instance-fields.ts";
 import { ENDPOINT, rejectReplaced } from "../services/replaced-instance.ts";
 import { instancesResponse } from "../services/matching-instances.ts";
 import { summaries } from "../services/summaries.ts";
@@ -150,6 +151,9 @@ async function deregister(context: Context, call: Call, query: Query): Promise<R
   const { replica } = context;
   const { registry } = replica.fsm;
   const [given, isDryRun, hasDetail] = [idOf(query), query.flag("dry_run"), query.flag("detail")];
+  // A client agent before 0.8.0 forwards this request first, and only then rejects the parameter itself.
+  if (hasDetail && !isDryRun && given === undefined && call.origin.kind === "client-agent")
+    throw badRequest("detail", "is no parameter of this route at a client agent before release 0.8.0");
   // A follower may not have applied a recent registration yet.
   if ((isDryRun || hasDetail || given?.includes("@") === true) && !replica.isSettledLeader()) {
     const failure = await replica.prepareRead({ isConsistent: true });
@@ -217,6 +221,7 @@ async function getService(context: Context, call: Call, query: Query): Promise<R
     ...instanceFields(entry),
     ...(server === undefined || day === undefined ? {} : instanceDetail(server, day, entry)),
   });
+  const listed = server === undefined ? serializedInstance : show;
   const id = idOf(query);
   const only = (
     wanted: string,
@@ -234,7 +239,7 @@ async function getService(context: Context, call: Call, query: Query): Promise<R
     prepare: async () => void (day = await server?.insight.day.get()),
     fields: (instances) => [
       ["name", name],
-      ["instances", id === undefined ? instances.map((entry) => entry && show(entry)) : only(id, instances)],
+      ["instances", id === undefined ? instances.map((entry) => entry && listed(entry)) : only(id, instances)],
       ...(day === undefined ? [] : [["events", serviceEvents(day, name)] as const]),
     ],
     isOfNow: server !== undefined,
