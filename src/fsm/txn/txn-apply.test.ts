@@ -85,7 +85,15 @@ describe("an operation of a transaction", () => {
     ["delete-cas takes a missing key as done", operation("delete-cas", "none", { index: 2 }), []],
   ];
 
-  test.each(cases)("%s", (_, one, wanted) => expect(outcomeOf(apply(filled(), one))).toEqual(wanted));
+  test.each(cases)("%s", (_, one, wanted) => {
+    const fsm = filled();
+    const result = apply(fsm, one);
+    if (one.verb.startsWith("get") || result.kind === "txn-failed") return expect(outcomeOf(result)).toEqual(wanted);
+    // The other verbs return the row as it is stored, but without its value.
+    const rows = result.rows.map((found) => ({ ...found, row: fsm.kv.get(found.key) }));
+    expect(outcomeOf({ ...result, rows })).toEqual(wanted);
+    for (const { row } of result.rows) expect(row.value).toHaveLength(0);
+  });
 
   test("deletes the key, or all below it", () => {
     const fsm = filled();
@@ -106,7 +114,8 @@ describe("an operation of a transaction", () => {
       operation("get-tree", "a"),
       operation("cas", "a/1", { value: utf8("new") }),
     );
-    expect(outcomeOf(result)).toEqual(["0 a/2=z", "3 a/1=y", "3 a/2=z", "6 a/1=new"]);
+    expect(outcomeOf(result)).toEqual(["0 a/2=", "3 a/1=y", "3 a/2=z", "6 a/1="]);
+    expect(fsm.kv.get(utf8("a/1"))?.value).toEqual(utf8("new"));
   });
 });
 
@@ -142,7 +151,7 @@ describe("a transaction", () => {
     applyNext(fsm, { kind: "session-destroy", id: "s" });
     const lock = operation("lock", "held", { session: "t" });
     expect(outcomeOf(apply(fsm, operation("get", "none"), lock))).toEqual([failure(1, "delayed")]);
-    expect(outcomeOf(apply(fsm, operation("set", "held", { value: utf8("1") })))).toEqual(["0 held=1"]);
+    expect(outcomeOf(apply(fsm, operation("set", "held", { value: utf8("1") })))).toEqual(["0 held="]);
     while (fsm.appliedTime < 90) apply(fsm, operation("get", "a"));
     expect(apply(fsm, lock)).toMatchObject({ kind: "txn-done" });
     expect(fsm.kv.get(utf8("held"))?.lock).toMatchObject({ session: "t", count: 2 });

@@ -1,4 +1,4 @@
-import { isSameBytes, unreachable, utf8, type LogIndex } from "../../base/index.ts";
+import { EMPTY_BYTES, isSameBytes, unreachable, utf8, type LogIndex } from "../../base/index.ts";
 import { KvOverlay } from "../kv/kv-overlay.ts";
 import { kvRow, lockCount, type KvHead, type KvLock, type KvRow } from "../kv/kv-row.ts";
 import { COMMAND_LIMITS } from "../limits.ts";
@@ -12,6 +12,7 @@ import {
   type Txn,
   type TxnError,
   type TxnFailure,
+  type TxnFound,
   type TxnOperation,
   type TxnOutcome,
   type TxnResult,
@@ -42,7 +43,7 @@ export function applyTxn(
         ? keys.operation(operation)
         : applyRegistryOperation(registry, moment, operation);
       if ("reason" in outcome) errors.push(failure(at, outcome));
-      else rows.push(...outcome.map((row) => ({ operation: at, ...row })));
+      else rows.push(...outcome.map((row) => ({ operation: at, ...returnedOf(operation, row) })));
     }
     return errors.length === 0;
   };
@@ -50,6 +51,12 @@ export function applyTxn(
   if (!isDone) return { kind: "txn-failed", errors };
   keys.commit();
   return { kind: "txn-done", modifyIndex: moment.index, rows };
+}
+
+/** Only the verbs that read return a value. That of a write would travel back to the follower that forwarded it. */
+function returnedOf({ verb }: TxnOperation, found: TxnFound): TxnFound {
+  if (verb.startsWith("get") || !("key" in found) || found.row === undefined) return found;
+  return { key: found.key, row: { ...found.row, value: EMPTY_BYTES } };
 }
 
 function failure(operation: number, { reason, modifyIndex = 0, session = "" }: TxnFailure): TxnError {
