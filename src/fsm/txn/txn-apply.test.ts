@@ -104,8 +104,9 @@ describe("an operation of a transaction", () => {
   });
 
   test("sees what those before it did", () => {
+    const fsm = filled();
     const result = apply(
-      filled(),
+      fsm,
       operation("set", "a/2", { value: utf8("z") }),
       operation("delete", "a"),
       operation("check-not-exists", "a"),
