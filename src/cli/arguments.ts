@@ -4,6 +4,9 @@ import { UsageError } from "./errors.ts";
 import { checkKeyArgument } from "./key-argument.ts";
 import { isOneDashFlag } from "./one-dash.ts";
 
+/** The placeholders of a first argument that names one object. */
+const NAME_PLACEHOLDERS: ReadonlySet<string> = new Set(["NAME", "ID", "ACCESSOR", "SERVER", "TEMPLATE"]);
+
 /** Parses a command's arguments and flags. Rejects unknown ones, and missing required arguments. @throws UsageError */
 export function parseArguments(command: Command, rest: readonly string[]): ParsedArgs {
   const flags = new Map<string, string[]>();
@@ -17,20 +20,23 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
       else positionals.push(...queue);
       break;
     }
-    if (!word.startsWith("--")) {
+    const expected = command.positionals[positionals.length]?.name;
+    // No flag begins with three dashes, but PEM and YAML documents do.
+    if (!word.startsWith("--") || (expected === "VALUE" && word.startsWith("---"))) {
       if (isOneDashFlag(command, word, positionals.length)) throw unknownFlag(command, word);
       positionals.push(word);
       continue;
     }
     const [name = "", ...written] = word.slice(2).split("=");
     const flag = known.get(name);
-    if (flag === undefined) throw unknownFlag(command, `--${name}`);
+    if (flag === undefined) throw unknownFlag(command, `--${name}`, expected === "VALUE");
     const value = written.length > 0 ? written.join("=") : flag.value === undefined ? "true" : queue.shift();
     if (value === undefined) throw new UsageError(`--${name} needs a value: ${flag.value ?? ""}`);
     if (flag.value === undefined && value !== "true" && value !== "false" && flag.isSetting !== true) {
       throw new UsageError(`--${name} is a switch and takes no value: it was given "${value}"`);
     }
     checkKeyArgument(flag.value, value);
+    if (name === "service") checkName("--service", value);
     const before = flags.get(name);
     if (before !== undefined && flag.isRepeatable !== true) throw new UsageError(`--${name} is given twice`);
     // `--flag=false` counts as absent, except for a setting, where it overrides the environment and the file.
@@ -38,6 +44,8 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
     flags.set(name, [...(before ?? []), value]);
   }
   checkPositions(command, positionals);
+  const [first, placeholder] = [positionals[0], command.positionals[0]?.name ?? ""];
+  if (first !== undefined && NAME_PLACEHOLDERS.has(placeholder)) checkName(placeholder, first);
   for (const [at, value] of positionals.entries()) checkKeyArgument(command.positionals[at]?.name, value);
   return new ParsedArgs(positionals, flags);
 }
@@ -62,6 +70,12 @@ function checkPositions(command: Command, positionals: readonly string[]): void 
   throw new UsageError(`Unexpected argument "${more}": see ${name} --help`);
 }
 
+/** In a URL's path, an empty name, as from an unset shell variable, or one of dots would address another route. */
+function checkName(label: string, value: string): void {
+  if (/^\.{0,2}$/.test(value))
+    throw new UsageError(`${label} is ${value === "" ? "empty" : `"${value}"`}, which is not a name or an ID`);
+}
+
 const WITH_VALUES = "konsul kv export PREFIX and konsul kv list PREFIX --json print keys with their values";
 
 /** What replaces a flag of the `consul` command with the same name. */
@@ -75,7 +89,7 @@ const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
   ["kv put session", "use --acquire SESSION or --release SESSION"],
 ]);
 
-function unknownFlag(command: Command, word: string): UsageError {
+function unknownFlag(command: Command, word: string, mayBeValue = false): UsageError {
   // The value is left out, as it may be a secret.
   const [flag = ""] = word.split("=");
   const [path, name] = [command.path.join(" "), flag.replace(/^-+/, "")];
@@ -84,7 +98,7 @@ function unknownFlag(command: Command, word: string): UsageError {
   const meant = name === "dc" ? "datacenter" : name;
   const advice =
     replacement === undefined ? suggestion(meant, names, "--") || `: see konsul ${path} --help` : `: ${replacement}`;
-  const mayBeArgument = !flag.startsWith("--") && command.positionals.length > 0;
+  const mayBeArgument = mayBeValue || (!flag.startsWith("--") && command.positionals.length > 0);
   return new UsageError(
     `Unknown flag ${flag} for konsul ${path}${advice}${mayBeArgument ? ". If it is an argument, put -- before it" : ""}`,
   );

@@ -60,3 +60,11 @@ test("consul names a flag that comes too late, and the API says how to store a J
   for (const document of [{ db: "x" }, [1]])
     expect((await call("PUT /kv/cfg", document)).body.message).toContain("another Content-Type");
 });
+test("a PEM or YAML document is a value, and the error for a value like a flag names the remedy", () => {
+  const put = COMMANDS.find(({ path }) => path.join(" ") === "kv put");
+  for (const value of ["-----BEGIN PRIVATE KEY-----\nc2VjcmV0==\n", "---\nport: 80\n"])
+    expect(parseArguments(put, ["k", value, "--ttl", "1m"]).positionals).toEqual(["k", value]);
+  expect(() => parse("kv put", "k --verbose")).toThrow("put -- before it");
+  expect(() => parse("kv put", "k v --verbose")).toThrow(/--help$/);
+  expect(() => parse("kv get", "---json")).toThrow("Unknown flag");
+});

@@ -207,9 +207,10 @@ function unexpected({ logger }: Pick<Context, "logger">, id: string, cause: unkn
 
 function noEndpoint({ target, method, url }: Routed): ApiError {
   const methods = Object.keys(target.endpoints);
-  if (methods.length === 0) return noRoute(url.pathname);
+  const hint = /.\/$/.test(url.pathname) ? ". If a name or an ID belongs after the path's last slash, it is empty" : "";
+  if (methods.length === 0) return new ApiError("not_found", `${noRoute(url.pathname).message}${hint}`);
   const allowed = methods.flatMap((name) => (name === "GET" ? ["GET", "HEAD"] : [name])).join(", ");
-  return new ApiError("method_not_allowed", `This route takes ${allowed}, not ${method}`, {
+  return new ApiError("method_not_allowed", `This route takes ${allowed}, not ${method}${hint}`, {
     headers: { Allow: allowed },
   });
 }

@@ -188,8 +188,16 @@ export function toCommandError(cause: unknown, method = "GET"): unknown {
     return new CommandFailed(`The agent responded with status ${status}`);
   if (code === "invalid_response") return new CommandFailed(message);
   return new CommandFailed(
-    `${message} (${code})${tokenHint(cause)}${code === "permission_denied" ? explainHint(details) : ""}`,
+    `${message} (${code})${tokenHint(cause)}${code === "permission_denied" ? `${slashHint(details)}${explainHint(details)}` : ""}`,
   );
+}
+
+/** A token for `web/` is denied the prefix `web`, and the remedy for that is a slash, not a wider rule. */
+function slashHint({ missing, missing_prefix: prefix }: Body): string {
+  if (typeof missing !== "string" || !missing.startsWith("kv:") || typeof prefix !== "string") return "";
+  return prefix === "" || prefix.endsWith("/")
+    ? ""
+    : `. If you mean the keys below ${JSON.stringify(`${prefix}/`)}, end the prefix with /`;
 }
 
 /** Only for a key or a service: there the cause is often not a missing rule, but one that overrides it. */

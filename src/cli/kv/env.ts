@@ -19,7 +19,13 @@ const ATTEMPTS_MAX = 20;
 export async function env(args: ParsedArgs): Promise<number> {
   if (args.positionals.includes("")) throw new UsageError("PREFIX is empty");
   const prefixes = args.positionals.map((prefix) => (prefix.endsWith("/") ? prefix : `${prefix}/`));
-  if (!args.has("--")) return printVariables(args, await readVariables(args, prefixes));
+  if (!args.has("--"))
+    return printVariables(
+      args,
+      await readVariables(args, prefixes).catch((cause: unknown) => {
+        throw withSeparatorHint(args, cause);
+      }),
+    );
   const words = args.all("--");
   // Printing instead would put secrets into the log of a script whose "$@" is empty.
   if (words.length === 0) throw new UsageError("The command after -- is missing");
@@ -34,6 +40,14 @@ export async function env(args: ParsedArgs): Promise<number> {
   const { code, reason } = execCommand(words.length, values, descriptors);
   say.error(printable(`Cannot run ${words[0] ?? ""}: ${reason}`));
   return code;
+}
+
+/** Without `--`, a command is taken for further prefixes, which have no keys or are denied. */
+function withSeparatorHint({ positionals }: ParsedArgs, cause: unknown): unknown {
+  const word = positionals.slice(1).find((one) => !one.endsWith("/"));
+  if (cause instanceof CommandFailed && word !== undefined && cause.message.includes(`${word}/`))
+    cause.message += `. If ${word} is the command, put -- before it`;
+  return cause;
 }
 
 /** By name, without those that are already set. @throws CommandFailed */
