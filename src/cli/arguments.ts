@@ -4,9 +4,6 @@ import { UsageError } from "./errors.ts";
 import { checkKeyArgument } from "./key-argument.ts";
 import { isOneDashFlag } from "./one-dash.ts";
 
-/** The placeholders of a first argument that names one object. */
-const NAME_PLACEHOLDERS: ReadonlySet<string> = new Set(["NAME", "ID", "ACCESSOR", "SERVER", "TEMPLATE"]);
-
 /** Parses a command's arguments and flags. Rejects unknown ones, and missing required arguments. @throws UsageError */
 export function parseArguments(command: Command, rest: readonly string[]): ParsedArgs {
   const flags = new Map<string, string[]>();
@@ -36,7 +33,6 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
       throw new UsageError(`--${name} is a switch and takes no value: it was given "${value}"`);
     }
     checkKeyArgument(flag.value, value);
-    if (name === "service") checkName("--service", value);
     const before = flags.get(name);
     if (before !== undefined && flag.isRepeatable !== true) throw new UsageError(`--${name} is given twice`);
     // `--flag=false` counts as absent, except for a setting, where it overrides the environment and the file.
@@ -44,8 +40,6 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
     flags.set(name, [...(before ?? []), value]);
   }
   checkPositions(command, positionals);
-  const [first, placeholder] = [positionals[0], command.positionals[0]?.name ?? ""];
-  if (first !== undefined && NAME_PLACEHOLDERS.has(placeholder)) checkName(placeholder, first);
   for (const [at, value] of positionals.entries()) checkKeyArgument(command.positionals[at]?.name, value);
   return new ParsedArgs(positionals, flags);
 }
@@ -68,12 +62,6 @@ function checkPositions(command: Command, positionals: readonly string[]): void 
   if (more === undefined || command.positionals.at(-1)?.isRepeatable === true) return;
   if (/^-[a-z]/i.test(more)) throw unknownFlag(command, more);
   throw new UsageError(`Unexpected argument "${more}": see ${name} --help`);
-}
-
-/** In a URL's path, an empty name, as from an unset shell variable, or one of dots would address another route. */
-function checkName(label: string, value: string): void {
-  if (/^\.{0,2}$/.test(value))
-    throw new UsageError(`${label} is ${value === "" ? "empty" : `"${value}"`}, which is not a name or an ID`);
 }
 
 const WITH_VALUES = "konsul kv export PREFIX and konsul kv list PREFIX --json print keys with their values";

@@ -27,6 +27,7 @@ interface Target {
 export async function serviceMaintenance(args: ParsedArgs): Promise<number> {
   const isEnabling = readMode(args);
   const [name = ""] = args.positionals;
+  if (name === "") throw new UsageError("NAME is empty");
   const id = args.one("id") ?? name;
   const client = new Client(args);
   const path = `/services/${encodeURIComponent(name)}`;

@@ -7,7 +7,9 @@ import { createCertificates, NODES, urlOf } from "./cluster.ts";
 import { runNodes, type Running } from "./running.ts";
 import { sent, type Access } from "./systems.ts";
 
-export const CONSUL = process.env["CONSUL"] ?? Bun.which("consul");
+/** `scripts/test --all` installs conda-forge's. */
+const INSTALLED = join(import.meta.dir, "..", "..", ".cache", "consul", "bin", "consul");
+const CONSUL = process.env["CONSUL"] ?? Bun.which(INSTALLED) ?? Bun.which("consul");
 
 const ROOT_TOKEN = "00000000-0000-4000-8000-000000000001";
 const AGENTS = [...NODES, 3, 4];

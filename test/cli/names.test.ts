@@ -1,32 +1,8 @@
 import { afterEach, expect, test } from "bun:test";
-import { parseArguments } from "../../src/cli/arguments.ts";
-import { COMMANDS } from "../../src/cli/commands.ts";
 import { startAgent, stopAgents } from "../api/agent.ts";
 import { konsul } from "./command.ts";
 
 afterEach(stopAgents);
-
-/** First arguments that never become a name in a path. Any other placeholder must be checked. */
-const NO_NAMES = new Set(["KEY", "PREFIX", "FROM", "FILE", "DIR", "-- COMMAND", "NAME=VALUE", "PERMISSION", "SHELL"]);
-const commandOf = (words: string) => COMMANDS.find(({ path }) => path.join(" ") === words);
-
-test("every command rejects an empty name, or one of dots, and says which argument it is", () => {
-  const named = COMMANDS.filter(({ positionals }) => positionals.length > 0 && !NO_NAMES.has(positionals[0].name));
-  expect(named).toContain(commandOf("acl token delete"));
-  for (const command of named) {
-    const { name } = command.positionals[0];
-    expect(() => parseArguments(command, [""])).toThrow(`${name} is empty`);
-    for (const dots of [".", ".."]) expect(() => parseArguments(command, [dots])).toThrow(`${name} is "${dots}"`);
-    expect(parseArguments(command, ["a.b"]).positionals).toEqual(["a.b"]);
-  }
-  for (const words of ["watch", "cluster wait"])
-    expect(() => parseArguments(commandOf(words), ["--service", ""])).toThrow("--service is empty");
-});
-
-test("an empty prefix still means all keys", () => {
-  expect(parseArguments(commandOf("kv list"), [""]).positionals).toEqual([""]);
-  expect(parseArguments(commandOf("acl explain"), ["kv:read", ""]).positionals).toEqual(["kv:read", ""]);
-});
 
 test("the API says that a name may be empty, only where the path ends with a slash", async () => {
   const { url } = await startAgent({});
@@ -37,6 +13,8 @@ test("the API says that a name may be empty, only where the path ends with a sla
   for (const path of ["/acl/tokens/", "/acl/policies/", "/machines/"]) expect(await remove(path)).toEqual([405, true]);
   for (const path of ["/cluster/leave/", "/deregister/"]) expect(await remove(path)).toEqual([404, true]);
   expect(await remove("/acl/tokens")).toEqual([405, false]);
+  const deleted = await konsul(["acl", "token", "delete", ""], { url });
+  expect(deleted).toMatchObject({ code: 1, problems: expect.stringContaining("it is empty") });
 });
 
 test("a prefix without its slash, and a command without its --, get a hint", async () => {

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { compareBytes, createPrng, runAll, utf8, type Prng, type Table } from "../../base/index.ts";
 import { createKonsulFsm, findKeys, versionOf, type FoundKeys, type KeyRead, type KonsulFsm } from "../index.ts";
 import { pairOfView } from "../kv/kv-view.ts";
+import { WALKED_ROWS_MAX } from "../state/state-table.ts";
 import { createPageTable } from "../table/page-table.ts";
 import { applyNext } from "../testing/log.ts";
 
@@ -92,12 +93,12 @@ function counting(keys: number, valueBytes = 1) {
     });
   const tables = (): Table => {
     const table = createPageTable();
-    const { range, freeze } = table;
+    const [range, freeze] = [table.range.bind(table), table.freeze.bind(table)];
     return Object.assign(table, {
       range: (asked) => counted(range(asked)),
       freeze: () => {
         const frozen = freeze();
-        const { rows } = frozen;
+        const rows = frozen.rows.bind(frozen);
         return Object.assign(frozen, { rows: (asked) => counted(rows(asked)) });
       },
     });
@@ -123,8 +124,8 @@ test.each([
   read.rows = 0;
   const { found } = apply(fsm, put("k-new", utf8("1")), { kind: "read", read: page });
   expect(found[1].found).toMatchObject({ count: 3001, pairs: { length: size } });
-  // The check of the limits reads the page too.
-  expect(read.rows).toBeLessThanOrEqual(2 * size + 10);
+  // The check of the limits reads the page too, and each of two counts begins by walking a few rows.
+  expect(read.rows).toBeLessThanOrEqual(2 * (size + WALKED_ROWS_MAX + 2));
 });
 
 test("a page with a filter ends with its last match", () => {

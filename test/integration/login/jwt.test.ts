@@ -200,7 +200,7 @@ test("the last keys last through an outage for an hour, and not beyond a change 
   expect(await attempt(longLived)).toBe(`provider_unavailable: ${unavailable}`);
   provider.intercept = undefined;
   expect(await attempt(longLived)).toBe("ok");
-  await server.putMethod(JSON.parse(server.acl.authMethod("m").config));
+  await server.putMethod({ ...SOURCES["a JWKS URL"](provider), JWTSupportedAlgs: ["ES256"] });
   provider.intercept = failing;
   expect(await attempt(longLived)).toBe(`provider_unavailable: ${unavailable}`);
 });
