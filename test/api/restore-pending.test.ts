@@ -160,6 +160,8 @@ test("a backup file ends the wait, and the history does not show the empty state
   const file = await (await fetch(`${source.url}/snapshot`)).bytes();
   const agent = await openWaiting();
   const waitingAt = new Date().toISOString();
+  // The time of an entry may be a second behind the clock.
+  await Bun.sleep(1100);
   const restored = (await agent.call("PUT /snapshot", file)).body;
   await untilReady(agent);
   await agent.call("PUT /kv/a", "2");

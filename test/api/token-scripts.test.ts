@@ -56,7 +56,7 @@ test.each<[object, object, string?]>([
   [{ ExpirationTTL: "2000000h", ExpirationTime: FUTURE }, { ExpirationTime: FUTURE }],
   [{ ExpirationTime: "2126-01-01" }, { ExpirationTime: FUTURE }, "time zone"],
   [{ ExpirationTime: "2126-01-01T00:00:00" }, { ExpirationTime: new Date(2126, 0).toISOString() }, "time zone"],
-  [{ ExpirationTime: "2126-01-01 01:00:00+01:00" }, { ExpirationTime: FUTURE }, "RFC 3339"],
+  [{ ExpirationTime: "2126-01-01 01:00:00+01:00" }, { ExpirationTime: "2126-01-01T01:00:00+01:00" }, "RFC 3339"],
   [{ ExpirationTime: "Tue, 01 Jan 2126 00:00:00 GMT" }, { ExpirationTime: FUTURE }, "RFC 3339"],
   [{ ExpirationTime: "0001-01-01T00:00:00" }, {}],
   [{ Name: "app", Meta: { team: "a" }, Type: "client" }, {}, "Name, Meta, Type"],
