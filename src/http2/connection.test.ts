@@ -188,3 +188,30 @@ test("a ping is acknowledged at once, but one after a response only later or bef
   await server.clock.pass(50);
   expect(await ackedAfter()).toEqual([1, 2, 3, 4]);
 });
+
+test("a large write's buffer is freed only when the socket is done with it, and no other write is in it", async () => {
+  const server = new TestServer(testHandler);
+  const peer = server.connect();
+  const writes = [];
+  const write = peer.write.bind(peer);
+  peer.write = (bytes, onWritten?: () => void) => {
+    const copy = new Uint8Array(bytes);
+    writes.push({ bytes, copy, onWritten });
+    return write(copy);
+  };
+  const bodies = [10, 20_000, 10, 10, 60_000, 5000, 40_000, 10].map((size, at) => Buffer.alloc(size, at + 1));
+  peer.send(windowUpdate(0, 1e6));
+  for (const [at, body] of bodies.entries()) {
+    const id = 2 * at + 1;
+    peer.send(open(id, "/echo"));
+    for (let from = 0; from < body.length; from += 10_000)
+      peer.send(data(id, body.subarray(from, from + 10_000), from + 10_000 >= body.length));
+    await server.clock.settle();
+  }
+  expect(bodies.map((_, at) => peer.body(2 * at + 1))).toEqual(bodies);
+  for (const { bytes, copy, onWritten } of writes) {
+    expect(new Uint8Array(bytes)).toEqual(copy);
+    onWritten?.();
+  }
+  expect(writes.filter(({ bytes }) => bytes.buffer.detached)).toHaveLength(3);
+});

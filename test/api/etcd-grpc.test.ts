@@ -75,3 +75,12 @@ test("a client that floods the port with cancelled calls is disconnected, and ot
   await untilLogged(agent, /too many (stream resets|pings)/);
   flood.destroy();
 });
+
+test("large responses that wait for the client's window arrive whole, although their buffers are freed", async () => {
+  const client = connect((await start()).etcd);
+  const values = [1, 2, 3].map((byte) => Buffer.alloc(200_000, byte));
+  for (const [at, value] of values.entries()) await client.ask("KV/Put", PUT, { ...key(`k/${at}`), value });
+  const ranges = await Promise.all(Array.from({ length: 4 }, async () => client.ask("KV/Range", RANGE, under("k/"))));
+  for (const { kvs } of ranges)
+    expect(kvs.map(({ value }, at) => values[at].equals(value))).toEqual([true, true, true]);
+});
