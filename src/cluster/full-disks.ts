@@ -36,7 +36,7 @@ export class FullDisks {
     return key === this.#self ? this.#options.isOwnFull() : this.#announcements.of(key) !== undefined;
   }
 
-  /** How much must be freed on a member's disk before it accepts deletes; 0: it accepts them. */
+  /** How much to free on a member's disk so that it accepts deletes; 0: it accepts them. */
   bytesToFree(key: MemberKey): number {
     if (key === this.#self) return this.#options.ownBytesToFree?.() ?? 0;
     return tryDecode(toFreeFormat, this.#announcements.of(key) ?? EMPTY_BYTES) ?? 0;

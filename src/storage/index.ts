@@ -16,6 +16,6 @@ export { Spool } from "./spool.ts";
 export { UNTRUSTED_ADVICE, type OpenFailure } from "./open-failure.ts";
 export { openStores } from "./open-stores.ts";
 export { lastQuarantine, quarantine } from "./quarantine.ts";
-export { bytesMissingIn, roomIn, type Room } from "./reserve.ts";
+export { freeBytesMin, roomIn, type Room } from "./reserve.ts";
 export { openSnapshotStore } from "./snapshot-store.ts";
 export { goBehindOtherThreads } from "./thread-priority.ts";

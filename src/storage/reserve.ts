@@ -21,13 +21,13 @@ export type Room = "enough" | "little" | "none";
 export async function roomIn(folder: string, reserveBytes: number, freeInLog: number): Promise<Room> {
   if (reserveBytes === 0) return "enough";
   const free = freeIn(await diskCall("statfs", folder));
-  if (free < reserveBytes * LEAST_PART) return "none";
+  if (free < freeBytesMin(reserveBytes)) return "none";
   return free + freeInLog < reserveBytes ? "little" : "enough";
 }
 
-/** How much free space is missing before deletes are accepted. */
-export async function bytesMissingIn(folder: string, reserveBytes: number): Promise<number> {
-  return Math.max(0, Math.ceil(reserveBytes * LEAST_PART) - freeIn(await diskCall("statfs", folder)));
+/** The free space below which not even deletes are accepted. */
+export function freeBytesMin(reserveBytes: number): number {
+  return Math.ceil(reserveBytes * LEAST_PART);
 }
 
 export interface ReserveOptions {
@@ -60,7 +60,7 @@ export class Reserve {
     this.#bytesLeft -= bytes;
     if (this.#bytesLeft > 0 && now() < this.#isEnoughUntil) return undefined;
     const found = free();
-    if (found < reserveBytes * LEAST_PART) {
+    if (found < freeBytesMin(reserveBytes)) {
       this.#bytesLeft = 0;
       return { kind: "full", message: `${found} bytes are free, of a reserve of ${reserveBytes}` };
     }

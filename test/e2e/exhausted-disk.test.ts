@@ -1,4 +1,4 @@
-import { statSync, truncateSync } from "node:fs";
+import { statfsSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { call } from "../api/agent.ts";
@@ -10,28 +10,33 @@ import { startThreeNodes } from "./three-nodes.ts";
 afterEach(cleanUp);
 
 const RESERVE = { KONSUL_LIMITS_DISK_RESERVE_BYTES: "64MiB" };
+const FILLER = "other.log";
 const ADVICE = /at least (\d+) MiB outside of Konsul/;
 
 function fill(disk: string) {
-  const file = join(disk, "other.log");
-  Bun.spawnSync(["sh", "-c", 'cat /dev/zero > "$0"', file], { stderr: "ignore" });
+  const file = join(disk, FILLER);
+  Bun.spawnSync(["sh", "-c", 'cat /dev/zero >> "$0"', file], { stderr: "ignore" });
   return file;
 }
 
 test.if(requires("permission to mount"))(
-  "on a completely full disk, freeing what the status asks for allows deletes",
+  "on a completely full disk, freeing what the log and the status ask for allows deletes",
   async () => {
     const disk = smallDisk("100m");
     const { url, log } = await startAgent(["--data-dir", join(disk, "data")], RESERVE);
     await call(url, "PUT /kv/a", "1");
+    // The advice is logged while some space is left, and must still hold when that is used up.
+    const { bavail, bsize } = statfsSync(disk);
+    writeFileSync(join(disk, FILLER), new Uint8Array(bavail * bsize - 12 * 1024 ** 2));
+    const [advice, mebibytes] = await until("the log says what to free", () => ADVICE.exec(log()));
     const file = fill(disk);
-    await until("the log says what to free", () => ADVICE.test(log()));
     const status = async () => (await konsul(["cluster", "status"], { url })).out;
     const full = await status();
+    expect(full).toContain(advice);
     expect(full).not.toMatch(/deletes go on|Delete keys/);
-    expect((await call(url, "GET /health")).body.checks.storage.message).toMatch(ADVICE);
+    expect((await call(url, "GET /health")).body.checks.storage.message).toContain(advice);
     expect((await call(url, "DELETE /kv/a")).body.message).toContain("outside of Konsul");
-    truncateSync(file, statSync(file).size - Number(ADVICE.exec(full)?.[1]) * 1024 ** 2);
+    truncateSync(file, statSync(file).size - Number(mebibytes) * 1024 ** 2);
     await until("the status advises deletes", status, { is: (out) => out.includes("Reads and deletes continue") });
     expect((await call(url, "DELETE /kv/a")).status).toBe(200);
   },

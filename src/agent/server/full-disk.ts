@@ -3,30 +3,32 @@ import { FullDisks } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 import type { Replica, ReplicaOptions } from "../../replica/index.ts";
-import { bytesMissingIn, roomIn, type Room } from "../../storage/index.ts";
+import { freeBytesMin, roomIn, type Room } from "../../storage/index.ts";
 import type { Peers } from "./peers.ts";
 
 /** A snapshot of a large state is slow, so the pause after one is this multiple of its duration. */
 const PAUSE_MS_MIN = 2000;
 const PAUSE_SHARE = 5;
-/** Added to the missing space, because the deletes themselves need some. */
+/** Added to the space to free, because the deletes themselves need some. */
 const MARGIN_BYTES = 1024 * 1024;
 const POLL_MS = 50;
 
+export interface DiskWatch {
+  readonly node: RaftNode;
+  readonly peers: Peers | undefined;
+  readonly space: () => Room;
+  readonly reserveBytes: number;
+}
+
 /** Reports a full disk to the other members, and tracks theirs. */
-export function watchFullDisks(
-  clock: Clock,
-  {
-    node,
-    peers,
-    space,
-  }: { readonly node: RaftNode; readonly peers: Peers | undefined; readonly space: () => DiskSpace },
-): FullDisks {
+export function watchFullDisks(clock: Clock, { node, peers, space, reserveBytes }: DiskWatch): FullDisks {
+  // The amount does not count on the space that is left, which may be used up before an operator reads the advice.
+  const bytesToFree = freeBytesMin(reserveBytes) + MARGIN_BYTES;
   const fullDisks = new FullDisks({
     clock,
     status: node.status.bind(node),
-    isOwnFull: () => space().room !== "enough" || node.isDiskFull(),
-    ownBytesToFree: () => (space().room === "none" || node.isDiskFull() ? space().missingBytes + MARGIN_BYTES : 0),
+    isOwnFull: () => space() !== "enough" || node.isDiskFull(),
+    ownBytesToFree: () => (space() === "none" || node.isDiskFull() ? bytesToFree : 0),
     calls: peers?.transport,
   });
   peers?.receive("disk-full", fullDisks);
@@ -37,11 +39,11 @@ export function watchFullDisks(
 export function diskChecks(
   node: RaftNode,
   fullDisks: FullDisks,
-  space: () => DiskSpace,
+  space: () => Room,
 ): NonNullable<ReplicaOptions["disk"]> {
   const { self } = node.status();
   return {
-    isOut: () => space().room === "none",
+    isOut: () => space() === "none",
     isFull: () => fullDisks.has(self),
     isQuorumFull: () => fullDisks.isQuorumFull,
   };
@@ -73,14 +75,6 @@ export function reclaimDiskSpace(clock: Clock, replica: Replica): () => void {
   );
 }
 
-export interface DiskSpace {
-  readonly room: Room;
-  /** How much must be freed before deletes are accepted. */
-  readonly missingBytes: number;
-}
-
-export const ENOUGH_SPACE: DiskSpace = { room: "enough", missingBytes: 0 };
-
 /**
  * Returns a function for the last measured space on the log's disk. Each call starts another measurement in the
  * background, since a network disk that hangs must not block the caller.
@@ -89,21 +83,18 @@ export function watchDiskSpace(
   { limits, raft }: Pick<Config, "limits" | "raft">,
   clock: Clock,
   freeInLog: () => number,
-): () => DiskSpace {
-  let space = ENOUGH_SPACE;
+): () => Room {
+  let room: Room = "enough";
   let [isMeasuring, measuredAt] = [false, -Infinity];
-  const measure = async (): Promise<DiskSpace> => {
-    const room = await roomIn(raft.dataDir, limits.diskReserveBytes, freeInLog());
-    return { room, missingBytes: room === "none" ? await bytesMissingIn(raft.dataDir, limits.diskReserveBytes) : 0 };
-  };
+  const measure = async (): Promise<Room> => roomIn(raft.dataDir, limits.diskReserveBytes, freeInLog());
   const poll = async (): Promise<void> => {
     isMeasuring = true;
     // If the directory is missing, the log itself reports that.
-    space = await measure().catch(() => ENOUGH_SPACE);
+    room = await measure().catch((): Room => "enough");
     [isMeasuring, measuredAt] = [false, clock.now()];
   };
   return () => {
     if (!isMeasuring && clock.now() - measuredAt >= POLL_MS) void poll();
-    return space;
+    return room;
   };
 }

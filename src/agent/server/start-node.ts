@@ -20,7 +20,7 @@ import { ownMember, raftSettings } from "../node-settings.ts";
 import type { NodeStart } from "../start-options.ts";
 import { markOnFailure, ROLLED_BACK, ROLLED_BACK_ADVICE } from "./directory-marks.ts";
 import { createFormationMemory, openFormationFile } from "./formation-file.ts";
-import { diskChecks, ENOUGH_SPACE, watchDiskSpace, watchFullDisks, type DiskSpace } from "./full-disk.ts";
+import { diskChecks, watchDiskSpace, watchFullDisks, type DiskWatch } from "./full-disk.ts";
 import {
   findLostMembership,
   quarantineData,
@@ -84,8 +84,8 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
   const { identity, stored } = identified.value;
   peers.value?.identify(identity, log);
   formations.write(undefined);
-  const space = isDev ? () => ENOUGH_SPACE : watchDiskSpace(config, clock, stores.value.freeInLog);
-  const isShortOfSpace = (): boolean => space().room !== "enough";
+  const space = isDev ? () => "enough" as const : watchDiskSpace(config, clock, stores.value.freeInLog);
+  const isShortOfSpace = (): boolean => space() !== "enough";
   const { fsm, history } = await openState(options, { lineage: lineageOf(identity), isShortOfSpace });
   const opened = await openNode({
     ...raftSettings(config),
@@ -125,7 +125,7 @@ interface OpenedNode {
   readonly peers: Peers | undefined;
   readonly fsm: KonsulFsm;
   readonly history: History | undefined;
-  readonly space: () => DiskSpace;
+  readonly space: DiskWatch["space"];
   readonly probeDisk: Stores["probeDisk"];
 }
 
@@ -142,9 +142,10 @@ async function serve(options: NodeStart, opened: OpenedNode): Promise<NodeAgent>
   const applicationOf = config.acl.isEnabled
     ? (writer: Writer): Application | undefined => applicationOfWriter(fsm.acl, writer)
     : undefined;
+  const reserveBytes = config.limits.diskReserveBytes;
   const own = {
     ...traced,
-    ...createReplica({ ...terms, normalAgeMs, applicationOf }, { identity, peers, space }),
+    ...createReplica({ ...terms, normalAgeMs, applicationOf }, { identity, peers, space, reserveBytes }),
     history,
   };
   return startApplication({ options, node, identity, peers, forgetRecord, probeDisk, ...own });
@@ -162,14 +163,10 @@ async function openState(
 /** Connects the replica with the other members, so that followers can forward writes to the leader. */
 function createReplica(
   given: Omit<ReplicaOptions, "disk">,
-  {
-    identity,
-    peers,
-    space,
-  }: { readonly identity: Identity; readonly peers: Peers | undefined; readonly space: () => DiskSpace },
+  { identity, peers, space, reserveBytes }: Omit<DiskWatch, "node"> & { readonly identity: Identity },
 ): { readonly replica: Replica; readonly fullDisks: FullDisks } {
   const { node, clock } = given;
-  const fullDisks = watchFullDisks(clock, { node, peers, space });
+  const fullDisks = watchFullDisks(clock, { node, peers, space, reserveBytes });
   const options = { ...given, lineage: lineageOf(identity), disk: diskChecks(node, fullDisks, space) };
   if (peers === undefined) return { replica: new Replica(options), fullDisks };
   const { transport } = peers;
