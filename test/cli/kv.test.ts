@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "bun:test";
 import { startAgent, startCluster, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
 import { until } from "../until.ts";
-import { konsul } from "./command.ts";
+import { konsul, startCommand } from "./command.ts";
 
 let agent: TestAgent;
 beforeEach(async () => {
@@ -74,28 +74,34 @@ describe("kv import", () => {
     expect(await stored()).toEqual({ "s/0": "8080", "s/1": "prod", "s/2": "true", "s/3": "AAAA" });
   });
 
-  test("announces its retries, which are brief where no agent has responded", async () => {
+  test("announces its retries, and waits for an agent that starts late", async () => {
     const input = file('{"key":"r/a","value":"1"}');
     let requestCount = 0;
-    const proxy = Bun.serve({
-      hostname: "127.0.0.1",
-      port: 0,
-      fetch: async (request) => {
-        const { pathname, search } = new URL(request.url);
-        if (pathname === "/kv/txn" && (requestCount += 1) === 2)
-          return Response.json({ error: "outcome_unknown", message: "Unknown" }, { status: 504 });
-        const { method, headers } = request;
-        return fetch(agent.url + pathname + search, { method, headers, body: await request.bytes() });
-      },
-    });
-    const url = proxy.url.origin;
+    const serve = (port) =>
+      Bun.serve({
+        hostname: "127.0.0.1",
+        port,
+        fetch: async (request) => {
+          const { pathname, search } = new URL(request.url);
+          if (pathname === "/kv/txn" && (requestCount += 1) === 2)
+            return Response.json({ error: "outcome_unknown", message: "Unknown" }, { status: 504 });
+          const { method, headers } = request;
+          return fetch(agent.url + pathname + search, { method, headers, body: await request.bytes() });
+        },
+      });
+    const proxy = serve(0);
+    const { origin: url, port } = proxy.url;
     expect(await konsul(["kv", "import", input], { url })).toMatchObject({
       code: 0,
       problems: expect.stringContaining("Retrying for up to 60 s: Unknown"),
     });
     await proxy.stop(true);
-    const { code, problems } = await konsul(["kv", "import", input], { url });
-    expect([code, problems]).toEqual([1, expect.stringMatching(/^.*Retrying for up to 3 s: .*connection refused/)]);
+    await using early = startCommand(["kv", "import", file('{"key":"r/b","value":"2"}')], { url });
+    const { value: warning } = await early.stderr.getReader().read();
+    expect(new TextDecoder().decode(warning)).toMatch(/Retrying for up to 60 s: .*connection refused/);
+    using _ = serve(Number(port));
+    expect(await early.exited).toBe(0);
+    expect(await stored()).toEqual({ "r/a": "1", "r/b": "2" });
   });
 
   test("names line, key and cause of a wrong entry, and writes nothing then", async () => {

@@ -19,8 +19,6 @@ const BATCH = {
 };
 /** How long an import retries while the cluster is unavailable. */
 const RETRY_TIMEOUT_MS = 60_000;
-/** An agent that a script has just started responds within this time. */
-const FIRST_RESPONSE_MS = 3000;
 const RETRY_MS = 500;
 /** Transient errors, from a leader election or overload. */
 const TRANSIENT_ERRORS = new Set([
@@ -138,28 +136,24 @@ async function store(writer: KeyWriter, change: BulkChange, batch: readonly Inpu
 }
 
 /**
- * Writing the same keys again is harmless, so an unknown outcome is retried too. An address at which no agent has ever
- * responded is probably wrong, and is given up soon.
+ * Writing the same keys again is harmless, so an unknown outcome is retried too. So is an agent that has never
+ * responded, as scripts start one and import at once.
  */
 function retryingSender(client: Client): Send {
-  let hasResponded = false;
-  const limitMs = (): number => (hasResponded ? RETRY_TIMEOUT_MS : FIRST_RESPONSE_MS);
   return async (...request) => {
-    const startedAt = performance.now();
-    for (let announcedMs = 0; ;) {
-      const waitedMs = performance.now() - startedAt;
+    const deadline = performance.now() + RETRY_TIMEOUT_MS;
+    for (let isFirst = true; ; isFirst = false) {
+      const isLate = performance.now() >= deadline;
       let problem: CommandFailed;
       try {
         const reply = await client.request(...request);
-        hasResponded = true;
-        if (waitedMs >= limitMs() || !TRANSIENT_ERRORS.has(String(toRecord(reply.bytes)["error"]))) return reply;
+        if (isLate || !TRANSIENT_ERRORS.has(String(toRecord(reply.bytes)["error"]))) return reply;
         problem = failure(reply);
       } catch (cause) {
-        if (waitedMs >= limitMs() || !(cause instanceof Unreachable)) throw cause;
+        if (isLate || !(cause instanceof Unreachable)) throw cause;
         problem = cause;
       }
-      if (announcedMs !== limitMs()) say.warn(`Retrying for up to ${limitMs() / 1000} s: ${problem.message}`);
-      announcedMs = limitMs();
+      if (isFirst) say.warn(`Retrying for up to ${RETRY_TIMEOUT_MS / 1000} s: ${problem.message}`);
       await Bun.sleep(RETRY_MS);
     }
   };
