@@ -155,6 +155,21 @@ test("a write asks for a short idempotency result until a response is lost, and 
   expect(outcome).toBeInstanceOf(OutcomeUnknownError);
 });
 
+test("a write from a web page has only headers that the CORS policy of 0.7.0 allows", async () => {
+  const names: string[] = [];
+  Object.assign(globalThis, { origin: "https://shop.example" });
+  await clientOf((_, { headers }) => (names.push(...headers.keys()), json({ modify_index: 7 })))
+    .kv.put("k", "v")
+    .finally(() => Reflect.deleteProperty(globalThis, "origin"));
+  expect(names.toSorted()).toEqual([
+    "content-type",
+    "idempotency-key",
+    "x-konsul-forward",
+    "x-konsul-token",
+    "x-request-id",
+  ]);
+});
+
 test("a lock is acquired through rate limits, and at an agent that rejects the idempotency key of a session", async () => {
   const responses = [failure("rate_limited", 429)];
   const konsul = clientOf(async ({ pathname }, { method, headers, signal }) => {
