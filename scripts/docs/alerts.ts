@@ -7,7 +7,6 @@ const RULES = join(import.meta.dir, "..", "..", "monitoring", "prometheus", "raf
 
 interface Rule {
   readonly alert: string;
-  readonly expr: string;
   readonly for?: string;
   readonly labels: { readonly severity: string };
   readonly annotations: { readonly summary: string; readonly action: string };
@@ -25,14 +24,14 @@ export function alertsReference(): string {
   return blocks(...alerts.map(sectionOf));
 }
 
-function sectionOf({ alert, expr, for: duration, labels, annotations }: Rule): string {
+function sectionOf({ alert, for: duration, labels, annotations }: Rule): string {
   const meaning = annotations.summary
     .replace(/\{\{ if [^}]*\}\}(.*)\{\{ else \}\}(.*)\{\{ end \}\}/, "$1, or $2")
     .replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => code(label.toUpperCase()))
     .replaceAll(/\{\{ \$value[^}]*\}\}/g, code("VALUE"));
+  const delay = duration === undefined ? "" : `, after ${duration}`;
   const lines = [
-    `- **Meaning** (${labels.severity}): ${sentence(meaning)}`,
-    `- **Condition**: ${code(expr)}${duration === undefined ? "" : ` for ${duration}`}`,
+    `- **Meaning** (${labels.severity}${delay}): ${sentence(meaning)}`,
     `- **Resolution**: ${sentence(annotations.action)}`,
   ];
   return blocks(`### ${alert}`, lines.join("\n"));
