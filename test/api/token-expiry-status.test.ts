@@ -59,7 +59,7 @@ function withTokens(hoursByName) {
       { description: "", expiresAt: hours * HOUR_MS, createIndex: 1 },
     ]),
   );
-  const seen = { hour: 0, reads: 0, steps: 0 };
+  const seen = { hour: 0, reads: 0, steps: 0, hasCaughtUp: true };
   const acl = {
     token: (name) => ((seen.reads += 1), rows.get(name)),
     tokens: () => rows,
@@ -68,7 +68,8 @@ function withTokens(hoursByName) {
   };
   const lists = { run: async (steps) => void (seen.steps += [...steps].length) };
   const clock = { wall: () => seen.hour * HOUR_MS };
-  const tokens = new ExpiringTokens({ replica: { fsm: { acl, stateIndex: 1 }, lists }, clock });
+  const replica = { fsm: { acl, stateIndex: 1 }, lists, hasCaughtUp: () => seen.hasCaughtUp };
+  const tokens = new ExpiringTokens({ replica, clock });
   const at = async (hour) => {
     seen.hour = hour;
     await tokens.poll();
@@ -102,4 +103,14 @@ test("100,000 tokens are scanned in steps and seldom, and a status reads only th
   expect([seen.steps, seen.reads]).toEqual([200_000, 200]);
   for (const { accessor } of soonest) rows.delete(accessor);
   expect((await at(700.1)).soonest[0].accessor).toBe("t99899");
+});
+
+test("a server that starts slowly scans its tokens as soon as it has caught up", async () => {
+  const { at, seen } = withTokens({ month: 720 });
+  seen.hasCaughtUp = false;
+  await at(0);
+  expect(seen.steps).toBe(0);
+  seen.hasCaughtUp = true;
+  await at(0.001);
+  expect(seen.steps).toBe(1);
 });

@@ -19,7 +19,7 @@ export interface ExpiringToken extends Pick<AclTokenRow, "description" | "expire
 }
 
 interface ExpiringTokensOptions {
-  readonly replica: Pick<Replica, "fsm" | "lists">;
+  readonly replica: Pick<Replica, "fsm" | "lists" | "hasCaughtUp">;
   readonly history: Pick<History, "indexAt"> | undefined;
   readonly clock: Pick<Clock, "wall">;
 }
@@ -55,6 +55,8 @@ export class ExpiringTokens {
   /** Call this every few seconds. */
   async poll(): Promise<void> {
     const { replica, clock } = this.#options;
+    // A scan of a state that is still loading would miss tokens until the next one.
+    if (!replica.hasCaughtUp()) return;
     const now = clock.wall();
     const hour = Math.floor(now / HOUR_MS);
     this.#indexByHour.set(hour, replica.fsm.stateIndex);
