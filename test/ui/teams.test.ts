@@ -89,13 +89,15 @@ describe.if(requires(BROWSER))("a team in the browser", () => {
   test("a slow agent accepts a valid token", async () => {
     const page = await open("service?name=payments-api", "");
     await page.getByLabel("Token").waitFor();
+    const seen = Promise.withResolvers();
     await page.route("**/cluster/attention", async (route) => {
-      await Bun.sleep(4000);
+      await Promise.all([Bun.sleep(4000), seen.promise]);
       await route.continue().catch(() => undefined);
     });
     await page.getByLabel("Token").fill(tokens.payments);
     await page.keyboard.press("Enter");
     await sees(page, "Checking the token");
+    seen.resolve();
     expect(await page.getByRole("alert").count()).toBe(0);
     await page.getByLabel("Token").waitFor({ state: "detached" });
     await sees(page, "eu-central-prod");
