@@ -81,14 +81,15 @@ test("a secret is hidden in any spelling", async () => {
   expect((await send(leader, "PUT /v1/acl/auth-method/k", body)).body.Config).toEqual(Config);
 });
 
-test("TokenLocality reads back as it was written, also if it was left out", async () => {
+test("TokenLocality reads back as it was written, and as empty if it was left out", async () => {
   const Config = { JWTValidationPubKeys: [pemOf(KEY)], JWTSupportedAlgs: ["ES256"], BoundAudiences: ["a"] };
-  for (const TokenLocality of [undefined, "global", "local", undefined]) {
+  for (const TokenLocality of [undefined, "global", "local", "", undefined]) {
     await send(agents[0], "PUT /v1/acl/auth-method", { Name: "l", Type: "jwt", TokenLocality, Config });
     const listed = (await send(agents[1], "GET /v1/acl/auth-methods")).body.find(({ Name }) => Name === "l");
     const { body } = await send(agents[1], "GET /v1/acl/auth-method/l");
-    expect([listed.TokenLocality, body.TokenLocality, body.Config]).toEqual([TokenLocality, TokenLocality, Config]);
-    expect((await send(cluster.leader, "GET /acl/auth-methods/l")).body.token_locality).toBe(TokenLocality ?? "local");
+    const written = TokenLocality ?? "";
+    expect([listed.TokenLocality, body.TokenLocality, body.Config]).toEqual([written, written, Config]);
+    expect((await send(cluster.leader, "GET /acl/auth-methods/l")).body.token_locality).toBe(written || "local");
   }
 });
 

@@ -52,10 +52,6 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   "0.5.0": [
     CHANGED_FLAGS,
     [
-      /auth-method.*\.TokenLocality: is missing$/,
-      "a method that was written without it read back as local, so Terraform never converged: as in Consul, it is omitted",
-    ],
-    [
       /^instance cache cache: was .*"status":"passing".*, is .*"status":"critical"/,
       "after a total loss, a dead client agent's instance came back as passing: it is critical until the agent connects",
     ],

@@ -94,10 +94,13 @@ export function storedConfig({ config }: { readonly config: string }): Readonly<
   return isObject(stored) ? stored : {};
 }
 
-/** `TokenLocality` as Consul's API got it; undefined: it was left out, which means `local`. */
-export function writtenLocality(method: { readonly config: string; readonly isGlobal: boolean }): string | undefined {
+/**
+ * `TokenLocality` as Consul's API got it; empty: it was left out, which means `local`. Consul omits it then, but the
+ * field is a released one, and Go clients such as Terraform decode both forms alike.
+ */
+export function writtenLocality(method: { readonly config: string; readonly isGlobal: boolean }): string {
   if (method.isGlobal) return "global";
-  return storedConfig(method)[WITHOUT_LOCALITY] === true ? undefined : "local";
+  return storedConfig(method)[WITHOUT_LOCALITY] === true ? "" : "local";
 }
 
 /** A method's configuration for a response. Only a caller who may write ACLs sees its secrets. */

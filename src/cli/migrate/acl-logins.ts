@@ -77,7 +77,7 @@ async function planMethods(
 }
 
 function withLocality(method: Method): Method {
-  return { ...method, TokenLocality: method.TokenLocality ?? "local" };
+  return { ...method, TokenLocality: method.TokenLocality === "global" ? "global" : "local" };
 }
 
 /**
