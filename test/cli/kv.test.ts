@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "bun:test";
 import { startAgent, startCluster, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
+import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { konsul, startCommand } from "./command.ts";
 
@@ -77,7 +78,8 @@ describe("kv import", () => {
   test("announces its retries, and waits for an agent that starts late", async () => {
     const input = file('{"key":"r/a","value":"1"}');
     let requestCount = 0;
-    const serve = (port) =>
+    const [port] = freePorts(1);
+    const serve = () =>
       Bun.serve({
         hostname: "127.0.0.1",
         port,
@@ -89,8 +91,8 @@ describe("kv import", () => {
           return fetch(agent.url + pathname + search, { method, headers, body: await request.bytes() });
         },
       });
-    const proxy = serve(0);
-    const { origin: url, port } = proxy.url;
+    const proxy = serve();
+    const url = proxy.url.origin;
     expect(await konsul(["kv", "import", input], { url })).toMatchObject({
       code: 0,
       problems: expect.stringContaining("Retrying for up to 60 s: Unknown"),
@@ -99,7 +101,8 @@ describe("kv import", () => {
     await using early = startCommand(["kv", "import", file('{"key":"r/b","value":"2"}')], { url });
     const { value: warning } = await early.stderr.getReader().read();
     expect(new TextDecoder().decode(warning)).toMatch(/Retrying for up to 60 s: .*connection refused/);
-    using _ = serve(Number(port));
+    await Bun.sleep(5000);
+    using _ = serve();
     expect(await early.exited).toBe(0);
     expect(await stored()).toEqual({ "r/a": "1", "r/b": "2" });
   });
