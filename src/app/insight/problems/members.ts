@@ -91,7 +91,7 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
       }
       if (fullDisks.isQuorumFull) {
         const text =
-          "No majority of the servers has room, so only deletes are accepted. Delete keys or free disk space: writes resume once the reserve, limits.disk_reserve_bytes, is free.";
+          "No majority of the servers has room, so only deletes are accepted. Delete keys or free disk space: writes resume once the reserve, limits.disk_reserve_bytes, is available again.";
         return { ...full, stage: "rejecting", text };
       }
       const text = "Writes continue while a majority of the servers has room. Free disk space, or enlarge the volume.";
