@@ -54,10 +54,13 @@ describe.if(requires(BROWSER))("a team in the browser", () => {
 
   test.each(["", "service?name=payments-api"])("another team's change is folded away on /ui/%s", async (path) => {
     const page = await open(path, ROOT);
+    // Until the outages have loaded, a service's page lists this key among its recent changes.
+    const ofOutage = page.locator(".changes", { hasText: "Changes before the" }).filter({ hasText: YAML }).first();
+    await ofOutage.waitFor();
     await sees(page, YAML);
     const shown = await page.locator(".change-row").filter({ visible: true }).allTextContents();
     expect(shown.filter((row) => !row.startsWith("payments/"))).toEqual([]);
-    await page.locator(".changes", { hasText: YAML }).first().locator("summary").click();
+    await ofOutage.locator("summary").click();
     await sees(page, FLAG);
   });
 
