@@ -4,7 +4,7 @@ import {
   changedNodes,
   healthCheck,
   healthOutput,
-  nodeInput,
+  ownerInput,
   registration,
   SERF_HEALTH,
   type CheckRow,
@@ -401,9 +401,9 @@ export class MachineKeeper {
     for (let at = 0; at < results.length; at += RESULTS_MAX)
       commands.push({ kind: "registry-report", results: results.slice(at, at + RESULTS_MAX) });
     // After a restore there is no check yet.
-    for (const name of names)
-      if (this.#statusOf(name) === undefined && fsm.registry.node(name)?.kind === "machine")
-        commands.push(registration(nodeInput(name), { checks: [healthCheck(status)], skipNodeUpdate: true }));
+    for (const node of names.map((name) => fsm.registry.node(name)))
+      if (node?.kind === "machine" && this.#statusOf(node.name) === undefined)
+        commands.push(registration(ownerInput(node), { checks: [healthCheck(status)], skipNodeUpdate: true }));
     const outcomes = await Promise.all(commands.map(async (command) => write(command)));
     const failed = outcomes.find(({ kind }) => kind !== "done");
     return failed ?? { kind: "done", index: 0, result: { kind: "applied" } };

@@ -181,12 +181,14 @@ export class LocalServices extends Replica {
         this.#replace(wanted, own);
         this.#commit();
       },
-      onSynced: (key, { rows: synced, isCurrent, generation }) => {
+      onSynced: (key, { rows: synced, isCurrent, isCompared, generation }) => {
         const entry = store.entries.get(key);
+        if (entry === undefined) return;
         const agreed = synced.checks.filter(isMaintenance).map(({ id }) => id);
-        const agreedIn = agreed.length > 0 ? agreementIn(generation, history?.rollback) : 0;
-        const next = entry && { ...entry, isSynced: isCurrent, agreed, agreedIn };
-        if (next !== undefined && !Bun.deepEquals(next, entry)) store.put([next], false);
+        const isSeen = isCompared || agreed.some((id) => !entry.agreed.includes(id));
+        const agreedIn = isSeen ? agreementIn(generation, history?.rollback) : entry.agreedIn;
+        const next = { ...entry, isSynced: isCurrent, agreed, agreedIn: agreed.length > 0 ? agreedIn : 0 };
+        if (!Bun.deepEquals(next, entry)) store.put([next], false);
       },
       prepare: async () => {
         await this.#dropFormerNodes();

@@ -29,10 +29,19 @@ export interface LocalEntries {
   readonly hasCheck: (id: string) => boolean;
   /** Applies what others may change in the catalog. */
   readonly adopt: (key: EntryKey, catalog: CatalogEntry) => void;
-  /** The servers have these rows. `isCurrent`: the entry has not changed since. */
-  readonly onSynced: (key: EntryKey, synced: { rows: NodeRows; isCurrent: boolean; generation: number }) => void;
+  readonly onSynced: (key: EntryKey, synced: Synced) => void;
   /** Runs before anti-entropy. False: the agent does not know all of its services yet, so it must remove none. */
   readonly prepare: () => Promise<boolean>;
+}
+
+/** Rows that the servers have. */
+interface Synced {
+  readonly rows: NodeRows;
+  /** The entry has not changed since. */
+  readonly isCurrent: boolean;
+  /** The cache shows all rows. A write confirms only those that it changed: a restore may have lost the others. */
+  readonly isCompared: boolean;
+  readonly generation: number;
 }
 
 export interface CachedCatalog {
@@ -80,10 +89,11 @@ export class SyncedEntries {
     if (this.known.get(key)?.rows.isCopy === true) this.known.delete(key);
   }
 
-  markSynced(key: EntryKey, known: Known): void {
+  markSynced(key: EntryKey, known: Known, { isCompared = false } = {}): void {
     this.known.set(key, known);
     this.denied.delete(key);
-    this.#local.onSynced(key, { rows: known.rows, isCurrent: !this.unsynced.has(key), generation: this.#generation });
+    const isCurrent = !this.unsynced.has(key);
+    this.#local.onSynced(key, { rows: known.rows, isCurrent, isCompared, generation: this.#generation });
   }
 
   /** Has every entry sent in full, for when nothing shows what the node has kept. */
@@ -146,7 +156,7 @@ export class SyncedEntries {
       return "differs";
     }
     this.unsynced.delete(key);
-    this.markSynced(key, { rows, index: cache.index });
+    this.markSynced(key, { rows, index: cache.index }, { isCompared: true });
     if (isEmpty(rows)) this.known.delete(key);
     return "equal";
   }

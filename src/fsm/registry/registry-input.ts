@@ -15,6 +15,14 @@ export function nodeInput(name: string, fields: Partial<NodeInput> = {}): NodeIn
   };
 }
 
+/**
+ * An agent's node, for a registration with `skipNodeUpdate`. If the node's removal is applied first, the registration
+ * recreates it. Without its ID and kind, it would then be a foreign node with the agent's name.
+ */
+export function ownerInput({ name, id, address, kind }: NodeInput): NodeInput {
+  return nodeInput(name, { id, address, kind });
+}
+
 /** Clients and proxies take these names for folders, so that no path can name the service. Every API refuses them. */
 export function isFolderName(name: string): boolean {
   return name === "." || name === "..";

@@ -7,6 +7,7 @@ import {
   encodeCommand,
   healthCheck,
   nodeInput,
+  ownerInput,
   registration,
   registryScope,
   rowsOn,
@@ -14,6 +15,7 @@ import {
   withoutSecrets,
   type Command,
   type InstanceRow,
+  type NodeRow,
   type RegistryQueries,
   type RegistryRegister,
 } from "../../../fsm/index.ts";
@@ -74,7 +76,7 @@ export async function writeForMachine(
   // Authorisation may fail while the permissions of a token are unknown.
   const taken = await Promise.allSettled(decode(nodeWritesFormat, body).map(take));
   const isDone = taken.every((one) => one.status === "fulfilled" && one.value);
-  const services = [...ids].map((id) => ({ id, index: indexOfService(fsm, node, id) }));
+  const services = [...ids].map((id) => ({ id, index: indexOfService(fsm, node.name, id) }));
   return encode(writtenFormat, { isDone, index: registryIndex(fsm), services, denied, obstacle });
 }
 
@@ -120,7 +122,7 @@ function servicesIn({ registry }: Pick<Replica["fsm"], "registry">, command: Com
  * has only proved a join token, so with ACLs it gets no secrets of checks. Without ACLs it could read them in a backup.
  */
 export function servicesOf(fsm: Replica["fsm"], agent: Agent, hasAcls: boolean): Uint8Array {
-  const node = nodeOf(fsm, agent);
+  const node = nodeOf(fsm, agent)?.name;
   if (node === undefined) return EMPTY_BYTES;
   const { instances, checks } = rowsOn(fsm.registry, node);
   // The agent adopts the services that were already on its node, such as those from `konsul migrate`.
@@ -144,20 +146,20 @@ export function registryIndex({ registry }: Pick<Replica["fsm"], "registry">): L
   return Math.max(registry.indexOf(registryScope.everything), registry.indexOf(registryScope.nodes));
 }
 
-function nodeOf({ registry }: Pick<Replica["fsm"], "registry">, { name, id }: Agent): string | undefined {
+function nodeOf({ registry }: Pick<Replica["fsm"], "registry">, { name, id }: Agent): NodeRow | undefined {
   const node = registry.node(name);
-  return node?.kind === "machine" && node.id === id ? node.name : undefined;
+  return node?.kind === "machine" && node.id === id ? node : undefined;
 }
 
 /** The command as the client agent may write it; undefined: it concerns another node. No server runs these checks. */
-function aboutNode(command: Command, node: string): Command | undefined {
-  const isHere = (name: string): boolean => name.toLowerCase() === node.toLowerCase();
+function aboutNode(command: Command, node: NodeRow): Command | undefined {
+  const isHere = (name: string): boolean => name.toLowerCase() === node.name.toLowerCase();
   if (command.kind === "registry-register") {
     const { service, checks } = command;
     const isOwn = service === undefined || (isOfMachine(service) && copySourceOf(service) === undefined);
     if (!isHere(command.node.name) || !isOwn || checks.some(({ id }) => id === SERF_HEALTH)) return undefined;
     const unrun = checks.map((check) => ({ ...check, runner: "nobody" }) as const);
-    return { ...command, node: nodeInput(node), skipNodeUpdate: true, checks: unrun };
+    return { ...command, node: ownerInput(node), skipNodeUpdate: true, checks: unrun };
   }
   if (command.kind === "registry-deregister") {
     const isWhole = command.serviceId === undefined && command.checkId === undefined;
