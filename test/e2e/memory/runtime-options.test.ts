@@ -31,6 +31,15 @@ test.each([1, 64])("on a host with %d GiB, the options pace the collector", (gib
   expect(largeState).toBeWithin(185, 245);
 });
 
+test("with the options, compiled code survives a pause", () => {
+  const keptShare = (options) => {
+    const env = { ...options, BUN_JSC_useEagerCodeBlockJettisonTiming: "1", BUN_JSC_useConcurrentJIT: "0" };
+    return Number(Bun.spawnSync([process.execPath, join(import.meta.dir, "compiled-code.ts")], { env }).stdout);
+  };
+  expect(keptShare({})).toBeLessThan(0.5);
+  expect(keptShare(RUNTIME_OPTIONS)).toBeGreaterThanOrEqual(1);
+});
+
 describe.if(requires("linux"))("on Linux", () => {
   test("the allocator knows its options", () => {
     const env = { ...RUNTIME_OPTIONS, MIMALLOC_VERBOSE: "1" };
