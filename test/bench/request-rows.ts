@@ -2,8 +2,8 @@
 
 /** One request. In `name` and `body`, {n} is a number below `choices`, {ip} an address for it, and {unique} a new text. */
 export interface Step {
-  /** `txn` puts a key, and reads the oldest key of its prefix. */
-  readonly kind: "put" | "range" | "txn" | "dns" | "dns-tcp" | "GET" | "PUT";
+  /** `txn` puts a key, and reads the oldest key of its prefix. `puts` is a transaction of `want` puts below a key. */
+  readonly kind: "put" | "range" | "txn" | "puts" | "dns" | "dns-tcp" | "GET" | "PUT";
   /** Which agent gets an HTTP request or a DNS query. etcd's calls go to a follower. */
   readonly at?: "leader" | "follower" | "agent";
   /** A key, which is a prefix if it ends with a slash; a path; or a DNS name. */
@@ -83,9 +83,10 @@ export const ETCD_ROWS: readonly Row[] = [
     valueBytes: SMALL,
   }),
   row("put", "Put 100 B", [64, 1], put("small", 20_000, SMALL)),
-  row("put-medium", "Put 4 KB", [32, 1.1], put("medium", 5000, MEDIUM)),
+  row("put-medium", "Put 4 KB", [32, 0.9], put("medium", 5000, MEDIUM)),
   row("put-large", "Put 100 KB", [8, 0.75], put("large", 200, LARGE)),
   row("put-heavy", "Put 100 KB, 64 clients", [64, 0.75], put("large", 200, LARGE)),
+  row("txn-puts", "Transaction of 100 puts", [8, 1], { ...put("batch", 100, SMALL), kind: "puts", want: 100 }),
   row("txn", "Put and oldest of 1,500 keys", [16, 1], OLDEST_JOB),
   row("txn-burst", "The same, 1,000 clients", [1000, 1], OLDEST_JOB),
 ];
@@ -111,9 +112,11 @@ function get(name: string, mark: string, want: number, at: Step["at"] = "leader"
 }
 
 const CHANGE = register("s-big", "n{n}");
+const NODE_CHANGE: Step = { ...CHANGE, body: '{"Node":"n{n}","Address":"{ip}","NodeMeta":{"build":"{unique}"}}' };
 const KEY_CHANGE = putKey("leader", "small", 10_000, SMALL);
 const BIG = "/v1/health/service/s-big?passing";
 const LOOKUP: Step = { kind: "dns", at: "agent", name: "s{n}.service.consul", choices: 500, want: 3 };
+const AGENT_GET = get("/v1/kv/k/small/{n}", '"Key"', 1, "agent");
 const TEN = "/v1/health/service/s{n}?passing";
 
 /** 500 services of ten instances, and one of 1,000. Each instance has a check. */
@@ -140,6 +143,7 @@ export const CONSUL_ROWS: readonly Row[] = [
   row("checks", "6,000 checks", [1, 1.5], CHANGE, get("/v1/health/state/any", '"Name":"up"', 6000)),
   row("critical", "Critical checks", [1, 1], CHANGE, get("/v1/health/state/critical", "[]", 1)),
   row("services", "500 service names", [1, 1], CHANGE, get("/v1/catalog/services", '"http"', 501)),
+  row("nodes", "1,000 nodes", [1, 1], NODE_CHANGE, get("/v1/catalog/nodes", '"127.9.', 1000)),
   KEYS,
   {
     ...KEYS,
@@ -150,6 +154,8 @@ export const CONSUL_ROWS: readonly Row[] = [
   DNS,
   { ...DNS, id: "dns-cached", title: "The same, Consul caching", isCached: true },
   row("dns-tcp", "Agent: DNS over TCP", [16, 1], { ...LOOKUP, kind: "dns-tcp" }),
+  row("agent-get-1", "Agent: get, 1 client", [1, 1], AGENT_GET),
+  row("agent-get-32", "Agent: get, 32 clients", [32, 1], AGENT_GET),
   row("agent-get", "Agent: consistent get", [64, 1], get("/v1/kv/k/small/{n}?consistent", '"Key"', 1, "agent")),
   row("agent-health", "Agent: health of 10", [16, 1], get(TEN, '"Checks"', 10, "agent")),
   {

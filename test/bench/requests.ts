@@ -27,6 +27,9 @@ const WANTED = choice(
 );
 const SECONDS = seconds(loadSecondsMin(options));
 const SEEDING_CLIENTS = 32;
+/** Fewer writes would measure the compiler. A short `--warm-up` takes fewer. */
+const WARM_WRITES = Math.min(100_000, warmUp(20) * 5000);
+const COLD_AIM = 0.5;
 /** A system is at rest when it takes less than this share of a core. */
 const REST = { share: 0.25, ms: 200, tries: 25 };
 /** The aims of the rows are relative to etcd and Consul. Beside an earlier release, all rows have this one. */
@@ -115,11 +118,8 @@ async function measure({ rows, seed, startKonsul, startRival }: Api, peer: Build
   const syncs = new SlowSyncs();
   const own = await startKonsul({ name: "konsul", executable: KONSUL }, syncs.inside);
   const other = peer === undefined ? await startRival(syncs.inside) : await startKonsul(peer, syncs.inside);
-  for (const target of [own, other])
-    for (const [total, write] of seed)
-      await load(target, { ...(await target.flags([write])), total, "in-flight": SEEDING_CLIENTS, timeout: "10m" });
+  const lines: Record<string, unknown> = await prepare([own, other], seed);
   syncs.begin();
-  const lines: Record<string, unknown> = {};
   for (const row of rows.filter(isWanted)) {
     const { id, title, clients, aim, steps, nativeSteps = steps } = row;
     const pair = [contender(own, nativeSteps), contender(other, peer ? nativeSteps : steps, row.isCached)] as const;
@@ -136,6 +136,23 @@ async function measure({ rows, seed, startKonsul, startRival }: Api, peer: Build
     lines[id] = options.neighbourPerSecond ? { ...line, neighbourMs: compareNeighbours(samples) } : line;
   }
   return lines;
+}
+
+/** Writes the data, and warms the systems up. Returns the figures of the first writes, which also pay for compiling. */
+async function prepare(targets: readonly [Target, Target], [first, ...rest]: Seed): Promise<Record<string, unknown>> {
+  const write = ({ flags, ...target }: Target, [total, step]: Seed[number]): Contender => ({
+    ...target,
+    load: async () => load(target, { ...(await flags([step])), total, "in-flight": SEEDING_CLIENTS, timeout: "10m" }),
+  });
+  const shape = { clients: SEEDING_CLIENTS, seconds: 0 };
+  const pair = [write(targets[0], first), write(targets[1], first)] as const;
+  const samples = await inTurn(pair, { ...shape, rounds: 1 });
+  const { line } = compare(`Cold start: ${first[0]} puts`, { pair, samples, aim: COLD_AIM });
+  for (const target of targets) {
+    for (const one of rest) await write(target, one).load(shape);
+    for (let count = first[0]; count < WARM_WRITES; count += first[0]) await write(target, first).load(shape);
+  }
+  return { [`cold ${first[1].kind}`]: line };
 }
 
 /** Prints the latency of the neighbour's writes in all rounds, and returns its median for each system. */
@@ -183,7 +200,7 @@ function contender(target: Target, steps: readonly Step[], isCached?: boolean): 
 }
 
 /** Work that follows a load, such as a snapshot, counts for its own system and does not slow the other. */
-async function load({ pids }: Target, flags: GoFlags) {
+async function load({ pids }: Pick<Target, "pids">, flags: GoFlags) {
   const client = await startGoCase("requests", flags);
   const result = { ...(await client.finish()), cpuMicros: client.cpuMicros() };
   const cpu = (): number => pids().reduce((sum, pid) => sum + cpuOf(pid), 0);

@@ -185,6 +185,13 @@ func (c *caller) run(s step, number int) error {
 		return c.readRange(s, name)
 	case "txn":
 		return c.putAndReadOldest(s, name)
+	case "puts":
+		puts := make([]clientv3.Op, s.Want)
+		for at := range puts {
+			puts[at] = clientv3.OpPut(name+"/"+strconv.Itoa(at), valueOf(s.ValueBytes))
+		}
+		_, err := c.etcd.Txn(ctx).Then(puts...).Commit()
+		return err
 	case "dns", "dns-tcp":
 		return c.lookUp(s, name)
 	default:
