@@ -22,6 +22,7 @@ function tagListsOf(instances: Iterable<LocatedInstance>): readonly string[] {
 
 function cached(moment: RegistryMoment): object {
   return {
+    nodes: [...moment.nodes()],
     located: [...moment.instances()],
     placed: [...moment.placedInstances()],
     on: Array.from(moment.instancesOn("n1"), (one) => moment.place(one)),
@@ -37,6 +38,7 @@ function fresh({ registry }: KonsulFsm): object {
   const tagged = (checks: ReturnType<typeof registry.checksOn>): object =>
     checks.map((check) => ({ check, tags: registry.instance(check.service, check.instance)?.instance.tags ?? [] }));
   return {
+    nodes: registry.nodes(),
     located: placed.map(({ instance, node }) => ({ instance, node })),
     placed,
     on: registry.instancesOn("n1"),

@@ -42,6 +42,7 @@ export class Places {
   readonly #tagged: Table;
   readonly #versions = new OwnerVersions();
   readonly #joins: Joins = {
+    nodes: new JoinCache(this.#versions, ({ name }) => ({ node: name, service: "", instance: "" })),
     located: new JoinCache(this.#versions, ({ instance }) => instance),
     placed: new JoinCache(this.#versions, ({ instance }) => instance),
     checks: new JoinCache(this.#versions, ({ check }) => check),
@@ -140,6 +141,7 @@ export class Places {
 
   removeNode({ name, address, id, kind }: Pick<NodeRow, "name" | "address" | "id" | "kind">): void {
     this.#versions.change({ node: name, service: "", instance: "" });
+    this.#joins.nodes.delete(asciiLower(name));
     this.#addresses.delete(utf8(`${address}\0node\0${asciiLower(name)}`));
     if (id !== "") this.#addresses.delete(utf8(`${id}\0id\0${asciiLower(name)}`));
     if (isOfServer({ id, kind })) this.#addresses.delete(serverKey(name));
@@ -200,6 +202,7 @@ export class Places {
 
 /** What moments have read, by the key of its row. */
 type Joins = Readonly<{
+  nodes: JoinCache<NodeRow>;
   located: JoinCache<LocatedInstance>;
   placed: JoinCache<PlacedInstance>;
   checks: JoinCache<TaggedCheck>;

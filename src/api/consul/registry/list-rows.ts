@@ -2,7 +2,7 @@
 // judges a row each time, because another caller may have rendered it.
 import { checksWithoutNode } from "../../../app/index.ts";
 import { Serialized } from "../../../base/index.ts";
-import type { LocatedInstance, OutputGate, PlacedInstance, TaggedCheck } from "../../../fsm/index.ts";
+import type { LocatedInstance, NodeRow, OutputGate, PlacedInstance, TaggedCheck } from "../../../fsm/index.ts";
 import type { Fields } from "./read-registry.ts";
 import { catalogServiceFields, checkFields, nodeFields, serviceFields } from "./rows.ts";
 
@@ -19,12 +19,17 @@ export function listRowsOf(context: { readonly datacenter: string }): ListRows {
 
 class ListRows {
   readonly #datacenter: string;
+  readonly #nodes: Rendered<NodeRow> = new WeakMap();
   readonly #checks: Rendered<TaggedCheck> = new WeakMap();
   readonly #catalog: Forms<LocatedInstance> = { withNode: new WeakMap(), withoutNode: new WeakMap() };
   readonly #health: Forms<PlacedInstance> = { withNode: new WeakMap(), withoutNode: new WeakMap() };
 
   constructor(datacenter: string) {
     this.#datacenter = datacenter;
+  }
+
+  node(node: NodeRow): Serialized<Fields> {
+    return this.#nodes.get(node) ?? keep(this.#nodes, node, nodeFields(node, this.#datacenter));
   }
 
   check(tagged: TaggedCheck, gate: OutputGate): Serialized<Fields> {
