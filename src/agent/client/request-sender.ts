@@ -110,7 +110,7 @@ export class RequestSender {
     const given: [string, string][] = headers
       .filter(([name]) => !DROPPED_HEADERS.has(name))
       .map(([name, value]) => [name, value]);
-    const respond = (content: Uint8Array<ArrayBuffer> | ReadableStream<Uint8Array>): void =>
+    const respond = (content: Uint8Array | ReadableStream<Uint8Array>): void =>
       pending.done({
         kind: "answer",
         index,
@@ -118,7 +118,7 @@ export class RequestSender {
       });
     if (!hasMore) {
       this.#pending.delete(number);
-      return respond(new Uint8Array(body));
+      return respond(body);
     }
     pending.received = new IncomingBody({
       onRead: () => void this.#send({ kind: "read", number }),

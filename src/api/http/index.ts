@@ -14,7 +14,7 @@ export { RepeatedRejections } from "./repeated-rejections.ts";
 export { bodyOf, isJson, parseJson, readBytes, readDeclared } from "./body.ts";
 export { needsMetering } from "./budget/metered-body.ts";
 export { refusalOf } from "./budget/refusals.ts";
-export { sizedResponse, sizeOfResponse } from "./budget/response-size.ts";
+export { hasSmallBody, sizedResponse, sizeOfResponse } from "./budget/response-size.ts";
 export { CommonHeaders } from "./common-headers.ts";
 export {
   datacenterParameter,

@@ -1,4 +1,4 @@
-import { refusalOf, sizeOfResponse } from "../../../api/http/index.ts";
+import { hasSmallBody, refusalOf, sizeOfResponse } from "../../../api/http/index.ts";
 import { isStreamStatus } from "../../../app/index.ts";
 import { EMPTY_BYTES, type Clock } from "../../../base/index.ts";
 import { IncomingBody, OutgoingBody, WINDOW_BYTES } from "../../protocol/bodies.ts";
@@ -113,7 +113,7 @@ export class RequestReceiver {
   async #handle({ number, method, path, headers, body }: MessageOf<"request">, running: RunningRequest): Promise<void> {
     try {
       const given: [string, string][] = headers.map(([name, value]) => [name, value]);
-      const content = running.received?.stream ?? (body.length === 0 ? undefined : Buffer.from(body));
+      const content = running.received?.stream ?? (body.length === 0 ? undefined : body);
       const init = { method, headers: given, signal: running.abort.signal, ...(content && { body: content }) };
       const response = await this.#options.fetch(new Request(`http://machine${path}`, init));
       stopMetering(running);
@@ -127,8 +127,10 @@ export class RequestReceiver {
   async #reply(number: number, running: RunningRequest, response: Response): Promise<void> {
     const limits = running.isRead ? this.#options.limits : undefined;
     const head = this.#headOf(number, response);
-    const body: ReadableStream<Uint8Array> = response.body ?? new Response("").body ?? new ReadableStream();
-    const begun = await beginning(body, this.#options.clock);
+    // A stream would cost a small response more than all else.
+    const begun: Beginning = hasSmallBody(response, WHOLE_BYTES_MAX)
+      ? { isWhole: true, bytes: await response.bytes() }
+      : await beginning(response.body ?? new Blob().stream(), this.#options.clock);
     const refusal = limits?.refusalOfRead(begun.isWhole ? begun.bytes.length : heldBytesOf(response));
     if (refusal !== undefined) {
       this.#refuse(number, refusal);
