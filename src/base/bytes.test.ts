@@ -35,6 +35,20 @@ describe("ByteWriter and ByteReader", () => {
     reader.end();
   });
 
+  test.each([
+    { size: 100_000, other: 0, isView: true },
+    { size: 100_000, other: 1000, isView: true },
+    { size: 100_000, other: 2000, isView: false },
+    { size: 2000, other: 0, isView: false },
+  ])("a value of $size bytes beside $other others is a view: $isView", ({ size, other, isView }) => {
+    const value = crypto.getRandomValues(new Uint8Array(size).subarray(0, 1000));
+    const whole = new ByteWriter().raw(new Uint8Array(other)).bytes(new Uint8Array(value.buffer)).finish();
+    // The input is only a part of its buffer.
+    const read = new ByteReader(whole.subarray(other)).sharedBytes();
+    expect(read).toEqual(new Uint8Array(value.buffer));
+    expect(read.buffer === whole.buffer).toBe(isView);
+  });
+
   test("a byte order mark stays where it was", () => {
     const bytes = Uint8Array.of(0xef, 0xbb, 0xbf, 0x61);
     expect(utf8(fromUtf8(bytes))).toEqual(bytes);

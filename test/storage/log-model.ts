@@ -49,20 +49,23 @@ function nextEntry(last: EntryId & { readonly time: number }, term: number, data
   return { ...entry, chain: chainAfter(last.chain, entry) };
 }
 
+/** The workload in which some entries have 100 KB, so that each is a run of its own. */
+export const LARGE_WORKLOAD = 1011;
+
 /** Transaction `step` of the workload `seed`. It depends only on these and the model before it. */
 export function nextStep(model: LogModel, seed: number, step: number): LogStep {
   const prng = createPrng(seed * 1_000_003 + step);
   const operations: Persist[] = [];
   let after = model;
   for (let count = prng.between(1, 4); count > 0; count--) {
-    const operation = pickOperation(after, prng);
+    const operation = pickOperation(after, prng, seed === LARGE_WORKLOAD);
     operations.push({ ...operation, ticket: step });
     after = applyOperation(after, operation);
   }
   return { operations, after: { ...after, seq: model.seq + 1 } };
 }
 
-function pickOperation(model: LogModel, prng: Prng): Omit<Persist, "ticket"> {
+function pickOperation(model: LogModel, prng: Prng, hasLarge: boolean): Omit<Persist, "ticket"> {
   const last = lastOf(model);
   const { term } = model.hard;
   const roll = prng.float();
@@ -73,21 +76,22 @@ function pickOperation(model: LogModel, prng: Prng): Omit<Persist, "ticket"> {
   if (roll < 0.27 && model.entries.length > 1) {
     const truncateFrom = prng.between(model.base.index + 1, last.index + 1);
     const kept = model.entries.filter(({ index }) => index < truncateFrom);
-    return { truncateFrom, append: makeEntries(kept.at(-1) ?? model.base, prng, term) };
+    return { truncateFrom, append: makeEntries(kept.at(-1) ?? model.base, prng, term, hasLarge) };
   }
   if (roll < 0.32 && model.entries.length > 10) {
     const compactTo = defined(model.entries[prng.between(0, model.entries.length)], "an entry");
     return { compactTo };
   }
   if (roll < 0.33) return { reset: snapshotAt(model, last.index + prng.between(1, 50)) };
-  return { append: makeEntries(last, prng, term) };
+  return { append: makeEntries(last, prng, term, hasLarge) };
 }
 
-function makeEntries(from: EntryId & { readonly time: number }, prng: Prng, term: number): Entry[] {
+function makeEntries(from: EntryId & { readonly time: number }, prng: Prng, term: number, hasLarge: boolean): Entry[] {
   const entries: Entry[] = [];
   let last = from;
   for (let count = prng.between(1, 8); count > 0; count--) {
-    const size = prng.chance(0.05) ? prng.between(4000, 20_000) : prng.between(0, 400);
+    const usual = prng.chance(0.05) ? prng.between(4000, 20_000) : prng.between(0, 400);
+    const size = hasLarge && prng.chance(0.02) ? 100_000 : usual;
     const fill = prng.next() & 255;
     const entry = nextEntry(last, Math.max(term, last.term), new Uint8Array(size).fill(fill));
     entries.push(entry);

@@ -7,7 +7,7 @@ import { inspectLog } from "../../src/storage/log-inspection.ts";
 import { SEED } from "../fuzz.ts";
 import { requires } from "../requires.ts";
 import { Island } from "./island.ts";
-import { bootstrapModel, differenceToHead, nextStep } from "./log-model.ts";
+import { bootstrapModel, differenceToHead, LARGE_WORKLOAD, nextStep } from "./log-model.ts";
 
 const IS_LONG = process.env["KONSUL_LONG"] === "1";
 const CUTS = IS_LONG ? 300 : 24;
@@ -20,7 +20,13 @@ const CONTROL_CUTS = 6;
  */
 async function writeAndCut(island: Island, synchronous: "FULL" | "NORMAL", acks: number): Promise<number> {
   const child = Bun.spawn(
-    [process.execPath, join(import.meta.dir, "crash-child.ts"), join(island.mount, "data"), "11", synchronous],
+    [
+      process.execPath,
+      join(import.meta.dir, "crash-child.ts"),
+      join(island.mount, "data"),
+      String(LARGE_WORKLOAD),
+      synchronous,
+    ],
     { stdout: "pipe", stderr: "ignore" },
   );
   let last = 0;
@@ -61,7 +67,7 @@ function recover(island: Island): number {
   if (found.kind === "pristine") return 0;
   if (found.kind !== "good") return -1;
   let model = bootstrapModel();
-  while (model.seq < found.head.seq) model = nextStep(model, 11, model.seq).after;
+  while (model.seq < found.head.seq) model = nextStep(model, LARGE_WORKLOAD, model.seq).after;
   if (found.head.seq > 0) expect(differenceToHead(model, found.head, found.log.entries)).toBeUndefined();
   return found.head.seq;
 }

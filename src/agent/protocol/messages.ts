@@ -117,7 +117,14 @@ export const messageFormat = union({
   }),
 
   /** Agent: a forwarded request. `hasMore`: parts of the body follow. */
-  request: record({ number: u53, method: text(32), path: text(0xff_ffff), headers, body: bytes(), hasMore: flag }),
+  request: record({
+    number: u53,
+    method: text(32),
+    path: text(0xff_ffff),
+    headers,
+    body: format.sharedBytes(),
+    hasMore: flag,
+  }),
   answer: record({
     number: u53,
     status: u16,

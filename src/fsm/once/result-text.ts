@@ -8,6 +8,8 @@ export function resultToText(result: unknown): string {
 }
 
 export function resultFromText(text: string): unknown {
+  // A reviver is ten times slower, and most results have no such value.
+  if (!text.includes('{"~')) return JSON.parse(text);
   return JSON.parse(text, (_, value: unknown) => {
     if (typeof value !== "object" || value === null) return value;
     if ("~n" in value && typeof value["~n"] === "string") return BigInt(value["~n"]);
