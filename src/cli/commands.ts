@@ -10,6 +10,7 @@ import { LOGIN_COMMANDS } from "./commands/login.ts";
 import { OPERATIONS_COMMANDS } from "./commands/operations.ts";
 import { MACHINE_COMMANDS, SERVICE_COMMANDS } from "./commands/services.ts";
 import { SESSION_COMMANDS } from "./commands/sessions.ts";
+import { withWideFlag } from "./commands/wide-flag.ts";
 
 /** All commands, in the order of the help and the reference. */
 export const COMMANDS: readonly Command[] = [
@@ -30,7 +31,9 @@ export const COMMANDS: readonly Command[] = [
     positionals: [{ name: "SHELL", help: "bash, zsh or fish" }],
     load: async () => async (args) => (await import("./completion.ts")).completion(args, COMMANDS),
   }),
-].map(withDatacenterFlag);
+]
+  .map(withWideFlag)
+  .map(withDatacenterFlag);
 
 /** The summary of each command group. */
 export const GROUPS: ReadonlyMap<string, string> = new Map([

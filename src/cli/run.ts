@@ -1,6 +1,7 @@
 import { withTarget } from "./agent-api/target.ts";
 import { parseArguments } from "./arguments.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
+import { layOutFor } from "./terminal/layout.ts";
 import { say } from "./terminal/messages.ts";
 import { print } from "./terminal/output.ts";
 import { missingSubcommand, nodeAt, resolveCommand, type CommandNode } from "./tree.ts";
@@ -32,6 +33,7 @@ async function printHelp(node: CommandNode, isRequested: boolean): Promise<numbe
 async function execute(node: CommandNode, rest: readonly string[]): Promise<number> {
   if (node.command === undefined) throw new UsageError(missingSubcommand(node));
   const args = parseArguments(node.command, rest);
+  layOutFor(args);
   const callsAgent = node.command.flags.some(({ name }) => name === "http-addr");
   if (callsAgent) await warnOfVariables();
   const handle = await node.command.load();

@@ -1,12 +1,14 @@
 import { printable } from "../../base/index.ts";
 import type { ParsedArgs } from "../command.ts";
-import { paint, paintState } from "./colours.ts";
 import { say } from "./messages.ts";
-import { stdout } from "./standard-output.ts";
+import { stdout, type OutputChannel } from "./standard-output.ts";
+import { table } from "./table.ts";
+
+export { table };
 
 /** The human-readable form of a result. */
 export interface TextOutput {
-  /** The requested data, for standard output. */
+  /** The requested data, for standard output. It is printed unchanged, so sentences in it need `wrap`. */
   readonly text?: string;
   /** Messages about what was done, for standard error. */
   readonly note?: string | readonly string[];
@@ -37,28 +39,16 @@ export function print(line: string): void {
   stdout.write(`${line}\n`);
 }
 
-/** A plain table. With colours, the header is bold and states are coloured. */
-export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const cells = rows.map((row) => row.map(printable));
-  const widths = head.map((name, at) => Math.max(name.length, ...cells.map((row) => Bun.stringWidth(row[at] ?? ""))));
-  const line = (row: readonly string[], show: (cell: string) => string): string => {
-    const padded = row.map((cell, at) =>
-      at === row.length - 1 ? cell : cell + " ".repeat(Math.max(0, (widths[at] ?? 0) - Bun.stringWidth(cell))),
-    );
-    return padded.map(show).join("  ").trimEnd();
-  };
-  const first = paint(
-    "bold",
-    line(head, (name) => name),
-  );
-  return [first, ...cells.map((row) => line(row, paintState))].join("\n");
-}
-
 /** The fields of an object, one per row. */
-export function fieldTable(fields: Readonly<Record<string, unknown>>, head = "FIELD"): string {
+export function fieldTable(
+  fields: Readonly<Record<string, unknown>>,
+  head = "FIELD",
+  channel: OutputChannel = stdout,
+): string {
   return table(
     [head, "VALUE"],
     Object.entries(fields).map(([name, value]) => [name, text(value)]),
+    { channel },
   );
 }
 

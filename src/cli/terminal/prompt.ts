@@ -3,6 +3,7 @@ import { createInterface } from "node:readline";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
 import { stderr, stdout } from "./standard-output.ts";
+import { wrap } from "./wrap.ts";
 
 /** Whether to ask before destroying data. Only a person is asked: a script must not be held up. */
 export function shouldPrompt(args: ParsedArgs): boolean {
@@ -28,7 +29,7 @@ function isGroupLeader(): boolean {
 
 /** Returns if the user agrees. @throws CommandFailed */
 export async function confirmOrCancel(question: string): Promise<void> {
-  stderr.write(`${question} [y/N] `);
+  stderr.write(`${wrap(`${question} [y/N]`, stderr)} `);
   const lines = createInterface({ input: process.stdin, terminal: false });
   const first = await lines[Symbol.asyncIterator]().next();
   lines.close();

@@ -8,7 +8,7 @@ const DIRECT_BYTES_MAX = 4096;
  * Standard output or standard error. `process.stdout` loads Node's streams, which takes a short command a third of its
  * time. So the first write goes to the descriptor directly, if it is short, and only later ones use the stream.
  */
-class OutputChannel {
+export class OutputChannel {
   readonly #descriptor: 1 | 2;
   readonly #onError: (cause: unknown) => void;
   #stream: NodeJS.WriteStream | undefined;
@@ -23,6 +23,11 @@ class OutputChannel {
     // Only the stream knows for sure, but files, pipes and the null device can be ruled out without it.
     const target = fstatSync(this.#descriptor);
     return target.isCharacterDevice() && target.rdev !== statSync("/dev/null").rdev && this.#open().isTTY;
+  }
+
+  /** The present width of a terminal. Undefined: this is no terminal, or it does not know its width. */
+  get columns(): number | undefined {
+    return (this.isTerminal && this.#open().columns) || undefined;
   }
 
   /** `done` is called when the output is taken. */

@@ -1,6 +1,7 @@
 import { CommandFailed } from "../errors.ts";
 import { say } from "./messages.ts";
 import { stdout } from "./standard-output.ts";
+import { wrap } from "./wrap.ts";
 
 const HOME = "\u001B[H";
 const CLEAR = "\u001B[2J";
@@ -34,7 +35,10 @@ export async function watchScreen(intervalMs: number, draw: () => Promise<string
 
 /** Overwrites the old text line by line, as a cleared screen would flicker. */
 function showInPlace(shown: string): void {
-  stdout.write(`${HOME}${shown.replaceAll("\n", `${TO_LINE_END}\n`)}${TO_LINE_END}\n${TO_END}`);
+  const { columns } = stdout;
+  // After a full line the cursor is still on its last character, which erasing would remove.
+  const lines = shown.split("\n").map((line) => (Bun.stringWidth(line) === columns ? line : line + TO_LINE_END));
+  stdout.write(`${HOME}${lines.join("\n")}\n${TO_END}`);
 }
 
 function showBelow(shown: string): void {
@@ -47,7 +51,7 @@ async function drawOrReport(draw: () => Promise<string>): Promise<string> {
     return await draw();
   } catch (cause) {
     if (!(cause instanceof CommandFailed)) throw cause;
-    if (stdout.isTerminal) return `konsul: ${cause.message}`;
+    if (stdout.isTerminal) return wrap(`konsul: ${cause.message}`);
     say.error(cause.message);
     return "";
   }
