@@ -2,10 +2,11 @@ import { AGENT_FLAGS, DATACENTER_FLAG, JSON_FLAG, synopsisOf, type Command, type
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { STORE_FLAGS } from "../../src/cli/commands/backup.ts";
 import { FOR_ANY_DATACENTER } from "../../src/cli/commands/datacenter-flag.ts";
+import { WIDE_FLAG } from "../../src/cli/commands/wide-flag.ts";
 import { EXAMPLES } from "../../src/cli/examples.ts";
 import { anchorOf, blocks, code, plain, sentence, table } from "./markdown.ts";
 
-const SHARED_FLAGS = [[JSON_FLAG], AGENT_FLAGS, [DATACENTER_FLAG], STORE_FLAGS];
+const SHARED_FLAGS = [[JSON_FLAG], [WIDE_FLAG], AGENT_FLAGS, [DATACENTER_FLAG], STORE_FLAGS];
 /** A description that the command's usage already gives, as in `konsul acl role get NAME`. */
 const SELF_EVIDENT = /^(?:name|ID) of the [a-z ]+$/;
 
@@ -13,9 +14,10 @@ const SELF_EVIDENT = /^(?:name|ID) of the [a-z ]+$/;
 export function commonFlagsReference(): string {
   const head = ["Flag", "Description"];
   return blocks(
-    table(head, [JSON_FLAG, ...AGENT_FLAGS, DATACENTER_FLAG].map(cellsOf)),
+    table(head, [JSON_FLAG, WIDE_FLAG, ...AGENT_FLAGS, DATACENTER_FLAG].map(cellsOf)),
     [
       `- \`--json\`: all commands but ${namesOf((one) => !accepts(one, [JSON_FLAG]))}.`,
+      `- \`--wide\`: ${namesOf((one) => accepts(one, [WIDE_FLAG]))}.`,
       `- \`--datacenter\`: ${FOR_ANY_DATACENTER.map(code).join(", ")}.`,
       `- The others: all but ${namesOf((one) => !accepts(one, AGENT_FLAGS))}.`,
     ].join("\n"),

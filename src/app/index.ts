@@ -212,6 +212,7 @@ export {
   settledBootstrapIndex,
   initialTokenHashOf,
   whyNoInitialToken,
+  isInitialToken,
 } from "./initial-token.ts";
 export { hashSecret } from "./secret-hash.ts";
 export {

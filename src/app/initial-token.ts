@@ -45,6 +45,12 @@ export function configuredTokenHash(access: InitialToken): string | undefined {
     : access.initialManagementTokenHash.replace("sha256:", "").toLowerCase();
 }
 
+/** Whether this is the secret of the configured token. A variable that was not expanded is no secret. */
+export function isInitialToken(access: InitialToken, secret: string | undefined): boolean {
+  if (secret === undefined || isPlaceholder(access.initialManagementToken)) return false;
+  return hashSecret(secret) === configuredTokenHash(access);
+}
+
 /** Whether this cluster is about to create the configured bootstrap token, as far as this server knows. */
 export function isInitialTokenDue({ access, replica }: Omit<InitialTokenContext, "clock">): boolean {
   return (

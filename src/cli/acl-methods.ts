@@ -10,6 +10,7 @@ import { UsageError } from "./errors.ts";
 import { readText } from "./input.ts";
 import { say } from "./terminal/messages.ts";
 import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
+import { wrap } from "./terminal/wrap.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -91,9 +92,11 @@ function dryRunText({ allowed, problem, subject, claims, fields, rules, grants }
   const tables = [
     fieldTable(toFields(claims), "CLAIM"),
     fieldTable(toFields(fields), "SELECTOR FIELD"),
-    table(["RULE", "MATCHES", "BIND TYPE", "BINDING", "SELECTOR", "PROBLEM"], results),
+    table(["RULE", "MATCHES", "BIND TYPE", "BINDING", "SELECTOR", "PROBLEM"], results, {
+      optional: ["SELECTOR", "BIND TYPE", "BINDING"],
+    }),
   ];
-  return [...tables.filter((one) => one.includes("\n")), printable(verdict)].join("\n\n");
+  return [...tables.filter((one) => one.includes("\n")), wrap(printable(verdict))].join("\n\n");
 }
 
 function named(kind: string, list: unknown): readonly string[] {
@@ -133,7 +136,9 @@ export async function ruleList(args: ParsedArgs): Promise<number> {
   for (const { id, warning } of args.has("json") ? [] : rules)
     if (typeof warning === "string") say.warn(`${text(id)}: ${warning}`);
   const rows = rowsOf(shown, ["id", "auth_method", "bind_type", "binding", "selector"]);
-  return printResult(args, body, { text: table(["ID", "METHOD", "BIND TYPE", "BINDING", "SELECTOR"], rows) });
+  return printResult(args, body, {
+    text: table(["ID", "METHOD", "BIND TYPE", "BINDING", "SELECTOR"], rows, { optional: ["SELECTOR", "BIND TYPE"] }),
+  });
 }
 
 export async function ruleGet(args: ParsedArgs): Promise<number> {

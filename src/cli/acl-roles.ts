@@ -27,7 +27,9 @@ export async function roleList(args: ParsedArgs): Promise<number> {
   const roles = Array.isArray(body["roles"]) ? body["roles"].map(toFields) : [];
   const shown = roles.map((role) => ({ ...role, identities: identityTexts(role) }));
   const rows = rowsOf(shown, ["name", "policies", "identities", "description"]);
-  return printResult(args, body, { text: table(["NAME", "POLICIES", "IDENTITIES", "DESCRIPTION"], rows) });
+  return printResult(args, body, {
+    text: table(["NAME", "POLICIES", "IDENTITIES", "DESCRIPTION"], rows, { optional: ["DESCRIPTION"] }),
+  });
 }
 
 export async function roleGet(args: ParsedArgs): Promise<number> {

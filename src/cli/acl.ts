@@ -81,7 +81,11 @@ export async function tokenList(args: ParsedArgs): Promise<number> {
     EXPIRES: "expires_at",
     ...Object.fromEntries(more),
   };
-  return printResult(args, body, { text: table(Object.keys(columns), rowsOf(tokens, Object.values(columns))) });
+  return printResult(args, body, {
+    text: table(Object.keys(columns), rowsOf(tokens, Object.values(columns)), {
+      optional: ["AGE", "METHOD", "IDENTITIES", "EXPIRES", "SUBJECT", "ROLES", "POLICIES"],
+    }),
+  });
 }
 
 /** In its largest unit. */

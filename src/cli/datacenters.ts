@@ -39,6 +39,7 @@ export async function list(args: ParsedArgs): Promise<number> {
   const shown = table(
     ["NAME", "STATE", "ROUND TRIP MS", "ADDRESSES", "CA"],
     rows.map((row) => row.map((cell) => cell || "-")),
+    { optional: ["CA", "ROUND TRIP MS", "ADDRESSES"] },
   );
   const note = all.length === 0 ? `${text(body["datacenter"])} has no links` : all.flatMap(notesOf).map(printable);
   return printResult(args, body, { text: shown, note });

@@ -4,7 +4,12 @@ import type { Flag } from "./command.ts";
 import { GROUPS } from "./commands.ts";
 import { EXAMPLES } from "./examples.ts";
 import { isColoured, paint } from "./terminal/colours.ts";
+import { widthOf } from "./terminal/layout.ts";
+import { hang, wrap } from "./terminal/wrap.ts";
 import { cittyArguments, nodeAt, type CommandNode } from "./tree.ts";
+
+/** Beside a wider column of flags, a description has no room. */
+const LEAD_SHARE_MAX = 0.6;
 
 /** The text of `--help`. citty renders the usage; it has no flag sections, notes or examples. */
 export async function helpOf(node: CommandNode): Promise<string> {
@@ -18,15 +23,29 @@ export async function helpOf(node: CommandNode): Promise<string> {
     args: command === undefined ? {} : cittyArguments({ ...command, flags: sections.get(undefined) ?? [] }),
     ...(subcommands.length === 0 ? {} : { subCommands: Object.fromEntries(subcommands) }),
   });
+  const note = path.length === 0 ? "Exit codes: 0 success, 1 failure, 2 usage error." : command?.note;
   const examples = EXAMPLES[path.join(" ")]?.lines;
   return [
-    (isColoured() ? usage : stripVTControlCharacters(usage)).replaceAll(/ +$/gm, "").trimEnd(),
-    ...[...sections].flatMap(([title, flags]) => (title === undefined ? [] : [block(title, flagLines(flags))])),
-    path.length === 0 ? "Exit codes: 0 success, 1 failure, 2 usage error." : command?.note,
+    fitted((isColoured() ? usage : stripVTControlCharacters(usage)).replaceAll(/ +$/gm, "").trimEnd()),
+    ...[...sections].flatMap(([title, flags]) => (title === undefined ? [] : [fitted(block(title, flagLines(flags)))])),
+    note === undefined ? undefined : wrap(note),
     examples === undefined ? undefined : block("Examples", examples),
   ]
     .filter((part) => part !== undefined)
     .join("\n\n");
+}
+
+/** On a terminal, wraps the description of each flag or command within its column. */
+function fitted(usage: string): string {
+  const width = widthOf();
+  if (width === undefined) return usage;
+  const fit = (line: string): string => {
+    const [, lead = "", description = line] = /^(.*\S {4,})(\S.*)$/.exec(line) ?? [];
+    if (Bun.stringWidth(line) <= width) return line;
+    if (Bun.stringWidth(lead) <= width * LEAD_SHARE_MAX) return hang(lead, description, width);
+    return `${lead.trimEnd()}\n${hang("    ", description, width)}`;
+  };
+  return usage.split("\n").map(fit).join("\n");
 }
 
 function summaryOf({ path, command }: CommandNode): string {

@@ -1,7 +1,10 @@
 import { Client } from "./agent-api/client.ts";
 import { toFields } from "./agent-api/json-record.ts";
+import { readServers } from "./cluster/named-servers.ts";
 import type { ParsedArgs } from "./command.ts";
+import { widthOf } from "./terminal/layout.ts";
 import { printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
+import { serverName } from "./terminal/server-names.ts";
 
 const PROBLEMS: ReadonlyMap<string, string> = new Map([
   ["machine_not_synced", "not in sync with the catalog"],
@@ -12,10 +15,15 @@ const PROBLEMS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export async function list(args: ParsedArgs): Promise<number> {
-  const body = await new Client(args).json("GET", "/machines");
+  const client = new Client(args);
+  const body = await client.json("GET", "/machines");
   const columns = ["name", "state", "since", "address", "instances", "server", "version"];
   const head = ["NAME", "STATE", "SINCE", "ADDRESS", "INSTANCES", "SERVER", "VERSION"];
-  const rows = rowsOf(body["machines"], columns);
+  const servers = widthOf() === undefined ? [] : await readServers(client);
+  const rows = rowsOf(body["machines"], columns).map((row) =>
+    row.map((cell, at) => (columns[at] === "server" ? serverName(servers, cell) : cell)),
+  );
+  const optional = ["SINCE", "VERSION", "INSTANCES", "SERVER", "ADDRESS"];
   const notes = (Array.isArray(body["machines"]) ? body["machines"] : []).map(noteOf);
   // Scripts read the usual columns, so this one is last, and only there when it has something to say.
   const hasNotes = notes.some((note) => note !== "-");
@@ -24,8 +32,9 @@ export async function list(args: ParsedArgs): Promise<number> {
       ? table(
           [...head, "NOTE"],
           rows.map((row, at) => [...row, notes[at] ?? ""]),
+          { optional },
         )
-      : table(head, rows),
+      : table(head, rows, { optional }),
     ...(body["partial"] === true ? { note: "The leader is unreachable, so the connection states are unknown" } : {}),
   });
 }

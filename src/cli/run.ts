@@ -1,9 +1,11 @@
 import { withTarget } from "./agent-api/target.ts";
 import { parseArguments } from "./arguments.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
-import { layOutFor } from "./terminal/layout.ts";
+import { layOutFor, widthOf } from "./terminal/layout.ts";
 import { say } from "./terminal/messages.ts";
 import { print } from "./terminal/output.ts";
+import { hasGeneratedId } from "./terminal/server-names.ts";
+import { stderr } from "./terminal/standard-output.ts";
 import { missingSubcommand, nodeAt, resolveCommand, type CommandNode } from "./tree.ts";
 
 /** Runs a command line and returns the exit code: 0 success, 1 failure, 2 usage error. */
@@ -37,7 +39,16 @@ async function execute(node: CommandNode, rest: readonly string[]): Promise<numb
   const callsAgent = node.command.flags.some(({ name }) => name === "http-addr");
   if (callsAgent) await warnOfVariables();
   const handle = await node.command.load();
-  return handle(callsAgent ? await withTarget(node.command, args) : args);
+  if (!callsAgent) return handle(args);
+  const targeted = await withTarget(node.command, args);
+  try {
+    return await handle(targeted);
+  } catch (cause) {
+    if (!(cause instanceof CommandFailed) || !hasGeneratedId(cause.message) || widthOf(stderr) === undefined)
+      throw cause;
+    const { failureWithNames } = await import("./cluster/named-servers.ts");
+    throw await failureWithNames(cause, targeted);
+  }
 }
 
 /** With a misspelt variable, a command would silently call another agent, or lack its token. */

@@ -7,7 +7,11 @@ import { fieldTable, plural, printResult, rowsOf, table, text } from "./terminal
 export async function list(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", `/sessions${consistency(args)}`);
   const rows = rowsOf(body["sessions"], ["id", "name", "ttl", "behavior", "lock_delay", "keys"]);
-  return printResult(args, body, { text: table(["ID", "NAME", "TTL", "BEHAVIOR", "LOCK DELAY", "KEYS"], rows) });
+  return printResult(args, body, {
+    text: table(["ID", "NAME", "TTL", "BEHAVIOR", "LOCK DELAY", "KEYS"], rows, {
+      optional: ["LOCK DELAY", "BEHAVIOR", "TTL", "NAME"],
+    }),
+  });
 }
 
 /** Prints only the ID to standard output, so that a script can capture it. */

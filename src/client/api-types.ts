@@ -1000,6 +1000,8 @@ export interface ErrorResponse {
   readonly missing_prefix?: string;
   /** The leader. */
   readonly leader?: Leader;
+  /** From `/cluster/status` of a server without a cluster: which servers it lacks, and why; with ACLs, only for the configured bootstrap token. */
+  readonly formation?: string;
   /** With `cas_conflict`: the current index; 0: it does not exist. */
   readonly modify_index?: number;
   /** With `lock_held`: the holder; null: nobody holds the lock. */

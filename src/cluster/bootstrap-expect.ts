@@ -63,6 +63,7 @@ export async function bootstrapExpected(options: BootstrapOptions): Promise<Boot
     if (others !== undefined && (await propose(options, others))) {
       return { kind: "create", votersExpected: votersExpected(options, seen) };
     }
+    if (others === undefined) options.onRound?.(waitingFor(options, seen));
     if (others === undefined && clock.now() - notedAt >= SILENCE_NOTE_EVERY_MS) {
       notedAt = clock.now();
       note(waitingFor(options, seen));

@@ -40,5 +40,7 @@ export interface BootstrapOptions extends FormerClusterOptions {
    * the configured join addresses, which decide then. Missing: there are fewer than twice `expect` servers.
    */
   readonly listed?: (() => ListedServers) | undefined;
+  /** Takes what this node waits for after every round, whereas `note` gets it only now and then. */
+  readonly onRound?: (waitingFor: string) => void;
   readonly found: DiscoveredNodes;
 }

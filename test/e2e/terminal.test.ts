@@ -25,6 +25,18 @@ async function inTerminal(command: string, environment: Readonly<Record<string, 
 }
 
 describe.if(requires("script"))("in a terminal", () => {
+  test("tables and sentences fit a narrow terminal, and --wide and a pipe get every column", async () => {
+    const run = async (words: string): Promise<string> =>
+      inTerminal(`stty cols 60 rows 40; '${KONSUL}' ${words}`, { NO_COLOR: "1" });
+    for (const words of ["cluster status", "top --once", "cluster peers", "kv get --wide a-key-with-a-long-name"]) {
+      const shown = await run(words);
+      expect(shown).toContain("--wide");
+      expect(shown.split("\r\n").filter((line) => line.length > 60)).toEqual([]);
+    }
+    for (const words of ["cluster peers --wide", "cluster peers | cat"])
+      expect(await run(words)).toMatch(/^ID .* HTTP .* VERSION\r\n.*\r\n$/);
+  });
+
   test("states have colours unless they are switched off", async () => {
     const status = `'${KONSUL}' cluster status`;
     const shown = await inTerminal(status);

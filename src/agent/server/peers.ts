@@ -76,6 +76,7 @@ export class Peers implements OwnCluster {
   #invitedBy: string | undefined;
   /** Addresses of members that clients have asked this node to join. */
   readonly #named = new Set<string>();
+  #formation: string | undefined;
   #node: RaftNode | undefined;
   #onForeign: SplitBrainOptions["onForeign"] | undefined;
   readonly #answering: ClusterCallOptions;
@@ -263,6 +264,11 @@ export class Peers implements OwnCluster {
     };
   }
 
+  /** What `form` waits for, as in the log. Undefined: its first round has not ended. */
+  get formation(): string | undefined {
+    return this.#formation;
+  }
+
   /** Bootstraps or joins a cluster. `known`: the last known addresses of members. */
   async form(known: readonly string[] = []): Promise<BootstrapOutcome> {
     const { config, clock, logger, self, formations, formerCluster, joins } = this.#options;
@@ -272,7 +278,13 @@ export class Peers implements OwnCluster {
       isChanging: joins.isChanging,
       isPending: !joins.isComplete,
     });
-    const note = (message: string): void => logger.info(message);
+    const onRound = (message: string): void => {
+      this.#formation = message;
+    };
+    const note = (message: string): void => {
+      onRound(message);
+      logger.info(message);
+    };
     return bootstrapOrJoin({
       clock,
       random: Math.random,
@@ -294,6 +306,7 @@ export class Peers implements OwnCluster {
       found: this.#found,
       callers: this.#callers,
       note,
+      onRound,
     });
   }
 

@@ -241,7 +241,12 @@ async function wait({ config, foreign, onWaiting }: NodeStart, peers: Peers | un
   const isOpen = peers !== undefined && !config.acl.isEnabled;
   const [setting] = joinTokenPlaceholders(config);
   const cause = `, and creates none, because ${setting} has a variable that was not expanded: set the token itself, and restart this server`;
-  const waiting = { ...WAITING_FOR_CLUSTER, reason: WAITING_FOR_CLUSTER.reason + (setting === undefined ? "" : cause) };
+  const reason = WAITING_FOR_CLUSTER.reason + (setting === undefined ? "" : cause);
+  const waiting = {
+    ...WAITING_FOR_CLUSTER,
+    reason,
+    ...(setting === undefined && { formation: () => peers?.formation }),
+  };
   onWaiting(isOpen ? { ...waiting, joining: peers.joining } : waiting);
   return form(peers, foreign === undefined ? [] : [foreign.address]);
 }

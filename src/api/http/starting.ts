@@ -10,6 +10,8 @@ export interface NotServingReason {
   readonly reason: string;
   /** Missing: this node joins no other at a client's wish. */
   readonly joining?: Joining;
+  /** Which servers this node lacks, and why. It has their addresses, so not every client may read it. */
+  readonly formation?: () => string | undefined;
 }
 
 export const WAITING_FOR_CLUSTER: NotServingReason = {
@@ -20,10 +22,16 @@ export const WAITING_FOR_CLUSTER: NotServingReason = {
 /** A member serves again once it has read its data. */
 export const STARTING: NotServingReason = { code: "no_leader", reason: "this node starts and does not serve yet" };
 
-/** The application of a node without a cluster: it is alive, and rejects everything else. */
+const TOKEN_HINT = ". With the bootstrap token, the status says which servers it lacks";
+
+/**
+ * The application of a node without a cluster: it is alive, and rejects everything else. `mayReadFormation` judges the
+ * token of a request.
+ */
 export function createStartingApp(
   waiting: () => NotServingReason,
   apis: readonly Api[],
+  mayReadFormation: (secret: string | undefined) => boolean = () => false,
 ): { readonly fetch: (request: Request) => Response | Promise<Response> } {
   const urls = new RequestUrls();
   return {
@@ -32,7 +40,7 @@ export function createStartingApp(
       if (url === undefined) return rejectBeforeRouting(apis, { request, url }, badHost());
       const probe = probeOf(url.pathname);
       if (probe === "live" && !wantsRaft(request)) return probed(request, 200, { status: "live" });
-      const { code, reason, joining } = waiting();
+      const { code, reason, joining, formation } = waiting();
       if (probe !== undefined) return probed(request, 503, { status: "not ready", reason });
       const member = joining && apiOf(apis, url.pathname).memberNamedBy?.(request, url.pathname, joining.ownAddress);
       if (joining !== undefined && member !== undefined) return join(joining, member, { apis, request, url });
@@ -42,7 +50,11 @@ export function createStartingApp(
           : undefined;
       if (own !== undefined) return probed(request, 200, own);
       const headers = { "Retry-After": "1" };
-      const failure = new ApiError(code, `Nothing was done, because ${reason}: use another one`, { headers });
+      const lacking = url.pathname.replace(/\/$/, "") === "/cluster/status" ? formation?.() : undefined;
+      const isDenied = lacking !== undefined && !mayReadFormation(apiOf(apis, url.pathname).secretOf(request, url));
+      const message = `Nothing was done, because ${reason}: use another one${isDenied ? TOKEN_HINT : ""}`;
+      const fields = lacking === undefined || isDenied ? {} : { formation: lacking };
+      const failure = new ApiError(code, message, { headers, fields });
       return rejectBeforeRouting(apis, { request, url }, failure);
     },
   };

@@ -56,6 +56,7 @@ export async function list(args: ParsedArgs): Promise<number> {
     text: table(
       HEAD,
       timelines.flatMap((timeline) => rowsOf(catalog, timeline, faults)),
+      { optional: ["SERVERS", "SIZE", "FROM INDEX", "TO INDEX"] },
     ),
     note,
   });

@@ -4,6 +4,7 @@ import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { fieldTable, printResult, table, text } from "../terminal/output.ts";
 import { missingVoters } from "./missing-voters.ts";
+import { aboutServers, namedServers } from "./named-servers.ts";
 
 export async function get(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", "/cluster/autopilot");
@@ -39,13 +40,16 @@ export async function state(args: ParsedArgs): Promise<number> {
     if (typeof waits === "string") why.push(`waits: ${waits}`);
     return [...[id, role, zone, version, healthy, since].map(text), why.join("; "), text(name)];
   });
+  const named = namedServers(servers);
   const lines = [
     `healthy: ${text(body["healthy"])}, failure tolerance: ${text(body["failure_tolerance"])}`,
     // The table says why each learner waits.
     ...missingVoters(body).slice(0, 1),
-    table(["ID", "STATE", "ZONE", "RELEASE", "HEALTHY", "SINCE", "WHY", "NAME"], rows),
+    table(["ID", "STATE", "ZONE", "RELEASE", "HEALTHY", "SINCE", "WHY", "NAME"], rows, {
+      optional: ["SINCE", "RELEASE", "ZONE", "ID"],
+    }),
   ];
-  if (typeof body["last_action"] === "string") lines.push(`last: ${body["last_action"]}`);
+  if (typeof body["last_action"] === "string") lines.push(aboutServers([`last: ${body["last_action"]}`], named));
   const note = body["partial"] === true ? ["The leader is unreachable, so this information is incomplete"] : [];
   return printResult(args, body, { text: lines.join("\n"), note });
 }

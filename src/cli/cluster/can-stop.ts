@@ -1,11 +1,11 @@
-import { printable, serversCalled } from "../../base/index.ts";
+import { printable, serversCalled, type NamedServer } from "../../base/index.ts";
 import { Client, failure } from "../agent-api/client.ts";
 import { listIn, toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { plural, printResult, text } from "../terminal/output.ts";
-import { namedServers } from "./named-servers.ts";
+import { aboutServers, namedServers } from "./named-servers.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -13,14 +13,19 @@ interface Verdict {
   /** Undefined: no agent has the leader's view. */
   readonly canStop: boolean | undefined;
   readonly message: string;
+  readonly servers?: readonly NamedServer[];
 }
 
 const UNKNOWN_EXIT_CODE = 3;
 
 export async function canStop(args: ParsedArgs): Promise<number> {
   const [server = ""] = args.positionals;
-  const { canStop: can, message } = await askEachAgent(args, server);
-  printResult(args, { can_stop: can ?? null, message }, can === undefined ? {} : { text: printable(message) });
+  const { canStop: can, message, servers = [] } = await askEachAgent(args, server);
+  printResult(
+    args,
+    { can_stop: can ?? null, message },
+    can === undefined ? {} : { text: aboutServers([printable(message)], servers) },
+  );
   if (can !== undefined) return can ? 0 : 1;
   say.error(printable(message));
   return UNKNOWN_EXIT_CODE;
@@ -34,7 +39,8 @@ async function askEachAgent(args: ParsedArgs, server: string): Promise<Verdict> 
       const response = await new Client(args.with("http-addr", address)).attempt("GET", "/cluster/status");
       if (response.status !== 200) throw failure(response);
       const status = toRecord(response.bytes);
-      if (typeof status["failure_tolerance"] === "number" && status["partial"] !== true) return judge(status, server);
+      if (typeof status["failure_tolerance"] === "number" && status["partial"] !== true)
+        return { ...judge(status, server), servers: namedServers(status["nodes"]) };
       reasons.add(`${address} reaches no leader`);
     } catch (cause) {
       if (!(cause instanceof CommandFailed)) throw cause;

@@ -3,15 +3,18 @@ import { parseDuration } from "../../config/index.ts";
 import { Client, failure, getFromLeader } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
-import { UsageError } from "../errors.ts";
+import { CommandFailed, Unreachable, UsageError } from "../errors.ts";
 import { paint, paintState } from "../terminal/colours.ts";
+import { widthOf } from "../terminal/layout.ts";
 import { fieldTable, plural, printResult, rowsOf, table, text } from "../terminal/output.ts";
 import { stdout } from "../terminal/standard-output.ts";
 import { watchScreen } from "../terminal/watch-screen.ts";
+import { wrap } from "../terminal/wrap.ts";
 import { backupLine } from "./backup-line.ts";
 import { brokenLinks } from "./broken-links.ts";
+import { formationFailure } from "./formation.ts";
 import { missingVoters } from "./missing-voters.ts";
-import { namedServers } from "./named-servers.ts";
+import { aboutServers, namedServers } from "./named-servers.ts";
 import { headline, problems } from "./problems.ts";
 import { noteRegistrationProblems } from "./registration-notes.ts";
 
@@ -24,6 +27,17 @@ const STALLS: ReadonlyMap<string, string> = new Map([
 type Fields = Readonly<Record<string, unknown>>;
 
 export async function status(args: ParsedArgs): Promise<number> {
+  try {
+    return await showStatus(args);
+  } catch (cause) {
+    // With several addresses, the last attempt may have gone to a server that is unreachable.
+    const mayBeForming =
+      cause instanceof Unreachable || (cause instanceof CommandFailed && cause.message.endsWith("(no_leader)"));
+    throw (mayBeForming ? await formationFailure(args) : undefined) ?? cause;
+  }
+}
+
+async function showStatus(args: ParsedArgs): Promise<number> {
   const client = new Client(args);
   if (!args.has("watch")) {
     if (args.has("interval")) throw new UsageError("--interval needs --watch");
@@ -56,10 +70,10 @@ async function attention(client: Client): Promise<Fields> {
 /** The state of the cluster in one screen: a headline, the problems, and the table of servers below its figures. */
 function overview(body: Fields, known: Fields): string {
   // If there is nothing else to say, the line of the voters is the headline.
-  const [first, ...rest] = [...headline(body, known), ...figures(body, known)];
+  const [first = "", ...rest] = [...headline(body, known), ...figures(body, known)];
   const lines = [first, ...pendingRestore(body), ...problems(known), ...rest];
   // Scripts find the table after the first blank line.
-  return `${lines.join("\n")}\n\n${serverTable(body["nodes"])}`;
+  return `${aboutServers(lines, namedServers(body["nodes"]))}\n\n${serverTable(body["nodes"])}`;
 }
 
 function figures(body: Fields, { cluster: datacenter, now }: Fields): readonly string[] {
@@ -116,14 +130,17 @@ function serverTable(nodes: unknown): string {
   const rows = rowsOf(nodes, columns).map((row) =>
     row[1] === "unreachable" ? row.with(columns.indexOf("lag_entries"), "-") : row,
   );
-  return table(head, rows);
+  return table(head, rows, { optional: ["HTTP", "ID", "ZONE", "CONTACT MS", "VERSION", "LAG", "ADDRESS", "VOTER"] });
 }
 
 export async function leader(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", "/cluster/leader");
   const { id, name, http_address: address, term } = body;
+  const place = `at ${text(address)}, term ${text(term)}`;
+  if (widthOf() !== undefined && typeof name === "string" && name !== id)
+    return printResult(args, body, { text: wrap(printable(`${name} (${text(id)}) ${place}`)) });
   return printResult(args, body, {
-    text: `${text(id)} at ${text(address)}, term ${text(term)}`,
+    text: `${text(id)} ${place}`,
     note: printable(`The leader's name is ${text(name)}`),
   });
 }
@@ -138,7 +155,9 @@ export async function peers(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", "/cluster/peers");
   const columns = ["id", "name", "state", "voter", "address", "http_address", "zone", "version"];
   const head = ["ID", "NAME", "STATE", "VOTER", "ADDRESS", "HTTP", "ZONE", "VERSION"];
-  return printResult(args, body, { text: table(head, rowsOf(body["peers"], columns)) });
+  return printResult(args, body, {
+    text: table(head, rowsOf(body["peers"], columns), { optional: ["HTTP", "ZONE", "VERSION", "VOTER"] }),
+  });
 }
 
 export async function config(args: ParsedArgs): Promise<number> {
@@ -181,7 +200,11 @@ export async function clusterHealth(args: ParsedArgs): Promise<number> {
     ...(typeof body["advice"] === "string" ? [body["advice"]] : []),
     ...(body["clocks_disagree"] === true ? ["The servers' clocks disagree: see konsul cluster status"] : []),
   ];
-  printResult(args, { state, failure_tolerance: tolerance ?? null }, { text: lines.join("\n") });
+  printResult(
+    args,
+    { state, failure_tolerance: tolerance ?? null },
+    { text: aboutServers(lines, namedServers(body["nodes"])) },
+  );
   // The exit code is about the present voters: one that is missing does not fail a script.
   const arePresentHealthy = state === "degraded" && healthy === voters && body["clocks_disagree"] !== true;
   return state === "healthy" || arePresentHealthy ? 0 : 1;
@@ -202,7 +225,8 @@ function healthyVerb(body: Fields): string {
 /** A line for each unhealthy member. */
 function unhealthyMembers(nodes: unknown): readonly string[] {
   return rowsOf(nodes, ["id", "state", "disk_full", "stalled"]).flatMap(([id = "", state, isDiskFull, stall = ""]) => {
-    const host = nameSuffix(namedServers(nodes), id);
+    // On a terminal, the name replaces the ID.
+    const host = widthOf() === undefined ? nameSuffix(namedServers(nodes), id) : "";
     if (isDiskFull === "true") return [`  ${id} has a full disk, or nearly so: free some space${host}`];
     if (STALLS.has(stall)) return [`  ${id} is stalled: ${STALLS.get(stall)}${host}`];
     return state === "unreachable" ? [`  ${id} is unreachable${host}`] : [];

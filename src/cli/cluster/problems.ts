@@ -2,6 +2,7 @@
 import { printable } from "../../base/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import { paint } from "../terminal/colours.ts";
+import { keepWhole } from "../terminal/layout.ts";
 import { namesText, text as cell } from "../terminal/output.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -99,7 +100,7 @@ function changeLines({ before }: Fields): readonly string[] {
     .slice(0, CHANGES_MAX)
     .map(({ key, time, was, now }) => {
       const verb = was === null ? "created" : now === null ? "deleted" : "changed";
-      return `  ${text(key)} was ${verb} at ${timeOf(time)}`;
+      return `  ${keepWhole(text(key))} was ${verb} at ${timeOf(time)}`;
     });
 }
 

@@ -8,6 +8,7 @@ import { plural, printResult, table, text } from "../terminal/output.ts";
 import { sizeText } from "../terminal/progress.ts";
 import { stdout } from "../terminal/standard-output.ts";
 import { watchScreen } from "../terminal/watch-screen.ts";
+import { wrap } from "../terminal/wrap.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -39,6 +40,8 @@ const COLUMNS: Readonly<Record<string, (row: Fields) => string>> = {
   FROM: (row) => text(row["host"]),
   TOKEN: (row) => text(row["accessor_id"]),
 };
+/** TOKEN is not among them: it is what an operator needs to limit or delete a token. */
+const OPTIONAL_COLUMNS = ["MOSTLY", "FROM", "ADDED", "WRITTEN/S", "SENT/S", "WATCHES", "REJECTED"];
 
 export async function top(args: ParsedArgs): Promise<number> {
   if (args.has("keys")) return topKeys(args);
@@ -51,11 +54,11 @@ export async function top(args: ParsedArgs): Promise<number> {
   if (stdout.isTerminal && !args.has("json") && !args.has("once"))
     return watchScreen(REFRESH_MS, async () => {
       const usage = await readUsage(client, field, SCREEN_ROWS);
-      return [stateLine(usage), ...missingLines(usage), "", usageTable(usage)].join("\n");
+      return [wrap([stateLine(usage), ...missingLines(usage)].join("\n")), "", usageTable(usage, sort)].join("\n");
     });
   const usage = await readUsage(client, field, ROWS.printed);
   for (const line of missingLines(usage)) say.warn(line);
-  return printResult(args, usage, { text: `${stateLine(usage)}\n\n${usageTable(usage)}` });
+  return printResult(args, usage, { text: `${wrap(stateLine(usage))}\n\n${usageTable(usage, sort)}` });
 }
 
 async function readUsage(client: Client, sortField: string | undefined, count: number): Promise<Fields> {
@@ -88,9 +91,10 @@ function missingLines(usage: Fields): readonly string[] {
   );
 }
 
-function usageTable(usage: Fields): string {
+function usageTable(usage: Fields, sort: string | undefined): string {
   const rows = listIn(usage, "applications").map((row) => Object.values(COLUMNS).map((cellOf) => cellOf(row)));
-  return table(Object.keys(COLUMNS), rows);
+  const optional = OPTIONAL_COLUMNS.filter((name) => name.replace("/S", "").toLowerCase() !== sort);
+  return table(Object.keys(COLUMNS), rows, { optional });
 }
 
 /** It reads every key, so it does not refresh. */

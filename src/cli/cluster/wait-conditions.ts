@@ -5,6 +5,7 @@ import { CommandFailed, UsageError } from "../errors.ts";
 import { instanceLabel } from "../services.ts";
 import { plural, text } from "../terminal/output.ts";
 import { namedServers } from "./named-servers.ts";
+import { backupCauses } from "./backup-causes.ts";
 import { backupLine } from "./backup-line.ts";
 import { brokenLinks } from "./broken-links.ts";
 import { missingVoters } from "./missing-voters.ts";
@@ -164,14 +165,15 @@ function backedUp(): Condition {
     if (status["read_only"] === true) throw new CommandFailed("Nothing is backed up, because backup.read_only is set");
     if (state === "off") throw new CommandFailed("Continuous backup is off: set backup.url on all servers");
     target ??= status["state_index"];
-    const problems = listIn(status, "problems").map(({ server, message }) =>
-      printable(`${text(server)}: ${text(message)}`),
-    );
+    const causes = backupCauses(status);
+    // The age of the last upload would make each report of one cause differ.
+    if (state === "failing" && causes.length > 0)
+      return { isMet: false, text: ["Continuous backup is failing", ...causes].join(". ") };
     const isShipped = typeof index === "number" && index >= Number(target);
     const sentences = [
       state === "ok" ? `Backed up to index ${text(index)}` : backupLine(status, Date.now()),
       ...(isSnapshotDue === true ? ["A snapshot is due"] : []),
-      ...new Set(problems),
+      ...causes,
     ];
     return { isMet: state === "ok" && isShipped && isSnapshotDue !== true, text: sentences.join(". ") };
   };

@@ -35,7 +35,10 @@ const WITH_TABLE: ReadonlySet<string> = new Set([
   "acl binding-rule get",
 ]);
 
-const WIDE_FLAG: Flag = { name: "wide", help: "print all columns, even if the table is wider than the terminal" };
+export const WIDE_FLAG: Flag = {
+  name: "wide",
+  help: "print all columns, even if the table is wider than the terminal",
+};
 
 /** The command with `--wide`, if it prints a table. */
 export function withWideFlag(command: Command): Command {

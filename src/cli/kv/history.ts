@@ -43,7 +43,10 @@ async function versions(args: ParsedArgs, key: string): Promise<number> {
   const excluded =
     body["excluded"] === true ? ["Past values of this key are not retained: history.exclude covers it"] : [];
   const note = [...excluded, ...(body["more"] === true ? ["--limit shows older versions"] : unknown)];
-  return printResult(args, body, { text: table(["TIME", "INDEX", "KIND", "BY", "VALUE"], rows), note });
+  return printResult(args, body, {
+    text: table(["TIME", "INDEX", "KIND", "BY", "VALUE"], rows, { optional: ["KIND", "BY", "TIME"] }),
+    note,
+  });
 }
 
 /** Undefined: the key did not exist, or the history does not have it. */
@@ -88,7 +91,10 @@ async function changes(args: ParsedArgs, prefix: string): Promise<number> {
     ...(more ? ["--limit shows older changes"] : []),
     printable(`To preview a revert to before the newest change: ${commandText(args, "revert", { prefix }, flags)}`),
   ];
-  return printResult(args, json, { text: table(["TIME", "INDEX", "KIND", "BY", "KEY", "CHANGE"], rows), note });
+  return printResult(args, json, {
+    text: table(["TIME", "INDEX", "KIND", "BY", "KEY", "CHANGE"], rows, { optional: ["KIND", "BY", "CHANGE", "TIME"] }),
+    note,
+  });
 }
 
 /** A hint for a user who meant a prefix. The suggested command only reads. */

@@ -10,10 +10,11 @@ import { restoreKeys } from "../kv/restore.ts";
 import { say } from "../terminal/messages.ts";
 import { fieldTable, namesText, plural, printResult } from "../terminal/output.ts";
 import { sizeText, withProgress } from "../terminal/progress.ts";
-import { stdout, write } from "../terminal/standard-output.ts";
+import { stderr, stdout, write } from "../terminal/standard-output.ts";
 import { writeVerified } from "../verified-file.ts";
 import { backupFile, streamBackup } from "./backup-input.ts";
 import { renameNoReplace } from "./rename-no-replace.ts";
+import { wrap } from "../terminal/wrap.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 type OnRow = Parameters<typeof inspectBackup>[1];
@@ -52,7 +53,7 @@ export async function saveBackup(
   if (file !== "-")
     return printResult(args, { ...fields, ...more }, { note: `Saved ${file}`, text: fieldTable(fields) });
   // Standard output carries the backup, so the summary goes to standard error.
-  say.info(args.has("json") ? JSON.stringify({ ...fields, ...more }) : fieldTable(fields));
+  say.info(args.has("json") ? JSON.stringify({ ...fields, ...more }) : fieldTable(fields, "FIELD", stderr));
   return 0;
 }
 
@@ -108,7 +109,9 @@ export async function restoreFile(args: ParsedArgs, file: string, more: Fields =
       args,
       { ...changes, ...more },
       {
-        text: `${counts}${acls}. Nothing was changed${lostToken(changes)}${effectLines(changes, "would be ")}${leftOutLines(changes)}`,
+        text: wrap(
+          `${counts}${acls}. Nothing was changed${lostToken(changes)}${effectLines(changes, "would be ")}${leftOutLines(changes)}`,
+        ),
       },
     );
   }

@@ -8,7 +8,9 @@ const PROGRAM =
 /** All that follows such a label is a command. */
 const LABEL = /^(?:Command|Undo):$/;
 const FLAG = /^--?[a-z]/i;
-const OPERATOR = /^(?:\||&&|\|\||[<>]|→|%)$/;
+const OPERATOR = /^(?:\||&&|\|\||[<>]|→)$/;
+/** A percent sign, or the ID after a server's name. */
+const SUFFIX = /^(?:%|\(node-)/;
 const CLAUSE_END = /[.,;:)]$/;
 /** The words with which a sentence goes on after a command. */
 const PROSE = new Set(
@@ -43,6 +45,10 @@ export function phrasesOf(line: string): readonly string[] {
   return [...phrases, line.slice(start)];
 }
 
+export function isCommand(phrase: string): boolean {
+  return phrase.split(" ").some((word) => PROGRAM.test(word) || LABEL.test(word) || FLAG.test(word));
+}
+
 function wholeSpans(line: string): readonly { readonly from: number; readonly to: number }[] {
   const spans = [...line.matchAll(TIME)].map(({ 0: time, index }) => ({ from: index, to: index + time.length - 1 }));
   for (const phrase of wholePhrases())
@@ -53,7 +59,7 @@ function wholeSpans(line: string): readonly { readonly from: number; readonly to
 
 /** Flags and operators stay with their neighbours, which also keeps the command of an unknown program whole. */
 function belongTogether(left: string, right: string): boolean {
-  if (OPERATOR.test(left) || OPERATOR.test(right) || left === ".") return true;
+  if (OPERATOR.test(left) || OPERATOR.test(right) || left === "." || SUFFIX.test(right)) return true;
   if (CLAUSE_END.test(left) || PROSE.has(left) || PROSE.has(right)) return false;
   return FLAG.test(left) || FLAG.test(right);
 }

@@ -1,18 +1,18 @@
 import { widthOf } from "./layout.ts";
 import { phrasesOf } from "./phrases.ts";
+import { withNamesFirst } from "./server-names.ts";
 import { stdout, type OutputChannel } from "./standard-output.ts";
 
-/** A line that its author has aligned in columns. */
-const ALIGNED = /\S {2,}\S/;
-
-/** Wraps sentences between words to the width of a terminal. For any other output, it returns them unchanged. */
+/**
+ * Wraps sentences between words to the width of a terminal, and puts the names of servers first. For any other output,
+ * it returns them unchanged.
+ */
 export function wrap(sentences: string, channel: OutputChannel = stdout): string {
   const width = widthOf(channel);
   if (width === undefined) return sentences;
-  return sentences
+  return withNamesFirst(sentences)
     .split("\n")
     .map((line) => {
-      if (ALIGNED.test(line.replaceAll(/"[^"]*"/g, '""'))) return line;
       const sentence = line.trimStart();
       return hang(line.slice(0, line.length - sentence.length), sentence, width);
     })
@@ -36,5 +36,5 @@ export function linesOf(sentence: string, width: number): readonly string[] {
     if (lines.length > 0 && Bun.stringWidth(longer) <= width) lines[lines.length - 1] = longer;
     else lines.push(phrase);
   }
-  return lines;
+  return lines.map((line) => line.trimEnd());
 }

@@ -22,6 +22,9 @@ export const ERROR = model("ErrorResponse", "an error; a revert that failed half
     missing_name: string("the key or service on which that permission is missing"),
     missing_prefix: string("the prefix on which that permission is missing"),
     leader: MEMBER_ADDRESS,
+    formation: string(
+      "from `/cluster/status` of a server without a cluster: which servers it lacks, and why; with ACLs, only for the configured bootstrap token",
+    ),
     modify_index: integer("with `cas_conflict`: the current index; 0: it does not exist"),
     session: nullable(string("with `lock_held`: the holder; null: nobody holds the lock")),
     retry_after_ms: integer("with `lock_held`: the rest of the lock delay"),
