@@ -15,7 +15,7 @@ export function namedServers(nodes: unknown): readonly NamedServer[] {
   return rowsOf(nodes, ["id", "name"]).map(([id = "", name = ""]) => ({ id, name: printable(name) }));
 }
 
-/** For a response that has only IDs. Empty if the token may not read the servers, or no agent responds in time. */
+/** The servers, to name the IDs in another response. Empty if the token may not read them, or no agent responds in time. */
 export async function readServers({ transport }: Client): Promise<readonly NamedServer[]> {
   const response = await transport
     .request({ path: "/cluster/peers", attemptMs: NAMES_TIMEOUT_MS, shouldRetry: () => false })
