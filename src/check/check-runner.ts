@@ -1,12 +1,14 @@
 import { repeat, type Clock, type Term } from "../base/index.ts";
 import {
   checkKeyText,
+  endedMaintenance,
   isKnownStatus,
   UNCHECKED,
   UNRUN,
   type CheckRow,
   type Command,
   type KonsulFsm,
+  type MaintenanceSubject,
   type RegistryChange,
 } from "../fsm/index.ts";
 import {
@@ -175,6 +177,26 @@ export class CheckRunner {
     for (const { key, row } of checks) {
       if (row === undefined) this.#forget(key);
       else this.#learn(row);
+    }
+    for (const change of checks) {
+      const subject = endedMaintenance(change);
+      if (subject !== undefined) this.#runAtOnce(subject);
+    }
+  }
+
+  /** Replaces the state of each check, which cancels its scheduled turn, and discards a run from within the maintenance. */
+  #runAtOnce(subject: MaintenanceSubject): void {
+    const { fsm, clock } = this.#options;
+    const rows =
+      "node" in subject
+        ? fsm.registry.checksOn(subject.node)
+        : (fsm.registry.instance(subject.service, subject.instance)?.checks ?? []);
+    for (const row of rows) {
+      const known = this.#checks.get(checkKeyText(row));
+      if (known === undefined) continue;
+      const running = { ...known };
+      this.#checks.set(running.key, running);
+      this.#schedule.add(running, clock.now());
     }
   }
 

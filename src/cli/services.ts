@@ -6,6 +6,7 @@ import { noteRegistrationProblems } from "./cluster/registration-notes.ts";
 import { metaOf } from "./arguments.ts";
 import type { ParsedArgs } from "./command.ts";
 import { UsageError } from "./errors.ts";
+import { changesBeforeFailure } from "./failure-changes.ts";
 import { say } from "./terminal/messages.ts";
 import { namesText, plural, printResult, rowsOf, table, text } from "./terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "./terminal/prompt.ts";
@@ -51,6 +52,8 @@ export async function get(args: ParsedArgs): Promise<number> {
   const body = toRecord(response.bytes);
   const instances: readonly unknown[] = Array.isArray(body["instances"]) ? body["instances"] : [];
   const rows = rowsOf(instances, ["id", "address", "port", "status", "ttl", "tags"]);
+  const isFailing = isExplained && instances.some((one) => toFields(one)["status"] !== "passing");
+  const changes = isFailing ? changesBeforeFailure(client, args, name) : [];
   const nodes = args.has("json") || rows.length === 0 ? undefined : await nodesById(client, path);
   await noted;
   const head = ["ID", "ADDRESS", "PORT", "STATUS", "TTL", "TAGS", "WHY", ...(nodes === undefined ? [] : ["NODE"])];
@@ -64,7 +67,7 @@ export async function get(args: ParsedArgs): Promise<number> {
   );
   return printResult(args, body, {
     text: shown,
-    ...(rows.length === 0 ? { note: `No instance of ${name} matches the filters` } : {}),
+    note: rows.length === 0 ? `No instance of ${name} matches the filters` : await changes,
   });
 }
 

@@ -2,6 +2,7 @@ import type { Clock, Steps } from "../../base/index.ts";
 import { isMaintenance, SERVERS, type PlacedInstance, type RegistryQueries } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import { groupByCause, RECURRENCE_MS, type FailureGroup } from "./common-cause.ts";
+import type { MaintenanceEnds } from "./maintenance-ends.ts";
 import { MaintenanceImpact, stateOf, worstFirst, type CurrentFailure, type ServiceState } from "./service-state.ts";
 import { SharedScan } from "./shared-scan.ts";
 
@@ -45,6 +46,7 @@ interface KnownIncident {
 export interface HealthReporterOptions {
   readonly replica: Pick<Replica, "fsm" | "lists">;
   readonly clock: Pick<Clock, "now">;
+  readonly ends: MaintenanceEnds;
 }
 
 /** Finds the failing services and their common causes. Concurrent requests share one scan. */
@@ -88,7 +90,7 @@ export class HealthReporter {
     const seen = new Set([SERVERS]);
     for (const name of moment.failingServices()) {
       yield;
-      const state = seen.has(name) ? undefined : yield* stateOf(moment, name);
+      const state = seen.has(name) ? undefined : yield* stateOf(moment, name, this.#options.ends);
       seen.add(name);
       if (state !== undefined) states.push(state);
     }

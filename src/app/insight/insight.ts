@@ -9,6 +9,7 @@ import { CachedView } from "./cached-view.ts";
 import { ExpiringTokens } from "./expiring-tokens.ts";
 import { HealthReporter } from "./incidents.ts";
 import { lastDay } from "./last-day.ts";
+import { MaintenanceEnds } from "./maintenance-ends.ts";
 import type { RecentChanges } from "./recent-changes.ts";
 
 const INTERVAL_MS = 2000;
@@ -49,6 +50,7 @@ export interface Backup {
 export class Insight {
   readonly day: ReturnType<typeof lastDay>;
   readonly health: HealthReporter;
+  readonly maintenanceEnds: MaintenanceEnds;
   readonly usage: Usage;
   readonly expiringTokens: ExpiringTokens;
   /** The index of the last change of any key that this server has seen. */
@@ -85,7 +87,8 @@ export class Insight {
     this.#options = options;
     const { clock, replica } = options;
     this.day = lastDay(options);
-    this.health = new HealthReporter({ replica, clock });
+    this.maintenanceEnds = new MaintenanceEnds(replica.fsm, clock);
+    this.health = new HealthReporter({ replica, clock, ends: this.maintenanceEnds });
     this.usage = new Usage(replica, clock, options.limits);
     this.expiringTokens = new ExpiringTokens(options);
     this.serversView = new CachedView(clock);
@@ -94,15 +97,20 @@ export class Insight {
     this.datacenterViews = new CachedView(clock);
     this.keysChangedAt = Math.max(1, replica.fsm.stateIndex);
     const unsubscribe = replica.fsm.changes.onChange(({ index }) => (this.keysChangedAt = index));
+    const stopObserving = replica.fsm.registry.onChange((change) =>
+      this.maintenanceEnds.observe(change, replica.fsm.appliedTime),
+    );
     void this.#measureSpace();
     const stopTimer = repeat(clock, INTERVAL_MS, () => {
       this.#observeServers();
       void this.#measureSpace();
       void this.#countFailing();
+      this.maintenanceEnds.prune();
       void this.expiringTokens.poll();
     });
     this.#stop = () => {
       unsubscribe();
+      stopObserving();
       stopTimer();
       this.usage.stop();
     };

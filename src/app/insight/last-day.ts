@@ -2,7 +2,13 @@ import type { Clock, LogIndex } from "../../base/index.ts";
 import type { PlacedInstance } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
-import { HealthRewinder, rewindHealth, type InstanceEvent, type PastService } from "../past/health-rewinder.ts";
+import {
+  HealthRewinder,
+  linesOf,
+  rewindHealth,
+  type InstanceEvent,
+  type PastService,
+} from "../past/health-rewinder.ts";
 import type { Period } from "../past/state-timeline.ts";
 import { conditionOf, type Condition } from "./condition.ts";
 import { SharedScan } from "./shared-scan.ts";
@@ -38,7 +44,7 @@ async function scan({ replica, clock, history }: LastDayOptions): Promise<{ foun
   const { stateIndex: until } = replica.fsm;
   const now = clock.wall();
   if (history === undefined) return { found: { from: now, afterIndex: until, until, services: new Map() }, count: 0 };
-  const rewinder = new HealthRewinder(replica);
+  const rewinder = new HealthRewinder(replica, clock);
   const [{ index: yesterday }, { floor, gaps, begun }] = await Promise.all([
     history.indexAt(now - DAY_MS),
     history.state(),
@@ -57,9 +63,9 @@ async function scan({ replica, clock, history }: LastDayOptions): Promise<{ foun
 }
 
 /** The timeline of a service. `critical`: it was down or degraded. */
-export function dayOfService({ from }: Day, { line }: PastService): readonly Period<Condition>[] {
+export function dayOfService({ from }: Day, service: PastService): readonly Period<Condition>[] {
   const joined: Period<Condition>[] = [];
-  for (const [level, since, to] of line.stretches(from)) {
+  for (const [level, since, to] of linesOf(service).line.stretches(from)) {
     const kind = level === "down" || level === "hurt" ? "critical" : level;
     const last = joined.at(-1);
     if (last?.[0] === kind && last[2] === since) joined.splice(-1, 1, [kind, last[1], to]);

@@ -1,15 +1,18 @@
 import { difference, firstRows, keyText, type Hunk, type LogIndex } from "../../base/index.ts";
 import { ANONYMOUS, KEYS_TABLE } from "../../fsm/index.ts";
-import { withOneSeparator, type History, type RowChange } from "../../history/index.ts";
+import type { History, RowChange } from "../../history/index.ts";
 import { textOf } from "../keys/value-text.ts";
 import { diffValues, type ValueDiff } from "../past/value-diff.ts";
 import { rowOf, type PastRow } from "../past/past-row.ts";
+import { keyMatcher, teamTextOf, type KeyOwners } from "./key-matcher.ts";
 
 /** A change of a key around an outage. */
 export interface RecentChange extends ValueDiff, Pick<RowChange, "index" | "time" | "by" | "subject"> {
   readonly key: string;
-  /** The one of the names that is in the key; empty: none. */
+  /** The one of the names that the key belongs to; empty: none. */
   readonly service: string;
+  /** The key belongs to the service's team, and does not name the service. */
+  readonly isOfTeam: boolean;
   /** Lines that begin with `-` or `+`. Missing if `was` and `now` are the whole values. */
   readonly diff?: readonly string[];
   /** The number of further lines. */
@@ -17,24 +20,24 @@ export interface RecentChange extends ValueDiff, Pick<RowChange, "index" | "time
 }
 
 export interface RecentChanges {
-  /** Those with one of the names, then other edits by their authors, then the rest; each newest first. */
+  /** Those with one of the names, then those of their teams, then other edits by their authors, then the rest; each newest first. */
   readonly changes: readonly RecentChange[];
   readonly isTruncated: boolean;
 }
 
-export interface RecentChangesQuery {
+export interface RecentChangesQuery extends Pick<KeyOwners, "names" | "ofTeams"> {
   readonly afterIndex: LogIndex;
   readonly until: LogIndex;
-  /** Of services or a node. */
-  readonly names: readonly string[];
-  /** Also changes of keys that contain none of the names. */
+  /** Also changes of keys that belong to none of the names. */
   readonly withOthers: boolean;
 }
 
-const RELATED_MAX = 25;
-const OTHERS_MAX = 15;
+/** The most changes of each rank. */
+const CHANGES_MAX = { name: 25, team: 10, other: 15 } as const;
+/** How many changes of a probable counter each rank keeps. */
+const OF_COUNTER_MAX = { name: 6, team: 1, other: 0 } as const;
 const SCANNED_MAX = 2000;
-/** A key that changes more often is probably a counter: it shows only its last changes, and none if it is unrelated. */
+/** A key that changes more often is probably a counter. */
 const PER_KEY_MAX = 6;
 const DIFF_LINES_MAX = 20;
 const DIFF_CHARACTERS_MAX = 400;
@@ -44,7 +47,8 @@ const SHORT_LINE_MAX = 100;
 /** The changes of keys in a range of indexes that may explain an outage. `rowAfter` reads the value that a change wrote. */
 export async function recentChanges(
   history: History,
-  { afterIndex, until, names, withOthers }: RecentChangesQuery,
+  { afterIndex, until, names, ofTeams, withOthers }: RecentChangesQuery,
+  services: readonly string[],
   rowAfter: (change: RowChange) => Promise<PastRow>,
 ): Promise<RecentChanges> {
   const { floor } = await history.state();
@@ -55,11 +59,16 @@ export async function recentChanges(
     isNewestFirst: true,
     limit: SCANNED_MAX,
   };
-  const words = names.map(withOneSeparator);
+  const matchOf = keyMatcher({ names, ofTeams, services });
+  const searches = [
+    { by: "name", filter: { holds: names } } as const,
+    ...(ofTeams.length > 0 ? [{ by: "team", filter: { holds: [...new Set(ofTeams.map(teamTextOf))] } } as const] : []),
+    ...(withOthers ? [{ by: "other", filter: {} } as const] : []),
+  ];
   const changes: RecentChange[] = [];
   let isTruncated = false;
-  for (const isRelated of withOthers ? [true, false] : [true]) {
-    const found = await history.changes(isRelated ? { ...query, holds: names } : query);
+  for (const { by: wanted, filter } of searches) {
+    const found = await history.changes({ ...query, ...filter });
     isTruncated ||= found.hasMore;
     const authors = new Set(changes.map(authorKey).filter((author) => author !== undefined));
     // Their edits must not be pushed out by other teams' later changes. An import must not push out those.
@@ -67,22 +76,22 @@ export async function recentChanges(
       Number(change.before !== undefined && authors.has(authorKey(change) ?? ""));
     const candidates = [...Map.groupBy(found.changes, ({ key }) => keyText(key))]
       .flatMap(([key, ofKey]) => {
-        const path = withOneSeparator(key);
-        const service = names[words.findIndex((word) => containsWord(path, word))] ?? "";
-        if ((service !== "") !== isRelated) return [];
+        const { by = "other", name: service = "" } = matchOf(key) ?? {};
+        if (by !== wanted) return [];
         isTruncated ||= ofKey.length > PER_KEY_MAX;
-        const kept = isRelated || ofKey.length <= PER_KEY_MAX ? ofKey.slice(0, PER_KEY_MAX) : [];
+        const kept = ofKey.length <= PER_KEY_MAX ? ofKey : ofKey.slice(0, OF_COUNTER_MAX[wanted]);
         return kept.map((change) => ({ key, service, change }));
       })
       .filter(({ change }) => change.dating === "exact" && !isLock(rowOf(change.before)))
       .toSorted((a, b) => rank(b.change) - rank(a.change) || b.change.index - a.change.index);
-    const end = changes.length + (isRelated ? RELATED_MAX : OTHERS_MAX);
+    const end = changes.length + CHANGES_MAX[wanted];
     for (const { key, service, change } of candidates) {
       isTruncated ||= changes.length === end;
       if (changes.length === end) break;
       const described = describe(rowOf(change.before), await rowAfter(change));
       const { index, time, by, subject } = change;
-      if (described !== undefined) changes.push({ key, service, index, time, by, subject, ...described });
+      if (described !== undefined)
+        changes.push({ key, service, isOfTeam: wanted === "team", index, time, by, subject, ...described });
     }
   }
   return { changes, isTruncated };
@@ -98,7 +107,7 @@ export function authorKey({ by, subject }: Pick<RowChange, "by" | "subject">): s
 function describe(
   before: PastRow,
   after: PastRow,
-): Omit<RecentChange, "key" | "service" | "index" | "time" | "by"> | undefined {
+): Omit<RecentChange, "key" | "service" | "isOfTeam" | "index" | "time" | "by"> | undefined {
   if (before === "erased" || after === "erased" || isLock(after)) return undefined;
   // A change whose value was dropped may still be the cause.
   if (before === "dropped" || after === "dropped") return diffValues(before, after);
@@ -125,14 +134,4 @@ function isShort(text = ""): boolean {
 
 function isLock(row: PastRow): boolean {
   return typeof row === "object" && (row.lock?.session ?? "") !== "";
-}
-
-/** Whether a key contains a name as a word: `web` is in `config/web/port`, but not in `config/webhook`. */
-function containsWord(key: string, name: string): boolean {
-  if (!key.includes(name)) return false;
-  const parts = key.split(name);
-  return parts.some((before, place) => {
-    const after = parts[place + 1];
-    return after !== undefined && !/[\p{L}\d]$/u.test(before) && !/^[\p{L}\d]/u.test(after);
-  });
 }

@@ -1,6 +1,7 @@
 import { SERVERS, type PlacedInstance, type RegistryMoment } from "../../fsm/index.ts";
 import type { Failure } from "./common-cause.ts";
 import { conditionOf, lostNodeCheck, oldestCheckFirst, type Condition } from "./condition.ts";
+import type { MaintenanceEnds } from "./maintenance-ends.ts";
 
 /** `down`: an instance is critical, and none is usable. `hurt` (degraded): some are usable. The worst first. */
 const LEVELS = ["down", "hurt", "warning", "maintenance"] as const;
@@ -14,6 +15,8 @@ export interface CurrentFailure extends Failure {
   readonly checkName: string;
   /** Since when its node has been unreachable, in cluster time; undefined: it is reachable. */
   readonly nodeLostAt: number | undefined;
+  /** Its maintenance has ended, and the check still has time to pass. That counts as maintenance. */
+  readonly isReturning: boolean;
 }
 
 /** A service of which at least one instance does not pass. */
@@ -40,14 +43,19 @@ export function isDrained({ warning, maintenance, passing }: Readonly<InstanceCo
 }
 
 /** Undefined: all instances pass, or there is none. Runs in small steps. */
-export function* stateOf(moment: RegistryMoment, name: string): Generator<undefined, ServiceState | undefined> {
+export function* stateOf(
+  moment: RegistryMoment,
+  name: string,
+  ends: MaintenanceEnds,
+): Generator<undefined, ServiceState | undefined> {
   const counts = { critical: 0, warning: 0, maintenance: 0, passing: 0 };
   const found: Record<Condition, CurrentFailure[]> = { critical: [], warning: [], maintenance: [], passing: [] };
   for (const located of moment.instances(name)) {
     const placed = moment.place(located);
-    const condition = conditionOf(placed);
+    const isReturning = ends.isReturning(placed);
+    const condition = isReturning ? "maintenance" : conditionOf(placed);
     counts[condition] += 1;
-    if (condition !== "passing") found[condition].push(...failureOf(placed, condition));
+    if (condition !== "passing") found[condition].push(...failureOf(placed, ends.endOf(placed), isReturning));
     yield undefined;
   }
   const level = levelOf(counts);
@@ -57,7 +65,10 @@ export function* stateOf(moment: RegistryMoment, name: string): Generator<undefi
   return { name, level, counts, instances: critical + warning + maintenance + passing, failures };
 }
 
-function failureOf({ instance, node, checks }: PlacedInstance, condition: Condition): readonly CurrentFailure[] {
+/** `endedAt`: the end of the instance's last maintenance. */
+function failureOf(placed: PlacedInstance, endedAt: number, isReturning: boolean): readonly CurrentFailure[] {
+  const { instance, node, checks } = placed;
+  const condition = conditionOf(placed);
   return checks
     .filter((check) => conditionOf({ checks: [check], status: check.status }) === condition)
     .toSorted(oldestCheckFirst)
@@ -70,7 +81,8 @@ function failureOf({ instance, node, checks }: PlacedInstance, condition: Condit
       checkName: name,
       nodeLostAt: lostNodeCheck({ checks })?.statusAt,
       output: condition === "maintenance" ? notes : output,
-      from: statusAt,
+      isReturning,
+      from: Math.max(statusAt, endedAt),
       to: Infinity,
     }));
 }

@@ -1,4 +1,4 @@
-import { addInSteps, assert, type LogIndex, type Steps } from "../../base/index.ts";
+import { addInSteps, assert, type Clock, type LogIndex, type Steps } from "../../base/index.ts";
 import {
   isLookedAfter,
   isMaintenance,
@@ -12,6 +12,7 @@ import type { HealthChange, History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import { conditionOf, firstLine, worse, type Condition } from "../insight/condition.ts";
 import { isDrained, levelOf, type InstanceCounts, type ServiceLevel } from "../insight/service-state.ts";
+import { isExcused } from "./is-excused.ts";
 import { StateTimeline } from "./state-timeline.ts";
 
 /** The checks of a node or an instance. */
@@ -35,7 +36,13 @@ export interface PastInstance extends PastChecks {
   readonly node: PastNode;
   /** It is not affected when its node, a server, is unreachable. */
   readonly outlivesNode: boolean;
+  /** Its current checks, and those of its node. Empty: it is no longer registered. */
+  readonly checks: readonly CheckRow[];
   readonly line: StateTimeline<Condition>;
+  /** The oldest of its events so far. */
+  nextEvent: InstanceEvent | undefined;
+  /** From the end of a maintenance up to the entry with which the checks passed in time. That counts as maintenance. */
+  readonly returns: { readonly from: LogIndex; readonly until: LogIndex }[];
   isRegistered: boolean;
   /** Undefined: it was not registered. */
   condition: Condition | undefined;
@@ -49,7 +56,7 @@ export interface InstanceEvent {
   /** In Unix ms. */
   readonly time: number;
   readonly instance: string;
-  readonly from: Condition | undefined;
+  from: Condition | undefined;
   readonly to: Condition | undefined;
   readonly text: string;
 }
@@ -57,12 +64,16 @@ export interface InstanceEvent {
 export interface PastService {
   readonly name: string;
   readonly instances: Map<string, PastInstance>;
+  /** At the point that the rewinder has reached. */
   readonly counts: InstanceCounts;
-  line: StateTimeline<ServiceLevel | "passing">;
-  /** When it had no usable instance while some were in maintenance. */
-  drained: StateTimeline<"unavailable">;
   /** Newest first. */
   readonly events: InstanceEvent[];
+}
+
+export interface ServiceLines {
+  readonly line: StateTimeline<ServiceLevel | "passing">;
+  /** When it had no usable instance while some were in maintenance. */
+  readonly drained: StateTimeline<"unavailable">;
 }
 
 /**
@@ -76,8 +87,11 @@ export class HealthRewinder {
   readonly #nodes = new Map<string, PastNode>();
   /** The reachable servers. */
   #servers: readonly PlacedInstance[] | undefined;
+  /** The time of the moment, in Unix ms. */
+  readonly #now: number;
 
-  constructor({ fsm, lists }: Pick<Replica, "fsm" | "lists">) {
+  constructor({ fsm, lists }: Pick<Replica, "fsm" | "lists">, clock: Pick<Clock, "wall">) {
+    this.#now = clock.wall();
     this.#moment = fsm.registry.moment();
     this.#lists = lists;
   }
@@ -113,23 +127,19 @@ export class HealthRewinder {
     let sub = touched.size;
     for (const [instance, changes] of touched) {
       sub -= 1;
+      if (changes[0] !== undefined) extendMaintenance(instance, changes[0], this.#now);
       recordEvent(instance, changes, sub);
-    }
-    const time = entry[0]?.time ?? 0;
-    for (const { line, drained, counts } of new Set(Array.from(touched.keys(), ({ service }) => service))) {
-      line.back(levelOf(counts), time);
-      drained.back(isDrained(counts) ? "unavailable" : undefined, time);
     }
   }
 
   *#readService(name: string): Steps {
     const counts = { critical: 0, warning: 0, maintenance: 0, passing: 0 };
-    const service: PastService = { name, instances: new Map(), counts, ...linesOf(counts), events: [] };
+    const service: PastService = { name, instances: new Map(), counts, events: [] };
     for (const located of this.#moment.instances(name)) {
       this.#addCurrent(service, this.#moment.place(located));
       yield;
     }
-    this.#services.set(name, Object.assign(service, linesOf(counts)));
+    this.#services.set(name, service);
   }
 
   /** Returns the affected instances. */
@@ -155,7 +165,10 @@ export class HealthRewinder {
     const outlivesNode = isLookedAfter(placed, this.#isHostAlive(placed.node));
     const condition = conditionOf(placed);
     service.counts[condition] += 1;
-    const instance = add({ service, instance: placed.instance.instance, node, outlivesNode }, condition);
+    const instance = add(
+      { service, instance: placed.instance.instance, node, outlivesNode, checks: placed.checks },
+      condition,
+    );
     for (const check of placed.checks) {
       if (check.status === "passing") continue;
       const owner = check.service === "" ? node : instance;
@@ -177,7 +190,7 @@ export class HealthRewinder {
   #addDeregistered(service: PastService, { instance, node, was, now }: HealthChange): PastInstance {
     const isOnMachine = (this.#moment.node(node)?.kind ?? "machine") === "machine";
     const outlivesNode = !isOnMachine && ["native", "agent"].includes(was ?? now ?? "");
-    return add({ service, instance, node: this.#node(node), outlivesNode }, undefined);
+    return add({ service, instance, node: this.#node(node), outlivesNode, checks: [] }, undefined);
   }
 
   #node(name: string): PastNode {
@@ -187,11 +200,24 @@ export class HealthRewinder {
   }
 }
 
-function linesOf(counts: InstanceCounts): Pick<PastService, "line" | "drained"> {
-  return {
-    line: new StateTimeline(levelOf(counts)),
-    drained: new StateTimeline(isDrained(counts) ? "unavailable" : undefined),
-  };
+/** The states of a service, from its events. Call it when the rewinder is done: an older change can correct an event. */
+export function linesOf({ counts: oldest, events }: PastService): ServiceLines {
+  const counts = { ...oldest };
+  for (const { from, to } of events) move(counts, from, to);
+  const line = new StateTimeline(levelOf(counts));
+  const drained = new StateTimeline<"unavailable">(isDrained(counts) ? "unavailable" : undefined);
+  for (const [at, { index, time, from, to }] of events.entries()) {
+    move(counts, to, from);
+    if (events[at + 1]?.index === index) continue;
+    line.back(levelOf(counts), time);
+    drained.back(isDrained(counts) ? "unavailable" : undefined, time);
+  }
+  return { line, drained };
+}
+
+function move(counts: InstanceCounts, from: Condition | undefined, to: Condition | undefined): void {
+  if (from !== undefined) counts[from] -= 1;
+  if (to !== undefined) counts[to] += 1;
 }
 
 function noChecks(): PastChecks {
@@ -199,19 +225,33 @@ function noChecks(): PastChecks {
 }
 
 function add(
-  identity: Pick<PastInstance, "service" | "instance" | "node" | "outlivesNode">,
+  identity: Pick<PastInstance, "service" | "instance" | "node" | "outlivesNode" | "checks">,
   condition: Condition | undefined,
 ): PastInstance {
   const added = {
     ...identity,
     ...noChecks(),
     line: new StateTimeline(condition),
+    nextEvent: undefined,
+    returns: [],
     condition,
     isRegistered: condition !== undefined,
   };
   added.service.instances.set(added.instance, added);
   added.node.instances.add(added);
   return added;
+}
+
+/** If this entry ended a maintenance, and the checks then passed in time, the maintenance lasted until they did. */
+function extendMaintenance(one: PastInstance, end: HealthChange, now: number): void {
+  if (one.condition !== "critical" || !one.isRegistered || pastCondition(one) !== "maintenance") return;
+  const until = one.nextEvent ?? { index: Infinity, time: now };
+  if (!isExcused(one, end, until)) return;
+  one.returns.push({ from: end.index, until: until.index });
+  move(one.service.counts, "critical", "maintenance");
+  one.condition = "maintenance";
+  one.line.correct("maintenance");
+  if (one.nextEvent !== undefined) one.nextEvent.from = "maintenance";
 }
 
 /** Records the condition that an instance had before its changes in one entry. */
@@ -223,9 +263,9 @@ function recordEvent(one: PastInstance, changes: readonly HealthChange[], sub: n
   const { index, time } = last;
   const reason = changes.find(({ check, now }) => (from === undefined ? check === "" : now === to));
   const text = to === undefined || (to === "passing" && from !== undefined) ? "" : firstLine(reason?.text ?? "");
-  service.events.push({ index, sub, time, instance, from, to, text });
-  if (to !== undefined) service.counts[to] -= 1;
-  if (from !== undefined) service.counts[from] += 1;
+  one.nextEvent = { index, sub, time, instance, from, to, text };
+  service.events.push(one.nextEvent);
+  move(service.counts, to, from);
   one.condition = from;
   line.back(from, time);
 }

@@ -4,7 +4,7 @@ import type { HealthChange } from "../../history/index.ts";
 import type { Failure } from "../insight/common-cause.ts";
 import type { PastChecks, PastInstance } from "./health-rewinder.ts";
 
-/** Times are in Unix ms. `from` and `index` are 0 if it began before the oldest change that was undone. */
+/** Times are in Unix ms. `index` is 0 if it began before the oldest change that was undone, and so is `from` if unknown. */
 export interface PastFailure extends Failure {
   /** Of the entry with which it began. */
   readonly index: LogIndex;
@@ -29,13 +29,18 @@ interface Period {
   readonly isFirst: boolean;
 }
 
-/** Replays the changes that a rewinder has undone, to find which check made an instance unusable when. Oldest first. */
-export function failuresOf(one: PastInstance): readonly PastFailure[] {
+/**
+ * Replays the changes that a rewinder has undone, to find which check made an instance unusable when. Oldest first. A
+ * failure that precedes those changes begins at `earliest`.
+ */
+export function failuresOf(one: PastInstance, earliest: number): readonly PastFailure[] {
   const { node } = one;
   // The oldest first.
   let bad = initiallyBad(one);
   let { isRegistered } = one;
   const periods: Period[] = [];
+  // The newest first.
+  const returns = [...one.returns];
   const update = ({ index, time }: Pick<HealthChange, "index" | "time">, isFirst: boolean): void => {
     const counting = isRegistered ? bad.filter(({ id }) => !one.outlivesNode || id !== SERF_HEALTH) : [];
     const check = counting.find((candidate) => candidate.isMaintenance) ?? counting[0];
@@ -44,7 +49,7 @@ export function failuresOf(one: PastInstance): readonly PastFailure[] {
     if (open !== undefined) open.to = time;
     if (check !== undefined) periods.push({ check, index, from: time, to: Infinity, isFirst });
   };
-  update({ index: 0, time: 0 }, false);
+  update({ index: 0, time: earliest }, false);
   const changes = [...node.changes.toReversed(), ...one.changes.toReversed()].toSorted((a, b) => a.index - b.index);
   for (const entry of Map.groupBy(changes, ({ index }) => index).values()) {
     const wasRegistered = isRegistered;
@@ -52,7 +57,10 @@ export function failuresOf(one: PastInstance): readonly PastFailure[] {
       if (change.service !== "" && change.check === "") isRegistered = change.now !== null;
       else bad = afterChange(bad, change.service === "" ? node : one, change);
     }
-    if (entry[0] !== undefined) update(entry[0], !wasRegistered);
+    const [first] = entry;
+    if (first === undefined) continue;
+    while ((returns.at(-1)?.until ?? Infinity) <= first.index) returns.pop();
+    if (first.index < (returns.at(-1)?.from ?? Infinity)) update(first, !wasRegistered);
   }
   // The history records changes of status, not every new output.
   for (const check of bad) check.output = currentOutput(check.owner, check.id) ?? check.output;

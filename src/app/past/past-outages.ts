@@ -1,5 +1,5 @@
 import type { LogIndex } from "../../base/index.ts";
-import { SERF_HEALTH, SERVERS } from "../../fsm/index.ts";
+import { LAST_RESTORE, SERF_HEALTH, SERVERS } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
 import {
   causeOf,
@@ -11,7 +11,8 @@ import {
   type Cause,
 } from "../insight/common-cause.ts";
 import { instanceAt, runInSteps } from "../insight/incidents.ts";
-import { HealthRewinder, rewindHealth, type PastService } from "./health-rewinder.ts";
+import { isDrained } from "../insight/service-state.ts";
+import { HealthRewinder, linesOf, rewindHealth, type PastInstance, type PastService } from "./health-rewinder.ts";
 import { mergeShortPeriods } from "./merge-short-periods.ts";
 import { failuresOf, type PastFailure } from "./past-failures.ts";
 import { historyOf, knownSince, whileKnown } from "./point-in-time.ts";
@@ -71,7 +72,7 @@ export async function pastOutages(
   readonly isComplete: boolean;
 }> {
   const { stateIndex: now } = context.replica.fsm;
-  const rewinder = new HealthRewinder(context.replica);
+  const rewinder = new HealthRewinder(context.replica, context.clock);
   await rewinder.readFailing();
   return whileKnown(context, since, async () => {
     // The times of the first changes after the two indexes.
@@ -88,17 +89,26 @@ export async function pastOutages(
     const servers = [...rewinder.services.values()].filter(({ name }) => name === SERVERS);
     if (isComplete) await findStarts(context, rewinder, { until: since, services: [...services, ...servers] });
     const overlaps = ({ from, to }: Pick<Impact, "from" | "to">): boolean => from < first.until && to >= first.since;
-    const outages = await runInSteps(context.replica, outagesOf(context, services));
+    const restoredAt = isComplete ? await firstStateAt(context) : 0;
+    const failuresIn = (instance: PastInstance): readonly PastFailure[] => failuresOf(instance, restoredAt);
+    const outages = await runInSteps(context.replica, outagesOf(context, services, failuresIn));
     return {
       outages: outages.filter(overlaps).toSorted((a, b) => b.from - a.from || b.index - a.index),
       servers: servers
-        .flatMap(({ instances }) => [...instances.values()].flatMap(failuresOf))
+        .flatMap(({ instances }) => [...instances.values()].flatMap(failuresIn))
         .filter((one) => one.check === SERF_HEALTH && overlaps(one))
         .toSorted((a, b) => b.from - a.from),
       overlaps,
       isComplete,
     };
   });
+}
+
+/** When the history begins, if that is with a restore at bootstrap: nothing failed in this cluster before. Otherwise 0. */
+async function firstStateAt(context: ServerContext): Promise<number> {
+  const state = await historyOf(context).state();
+  const isRestored = context.replica.fsm.settingsRow(LAST_RESTORE)?.modifyIndex === knownSince(state);
+  return isRestored ? (state.begun ?? 0) : 0;
 }
 
 /** Rewinds further for the services that were already failing at the start of the range. */
@@ -125,8 +135,8 @@ async function findStarts(
   }
 }
 
-function isFailing({ counts, drained }: PastService): boolean {
-  return counts.critical > 0 || drained.first !== undefined;
+function isFailing({ counts }: PastService): boolean {
+  return counts.critical > 0 || isDrained(counts);
 }
 
 type States = ReadonlyMap<string, readonly Period<Impact["state"]>[]>;
@@ -134,11 +144,17 @@ type States = ReadonlyMap<string, readonly Period<Impact["state"]>[]>;
 function* outagesOf(
   { replica }: ServerContext,
   services: readonly PastService[],
+  failuresIn: (instance: PastInstance) => readonly PastFailure[],
 ): Generator<undefined, readonly PastOutage[]> {
   const all: (readonly PastFailure[])[] = [];
-  for (const { instances } of services) {
-    for (const instance of instances.values()) {
-      all.push(failuresOf(instance));
+  const failing = new Map<string, readonly Period<Impact["state"]>[]>();
+  const drained = new Map<string, readonly Period<Impact["state"]>[]>();
+  for (const service of services) {
+    const lines = linesOf(service);
+    failing.set(service.name, mergeShortPeriods(lines.line.stretches(0)).filter(isOutage));
+    drained.set(service.name, lines.drained.stretches(0));
+    for (const instance of service.instances.values()) {
+      all.push(failuresIn(instance));
       yield;
     }
   }
@@ -148,10 +164,6 @@ function* outagesOf(
     { instanceAt: (address) => instanceAt(replica.fsm.registry, address)?.instance },
   );
   const separate = runsBy(others, ({ service, output }) => `${service}\0${outputSignature(output)}`);
-  const failing: States = new Map(
-    services.map(({ name, line }) => [name, mergeShortPeriods(line.stretches(0)).filter(isOutage)]),
-  );
-  const drained: States = new Map(services.map((service) => [service.name, service.drained.stretches(0)]));
   const outages: (PastOutage | undefined)[] = [];
   for (const group of [...groups, ...separate.map((run) => ({ kind: "text", sign: "", failures: run }) as const)]) {
     outages.push(outageOf(causeOf(group).cause, group.failures, failing));

@@ -23,6 +23,11 @@ export class StateTimeline<Kind extends string> {
     [this.#kind, this.#to] = [kind, at];
   }
 
+  /** Replaces the state before the oldest recorded change. */
+  correct(kind: Kind): void {
+    this.#kind = kind;
+  }
+
   /** The start of the current state; undefined: it precedes all recorded changes, or the thing no longer exists. */
   get since(): number | undefined {
     const [last] = this.#later;

@@ -20,13 +20,13 @@ const TITLES: Readonly<Record<BackupProblemKind, string>> = {
 const TITLE_BY_KIND: ReadonlyMap<unknown, string> = new Map(Object.entries(TITLES));
 
 /** Adds the result of `backupView` to the overall status and the list of problems, in place of the leader's. */
-export function withBackupItems(view: Fields, backup: Fields): Fields {
+export function withBackupItems(view: Fields, backup: Fields, labelOf: (id: string) => string): Fields {
   const { verdict, items } = view;
   const isFailing = backup["state"] === "failing";
   const others = objectsIn(items).filter(({ kind }) => !String(kind).startsWith(KIND_PREFIX));
   // One outage of the store is one problem, however many servers report it.
   const groups = Map.groupBy(objectsIn(backup["problems"]), ({ kind, message }) => JSON.stringify([kind, message]));
-  const own = [...groups.values()].map((same) => itemOf(same, isFailing));
+  const own = [...groups.values()].map((same) => itemOf(same, isFailing, labelOf));
   return {
     ...view,
     verdict:
@@ -38,11 +38,11 @@ export function withBackupItems(view: Fields, backup: Fields): Fields {
   };
 }
 
-function itemOf(same: readonly Fields[], isFailing: boolean): Fields {
+function itemOf(same: readonly Fields[], isFailing: boolean, labelOf: (id: string) => string): Fields {
   const { kind, server, message } = same[0] ?? {};
   // A later release may report other kinds.
   const title = TITLE_BY_KIND.get(kind) ?? "Continuous backup has a problem";
-  const servers = nameList(same.map((one) => String(one["server"])).toSorted());
+  const servers = nameList(same.map((one) => labelOf(String(one["server"]))).toSorted());
   const times = same.flatMap(({ since }) => (typeof since === "string" ? [since] : []));
   const isCritical = kind === "gap" || kind === "fork" || (isFailing && (kind === "upload" || kind === "snapshot"));
   return {

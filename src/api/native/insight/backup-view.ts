@@ -4,6 +4,7 @@ import {
   canForward,
   forwardedJsonOf,
   isUnreachable,
+  serverLabel,
   provenByAll,
   type ServerContext,
 } from "../../../app/index.ts";
@@ -36,10 +37,11 @@ export async function backupView(context: ServerContext, call: Call, ageMsMax = 
   const views = new Map([...others, [parseMemberKey(self).id, own]]);
   const leading = core.leader === undefined ? undefined : views.get(parseMemberKey(core.leader).id);
   const view = leading ?? own;
+  const labelOf = (id: string): string => serverLabel(core.membership, id);
   const problems = [
     ...[...views.values()].flatMap(problemsOf),
-    ...differences(views, view["url"]),
-    ...readOnlyAmongWriters(views),
+    ...differences(views, view["url"], labelOf),
+    ...readOnlyAmongWriters(views, labelOf),
   ];
   if (leading === undefined || leading["state"] === "standby") return { ...view, problems, partial: true };
   // A leader without the setting uploads nothing, although the operator expects backups.
@@ -71,7 +73,11 @@ function problemsOf({ problems }: Fields): readonly Fields[] {
   return Array.isArray(problems) ? problems.filter(isObject) : [];
 }
 
-function differences(views: ReadonlyMap<string, Fields>, leaderUrl: unknown): readonly Fields[] {
+function differences(
+  views: ReadonlyMap<string, Fields>,
+  leaderUrl: unknown,
+  labelOf: (id: string) => string,
+): readonly Fields[] {
   const expected = leaderUrl ?? [...views.values()].find(({ url }) => url !== null)?.["url"];
   if (typeof expected !== "string") return [];
   return [...views]
@@ -79,19 +85,19 @@ function differences(views: ReadonlyMap<string, Fields>, leaderUrl: unknown): re
     .map(([server, { url }]) => {
       const cause =
         typeof url === "string"
-          ? `Server ${server} has backup.url ${url}, so backups go there while it is the leader`
-          : `Server ${server} has no backup.url, or runs a release before 0.5.0, so nothing is backed up while it is the leader`;
+          ? `Server ${labelOf(server)} has backup.url ${url}, so backups go there while it is the leader`
+          : `Server ${labelOf(server)} has no backup.url, or runs a release before 0.5.0, so nothing is backed up while it is the leader`;
       return { kind: "configuration", server, message: `${cause}. Set ${expected} on all servers`, since: null };
     });
 }
 
 /** Either a copy can write to the store, or a cluster stops its backups at an election. */
-function readOnlyAmongWriters(views: ReadonlyMap<string, Fields>): readonly Fields[] {
+function readOnlyAmongWriters(views: ReadonlyMap<string, Fields>, labelOf: (id: string) => string): readonly Fields[] {
   if ([...views.values()].every(({ state }) => state === "off")) return [];
   return [...views]
     .filter(([, view]) => view["read_only"] === true)
     .map(([server]) => {
-      const message = `Server ${server} has backup.read_only, and others write to the store while they are the leader. Set it on all servers or on none`;
+      const message = `Server ${labelOf(server)} has backup.read_only, and others write to the store while they are the leader. Set it on all servers or on none`;
       return { kind: "configuration", server, message, since: null };
     });
 }

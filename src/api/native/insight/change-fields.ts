@@ -9,6 +9,7 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { keyBytes, type LogIndex } from "../../../base/index.ts";
+import { SERVERS } from "../../../fsm/index.ts";
 import type { History } from "../../../history/index.ts";
 import { authorOf } from "../past/versions.ts";
 
@@ -20,7 +21,7 @@ export interface ChangeFields {
 }
 
 /** Which changes can explain an outage. */
-export interface SuspectChangeFilter extends Pick<RecentChangesQuery, "names" | "withOthers"> {
+export interface SuspectChangeFilter extends Pick<RecentChangesQuery, "names" | "ofTeams" | "withOthers"> {
   /** Those of the names whose services only fail in the same way. Their keys are listed, but count as unrelated. */
   readonly alike?: readonly string[];
 }
@@ -34,9 +35,14 @@ export function suspectsOf(
   services: readonly string[],
   failingAlike: readonly string[] = [],
 ): SuspectChangeFilter {
-  if (cause.kind === "machine") return { names: [cause.name], withOthers: false };
+  if (cause.kind === "machine") return { names: [cause.name], ofTeams: [], withOthers: false };
   const alike = failingAlike.filter((name) => !services.includes(name));
-  return { names: [...services, ...alike].slice(0, NAMES_MAX), alike, withOthers: true };
+  return {
+    names: [...services, ...alike].slice(0, NAMES_MAX),
+    ofTeams: services.slice(0, NAMES_MAX),
+    alike,
+    withOthers: true,
+  };
 }
 
 const CACHED_MAX = 200;
@@ -88,7 +94,7 @@ function readableFields(
   const suspects = suspectsIn(readable, alike, isLatest);
   return {
     isTruncated: found.isTruncated && readable.length > 0,
-    changes: readable.map(({ time, by, subject, ...change }, at) => ({
+    changes: readable.map(({ time, by, subject, isOfTeam: _, ...change }, at) => ({
       ...change,
       key: caller.gate.key(change.key),
       is_latest: isLatest(change),
@@ -103,21 +109,25 @@ type Change = RecentChanges["changes"][number];
 const CREATED_MAX = 3;
 /** A token that many teams share would otherwise bring all of their changes. */
 const OF_AUTHORS_MAX = 3;
+const OF_TEAM_MAX = 5;
 
-/** Whether each change is a likely cause: its key names an affected service, or its author made such a change. */
+/** Whether each change is a likely cause: its key names an affected service or is of its team, or its author changed a key that names it. */
 function suspectsIn(
   changes: readonly Change[],
   alike: readonly string[],
   isLatest: (change: Change) => boolean,
 ): readonly boolean[] {
-  const isNamed = ({ service }: Change): boolean => service !== "" && !alike.includes(service);
+  const isNamed = ({ service, isOfTeam }: Change): boolean => service !== "" && !isOfTeam && !alike.includes(service);
   const named = likelyCauses(changes.filter(isNamed), isLatest);
   const authors = new Set(named.map(authorKey).filter((author) => author !== undefined));
   const ofAuthors = changes.filter((one) => !isNamed(one) && authors.has(authorKey(one) ?? ""));
-  const further = likelyCauses([...named, ...ofAuthors], isLatest)
-    .filter((one) => !isNamed(one))
-    .slice(0, OF_AUTHORS_MAX);
-  return changes.map((one) => named.includes(one) || further.includes(one));
+  const further = (candidates: readonly Change[], max: number): readonly Change[] =>
+    likelyCauses([...named, ...candidates], isLatest)
+      .filter((one) => !isNamed(one))
+      .slice(0, max);
+  const ofTeam = changes.filter(({ isOfTeam }) => isOfTeam);
+  const suspects = new Set([...named, ...further(ofTeam, OF_TEAM_MAX), ...further(ofAuthors, OF_AUTHORS_MAX)]);
+  return changes.map((one) => suspects.has(one));
 }
 
 /** The creation of a key counts only if no existing one of these keys was changed later, and if it is no import. */
@@ -137,7 +147,8 @@ async function cached(
   if (history === undefined) return undefined;
   const search = async (): Promise<RecentChanges | undefined> => {
     const query = await queryOf(history);
-    return query && recentChanges(history, query, async (change) => rowAfter(context, change));
+    const services = replica.fsm.registry.serviceNames().filter((name) => name !== SERVERS);
+    return query && recentChanges(history, query, services, async (change) => rowAfter(context, change));
   };
   const { recentChanges: cache } = insight;
   const id = JSON.stringify([key, replica.freshness().lineage, replica.fsm.erasures().at(-1)?.index]);

@@ -92,7 +92,7 @@ async function lastOfKeys(context: ServerContext, { after, limit, mayRead, gate,
 /** The cached day may be old, so newer changes are read in addition. */
 async function lastOfServices(context: ServerContext, query: ChangeQuery, day: Day): Found {
   const { after = { index: 0, sub: 0 }, mayRead, gate, isWanted } = query;
-  const newer = new HealthRewinder(context.replica);
+  const newer = new HealthRewinder(context.replica, context.clock);
   const way = { afterIndex: day.until, until: context.replica.fsm.stateIndex };
   await Array.fromAsync(rewindHealth(historyOf(context), newer, way));
   const changes = [...eventsIn(newer), ...eventsIn(day)]

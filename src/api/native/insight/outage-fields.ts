@@ -67,7 +67,7 @@ export async function outageFields(
   };
 }
 
-/** The changes of keys whose name contains that of the service in the query. @throws ApiError */
+/** The changes of keys that belong to the service in the query. @throws ApiError */
 export async function serviceChangeFields(
   context: ServerContext,
   caller: Caller,
@@ -79,7 +79,7 @@ export async function serviceChangeFields(
   const service = query.raw("service") ?? "";
   if (service === "") throw badRequest("service", "must not be empty");
   historyOf(context);
-  const found = await changesIn(context, caller, { ...range, names: [service], withOthers: false });
+  const found = await changesIn(context, caller, { ...range, names: [service], ofTeams: [service], withOthers: false });
   return { changes: found?.changes ?? [], is_complete: found?.isTruncated === false };
 }
 

@@ -8,6 +8,7 @@ import {
   type Context,
   type Day,
   type Health,
+  type ServerContext,
 } from "../../../app/index.ts";
 import type { ServiceEntry } from "../../../fsm/index.ts";
 
@@ -21,19 +22,19 @@ function iso(ms: number | undefined): string | null {
 
 /** Collects the worst condition among the instances of each service. */
 export class ServiceDetails {
-  readonly #context: Context;
+  readonly #context: ServerContext;
   readonly #day: Day;
   readonly #worst = new Map<string, Health & { readonly since: number | undefined }>();
   /** Services with a usable instance. */
   readonly #served = new Set<string>();
 
-  constructor(context: Context, day: Day) {
+  constructor(context: ServerContext, day: Day) {
     this.#context = context;
     this.#day = day;
   }
 
   add(entry: ServiceEntry): void {
-    const health = healthOfEntry(this.#context.replica.fsm, entry);
+    const health = this.#healthOf(entry);
     const { condition } = health;
     if (condition === "passing" || condition === "warning") this.#served.add(entry.name);
     const before = this.#worst.get(entry.name);
@@ -42,6 +43,15 @@ export class ServiceDetails {
     const since = condition === "passing" ? undefined : sinceOf(this.#context, entry);
     const first = isWorse || since === undefined ? since : Math.min(since, before.since ?? since);
     this.#worst.set(entry.name, { ...(isWorse ? health : before), since: first });
+  }
+
+  #healthOf(entry: ServiceEntry): Health {
+    const { replica, insight } = this.#context;
+    const health = healthOfEntry(replica.fsm, entry);
+    const placed = health.condition === "critical" ? replica.fsm.registry.instance(entry.name, entry.id) : undefined;
+    return placed !== undefined && insight.maintenanceEnds.isReturning(placed)
+      ? { condition: "maintenance", line: "The maintenance has ended, and the checks have not passed yet" }
+      : health;
   }
 
   /** Only a service that does not pass gets a timeline. */

@@ -117,7 +117,10 @@ export function maintenanceItems(fsm: KonsulFsm, { states, maintenance }: Health
         subject: { service: name },
         since: last && fsm.dateOf(last.from),
         title: `${name} has no usable instance`,
-        text: `${reasonSentence(last?.output ?? "")}All its instances are in maintenance.`,
+        text:
+          last?.isReturning === true
+            ? `The maintenance of ${last.instance} has ended, and its checks have not passed yet.`
+            : `${reasonSentence(last?.output ?? "")}All its instances are in maintenance.`,
       };
     });
   return [...ofNodes, ...ofServices].slice(0, SERVICES_MAX);

@@ -6,8 +6,8 @@ import type { AttentionItem } from "./attention-item.ts";
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Adds the missing voters to the overall status and to the list of problems. */
-export function withShortageItem(view: Fields, shortage: VoterShortage): Fields {
-  const item = shortageItem(shortage);
+export function withShortageItem(view: Fields, shortage: VoterShortage, labelOf: (id: string) => string): Fields {
+  const item = shortageItem(shortage, labelOf);
   const listed: readonly unknown[] = Array.isArray(view["items"]) ? view["items"] : [];
   // The leader may have listed it, too.
   const others = listed.filter(isObject).filter(({ kind }) => kind !== item.kind);
@@ -34,9 +34,9 @@ function verdictWith(verdict: unknown, shortage: VoterShortage): unknown {
   };
 }
 
-function shortageItem(shortage: VoterShortage): AttentionItem {
+function shortageItem(shortage: VoterShortage, labelOf: (id: string) => string): AttentionItem {
   const { isForming, present, waiting } = shortage;
-  const learners = waiting.map(({ id, reason }) => `${id} waits: ${reason}. `).join("");
+  const learners = waiting.map(({ id, reason }) => `${labelOf(id)} waits: ${reason}. `).join("");
   const common = { subject: {}, since: undefined };
   if (isForming) {
     const title = `The cluster is ${shortageText(shortage)}`;

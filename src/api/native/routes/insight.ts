@@ -94,12 +94,16 @@ async function attention(context: ServerContext, call: Call): Promise<Response> 
     seesCluster ? datacenterViews(context, call, DATACENTERS_CACHE_MS) : [],
   ]);
   const secured = withSecurityItems(context, remote ?? (await ownView(context, call)), findings);
-  const linked = withDatacenterItems(backup === undefined ? secured : withBackupItems(secured, backup), datacenters);
+  const labelOf = (id: string): string => serverLabel(context.replica.status().core.membership, id);
+  const linked = withDatacenterItems(
+    backup === undefined ? secured : withBackupItems(secured, backup, labelOf),
+    datacenters,
+  );
   const view = seesCluster ? withFailoverItem(context, call.caller, linked) : linked;
   const shortage = seesCluster ? await voterShortage(context, call) : undefined;
   const { fsm } = context.replica;
   return call.respond.json({
-    ...withQuorumFirst(shortage === undefined ? view : withShortageItem(view, shortage)),
+    ...withQuorumFirst(shortage === undefined ? view : withShortageItem(view, shortage, labelOf)),
     cluster: context.datacenter,
     server: parseMemberKey(context.replica.status().self).id,
     now: new Date(context.clock.wall()).toISOString(),

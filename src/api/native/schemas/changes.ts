@@ -63,13 +63,15 @@ export const KEY_CHANGE = model("KeyChange", "a change of a key that may explain
   key: KEY,
   index: integer("the index of the change"),
   service: string(
-    "the affected service or node whose name the key contains, with any of `-_./` as separators; empty: none",
+    "the affected service or node whose name the key contains, with any of `-_./` as separators, or else the service whose name begins with the key's first segment; empty: none",
   ),
   ...DIFF_FIELDS,
   "diff?": array(STRING, "lines that start with `-` or `+`; absent if `was` and `now` are the whole values"),
   "diff_omitted?": integer("the number of further lines"),
   is_latest: boolean("the key has not changed since"),
-  "is_suspect?": boolean("a likely cause: its key names an affected service, or its author also changed such a key"),
+  "is_suspect?": boolean(
+    "a likely cause: its key names an affected service or is of its team, or its author also changed a key that names it",
+  ),
   ...AUTHOR_FIELDS,
 });
 
@@ -81,10 +83,14 @@ export const SUSPECT_FIELDS = {
   "changes_truncated?": boolean("some changes of keys were left out"),
 };
 
-const SERVICE_KEY_CHANGES = model("ServiceKeyChanges", "with `service`: the changes of keys that contain its name", {
-  changes: array(KEY_CHANGE, "newest first"),
-  is_complete: IS_COMPLETE,
-});
+const SERVICE_KEY_CHANGES = model(
+  "ServiceKeyChanges",
+  "with `service`: the changes of keys that contain its name, then those of its team",
+  {
+    changes: array(KEY_CHANGE, "newest first"),
+    is_complete: IS_COMPLETE,
+  },
+);
 
 const RANGE_FIELDS = {
   since: integer("the index at the start of the range"),

@@ -1,0 +1,13 @@
+import type { RegistryChange } from "./registry-change.ts";
+
+/** What a maintenance applies to. */
+export type MaintenanceSubject = { readonly node: string } | { readonly service: string; readonly instance: string };
+
+/** The subject whose maintenance this change of a check ends. A node's name is in lower case. Undefined: it ends none. */
+export function endedMaintenance({ key, row }: RegistryChange["checks"][number]): MaintenanceSubject | undefined {
+  if (row !== undefined) return undefined;
+  // A deleted row has only its key, which `checkKeyText` has made.
+  const [service = "", owner = "", id = ""] = key.split("\0");
+  if (service === "") return id === "_node_maintenance" ? { node: owner } : undefined;
+  return id.startsWith("_service_maintenance:") ? { service, instance: owner } : undefined;
+}
