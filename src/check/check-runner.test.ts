@@ -386,3 +386,53 @@ test("a server that applies nothing still writes each change of a status, once",
   }
   expect(written).toEqual(["critical", "passing"]);
 });
+
+describe.each([
+  { of: "an instance", id: "_service_maintenance:web:1", isOfNode: false },
+  { of: "a node", id: "_node_maintenance", isOfNode: true },
+])("the end of the maintenance of $of", ({ id, isOfNode }) => {
+  async function failedInMaintenance(more: Partial<ActiveCheck> = {}) {
+    const world = threeServers();
+    world.register({ intervalMs: 10_000, ...more });
+    const { node, id: serviceId } = world.fsm.registry.instance("web", "1").instance;
+    const check = checkInput(id, { serviceId: isOfNode ? "" : serviceId, type: "maintenance", status: "critical" });
+    world.write(registration(nodeInput(node), { checks: [check], skipNodeUpdate: true }));
+    world.result = { status: "critical", output: "refused" };
+    await world.pass(12_000);
+    world.result = { status: "passing", output: "fine" };
+    world.runs.length = 0;
+    return { world, end: () => world.write({ kind: "registry-deregister", node, checkId: id }) };
+  }
+
+  test("runs the checks at once, and then at their interval", async () => {
+    const { world, end } = await failedInMaintenance();
+    end();
+    await world.pass(200);
+    expect(world.status).toBe("passing");
+    await world.pass(25_000);
+    expect(world.runs.map((at) => at - world.runs[0])).toEqual([0, 10_000, 20_000]);
+  });
+
+  test("keeps the threshold", async () => {
+    const { world, end } = await failedInMaintenance({ successThreshold: 2 });
+    end();
+    await world.pass(5000);
+    expect(world.status).toBe("critical");
+    await world.pass(5200);
+    expect(world.status).toBe("passing");
+  });
+
+  test("discards a run that began before it", async () => {
+    const { world, end } = await failedInMaintenance();
+    const { probe } = world;
+    const slow = Promise.withResolvers();
+    world.probe = async () => slow.promise;
+    await world.pass(10_000);
+    world.probe = probe;
+    end();
+    await world.pass(100);
+    slow.resolve({ status: "critical", output: "refused" });
+    await world.pass(500);
+    expect([world.status, world.runs.length]).toEqual(["passing", 1]);
+  });
+});

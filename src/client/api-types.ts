@@ -1268,7 +1268,7 @@ export interface KeyChange {
   readonly key: string;
   /** The index of the change. */
   readonly index: number;
-  /** The affected service or node whose name the key contains, with any of `-_./` as separators; empty: none. */
+  /** The affected service or node whose name the key contains, with any of `-_./` as separators, or else the service whose name begins with the key's first segment; empty: none. */
   readonly service: string;
   /** The first removed line; null: the key did not exist. */
   readonly was?: string | null;
@@ -1288,7 +1288,7 @@ export interface KeyChange {
   readonly diff_omitted?: number;
   /** The key has not changed since. */
   readonly is_latest: boolean;
-  /** A likely cause: its key names an affected service, or its author also changed such a key. */
+  /** A likely cause: its key names an affected service or is of its team, or its author also changed a key that names it. */
   readonly is_suspect?: boolean;
   /** The time of the change; null: not known. */
   readonly time: string | null;
@@ -2591,7 +2591,7 @@ export interface ServiceInstance {
   readonly node_unreachable_since?: string;
 }
 
-/** With `service`: the changes of keys that contain its name. */
+/** With `service`: the changes of keys that contain its name, then those of its team. */
 export interface ServiceKeyChanges {
   /** Newest first. */
   readonly changes: ReadonlyArray<KeyChange>;

@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "bun:test";
 import { konsul } from "../cli/command.ts";
 import { createCompany } from "../company/company.ts";
 import { loadCompany, register, send } from "../company/load.ts";
-import { startAgent, stopAgents } from "./agent.ts";
+import { startAgent, stopAgents, untilBody } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -30,7 +30,7 @@ test.each([true, false])("an outage is shown only with related changes (ACLs: %p
     await register({ url, token }, instance, { status: "critical", output: "no database" });
   expect(failing[0].service).toBe("payments-api");
 
-  const related = [...named, ...(hasAcls ? ["payments/apiary/database"] : [])].toSorted();
+  const related = [...named, "payments/apiary/database"].toSorted();
   const { items } = await send({ url, token }, "GET /cluster/attention");
   for (const [at, { service }] of failing.entries()) {
     const item = items.find(({ subject }) => subject.service === service);
@@ -43,4 +43,31 @@ test.each([true, false])("an outage is shown only with related changes (ACLs: %p
   const { out } = await konsul(["cluster", "status"], { url, environment: { KONSUL_TOKEN: token ?? "" } });
   expect(out).toContain(`${named[0]} was changed at`);
   expect(out).not.toContain("search/");
+});
+
+test("a team's keys follow those that name the service, and `service get` gives their undo", async () => {
+  const agent = await startAgent();
+  const { url } = agent;
+  await untilBody(agent, "GET /cluster/times", ({ times }) => times.length > 0);
+  for (const name of ["shop-web", "shop-basket"]) await agent.call("PUT /register", { name, port: 80 });
+  const keys = ["shop/web/port", "shop/prod/port", "shop/basket/port", "payments/prod/port"];
+  for (const value of ["80", "8o"]) for (const key of keys) await konsul(["kv", "put", key, value], { url });
+  expect((await konsul(["service", "get", "shop-web"], { url })).problems).toBe("");
+  await Bun.sleep(3);
+  await agent.call("PUT /health/check/service:shop-web", { status: "critical" });
+  const health = { CheckID: "serfHealth", Name: "Serf", Status: "critical" };
+  const node = { Node: "shop-1", Address: "10.0.0.1", Service: { Service: "mail" }, Check: health };
+  await agent.call("PUT /v1/catalog/register", node);
+
+  const { items, incidents } = (await agent.call("GET /cluster/attention")).body;
+  const { before } = items.find(({ subject }) => subject.service === "shop-web");
+  expect(before.filter((one) => one.is_suspect).map(({ key }) => key)).toEqual(keys.slice(0, 2));
+  expect(incidents).toMatchObject([{ cause: { name: "shop-1" }, before: [] }]);
+
+  const { out, problems, code } = await konsul(["service", "get", "shop-web"], { url });
+  expect([code, out.includes("shop/")]).toEqual([0, false]);
+  expect(problems.match(/\S+(?= was changed at)/g)).toEqual(keys.slice(0, 2));
+  expect((await konsul(["service", "get", "shop-web", "--json"], { url })).problems).toBe("");
+  await konsul(/Undo: konsul (kv revert shop\/prod.*)/.exec(problems)[1].split(" "), { url });
+  expect((await konsul(["kv", "get", "shop/prod/port"], { url })).out.trim()).toBe("80");
 });

@@ -1,0 +1,90 @@
+// A failure from within a maintenance is an outage only if it outlasts the check's usual time to pass.
+import { afterEach, describe, expect, test } from "bun:test";
+import { createSystemClock } from "../../src/agent/system-clock.ts";
+import { startAgent, stopAgents, untilBody, useClock } from "./agent.ts";
+import { storeAt, untilBackedUp, untilReady } from "./shared-store.ts";
+
+afterEach(stopAgents);
+
+const MAINTENANCES = { instance: "/v1/agent/service/maintenance/web", node: "/v1/agent/maintenance" };
+
+/** Ends a maintenance during which a check with a TTL of a minute has failed. */
+async function start(subject) {
+  const real = createSystemClock();
+  let skippedMs = 0;
+  useClock({
+    ...real,
+    now: () => real.now() + skippedMs,
+    wall: () => real.wall() + skippedMs,
+    at: (at, task) => real.at(at - skippedMs, task),
+  });
+  const agent = await startAgent();
+  await untilBody(agent, "GET /cluster/times", ({ times }) => times.length > 0);
+  const put = async (path, body) => expect((await agent.call(`PUT ${path}`, body)).status).toBe(200);
+  const report = async (Status, id = "up") => put(`/v1/agent/check/update/${id}`, { Status, Output: "refused" });
+  const skip = (ms) => (skippedMs += ms);
+  const Checks = [
+    { CheckID: "up", Name: "up", TTL: "60s", Status: "passing" },
+    { CheckID: "other", Name: "other", TTL: "1h", Status: "passing" },
+  ];
+  await put("/v1/agent/service/register", { Name: "web", Checks });
+  await put(`${MAINTENANCES[subject]}?enable=true`);
+  await report("critical");
+  skip(100_000);
+  const endedAt = real.wall() + skippedMs;
+  await put(`${MAINTENANCES[subject]}?enable=false`);
+  const read = async (path) => (await agent.call(`GET ${path}`)).body;
+  /** The state in the status and in the list of services, and the outages of the history. */
+  const views = async () => {
+    const { counts, items } = await read("/cluster/attention");
+    const { services } = await read("/services/?detail");
+    const { outages } = await read("/changes?outages&since=1h");
+    const starts = [...items.filter(({ kind }) => kind === "service"), ...outages].map((one) => one.since ?? one.from);
+    for (const time of starts) expect(Date.parse(time)).toBeGreaterThan(endedAt - 50_000);
+    return [counts.down, services[0].state, outages.map(({ to }) => (to === null ? "ongoing" : "over"))];
+  };
+  return { report, skip, views, read };
+}
+
+describe.each(["instance", "node"])("after the maintenance of its %s", (subject) => {
+  test("a check that passes in time leaves no outage, and the instance is not discovered before", async () => {
+    const { report, skip, views, read } = await start(subject);
+    skip(26_000);
+    expect(await views()).toEqual([0, "maintenance", []]);
+    expect(await read("/v1/health/service/web?passing")).toEqual([]);
+    await report("passing");
+    skip(35_000);
+    expect(await views()).toEqual([0, "passing", []]);
+    const { instances } = await read("/services/web?detail");
+    expect(instances[0].day.map(([kind]) => kind)).toEqual(["passing", "maintenance", "passing"]);
+  });
+
+  test("a check that stays critical is an outage since that end", async () => {
+    const { report, skip, views } = await start(subject);
+    skip(70_000);
+    expect(await views()).toEqual([1, "down", ["ongoing"]]);
+    await report("passing");
+    expect(await views()).toEqual([0, "passing", ["over"]]);
+  });
+
+  test("a new failure is an outage at once", async () => {
+    const { report, skip, views } = await start(subject);
+    skip(1000);
+    await report("critical", "other");
+    expect(await views()).toEqual([1, "down", ["ongoing"]]);
+  });
+});
+
+test("after a restore at bootstrap, an outage begins with the history", async () => {
+  const { settings } = storeAt();
+  const first = await startAgent(settings);
+  const Check = { CheckID: "up", Name: "up", ServiceID: "web", Status: "critical" };
+  await first.call("PUT /v1/catalog/register", { Node: "m1", Address: "10.0.0.1", Service: { Service: "web" }, Check });
+  await untilBackedUp(first);
+  await first.stop();
+  const restored = await startAgent(settings);
+  await untilReady(restored);
+  const { facts } = await untilBody(restored, "GET /cluster/servers", (body) => body.facts.history_since !== null);
+  const { outages } = (await restored.call("GET /changes?outages&since=24h")).body;
+  expect(outages).toMatchObject([{ service: "web", from: facts.history_since, to: null }]);
+});
