@@ -36,9 +36,11 @@ export async function changesBeforeFailure(client: Client, args: ParsedArgs, nam
   return lines.length === 0 ? [] : ["Changes before the failure:", ...lines];
 }
 
-function linesOf(args: ParsedArgs, { key, index, time, author, was, now, is_latest: isLatest }: Fields): string[] {
+function linesOf(args: ParsedArgs, change: Fields): readonly string[] {
+  const { key, index, time, was, now, is_latest: isLatest } = change;
+  const author = toFields(change["by_subject"])["name"] ?? change["by_name"];
   const verb = was === null ? "created" : now === null ? "deleted" : "changed";
-  const by = text(author) === "" ? "" : ` by ${text(author)}`;
+  const by = typeof author === "string" ? ` by ${author}` : "";
   const line = printable(`  ${text(key)} was ${verb} at ${timeOf(time)}${by}`);
   if (isLatest !== true) return [`${line}, and has changed since`];
   // No quoting of control characters works in every shell.

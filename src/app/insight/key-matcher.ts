@@ -8,7 +8,7 @@ export interface KeyMatch {
 }
 
 export interface KeyOwners {
-  /** Of services or a node. */
+  /** The names of the affected services, or that of a node. */
   readonly names: readonly string[];
   /** The services among the names that also claim their team's keys. */
   readonly ofTeams: readonly string[];

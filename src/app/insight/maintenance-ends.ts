@@ -23,7 +23,7 @@ type Fsm = Pick<KonsulFsm, "registry" | "dateOf">;
 export class MaintenanceEnds {
   readonly #fsm: Fsm;
   readonly #clock: Pick<Clock, "wall">;
-  /** By `keyOf`. `at` is in cluster time. */
+  /** The end of each maintenance in cluster time, by `keyOf` its instance. */
   readonly #ends = new Map<string, { readonly service: string; readonly instance: string; readonly at: number }>();
 
   constructor(fsm: Fsm, clock: Pick<Clock, "wall">) {
@@ -54,7 +54,7 @@ export class MaintenanceEnds {
       if (this.#fsm.registry.instance(service, instance)?.status !== "critical") this.#ends.delete(key);
   }
 
-  /** In cluster time. A failure of the instance begins no earlier. 0: no such end is known. */
+  /** The end of the instance's maintenance in cluster time, before which no failure begins. 0: none is known. */
   endOf(placed: PlacedInstance): number {
     return this.#ends.size === 0 ? 0 : (this.#ends.get(keyOf(placed))?.at ?? 0);
   }

@@ -94,7 +94,7 @@ function readableFields(
   const suspects = suspectsIn(readable, alike, isLatest);
   return {
     isTruncated: found.isTruncated && readable.length > 0,
-    changes: readable.map(({ time, by, subject, isOfTeam: _, ...change }, at) => ({
+    changes: readable.map(({ time, by, subject, isOfTeam: _isOfTeam, ...change }, at) => ({
       ...change,
       key: caller.gate.key(change.key),
       is_latest: isLatest(change),
