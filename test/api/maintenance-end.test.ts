@@ -1,7 +1,8 @@
 // A failure from within a maintenance is an outage only if it outlasts the check's usual time to pass.
 import { afterEach, describe, expect, test } from "bun:test";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
-import { startAgent, stopAgents, untilBody, useClock } from "./agent.ts";
+import { until } from "../until.ts";
+import { startAgent, startCluster, startMachine, stopAgents, untilBody, useClock } from "./agent.ts";
 import { storeAt, untilBackedUp, untilReady } from "./shared-store.ts";
 
 afterEach(stopAgents);
@@ -87,4 +88,31 @@ test("after a restore at bootstrap, an outage begins with the history", async ()
   const { facts } = await untilBody(restored, "GET /cluster/servers", (body) => body.facts.history_since !== null);
   const { outages } = (await restored.call("GET /changes?outages&since=24h")).body;
   expect(outages).toMatchObject([{ service: "web", from: facts.history_since, to: null }]);
+});
+
+test("a client agent runs its checks at the end of a maintenance, wherever that is ended", async () => {
+  const { peers, leader } = await startCluster({}, 1);
+  const machine = await startMachine(peers, { "raft.node_name": "m1" });
+  let runCount = 0;
+  using target = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response(`run ${(runCount += 1)}`) });
+  await machine.call("PUT /v1/agent/service/register", {
+    Name: "web",
+    Check: { HTTP: target.url.href, Interval: "1h" },
+  });
+  await until("the first run", () => runCount > 0);
+  const ofNode = { Node: "m1", CheckID: "_node_maintenance" };
+  const ends = [
+    [MAINTENANCES.instance, async () => machine.call(`PUT ${MAINTENANCES.instance}?enable=false`)],
+    [MAINTENANCES.node, async () => machine.call(`PUT ${MAINTENANCES.node}?enable=false`)],
+    [MAINTENANCES.instance, async () => leader.call("PUT /services/web/maintenance?enable=false")],
+    [MAINTENANCES.node, async () => leader.call("PUT /v1/catalog/deregister", ofNode)],
+  ];
+  for (const [at, [path, end]] of ends.entries()) {
+    await machine.call(`PUT ${path}?enable=true`);
+    await untilBody(leader, "GET /v1/health/service/web?passing", ({ length }) => length === 0);
+    const before = runCount;
+    await end();
+    await until(`a run after end ${at}`, () => runCount > before);
+    await untilBody(leader, "GET /v1/health/service/web?passing", ({ length }) => length === 1);
+  }
 });
