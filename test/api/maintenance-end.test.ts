@@ -101,7 +101,7 @@ test("a client agent runs its checks at the end of a maintenance, wherever that 
   });
   await until("the first run", () => runCount > 0);
   const ofNode = { Node: "m1", CheckID: "_node_maintenance" };
-  const ends = [
+  const ends: [path: string, end: () => Promise<unknown>][] = [
     [MAINTENANCES.instance, async () => machine.call(`PUT ${MAINTENANCES.instance}?enable=false`)],
     [MAINTENANCES.node, async () => machine.call(`PUT ${MAINTENANCES.node}?enable=false`)],
     [MAINTENANCES.instance, async () => leader.call("PUT /services/web/maintenance?enable=false")],
