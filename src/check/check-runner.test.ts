@@ -427,7 +427,7 @@ describe.each([
     const { probe } = world;
     const slow = Promise.withResolvers();
     world.probe = async () => slow.promise;
-    await world.pass(10_000);
+    await world.pass(8600);
     world.probe = probe;
     end();
     await world.pass(100);
