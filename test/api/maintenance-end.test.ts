@@ -31,20 +31,19 @@ async function start(subject) {
   await put("/v1/agent/service/register", { Name: "web", Checks });
   await put(`${MAINTENANCES[subject]}?enable=true`);
   await report("critical");
-  skip(100_000);
-  const endedAt = real.wall() + skippedMs;
+  await Bun.sleep(200);
+  const endedAt = real.wall() - 100;
   await put(`${MAINTENANCES[subject]}?enable=false`);
   const read = async (path) => (await agent.call(`GET ${path}`)).body;
   /** The state in the status and in the list of services, and the outages of the history. */
   const views = async () => {
-    const { counts, items } = await read("/cluster/attention");
+    const { counts } = await read("/cluster/attention");
     const { services } = await read("/services/?detail");
     const { outages } = await read("/changes?outages&since=1h");
-    const starts = [...items.filter(({ kind }) => kind === "service"), ...outages].map((one) => one.since ?? one.from);
-    for (const time of starts) expect(Date.parse(time)).toBeGreaterThan(endedAt - 50_000);
+    for (const { from } of outages) expect(Date.parse(from)).toBeGreaterThanOrEqual(endedAt);
     return [counts.down, services[0].state, outages.map(({ to }) => (to === null ? "ongoing" : "over"))];
   };
-  return { report, skip, views, read };
+  return { report, skip, views, read, endedAt };
 }
 
 describe.each(["instance", "node"])("after the maintenance of its %s", (subject) => {
@@ -61,16 +60,18 @@ describe.each(["instance", "node"])("after the maintenance of its %s", (subject)
   });
 
   test("a check that stays critical is an outage since that end", async () => {
-    const { report, skip, views } = await start(subject);
+    const { report, skip, views, read, endedAt } = await start(subject);
     skip(70_000);
     expect(await views()).toEqual([1, "down", ["ongoing"]]);
+    const { items } = await read("/cluster/attention");
+    expect(Date.parse(items.find(({ kind }) => kind === "service").since)).toBeGreaterThanOrEqual(endedAt);
     await report("passing");
     expect(await views()).toEqual([0, "passing", ["over"]]);
   });
 
   test("a new failure is an outage at once", async () => {
-    const { report, skip, views } = await start(subject);
-    skip(1000);
+    const { report, views } = await start(subject);
+    await Bun.sleep(3);
     await report("critical", "other");
     expect(await views()).toEqual([1, "down", ["ongoing"]]);
   });

@@ -17,14 +17,23 @@ export function graceMsOf({ kind, intervalMs, ttlMs, successBeforePassing }: Che
   return kind === "ttl" ? ttlMs : Math.max(1, successBeforePassing) * intervalMs + REPORT_MS;
 }
 
+interface End {
+  readonly service: string;
+  readonly instance: string;
+  /** The end in cluster time. */
+  readonly at: number;
+  /** When this server applied it, in Unix ms. */
+  readonly seenAt: number;
+}
+
 type Fsm = Pick<KonsulFsm, "registry" | "dateOf">;
 
 /** Remembers when the maintenance of each instance ended that has been critical since. The state does not record that. */
 export class MaintenanceEnds {
   readonly #fsm: Fsm;
   readonly #clock: Pick<Clock, "wall">;
-  /** The end of each maintenance in cluster time, by `keyOf` its instance. */
-  readonly #ends = new Map<string, { readonly service: string; readonly instance: string; readonly at: number }>();
+  /** The end of each maintenance, by `keyOf` its instance. */
+  readonly #ends = new Map<string, End>();
 
   constructor(fsm: Fsm, clock: Pick<Clock, "wall">) {
     this.#fsm = fsm;
@@ -43,7 +52,7 @@ export class MaintenanceEnds {
       for (const placed of affected) {
         if (placed?.status !== "critical") continue;
         const { service, instance } = placed.instance;
-        this.#ends.set(keyOf(placed), { service, instance, at });
+        this.#ends.set(keyOf(placed), { service, instance, at, seenAt: this.#clock.wall() });
       }
     }
   }
@@ -61,13 +70,14 @@ export class MaintenanceEnds {
 
   /** Whether the instance is critical only by results from within its maintenance, which still have time to pass. */
   isReturning(placed: PlacedInstance): boolean {
-    const end = placed.status === "critical" ? this.endOf(placed) : 0;
-    if (end === 0) return false;
-    const elapsedMs = this.#clock.wall() - (this.#fsm.dateOf(end) ?? 0);
+    const end = placed.status === "critical" ? this.#ends.get(keyOf(placed)) : undefined;
+    if (end === undefined) return false;
+    // Cluster time stands still without a leader, which makes its dates late. `seenAt` is late for a replayed entry.
+    const elapsedMs = this.#clock.wall() - Math.min(end.seenAt, this.#fsm.dateOf(end.at) ?? Infinity);
     return placed.checks.every(
       (check) =>
         check.status !== "critical" ||
-        (!isMaintenance(check) && check.statusAt <= end && elapsedMs < graceMsOf(check.definition)),
+        (!isMaintenance(check) && check.statusAt <= end.at && elapsedMs < graceMsOf(check.definition)),
     );
   }
 }
