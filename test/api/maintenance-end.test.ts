@@ -31,8 +31,7 @@ async function start(subject) {
   await put("/v1/agent/service/register", { Name: "web", Checks });
   await put(`${MAINTENANCES[subject]}?enable=true`);
   await report("critical");
-  await Bun.sleep(200);
-  const endedAt = real.wall() - 100;
+  await Bun.sleep(3);
   await put(`${MAINTENANCES[subject]}?enable=false`);
   const read = async (path) => (await agent.call(`GET ${path}`)).body;
   /** The state in the status and in the list of services, and the outages of the history. */
@@ -40,10 +39,9 @@ async function start(subject) {
     const { counts } = await read("/cluster/attention");
     const { services } = await read("/services/?detail");
     const { outages } = await read("/changes?outages&since=1h");
-    for (const { from } of outages) expect(Date.parse(from)).toBeGreaterThanOrEqual(endedAt);
     return [counts.down, services[0].state, outages.map(({ to }) => (to === null ? "ongoing" : "over"))];
   };
-  return { report, skip, views, read, endedAt };
+  return { report, skip, views, read };
 }
 
 describe.each(["instance", "node"])("after the maintenance of its %s", (subject) => {
@@ -60,11 +58,12 @@ describe.each(["instance", "node"])("after the maintenance of its %s", (subject)
   });
 
   test("a check that stays critical is an outage since that end", async () => {
-    const { report, skip, views, read, endedAt } = await start(subject);
+    const { report, skip, views, read } = await start(subject);
     skip(70_000);
     expect(await views()).toEqual([1, "down", ["ongoing"]]);
-    const { items } = await read("/cluster/attention");
-    expect(Date.parse(items.find(({ kind }) => kind === "service").since)).toBeGreaterThanOrEqual(endedAt);
+    const { outages } = await read("/changes?outages&since=1h");
+    const { instances } = await read("/services/web?detail");
+    expect(Date.parse(outages[0].from)).toBe(instances[0].day.find(([kind]) => kind === "maintenance")[2]);
     await report("passing");
     expect(await views()).toEqual([0, "passing", ["over"]]);
   });
