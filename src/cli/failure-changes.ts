@@ -4,6 +4,7 @@ import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
 import { timeOf } from "./cluster/problems.ts";
 import type { ParsedArgs } from "./command.ts";
 import { commandText } from "./kv/command-text.ts";
+import { keepWhole } from "./terminal/layout.ts";
 import { text } from "./terminal/output.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -41,7 +42,7 @@ function linesOf(args: ParsedArgs, change: Fields): readonly string[] {
   const author = toFields(change["by_subject"])["name"] ?? change["by_name"];
   const verb = was === null ? "created" : now === null ? "deleted" : "changed";
   const by = typeof author === "string" ? ` by ${author}` : "";
-  const line = printable(`  ${text(key)} was ${verb} at ${timeOf(time)}${by}`);
+  const line = printable(`  ${keepWhole(text(key))} was ${verb} at ${timeOf(time)}${by}`);
   if (isLatest !== true) return [`${line}, and has changed since`];
   // No quoting of control characters works in every shell.
   if (typeof key !== "string" || printable(key) !== key) return [line];

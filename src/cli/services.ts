@@ -33,7 +33,7 @@ export async function list(args: ParsedArgs): Promise<number> {
   const body = toRecord(response.bytes);
   const rows = rowsOf(body["services"], ["name", "instances", "passing", "tags"]);
   return printResult(args, isPartial ? { ...body, partial: true } : body, {
-    text: table(["NAME", "INSTANCES", "PASSING", "TAGS"], rows),
+    text: table(["NAME", "INSTANCES", "PASSING", "TAGS"], rows, { optional: ["TAGS"] }),
     note: isPartial ? "Partial list: the token may read only some services" : [],
   });
 }
@@ -64,6 +64,7 @@ export async function get(args: ParsedArgs): Promise<number> {
       reasonOf(instances[at], nodes?.get(row[0])),
       ...(nodes === undefined ? [] : [nodes.get(row[0])?.name ?? ""]),
     ]),
+    { optional: ["TAGS", "TTL", "NODE"] },
   );
   return printResult(args, body, {
     text: shown,
