@@ -525,6 +525,123 @@ tests:
       - { alertname: KonsulBackupGapOrFork, eval_time: 5h, exp_alerts: [] }
       - { alertname: KonsulBackupRetentionFails, eval_time: 5h, exp_alerts: [] }
       - { alertname: KonsulBackupUnchecked, eval_time: 5h, exp_alerts: [] }
+  - name: KonsulServiceDown fires once, alone, and also after the loss of a server
+    interval: 30s
+    input_series:
+      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}', values: '1x5 stale' }
+      - { series: 'konsul_service_unhealthy{job="konsul",instance="b",service_name="shop-web",state="down"}', values: '1x60' }
+      - { series: 'konsul_service_unhealthy{job="konsul",instance="c",service_name="shop-web",state="down"}', values: '1x60' }
+    alert_rule_test:
+      - alertname: KonsulServiceDown
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: konsul, service_name: shop-web }
+            exp_annotations:
+              action: "Run konsul service get with its name, or open it in the web UI, for the failing checks and the changes before them"
+              summary: "The service shop-web is down: it has no usable instance"
+      - { alertname: KonsulServiceDegraded, eval_time: 2m, exp_alerts: [] }
+      - alertname: KonsulServiceDown
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: konsul, service_name: shop-web }
+            exp_annotations:
+              action: "Run konsul service get with its name, or open it in the web UI, for the failing checks and the changes before them"
+              summary: "The service shop-web is down: it has no usable instance"
+      - { alertname: KonsulServiceDegraded, eval_time: 10m, exp_alerts: [] }
+  - name: KonsulServiceDown fires without a quorum, whatever a client agent reports
+    interval: 30s
+    input_series:
+      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}', values: '1x60' }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="a"}', values: '100x60' }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '2x60' }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="m"}', values: '0x60' }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: '0x60' }
+    alert_rule_test:
+      - alertname: KonsulServiceDown
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: konsul, service_name: shop-web }
+            exp_annotations:
+              action: "Run konsul service get with its name, or open it in the web UI, for the failing checks and the changes before them"
+              summary: "The service shop-web is down: it has no usable instance"
+  - name: KonsulServiceDown is silent if only a server with an old state reports it
+    interval: 30s
+    input_series:
+      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}', values: '1x60' }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: '1x60' }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="a"}', values: '100x60' }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '2x60' }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="b"}', values: '0x60' }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="b"}', values: '2x60' }
+    alert_rule_test:
+      - { alertname: KonsulServiceDown, eval_time: 10m, exp_alerts: [] }
+      - { alertname: KonsulServiceDegraded, eval_time: 10m, exp_alerts: [] }
+      - { alertname: KonsulUnnamedServicesUnhealthy, eval_time: 10m, exp_alerts: [] }
+  - name: KonsulServiceDegraded fires, also for a service that alternates between the states
+    interval: 30s
+    input_series:
+      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}', values: '1 1 stale _ 1 1 stale _ 1 1' }
+      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="degraded"}', values: '_ _ 1 1 stale _ 1 1 stale' }
+    alert_rule_test:
+      - alertname: KonsulServiceDegraded
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: konsul, service_name: shop-web }
+            exp_annotations:
+              action: "Run konsul service get with its name, or open it in the web UI, for the failing checks and the changes before them"
+              summary: "The service shop-web is degraded: some of its instances are critical"
+      - { alertname: KonsulServiceDown, eval_time: 4m, exp_alerts: [] }
+  - name: KonsulServiceDegraded is silent while two hosts restart in turn
+    interval: 30s
+    input_series:
+      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="degraded"}', values: '1 1 1 stale 1 1 1 stale' }
+    alert_rule_test:
+      - { alertname: KonsulServiceDegraded, eval_time: 1m, exp_alerts: [] }
+      - { alertname: KonsulServiceDegraded, eval_time: 2m, exp_alerts: [] }
+      - { alertname: KonsulServiceDegraded, eval_time: 3m, exp_alerts: [] }
+      - { alertname: KonsulServiceDegraded, eval_time: 4m, exp_alerts: [] }
+  - name: KonsulUnnamedServicesUnhealthy fires
+    interval: 30s
+    input_series:
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: '1x60' }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="degraded"}', values: '2x60' }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="b",state="down"}', values: '1x60' }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="b",state="degraded"}', values: '2x60' }
+    alert_rule_test:
+      - alertname: KonsulUnnamedServicesUnhealthy
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: konsul }
+            exp_annotations:
+              action: "Run konsul cluster status to list them. For alerts by name, add the rule service:prefix::read to the policy of Prometheus' token. At most 500 services are named"
+              summary: "3 services of konsul are down or degraded, and have no alert of their own"
+  - name: KonsulUnnamedServicesUnhealthy is silent
+    interval: 30s
+    input_series:
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: '0x60' }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="degraded"}', values: '0x60' }
+    alert_rule_test:
+      - { alertname: KonsulUnnamedServicesUnhealthy, eval_time: 10m, exp_alerts: [] }
+  - name: KonsulMachineProblems fires across an election
+    interval: 30s
+    input_series:
+      - { series: 'konsul_machine_problems{job="konsul",instance="a",kind="machine_not_synced"}', values: '2 2 stale' }
+      - { series: 'konsul_machine_problems{job="konsul",instance="b",kind="machine_not_synced"}', values: '_ _ _ 2x60' }
+    alert_rule_test:
+      - alertname: KonsulMachineProblems
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: konsul, kind: machine_not_synced }
+            exp_annotations:
+              action: "Run konsul cluster status, which names the hosts and the remedy"
+              summary: "Client agents of konsul report the problem machine_not_synced"
+  - name: KonsulMachineProblems is silent after a short problem
+    interval: 30s
+    input_series:
+      - { series: 'konsul_machine_problems{job="konsul",instance="a",kind="machine_not_synced"}', values: '1 stale' }
+    alert_rule_test:
+      - { alertname: KonsulMachineProblems, eval_time: 2m, exp_alerts: [] }
+      - { alertname: KonsulMachineProblems, eval_time: 3m, exp_alerts: [] }
   - name: KonsulServicesFail fires
     interval: 30s
     input_series:

@@ -185,7 +185,7 @@ export { bindingRuleWarning, missingLinkWarning } from "./login/rule-warning.ts"
 export { describeChange, permissionToSee, withoutLoginTokens } from "./past/change-description.ts";
 export { entriesNewestFirst } from "./past/entries-newest-first.ts";
 export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
-export { diffKeys, type DiffQuery } from "./past/key-diff.ts";
+export { diffKeys, type DiffQuery, type KeyDiff } from "./past/key-diff.ts";
 export { keyAt, keysAt, rowAfter } from "./past/past-keys.ts";
 export { pastOutages, type PastOutage, type ServerOutage } from "./past/past-outages.ts";
 export { leaseOf, rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
@@ -287,6 +287,7 @@ export {
   type TokenEdit,
 } from "./roles.ts";
 export { consulPolicyChange, isElsewhere, problemOfDatacenters } from "./consul-policy.ts";
+export { scrape } from "./scrape.ts";
 export { REJECTED_RELOAD } from "./insight/problems/rejected-reload.ts";
 export {
   catchUp,

@@ -4,6 +4,8 @@ export interface MetricEntry {
   readonly kind: "counter" | "gauge" | "histogram";
   readonly help: string;
   readonly labels?: readonly string[];
+  /** Its series depend on the scraper's permissions, so they are passed to each scrape, and never stored. */
+  readonly isPerScraper?: true;
 }
 
 export const CATALOGUE = [
@@ -197,6 +199,20 @@ export const CATALOGUE = [
     help: "Services with at least one instance that is not passing",
   },
   {
+    name: "konsul_service_unhealthy",
+    kind: "gauge",
+    help: "1 for each service that is down or degraded, and that the scraper may read; at most 500, those that are down first",
+    labels: ["service_name", "state"],
+    isPerScraper: true,
+  },
+  {
+    name: "konsul_services_unhealthy_unnamed",
+    kind: "gauge",
+    help: "Services that are down or degraded, and that konsul_service_unhealthy leaves out",
+    labels: ["state"],
+    isPerScraper: true,
+  },
+  {
     name: "konsul_state_limit_bytes",
     kind: "gauge",
     help: "limits.max_state_bytes: above this state size, the node rejects writes that add data",
@@ -217,6 +233,12 @@ export const CATALOGUE = [
     kind: "gauge",
     help: "Client agents by state, as in `konsul machine list`; reported by the leader",
     labels: ["state"],
+  },
+  {
+    name: "konsul_machine_problems",
+    kind: "gauge",
+    help: "Problems that client agents report, by their kind in the status, while they last; reported by the leader",
+    labels: ["kind"],
   },
   {
     name: "konsul_agent_connections",

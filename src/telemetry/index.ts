@@ -2,7 +2,7 @@ export type { BoundHistogram } from "./bound-histogram.ts";
 export { CATALOGUE, type MetricEntry } from "./catalogue.ts";
 export { profileCpu } from "./cpu-profile.ts";
 export { createLogger, type LogFields, type Logger, type LogReader } from "./logger.ts";
-export { Metrics, type BoundCounter } from "./metrics.ts";
+export { Metrics, type BoundCounter, type Sample } from "./metrics.ts";
 export { openTracing } from "./open-tracing.ts";
 export { observeProcess } from "./process-gauges.ts";
 export { RecentLines } from "./recent-lines.ts";

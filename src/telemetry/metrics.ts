@@ -15,6 +15,12 @@ export interface BoundCounter {
   increase(by?: number): void;
 }
 
+/** One series of a gauge. */
+export interface Sample {
+  readonly labels: Labels;
+  readonly value: number;
+}
+
 interface Pending {
   readonly metric: Counter;
   readonly labels: Labels;
@@ -32,7 +38,7 @@ export class Metrics {
   readonly #histograms = new Map<MetricName, BoundHistogram[]>();
 
   constructor() {
-    for (const entry of CATALOGUE) this.#all.set(entry.name, this.#create(entry));
+    for (const entry of CATALOGUE) if (!("isPerScraper" in entry)) this.#all.set(entry.name, this.#create(entry));
   }
 
   increase(name: MetricName, labels: Labels = {}, by = 1): void {
@@ -99,8 +105,8 @@ export class Metrics {
     return () => void this.#collectors.delete(collect);
   }
 
-  /** The text format of Prometheus. */
-  async scrape(): Promise<string> {
+  /** The text format of Prometheus. `own` has the series that only this scraper gets. */
+  async scrape(own: Readonly<Partial<Record<MetricName, readonly Sample[]>>> = {}): Promise<string> {
     for (const collect of this.#collectors) collect();
     for (const pending of this.#pending) {
       pending.metric.inc(pending.labels, pending.count);
@@ -108,6 +114,8 @@ export class Metrics {
     }
     let text = await this.#registry.metrics();
     for (const { name, help } of CATALOGUE) {
+      const samples = own[name]?.map((sample) => lineOf(name, sample));
+      if (samples !== undefined) text += `\n# HELP ${name} ${help}\n# TYPE ${name} gauge\n${samples.join("")}`;
       const series = this.#histograms.get(name);
       if (series === undefined) continue;
       text += `\n# HELP ${name} ${help}\n# TYPE ${name} histogram\n${series.map((one) => one.lines()).join("")}`;
@@ -122,4 +130,11 @@ export class Metrics {
     if (entry.kind === "gauge") return new Gauge(options);
     return new Histogram({ ...options, buckets: BUCKETS_SECONDS });
   }
+}
+
+function lineOf(name: string, { labels, value }: Sample): string {
+  const pairs = Object.entries(labels).map(
+    ([label, text]) => `${label}="${text.replaceAll(/["\\]/g, String.raw`\$&`).replaceAll("\n", String.raw`\n`)}"`,
+  );
+  return `${name}{${pairs.join(",")}} ${value}\n`;
 }

@@ -2,8 +2,9 @@ import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { findInstances, type FoundInstances } from "./api/find-instances.ts";
 import { readServices, type Service } from "./api/services.ts";
-import type { Found } from "./api/keys.ts";
+import { excerptsOf, type Found } from "./api/keys.ts";
 import { readMachines, stateLabel, type Machine } from "./api/machines.ts";
+import { Secret } from "./components/secret.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
 import { go, to } from "./router.ts";
 import { omittedOf } from "./state/permissions.ts";
@@ -19,7 +20,7 @@ import { isHelpShown } from "./keyboard.tsx";
 
 interface Hit {
   readonly text: string;
-  readonly note: string;
+  readonly note: JSX.Element | string;
   /** Other words that find it. */
   readonly keywords?: string;
   readonly status?: string;
@@ -312,10 +313,17 @@ function useHits(searchText: string): AllHits {
     { title: "Actions", hits: actionHits.slice(0, hasQuery ? EACH_MAX : 12) },
     {
       title: "Keys",
-      hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map(({ key, text, found_in: where }) => ({
-        text: key,
-        note: where === "value" ? (text ?? "") : "",
-        open: to("key", { name: key }),
+      hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map((row) => ({
+        text: row.key,
+        note:
+          row.found_in === "value" ? (
+            <Secret name={row.key} texts={excerptsOf(row)} isInLink>
+              {row.text}
+            </Secret>
+          ) : (
+            ""
+          ),
+        open: to("key", { name: row.key }),
       })),
     },
   ];

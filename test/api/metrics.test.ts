@@ -50,6 +50,8 @@ const NOT_HERE = [
   "konsul_backup_errors_total",
   "konsul_backup_problems",
   "konsul_problems",
+  "konsul_machine_problems",
+  "konsul_service_unhealthy",
   "konsul_backup_timelines_total",
   "konsul_peer_rejected_total",
   "konsul_tls_certificate_expiry_seconds",

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { link } from "../api/linked.ts";
@@ -11,6 +11,7 @@ import { startThreeNodes, type ThreeNodes } from "./three-nodes.ts";
 const MONITORING = join(import.meta.dir, "..", "..", "monitoring");
 const RULES = join(MONITORING, "prometheus", "raft-alerts.yaml");
 const JOB = "konsul-test";
+const FAILING = "shop-db";
 const LEADER_CHANGES = "annotation Leader changes";
 
 interface Dashboard {
@@ -85,6 +86,9 @@ async function live({ nodes, leader }: ThreeNodes): Promise<void> {
   const checks = [{ http: `${leader.url}/health/live`, interval: "1s" }];
   const body = JSON.stringify({ name: "web", address: "127.0.0.1", port: 80, checks });
   await fetch(`${leader.url}/register`, { method: "PUT", body });
+  const failing = { Node: "db-1", Address: "127.0.0.1", Service: { Service: FAILING } };
+  const Check = { Name: "alive", ServiceID: FAILING, Status: "critical" };
+  await fetch(`${leader.url}/v1/catalog/register`, { method: "PUT", body: JSON.stringify({ ...failing, Check }) });
 }
 
 async function changeLeader({ leader, followers }: ThreeNodes): Promise<void> {
@@ -113,7 +117,17 @@ describe.if(requires("prometheus"))("a Prometheus that scrapes three linked serv
       "--backup-encrypt=false",
     ]);
     const joining = ["--join-token=secret", `--join=127.0.0.1:${cluster.peerPorts[0]}`, ...tls[3]];
-    const client = await startAgent(["--client", "--node-name=app", `--data-dir=${temporaryFolder()}`, ...joining]);
+    const config = join(temporaryFolder(), "client.yaml");
+    writeFileSync(config, "client: true");
+    const client = await startAgent([
+      `--config=${config}`,
+      "--node-name=app",
+      `--data-dir=${temporaryFolder()}`,
+      ...joining,
+    ]);
+    // A rejected reload is a problem that the servers export.
+    writeFileSync(config, "client: maybe");
+    client.child.kill("SIGHUP");
     await link(cluster.leader, await startAgent(["--dev", "--datacenter=west"]));
     prometheus = await startPrometheus({ job: JOB, nodes: [...cluster.urls, client.url], ruleFiles: [RULES] });
     const scraped = prometheus;
@@ -141,6 +155,11 @@ describe.if(requires("prometheus"))("a Prometheus that scrapes three linked serv
     // Grafana fills its list of jobs by this request.
     expect(await scraped.get(`/api/v1/label/job/values?match[]=konsul_raft_state`)).toEqual([JOB]);
     await expectAlerts(scraped);
+    const risen = async (): Promise<unknown> =>
+      (await scraped.range('ALERTS{alertname=~"KonsulServiceDown|KonsulMachineProblems", service_name!="web"}', 0)).map(
+        ({ metric }) => metric["service_name"] ?? metric["kind"],
+      );
+    await until("one alert names the problem, and one the service", risen, { equals: ["reload_rejected", FAILING] });
     await Promise.all(cluster.followers.map(async (node) => node.end("SIGKILL")));
     await expectNoData(scraped);
   });

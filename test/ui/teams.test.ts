@@ -64,6 +64,49 @@ describe.if(requires(BROWSER))("a team in the browser", () => {
     await sees(page, FLAG);
   });
 
+  test.each(["history", "history?every=1&status=keys"])("/ui/%s lists the keys of the team alone", async (path) => {
+    const page = await open(path);
+    await page.locator("table").getByText("application.yaml").first().waitFor();
+    expect(await page.locator("main").innerText()).not.toMatch(/Permission denied|search\/ranking/);
+  });
+
+  test("a secret is hidden until it is clicked, except on its key's page", async () => {
+    const payments = { url, token: tokens.payments };
+    for (const value of ["hunter2-old", "hunter2-new"]) {
+      await send(payments, "PUT /kv/payments/vault/db-password", { value });
+      await send(payments, "PUT /kv/payments/vault/db", { value: `postgres://a-user-with-a-long-name:${value}@db/x` });
+      await send(payments, "PUT /kv/payments/vault/app.yaml", { value: `port: 80\npassword: ${value}\n` });
+    }
+    await Bun.sleep(3);
+    const instance = { ...COMPANY.teams[0].instances[0], service: "payments-vault", id: "vault-1", port: 8200 };
+    await register(payments, { ...instance, meta: { token: "hunter2" } }, { status: "critical", output: "sealed" });
+    const page = await open("key?name=payments/vault/db-password");
+    await sees(page, "hunter2-old");
+    const hidden = page.getByText("Show secret").filter({ visible: true });
+    expect(await hidden.count()).toBe(0);
+    const keys = "kv?prefix=payments/vault/";
+    const histories = ["history?q=payments/vault/", "history?every=1&q=vault"];
+    for (const path of ["", "service?name=payments-vault", keys, `${keys}&q=-new`, ...histories]) {
+      await page.goto(`${url}/ui/${path}`);
+      await hidden.nth(2).waitFor();
+      for (const revert of await page
+        .getByRole("button", { name: /^Revert .*db-password/ })
+        .all()
+        .then((all) => all.slice(0, 1)))
+        await revert.click();
+      expect(await page.content(), path).not.toContain("hunter2");
+      await hidden.first().click();
+      await sees(page, /hunter2|2-new/);
+      expect(page.url()).toContain(`/ui/${path.split("?")[0]}`);
+    }
+    await page.goto(`${url}/ui/services`);
+    await page.locator("button.find").click();
+    await page.getByRole("combobox").fill("2-new");
+    await hidden.nth(2).waitFor();
+    expect(await page.content()).not.toContain("hunter2");
+    await send(payments, "DELETE /deregister/payments-vault");
+  });
+
   test("instances are in natural order after the failing ones, can be filtered, and open to their details", async () => {
     const page = await open("service?name=payments-web");
     const ids = async () => page.locator("table [data-row]").allTextContents();

@@ -194,6 +194,40 @@ groups:
         annotations:
           summary: "The backups of {{ $labels.job }} were not checked for gaps in the last 3 hours"
           action: "Run konsul backup status. Check that the leader has backup.url, and may list the store"
+      # Every server reports the services, so an election interrupts no alert. A server with an old state is ignored while another has a current one.
+      # The delay outlasts the first check after a restart or a maintenance.
+      - alert: KonsulServiceDown
+        expr: >-
+          max by (job, service_name) (konsul_service_unhealthy{state="down"}
+          unless on (job, instance) (konsul_replica_age_seconds > 20
+          and on (job) min by (job) (konsul_replica_age_seconds and konsul_raft_quorum_size > 0) <= 20))
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The service {{ $labels.service_name }} is down: it has no usable instance"
+          action: "Run konsul service get with its name, or open it in the web UI, for the failing checks and the changes before them"
+      - alert: KonsulServiceDegraded
+        # It covers both states, so that a service that alternates between them fires too.
+        expr: >-
+          max by (job, service_name) (konsul_service_unhealthy
+          unless on (job, instance) (konsul_replica_age_seconds > 20
+          and on (job) min by (job) (konsul_replica_age_seconds and konsul_raft_quorum_size > 0) <= 20))
+          unless on (job, service_name) ALERTS{alertname="KonsulServiceDown", alertstate="firing"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The service {{ $labels.service_name }} is degraded: some of its instances are critical"
+          action: "Run konsul service get with its name, or open it in the web UI, for the failing checks and the changes before them"
+      - alert: KonsulUnnamedServicesUnhealthy
+        expr: >-
+          max by (job) (sum by (job, instance) (konsul_services_unhealthy_unnamed)
+          unless on (job, instance) (konsul_replica_age_seconds > 20
+          and on (job) min by (job) (konsul_replica_age_seconds and konsul_raft_quorum_size > 0) <= 20)) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} services of {{ $labels.job }} are down or degraded, and have no alert of their own"
+          action: "Run konsul cluster status to list them. For alerts by name, add the rule service:prefix::read to the policy of Prometheus' token. At most 500 services are named"
       - alert: KonsulServicesFail
         expr: max by (job) (konsul_services_failing) > 0
         for: 5m
@@ -217,6 +251,14 @@ groups:
         annotations:
           summary: "{{ $value }} machines of {{ $labels.job }} disconnected at once: a network partition is suspected, so their services stay healthy for now"
           action: "Check the network between these client agents and the servers. Run konsul machine list to see what they have in common. They turn critical after agents.hold_time"
+      - alert: KonsulMachineProblems
+        # The range bridges an election.
+        expr: max by (job, kind) (max_over_time(konsul_machine_problems[1m])) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Client agents of {{ $labels.job }} report the problem {{ $labels.kind }}"
+          action: "Run konsul cluster status, which names the hosts and the remedy"
       - alert: KonsulDatacenterLinkDown
         expr: max by (job, instance, remote) (konsul_datacenter_link_up) == 0
         for: 2m

@@ -1,6 +1,6 @@
 import { KEY_CHANGE } from "./cluster.ts";
 import { authored, CHANGE_TIME, flag, list, nullable, number, object, or, text, type Decoder } from "./decode.ts";
-import { requestJson, withQuery } from "./request.ts";
+import { RequestError, requestJson, withQuery } from "./request.ts";
 
 export interface TimeRange {
   /** A date, or a duration ago such as `24h`. */
@@ -18,7 +18,17 @@ export async function readDifferences(
   signal: AbortSignal,
 ): Promise<Differences> {
   const query = { since, until, prefix, from, differences: true, brief: true, limit: 500 } as const;
-  return requestJson(withQuery("/changes", query), DIFFERENCES, { signal });
+  return readReadable(withQuery("/changes", query), DIFFERENCES, signal);
+}
+
+/** Asks for the keys that the token may read. A server before 0.9.0 rejects that, and serves all keys or none. */
+async function readReadable<T>(path: string, decoder: Decoder<T>, signal: AbortSignal): Promise<T> {
+  try {
+    return await requestJson(`${path}&readable=true`, decoder, { signal });
+  } catch (cause) {
+    if (!(cause instanceof RequestError && cause.status === 400)) throw cause;
+    return requestJson(path, decoder, { signal });
+  }
 }
 
 const OTHERS = object({ differences: list(object({ of: text, name: text, was: text, now: text })) });
@@ -72,7 +82,7 @@ export async function readChangeLog(
   signal: AbortSignal,
 ): Promise<ReturnType<typeof EVERY>> {
   const query = { since, until, kind, filter: filter === "" ? undefined : filter, limit: 200 };
-  return requestJson(withQuery("/changes", query), EVERY, { signal });
+  return readReadable(withQuery("/changes", query), EVERY, signal);
 }
 
 const count: Decoder<readonly [at: number, kind: string, count: number]> = (value, at) => {

@@ -16,6 +16,11 @@ const ROW = object({
 });
 export type KeyRow = ReturnType<typeof ROW>;
 
+/** A row's text, for `Secret`. The text around a match may begin anywhere in the value, which an ellipsis marks. */
+export function excerptsOf({ text: shown, found_in: where }: KeyRow): readonly (string | null)[] {
+  return [shown !== null && where === "value" ? `…${shown}` : shown];
+}
+
 const FOLDERS = object({ keys: number, folders: list(object({ prefix: text, keys: number })), names: list(text) });
 export type Folders = ReturnType<typeof FOLDERS>;
 

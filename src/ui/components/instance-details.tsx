@@ -3,6 +3,7 @@ import type { Instance } from "../api/services.ts";
 import { to } from "../router.ts";
 import { Output } from "./check-output.tsx";
 import { PropertyList } from "./property-list.tsx";
+import { Secret } from "./secret.tsx";
 import { StaleResult } from "./stale-result.tsx";
 
 /** An opened instance: its metadata, and all of its checks. */
@@ -12,7 +13,18 @@ export function InstanceDetails({ of: instance }: { readonly of: Instance }): JS
     <div class="instance-details" role="group" aria-label={`Details of ${id}`}>
       <div>
         <h3>Metadata</h3>
-        {meta.size === 0 ? <p class="muted">None</p> : <PropertyList of={[...meta]} />}
+        {meta.size === 0 ? (
+          <p class="muted">None</p>
+        ) : (
+          <PropertyList
+            of={[...meta].map(([name, value]) => [
+              name,
+              <Secret key={name} name={name} texts={[value]}>
+                {value}
+              </Secret>,
+            ])}
+          />
+        )}
         {machine !== "" && (
           <p class="muted">
             On machine <a href={to("machine", { name: machine })}>{machine}</a>
@@ -27,7 +39,13 @@ export function InstanceDetails({ of: instance }: { readonly of: Instance }): JS
             <p>
               <b>{check.name}</b>: {check.status}
               {check.http + check.tcp !== "" && (
-                <span class="muted">{`. ${check.http || check.tcp}, every ${check.interval}`}</span>
+                <span class="muted">
+                  .{" "}
+                  <Secret name="" texts={[check.http]}>
+                    {check.http || check.tcp}
+                  </Secret>
+                  , every {check.interval}
+                </span>
               )}
             </p>
             {!check.name.endsWith("serfHealth") && <StaleResult since={instance.node_unreachable_since} />}

@@ -6,7 +6,9 @@ import { mayDo } from "../api/permissions.ts";
 import { to } from "../router.ts";
 import { recordKeyAction } from "../state/undo.ts";
 import { usePermissions } from "../state/permissions.ts";
+import { looksSecret } from "../text/secrets.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
+import { Secret } from "./secret.tsx";
 
 type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased" | "dropped">;
 
@@ -25,8 +27,10 @@ export function KeyLink({ name }: { readonly name: string }): JSX.Element {
 
 /** A change in one line: the old and the new value. */
 export function ChangeSummary({
+  name,
   of: { was, now, lines, binary, erased, dropped },
 }: {
+  readonly name: string;
   readonly of: Sides;
 }): JSX.Element {
   // An erased or dropped value arrives as an empty one.
@@ -34,7 +38,9 @@ export function ChangeSummary({
   if (now === null) {
     return (
       <>
-        <span class="muted code">{was === "" ? empty : was}</span>
+        <Secret name={name} texts={[was]}>
+          <span class="muted code">{was === "" ? empty : was}</span>
+        </Secret>
         <span class="muted"> → </span>deleted
       </>
     );
@@ -45,10 +51,12 @@ export function ChangeSummary({
   if (lines === 1 && was === now && !erased) return <>1 line changed</>;
   return (
     <>
-      {was === null ? <span class="muted">new:</span> : <span class="muted code">{was === "" ? empty : was}</span>}
-      {was !== null && <span class="muted"> → </span>}
-      {was === null && " "}
-      <span class="code">{now === "" ? empty : now}</span>
+      {was === null && <span class="muted">new: </span>}
+      <Secret name={name} texts={[was, now]}>
+        {was !== null && <span class="muted code">{was === "" ? empty : was}</span>}
+        {was !== null && <span class="muted"> → </span>}
+        <span class="code">{now === "" ? empty : now}</span>
+      </Secret>
     </>
   );
 }
@@ -68,7 +76,7 @@ export function useRevert(
   const [isDialogOpen, setDialog] = useState(false);
   const { key: name, was, now, lines, index } = change;
   const mayWrite = mayDo(usePermissions({ resource: "kv", name }), "write");
-  const isShort = was !== null && was !== "" && lines === 1 && was.length <= SHORT_MAX;
+  const isShort = was !== null && was !== "" && lines === 1 && was.length <= SHORT_MAX && !looksSecret(name, was);
 
   const verb = was === null ? "Delete" : "Revert";
   const what = isShort ? <span class="code">{was}</span> : "its previous value";

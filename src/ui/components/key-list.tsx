@@ -1,7 +1,7 @@
 import { signal } from "@preact/signals";
 import type { JSX, RefObject } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { readRows, type KeyRow, type KeyRows } from "../api/keys.ts";
+import { excerptsOf, readRows, type KeyRow, type KeyRows } from "../api/keys.ts";
 import { cached, useLive, type Live, type LiveSource } from "../state/live.ts";
 import { selectedKeys, isSelected, setSelected } from "../state/selected-keys.ts";
 import { useRowKeys, useScrollAnchor, useVisibleRange, width } from "./virtual-list.ts";
@@ -9,6 +9,7 @@ import { to } from "../router.ts";
 import { bytes } from "../text/numbers.tsx";
 import { Time } from "../text/times.tsx";
 import { IndexTime } from "./index-time.tsx";
+import { Secret } from "./secret.tsx";
 
 /** Rows per request. */
 const CHUNK = 100;
@@ -196,7 +197,15 @@ export function KeyLine({ row: read, prefix, searchText }: KeyRowOptions): JSX.E
         </span>
         <span class="preview truncate code muted">
           {session !== "" && <b>locked </b>}
-          {text === null ? "binary" : size === 0 ? "empty" : <Marked text={text} searchText={searchText} />}
+          {text === null ? (
+            "binary"
+          ) : size === 0 ? (
+            "empty"
+          ) : (
+            <Secret name={key} texts={excerptsOf(row)} isInLink>
+              <Marked text={text} searchText={searchText} />
+            </Secret>
+          )}
         </span>
         <span class="right muted wide">{bytes(size)}</span>
         <span class="right muted">

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import type { Outage, ServerOutage } from "../api/outages.ts";
+import { useServerNames } from "../state/server-names.ts";
 import { causeText } from "../text/causes.ts";
 import { duration, Time } from "../text/times.tsx";
 import { RecentChanges } from "./recent-changes.tsx";
@@ -49,11 +50,12 @@ export function OutageItem({ of: outage }: { readonly of: Outage }): JSX.Element
 }
 
 export function ServerOutageItem({ of: { server, from, to } }: { readonly of: ServerOutage }): JSX.Element {
+  const nameOf = useServerNames();
   return (
     <li class="with-icon">
       <StatusIcon of={to === null ? "critical" : "warning"} />
       <b>
-        Server {server} {to === null ? "is" : "was"} unreachable
+        Server {nameOf(server)} {to === null ? "is" : "was"} unreachable
       </b>
       <Period from={from} to={to} />
     </li>

@@ -4,6 +4,7 @@ import { to } from "../router.ts";
 import { plural } from "../text/numbers.tsx";
 import { changeTime, duration, timeOfDay } from "../text/times.tsx";
 import { ChangeSummary, KeyLink, useRevert } from "./key-change.tsx";
+import { Secret } from "./secret.tsx";
 
 /** The server looks this far back from the start of an outage. */
 const BEFORE_MS = 30 * 60_000;
@@ -42,9 +43,7 @@ export function RecentChanges({ title, changes, since, isTruncated }: RecentChan
       {others.length > 0 && (
         <details>
           <summary>
-            {shown.length > 0
-              ? `${count} other change${count === "1" ? "" : "s"}`
-              : `${title}: ${count}${others.every(({ service }) => service === "") ? ", of other keys" : ""}`}
+            {shown.length > 0 ? `${count} other change${count === "1" ? "" : "s"}` : `${title}: ${count}`}
           </summary>
           {rows(others)}
           {more}
@@ -62,7 +61,7 @@ function ChangeRow({ change, since }: { readonly change: RecentChange; readonly 
   return (
     <div class="change-row">
       <div>
-        <KeyLink name={key} /> {diff === undefined && <ChangeSummary of={change} />}
+        <KeyLink name={key} /> {diff === undefined && <ChangeSummary name={key} of={change} />}
         <small>
           {changeTime(change, timeOfDay)}
           {earlyMs >= 0 && `, ${duration(earlyMs)} before`}
@@ -78,14 +77,17 @@ function ChangeRow({ change, since }: { readonly change: RecentChange; readonly 
 }
 
 function Diff({ change, lines }: { readonly change: RecentChange; readonly lines: readonly string[] }): JSX.Element {
+  // The whole diff is hidden, as a secret may continue on the lines below its name.
   return (
     <div class="hunks theirs unnumbered">
-      {lines.map((line, position) => (
-        <div key={position} class={line.startsWith("+") ? "now" : "was"}>
-          <span>{line.startsWith("+") ? "+" : "−"}</span>
-          {line.slice(1)}
-        </div>
-      ))}
+      <Secret name={change.key} texts={lines.map((line) => line.slice(1))}>
+        {lines.map((line, position) => (
+          <div key={position} class={line.startsWith("+") ? "now" : "was"}>
+            <span>{line.startsWith("+") ? "+" : "−"}</span>
+            {line.slice(1)}
+          </div>
+        ))}
+      </Secret>
       {change.diff_omitted > 0 && (
         <p>
           <a href={to("key", { name: change.key })}>{plural(change.diff_omitted, "more line")}</a>

@@ -54,7 +54,11 @@ export function VersionList({
                 <span class="muted">{by}</span>
                 <small class="truncate">
                   {/* What preceded a version from before the history is not known: it was not "new". */}
-                  {version.time === null && version.was === null ? version.now : <ChangeSummary of={version} />}
+                  {version.time === null && version.was === null ? (
+                    version.now
+                  ) : (
+                    <ChangeSummary name={name} of={version} />
+                  )}
                 </small>
               </a>
             </li>

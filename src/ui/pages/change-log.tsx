@@ -71,7 +71,7 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
 function ChangeRow({ change }: { readonly change: LoggedChange }): JSX.Element {
   const { of, author: by } = change;
   const kind = change.kind === "back" ? "maintenance ended" : change.kind;
-  const what = of === "keys" ? <ChangeSummary of={change} /> : <Text change={change} />;
+  const what = of === "keys" ? <ChangeSummary name={change.name} of={change} /> : <Text change={change} />;
   return (
     <tr>
       <td class="muted nowrap with-icon" title={change.time === null ? undefined : exactTime(Date.parse(change.time))}>

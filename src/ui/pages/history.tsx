@@ -259,12 +259,12 @@ function DifferenceRow({ change, target }: { readonly change: KeyChange; readonl
         <td>
           <KeyLink name={key} />
           <span class="narrow-detail">
-            <ChangeSummary of={change} />
+            <ChangeSummary name={key} of={change} />
             {by !== "" && `, ${by}`}
           </span>
         </td>
         <td class="medium">
-          <ChangeSummary of={change} />
+          <ChangeSummary name={key} of={change} />
         </td>
         <td class="right muted medium">{time === null ? changeTime(change) : <Time of={Date.parse(time)} />}</td>
         <td class="right muted wide">{by}</td>

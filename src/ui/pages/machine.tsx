@@ -14,6 +14,7 @@ import { StatusChanges } from "../components/status-changes.tsx";
 import { query, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
+import { useServerNames } from "../state/server-names.ts";
 import { plural } from "../text/numbers.tsx";
 import { shellWord } from "../../base/shell-word.ts";
 import { timeOfDay } from "../text/times.tsx";
@@ -22,11 +23,17 @@ import { ServiceLinks } from "../components/service-names.tsx";
 /** A node with its instances and their status changes, by name or address. */
 export function MachinePage(): JSX.Element {
   const name = query.value.get("name") ?? "";
-  const { data, error, reload } = useLive({
+  const nameOf = useServerNames();
+  const {
+    data: machine,
+    error,
+    reload,
+  } = useLive({
     name: `machine ${name}`,
     kind: "cluster",
     load: async (signal) => readMachine(name, signal),
   });
+  const data = machine && { ...machine, server: machine.server && nameOf(machine.server) };
   const permissions = usePermissions({ resource: "service", name: "" });
   if (data === undefined || (error instanceof RequestError && error.status === 404)) {
     const isGone = error instanceof RequestError && error.status === 404;

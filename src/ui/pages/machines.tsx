@@ -7,6 +7,7 @@ import { StatusIcon } from "../components/status-icon.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
 import { query, to, updateQuery } from "../router.ts";
 import { useLive } from "../state/live.ts";
+import { useServerNames } from "../state/server-names.ts";
 import { plural } from "../text/numbers.tsx";
 import { Time } from "../text/times.tsx";
 
@@ -44,11 +45,15 @@ export function Machines(): JSX.Element {
 function MachineList({ machines }: { readonly machines: readonly Machine[] }): JSX.Element {
   const filter = (query.value.get("q") ?? "").toLowerCase();
   const matches = FILTERS.find(([value]) => value === query.value.get("status"))?.[2];
+  const nameOf = useServerNames();
   const found = machines
     .filter(({ name, address, server, services }) =>
-      [name, address, server ?? "", ...services].some((text) => text.toLowerCase().includes(filter)),
+      [name, address, server ?? "", nameOf(server ?? ""), ...services].some((text) =>
+        text.toLowerCase().includes(filter),
+      ),
     )
     .filter((machine) => matches?.(machine) ?? true)
+    .map((machine) => ({ ...machine, server: machine.server && nameOf(machine.server) }))
     .toSorted((a, b) => ICONS.indexOf(iconOf(a)) - ICONS.indexOf(iconOf(b)));
   return (
     <>
@@ -124,7 +129,7 @@ function MachineTable({ machines }: { readonly machines: readonly Machine[] }): 
                 </td>
                 {hasZones && <td class="muted wide">{zone ?? ""}</td>}
                 {isMixed && <td class="wide">{version ?? ""}</td>}
-                <td class="muted wide">{server ?? "none"}</td>
+                <td class="muted wide truncate">{server ?? "none"}</td>
                 <td class="right muted medium">{since === null ? "" : <Time of={Date.parse(since)} />}</td>
               </tr>
             );

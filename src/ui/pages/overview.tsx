@@ -12,6 +12,7 @@ import { verdict } from "../state/cluster-status.ts";
 import { useLive } from "../state/live.ts";
 import { mayView } from "../state/permissions.ts";
 import { attention, serviceCounts, unreachableSince } from "../state/poll.ts";
+import { useServerNames } from "../state/server-names.ts";
 import { GroupedNumber, plural } from "../text/numbers.tsx";
 import { Time, when } from "../text/times.tsx";
 import { ChangesBefore, IncidentItem } from "./incident.tsx";
@@ -186,7 +187,9 @@ function NextStep({ item: { kind, subject } }: { readonly item: AttentionItem })
     return (
       <p>
         Is the host or its disk permanently lost?{" "}
-        <a href={to("replace", { id: subject.server })}>Replace {subject.server}</a>
+        <a href={to("replace", { id: subject.server })}>
+          Replace <ServerName id={subject.server} />
+        </a>
       </p>
     );
   }
@@ -201,6 +204,10 @@ function NextStep({ item: { kind, subject } }: { readonly item: AttentionItem })
       )}
     </p>
   );
+}
+
+function ServerName({ id }: { readonly id: string }): JSX.Element {
+  return <>{useServerNames()(id)}</>;
 }
 
 /** A message of the server, with `{since}` in the selected zone and the digits of long numbers grouped. */

@@ -46,7 +46,7 @@ export function ReplaceServer(): JSX.Element {
   }
   const voters = data.servers.filter(({ voter }) => voter);
   if (voters.filter(({ state }) => state !== "unreachable").length * 2 <= voters.length) return <WithoutQuorum />;
-  const label = id + nameSuffix(data.servers, id);
+  const label = nameSuffix(data.servers, id) === "" ? id : `${server.name} (${id})`;
   const stage = stageOf(server);
   const lastSeen = server.day.findLast(([, , until]) => until !== null)?.[2] ?? undefined;
   if (stage === "voter" && lastSeen === undefined) {
@@ -81,10 +81,9 @@ interface StepsOptions {
 }
 
 function Steps({ server, stage, lastSeen }: StepsOptions): JSX.Element {
-  const { id } = server;
   return (
     <ol class="steps">
-      <Step state="done" title={`${id} became unreachable`} at={lastSeen}>
+      <Step state="done" title={`${server.name || server.id} became unreachable`} at={lastSeen}>
         {stage !== "voter" &&
           "If its disk is intact, restart it instead. Never start it from a copy of its data directory, or from the old one once it has been replaced."}
       </Step>

@@ -34,8 +34,8 @@ export function ServerTable({ servers }: { readonly servers: readonly Server[] }
       <table>
         <thead>
           <tr>
-            <th class="w-8">Server</th>
-            <th class="w-9 medium">Name</th>
+            <th class="w-9">Server</th>
+            <th class="w-8 medium">ID</th>
             {hasZones && <th class="w-4 medium">Zone</th>}
             <th class="w-6 medium">Role</th>
             {isMixed && <th class="w-5 medium">Version</th>}
@@ -69,15 +69,15 @@ function ServerRow({ server, columns }: ServerRowOptions): JSX.Element {
   const role = `${ROLES[state] ?? state}${isStalled ? ", stalled" : ""}`;
   return (
     <tr>
-      <th class="with-icon nowrap">
+      <th class="with-icon" title={`${server.name}, ${server.address}`}>
         <StatusIcon of={isCritical ? "critical" : isGone ? "unknown" : isBehind ? "warning" : ""} />
-        {server.id}
+        <span class="block truncate">{server.name || server.id}</span>
         <span class="narrow-detail truncate">
-          {role}, {server.name}
+          {role}, {server.id}
         </span>
       </th>
-      <td class="medium truncate" title={`${server.name}, ${server.address}`}>
-        {server.name}
+      <td class="medium muted truncate" title={server.id}>
+        {server.id}
       </td>
       {columns.hasZones && <td class="medium">{server.zone ?? "–"}</td>}
       <td class={`medium nowrap ${isCritical ? "red" : state === "leader" ? "" : "muted"}`}>

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import type { Check, ServiceDetail } from "../api/services.ts";
 import { PropertyList } from "../components/property-list.tsx";
+import { Secret } from "../components/secret.tsx";
 import { StatusChanges } from "../components/status-changes.tsx";
 
 /** The checks and metadata of all instances together, and their last status changes. */
@@ -20,8 +21,11 @@ export function ServiceSidebar({ data: { instances, events } }: { readonly data:
         </header>
         <PropertyList
           of={[
-            ["Checks", checks.length === 0 ? "none" : checks.slice(0, 4).join(", ")],
-            ...[...meta].map(([name, values]) => [name, [...values].toSorted().slice(0, 8).join(", ")] as const),
+            ["Checks", checks.length === 0 ? "none" : <Values key="checks" name="" of={checks.slice(0, 4)} />],
+            ...[...meta].map(
+              ([name, values]) =>
+                [name, <Values key={name} name={name} of={[...values].toSorted().slice(0, 8)} />] as const,
+            ),
           ]}
         />
       </section>
@@ -42,4 +46,8 @@ function checkText({ name, http, tcp, interval }: Check): string {
   if (target === "") return name;
   const path = URL.canParse(http) ? `GET ${new URL(http).pathname}` : `tcp`;
   return `${path}, every ${interval}`;
+}
+
+function Values({ name, of: texts }: { readonly name: string; readonly of: readonly string[] }): JSX.Element {
+  return <Secret {...{ name, texts }}>{texts.join(", ")}</Secret>;
 }

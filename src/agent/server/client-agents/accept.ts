@@ -16,6 +16,7 @@ import type { Peers } from "../peers.ts";
 import { Certifier } from "./certifier.ts";
 import { drainSessions } from "./drain.ts";
 import { ClientAgentHub } from "./hub.ts";
+import { problemCounts } from "./problem-counts.ts";
 import { READ_TURN, RequestLimits } from "./request-limits.ts";
 import { UnrelatedAgents } from "./unrelated-agents.ts";
 
@@ -93,6 +94,8 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
     // A former leader must not keep reporting its old values.
     metrics.reset("konsul_machines");
     for (const [state, count] of keeper.counts()) metrics.set("konsul_machines", count, { state });
+    metrics.reset("konsul_machine_problems");
+    for (const [kind, count] of problemCounts(keeper)) metrics.set("konsul_machine_problems", count, { kind });
   });
   peers?.serve("machines", ({ from, body }, answer) => {
     answer(encode(machineReportResponseFormat, keeper.take(from, decode(machineReportFormat, body))));

@@ -1,5 +1,13 @@
 import { arch, cpus, freemem, hostname, platform, totalmem, uptime } from "node:os";
-import { admitMember, isServer, leaveCluster, localNode, removeMember, uncancellable } from "../../../app/index.ts";
+import {
+  admitMember,
+  isServer,
+  leaveCluster,
+  localNode,
+  removeMember,
+  scrape,
+  uncancellable,
+} from "../../../app/index.ts";
 import { COMMIT, CONSUL_VERSION, utf8 } from "../../../base/index.ts";
 import { drainLargeNode, revokeLoginsOf } from "../../../replica/index.ts";
 import { atLeader, operatorAction } from "../at-leader.ts";
@@ -260,7 +268,7 @@ async function metrics(call: Call): Promise<Reply> {
   const format = call.query.text("format");
   const accepted = call.request.headers.get("accept") ?? "";
   if (format === "prometheus" || accepted.includes("openmetrics") || accepted.includes("version=0.0.4")) {
-    const bytes = utf8(await call.context.metrics.scrape());
+    const bytes = utf8(await scrape(call.context, call.caller));
     return { body: { bytes, type: "text/plain; version=0.0.4; charset=utf-8" } };
   }
   if (format !== undefined) throw badRequest(`Unknown format ${JSON.stringify(format)}`);

@@ -12,6 +12,7 @@ import {
   type Caller,
   type Context,
   type DiffQuery,
+  type KeyDiff,
   type ServerContext,
 } from "../../../app/index.ts";
 import { EMPTY_BYTES, keyText, prefixText, type LogIndex } from "../../../base/index.ts";
@@ -19,9 +20,11 @@ import type { AclNeed, OutputGate } from "../../../fsm/index.ts";
 import { outageFields, serviceChangeFields } from "../insight/outage-fields.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
 import type { Query } from "../query.ts";
+import { ReadableNames } from "../readable.ts";
 import type { Call } from "../route.ts";
 import { countFields, lossFields } from "./count-changes.ts";
 import { KINDS, listChanges } from "./list-changes.ts";
+import { readableDifferences } from "./readable-differences.ts";
 import { indexParameter, timeParameter } from "./time-parameter.ts";
 import { authorOf } from "./versions.ts";
 
@@ -60,16 +63,16 @@ export async function pastChanges(context: ServerContext, { caller, request }: C
     for (const name of ["by", "filter"]) if (query.has(name)) throw badRequest(name, "does not go with differences");
     if (end !== undefined) checkOrder(context, query, { since, until: end });
     if (kind !== "keys") return catalogDifferences(context, caller, { since, until });
+    const between = { since, until, prefix, from: query.key("from") ?? prefix, limit };
+    if (query.flag("readable")) {
+      if (!query.flag("brief")) throw badRequest("readable", "requires brief with differences");
+      return readableDifferenceFields(context, caller, between);
+    }
     await demandKeys(caller, prefix);
-    return differenceFields(
-      context,
-      { since, until, prefix, from: query.key("from") ?? prefix, limit },
-      query.flag("brief"),
-      caller.gate,
-    );
+    return differenceFields(context, between, query.flag("brief"), caller.gate);
   }
   // The history also names deleted keys, so the client needs permission for the whole prefix.
-  if (kind === "keys") await demandKeys(caller, prefix);
+  if (kind === "keys" && !query.flag("readable")) await demandKeys(caller, prefix);
   const isKnown = since !== undefined && (await listStart(context, query, since)) === since;
   const [by, text] = [query.raw("by"), query.raw("filter")?.toLowerCase() ?? ""];
   const filter = { ...(by === undefined ? {} : { by }), ...(prefix.length === 0 ? {} : { prefix }) };
@@ -117,22 +120,40 @@ async function differenceFields(
   gate: OutputGate,
 ): Promise<KeyFields> {
   const { found, next } = await diffKeys(context, between);
-  const shown = found.map(({ key, before, after, ...change }) =>
-    isBrief
-      ? {
-          key: gate.key(keyText(key)),
-          ...diffValues(before, after),
-          index: change.index,
-          ...authorOf(context, change),
-        }
-      : {
-          key: gate.key(keyText(key)),
-          before: pastFields(keyText(key), before, gate, change.beforeTtlMs),
-          after: pastFields(keyText(key), after, gate, change.afterTtlMs),
-        },
-  );
+  const shown = isBrief
+    ? found.map((one) => briefFields(context, one, gate))
+    : found.map(({ key, before, after, beforeTtlMs, afterTtlMs }) => ({
+        key: gate.key(keyText(key)),
+        before: pastFields(keyText(key), before, gate, beforeTtlMs),
+        after: pastFields(keyText(key), after, gate, afterTtlMs),
+      }));
   const { since, until } = between;
   return { differences: shown, ...(next === undefined ? {} : { next: gate.keyName(next) }), since, until };
+}
+
+/** `next` is a readable key too, so that it reveals no other. */
+async function readableDifferenceFields(
+  context: ServerContext,
+  caller: Caller,
+  between: DiffQuery,
+): Promise<KeyFields> {
+  const { since, until, limit } = between;
+  const { gate } = caller;
+  const differences: KeyFields[] = [];
+  for await (const one of readableDifferences(context, between, new ReadableNames(caller.reach("kv"), "kv"))) {
+    if (differences.length === limit) return { differences, next: gate.keyName(one.key), since, until };
+    differences.push(briefFields(context, one, gate));
+  }
+  return { differences, since, until };
+}
+
+function briefFields(context: ServerContext, { key, before, after, ...change }: KeyDiff, gate: OutputGate): KeyFields {
+  return {
+    key: gate.key(keyText(key)),
+    ...diffValues(before, after),
+    index: change.index,
+    ...authorOf(context, change),
+  };
 }
 
 /** The differences of the services and machines that the client can read. */

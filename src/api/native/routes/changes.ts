@@ -8,6 +8,7 @@ import { HISTORY_FAILURES, POINT_IN_TIME } from "../past/time-parameter.ts";
 import { timeFields } from "../past/versions.ts";
 import { ANY_TOKEN } from "../permissions.ts";
 import type { Query } from "../query.ts";
+import { READABLE } from "../readable.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { CHANGES } from "../schemas/changes.ts";
@@ -49,6 +50,7 @@ export function changesRoute(router: Router): void {
         "string",
         "with outages: only those of this service; otherwise the changes, with diffs, of keys whose name contains it",
       ),
+      READABLE,
       parameter("from", "string", "with `differences`: the `next` of the previous page"),
     ],
     responses: { 200: CHANGES, ...HISTORY_FAILURES },

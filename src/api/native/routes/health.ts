@@ -3,6 +3,7 @@ import {
   findProblems,
   notReady,
   readFailure,
+  scrape,
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
@@ -64,8 +65,8 @@ export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
     });
 }
 
-async function metrics(context: Context, { respond }: Call): Promise<Response> {
-  return respond.bytes(await context.metrics.scrape(), { type: "text/plain; version=0.0.4; charset=utf-8" });
+async function metrics(context: Context, { caller, respond }: Call): Promise<Response> {
+  return respond.bytes(await scrape(context, caller), { type: "text/plain; version=0.0.4; charset=utf-8" });
 }
 
 type Check = { readonly status: "pass" | "warn" | "fail"; readonly message: string };

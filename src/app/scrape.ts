@@ -1,0 +1,44 @@
+import { isLinkAccessor } from "../fsm/index.ts";
+import type { Sample } from "../telemetry/index.ts";
+import type { Caller } from "./caller.ts";
+import { isServer, type Context } from "./context.ts";
+import type { ServiceLevel } from "./insight/service-state.ts";
+
+/** Each name is a series in Prometheus, and an alert. */
+const NAMED_MAX = 500;
+
+/** The values of the label `state`. */
+const STATES: ReadonlyMap<ServiceLevel, string> = new Map([
+  ["down", "down"],
+  ["hurt", "degraded"],
+]);
+
+/** This agent's metrics in Prometheus' text format. A server adds the unhealthy services, as the caller may see them. */
+export async function scrape(context: Context, caller: Caller): Promise<string> {
+  if (!isServer(context)) return context.metrics.scrape();
+  const { states } = await context.insight.health.report();
+  const mayRead = readableServices(context, caller);
+  const named: Sample[] = [];
+  const unnamed = new Map([...STATES.values()].map((state) => [state, 0]));
+  // The worst come first, so the bound leaves out degraded services before those that are down.
+  for (const { name, level } of states) {
+    const state = STATES.get(level);
+    if (state === undefined) continue;
+    if (named.length < NAMED_MAX && mayRead(name)) named.push({ labels: { service_name: name, state }, value: 1 });
+    else unnamed.set(state, (unnamed.get(state) ?? 0) + 1);
+  }
+  return context.metrics.scrape({
+    konsul_service_unhealthy: named,
+    konsul_services_unhealthy_unnamed: [...unnamed].map(([state, value]) => ({ labels: { state }, value })),
+  });
+}
+
+/** Public metrics have checked no token, and a server with an old state serves metrics. Neither fails for a name. */
+function readableServices({ clock }: Context, caller: Caller): (name: string) => boolean {
+  if (caller.isOff) return () => true;
+  const expiresAt = caller.identity?.expiresAt ?? 0;
+  const isExpired = expiresAt > 0 && expiresAt <= clock.wall();
+  if (isExpired || isLinkAccessor(caller.accessor) || caller.staleness() !== undefined) return () => false;
+  const { may } = caller.reach("service");
+  return (exact) => may({ resource: "service", capability: "read", scope: { exact } });
+}
