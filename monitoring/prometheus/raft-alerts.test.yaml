@@ -6,8 +6,8 @@ tests:
   - name: KonsulNoLeader fires
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '0x20' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="b"}', values: '0x20' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "0x20" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="b"}', values: "0x20" }
     alert_rule_test:
       - alertname: KonsulNoLeader
         eval_time: 5m
@@ -19,9 +19,9 @@ tests:
   - name: KonsulNoLeader fires when all nodes are gone
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x2 stale' }
-      - { series: 'up{job="konsul",instance="a"}', values: '1x2 0x20' }
-      - { series: 'up{job="konsul",instance="b"}', values: '0x20' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "1x2 stale" }
+      - { series: 'up{job="konsul",instance="a"}', values: "1x2 0x20" }
+      - { series: 'up{job="konsul",instance="b"}', values: "0x20" }
     alert_rule_test:
       - alertname: KonsulNoLeader
         eval_time: 5m
@@ -33,11 +33,11 @@ tests:
   - name: KonsulNoLeader is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '0x20' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="b"}', values: '1x20' }
-      - { series: 'up{job="konsul",instance="a"}', values: '1x20' }
-      - { series: 'up{job="konsul",instance="c"}', values: '0x20' }
-      - { series: 'up{job="other",instance="x"}', values: '0x20' }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "0x20" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="b"}', values: "1x20" }
+      - { series: 'up{job="konsul",instance="a"}', values: "1x20" }
+      - { series: 'up{job="konsul",instance="c"}', values: "0x20" }
+      - { series: 'up{job="other",instance="x"}', values: "0x20" }
     alert_rule_test:
       - alertname: KonsulNoLeader
         eval_time: 5m
@@ -45,9 +45,9 @@ tests:
   - name: KonsulQuorumAtRisk fires
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="a"}', values: '2x20' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '2x20' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '3x20' }
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="a"}', values: "2x20" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "2x20" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "3x20" }
     alert_rule_test:
       - alertname: KonsulQuorumAtRisk
         eval_time: 5m
@@ -60,12 +60,12 @@ tests:
     interval: 30s
     input_series:
       # Of five voters one is away; the other cluster has always been one node.
-      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="a"}', values: '4x20' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '3x20' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '5x20' }
-      - { series: 'konsul_raft_healthy_voters{job="konsul-alone",instance="b"}', values: '1x20' }
-      - { series: 'konsul_raft_quorum_size{job="konsul-alone",instance="b"}', values: '1x20' }
-      - { series: 'konsul_raft_voters{job="konsul-alone",instance="b"}', values: '1x20' }
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="a"}', values: "4x20" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "3x20" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "5x20" }
+      - { series: 'konsul_raft_healthy_voters{job="konsul-alone",instance="b"}', values: "1x20" }
+      - { series: 'konsul_raft_quorum_size{job="konsul-alone",instance="b"}', values: "1x20" }
+      - { series: 'konsul_raft_voters{job="konsul-alone",instance="b"}', values: "1x20" }
     alert_rule_test:
       - alertname: KonsulQuorumAtRisk
         eval_time: 5m
@@ -73,7 +73,7 @@ tests:
   - name: KonsulStorageUntrusted fires
     interval: 30s
     input_series:
-      - { series: 'konsul_storage_untrusted{job="konsul",instance="a"}', values: '1x20' }
+      - { series: 'konsul_storage_untrusted{job="konsul",instance="a"}', values: "1x20" }
     alert_rule_test:
       - alertname: KonsulStorageUntrusted
         eval_time: 5m
@@ -85,7 +85,7 @@ tests:
   - name: KonsulStorageUntrusted is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_storage_untrusted{job="konsul",instance="a"}', values: '0x20' }
+      - { series: 'konsul_storage_untrusted{job="konsul",instance="a"}', values: "0x20" }
     alert_rule_test:
       - alertname: KonsulStorageUntrusted
         eval_time: 5m
@@ -93,7 +93,7 @@ tests:
   - name: KonsulDuplicateMember fires
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_duplicate_members{job="konsul",instance="a"}', values: '1x20' }
+      - { series: 'konsul_raft_duplicate_members{job="konsul",instance="a"}', values: "1x20" }
     alert_rule_test:
       - alertname: KonsulDuplicateMember
         eval_time: 5m
@@ -105,7 +105,7 @@ tests:
   - name: KonsulDuplicateMember is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_duplicate_members{job="konsul",instance="a"}', values: '0x20' }
+      - { series: 'konsul_raft_duplicate_members{job="konsul",instance="a"}', values: "0x20" }
     alert_rule_test:
       - alertname: KonsulDuplicateMember
         eval_time: 5m
@@ -113,7 +113,7 @@ tests:
   - name: KonsulFrequentElections fires
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="a"}', values: '0+1x20' }
+      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="a"}', values: "0+1x20" }
     alert_rule_test:
       - alertname: KonsulFrequentElections
         eval_time: 5m
@@ -126,7 +126,7 @@ tests:
     interval: 30s
     input_series:
       # One hand-over and one election: nothing unusual.
-      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="a"}', values: '5x4 6x2 7x14' }
+      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="a"}', values: "5x4 6x2 7x14" }
     alert_rule_test:
       - alertname: KonsulFrequentElections
         eval_time: 5m
@@ -134,14 +134,14 @@ tests:
   - name: KonsulFrequentElections is silent after three changes and a restart
     interval: 45s
     input_series:
-      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="a"}', values: '5 5 6 7 8x5' }
-      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="b"}', values: '5 5 6 7 8 0x4' }
+      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="a"}', values: "5 5 6 7 8x5" }
+      - { series: 'konsul_raft_leader_changes_total{job="konsul",instance="b"}', values: "5 5 6 7 8 0x4" }
     alert_rule_test:
       - { alertname: KonsulFrequentElections, eval_time: 5m, exp_alerts: [] }
   - name: KonsulReplicationLag fires
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_replication_lag_entries{job="konsul",instance="a",peer="b"}', values: '20000x20' }
+      - { series: 'konsul_raft_replication_lag_entries{job="konsul",instance="a",peer="b"}', values: "20000x20" }
     alert_rule_test:
       - alertname: KonsulReplicationLag
         eval_time: 5m
@@ -154,7 +154,10 @@ tests:
     interval: 30s
     input_series:
       # A moment of it is no lag.
-      - { series: 'konsul_raft_replication_lag_entries{job="konsul",instance="a",peer="b"}', values: '100x8 20000 100x10' }
+      - {
+          series: 'konsul_raft_replication_lag_entries{job="konsul",instance="a",peer="b"}',
+          values: "100x8 20000 100x10",
+        }
     alert_rule_test:
       - alertname: KonsulReplicationLag
         eval_time: 5m
@@ -162,7 +165,7 @@ tests:
   - name: KonsulNodeDown fires
     interval: 30s
     input_series:
-      - { series: 'up{job="konsul",instance="a"}', values: '0x20' }
+      - { series: 'up{job="konsul",instance="a"}', values: "0x20" }
     alert_rule_test:
       - alertname: KonsulNodeDown
         eval_time: 5m
@@ -174,8 +177,8 @@ tests:
   - name: KonsulNodeDown is silent
     interval: 30s
     input_series:
-      - { series: 'up{job="konsul",instance="a"}', values: '1x20' }
-      - { series: 'up{job="other",instance="x"}', values: '0x20' }
+      - { series: 'up{job="konsul",instance="a"}', values: "1x20" }
+      - { series: 'up{job="other",instance="x"}', values: "0x20" }
     alert_rule_test:
       - alertname: KonsulNodeDown
         eval_time: 5m
@@ -183,9 +186,9 @@ tests:
   - name: KonsulSlowCommit fires
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="0.01"}', values: '0+0x40' }
-      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="1"}', values: '0+100x40' }
-      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="+Inf"}', values: '0+100x40' }
+      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="0.01"}', values: "0+0x40" }
+      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="1"}', values: "0+100x40" }
+      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="+Inf"}', values: "0+100x40" }
     alert_rule_test:
       - alertname: KonsulSlowCommit
         eval_time: 15m
@@ -197,9 +200,9 @@ tests:
   - name: KonsulSlowCommit is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="0.01"}', values: '0+100x40' }
-      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="1"}', values: '0+100x40' }
-      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="+Inf"}', values: '0+100x40' }
+      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="0.01"}', values: "0+100x40" }
+      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="1"}', values: "0+100x40" }
+      - { series: 'konsul_raft_commit_time_seconds_bucket{job="konsul",instance="a",le="+Inf"}', values: "0+100x40" }
     alert_rule_test:
       - alertname: KonsulSlowCommit
         eval_time: 15m
@@ -207,9 +210,9 @@ tests:
   - name: KonsulDiskStall fires
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="0.01"}', values: '0+0x40' }
-      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="1"}', values: '0+100x40' }
-      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="+Inf"}', values: '0+100x40' }
+      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="0.01"}', values: "0+0x40" }
+      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="1"}', values: "0+100x40" }
+      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="+Inf"}', values: "0+100x40" }
     alert_rule_test:
       - alertname: KonsulDiskStall
         eval_time: 15m
@@ -221,9 +224,9 @@ tests:
   - name: KonsulDiskStall is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="0.01"}', values: '0+100x40' }
-      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="1"}', values: '0+100x40' }
-      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="+Inf"}', values: '0+100x40' }
+      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="0.01"}', values: "0+100x40" }
+      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="1"}', values: "0+100x40" }
+      - { series: 'konsul_raft_fsync_duration_seconds_bucket{job="konsul",instance="a",le="+Inf"}', values: "0+100x40" }
     alert_rule_test:
       - alertname: KonsulDiskStall
         eval_time: 15m
@@ -231,9 +234,18 @@ tests:
   - name: KonsulServerStalled fires
     interval: 30s
     input_series:
-      - { series: 'konsul_problems{job="konsul",instance="a",kind="disk_stalled",level="critical",server="b"}', values: '1x9' }
-      - { series: 'konsul_problems{job="konsul",instance="b",kind="disk_stalled",level="critical",server="b"}', values: '1x9' }
-      - { series: 'konsul_problems{job="konsul",instance="a",kind="server_stalled",level="critical",server="c"}', values: '1x9' }
+      - {
+          series: 'konsul_problems{job="konsul",instance="a",kind="disk_stalled",level="critical",server="b"}',
+          values: "1x9",
+        }
+      - {
+          series: 'konsul_problems{job="konsul",instance="b",kind="disk_stalled",level="critical",server="b"}',
+          values: "1x9",
+        }
+      - {
+          series: 'konsul_problems{job="konsul",instance="a",kind="server_stalled",level="critical",server="c"}',
+          values: "1x9",
+        }
     alert_rule_test:
       - alertname: KonsulServerStalled
         eval_time: 2m
@@ -249,8 +261,14 @@ tests:
   - name: KonsulServerStalled is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_problems{job="konsul",instance="a",kind="disk_stalled",level="critical",server="b"}', values: '_x4 1 stale' }
-      - { series: 'konsul_problems{job="konsul",instance="a",kind="server_gone",level="critical",server="c"}', values: '1x9' }
+      - {
+          series: 'konsul_problems{job="konsul",instance="a",kind="disk_stalled",level="critical",server="b"}',
+          values: "_x4 1 stale",
+        }
+      - {
+          series: 'konsul_problems{job="konsul",instance="a",kind="server_gone",level="critical",server="c"}',
+          values: "1x9",
+        }
     alert_rule_test:
       - alertname: KonsulServerStalled
         eval_time: 2m
@@ -258,7 +276,7 @@ tests:
   - name: KonsulCertificateExpiry fires
     interval: 30s
     input_series:
-      - { series: 'konsul_tls_certificate_expiry_seconds{job="konsul",instance="a",use="peer"}', values: '86400x20' }
+      - { series: 'konsul_tls_certificate_expiry_seconds{job="konsul",instance="a",use="peer"}', values: "86400x20" }
     alert_rule_test:
       - alertname: KonsulCertificateExpiry
         eval_time: 5m
@@ -270,7 +288,7 @@ tests:
   - name: KonsulCertificateExpiry is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_tls_certificate_expiry_seconds{job="konsul",instance="a",use="peer"}', values: '8640000x20' }
+      - { series: 'konsul_tls_certificate_expiry_seconds{job="konsul",instance="a",use="peer"}', values: "8640000x20" }
     alert_rule_test:
       - alertname: KonsulCertificateExpiry
         eval_time: 5m
@@ -278,7 +296,7 @@ tests:
   - name: KonsulTokenExpiry fires
     interval: 30s
     input_series:
-      - { series: 'konsul_problems{job="konsul",instance="a",kind="token_expiring",level="warning"}', values: '1x20' }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="token_expiring",level="warning"}', values: "1x20" }
     alert_rule_test:
       - alertname: KonsulTokenExpiry
         eval_time: 5m
@@ -290,7 +308,7 @@ tests:
   - name: KonsulTokenExpiry is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_problems{job="konsul",instance="a",kind="upgrade_open",level="warning"}', values: '1x20' }
+      - { series: 'konsul_problems{job="konsul",instance="a",kind="upgrade_open",level="warning"}', values: "1x20" }
     alert_rule_test:
       - alertname: KonsulTokenExpiry
         eval_time: 5m
@@ -298,8 +316,8 @@ tests:
   - name: KonsulStateNearlyFull fires
     interval: 30s
     input_series:
-      - { series: 'konsul_state_bytes{job="konsul",instance="a"}', values: '900x60' }
-      - { series: 'konsul_state_limit_bytes{job="konsul",instance="a"}', values: '1000x60' }
+      - { series: 'konsul_state_bytes{job="konsul",instance="a"}', values: "900x60" }
+      - { series: 'konsul_state_limit_bytes{job="konsul",instance="a"}', values: "1000x60" }
     alert_rule_test:
       - alertname: KonsulStateNearlyFull
         eval_time: 10m
@@ -311,8 +329,8 @@ tests:
   - name: KonsulStateNearlyFull is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_state_bytes{job="konsul",instance="a"}', values: '700x60' }
-      - { series: 'konsul_state_limit_bytes{job="konsul",instance="a"}', values: '1000x60' }
+      - { series: 'konsul_state_bytes{job="konsul",instance="a"}', values: "700x60" }
+      - { series: 'konsul_state_limit_bytes{job="konsul",instance="a"}', values: "1000x60" }
     alert_rule_test:
       - alertname: KonsulStateNearlyFull
         eval_time: 10m
@@ -320,7 +338,7 @@ tests:
   - name: KonsulShortOfMemory fires
     interval: 30s
     input_series:
-      - { series: 'konsul_memory_short{job="konsul",instance="a"}', values: '0x15 1 0x44' }
+      - { series: 'konsul_memory_short{job="konsul",instance="a"}', values: "0x15 1 0x44" }
     alert_rule_test:
       - alertname: KonsulShortOfMemory
         eval_time: 10m
@@ -332,7 +350,7 @@ tests:
   - name: KonsulShortOfMemory is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_memory_short{job="konsul",instance="a"}', values: '0x60' }
+      - { series: 'konsul_memory_short{job="konsul",instance="a"}', values: "0x60" }
     alert_rule_test:
       - alertname: KonsulShortOfMemory
         eval_time: 10m
@@ -340,7 +358,7 @@ tests:
   - name: KonsulDiskNearlyFull fires
     interval: 30s
     input_series:
-      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: '1073741824x60' }
+      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: "1073741824x60" }
     alert_rule_test:
       - alertname: KonsulDiskNearlyFull
         eval_time: 10m
@@ -352,7 +370,7 @@ tests:
   - name: KonsulDiskNearlyFull is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: '9e9x60' }
+      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: "9e9x60" }
     alert_rule_test:
       - alertname: KonsulDiskNearlyFull
         eval_time: 10m
@@ -360,7 +378,7 @@ tests:
   - name: KonsulOldBackup fires
     interval: 30s
     input_series:
-      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="a"}', values: '-200000x20' }
+      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="a"}', values: "-200000x20" }
     alert_rule_test:
       - alertname: KonsulOldBackup
         eval_time: 5m
@@ -372,7 +390,7 @@ tests:
   - name: KonsulOldBackup is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="a"}', values: '1x20' }
+      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="a"}', values: "1x20" }
     alert_rule_test:
       - alertname: KonsulOldBackup
         eval_time: 5m
@@ -380,15 +398,15 @@ tests:
   - name: KonsulOldBackup is silent for an idle cluster with continuous backup
     interval: 1m
     input_series:
-      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="a"}', values: '-200000x20' }
-      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: '1x20' }
+      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="a"}', values: "-200000x20" }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: "1x20" }
     alert_rule_test:
       - { alertname: KonsulOldBackup, eval_time: 5m, exp_alerts: [] }
   - name: KonsulBackupLag fires, also while a new leader counts from zero
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: '0+60x10 stale' }
-      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="b"}', values: '0x11 60+60x10 0x20' }
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: "0+60x10 stale" }
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="b"}', values: "0x11 60+60x10 0x20" }
     alert_rule_test:
       - { alertname: KonsulBackupLag, eval_time: 5m, exp_alerts: [] }
       - alertname: KonsulBackupLag
@@ -411,16 +429,16 @@ tests:
   - name: KonsulBackupLag is silent under load, and after a short outage of the store
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: '4x5 60+60x3 4x20' }
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: "4x5 60+60x3 4x20" }
     alert_rule_test:
       - { alertname: KonsulBackupLag, eval_time: 9m, exp_alerts: [] }
       - { alertname: KonsulBackupLag, eval_time: 20m, exp_alerts: [] }
   - name: KonsulBackupFails fires, although no server leads for 10 minutes
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: '1x5 stale' }
-      - { series: 'konsul_backup_problems{job="konsul",instance="b",kind="upload"}', values: '0x6 1x5 0x20' }
-      - { series: 'konsul_backup_problems{job="konsul",instance="c",kind="upload"}', values: '0x13 1x5 0x20' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: "1x5 stale" }
+      - { series: 'konsul_backup_problems{job="konsul",instance="b",kind="upload"}', values: "0x6 1x5 0x20" }
+      - { series: 'konsul_backup_problems{job="konsul",instance="c",kind="upload"}', values: "0x13 1x5 0x20" }
     alert_rule_test:
       - { alertname: KonsulBackupFails, eval_time: 9m, exp_alerts: [] }
       - alertname: KonsulBackupFails
@@ -440,14 +458,14 @@ tests:
   - name: KonsulBackupFails is silent after a short outage of the store
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: '1x4 0x20' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: "1x4 0x20" }
     alert_rule_test:
       - { alertname: KonsulBackupFails, eval_time: 11m, exp_alerts: [] }
   - name: KonsulBackupGapOrFork fires, also after the leader that saw it has stopped
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="fork"}', values: '0 1 stale' }
-      - { series: 'konsul_backup_problems{job="konsul",instance="b",kind="fork"}', values: '0x20' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="fork"}', values: "0 1 stale" }
+      - { series: 'konsul_backup_problems{job="konsul",instance="b",kind="fork"}', values: "0x20" }
     alert_rule_test:
       - alertname: KonsulBackupGapOrFork
         eval_time: 1m
@@ -462,15 +480,15 @@ tests:
   - name: KonsulBackupGapOrFork is silent for other problems
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="gap"}', values: '0x20' }
-      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: '1x20' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="gap"}', values: "0x20" }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: "1x20" }
     alert_rule_test:
       - { alertname: KonsulBackupGapOrFork, eval_time: 10m, exp_alerts: [] }
   - name: KonsulBackupRetentionFails fires across a leader change
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="retention"}', values: '1x60 stale' }
-      - { series: 'konsul_backup_problems{job="konsul",instance="b",kind="retention"}', values: '0x65 1x90' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="retention"}', values: "1x60 stale" }
+      - { series: 'konsul_backup_problems{job="konsul",instance="b",kind="retention"}', values: "0x65 1x90" }
     alert_rule_test:
       - alertname: KonsulBackupRetentionFails
         eval_time: 125m
@@ -482,15 +500,15 @@ tests:
   - name: KonsulBackupRetentionFails is silent if the next attempt succeeds
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="retention"}', values: '1x60 0x90' }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="retention"}', values: "1x60 0x90" }
     alert_rule_test:
       - { alertname: KonsulBackupRetentionFails, eval_time: 125m, exp_alerts: [] }
   - name: KonsulBackupUnchecked fires 3 hours after the last check of a former leader
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_enabled{job="konsul",instance="b"}', values: '1x220' }
-      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="a"}', values: '600x20 stale' }
-      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="b"}', values: '0x220' }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="b"}', values: "1x220" }
+      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="a"}', values: "600x20 stale" }
+      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="b"}', values: "0x220" }
     alert_rule_test:
       - { alertname: KonsulBackupUnchecked, eval_time: 3h, exp_alerts: [] }
       - alertname: KonsulBackupUnchecked
@@ -503,10 +521,13 @@ tests:
   - name: KonsulBackupUnchecked is silent, as are the others, for an idle cluster
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: '1x300' }
-      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: '0x300' }
-      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: '0x300' }
-      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="a"}', values: '1x59 3600x59 7200x59 10800x59 14400x60' }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: "1x300" }
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: "0x300" }
+      - { series: 'konsul_backup_problems{job="konsul",instance="a",kind="upload"}', values: "0x300" }
+      - {
+          series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="a"}',
+          values: "1x59 3600x59 7200x59 10800x59 14400x60",
+        }
     alert_rule_test:
       - { alertname: KonsulBackupLag, eval_time: 5h, exp_alerts: [] }
       - { alertname: KonsulBackupFails, eval_time: 5h, exp_alerts: [] }
@@ -516,9 +537,9 @@ tests:
   - name: The alerts of continuous backup are silent for a cluster without it
     interval: 1m
     input_series:
-      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: '0x300' }
-      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: '0x300' }
-      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="a"}', values: '0x300' }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: "0x300" }
+      - { series: 'konsul_backup_lag_seconds{job="konsul",instance="a"}', values: "0x300" }
+      - { series: 'konsul_backup_checked_timestamp_seconds{job="konsul",instance="a"}', values: "0x300" }
     alert_rule_test:
       - { alertname: KonsulBackupLag, eval_time: 5h, exp_alerts: [] }
       - { alertname: KonsulBackupFails, eval_time: 5h, exp_alerts: [] }
@@ -528,9 +549,18 @@ tests:
   - name: KonsulServiceDown fires once, alone, and also after the loss of a server
     interval: 30s
     input_series:
-      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}', values: '1x5 stale' }
-      - { series: 'konsul_service_unhealthy{job="konsul",instance="b",service_name="shop-web",state="down"}', values: '1x60' }
-      - { series: 'konsul_service_unhealthy{job="konsul",instance="c",service_name="shop-web",state="down"}', values: '1x60' }
+      - {
+          series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}',
+          values: "1x5 stale",
+        }
+      - {
+          series: 'konsul_service_unhealthy{job="konsul",instance="b",service_name="shop-web",state="down"}',
+          values: "1x60",
+        }
+      - {
+          series: 'konsul_service_unhealthy{job="konsul",instance="c",service_name="shop-web",state="down"}',
+          values: "1x60",
+        }
     alert_rule_test:
       - alertname: KonsulServiceDown
         eval_time: 2m
@@ -551,11 +581,14 @@ tests:
   - name: KonsulServiceDown fires without a quorum, whatever a client agent reports
     interval: 30s
     input_series:
-      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}', values: '1x60' }
-      - { series: 'konsul_replica_age_seconds{job="konsul",instance="a"}', values: '100x60' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '2x60' }
-      - { series: 'konsul_replica_age_seconds{job="konsul",instance="m"}', values: '0x60' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: '0x60' }
+      - {
+          series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}',
+          values: "1x60",
+        }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="a"}', values: "100x60" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "2x60" }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="m"}', values: "0x60" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: "0x60" }
     alert_rule_test:
       - alertname: KonsulServiceDown
         eval_time: 10m
@@ -567,12 +600,15 @@ tests:
   - name: KonsulServiceDown is silent if only a server with an old state reports it
     interval: 30s
     input_series:
-      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}', values: '1x60' }
-      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: '1x60' }
-      - { series: 'konsul_replica_age_seconds{job="konsul",instance="a"}', values: '100x60' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '2x60' }
-      - { series: 'konsul_replica_age_seconds{job="konsul",instance="b"}', values: '0x60' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="b"}', values: '2x60' }
+      - {
+          series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}',
+          values: "1x60",
+        }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: "1x60" }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="a"}', values: "100x60" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "2x60" }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="b"}', values: "0x60" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="b"}', values: "2x60" }
     alert_rule_test:
       - { alertname: KonsulServiceDown, eval_time: 10m, exp_alerts: [] }
       - { alertname: KonsulServiceDegraded, eval_time: 10m, exp_alerts: [] }
@@ -580,8 +616,14 @@ tests:
   - name: KonsulServiceDegraded fires, also for a service that alternates between the states
     interval: 30s
     input_series:
-      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}', values: '1 1 stale _ 1 1 stale _ 1 1' }
-      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="degraded"}', values: '_ _ 1 1 stale _ 1 1 stale' }
+      - {
+          series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="down"}',
+          values: "1 1 stale _ 1 1 stale _ 1 1",
+        }
+      - {
+          series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="degraded"}',
+          values: "_ _ 1 1 stale _ 1 1 stale",
+        }
     alert_rule_test:
       - alertname: KonsulServiceDegraded
         eval_time: 4m
@@ -594,7 +636,10 @@ tests:
   - name: KonsulServiceDegraded is silent while two hosts restart in turn
     interval: 30s
     input_series:
-      - { series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="degraded"}', values: '1 1 1 stale 1 1 1 stale' }
+      - {
+          series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="degraded"}',
+          values: "1 1 1 stale 1 1 1 stale",
+        }
     alert_rule_test:
       - { alertname: KonsulServiceDegraded, eval_time: 1m, exp_alerts: [] }
       - { alertname: KonsulServiceDegraded, eval_time: 2m, exp_alerts: [] }
@@ -603,10 +648,10 @@ tests:
   - name: KonsulUnnamedServicesUnhealthy fires
     interval: 30s
     input_series:
-      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: '1x60' }
-      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="degraded"}', values: '2x60' }
-      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="b",state="down"}', values: '1x60' }
-      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="b",state="degraded"}', values: '2x60' }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: "1x60" }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="degraded"}', values: "2x60" }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="b",state="down"}', values: "1x60" }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="b",state="degraded"}', values: "2x60" }
     alert_rule_test:
       - alertname: KonsulUnnamedServicesUnhealthy
         eval_time: 3m
@@ -618,15 +663,15 @@ tests:
   - name: KonsulUnnamedServicesUnhealthy is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: '0x60' }
-      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="degraded"}', values: '0x60' }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: "0x60" }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="degraded"}', values: "0x60" }
     alert_rule_test:
       - { alertname: KonsulUnnamedServicesUnhealthy, eval_time: 10m, exp_alerts: [] }
   - name: KonsulMachineProblems fires across an election
     interval: 30s
     input_series:
-      - { series: 'konsul_machine_problems{job="konsul",instance="a",kind="machine_not_synced"}', values: '2 2 stale' }
-      - { series: 'konsul_machine_problems{job="konsul",instance="b",kind="machine_not_synced"}', values: '_ _ _ 2x60' }
+      - { series: 'konsul_machine_problems{job="konsul",instance="a",kind="machine_not_synced"}', values: "2 2 stale" }
+      - { series: 'konsul_machine_problems{job="konsul",instance="b",kind="machine_not_synced"}', values: "_ _ _ 2x60" }
     alert_rule_test:
       - alertname: KonsulMachineProblems
         eval_time: 2m
@@ -638,14 +683,14 @@ tests:
   - name: KonsulMachineProblems is silent after a short problem
     interval: 30s
     input_series:
-      - { series: 'konsul_machine_problems{job="konsul",instance="a",kind="machine_not_synced"}', values: '1 stale' }
+      - { series: 'konsul_machine_problems{job="konsul",instance="a",kind="machine_not_synced"}', values: "1 stale" }
     alert_rule_test:
       - { alertname: KonsulMachineProblems, eval_time: 2m, exp_alerts: [] }
       - { alertname: KonsulMachineProblems, eval_time: 3m, exp_alerts: [] }
   - name: KonsulServicesFail fires
     interval: 30s
     input_series:
-      - { series: 'konsul_services_failing{job="konsul",instance="a"}', values: '2x60' }
+      - { series: 'konsul_services_failing{job="konsul",instance="a"}', values: "2x60" }
     alert_rule_test:
       - alertname: KonsulServicesFail
         eval_time: 10m
@@ -657,7 +702,7 @@ tests:
   - name: KonsulServicesFail is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_services_failing{job="konsul",instance="a"}', values: '0x60' }
+      - { series: 'konsul_services_failing{job="konsul",instance="a"}', values: "0x60" }
     alert_rule_test:
       - alertname: KonsulServicesFail
         eval_time: 10m
@@ -665,7 +710,7 @@ tests:
   - name: KonsulMachinesCritical fires
     interval: 30s
     input_series:
-      - { series: 'konsul_machines{job="konsul",instance="a",state="critical"}', values: '2x60' }
+      - { series: 'konsul_machines{job="konsul",instance="a",state="critical"}', values: "2x60" }
     alert_rule_test:
       - alertname: KonsulMachinesCritical
         eval_time: 10m
@@ -677,9 +722,9 @@ tests:
   - name: KonsulMachinesCritical is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_machines{job="konsul",instance="a",state="critical"}', values: '0x60' }
-      - { series: 'konsul_machines{job="konsul",instance="a",state="here"}', values: '20x60' }
-      - { series: 'konsul_machines{job="konsul",instance="a",state="away"}', values: '3x60' }
+      - { series: 'konsul_machines{job="konsul",instance="a",state="critical"}', values: "0x60" }
+      - { series: 'konsul_machines{job="konsul",instance="a",state="here"}', values: "20x60" }
+      - { series: 'konsul_machines{job="konsul",instance="a",state="away"}', values: "3x60" }
     alert_rule_test:
       - alertname: KonsulMachinesCritical
         eval_time: 10m
@@ -687,7 +732,7 @@ tests:
   - name: KonsulMachinesHeld fires
     interval: 30s
     input_series:
-      - { series: 'konsul_machines{job="konsul",instance="a",state="held"}', values: '40x60' }
+      - { series: 'konsul_machines{job="konsul",instance="a",state="held"}', values: "40x60" }
     alert_rule_test:
       - alertname: KonsulMachinesHeld
         eval_time: 10m
@@ -699,8 +744,8 @@ tests:
   - name: KonsulMachinesHeld is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_machines{job="konsul",instance="a",state="held"}', values: '0x19 1 0x40' }
-      - { series: 'konsul_machines{job="konsul",instance="a",state="absent"}', values: '3x60' }
+      - { series: 'konsul_machines{job="konsul",instance="a",state="held"}', values: "0x19 1 0x40" }
+      - { series: 'konsul_machines{job="konsul",instance="a",state="absent"}', values: "3x60" }
     alert_rule_test:
       - alertname: KonsulMachinesHeld
         eval_time: 10m
@@ -708,9 +753,9 @@ tests:
   - name: KonsulDatacenterLinkDown fires
     interval: 30s
     input_series:
-      - { series: 'konsul_datacenter_link_up{job="konsul",instance="a",remote="west"}', values: '0x60' }
-      - { series: 'konsul_datacenter_link_up{job="konsul",instance="a",remote="north"}', values: '1x60' }
-      - { series: 'konsul_datacenter_link_up{job="konsul",instance="b",remote="west"}', values: '1x60' }
+      - { series: 'konsul_datacenter_link_up{job="konsul",instance="a",remote="west"}', values: "0x60" }
+      - { series: 'konsul_datacenter_link_up{job="konsul",instance="a",remote="north"}', values: "1x60" }
+      - { series: 'konsul_datacenter_link_up{job="konsul",instance="b",remote="west"}', values: "1x60" }
     alert_rule_test:
       - alertname: KonsulDatacenterLinkDown
         eval_time: 10m
@@ -722,7 +767,7 @@ tests:
   - name: KonsulDatacenterLinkDown is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_datacenter_link_up{job="konsul",instance="a",remote="west"}', values: '1x18 0 0 1x40' }
+      - { series: 'konsul_datacenter_link_up{job="konsul",instance="a",remote="west"}', values: "1x18 0 0 1x40" }
     alert_rule_test:
       - alertname: KonsulDatacenterLinkDown
         eval_time: 10m
@@ -730,7 +775,7 @@ tests:
   - name: KonsulOldCopy fires
     interval: 30s
     input_series:
-      - { series: 'konsul_copy_age_seconds{job="konsul",instance="m1"}', values: '0+30x60' }
+      - { series: 'konsul_copy_age_seconds{job="konsul",instance="m1"}', values: "0+30x60" }
     alert_rule_test:
       - alertname: KonsulOldCopy
         eval_time: 10m
@@ -742,7 +787,7 @@ tests:
   - name: KonsulOldCopy is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_copy_age_seconds{job="konsul",instance="m1"}', values: '2x10 90 2x50' }
+      - { series: 'konsul_copy_age_seconds{job="konsul",instance="m1"}', values: "2x10 90 2x50" }
     alert_rule_test:
       - alertname: KonsulOldCopy
         eval_time: 10m
@@ -750,7 +795,7 @@ tests:
   - name: KonsulAgentNotSynced fires
     interval: 30s
     input_series:
-      - { series: 'konsul_sync_age_seconds{job="konsul",instance="m1"}', values: '0+30x60' }
+      - { series: 'konsul_sync_age_seconds{job="konsul",instance="m1"}', values: "0+30x60" }
     alert_rule_test:
       - alertname: KonsulAgentNotSynced
         eval_time: 10m
@@ -762,7 +807,7 @@ tests:
   - name: KonsulAgentNotSynced is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_sync_age_seconds{job="konsul",instance="m1"}', values: '1x10 90 1x50' }
+      - { series: 'konsul_sync_age_seconds{job="konsul",instance="m1"}', values: "1x10 90 1x50" }
     alert_rule_test:
       - alertname: KonsulAgentNotSynced
         eval_time: 10m
@@ -770,7 +815,10 @@ tests:
   - name: KonsulCallersRejected fires
     interval: 30s
     input_series:
-      - { series: 'konsul_budget_rejections_total{job="konsul",instance="a",port="http",limit="connections"}', values: '0+5x60' }
+      - {
+          series: 'konsul_budget_rejections_total{job="konsul",instance="a",port="http",limit="connections"}',
+          values: "0+5x60",
+        }
     alert_rule_test:
       - alertname: KonsulCallersRejected
         eval_time: 10m
@@ -782,8 +830,14 @@ tests:
   - name: KonsulCallersRejected is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_budget_rejections_total{job="konsul",instance="a",port="http",limit="deadline"}', values: '0+5x60' }
-      - { series: 'konsul_budget_rejections_total{job="konsul",instance="a",port="dns",limit="streams"}', values: '0x17 90x40' }
+      - {
+          series: 'konsul_budget_rejections_total{job="konsul",instance="a",port="http",limit="deadline"}',
+          values: "0+5x60",
+        }
+      - {
+          series: 'konsul_budget_rejections_total{job="konsul",instance="a",port="dns",limit="streams"}',
+          values: "0x17 90x40",
+        }
     alert_rule_test:
       - alertname: KonsulCallersRejected
         eval_time: 10m
@@ -791,7 +845,7 @@ tests:
   - name: KonsulLargeLog fires
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_log_size_bytes{job="konsul",instance="a"}', values: '2e9x60' }
+      - { series: 'konsul_raft_log_size_bytes{job="konsul",instance="a"}', values: "2e9x60" }
     alert_rule_test:
       - alertname: KonsulLargeLog
         eval_time: 20m
@@ -803,7 +857,7 @@ tests:
   - name: KonsulLargeLog is silent
     interval: 30s
     input_series:
-      - { series: 'konsul_raft_log_size_bytes{job="konsul",instance="a"}', values: '1e6x60' }
+      - { series: 'konsul_raft_log_size_bytes{job="konsul",instance="a"}', values: "1e6x60" }
     alert_rule_test:
       - alertname: KonsulLargeLog
         eval_time: 20m
@@ -812,15 +866,15 @@ tests:
   - name: KonsulServersMissing fires, and KonsulNoLeader lasts, while the servers vanish in turn and return
     interval: 1m
     input_series:
-      - { series: 'up{job="konsul",instance="a"}', values: '1x5 stale _x33 1x10' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '3x5 stale _x33 3x10' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x5 stale _x33 1x10' }
-      - { series: 'up{job="konsul",instance="b"}', values: '1x10 stale _x28 1x10' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: '3x10 stale _x28 3x10' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="b"}', values: '1x10 stale _x28 1x10' }
-      - { series: 'up{job="konsul",instance="c"}', values: '1x15 stale _x23 1x10' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="c"}', values: '3x15 stale _x23 3x10' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="c"}', values: '1x10 0x4 stale _x23 1x10' }
+      - { series: 'up{job="konsul",instance="a"}', values: "1x5 stale _x33 1x10" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "3x5 stale _x33 3x10" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "1x5 stale _x33 1x10" }
+      - { series: 'up{job="konsul",instance="b"}', values: "1x10 stale _x28 1x10" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: "3x10 stale _x28 3x10" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="b"}', values: "1x10 stale _x28 1x10" }
+      - { series: 'up{job="konsul",instance="c"}', values: "1x15 stale _x23 1x10" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="c"}', values: "3x15 stale _x23 3x10" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="c"}', values: "1x10 0x4 stale _x23 1x10" }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 5m
@@ -861,12 +915,12 @@ tests:
   - name: KonsulNoLeader fires for a cluster that vanishes beside a healthy one
     interval: 1m
     input_series:
-      - { series: 'up{job="konsul",instance="a"}', values: '1x5 stale' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x5 stale' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '1x5 stale' }
-      - { series: 'up{job="konsul-other",instance="b"}', values: '1x70' }
-      - { series: 'konsul_raft_has_leader{job="konsul-other",instance="b"}', values: '1x70' }
-      - { series: 'konsul_raft_voters{job="konsul-other",instance="b"}', values: '1x70' }
+      - { series: 'up{job="konsul",instance="a"}', values: "1x5 stale" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "1x5 stale" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "1x5 stale" }
+      - { series: 'up{job="konsul-other",instance="b"}', values: "1x70" }
+      - { series: 'konsul_raft_has_leader{job="konsul-other",instance="b"}', values: "1x70" }
+      - { series: 'konsul_raft_voters{job="konsul-other",instance="b"}', values: "1x70" }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 5m
@@ -883,23 +937,23 @@ tests:
   - name: KonsulNoLeader fires when only client agents are left, and their zeros fire nothing else
     interval: 1m
     input_series:
-      - { series: 'up{job="konsul",instance="a"}', values: '1x5 stale' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x5 stale' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '1x5 stale' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '1x5 stale' }
-      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: '1x5 stale' }
-      - { series: 'up{job="konsul",instance="m"}', values: '1x30' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="m"}', values: '0x30' }
-      - { series: 'konsul_raft_state{job="konsul",instance="m"}', values: '0x30' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="m"}', values: '0x30' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: '0x30' }
-      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="m"}', values: '0x30' }
-      - { series: 'konsul_disk_free_bytes{job="konsul",instance="m"}', values: '0x30' }
-      - { series: 'konsul_state_bytes{job="konsul",instance="m"}', values: '0x30' }
-      - { series: 'konsul_state_limit_bytes{job="konsul",instance="m"}', values: '0x30' }
-      - { series: 'konsul_backup_enabled{job="konsul",instance="m"}', values: '0x30' }
+      - { series: 'up{job="konsul",instance="a"}', values: "1x5 stale" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "1x5 stale" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "1x5 stale" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "1x5 stale" }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="a"}', values: "1x5 stale" }
+      - { series: 'up{job="konsul",instance="m"}', values: "1x30" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="m"}', values: "0x30" }
+      - { series: 'konsul_raft_state{job="konsul",instance="m"}', values: "0x30" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="m"}', values: "0x30" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: "0x30" }
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="m"}', values: "0x30" }
+      - { series: 'konsul_disk_free_bytes{job="konsul",instance="m"}', values: "0x30" }
+      - { series: 'konsul_state_bytes{job="konsul",instance="m"}', values: "0x30" }
+      - { series: 'konsul_state_limit_bytes{job="konsul",instance="m"}', values: "0x30" }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="m"}', values: "0x30" }
       # The test's time begins at 0, so this stands for a gauge of 0.
-      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="m"}', values: '-200000x30' }
+      - { series: 'konsul_last_backup_timestamp_seconds{job="konsul",instance="m"}', values: "-200000x30" }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 5m
@@ -912,7 +966,7 @@ tests:
   - name: KonsulNoTargets fires without any history
     interval: 1m
     input_series:
-      - { series: 'up{job="other",instance="x"}', values: '1x10' }
+      - { series: 'up{job="other",instance="x"}', values: "1x10" }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 4m
@@ -924,7 +978,7 @@ tests:
   - name: KonsulNoTargets is silent if scrapes fail, as with a wrong token
     interval: 1m
     input_series:
-      - { series: 'up{job="konsul",instance="a"}', values: '0x10' }
+      - { series: 'up{job="konsul",instance="a"}', values: "0x10" }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -934,12 +988,12 @@ tests:
   - name: KonsulServersMissing is silent after a restart, and after a scale-down
     interval: 1m
     input_series:
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '3x8 1x12' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: '3x2 stale 3x4 stale' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "3x8 1x12" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: "3x2 stale 3x4 stale" }
       # Removed, but still running.
-      - { series: 'konsul_raft_voters{job="konsul",instance="c"}', values: '3x8 2x12' }
-      - { series: 'konsul_raft_state{job="konsul",instance="c"}', values: '0x8 3x12' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x20' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="c"}', values: "3x8 2x12" }
+      - { series: 'konsul_raft_state{job="konsul",instance="c"}', values: "0x8 3x12" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "1x20" }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 4m
@@ -956,11 +1010,11 @@ tests:
   - name: KonsulServersMissing fires although a learner is scraped
     interval: 1m
     input_series:
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '3x10' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: '3x10' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="l"}', values: '3x10' }
-      - { series: 'konsul_raft_state{job="konsul",instance="l"}', values: '3x10' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x10' }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "3x10" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: "3x10" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="l"}', values: "3x10" }
+      - { series: 'konsul_raft_state{job="konsul",instance="l"}', values: "3x10" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "1x10" }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 5m
@@ -969,21 +1023,21 @@ tests:
   - name: KonsulDiskNearlyFull fires for a server without any free space
     interval: 1m
     input_series:
-      - { series: 'up{job="konsul",instance="a"}', values: '1x10' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: '1x10' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: '1x10' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: '1x10' }
-      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: '0x10' }
-      - { series: 'up{job="konsul",instance="m"}', values: '1x10' }
-      - { series: 'konsul_raft_has_leader{job="konsul",instance="m"}', values: '0x10' }
-      - { series: 'konsul_raft_state{job="konsul",instance="m"}', values: '0x10' }
-      - { series: 'konsul_raft_voters{job="konsul",instance="m"}', values: '0x10' }
-      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: '0x10' }
-      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="m"}', values: '0x10' }
-      - { series: 'konsul_disk_free_bytes{job="konsul",instance="m"}', values: '0x10' }
-      - { series: 'konsul_state_bytes{job="konsul",instance="m"}', values: '0x10' }
-      - { series: 'konsul_state_limit_bytes{job="konsul",instance="m"}', values: '0x10' }
-      - { series: 'konsul_backup_enabled{job="konsul",instance="m"}', values: '0x10' }
+      - { series: 'up{job="konsul",instance="a"}', values: "1x10" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "1x10" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "1x10" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "1x10" }
+      - { series: 'konsul_disk_free_bytes{job="konsul",instance="a"}', values: "0x10" }
+      - { series: 'up{job="konsul",instance="m"}', values: "1x10" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="m"}', values: "0x10" }
+      - { series: 'konsul_raft_state{job="konsul",instance="m"}', values: "0x10" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="m"}', values: "0x10" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: "0x10" }
+      - { series: 'konsul_raft_healthy_voters{job="konsul",instance="m"}', values: "0x10" }
+      - { series: 'konsul_disk_free_bytes{job="konsul",instance="m"}', values: "0x10" }
+      - { series: 'konsul_state_bytes{job="konsul",instance="m"}', values: "0x10" }
+      - { series: 'konsul_state_limit_bytes{job="konsul",instance="m"}', values: "0x10" }
+      - { series: 'konsul_backup_enabled{job="konsul",instance="m"}', values: "0x10" }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -992,8 +1046,8 @@ tests:
   - name: KonsulMachinesCritical fires across an election
     interval: 30s
     input_series:
-      - { series: 'konsul_machines{job="konsul",instance="a",state="critical"}', values: '1x20 stale' }
-      - { series: 'konsul_machines{job="konsul",instance="b",state="critical"}', values: '_x22 1x20' }
+      - { series: 'konsul_machines{job="konsul",instance="a",state="critical"}', values: "1x20 stale" }
+      - { series: 'konsul_machines{job="konsul",instance="b",state="critical"}', values: "_x22 1x20" }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing",alertname="KonsulMachinesCritical"})
         eval_time: 10m30s

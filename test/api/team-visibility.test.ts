@@ -29,8 +29,8 @@ async function tokenWith(Name: string, Rules: string, more = {}) {
   return { "x-konsul-token": secret };
 }
 
-async function register(Service: string, Status: string, Node = "n1", CheckID = Service) {
-  const Check = { CheckID, Name: "alive", ServiceID: Service, Status };
+async function register(Service: string, Status: string, Node = "n1", Type = "") {
+  const Check = { CheckID: Service + Type, Type, Name: "alive", ServiceID: Service, Status };
   await asRoot("PUT /v1/catalog/register", { Node, Address: "10.0.0.1", Service: { Service }, Check });
 }
 
@@ -51,7 +51,7 @@ test("metrics name the services that are down or degraded, and only those that t
   await register("shop-web", "passing", "n2");
   await register("shop-slow", "warning");
   await register("shop-drained", "critical");
-  await register("shop-drained", "critical", "n1", "_service_maintenance:shop-drained");
+  await register("shop-drained", "critical", "n1", "maintenance");
   const pay = '{service_name="pay-api",state="down"} 1';
   const shop = [
     String.raw`{service_name="shop-\"a\\b\"\n} 1",state="down"} 1`,

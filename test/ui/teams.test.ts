@@ -73,22 +73,24 @@ describe.if(requires(BROWSER))("a team in the browser", () => {
   test("a secret is hidden until it is clicked, except on its key's page", async () => {
     const payments = { url, token: tokens.payments };
     for (const value of ["hunter2-old", "hunter2-new"]) {
-      await send(payments, "PUT /kv/payments/vault/db-password", { value });
-      await send(payments, "PUT /kv/payments/vault/db", { value: `postgres://a-user-with-a-long-name:${value}@db/x` });
-      await send(payments, "PUT /kv/payments/vault/app.yaml", { value: `port: 80\npassword: ${value}\n` });
+      await send(payments, "PUT /kv/payments/payments-vault/db-password", { value });
+      await send(payments, "PUT /kv/payments/payments-vault/db", {
+        value: `postgres://a-user-with-a-long-name:${value}@db/x`,
+      });
+      await send(payments, "PUT /kv/payments/payments-vault/app.yaml", { value: `port: 80\npassword: ${value}\n` });
     }
     await Bun.sleep(3);
     const instance = { ...COMPANY.teams[0].instances[0], service: "payments-vault", id: "vault-1", port: 8200 };
     await register(payments, { ...instance, meta: { token: "hunter2" } }, { status: "critical", output: "sealed" });
-    const page = await open("key?name=payments/vault/db-password");
+    const page = await open("key?name=payments/payments-vault/db-password");
     await sees(page, "hunter2-old");
     const hidden = page.getByText("Show secret").filter({ visible: true });
     expect(await hidden.count()).toBe(0);
-    const keys = "kv?prefix=payments/vault/";
-    const histories = ["history?q=payments/vault/", "history?every=1&q=vault"];
+    const keys = "kv?prefix=payments/payments-vault/";
+    const histories = ["history?q=payments/payments-vault/", "history?every=1&q=vault"];
     for (const path of ["", "service?name=payments-vault", keys, `${keys}&q=-new`, ...histories]) {
       await page.goto(`${url}/ui/${path}`);
-      await hidden.nth(2).waitFor();
+      await hidden.nth(1).waitFor();
       for (const revert of await page
         .getByRole("button", { name: /^Revert .*db-password/ })
         .all()

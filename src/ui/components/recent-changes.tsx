@@ -18,12 +18,10 @@ interface RecentChangesOptions {
   readonly isTruncated?: boolean;
 }
 
-/** Changes of keys with their diffs, newest first. All but the likely causes are collapsed. */
+/** Changes of keys with their diffs, in the server's order. All but the likely causes are collapsed. */
 export function RecentChanges({ title, changes, since, isTruncated }: RecentChangesOptions): JSX.Element | null {
   if (changes.length === 0) return null;
-  const shown = changes
-    .filter(({ is_suspect: isSuspect, service }) => isSuspect ?? service !== "")
-    .toSorted((a, b) => b.index - a.index);
+  const shown = changes.filter(({ is_suspect: isSuspect, service }) => isSuspect ?? service !== "");
   const others = changes.filter((change) => !shown.includes(change));
   const rows = (some: readonly RecentChange[]): JSX.Element[] =>
     some.map((change) => <ChangeRow key={`${change.index} ${change.key}`} change={change} since={since} />);
