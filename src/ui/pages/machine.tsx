@@ -12,7 +12,7 @@ import { StatusIcon } from "../components/status-icon.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { StatusChanges } from "../components/status-changes.tsx";
 import { query, to } from "../router.ts";
-import { useLive } from "../state/live.ts";
+import { useLive, type Live } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { useServerNames } from "../state/server-names.ts";
 import { plural } from "../text/numbers.tsx";
@@ -23,17 +23,7 @@ import { ServiceLinks } from "../components/service-names.tsx";
 /** A node with its instances and their status changes, by name or address. */
 export function MachinePage(): JSX.Element {
   const name = query.value.get("name") ?? "";
-  const nameOf = useServerNames();
-  const {
-    data: machine,
-    error,
-    reload,
-  } = useLive({
-    name: `machine ${name}`,
-    kind: "cluster",
-    load: async (signal) => readMachine(name, signal),
-  });
-  const data = machine && { ...machine, server: machine.server && nameOf(machine.server) };
+  const { data, error, reload } = useMachine(name);
   const permissions = usePermissions({ resource: "service", name: "" });
   if (data === undefined || (error instanceof RequestError && error.status === 404)) {
     const isGone = error instanceof RequestError && error.status === 404;
@@ -96,6 +86,14 @@ export function MachinePage(): JSX.Element {
       </div>
     </>
   );
+}
+
+/** Its `server` is the server's name. */
+function useMachine(name: string): Live<Machine> {
+  const nameOf = useServerNames();
+  const live = useLive({ name: `machine ${name}`, kind: "cluster", load: async (signal) => readMachine(name, signal) });
+  const { data } = live;
+  return { ...live, data: data && { ...data, server: data.server === null ? null : nameOf(data.server) } };
 }
 
 function hasLostAgent({ has_agent: hasAgent, state }: Machine): boolean {

@@ -53,7 +53,7 @@ function MachineList({ machines }: { readonly machines: readonly Machine[] }): J
       ),
     )
     .filter((machine) => matches?.(machine) ?? true)
-    .map((machine) => ({ ...machine, server: machine.server && nameOf(machine.server) }))
+    .map((machine) => ({ ...machine, server: machine.server === null ? null : nameOf(machine.server) }))
     .toSorted((a, b) => ICONS.indexOf(iconOf(a)) - ICONS.indexOf(iconOf(b)));
   return (
     <>
