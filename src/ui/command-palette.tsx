@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { findInstances, type FoundInstances } from "./api/find-instances.ts";
 import { readServices, type Service } from "./api/services.ts";
-import { excerptsOf, type Found } from "./api/keys.ts";
+import { excerptsOf, type Found, type KeyRow } from "./api/keys.ts";
 import { readMachines, stateLabel, type Machine } from "./api/machines.ts";
 import { Secret } from "./components/secret.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
@@ -311,27 +311,22 @@ function useHits(searchText: string): AllHits {
       hits: hasQuery ? machineHits(machines ?? [], instances?.instances ?? [], searchText).slice(0, EACH_MAX) : [],
     },
     { title: "Actions", hits: actionHits.slice(0, hasQuery ? EACH_MAX : 12) },
-    {
-      title: "Keys",
-      hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map((row) => ({
-        text: row.key,
-        note:
-          row.found_in === "value" ? (
-            <Secret name={row.key} texts={excerptsOf(row)} isInLink>
-              {row.text}
-            </Secret>
-          ) : (
-            ""
-          ),
-        open: to("key", { name: row.key }),
-      })),
-    },
+    { title: "Keys", hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map(keyHit) },
   ];
   return {
     groups: groups.filter(({ hits }) => hits.length > 0),
     summary: hasQuery ? <Searched keys={keys} /> : "",
     isComplete: keys !== undefined && keys.searched === keys.total,
   };
+}
+
+function keyHit(row: KeyRow): Hit {
+  const match = (
+    <Secret name={row.key} texts={excerptsOf(row)} isInLink>
+      {row.text}
+    </Secret>
+  );
+  return { text: row.key, note: row.found_in === "value" ? match : "", open: to("key", { name: row.key }) };
 }
 
 /** How many keys were searched: without that, "no results" could be misleading. */
