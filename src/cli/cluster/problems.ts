@@ -92,11 +92,10 @@ export function itemLine({ level, title, text: why, command, since, stale_since:
   return `${paint(level === "critical" ? "red" : "yellow", text(title))}. ${stale}${text(why)}${time}${help}`;
 }
 
-/** The likely causes, newest first. Their values are not shown: the status is often pasted into a chat. */
+/** The likely causes, in the server's order. Their values are not shown: the status is often pasted into a chat. */
 function changeLines({ before }: Fields): readonly string[] {
   return listOf(before)
     .filter(({ service, is_suspect: isSuspect = service !== "" }) => isSuspect === true)
-    .toSorted((a, b) => Number(b["index"]) - Number(a["index"]))
     .slice(0, CHANGES_MAX)
     .map(({ key, time, was, now }) => {
       const verb = was === null ? "created" : now === null ? "deleted" : "changed";

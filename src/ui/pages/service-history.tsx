@@ -44,7 +44,7 @@ export function ServiceHistory({ service }: { readonly service: string }): JSX.E
             <h2>{listed.size > 0 ? "Other recent changes" : "Recent changes"}</h2>
             <span class="muted">Last 24 hours</span>
           </header>
-          <RecentChanges title={`Keys with “${service}” in their name`} changes={others} since={null} />
+          <RecentChanges title={`Keys of ${service} and its team`} changes={others} since={null} />
         </section>
       )}
     </>
