@@ -17,6 +17,13 @@ test.each([
   ["shop/app.yaml", "+  password: hunter2"],
   ["shop/app.json", '{"port": 80, "clientSecret": "hunter2"}'],
   ["shop/pem", "-----BEGIN EC PRIVATE KEY----- MHcC"],
+  ["shop/pem", "MIIEvQIBADANBgkqhkiG9w0BAQEFAASCBKcwggSjAgEAAoIBAQC7VJTUt9Us8cKj"],
+  ["shop/db", "…sword=hunter2&timeout=5"],
+  ["shop/app.json", '…": "hunter2", "port": 80}'],
+  ["shop/app.json", '…JhbGciOiJIUzI1NiIsInR5cCI6"}'],
+  ["shop/db", "[…120 characters…]ter2@db:5432/shop"],
+  ["shop/db", "postgres://shop:hunter2hunt[…120 characters…]"],
+  ["shop/db", "host=db[…120 characters…]word=hunter2"],
 ])("%s with %s looks like a secret", (name, text) => expect(looksSecret(name, text)).toBe(true));
 
 test.each([
@@ -29,4 +36,7 @@ test.each([
   ["shop/url", "http://[::1]:80"],
   ["shop/app.json", '{"owner":"ada@example.com"}'],
   ["shop/app.yaml", "timeout: 50ms"],
+  ["shop/app.json", '…meout": 50, "port": 80}'],
+  ["shop/host", "…payments-web-1-eu-west"],
+  ["shop/url", "http://db:5432[…120 characters…]retries=3"],
 ])("%s with %s does not", (name, text) => expect(looksSecret(name, text)).toBe(false));
