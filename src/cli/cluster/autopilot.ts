@@ -46,7 +46,7 @@ export async function state(args: ParsedArgs): Promise<number> {
     // The table says why each learner waits.
     ...missingVoters(body).slice(0, 1),
     table(["ID", "STATE", "ZONE", "RELEASE", "HEALTHY", "SINCE", "WHY", "NAME"], rows, {
-      optional: ["SINCE", "RELEASE", "ZONE", "ID"],
+      optional: ["SINCE", "RELEASE", "ZONE"],
     }),
   ];
   if (typeof body["last_action"] === "string") lines.push(aboutServers([`last: ${body["last_action"]}`], named));

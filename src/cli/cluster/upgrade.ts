@@ -16,7 +16,7 @@ export async function upgradeStatus(args: ParsedArgs): Promise<number> {
   if (next !== null)
     note.push("When you are sure, run konsul cluster upgrade finalize. You cannot downgrade after that");
   return printResult(args, body, {
-    text: `${first}\n${table(["ID", "RELEASE", "ROLE", "CLUSTER VERSIONS", "NAME"], rows, { optional: ["ROLE", "ID"] })}`,
+    text: `${first}\n${table(["ID", "RELEASE", "ROLE", "CLUSTER VERSIONS", "NAME"], rows, { optional: ["ROLE"] })}`,
     note,
   });
 }

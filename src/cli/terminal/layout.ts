@@ -23,7 +23,7 @@ export function isWide(): boolean {
   return call?.has("wide") === true;
 }
 
-/** Returns a key or a value unchanged, and keeps `wrap` from breaking it at its spaces. */
+/** Returns a key, a value or a command unchanged, and keeps `wrap` from breaking it at its spaces. */
 export function keepWhole(phrase: string): string {
   if (!phrase.trim().includes(" ")) return phrase;
   if (phrases.size >= PHRASES_MAX) phrases.clear();

@@ -5,6 +5,8 @@ import { isCommand, phrasesOf } from "./phrases.ts";
 const ID_THEN_NAME = /(?<![\w/=-])(node-[0-9a-f]{8}) \(([\w.-]+)\)/g;
 /** A word that may be an ID. It is not part of a path or an assignment. */
 const WORD = /(?<![\w/=.-])\w(?:[\w.-]*\w)?(?![\w/=-])/g;
+/** An ID such as `1` or `a` cannot be told from a number or a word of the sentence. */
+const PLAIN_WORD = /^(?:[\d.]+|[a-z]+)$/i;
 
 export function hasGeneratedId(sentence: string): boolean {
   return /\bnode-[0-9a-f]{8}\b/.test(sentence);
@@ -25,7 +27,7 @@ export function serverName(servers: readonly NamedServer[], id: string): string 
 export function withServerNames(sentences: string, servers: readonly NamedServer[]): string {
   const named = (line: string): string => {
     const nameOf = (word: string): string => {
-      const name = serverName(servers, word);
+      const name = PLAIN_WORD.test(word) ? word : serverName(servers, word);
       return line.includes(`${word} (${name})`) || line.includes(`${name} (${word})`) ? word : name;
     };
     return phrasesOf(line)

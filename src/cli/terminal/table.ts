@@ -12,7 +12,7 @@ const PROSE_COLUMNS: ReadonlySet<string> = new Set(["APPLICATION", "DESCRIPTION"
 const PROSE_WIDTH_MIN = 20;
 
 export interface TableOptions {
-  /** The columns that a narrow terminal may omit, the least useful first. Empty columns go before these. */
+  /** The columns that a narrow terminal may omit, the least useful first. Empty ones go before these. The first column stays. */
   readonly optional?: readonly string[];
   /** Where the table is printed. The default is standard output. */
   readonly channel?: OutputChannel;

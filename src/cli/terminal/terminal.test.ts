@@ -1,7 +1,9 @@
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, spyOn, test } from "bun:test";
+import { commandLine, reportRemoved } from "../acl-removed.ts";
 import { ParsedArgs } from "../command.ts";
 import { EXAMPLES } from "../examples.ts";
 import { keepWhole, layOutFor } from "./layout.ts";
+import { say } from "./messages.ts";
 import { withServerNames } from "./server-names.ts";
 import { table } from "./table.ts";
 import { wrap } from "./wrap.ts";
@@ -70,6 +72,8 @@ test.each([
   ["It is down. Command: ", "unknown-tool start it. now", ""],
   ["Then: ", ". prod/admin.env && konsul cluster status", ""],
   ["Restore it: ", "printf %s 'a b' | konsul acl policy set web --file -", ""],
+  ["To reach etcd's API: ", 'echo "$KONSUL_CA_CERT" > ca.pem && etcdctl --cacert ca.pem member list', ""],
+  ["It is PKCS#12, which ", "openssl pkcs12 -in a.p12 -nodes -out NEW.pem", ", converts"],
   ["The token lacks kv:read on ", '"a \\" key with spaces"', ", so ask for it"],
   ["It was changed at ", "2027-01-02 03:49:43.191 UTC", " by somebody"],
   ["There is no such key: ", "an argument with spaces", " (not_found)"],
@@ -83,6 +87,14 @@ test.each([
     expect(wrapped.replaceAll("\n", " ")).toBe(before + whole + after);
     expect(wrapped.split("\n").filter((line) => line.length > columns && !line.includes(whole))).toEqual([]);
   }
+});
+
+test("the command that restores a replaced object is never wrapped, whatever its values are", () => {
+  const before = [["--description", 'says "go to bed"\nat night']];
+  const restore = commandLine(["konsul", "acl", "role", "set", "night"], before);
+  using info = spyOn(say, "info").mockImplementation(() => undefined);
+  reportRemoved({ label: "role night", before, after: [], restore });
+  expect(wrap(info.mock.lastCall[0], { columns: 30 })).toContain(restore);
 });
 
 test("no example of a command would be wrapped in a sentence", () => {
@@ -100,4 +112,10 @@ test("a name replaces a server's ID, but not in a command or a path, nor if the 
   const rest = ", n2 and n10 wait for /data/n1: run konsul cluster leave n1.";
   expect(withServerNames(`n1${rest}`, servers)).toBe(`db-1${rest}`);
   expect(withServerNames("n1 (db-1) leads", servers)).toBe("n1 (db-1) leads");
+});
+
+test("an ID that is a number or a word is not replaced", () => {
+  const servers = ["1", "a", "leader"].map((id) => ({ id, name: `db-${id}` }));
+  const sentence = "1 of 3 voters is a leader, with a failure tolerance of 1.";
+  expect(withServerNames(sentence, servers)).toBe(sentence);
 });
