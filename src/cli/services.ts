@@ -2,7 +2,7 @@ import { printable } from "../base/index.ts";
 import { Client, failure, isUnknownParameter, warnIfPending } from "./agent-api/client.ts";
 import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
 import { timeOf } from "./cluster/problems.ts";
-import { noteRegistrationProblems } from "./cluster/registration-notes.ts";
+import { noteRegistrationProblems, tryAttention } from "./cluster/registration-notes.ts";
 import { metaOf } from "./arguments.ts";
 import type { ParsedArgs } from "./command.ts";
 import { UsageError } from "./errors.ts";
@@ -44,18 +44,19 @@ export async function get(args: ParsedArgs): Promise<number> {
   const path = `/services/${encodeURIComponent(name)}`;
   const response = await client.request("GET", `${path}${filters(args)}`);
   const isExplained = !args.has("json") && (response.status < 300 || response.status === 404);
-  const noted = isExplained ? noteRegistrationProblems(client, name) : undefined;
+  const asked = isExplained ? tryAttention(client) : Promise.resolve({});
   if (response.status >= 300) {
-    await noted;
+    noteRegistrationProblems(await asked, name);
     throw failure(response);
   }
   const body = toRecord(response.bytes);
   const instances: readonly unknown[] = Array.isArray(body["instances"]) ? body["instances"] : [];
   const rows = rowsOf(instances, ["id", "address", "port", "status", "ttl", "tags"]);
-  const isFailing = isExplained && instances.some((one) => toFields(one)["status"] !== "passing");
-  const changes = isFailing ? changesBeforeFailure(client, args, name) : [];
   const nodes = args.has("json") || rows.length === 0 ? undefined : await nodesById(client, path);
-  await noted;
+  const attention = await asked;
+  noteRegistrationProblems(attention, name);
+  const isFailing = instances.some((one) => toFields(one)["status"] !== "passing");
+  const changes = isFailing ? changesBeforeFailure(attention, args, name) : [];
   const head = ["ID", "ADDRESS", "PORT", "STATUS", "TTL", "TAGS", "WHY", ...(nodes === undefined ? [] : ["NODE"])];
   const shown = table(
     head,
@@ -68,7 +69,7 @@ export async function get(args: ParsedArgs): Promise<number> {
   );
   return printResult(args, body, {
     text: shown,
-    note: rows.length === 0 ? `No instance of ${name} matches the filters` : await changes,
+    note: rows.length === 0 ? `No instance of ${name} matches the filters` : changes,
   });
 }
 

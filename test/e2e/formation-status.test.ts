@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { cleanUp, konsul, startAgent } from "./agent-process.ts";
+import { cleanUp, KONSUL, konsul, startAgent, tracked } from "./agent-process.ts";
 import { bootstrapExpectFlags, site } from "./site.ts";
 
 afterAll(cleanUp);
@@ -31,4 +31,8 @@ test("the status of servers that cannot form a cluster names the missing one, wi
     is: ({ problems }) => problems.includes(missing) && problems.includes("Waiting for 3"),
   });
   expect([code, out]).toEqual([1, ""]);
+  const words = ["cluster", "status", "--watch", "--timeout=1s", `--http-addr=${urls[1]}`];
+  const watch = tracked(Bun.spawn([KONSUL, ...words], { stdout: "ignore", stderr: "pipe" }));
+  const errors = watch.stderr.pipeThrough(new TextDecoderStream()).getReader();
+  await until("--watch names it", async () => (await errors.read()).value, { is: (part) => part.includes(missing) });
 });

@@ -3,20 +3,21 @@ import { parseDuration } from "../../config/index.ts";
 import { Client, failure, getFromLeader } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
-import { CommandFailed, Unreachable, UsageError } from "../errors.ts";
+import { UsageError } from "../errors.ts";
 import { paint, paintState } from "../terminal/colours.ts";
 import { widthOf } from "../terminal/layout.ts";
 import { fieldTable, plural, printResult, rowsOf, table, text } from "../terminal/output.ts";
+import { serverName } from "../terminal/server-names.ts";
 import { stdout } from "../terminal/standard-output.ts";
 import { watchScreen } from "../terminal/watch-screen.ts";
 import { wrap } from "../terminal/wrap.ts";
 import { backupLine } from "./backup-line.ts";
 import { brokenLinks } from "./broken-links.ts";
-import { formationFailure } from "./formation.ts";
+import { explainingFormation } from "./formation.ts";
 import { missingVoters } from "./missing-voters.ts";
 import { aboutServers, namedServers } from "./named-servers.ts";
 import { headline, problems } from "./problems.ts";
-import { noteRegistrationProblems } from "./registration-notes.ts";
+import { noteRegistrationProblems, tryAttention } from "./registration-notes.ts";
 
 const WATCH_EVERY = "2s";
 const STALLS: ReadonlyMap<string, string> = new Map([
@@ -27,24 +28,15 @@ const STALLS: ReadonlyMap<string, string> = new Map([
 type Fields = Readonly<Record<string, unknown>>;
 
 export async function status(args: ParsedArgs): Promise<number> {
-  try {
-    return await showStatus(args);
-  } catch (cause) {
-    // With several addresses, the last attempt may have gone to a server that is unreachable.
-    const mayBeForming =
-      cause instanceof Unreachable || (cause instanceof CommandFailed && cause.message.endsWith("(no_leader)"));
-    throw (mayBeForming ? await formationFailure(args) : undefined) ?? cause;
-  }
-}
-
-async function showStatus(args: ParsedArgs): Promise<number> {
   const client = new Client(args);
   if (!args.has("watch")) {
     if (args.has("interval")) throw new UsageError("--interval needs --watch");
-    const response = await client.request("GET", "/cluster/status");
-    if (response.status === 403) await noteRegistrationProblems(client);
-    if (response.status >= 300) throw failure(response);
-    const body = toRecord(response.bytes);
+    const body = await explainingFormation(args, async () => {
+      const response = await client.request("GET", "/cluster/status");
+      if (response.status === 403) noteRegistrationProblems(await tryAttention(client));
+      if (response.status >= 300) throw failure(response);
+      return toRecord(response.bytes);
+    });
     const known = await attention(client);
     const { cluster: datacenter = null, verdict = null, items = [], incidents = [] } = known;
     return printResult(
@@ -56,7 +48,7 @@ async function showStatus(args: ParsedArgs): Promise<number> {
   const interval = parseDuration(args.one("interval") ?? WATCH_EVERY);
   if (!interval.ok) throw new UsageError(`--interval ${interval.error}`);
   return watchScreen(Math.max(100, interval.value), async () => {
-    const body = await client.json("GET", "/cluster/status");
+    const body = await explainingFormation(args, async () => client.json("GET", "/cluster/status"));
     return args.has("json") ? JSON.stringify(body) : `${overview(body, await attention(client))}\n`;
   });
 }
@@ -225,10 +217,10 @@ function healthyVerb(body: Fields): string {
 /** A line for each unhealthy member. */
 function unhealthyMembers(nodes: unknown): readonly string[] {
   return rowsOf(nodes, ["id", "state", "disk_full", "stalled"]).flatMap(([id = "", state, isDiskFull, stall = ""]) => {
-    // On a terminal, the name replaces the ID.
-    const host = widthOf() === undefined ? nameSuffix(namedServers(nodes), id) : "";
-    if (isDiskFull === "true") return [`  ${id} has a full disk, or nearly so: free some space${host}`];
-    if (STALLS.has(stall)) return [`  ${id} is stalled: ${STALLS.get(stall)}${host}`];
-    return state === "unreachable" ? [`  ${id} is unreachable${host}`] : [];
+    const servers = namedServers(nodes);
+    const [server, host] = widthOf() === undefined ? [id, nameSuffix(servers, id)] : [serverName(servers, id), ""];
+    if (isDiskFull === "true") return [`  ${server} has a full disk, or nearly so: free some space${host}`];
+    if (STALLS.has(stall)) return [`  ${server} is stalled: ${STALLS.get(stall)}${host}`];
+    return state === "unreachable" ? [`  ${server} is unreachable${host}`] : [];
   });
 }

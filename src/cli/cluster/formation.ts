@@ -2,16 +2,28 @@ import { printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
-import { CommandFailed } from "../errors.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
 
 /** The command has used up its own timeout already. */
 const TIMEOUT = "2s";
+
+/** Reads the status. If that fails because no cluster has formed, the failure says what the servers wait for. */
+export async function explainingFormation<T>(args: ParsedArgs, read: () => Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (cause) {
+    // With several addresses, the last attempt may have gone to a server that is unreachable.
+    const mayBeForming =
+      cause instanceof Unreachable || (cause instanceof CommandFailed && cause.message.endsWith("(no_leader)"));
+    throw (mayBeForming ? await formationFailure(args) : undefined) ?? cause;
+  }
+}
 
 /**
  * The failure that says what the servers without a cluster wait for. Undefined: none says so. Each one is asked, because
  * a server with a wrong certificate or setting has another view than the rest.
  */
-export async function formationFailure(args: ParsedArgs): Promise<CommandFailed | undefined> {
+async function formationFailure(args: ParsedArgs): Promise<CommandFailed | undefined> {
   const ask = async (address: string): Promise<{ readonly address: string; readonly reason: unknown }> => {
     const client = new Client(args.with("http-addr", address).with("timeout", TIMEOUT));
     const response = await client.attempt("GET", "/cluster/status").catch(() => undefined);

@@ -42,11 +42,11 @@ export function problems(known: Fields): readonly string[] {
   const entries = [
     ...all.map((one) => ({
       rank: Number(namesOf(one["down"]).length > 0),
-      lines: [incidentLine(one), ...changeLines(one)],
+      lines: [incidentLine(one), ...likelyCauses([one]).map(changeLine)],
     })),
     ...separate.map((one) => ({
       rank: one["quorum_at_risk"] === true ? 2 : Number(one["state"] === "down"),
-      lines: [itemLine(one), ...changeLines(one)],
+      lines: [itemLine(one), ...likelyCauses([one]).map(changeLine)],
     })),
   ];
   const hasChanges = [...all, ...separate].some(({ before }) => before !== undefined);
@@ -92,15 +92,20 @@ export function itemLine({ level, title, text: why, command, since, stale_since:
   return `${paint(level === "critical" ? "red" : "yellow", text(title))}. ${stale}${text(why)}${time}${help}`;
 }
 
-/** The likely causes, in the server's order. Their values are not shown: the status is often pasted into a chat. */
-function changeLines({ before }: Fields): readonly string[] {
-  return listOf(before)
-    .filter(({ service, is_suspect: isSuspect = service !== "" }) => isSuspect === true)
-    .slice(0, CHANGES_MAX)
-    .map(({ key, time, was, now }) => {
-      const verb = was === null ? "created" : now === null ? "deleted" : "changed";
-      return `  ${keepWhole(text(key))} was ${verb} at ${timeOf(time)}`;
-    });
+/** The first changes that may have caused these outages, in the server's order. */
+export function likelyCauses(outages: readonly Fields[]): readonly Fields[] {
+  const suspects = outages
+    .flatMap(({ before }) => listOf(before))
+    // A server of an earlier release does not send `is_suspect`.
+    .filter(({ service, is_suspect: isSuspect = service !== "" }) => isSuspect === true);
+  const distinct = new Map(suspects.map((change) => [JSON.stringify([change["index"], change["key"]]), change]));
+  return [...distinct.values()].slice(0, CHANGES_MAX);
+}
+
+/** The values are not shown: the output is often pasted into a chat. */
+export function changeLine({ key, time, was, now }: Fields): string {
+  const verb = was === null ? "created" : now === null ? "deleted" : "changed";
+  return `  ${keepWhole(text(key))} was ${verb} at ${timeOf(time)}`;
 }
 
 /** Names, keys and check outputs come from users, and must not control the terminal. */
