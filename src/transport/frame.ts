@@ -66,8 +66,8 @@ export class FrameParser {
   }
 
   /**
-   * Takes received bytes and returns the complete frames, in order. Their bodies are views of these bytes, so copy what
-   * you keep (readers of bytes do). @throws MalformedFrame
+   * Takes received bytes and returns the complete frames, in order. Their bodies are views of these bytes, which the
+   * caller must never reuse. Copy what you keep, as `ByteReader.bytes` does. @throws MalformedFrame
    */
   push(chunk: Uint8Array): Frame[] {
     // A socket gives a `Buffer`, of which every part would be a `Buffer` again: slower to make, and to copy.
