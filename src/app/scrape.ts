@@ -7,7 +7,7 @@ import type { ServiceLevel } from "./insight/service-state.ts";
 /** Each name is a series in Prometheus, and an alert. */
 const NAMED_MAX = 500;
 
-/** The values of the label `state`. */
+/** The values of the label `state`. The bound leaves out the later ones first. */
 const STATES: ReadonlyMap<ServiceLevel, string> = new Map([
   ["down", "down"],
   ["hurt", "degraded"],
@@ -16,21 +16,22 @@ const STATES: ReadonlyMap<ServiceLevel, string> = new Map([
 /** This agent's metrics in Prometheus' text format. A server adds the unhealthy services, as the caller may see them. */
 export async function scrape(context: Context, caller: Caller): Promise<string> {
   if (!isServer(context)) return context.metrics.scrape();
-  const { states } = await context.insight.health.report();
+  const readings = await context.insight.levels.get();
   const mayRead = readableServices(context, caller);
   const named: Sample[] = [];
-  const unnamed = new Map([...STATES.values()].map((state) => [state, 0]));
-  // The worst come first, so the bound leaves out degraded services before those that are down.
-  for (const { name, level } of states) {
-    const state = STATES.get(level);
-    if (state === undefined) continue;
-    if (named.length < NAMED_MAX && mayRead(name)) named.push({ labels: { service_name: name, state }, value: 1 });
-    else unnamed.set(state, (unnamed.get(state) ?? 0) + 1);
+  const unnamed: Sample[] = [];
+  for (const [level, state] of STATES) {
+    const names = [...readings.keys()].filter((name) => readings.get(name)?.level === level).toSorted();
+    const shown = [
+      ...names
+        .values()
+        .filter(mayRead)
+        .take(NAMED_MAX - named.length),
+    ];
+    named.push(...shown.map((name) => ({ labels: { service_name: name, state }, value: 1 })));
+    unnamed.push({ labels: { state }, value: names.length - shown.length });
   }
-  return context.metrics.scrape({
-    konsul_service_unhealthy: named,
-    konsul_services_unhealthy_unnamed: [...unnamed].map(([state, value]) => ({ labels: { state }, value })),
-  });
+  return context.metrics.scrape({ konsul_service_unhealthy: named, konsul_services_unhealthy_unnamed: unnamed });
 }
 
 /** Public metrics have checked no token, and a server with an old state serves metrics. Neither fails for a name. */

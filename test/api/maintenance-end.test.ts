@@ -34,11 +34,13 @@ async function start(subject) {
   await Bun.sleep(3);
   await put(`${MAINTENANCES[subject]}?enable=false`);
   const read = async (path) => (await agent.call(`GET ${path}`)).body;
-  /** The state in the status and in the list of services, and the outages of the history. */
+  /** The state in the status and in the list of services, and the outages of the history. The metrics must agree. */
   const views = async () => {
     const { counts } = await read("/cluster/attention");
     const { services } = await read("/services/?detail");
     const { outages } = await read("/changes?outages&since=1h");
+    const { text } = await agent.call("GET /metrics");
+    expect(text.includes('konsul_service_unhealthy{service_name="web",state="down"}')).toBe(counts.down === 1);
     return [counts.down, services[0].state, outages.map(({ to }) => (to === null ? "ongoing" : "over"))];
   };
   return { report, skip, views, read };
@@ -59,6 +61,7 @@ describe.each(["instance", "node"])("after the maintenance of its %s", (subject)
 
   test("a check that stays critical is an outage since that end", async () => {
     const { report, skip, views, read } = await start(subject);
+    expect(await views()).toEqual([0, "maintenance", []]);
     skip(70_000);
     expect(await views()).toEqual([1, "down", ["ongoing"]]);
     const { outages } = await read("/changes?outages&since=1h");

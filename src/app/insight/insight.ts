@@ -11,6 +11,7 @@ import { HealthReporter } from "./incidents.ts";
 import { lastDay } from "./last-day.ts";
 import { MaintenanceEnds } from "./maintenance-ends.ts";
 import type { RecentChanges } from "./recent-changes.ts";
+import { ServiceLevels } from "./service-levels.ts";
 
 const INTERVAL_MS = 2000;
 const ELECTIONS_MAX = 20;
@@ -50,6 +51,7 @@ export interface Backup {
 export class Insight {
   readonly day: ReturnType<typeof lastDay>;
   readonly health: HealthReporter;
+  readonly levels: ServiceLevels;
   readonly maintenanceEnds: MaintenanceEnds;
   readonly usage: Usage;
   readonly expiringTokens: ExpiringTokens;
@@ -89,6 +91,7 @@ export class Insight {
     this.day = lastDay(options);
     this.maintenanceEnds = new MaintenanceEnds(replica.fsm, clock);
     this.health = new HealthReporter({ replica, clock, ends: this.maintenanceEnds });
+    this.levels = new ServiceLevels({ replica, clock, ends: this.maintenanceEnds });
     this.usage = new Usage(replica, clock, options.limits);
     this.expiringTokens = new ExpiringTokens(options);
     this.serversView = new CachedView(clock);
