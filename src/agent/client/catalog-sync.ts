@@ -16,6 +16,7 @@ import { SerialTask } from "../../disk/index.ts";
 import { encodeCommand } from "../../fsm/index.ts";
 import { nodeCheckOf, type EntryKey } from "./entries.ts";
 import type { Link } from "./link.ts";
+import { changesMaintenanceOn } from "./maintenance-changes.ts";
 import { sendFailures, sendWrites, SERVER_MS_MAX } from "./send-writes.ts";
 import type { ServerConnection } from "./server-connection.ts";
 import { SyncedEntries, type CachedCatalog, type LocalEntries } from "./synced-entries.ts";
@@ -78,6 +79,11 @@ export class CatalogSync {
     this.entries = new SyncedEntries(options, local);
     this.inSyncAt = options.clock.now();
     this.stop = repeat(options.clock, TICK_MS, () => this.start());
+    const { registry } = options.catalog;
+    // The end of a maintenance runs the checks, so it must not wait. The agent sees an end only if it saw the start.
+    registry.onChange((change) => {
+      if (changesMaintenanceOn(options.name, change, registry)) this.#antiEntropy.dueAt = 0;
+    });
   }
 
   /** A cache at this index contains everything that was synced. */
@@ -169,9 +175,10 @@ export class CatalogSync {
     this.start();
   }
 
-  /** Call this when the cache has got changes, for which the first anti-entropy may be waiting. */
+  /** Call this when the cache has got changes, for which an anti-entropy may be waiting. */
   onChanges(): void {
-    if (this.#state === "joining" && this.#isCacheCaughtUp) this.start();
+    const isWaiting = this.#state === "joining" || (this.#state === "steady" && this.#antiEntropy.dueAt === 0);
+    if (isWaiting && this.#isCacheCaughtUp) this.start();
   }
 
   /** Syncs in the background. */

@@ -5,6 +5,7 @@ import { RegistryCache } from "../../../src/agent/client/registry-cache.ts";
 import { packRows } from "../../../src/agent/protocol/packed-rows.ts";
 import { createPrng } from "../../../src/base/index.ts";
 import {
+  checkInput,
   createKonsulFsm,
   instanceInput,
   nodeInput,
@@ -309,6 +310,23 @@ test.each(Object.keys(ORDINARY))("%s counts as no rollback", async (name) => {
 });
 
 const MAINTENANCES = { service: "PUT /v1/agent/service/maintenance/web", node: "PUT /v1/agent/maintenance" };
+
+test.each([
+  ["_service_maintenance:web", "web"],
+  ["_node_maintenance", ""],
+])(
+  "the agent takes the start and the end of %s at a server without waiting for anti-entropy",
+  async (id, serviceId) => {
+    using world = await started(1);
+    const check = checkInput(id, { serviceId, type: "maintenance", status: "critical" });
+    const begin = registration(nodeInput("m1"), { checks: [check], skipNodeUpdate: true });
+    for (const command of [begin, { kind: "registry-deregister", node: "m1", checkId: id }]) {
+      world.cluster.commit(command);
+      for (let step = 0; step < 6; step += 1) await world.pass(50);
+      expect(id in (await world.call("GET /v1/agent/checks")).json()).toBe(command === begin);
+    }
+  },
+);
 
 test.each(Object.keys(MAINTENANCES).flatMap((of) => [true, false].map((isOn) => [of, isOn])))(
   "a maintenance of a %s ends up as %p if that reverts a change whose outcome is unknown",
