@@ -597,6 +597,24 @@ tests:
             exp_annotations:
               action: "Run konsul service get with its name, or open it in the web UI, for the failing checks and the changes before them"
               summary: "The service shop-web is down: it has no usable instance"
+  - name: KonsulServiceDegraded fires without a quorum, and so does the alert without a name
+    interval: 30s
+    input_series:
+      - {
+          series: 'konsul_service_unhealthy{job="konsul",instance="a",service_name="shop-web",state="degraded"}',
+          values: "1x60",
+        }
+      - { series: 'konsul_services_unhealthy_unnamed{job="konsul",instance="a",state="down"}', values: "3x60" }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="a"}', values: "100x60" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "2x60" }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="m"}', values: "0x60" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="m"}', values: "0x60" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"Konsul.*Service.*", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="KonsulServiceDegraded"}', value: 1 }
+          - { labels: '{alertname="KonsulUnnamedServicesUnhealthy"}', value: 1 }
   - name: KonsulServiceDown is silent if only a server with an old state reports it
     interval: 30s
     input_series:
