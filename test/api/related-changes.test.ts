@@ -52,6 +52,8 @@ test("a team's keys follow those that name the service, and `service get` gives 
   for (const name of ["shop-web", "shop-basket"]) await agent.call("PUT /register", { name, port: 80 });
   const keys = ["shop/web/port", "shop/prod/port", "shop/basket/port", "payments/prod/port"];
   for (const value of ["80", "8o"]) for (const key of keys) await konsul(["kv", "put", key, value], { url });
+  // An import must not push out the edit before it.
+  for (let at = 0; at < 12; at += 1) await agent.call(`PUT /kv/shop/flags/${at}`, "on");
   expect((await konsul(["service", "get", "shop-web"], { url })).problems).toBe("");
   await Bun.sleep(3);
   await agent.call("PUT /health/check/service:shop-web", { status: "critical" });

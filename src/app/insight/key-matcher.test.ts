@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { keyMatcher, teamTextOf } from "./key-matcher.ts";
 
 const SERVICES = ["web", "shop-web", "shop-basket", "payments-api", "config-server", "data-eng-etl", "search_api"];
@@ -25,13 +25,22 @@ test.each([
   ["shop-web", "/shop/port", undefined],
   ["config-server", "config/shop-web/port", undefined],
 ])("%s has the key %s by: %s", (name, key, by) => {
-  const match = keyMatcher({ names: [name], ofTeams: [name], services: SERVICES })(key);
+  const match = keyMatcher({ names: [name], ofTeams: [name], services: () => SERVICES })(key);
   expect(match).toEqual(by && { by, name });
   if (by === "team") expect(key.replaceAll("-", "/")).toContain(teamTextOf(name));
 });
 
 test("a whole name wins over the team of an earlier one", () => {
   const names = ["shop-web", "shop-basket"];
-  const matchOf = keyMatcher({ names, ofTeams: names, services: SERVICES });
+  const matchOf = keyMatcher({ names, ofTeams: names, services: () => SERVICES });
   expect(matchOf("shop/basket/port")).toEqual({ by: "name", name: "shop-basket" });
+});
+
+test("only a key of the team has all services listed, and only once", () => {
+  const services = mock(() => SERVICES);
+  const matchOf = keyMatcher({ names: ["shop-web"], ofTeams: ["shop-web"], services });
+  for (const key of ["shop/web/port", "payments/port"]) matchOf(key);
+  expect(services).toHaveBeenCalledTimes(0);
+  for (const key of ["shop/prod/port", "shop/test/port"]) matchOf(key);
+  expect(services).toHaveBeenCalledTimes(1);
 });

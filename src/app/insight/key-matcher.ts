@@ -12,17 +12,19 @@ export interface KeyOwners {
   readonly names: readonly string[];
   /** The services among the names that also claim their team's keys. */
   readonly ofTeams: readonly string[];
-  /** All services. A key that contains one of these names is no key of a whole team. */
-  readonly services: readonly string[];
+  /** Lists all services, which may be thousands. A key that contains one of these names is no key of a whole team. */
+  readonly services: () => readonly string[];
 }
 
 /** Returns a function that tells to which name a key belongs; undefined: to none. */
 export function keyMatcher({ names, ofTeams, services }: KeyOwners): (key: string) => KeyMatch | undefined {
   const words = names.map(withOneSeparator);
   // Each key is compared only with the services whose first word it has.
-  const byFirstWord = Map.groupBy(services.map(withOneSeparator), (name) => wordsOf(name)[0]);
-  const namesService = (path: string): boolean =>
-    wordsOf(path).some((word) => byFirstWord.get(word)?.some((name) => containsWord(path, name)) === true);
+  let byFirstWord: ReadonlyMap<string | undefined, readonly string[]> | undefined;
+  const namesService = (path: string): boolean => {
+    byFirstWord ??= Map.groupBy(services().map(withOneSeparator), (name) => wordsOf(name)[0]);
+    return wordsOf(path).some((word) => byFirstWord?.get(word)?.some((name) => containsWord(path, name)) === true);
+  };
   return (key) => {
     const path = withOneSeparator(key);
     const name = names[words.findIndex((word) => containsWord(path, word))];

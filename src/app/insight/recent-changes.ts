@@ -48,7 +48,7 @@ const SHORT_LINE_MAX = 100;
 export async function recentChanges(
   history: History,
   { afterIndex, until, names, ofTeams, withOthers }: RecentChangesQuery,
-  services: readonly string[],
+  services: KeyOwners["services"],
   rowAfter: (change: RowChange) => Promise<PastRow>,
 ): Promise<RecentChanges> {
   const { floor } = await history.state();
@@ -71,9 +71,9 @@ export async function recentChanges(
     const found = await history.changes({ ...query, ...filter });
     isTruncated ||= found.hasMore;
     const authors = new Set(changes.map(authorKey).filter((author) => author !== undefined));
-    // Their edits must not be pushed out by other teams' later changes. An import must not push out those.
+    // The edits of these authors and of the team come first, so that no import or later change of others pushes them out.
     const rank = (change: RowChange): number =>
-      Number(change.before !== undefined && authors.has(authorKey(change) ?? ""));
+      change.before === undefined ? 0 : Number(wanted === "team") + Number(authors.has(authorKey(change) ?? ""));
     const candidates = [...Map.groupBy(found.changes, ({ key }) => keyText(key))]
       .flatMap(([key, ofKey]) => {
         const { by = "other", name: service = "" } = matchOf(key) ?? {};

@@ -147,7 +147,7 @@ async function cached(
   if (history === undefined) return undefined;
   const search = async (): Promise<RecentChanges | undefined> => {
     const query = await queryOf(history);
-    const services = replica.fsm.registry.serviceNames().filter((name) => name !== SERVERS);
+    const services = (): readonly string[] => replica.fsm.registry.serviceNames().filter((name) => name !== SERVERS);
     return query && recentChanges(history, query, services, async (change) => rowAfter(context, change));
   };
   const { recentChanges: cache } = insight;

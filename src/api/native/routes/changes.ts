@@ -48,7 +48,7 @@ export function changesRoute(router: Router): void {
       parameter(
         "service",
         "string",
-        "with outages: only those of this service; otherwise the changes, with diffs, of keys whose name contains it",
+        "with outages: only those of this service; otherwise the changes, with diffs, of keys that contain its name or are of its team",
       ),
       READABLE,
       parameter("from", "string", "with `differences`: the `next` of the previous page"),

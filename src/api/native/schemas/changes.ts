@@ -87,7 +87,7 @@ const SERVICE_KEY_CHANGES = model(
   "ServiceKeyChanges",
   "with `service`: the changes of keys that contain its name, then those of its team",
   {
-    changes: array(KEY_CHANGE, "newest first"),
+    changes: array(KEY_CHANGE, "in each group newest first, but the team's edits before its new keys"),
     is_complete: IS_COMPLETE,
   },
 );
