@@ -1,7 +1,14 @@
 import { expect, spyOn, test } from "bun:test";
 import { createPrng } from "../../base/index.ts";
-import { checkInput, createKonsulFsm, instanceInput, nodeInput, registration, type Command } from "../../fsm/index.ts";
-import { applyNext } from "../../fsm/testing/log.ts";
+import {
+  checkInput,
+  createKonsulFsm,
+  encodeCommand,
+  instanceInput,
+  nodeInput,
+  registration,
+  type Command,
+} from "../../fsm/index.ts";
 import { MaintenanceEnds } from "./maintenance-ends.ts";
 import { ServiceLevels } from "./service-levels.ts";
 import { stateOf } from "./service-state.ts";
@@ -17,7 +24,8 @@ function run(steps) {
 
 function start() {
   const fsm = createKonsulFsm();
-  const write = (command: Command): unknown => applyNext(fsm, command);
+  const write = (command: Command): unknown =>
+    fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data: encodeCommand(command) });
   const ends = new MaintenanceEnds(fsm, { wall: () => 0 });
   const levels = new ServiceLevels({ replica: { fsm, lists: { run } }, clock: { now: () => 0 }, ends });
   /** Without a service, the check is the node's. */

@@ -145,9 +145,9 @@ async function cached(
 ): Promise<RecentChanges | undefined> {
   const { history, insight, replica } = context;
   if (history === undefined) return undefined;
+  const services = (): readonly string[] => replica.fsm.registry.serviceNames().filter((name) => name !== SERVERS);
   const search = async (): Promise<RecentChanges | undefined> => {
     const query = await queryOf(history);
-    const services = (): readonly string[] => replica.fsm.registry.serviceNames().filter((name) => name !== SERVERS);
     return query && recentChanges(history, query, services, async (change) => rowAfter(context, change));
   };
   const { recentChanges: cache } = insight;
