@@ -34,5 +34,6 @@ test("the status of servers that cannot form a cluster names the missing one, wi
   const words = ["cluster", "status", "--watch", "--timeout=1s", `--http-addr=${urls[1]}`];
   const watch = tracked(Bun.spawn([KONSUL, ...words], { stdout: "ignore", stderr: "pipe" }));
   const errors = watch.stderr.pipeThrough(new TextDecoderStream()).getReader();
-  await until("--watch names it", async () => (await errors.read()).value, { is: (part) => part.includes(missing) });
+  let said = "";
+  await until("--watch names it", async () => (said += (await errors.read()).value ?? "").includes(missing));
 });

@@ -181,12 +181,11 @@ export class LocalServices extends Replica {
         this.#replace(wanted, own);
         this.#commit();
       },
-      onSynced: (key, { rows: synced, isCurrent, isCompared, generation }) => {
+      onSynced: (key, { rows: synced, isCurrent, isMaintenanceConfirmed, generation }) => {
         const entry = store.entries.get(key);
         if (entry === undefined) return;
         const agreed = synced.checks.filter(isMaintenance).map(({ id }) => id);
-        const isSeen = isCompared || agreed.some((id) => !entry.agreed.includes(id));
-        const agreedIn = isSeen ? agreementIn(generation, history?.rollback) : entry.agreedIn;
+        const agreedIn = isMaintenanceConfirmed ? agreementIn(generation, history?.rollback) : entry.agreedIn;
         const next = { ...entry, isSynced: isCurrent, agreed, agreedIn: agreed.length > 0 ? agreedIn : 0 };
         if (!Bun.deepEquals(next, entry)) store.put([next], false);
       },

@@ -10,6 +10,7 @@
 import type { LogIndex } from "../../base/index.ts";
 import {
   differences,
+  isMaintenance,
   registryScope,
   rowsOn,
   SERF_HEALTH,
@@ -39,8 +40,8 @@ interface Synced {
   readonly rows: NodeRows;
   /** The entry has not changed since. */
   readonly isCurrent: boolean;
-  /** The cache shows all rows. A write confirms only those that it changed: a restore may have lost the others. */
-  readonly isCompared: boolean;
+  /** The cache shows its maintenance, or this write has sent it. Otherwise a restore may have lost it. */
+  readonly isMaintenanceConfirmed: boolean;
   readonly generation: number;
 }
 
@@ -90,10 +91,12 @@ export class SyncedEntries {
   }
 
   markSynced(key: EntryKey, known: Known, { isCompared = false } = {}): void {
+    // A write sends only the rows that are not known yet.
+    const isMaintenanceConfirmed = isCompared || this.known.get(key)?.rows.checks.some(isMaintenance) !== true;
     this.known.set(key, known);
     this.denied.delete(key);
     const isCurrent = !this.unsynced.has(key);
-    this.#local.onSynced(key, { rows: known.rows, isCurrent, isCompared, generation: this.#generation });
+    this.#local.onSynced(key, { rows: known.rows, isCurrent, isMaintenanceConfirmed, generation: this.#generation });
   }
 
   /** Has every entry sent in full, for when nothing shows what the node has kept. */

@@ -1,7 +1,7 @@
 import { format } from "../../base/index.ts";
 import { commandFormat, type CommandOf } from "../command-format.ts";
 
-const { bytes, text, u32, where } = format;
+const { sharedBytes, text, u32, where } = format;
 
 /** How long a repetition is recognised, in ms of cluster time. Shorter times are multiples of the step. */
 export const ONCE_KEPT = { msMax: 3_600_000, stepMs: 10_000 } as const;
@@ -17,9 +17,9 @@ const keptMs = where(
 /** Type bytes 0x70 to 0x7f belong to this domain. */
 export const onceCommands = commandFormat({
   /** Runs the inner command, which is encoded, only once for this key. A repetition within an hour gets the first result. */
-  once: [0x70, { key, command: bytes() }],
+  once: [0x70, { key, command: sharedBytes() }],
   /** The same for a shorter time. A repetition by `once` extends it to the hour. Of cluster version 8. */
-  "once-for": [0x71, { key, keptMs, command: bytes() }],
+  "once-for": [0x71, { key, keptMs, command: sharedBytes() }],
 });
 
 export type Once = CommandOf<typeof onceCommands>;

@@ -23,6 +23,9 @@ test.each([
   ["shop/app.json", '…JhbGciOiJIUzI1NiIsInR5cCI6"}'],
   ["shop/db", "[…120 characters…]ter2@db:5432/shop"],
   ["shop/db", "postgres://shop:hunter2hunt[…120 characters…]"],
+  ["shop/app.env", "…ess_key=abc"],
+  ["shop/app.yaml", "…ntials: abc"],
+  ["shop/server.pem", `${"aB3/".repeat(16)}\r`],
   ["shop/db", "host=db[…120 characters…]word=hunter2"],
 ])("%s with %s looks like a secret", (name, text) => expect(looksSecret(name, text)).toBe(true));
 

@@ -12,21 +12,35 @@ const SECRET_VALUES = [
   /^…[^\s@]*@/,
   /-----BEGIN [A-Z ]*PRIVATE KEY/,
   // A line of such a key, without its heading.
-  /^\s*(?=.*[a-z])(?=.*[A-Z])[A-Za-z\d+/]{64,76}$/,
+  /^(?=.*[a-z])(?=.*[A-Z])[A-Za-z\d+/]{64,76}$/,
   // An excerpt that begins within a long token, whose name is cut off.
   /^…(?=[a-z]*\d)[a-z\d]{16}/i,
 ];
 
 /** What is left of a setting's name if an excerpt begins within it, as in `…sword=x`. */
 const CUT_SETTING = /^…(\w*)["']?\s*[:=]/;
-const CUT_NAMES = ["password", "passwd", "passphrase", "secret", "token", "api_key", "apikey"];
+const CUT_NAMES = [
+  "password",
+  "passwd",
+  "passphrase",
+  "secret",
+  "token",
+  "credentials",
+  "api_key",
+  "apikey",
+  "access_key",
+  "private_key",
+  "secret_key",
+];
 
 /** How a diff marks the parts that it omits from a long line. */
 const OMISSION = /\[…\d+ characters…\]/g;
 
 /** Whether a value, or an excerpt of it, looks like a secret by its name or by its text. */
 export function looksSecret(name: string, text: string): boolean {
-  return SECRET_NAME.test(name) || text.replaceAll(OMISSION, "…\0…").split("\0").some(hasSecret);
+  // Each part keeps an ellipsis where it was cut.
+  const parts = text.replaceAll(OMISSION, "…\0…").split("\0");
+  return SECRET_NAME.test(name) || parts.some((part) => hasSecret(part.trim()));
 }
 
 function hasSecret(excerpt: string): boolean {

@@ -368,3 +368,21 @@ test("a second restore of one backup ends no maintenance", async () => {
     expect(maintained(world)).toEqual(["web"]);
   }
 });
+
+test.each(["restore", "rollBack"])(
+  "a maintenance that the agent has repaired after %s can be ended at once",
+  async (how) => {
+    using world = await started(1);
+    const copy = world.cluster.backUp();
+    await maintain(world, "web", true);
+    await world.pass(6_000);
+    world.cluster[how](copy);
+    expect(maintained(world)).toEqual([]);
+    for (let ms = 0; ms < 15_000 && maintained(world).length === 0; ms += 100) await world.pass(100);
+    await world.pass(1_000);
+    expect(maintained(world)).toEqual(["web"]);
+    endAtServer(world, "web");
+    await world.pass(15_000);
+    expect(maintained(world)).toEqual([]);
+  },
+);
