@@ -41,7 +41,7 @@ const COLUMNS: Readonly<Record<string, (row: Fields) => string>> = {
   TOKEN: (row) => text(row["accessor_id"]),
 };
 /** TOKEN is not among them: it is what an operator needs to limit or delete a token. */
-const OPTIONAL_COLUMNS = ["MOSTLY", "FROM", "ADDED", "WRITTEN/S", "SENT/S", "WATCHES", "REJECTED"];
+const OPTIONAL_COLUMNS = ["MOSTLY", "FROM", "WRITTEN/S", "SENT/S", "ADDED", "WATCHES", "REJECTED"];
 
 export async function top(args: ParsedArgs): Promise<number> {
   if (args.has("keys")) return topKeys(args);

@@ -12,7 +12,7 @@ const PROSE_COLUMNS: ReadonlySet<string> = new Set(["APPLICATION", "DESCRIPTION"
 const PROSE_WIDTH_MIN = 20;
 
 export interface TableOptions {
-  /** The columns that a narrow terminal may omit, the least useful first. Empty ones go before these. The first column stays. */
+  /** The columns that a narrow terminal may omit, the least useful first. Empty ones always go. The first column stays. */
   readonly optional?: readonly string[];
   /** Where the table is printed. The default is standard output. */
   readonly channel?: OutputChannel;
@@ -68,12 +68,12 @@ function fitting(
   width: number,
 ): readonly Column[] | undefined {
   const isEmpty = ({ cells }: Column): boolean => cells.every((cell) => cell === "" || cell === "-");
-  const rank = (column: Column): number => (isEmpty(column) ? -1 : optional.indexOf(column.name));
+  const rank = ({ name }: Column): number => optional.indexOf(name);
   const others = columns.slice(1).filter((column) => isEmpty(column) || optional.includes(column.name));
   const shown = columns.filter((column) => !others.includes(column));
   if (widthOfAll(shown) > width) return undefined;
   for (const column of others.toSorted((a, b) => rank(b) - rank(a)))
-    if (widthOfAll([...shown, column]) <= width) shown.push(column);
+    if (!isEmpty(column) && widthOfAll([...shown, column]) <= width) shown.push(column);
   return columns.filter((column) => shown.includes(column));
 }
 
