@@ -1,30 +1,74 @@
 import { printable } from "../base/index.ts";
-import { listIn, toFields } from "./agent-api/json-record.ts";
-import { changeLine, likelyCauses } from "./cluster/problems.ts";
+import type { Client } from "./agent-api/client.ts";
+import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
+import { changedKeyLines, changeLine, type ChangedKey } from "./cluster/problems.ts";
 import type { ParsedArgs } from "./command.ts";
 import { commandText } from "./kv/command-text.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The lines that name the likely causes of a service's failure, each with its undo. Empty if there are none. */
-export function changesBeforeFailure(attention: Fields, args: ParsedArgs, name: string): readonly string[] {
-  const outages = [
-    ...listIn(attention, "items").filter(({ subject }) => toFields(subject)["service"] === name),
-    ...listIn(attention, "incidents").filter((incident) =>
-      [...listIn(incident, "down"), ...listIn(incident, "hurt")].some((service) => service["name"] === name),
-    ),
-  ];
-  const lines = likelyCauses(outages).flatMap((change) => linesOf(args, change));
+const TIMEOUT_MS = 3000;
+const LOOK_BACK_MS = 30 * 60_000;
+
+/**
+ * The lines that name the likely causes of a service's failure, each with its undo. `detailPath` lists its instances
+ * with their details. Empty if there are none, or if no server tells them in time.
+ */
+export async function changesBeforeFailure(
+  client: Client,
+  args: ParsedArgs,
+  name: string,
+  detailPath: string,
+): Promise<readonly string[]> {
+  const range = rangeBefore(listIn(await tryRead(client, detailPath), "instances"));
+  if (range === undefined) return [];
+  const found = await tryRead(client, `/changes?${new URLSearchParams({ service: name, ...range }).toString()}`);
+  // All of these keys are the service's or its team's, so every edit counts. The server tells a creation from an import.
+  const isCause = ({ was, is_suspect: isSuspect }: Fields): boolean => was !== null || isSuspect !== false;
+  const isPartial = found["is_complete"] === false;
+  const lines = changedKeyLines(listIn(found, "changes"), isCause, isPartial, (one) => linesOf(args, one));
   return lines.length === 0 ? [] : ["Changes before the failure:", ...lines];
 }
 
-function linesOf(args: ParsedArgs, change: Fields): readonly string[] {
-  const { key, index, is_latest: isLatest } = change;
-  const author = toFields(change["by_subject"])["name"] ?? change["by_name"];
-  const line = changeLine(change) + (typeof author === "string" ? ` by ${printable(author)}` : "");
-  if (isLatest !== true) return [`${line}, and has changed since`];
+async function tryRead(client: Client, path: string): Promise<Fields> {
+  const response = await client.transport
+    .request({ method: "GET", path, attemptMs: TIMEOUT_MS, shouldRetry: () => false })
+    .catch(() => undefined);
+  return response?.status === 200 ? toRecord(response.bytes) : {};
+}
+
+/**
+ * The time in which a change may have caused the latest failures of instances. An instance that failed long before
+ * them has another cause. Undefined: none fails, except by a maintenance or with its node.
+ */
+export function rangeBefore(instances: readonly Fields[]): Readonly<Record<"since" | "until", string>> | undefined {
+  const startsOf = (wanted: string): readonly number[] =>
+    instances
+      .filter((one) => one["status"] === wanted && listIn(one, "checks").some(isOwnFailure))
+      .map(({ since }) => Date.parse(String(since)))
+      .filter((start) => !Number.isNaN(start));
+  const starts = [startsOf("critical"), startsOf("warning")].find(({ length }) => length > 0);
+  if (starts === undefined) return undefined;
+  const last = Math.max(...starts);
+  const first = Math.min(...starts.filter((start) => start >= last - LOOK_BACK_MS));
+  return { since: new Date(first - LOOK_BACK_MS).toISOString(), until: new Date(last).toISOString() };
+}
+
+function isOwnFailure({ name, status }: Fields): boolean {
+  return status !== "passing" && !String(name).endsWith("serfHealth");
+}
+
+function linesOf(args: ParsedArgs, changed: ChangedKey): readonly string[] {
+  const { last, count } = changed;
+  const { key, index, is_latest: isLatest } = last;
+  const author = toFields(last["by_subject"])["name"] ?? last["by_name"];
+  const by = typeof author === "string" ? ` by ${printable(author)}` : "";
+  const line = changeLine(changed) + by + (isLatest === true ? "" : ", and has changed since");
   // No quoting of control characters works in every shell.
   if (typeof key !== "string" || printable(key) !== key) return [line];
   const flags = ["--to", String(Number(index) - 1), "--keep-since", String(index)];
-  return [line, `  Undo: ${commandText(args, "revert", { key }, flags)}`];
+  const undo = `  ${count > 1 ? "Undo the last" : "Undo"}: ${commandText(args, "revert", { key }, flags)}`;
+  const history = `  History: ${commandText(args, "history", { key })}`;
+  if (isLatest !== true) return [line, history];
+  return count > 1 ? [line, undo, history] : [line, undo];
 }

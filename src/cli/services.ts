@@ -56,7 +56,8 @@ export async function get(args: ParsedArgs): Promise<number> {
   const attention = await asked;
   noteRegistrationProblems(attention, name);
   const isFailing = instances.some((one) => toFields(one)["status"] !== "passing");
-  const changes = isFailing ? changesBeforeFailure(attention, args, name) : [];
+  const detailPath = `${path}${filters(args, { detail: "true" })}`;
+  const changes = isFailing && nodes !== undefined ? await changesBeforeFailure(client, args, name, detailPath) : [];
   const head = ["ID", "ADDRESS", "PORT", "STATUS", "TTL", "TAGS", "WHY", ...(nodes === undefined ? [] : ["NODE"])];
   const shown = table(
     head,

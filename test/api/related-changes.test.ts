@@ -73,3 +73,51 @@ test("a team's keys follow those that name the service, and `service get` gives 
   await konsul(/Undo: konsul (kv revert shop\/prod.*)/.exec(problems)[1].split(" "), { url });
   expect((await konsul(["kv", "get", "shop/prod/port"], { url })).out.trim()).toBe("80");
 });
+
+test("`service get` names each key once, before the service's own failure, also if that joins an incident", async () => {
+  const agent = await startAgent();
+  const { url } = agent;
+  await untilBody(agent, "GET /cluster/times", ({ times }) => times.length > 0);
+  const put = async (key, ...values) => {
+    for (const value of values) await agent.call(`PUT /kv/${key}`, value);
+  };
+  const fail = async (name) => {
+    await Bun.sleep(3);
+    await agent.call(`PUT /health/check/service:${name}`, { status: "critical", output: "HTTP 500 Oops: " });
+    await Bun.sleep(3);
+  };
+  const changesOf = async (name) => (await konsul(["service", "get", name], { url })).problems;
+  const early = ["shop-web", "shop-cart", "pay-web"];
+  for (const name of [...early, "crm-web"]) await agent.call("PUT /register", { name, port: 80 });
+  for (const key of ["shop/cart/port", "shop/prod/port", "crm/a", "crm/b", "crm/c"]) await put(key, "1", "2");
+  await put("crm/db", "1");
+  for (const name of early) await fail(name);
+  expect((await changesOf("shop-web")).match(/\S+(?= was \w+ at)/g)).toEqual(["shop/prod/port"]);
+
+  await put("crm/web/port", "80", "8o");
+  await agent.call("DELETE /kv/crm/db");
+  for (const key of ["crm/pool", "crm/size"]) await put(key, "1", "2", "3", "4", "5", "6");
+  await fail("crm-web");
+  await put("crm/web/port", "81");
+  await put("crm/later", "1", "2");
+  expect((await agent.call("GET /cluster/attention")).body.incidents).toMatchObject([{ all: 4 }]);
+  const lines = (await changesOf("crm-web")).replaceAll(/ at .* UTC| --(to|http|addr).*/g, "").split("\n");
+  expect(lines.map((line) => line.trim()).filter(Boolean)).toEqual([
+    "Changes before the failure:",
+    "crm/web/port was changed, and has changed since",
+    "History: konsul kv history crm/web/port",
+    ...["crm/size", "crm/pool"].flatMap((key) => [
+      `${key} was changed (the last of at least 5 changes)`,
+      `Undo the last: konsul kv revert ${key}`,
+      `History: konsul kv history ${key}`,
+    ]),
+    "crm/db was deleted",
+    "Undo: konsul kv revert crm/db",
+    "crm/c was changed",
+    "Undo: konsul kv revert crm/c",
+    "Not shown: at least 2 more keys",
+  ]);
+  const { changes } = (await agent.call("GET /changes?service=crm-web")).body;
+  expect(changes.find(({ key }) => key === "crm/db").is_suspect).toBe(true);
+  expect((await konsul(["cluster", "status"], { url })).out).toContain("Checks fail with HTTP 500 Oops since");
+});

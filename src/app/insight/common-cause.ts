@@ -100,7 +100,7 @@ export function causeOf({ kind, sign, failures }: Omit<FailureGroup<Failure>, "k
   readonly output: string;
 } {
   const output = firstLine((failures.find(({ to }) => to === Infinity) ?? failures[0])?.output ?? "");
-  return { cause: { kind, name: kind === "text" ? output : sign }, output };
+  return { cause: { kind, name: kind === "text" ? output.replace(/:\s*$/, "") : sign }, output };
 }
 
 /**

@@ -32,10 +32,10 @@ export interface RecentChangesQuery extends Pick<KeyOwners, "names" | "ofTeams">
   readonly withOthers: boolean;
 }
 
-/** The most changes of each rank. */
+/** The most keys of each rank. Once it has as many changes, a key gets only two, which show that it changed repeatedly. */
 const CHANGES_MAX = { name: 25, team: 10, other: 15 } as const;
 /** How many changes of a probable counter each rank keeps. */
-const OF_COUNTER_MAX = { name: 6, team: 1, other: 0 } as const;
+const OF_COUNTER_MAX = { name: 6, team: 2, other: 0 } as const;
 const SCANNED_MAX = 2000;
 /** A key that changes more often is probably a counter. */
 const PER_KEY_MAX = 6;
@@ -85,13 +85,16 @@ export async function recentChanges(
       .filter(({ change }) => change.dating === "exact" && !isLock(rowOf(change.before)))
       .toSorted((a, b) => rank(b.change) - rank(a.change) || b.change.index - a.change.index);
     const end = changes.length + CHANGES_MAX[wanted];
+    const listed = new Map<string, number>();
     for (const { key, service, change } of candidates) {
-      isTruncated ||= changes.length === end;
-      if (changes.length === end) break;
-      const described = describe(rowOf(change.before), await rowAfter(change));
+      const count = listed.get(key) ?? 0;
+      const isFull = count === 0 ? listed.size === CHANGES_MAX[wanted] : count > 1 && changes.length >= end;
+      isTruncated ||= isFull;
+      const described = isFull ? undefined : describe(rowOf(change.before), await rowAfter(change));
+      if (described === undefined) continue;
       const { index, time, by, subject } = change;
-      if (described !== undefined)
-        changes.push({ key, service, isOfTeam: wanted === "team", index, time, by, subject, ...described });
+      changes.push({ key, service, isOfTeam: wanted === "team", index, time, by, subject, ...described });
+      listed.set(key, count + 1);
     }
   }
   return { changes, isTruncated };

@@ -3,12 +3,12 @@ import { printable } from "../../base/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import { paint } from "../terminal/colours.ts";
 import { keepWhole } from "../terminal/layout.ts";
-import { namesText, text as cell } from "../terminal/output.ts";
+import { namesText, plural, text as cell } from "../terminal/output.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
 const DEGRADED_NAMED_MAX = 5;
-const CHANGES_MAX = 5;
+const KEYS_MAX = 5;
 
 /** One line. The verdict's text repeats the problems and the table, unless it explains an outage of the whole cluster. */
 export function headline(status: Fields, { verdict, cluster }: Fields): readonly string[] {
@@ -42,11 +42,11 @@ export function problems(known: Fields): readonly string[] {
   const entries = [
     ...all.map((one) => ({
       rank: Number(namesOf(one["down"]).length > 0),
-      lines: [incidentLine(one), ...likelyCauses([one]).map(changeLine)],
+      lines: [incidentLine(one), ...causeLines(one)],
     })),
     ...separate.map((one) => ({
       rank: one["quorum_at_risk"] === true ? 2 : Number(one["state"] === "down"),
-      lines: [itemLine(one), ...likelyCauses([one]).map(changeLine)],
+      lines: [itemLine(one), ...causeLines(one)],
     })),
   ];
   const hasChanges = [...all, ...separate].some(({ before }) => before !== undefined);
@@ -92,20 +92,43 @@ export function itemLine({ level, title, text: why, command, since, stale_since:
   return `${paint(level === "critical" ? "red" : "yellow", text(title))}. ${stale}${text(why)}${time}${help}`;
 }
 
-/** The first changes that may have caused these outages, in the server's order. */
-export function likelyCauses(outages: readonly Fields[]): readonly Fields[] {
-  const suspects = outages
-    .flatMap(({ before }) => listOf(before))
-    // A server of an earlier release does not send `is_suspect`.
-    .filter(({ service, is_suspect: isSuspect = service !== "" }) => isSuspect === true);
-  const distinct = new Map(suspects.map((change) => [JSON.stringify([change["index"], change["key"]]), change]));
-  return [...distinct.values()].slice(0, CHANGES_MAX);
+function causeLines({ before, changes_truncated: isPartial }: Fields): readonly string[] {
+  // A server of an earlier release does not send `is_suspect`.
+  const isCause = ({ service, is_suspect: isSuspect = service !== "" }: Fields): boolean => isSuspect === true;
+  return changedKeyLines(listOf(before), isCause, isPartial === true, (one) => [changeLine(one)]);
+}
+
+export interface ChangedKey {
+  /** Its last change before the failure. */
+  readonly last: Fields;
+  /** The number of its changes, without a creation that others followed. */
+  readonly count: number;
+  /** The server left out some changes, so there may be more. */
+  readonly isPartial: boolean;
+}
+
+/** The lines of the first keys with a change that `isCause` accepts, in the server's order, and the number of the others. */
+export function changedKeyLines(
+  changes: readonly Fields[],
+  isCause: (change: Fields) => boolean,
+  isPartial: boolean,
+  linesOf: (changed: ChangedKey) => readonly string[],
+): readonly string[] {
+  const keys = [...Map.groupBy(changes, ({ key }) => key).values()].filter((ofKey) => ofKey.some(isCause));
+  const lines = keys.slice(0, KEYS_MAX).flatMap((ofKey) => {
+    const sorted = ofKey.toSorted((a, b) => Number(a["index"]) - Number(b["index"]));
+    const count = Math.max(1, sorted.length - Number(sorted[0]?.["was"] === null));
+    return linesOf({ last: sorted.at(-1) ?? {}, count, isPartial });
+  });
+  const omitted = `  Not shown: ${isPartial ? "at least " : ""}${plural(keys.length - KEYS_MAX, "more key")}`;
+  return keys.length > KEYS_MAX ? [...lines, omitted] : lines;
 }
 
 /** The values are not shown: the output is often pasted into a chat. */
-export function changeLine({ key, time, was, now }: Fields): string {
+export function changeLine({ last: { key, time, was, now }, count, isPartial }: ChangedKey): string {
   const verb = was === null ? "created" : now === null ? "deleted" : "changed";
-  return `  ${keepWhole(text(key))} was ${verb} at ${timeOf(time)}`;
+  const several = count > 1 ? ` (the last of ${isPartial ? "at least " : ""}${count} changes)` : "";
+  return `  ${keepWhole(text(key))} was ${verb} at ${timeOf(time)}${several}`;
 }
 
 /** Names, keys and check outputs come from users, and must not control the terminal. */

@@ -121,10 +121,10 @@ function suspectsIn(
   const named = likelyCauses(changes.filter(isNamed), isLatest);
   const authors = new Set(named.map(authorKey).filter((author) => author !== undefined));
   const ofAuthors = changes.filter((one) => !isNamed(one) && authors.has(authorKey(one) ?? ""));
-  const further = (candidates: readonly Change[], max: number): readonly Change[] =>
-    likelyCauses([...named, ...candidates], isLatest)
-      .filter((one) => !isNamed(one))
-      .slice(0, max);
+  const further = (candidates: readonly Change[], keysMax: number): readonly Change[] => {
+    const causes = likelyCauses([...named, ...candidates], isLatest).filter((one) => !isNamed(one));
+    return [...Map.groupBy(causes, ({ key }) => key).values()].slice(0, keysMax).flat();
+  };
   const ofTeam = changes.filter(({ isOfTeam }) => isOfTeam);
   const suspects = new Set([...named, ...further(ofTeam, OF_TEAM_MAX), ...further(ofAuthors, OF_AUTHORS_MAX)]);
   return changes.map((one) => suspects.has(one));

@@ -87,7 +87,7 @@ const UNNAMED = new Set(["", "reported", "ttl"]);
 
 function reasonText({ check, checkName: name, node, output }: CurrentFailure): string {
   if (check === SERF_HEALTH) return `Node ${node} is unreachable.`;
-  const line = firstLine(output).replace(/\.$/, "");
+  const line = firstLine(output).replace(/[.:]\s*$/, "");
   if (line === "") return `${UNNAMED.has(name) ? "The check" : name} has no output.`;
   return UNNAMED.has(name) ? `${line}.` : `${name}: ${line}.`;
 }
