@@ -5,7 +5,8 @@ const at = (time) => `2026-05-01T${time}:00.000Z`;
 const instance = (status, time, name = "http") => ({ status, since: at(time), checks: [{ name, status }] });
 
 test("the range covers the latest failures, and no old one, warning, maintenance or lost node", () => {
-  const others = [instance("maintenance", "13:00"), instance("critical", "13:00", "serfHealth")];
+  const returning = { ...instance("critical", "13:00"), day: [["maintenance", 0, null]] };
+  const others = [returning, instance("maintenance", "13:00"), instance("critical", "13:00", "serfHealth")];
   const failing = ["08:00", "12:00", "12:10"].map((time) => instance("critical", time));
   const warning = instance("warning", "13:00");
   expect(rangeBefore(others)).toBeUndefined();

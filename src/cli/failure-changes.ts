@@ -23,11 +23,14 @@ export async function changesBeforeFailure(
   const range = rangeBefore(listIn(await tryRead(client, detailPath), "instances"));
   if (range === undefined) return [];
   const found = await tryRead(client, `/changes?${new URLSearchParams({ service: name, ...range }).toString()}`);
-  // All of these keys are the service's or its team's, so every edit counts. The server tells a creation from an import.
-  const isCause = ({ was, is_suspect: isSuspect }: Fields): boolean => was !== null || isSuspect !== false;
   const isPartial = found["is_complete"] === false;
   const lines = changedKeyLines(listIn(found, "changes"), isCause, isPartial, (one) => linesOf(args, one));
   return lines.length === 0 ? [] : ["Changes before the failure:", ...lines];
+}
+
+/** Every edit of the service's or its team's keys counts. The server tells a creation from an import. */
+function isCause({ was, is_suspect: isSuspect }: Fields): boolean {
+  return was !== null || isSuspect !== false;
 }
 
 async function tryRead(client: Client, path: string): Promise<Fields> {
@@ -44,7 +47,7 @@ async function tryRead(client: Client, path: string): Promise<Fields> {
 export function rangeBefore(instances: readonly Fields[]): Readonly<Record<"since" | "until", string>> | undefined {
   const startsOf = (wanted: string): readonly number[] =>
     instances
-      .filter((one) => one["status"] === wanted && listIn(one, "checks").some(isOwnFailure))
+      .filter((one) => one["status"] === wanted && isDated(one) && listIn(one, "checks").some(isOwnFailure))
       .map(({ since }) => Date.parse(String(since)))
       .filter((start) => !Number.isNaN(start));
   const starts = [startsOf("critical"), startsOf("warning")].find(({ length }) => length > 0);
@@ -52,6 +55,12 @@ export function rangeBefore(instances: readonly Fields[]): Readonly<Record<"sinc
   const last = Math.max(...starts);
   const first = Math.min(...starts.filter((start) => start >= last - LOOK_BACK_MS));
   return { since: new Date(first - LOOK_BACK_MS).toISOString(), until: new Date(last).toISOString() };
+}
+
+/** `since` comes from the timeline, which may be some seconds old, and counts the time to pass after a maintenance as maintenance. */
+function isDated({ status, day }: Fields): boolean {
+  const period: unknown = Array.isArray(day) ? day.at(-1) : undefined;
+  return !Array.isArray(period) || period[0] === status;
 }
 
 function isOwnFailure({ name, status }: Fields): boolean {
