@@ -47,7 +47,7 @@ export function looksLikeJson(text: string): boolean {
 
 /** Whether a line assigns a value or opens a block as HCL does. */
 export function looksLikeHcl(text: string): boolean {
-  return /^[ \t]*[\w-]+(?:[ \t]*=|(?:[ \t]+"[^"\n]*")*[ \t]*\{)/m.test(text);
+  return /^[ \t]*\w[\w-]*(?:[ \t]*=|(?:[ \t]+"[^"\n]*")*[ \t]*\{)/m.test(text);
 }
 
 const TOO_DEEP = "is nested too deeply, or has too many aliases";

@@ -69,6 +69,8 @@ export class RegistryCache {
   begin({ lineage, index = 0 }: Pick<MessageOf<"welcome">, "lineage" | "index">): boolean {
     this.#welcomeIndex = index;
     const isOther = this.#nextLineage !== lineage;
+    // The old lineage can return only by a rollback or a lagging server, and no point of its log is left to tell which.
+    if (lineage !== this.#lineage) this.outdate();
     this.#nextLineage = lineage;
     this.#parts = [];
     return isOther;

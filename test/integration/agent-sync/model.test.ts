@@ -96,8 +96,9 @@ async function cacheViews(world, services) {
 }
 
 const SEEDS = seedsOf(Number(process.env["SYNC_SEEDS"] ?? (process.env["KONSUL_LONG"] === "1" ? 40 : 6)));
-/** Rare orders: a write between a rollback and the new cache, and a registration behind its node's removal. */
-if (process.env["FUZZ_SEED"] === undefined && process.env["FUZZ_FROM"] === undefined) SEEDS.push(40_070, 40_478);
+/** Rare orders: a write just after a rollback, a registration behind its node's removal, a rollback of a restore. */
+if (process.env["FUZZ_SEED"] === undefined && process.env["FUZZ_FROM"] === undefined)
+  SEEDS.push(40_070, 40_478, 80_145);
 
 test.each(SEEDS)("the catalog and the agent's caches converge after any faults (seed %d)", async (seed) => {
   const random = createPrng(seed);
