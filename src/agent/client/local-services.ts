@@ -28,6 +28,7 @@ import {
   agreedAfterChange,
   agreementIn,
   outdatedResult,
+  wasDeregistered,
   withCatalogChanges,
   withDeclared,
   type Rollback,
@@ -176,6 +177,9 @@ export class LocalServices extends Replica {
       hasCheck: (id) => this.fsm.registry.checkOn(name, id) !== undefined,
       adopt: (key, catalog) => {
         const own = rows(key);
+        const entry = store.entries.get(key);
+        if (entry !== undefined && entry.agreedIn !== 0 && wasDeregistered(own, catalog))
+          store.put([{ ...entry, agreedIn: 0 }], false);
         const wanted = withCatalogChanges(own, catalog, store.entries.get(key) ?? emptyEntry(key), history?.rollback);
         if (Bun.deepEquals(wanted, own)) return;
         this.#replace(wanted, own);

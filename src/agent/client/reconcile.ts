@@ -84,6 +84,8 @@ export interface CatalogEntry {
   readonly rows: NodeRows;
   /** What the servers last confirmed; undefined: not known. */
   readonly synced: NodeRows | undefined;
+  /** The index at which they did; 0: not known. */
+  readonly syncedAt: number;
   /**
    * The create index of the node's `serfHealth` check; 0: it has none. It changes when the node is registered again or
    * restored from a backup, and then a difference in the catalog is no operator's doing.
@@ -104,6 +106,12 @@ export const NO_ROLLBACK: Rollback = { id: 0, index: 0 };
 /** The value of `agreedIn` for maintenances that the servers have now. */
 export function agreementIn(generation: number, rollback = NO_ROLLBACK): number {
   return generation + rollback.id;
+}
+
+/** Whether somebody has deregistered the instance, which removes its maintenance without ending it. */
+export function wasDeregistered({ instances }: NodeRows, { rows, syncedAt }: CatalogEntry): boolean {
+  const [listed] = rows.instances;
+  return instances.length > 0 && (listed === undefined || (syncedAt > 0 && listed.createIndex > syncedAt));
 }
 
 /**

@@ -122,7 +122,7 @@ export class SyncedEntries {
     const known = this.known.get(key);
     if (cache.index < (known?.index ?? 0)) return undefined;
     const rows = rowsOfEntry(catalog.registry, name, key);
-    this.#local.adopt(key, { rows, synced: known?.rows, generation: this.#generation });
+    this.#local.adopt(key, { rows, synced: known?.rows, syncedAt: known?.index ?? 0, generation: this.#generation });
     return rows;
   }
 

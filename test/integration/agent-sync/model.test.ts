@@ -2,7 +2,7 @@
 // the status names the service, and the agent's caches have what the servers have.
 import { expect, test } from "bun:test";
 import { createPrng } from "../../../src/base/index.ts";
-import { seedsOf } from "../../fuzz.ts";
+import { HAS_USUAL_SEEDS, seedsOf } from "../../fuzz.ts";
 import {
   atAgent,
   atServers,
@@ -96,9 +96,8 @@ async function cacheViews(world, services) {
 }
 
 const SEEDS = seedsOf(Number(process.env["SYNC_SEEDS"] ?? (process.env["KONSUL_LONG"] === "1" ? 40 : 6)));
-/** Rare orders: a write just after a rollback, a registration behind its node's removal, a rollback of a restore. */
-if (process.env["FUZZ_SEED"] === undefined && process.env["FUZZ_FROM"] === undefined)
-  SEEDS.push(40_070, 40_478, 80_145);
+/** Rare orders: a write just after a rollback or its node's removal, a rollback of a restore, a replaced instance. */
+if (HAS_USUAL_SEEDS) SEEDS.push(40_070, 40_478, 80_145, 90_034);
 
 test.each(SEEDS)("the catalog and the agent's caches converge after any faults (seed %d)", async (seed) => {
   const random = createPrng(seed);
