@@ -7,6 +7,9 @@ import { commandText } from "./kv/command-text.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
+/** In which a change may have caused the failures, from `first` to `until`, of a service's instances. */
+type Range = Readonly<Record<"since" | "first" | "until", string>>;
+
 const TIMEOUT_MS = 3000;
 const LOOK_BACK_MS = 30 * 60_000;
 
@@ -22,9 +25,10 @@ export async function changesBeforeFailure(
 ): Promise<readonly string[]> {
   const range = rangeBefore(listIn(await tryRead(client, detailPath), "instances"));
   if (range === undefined) return [];
-  const found = await tryRead(client, `/changes?${new URLSearchParams({ service: name, ...range }).toString()}`);
+  const query = new URLSearchParams({ service: name, since: range.since, until: range.until });
+  const found = await tryRead(client, `/changes?${query.toString()}`);
   const isPartial = found["is_complete"] === false;
-  const lines = changedKeyLines(listIn(found, "changes"), isCause, isPartial, (one) => linesOf(args, one));
+  const lines = changedKeyLines(listIn(found, "changes"), isCause, isPartial, (one) => linesOf(args, one, range));
   return lines.length === 0 ? [] : ["Changes before the failure:", ...lines];
 }
 
@@ -44,17 +48,18 @@ async function tryRead(client: Client, path: string): Promise<Fields> {
  * The time in which a change may have caused the latest failures of instances. An instance that failed long before
  * them has another cause. Undefined: none fails, except by a maintenance or with its node.
  */
-export function rangeBefore(instances: readonly Fields[]): Readonly<Record<"since" | "until", string>> | undefined {
+export function rangeBefore(instances: readonly Fields[]): Range | undefined {
   const startsOf = (wanted: string): readonly number[] =>
     instances
-      .filter((one) => one["status"] === wanted && isDated(one) && listIn(one, "checks").some(isOwnFailure))
+      .filter((one) => one["status"] === wanted && isDated(one) && hasOwnCheck(one, wanted))
       .map(({ since }) => Date.parse(String(since)))
       .filter((start) => !Number.isNaN(start));
   const starts = [startsOf("critical"), startsOf("warning")].find(({ length }) => length > 0);
   if (starts === undefined) return undefined;
   const last = Math.max(...starts);
   const first = Math.min(...starts.filter((start) => start >= last - LOOK_BACK_MS));
-  return { since: new Date(first - LOOK_BACK_MS).toISOString(), until: new Date(last).toISOString() };
+  const iso = (time: number): string => new Date(time).toISOString();
+  return { since: iso(first - LOOK_BACK_MS), first: iso(first), until: iso(last) };
 }
 
 /** `since` comes from the timeline, which may be some seconds old, and counts the time to pass after a maintenance as maintenance. */
@@ -63,11 +68,19 @@ function isDated({ status, day }: Fields): boolean {
   return !Array.isArray(period) || period[0] === status;
 }
 
-function isOwnFailure({ name, status }: Fields): boolean {
-  return status !== "passing" && !String(name).endsWith("serfHealth");
+function hasOwnCheck(instance: Fields, wanted: string): boolean {
+  return listIn(instance, "checks").some(
+    ({ name, status }) => status === wanted && !String(name).endsWith("serfHealth"),
+  );
 }
 
-function linesOf(args: ParsedArgs, changed: ChangedKey): readonly string[] {
+/** The last of several changes may be the repair, if an instance had already failed or the key was deleted. */
+export function isSafeToUndo({ last, count }: ChangedKey, { first, until }: Range): boolean {
+  const isAfterFailure = first !== until && Date.parse(String(last["time"])) > Date.parse(first);
+  return last["is_latest"] === true && (count === 1 || (last["was"] !== null && !isAfterFailure));
+}
+
+function linesOf(args: ParsedArgs, changed: ChangedKey, range: Range): readonly string[] {
   const { last, count } = changed;
   const { key, index, is_latest: isLatest } = last;
   const author = toFields(last["by_subject"])["name"] ?? last["by_name"];
@@ -78,6 +91,6 @@ function linesOf(args: ParsedArgs, changed: ChangedKey): readonly string[] {
   const flags = ["--to", String(Number(index) - 1), "--keep-since", String(index)];
   const undo = `  ${count > 1 ? "Undo the last" : "Undo"}: ${commandText(args, "revert", { key }, flags)}`;
   const history = `  History: ${commandText(args, "history", { key })}`;
-  if (isLatest !== true) return [line, history];
+  if (!isSafeToUndo(changed, range)) return [line, history];
   return count > 1 ? [line, undo, history] : [line, undo];
 }

@@ -2595,7 +2595,7 @@ export interface ServiceInstance {
 
 /** With `service`: the changes of keys that contain its name, then those of its team. */
 export interface ServiceKeyChanges {
-  /** Newest first. */
+  /** In each group newest first, but the team's edits before its new keys. */
   readonly changes: ReadonlyArray<KeyChange>;
   /** False: some were left out because of a limit, or are no longer retained. */
   readonly is_complete: boolean;

@@ -20,7 +20,7 @@ export interface RecentChange extends ValueDiff, Pick<RowChange, "index" | "time
 }
 
 export interface RecentChanges {
-  /** Those with one of the names, then those of their teams, then other edits by their authors, then the rest; each newest first. */
+  /** Those with one of the names, then those of their teams, then other edits by their authors, then the rest. A key's are newest first. */
   readonly changes: readonly RecentChange[];
   readonly isTruncated: boolean;
 }
@@ -80,10 +80,12 @@ export async function recentChanges(
         if (by !== wanted) return [];
         isTruncated ||= ofKey.length > PER_KEY_MAX;
         const kept = ofKey.length <= PER_KEY_MAX ? ofKey : ofKey.slice(0, OF_COUNTER_MAX[wanted]);
-        return kept.map((change) => ({ key, service, change }));
+        // One rank for all changes of a key, so that its newest is never the one that is left out.
+        const keyRank = Math.max(...kept.map(rank));
+        return kept.map((change) => ({ key, service, change, keyRank }));
       })
       .filter(({ change }) => change.dating === "exact" && !isLock(rowOf(change.before)))
-      .toSorted((a, b) => rank(b.change) - rank(a.change) || b.change.index - a.change.index);
+      .toSorted((a, b) => b.keyRank - a.keyRank || b.change.index - a.change.index);
     const end = changes.length + CHANGES_MAX[wanted];
     const listed = new Map<string, number>();
     for (const { key, service, change } of candidates) {
