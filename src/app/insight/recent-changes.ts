@@ -20,7 +20,7 @@ export interface RecentChange extends ValueDiff, Pick<RowChange, "index" | "time
 }
 
 export interface RecentChanges {
-  /** Those with one of the names, then those of their teams, then other edits by their authors, then the rest. A key's are newest first. */
+  /** Those with one of the names, then those of their teams, then other edits by their authors, then the rest. A key's newest comes before its others. */
   readonly changes: readonly RecentChange[];
   readonly isTruncated: boolean;
 }
@@ -72,7 +72,7 @@ export async function recentChanges(
     isTruncated ||= found.hasMore;
     const authors = new Set(changes.map(authorKey).filter((author) => author !== undefined));
     // The edits of these authors and of the team come first, so that no import or later change of others pushes them out.
-    const rank = (change: RowChange): number =>
+    const rankOf = (change: RowChange): number =>
       change.before === undefined ? 0 : Number(wanted === "team") + Number(authors.has(authorKey(change) ?? ""));
     const candidates = [...Map.groupBy(found.changes, ({ key }) => keyText(key))]
       .flatMap(([key, ofKey]) => {
@@ -80,12 +80,12 @@ export async function recentChanges(
         if (by !== wanted) return [];
         isTruncated ||= ofKey.length > PER_KEY_MAX;
         const kept = ofKey.length <= PER_KEY_MAX ? ofKey : ofKey.slice(0, OF_COUNTER_MAX[wanted]);
-        // One rank for all changes of a key, so that its newest is never the one that is left out.
-        const keyRank = Math.max(...kept.map(rank));
-        return kept.map((change) => ({ key, service, change, keyRank }));
+        // A key's newest change gets the best rank among them, so that it is never the one that is left out.
+        const best = Math.max(...kept.map(rankOf));
+        return kept.map((change, at) => ({ key, service, change, rank: at === 0 ? best : rankOf(change) }));
       })
       .filter(({ change }) => change.dating === "exact" && !isLock(rowOf(change.before)))
-      .toSorted((a, b) => b.keyRank - a.keyRank || b.change.index - a.change.index);
+      .toSorted((a, b) => b.rank - a.rank || b.change.index - a.change.index);
     const end = changes.length + CHANGES_MAX[wanted];
     const listed = new Map<string, number>();
     for (const { key, service, change } of candidates) {
