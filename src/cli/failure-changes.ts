@@ -7,7 +7,7 @@ import { commandText } from "./kv/command-text.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** In which a change may have caused the failures, from `first` to `until`, of a service's instances. */
+/** A service's instances failed from `first` to `until`. A change after `since` may be the cause. */
 type Range = Readonly<Record<"since" | "first" | "until", string>>;
 
 const TIMEOUT_MS = 3000;
@@ -58,8 +58,11 @@ export function rangeBefore(instances: readonly Fields[]): Range | undefined {
   if (starts === undefined) return undefined;
   const last = Math.max(...starts);
   const first = Math.min(...starts.filter((start) => start >= last - LOOK_BACK_MS));
-  const iso = (time: number): string => new Date(time).toISOString();
   return { since: iso(first - LOOK_BACK_MS), first: iso(first), until: iso(last) };
+}
+
+function iso(time: number): string {
+  return new Date(time).toISOString();
 }
 
 /** `since` comes from the timeline, which may be some seconds old, and counts the time to pass after a maintenance as maintenance. */
