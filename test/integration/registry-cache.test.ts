@@ -23,7 +23,8 @@ test("a cache belongs to the lineage of its rows, not to that of a server that h
   take(0, 1000);
   expect([copy.isReady, copy.position]).toEqual([true, { lineage: "old", index: 1000 }]);
   expect(copy.begin({ lineage: "new" })).toBe(true);
-  expect([copy.isReady, copy.position]).toEqual([false, { lineage: "old", index: 1000 }]);
+  // Should the old lineage return, its history may be another one.
+  expect([copy.isReady, copy.position]).toEqual([false, { lineage: "old", index: 0 }]);
   take(0, 20);
   expect([copy.isReady, copy.position]).toEqual([true, { lineage: "new", index: 20 }]);
   expect(copy.begin({ lineage: "new" })).toBe(false);
