@@ -305,6 +305,8 @@ test("a maintenance counts wherever an operator begins or ends it", async () => 
   };
   await server.call("PUT /v1/catalog/register", { Node: "m1", SkipNodeUpdate: true, Check });
   await isOutAtMachine("_node_maintenance", true);
+  // The leader hears of a new machine only with its server's next report.
+  await untilBody(server, "GET /machines/m1", ({ state }) => state === "here");
   expect((await server.call("GET /machines/m1")).body).toMatchObject({ maintenance: "", state: "here" });
   await machine.call("PUT /v1/agent/maintenance?enable=false");
   await isOutAtServer(false);
