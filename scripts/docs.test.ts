@@ -87,7 +87,7 @@ describe("the reference has every", () => {
       const isKey = path === "/kv/txn" && method !== "POST";
       if (described !== undefined && !isKey) wanted.push(`| \`${method} ${path.replace(/:(\w+)/, "{$1}")}\` |`);
     };
-    addRoutes(new Router({ add, described: [] }), { isMetricsPublic: false });
+    addRoutes(new Router({ add }), { isMetricsPublic: false });
     expect(missingIn("reference/api.md", wanted)).toEqual([]);
   });
 

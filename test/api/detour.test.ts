@@ -29,7 +29,6 @@ const PUT = ["KV/Put", [M.PutRequest, M.PutResponse]];
 const GET_ROUTES = [];
 for (const api of apisOf(loadConfig({ flags: new Map(), environment: {} }).value))
   api.addRoutes({
-    described: [],
     add: (method, path, endpoint) => method === "GET" && GET_ROUTES.push({ path, endpoint }),
   });
 const closers = [];

@@ -106,7 +106,7 @@ test("the lists have every route that writes an instance or a check", () => {
       others.push(`${method} ${path}`);
   };
   const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "", text: "{}" } });
-  for (const api of apisOf(config.value)) api.addRoutes({ described: [], add });
+  for (const api of apisOf(config.value)) api.addRoutes({ add });
   expectListed("BY_ID in test/api/own-instances.test.ts", Object.keys(BY_ID), routes);
   expectListed("BY_BODY in test/api/own-instances.test.ts", Object.keys(BY_BODY), others);
 });

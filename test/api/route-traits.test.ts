@@ -8,7 +8,7 @@ import { expectListed } from "../listed.ts";
 const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "", text: '{"etcd.port": 2379}' } });
 const ROUTES: { method: string; path: string; endpoint: object }[] = [];
 for (const api of apisOf(config.value))
-  api.addRoutes({ described: [], add: (method, path, endpoint) => ROUTES.push({ method, path, endpoint }) });
+  api.addRoutes({ add: (method, path, endpoint) => ROUTES.push({ method, path, endpoint }) });
 
 const linesOf = (text: string) => new Set(text.trim().split(/\s*\n\s*/));
 const routesWith = (is) =>

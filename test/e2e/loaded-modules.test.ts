@@ -51,7 +51,7 @@ test("a server and a client agent load neither each other's code nor the librari
   const server = await startFromSource(["--node-name=server", "--bootstrap", `--raft-bind-addr=${peer}`]);
   const client = await startFromSource(["--node-name=client", "--client", `--join=${peer}`]);
   for (const { url } of [server, client])
-    for (const path of ["/kv/key", "/v1/kv/key", "/metrics", "/health", "/cluster/status"])
+    for (const path of ["/kv/key", "/v1/kv/key", "/metrics", "/health", "/health/live"])
       await (await fetch(url + path)).text();
   expect(await server.loaded()).toEqual([SERVER]);
   expect(await client.loaded()).toEqual([CLIENT]);

@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
-import { createApp, RequestMetrics, RouteTable, type HttpServer } from "../../api/http/index.ts";
+import { createApp, RequestMetrics, type HttpServer } from "../../api/http/index.ts";
 import { withOwnFindings } from "../../api/native/index.ts";
 import type { ClientAgentParts } from "../../app/index.ts";
 import { ok, pause, VERSION, type MemberKey, type Result } from "../../base/index.ts";
@@ -311,7 +311,7 @@ class ClientAgent implements Agent {
     this.#services.tokens.judgeBy(context, this.#acl);
     const apis = apisOf(config);
     const app = createApp(context, {
-      table: new RouteTable(apis, this.#requests),
+      apis,
       requests: this.#requests,
       execute: async (endpoint, incoming) =>
         withOwnFindings(context, incoming, await this.#router.execute(endpoint, context, incoming)),

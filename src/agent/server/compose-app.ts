@@ -1,4 +1,4 @@
-import { createApp, RouteTable, type App, type AuditLog, type RequestMetrics } from "../../api/http/index.ts";
+import { createApp, type App, type AuditLog, type RequestMetrics } from "../../api/http/index.ts";
 import { FROM_PEER, handleForwarded, registrationDenial, type ServerContext } from "../../app/index.ts";
 import type { Config } from "../../config/index.ts";
 import { apisOf, etcdApiOf, forOwnHosts, guardsOf } from "../compose-http.ts";
@@ -26,7 +26,7 @@ export function composeHttp(
   const isEtcdForOthers = peers !== undefined && config.etcd.port === 0;
   const forOthers = isEtcdForOthers ? [{ ...etcdApiOf(config), isForwardedOnly: true } as const] : [];
   const app = createApp(context, {
-    table: new RouteTable([...apis, ...forOthers], requests),
+    apis: [...apis, ...forOthers],
     requests,
     execute: (endpoint, incoming) => endpoint.handle(context, incoming),
     guards: guardsOf(config, context.clock),

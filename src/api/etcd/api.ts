@@ -35,6 +35,7 @@ const PREFIX = "/v3/";
 export function etcdApi(options: ApiOptions): Api {
   return {
     prefix: PREFIX,
+    isDirect: true,
     addRoutes: (routes) => {
       for (const { name, path, handle, effect, waits } of STREAMS)
         routes.add("POST", PREFIX + path, {

@@ -1,3 +1,4 @@
+import type { Elysia } from "elysia";
 import type { ApiRequest, Context, Effect, Failure, Origin, RequestHeaders, RequestUrl } from "../../app/index.ts";
 import { defined } from "../../base/index.ts";
 import type { KvRow } from "../../fsm/index.ts";
@@ -39,6 +40,8 @@ export interface Api {
   readonly keys?: KeyRoute;
   /** Accepts paths without parameters with and without a trailing slash. */
   readonly forgivesSlashes?: true;
+  /** Its paths without a name in them bypass Elysia. */
+  readonly isDirect?: true;
   /** Only other nodes may use it: they serve it to their clients, and this node does not. */
   readonly isForwardedOnly?: true;
 }
@@ -47,14 +50,15 @@ export interface Api {
 export interface Routes {
   /** Without `described`, the OpenAPI document does not show the route. */
   readonly add: (method: Method, path: string, endpoint: Endpoint, described?: RouteDescription) => void;
-  /** All routes so far, for the OpenAPI document. */
-  readonly described: readonly DescribedRoute[];
+  /** The instance that serves the routes of all APIs, for the OpenAPI document. Call it only after all are added. */
+  readonly elysia: () => Elysia;
 }
 
-export interface DescribedRoute {
+export interface DeclaredRoute {
   readonly method: Method;
   readonly path: string;
-  readonly described: RouteDescription;
+  readonly target: PathRoutes;
+  readonly described: RouteDescription | undefined;
 }
 
 /** A path with its endpoints, and how its requests are counted. */
@@ -68,7 +72,7 @@ export interface PathRoutes {
   readonly nameAt: { readonly from: number; readonly rest: number } | undefined;
 }
 
-/** The requests for single keys skip the router, as its search would cost more than all their checks. */
+/** The requests for single keys bypass Elysia. */
 export interface KeyRoute {
   readonly path: string;
   readonly matches: (pathname: string) => boolean;
@@ -120,6 +124,14 @@ export function rejectBeforeRouting(
 export function bearerOf(headers: RequestHeaders): string | undefined {
   return /^Bearer +(\S+) *$/i.exec(headers.get("authorization") ?? "")?.[1];
 }
+
+/** Runs all stages for a request to the path of `target`. */
+export type Pipeline = (
+  target: PathRoutes,
+  request: ApiRequest,
+  origin: Origin,
+  listener: Listener | undefined,
+) => ApiResponse | Promise<ApiResponse>;
 
 /** A request whose route is known. */
 export interface Routed {

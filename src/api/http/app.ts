@@ -1,5 +1,5 @@
 import { FROM_CLIENT, isServer, type ApiRequest, type Context, type Origin } from "../../app/index.ts";
-import { endpointOf, type PathRoutes, type Routed, type Stage } from "./api.ts";
+import { endpointOf, type Api, type PathRoutes, type Pipeline, type Routed, type Stage } from "./api.ts";
 import { Audit, type AuditLog } from "./audit.ts";
 import { Detour, type SendToLeader } from "./detour.ts";
 import { createDispatch } from "./dispatch.ts";
@@ -10,7 +10,7 @@ import { ReadFastPath } from "./read-fast-path.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 import { badHost, INVALID_URL, RequestUrls } from "./request-url.ts";
-import type { RouteTable } from "./route-table.ts";
+import { RouteTable } from "./route-table.ts";
 
 export interface NodeApp extends App {
   /** Handles a request that another node has forwarded, and has guarded already. */
@@ -18,7 +18,7 @@ export interface NodeApp extends App {
 }
 
 export interface AppOptions {
-  readonly table: RouteTable;
+  readonly apis: readonly Api[];
   readonly requests: RequestMetrics;
   readonly execute: Execute;
   /** For a server that is behind. Undefined: this node has no peers. */
@@ -30,31 +30,42 @@ export interface AppOptions {
 
 /** The request pipeline of all APIs: find the route, then guards and dispatch. */
 export function createApp(context: Context, options: AppOptions): NodeApp {
-  const { table, guards } = options;
+  const { apis, requests, guards } = options;
   const urls = new RequestUrls();
-  const unknown = table.target("/*");
-  const route = (request: ApiRequest, origin: Origin, listener: Listener | undefined): Routed => {
+  const pipeline: Pipeline = (found, request, origin, listener) => {
     const url = urls.of(request.url) ?? INVALID_URL;
-    const found = url === INVALID_URL ? unknown : table.find(request, url.pathname);
-    const target = found.api.isForwardedOnly === true && origin === FROM_CLIENT ? unknown : found;
+    const isFromClient = origin === FROM_CLIENT;
+    const target = found.api.isForwardedOnly === true && isFromClient ? unknown : found;
     const { method } = request;
     const endpoint = endpointOf(target, method);
-    return { request, method, url, target, endpoint, effect: effectOf(endpoint, method), origin, listener };
+    const routed = { request, method, url, target, endpoint, effect: effectOf(endpoint, method), origin, listener };
+    return isFromClient ? keptOpen(routed, outer(routed)) : inner(routed);
   };
-  const inner = withShortcuts(context, options);
+  const table = new RouteTable(apis, requests, pipeline);
+  const unknown = table.target("/*");
+  const inner = withShortcuts(context, table, options);
   const outer = guards === undefined ? inner : guarded(inner, guards);
-  return {
-    fetch: (request, listener) => {
-      const routed = route(request, FROM_CLIENT, listener);
-      const response = ofFullRequest(outer(routed));
-      const isSilent = routed.endpoint?.isStream === true && routed.endpoint.waits === true;
-      if (isSilent) listener?.keepStreamOpen?.(request);
-      if (isSilent || !mayTakeLong(routed.endpoint, routed.url)) return response;
-      return listener?.keepOpen?.(request, Promise.resolve(response), isAlwaysLong(routed.endpoint)) ?? response;
-    },
-    fetchForwarded: (request, origin) => ofFullRequest(inner(route(request, origin, undefined))),
-    fetchLight: (request, listener) => outer(route(request, FROM_CLIENT, listener)),
+  const serve = (request: ApiRequest, origin: Origin, listener: Listener | undefined): ReturnType<Stage> => {
+    const url = urls.of(request.url);
+    const target = url === undefined ? unknown : table.directTarget(url.pathname);
+    if (target !== undefined) return pipeline(target, request, origin, listener);
+    return table.router().fetch({ request, origin, listener });
   };
+  return {
+    fetch: (request, listener) => ofFullRequest(serve(request, FROM_CLIENT, listener)),
+    fetchForwarded: (request, origin) => ofFullRequest(serve(request, origin, undefined)),
+    fetchLight: (request, listener) => serve(request, FROM_CLIENT, listener),
+  };
+}
+
+/** Suspends the idle timeout of a request that may take long. */
+function keptOpen({ request, endpoint, url, listener }: Routed, response: ReturnType<Stage>): ReturnType<Stage> {
+  if (listener === undefined || !mayTakeLong(endpoint, url) || !(request instanceof Request)) return response;
+  if (endpoint?.isStream === true && endpoint.waits === true) {
+    listener.keepStreamOpen?.(request);
+    return response;
+  }
+  return listener.keepOpen?.(request, Promise.resolve(ofFullRequest(response)), isAlwaysLong(endpoint)) ?? response;
 }
 
 /** Only a `LightRequest` gets a `LightResponse`. To convert at run time would cost every request another promise. */
@@ -64,11 +75,12 @@ function ofFullRequest(response: ReturnType<Stage>): Response | Promise<Response
 }
 
 /** Dispatch, and before it the shortcuts for single keys, which only a server has. */
-function withShortcuts(context: Context, { table, requests, execute, audit, sendToLeader }: AppOptions): Stage {
+function withShortcuts(context: Context, table: RouteTable, options: AppOptions): Stage {
+  const { requests, execute, audit, sendToLeader } = options;
   const detour = sendToLeader && new Detour(context, sendToLeader);
   const dispatch = createDispatch(context, requests, { here: execute, detour }, new Audit(context.clock, audit));
   const shortcuts = new Map<PathRoutes, Stage>();
-  for (const { keys } of table.apis) {
+  for (const { keys } of options.apis) {
     if (keys === undefined || !isServer(context)) continue;
     const target = table.target(keys.path);
     const reads = new ReadFastPath(context, target, keys.show);

@@ -33,7 +33,6 @@ export interface RouteDescription {
   readonly idempotencyKey?: "accepted" | "ignored";
   /** By status. A string is a description without a body. */
   readonly responses: Readonly<Record<number, DescribedResponse | string>>;
-  readonly example?: RequestExample | undefined;
 }
 
 export interface RequestExample {
@@ -51,9 +50,18 @@ export interface DescribedResponse {
 /** The schema of a body, by media type. */
 type Content = Readonly<Record<string, { readonly schema: object }>>;
 
-/** An operation of OpenAPI. `tag`: its group. */
-export function describeOperation(tag: string, method: Method, path: string, described: RouteDescription): object {
-  const { summary, query = [], name, body, idempotencyKey, example } = described;
+/** An operation of OpenAPI. */
+export interface Operation {
+  readonly summary: string;
+  readonly parameters: readonly Parameter[];
+  readonly responses: Readonly<Record<string, DescribedResponse>>;
+  readonly requestBody?: RequestBody;
+  readonly operationId: string;
+}
+
+export function describeOperation(method: Method, declaredPath: string, described: RouteDescription): Operation {
+  const { summary, query = [], name, body, idempotencyKey } = described;
+  const path = declaredPath.replace(/\{(\w+)\}/, ":$1");
   const inPath = /:(\w+)/.exec(path)?.[1];
   const parameters: readonly Parameter[] = [
     ...(inPath === undefined
@@ -78,23 +86,11 @@ export function describeOperation(tag: string, method: Method, path: string, des
   );
   return {
     summary,
-    tags: [tag],
-    parameters: parameters.map((one) => withExample(one, example?.parameters?.[one.name])),
+    parameters,
     responses,
-    ...(body === undefined ? {} : { requestBody: describeBody(body, example?.body) }),
+    ...(body === undefined ? {} : { requestBody: body }),
     operationId: operationId(method, path),
   };
-}
-
-function withExample(described: object, example: unknown): object {
-  return example === undefined ? described : { ...described, example };
-}
-
-function describeBody({ required, content }: RequestBody, example: unknown): object {
-  const types = Object.entries(content).map(
-    ([type, media], at) => [type, at === 0 ? withExample(media, example) : media] as const,
-  );
-  return { required, content: Object.fromEntries(types) };
 }
 
 /** `getKvByKey`, or `getAllKv` for the path that ends in a slash: no two operations may share a name. */

@@ -12,7 +12,8 @@ import type { ApiResponse } from "./light.ts";
 /** The accessor id of the token whose view an administrator wants to see. */
 export const SEEN_AS = "X-Konsul-As";
 
-export type Method = "GET" | "PUT" | "POST" | "DELETE";
+export const METHODS = ["GET", "PUT", "POST", "DELETE"] as const;
+export type Method = (typeof METHODS)[number];
 
 /**
  * Where a client agent handles a route. Without it, the request is forwarded to a server.

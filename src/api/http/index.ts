@@ -1,7 +1,6 @@
 export {
   bearerOf,
   type Api,
-  type DescribedRoute,
   type FastReadContext,
   type Joining,
   type RejectedRequest,
@@ -18,9 +17,9 @@ export { hasSmallBody, sizedResponse, sizeOfResponse } from "./budget/response-s
 export { CommonHeaders } from "./common-headers.ts";
 export {
   datacenterParameter,
-  describeOperation,
   parameter,
   type DescribedResponse,
+  type Operation,
   type QueryParameter,
   type RequestBody,
   type RequestExample,

@@ -1,60 +1,78 @@
-import type { ApiRequest } from "../../app/index.ts";
+import type { Elysia } from "elysia";
 import { assert } from "../../base/index.ts";
-import { apiOf, type Api, type DescribedRoute, type KeyRoute, type PathRoutes, type Routes } from "./api.ts";
+import {
+  apiOf,
+  type Api,
+  type DeclaredRoute,
+  type KeyRoute,
+  type PathRoutes,
+  type Pipeline,
+  type Routes,
+} from "./api.ts";
 import type { RouteDescription } from "./describe-route.ts";
+import type { ElysiaRouter } from "./elysia-router.ts";
 import type { Endpoint, Method } from "./endpoint.ts";
-import type { PatternRouter } from "./pattern-router.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 
-/** Loaded at first use, to save memory and start time: keys, probes, metrics and DNS need no router. */
-declare function require(name: "./pattern-router.ts"): typeof import("./pattern-router.ts");
+/** Loaded at first use, to save memory and start time. */
+declare function require(name: "./elysia-router.ts"): typeof import("./elysia-router.ts");
 
 /**
- * The routes of all APIs. A path may have one name in it: `:name` is one segment, and `{name}` at
+ * The routes that the APIs declare. A path may have one name in it: `:name` is one segment, and `{name}` at
  * the end all that is left of the path, slashes included, or nothing.
  */
 export class RouteTable implements Routes {
-  readonly apis: readonly Api[];
-  readonly described: DescribedRoute[] = [];
+  readonly #apis: readonly Api[];
   readonly #requests: RequestMetrics;
+  readonly #pipeline: Pipeline;
+  readonly #declared: DeclaredRoute[] = [];
+  /** All paths: those of the routes, their twins, and one for the unknown paths of each API. */
   readonly #targets = new Map<string, PathRoutes>();
-  /** The paths without a name in them. */
-  readonly #literals = new Map<string, PathRoutes>();
+  readonly #direct = new Map<string, PathRoutes>();
   readonly #keyRoutes: readonly (readonly [KeyRoute["matches"], PathRoutes])[];
-  /** All paths, in the router's syntax. */
-  readonly #patterns = new Map<string, PathRoutes>();
-  #router: PatternRouter | undefined;
+  #router: ElysiaRouter | undefined;
 
-  constructor(apis: readonly Api[], requests: RequestMetrics) {
-    this.apis = apis;
+  constructor(apis: readonly Api[], requests: RequestMetrics, pipeline: Pipeline) {
+    this.#apis = apis;
     this.#requests = requests;
+    this.#pipeline = pipeline;
     for (const api of apis) {
       api.addRoutes(this);
       this.target(`${api.prefix}*`);
     }
-    for (const [path, target] of this.#targets) {
+    for (const [path, target] of Array.from(this.#targets)) {
       const twin = twinOf(path, target);
       const isFree = twin !== undefined && !this.#targets.has(twin) && apiOf(apis, twin) === target.api;
-      if (isFree) this.#route(twin, target);
+      if (isFree) this.#targets.set(twin, target);
     }
     this.#keyRoutes = apis.flatMap(({ keys }) => (keys === undefined ? [] : [[keys.matches, this.target(keys.path)]]));
   }
 
-  /** The target of a request. Every path has one: that of an unknown path has no endpoints. */
-  find(request: ApiRequest, pathname: string): PathRoutes {
+  /**
+   * The target of a path that bypasses Elysia: single keys, probes, metrics and etcd's API. Elysia would add a tenth to the
+   * CPU time of a read of a key, and needs a `Request`, which costs a third of a gRPC call. An agent that serves only these
+   * saves its 20 MiB.
+   */
+  directTarget(pathname: string): PathRoutes | undefined {
     for (const [matches, target] of this.#keyRoutes) if (matches(pathname)) return target;
-    const literal = this.#literals.get(pathname);
-    // `/kv/#a` names a key that was not percent-encoded, and must not be taken for `/kv/`.
-    if (literal !== undefined && !request.url.includes("#")) return literal;
-    this.#router ??= new (require("./pattern-router.ts").PatternRouter)(this.#patterns);
-    return this.#router.find(request);
+    return this.#direct.get(pathname);
+  }
+
+  router(): ElysiaRouter {
+    this.#router ??= new (require("./elysia-router.ts").ElysiaRouter)(this.#declared, this.#targets, this.#pipeline);
+    return this.#router;
+  }
+
+  elysia(): Elysia {
+    return this.router().elysia;
   }
 
   add(method: Method, path: string, endpoint: Endpoint, described?: RouteDescription): void {
     const target = this.target(path);
     assert(target.endpoints[method] === undefined, () => `${method} ${path} must not have two routes`);
     target.endpoints[method] = endpoint;
-    if (described !== undefined) this.described.push({ method, path, described });
+    this.#declared.push({ method, path, target, described });
+    if (target.api.isDirect === true || endpoint.isPolled === true) this.#direct.set(path, target);
   }
 
   /** The endpoints of a path, created at the first call. */
@@ -67,16 +85,9 @@ export class RouteTable implements Routes {
     // Dashboards and alerts know these names: a segment at the end of a path is a star in them.
     const label = path.replace(/:\w+$/, "*");
     const metrics = this.#requests.ofRoute(label);
-    const target = { path: label, metrics, api: apiOf(this.apis, path), endpoints: {}, nameAt };
+    const target = { path: label, metrics, api: apiOf(this.#apis, path), endpoints: {}, nameAt };
     this.#targets.set(path, target);
-    this.#route(path.replace(/\{\w+\}$/, "*").replace(/\{(\w+)\}/, ":$1"), target);
     return target;
-  }
-
-  #route(path: string, target: PathRoutes): void {
-    if (!/[:*]/.test(path)) this.#literals.set(path, target);
-    this.#patterns.set(path, target);
-    this.#router = undefined;
   }
 }
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { until } from "../../../test/until.ts";
 import { ApiError } from "../../app/index.ts";
 import { createLogger, Metrics } from "../../telemetry/index.ts";
-import { createApp, RequestMetrics, RouteTable, startHttpServer, type Api, type Endpoint } from "../http/index.ts";
+import { createApp, RequestMetrics, startHttpServer, type Api, type Endpoint } from "../http/index.ts";
 import { nativeApi } from "./native-api.ts";
 
 /** A minimal API beside the native one. */
@@ -19,13 +19,16 @@ function apiWith(routes: Readonly<Record<string, Endpoint["handle"]>>): Api {
   };
 }
 
-function open(routes: Readonly<Record<string, Endpoint["handle"]>>, clock = { now: () => performance.now() }) {
+function open(
+  routes: Readonly<Record<string, Endpoint["handle"]>>,
+  clock = { now: () => performance.now() },
+  api = apiWith(routes),
+) {
   const lines: string[] = [];
   const metrics = new Metrics();
   const logger = createLogger({ level: "info", format: "text", now: Date.now, write: (line) => lines.push(line) });
   const requests = new RequestMetrics(metrics);
   const native = nativeApi({ isMetricsPublic: false, hasSwagger: false, hasUi: false });
-  const table = new RouteTable([native, apiWith(routes)], requests);
   const freshness = () => ({ stateIndex: 1, lineage: "", hasLeader: true, ageMs: 0 });
   const context = {
     clock,
@@ -35,7 +38,7 @@ function open(routes: Readonly<Record<string, Endpoint["handle"]>>, clock = { no
     access: { isEnabled: false },
   };
   const execute = (endpoint, incoming) => endpoint.handle(context, incoming);
-  return { app: createApp(context, { table, requests, execute }), lines, metrics };
+  return { app: createApp(context, { apis: [native, api], requests, execute }), lines, metrics };
 }
 
 const named: Endpoint["handle"] = (_, { rawName, requestId, caller }) => {
@@ -49,6 +52,69 @@ async function put(app: ReturnType<typeof createApp>, path: string, origin = "ht
   );
   return [response.status, await response.text()];
 }
+
+describe("Elysia", () => {
+  const text: Endpoint["handle"] = async (_, { request, caller }) => {
+    caller.open();
+    return new Response(await request.bytes());
+  };
+
+  test("serves a route without a promise", () => {
+    const { app } = open({ "item/{name}": named, own: named });
+    for (const path of ["item/a", "own"])
+      expect(app.fetch(new Request(`http://localhost/v3/${path}`, { method: "PUT", body: "a" }))).toBeInstanceOf(
+        Response,
+      );
+  });
+
+  test("leaves the body to the pipeline", async () => {
+    const init = { method: "PUT", body: "{no JSON", headers: { "Content-Type": "application/json" } };
+    const response = await open({ text }).app.fetch(new Request("http://localhost/v3/text", init));
+    expect(await response.text()).toBe("{no JSON");
+  });
+
+  test("does not pass a method that a path lacks to a wider pattern", async () => {
+    const api = apiWith({ "item/{name}": named });
+    const addRoutes: Api["addRoutes"] = (routes) => {
+      api.addRoutes(routes);
+      for (const path of ["/v3/item/own", "/v3/item/:name/copy"]) routes.add("GET", path, { handle: named });
+    };
+    const { app } = open({}, undefined, { ...api, addRoutes });
+    for (const path of ["own", "a/copy"]) expect((await put(app, `/v3/item/${path}`))[0]).toBe(405);
+  });
+
+  test("does not read an endless response to HEAD", async () => {
+    const handle: Endpoint["handle"] = (_, { caller, method }) => {
+      caller.open();
+      return new Response(
+        new ReadableStream({ pull: (stream) => stream.error(new Error("read")) }, { highWaterMark: 0 }),
+        {
+          headers: { "X-Method": method },
+        },
+      );
+    };
+    const addRoutes: Api["addRoutes"] = (routes) => {
+      for (const path of ["/v3/own", "/v3/item/{name}"]) routes.add("GET", path, { handle });
+    };
+    const { app } = open({}, undefined, { ...apiWith({}), addRoutes });
+    for (const path of ["own", "item/a"]) {
+      const response = await app.fetch(new Request(`http://localhost/v3/${path}`, { method: "HEAD" }));
+      expect([response.headers.get("X-Method"), response.bodyUsed, response.body]).toEqual([
+        "HEAD",
+        false,
+        expect.anything(),
+      ]);
+    }
+  });
+
+  test("does not answer with the message of an exception", async () => {
+    const refuse = () => {
+      throw new Error("a bug");
+    };
+    const { app } = open({}, undefined, { ...apiWith({}), refuse });
+    expect(await put(app, "/v3/unknown").catch((cause) => cause)).toEqual(new Error("a bug"));
+  });
+});
 
 describe("a request", () => {
   test("goes to the API of its prefix, with the name in its path as it came, whatever the host", async () => {

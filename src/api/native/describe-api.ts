@@ -1,28 +1,24 @@
-import { Elysia, t } from "elysia";
 import { toOpenAPISchema } from "@elysiajs/openapi/openapi";
+import { t, type Elysia } from "elysia";
 import { assert, isObject } from "../../base/index.ts";
-import { describeOperation, type Routes } from "../http/index.ts";
+import type { Operation } from "../http/index.ts";
 import { groupOf, GROUPS } from "./operation-groups.ts";
 import { REQUEST_EXAMPLES } from "./request-examples.ts";
 
-/** The OpenAPI document of all APIs. */
-export function describeApi({ described }: Pick<Routes, "described">, version: string): object {
+/** By path and method. */
+type Operations = Readonly<Record<string, Readonly<Record<string, Operation>>>>;
+
+/** The OpenAPI document of the routes that this instance serves. */
+export function describeApi(elysia: Elysia, version: string): object {
   const components = new Components();
-  // The plugin reads the routes from a router.
-  const elysia = new Elysia({ strictPath: true });
-  for (const { method, path: written, described: route } of described) {
-    const path = written.replace(/\{(\w+)\}/, ":$1");
-    const example = REQUEST_EXAMPLES[`${method} ${path.replace(/:(\w+)/, "{$1}")}`];
-    const detail = components.extractFrom(describeOperation(groupOf(path), method, path, { ...route, example }));
-    elysia.route(method, path, () => "", { config: {}, detail });
+  const paths: Record<string, Record<string, object>> = {};
+  for (const [pattern, operations] of Object.entries(operationsOf(elysia))) {
+    for (const [method, operation] of Object.entries(operations)) {
+      // OpenAPI has no wildcard: the parameter stands for the rest of the path.
+      const path = pattern.replace(/\*$/, `{${operation.parameters[0]?.name}}`);
+      paths[path] = { ...paths[path], [method]: components.extractFrom(withGroupAndExample(method, path, operation)) };
+    }
   }
-  // Without these, the plugin would replace the declared parameters with the bare names from the path.
-  const nothing = t.Unknown();
-  const stated = { params: t.Object({}), query: nothing, headers: nothing, body: nothing, response: {} };
-  const references = Object.fromEntries(
-    elysia.routes.map(({ path }) => [path, { get: stated, put: stated, post: stated, delete: stated }]),
-  );
-  const { paths } = toOpenAPISchema(elysia, {}, references, undefined, "3.0.3");
   return {
     openapi: "3.0.3",
     info: {
@@ -32,13 +28,41 @@ export function describeApi({ described }: Pick<Routes, "described">, version: s
         "Reads are local by default: fast, and possibly stale. Add ?consistent to any read, on any node, for a linearizable one.",
     },
     tags: Object.keys(GROUPS)
-      .filter((name) => described.some(({ path }) => groupOf(path) === name))
+      .filter((name) => Object.keys(paths).some((path) => groupOf(path) === name))
       .map((name) => ({ name })),
     paths,
     components: { schemas: components.schemas, securitySchemes: { token: { type: "http", scheme: "bearer" } } },
     // No token is needed if ACLs are disabled.
     security: [{ token: [] }, {}],
   };
+}
+
+function operationsOf(elysia: Elysia): Operations {
+  // Without these, the plugin would replace the declared parameters with the bare names from the path.
+  const nothing = t.Unknown();
+  const stated = { params: t.Object({}), query: nothing, headers: nothing, body: nothing, response: {} };
+  const references = Object.fromEntries(
+    elysia.routes.map(({ path }) => [path, { get: stated, put: stated, post: stated, delete: stated }]),
+  );
+  const paths: unknown = toOpenAPISchema(elysia, {}, references, undefined, "3.0.3").paths;
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the plugin returns each route's `detail`
+  return paths as Operations;
+}
+
+function withGroupAndExample(method: string, path: string, { summary, ...operation }: Operation): object {
+  const example = REQUEST_EXAMPLES[`${method.toUpperCase()} ${path}`];
+  const parameters = operation.parameters.map((one) => withExample(one, example?.parameters?.[one.name]));
+  const tagged = { summary, tags: [groupOf(path)], ...operation, parameters };
+  if (operation.requestBody === undefined) return tagged;
+  const { required, content } = operation.requestBody;
+  const types = Object.entries(content).map(
+    ([type, media], at) => [type, at === 0 ? withExample(media, example?.body) : media] as const,
+  );
+  return { ...tagged, requestBody: { required, content: Object.fromEntries(types) } };
+}
+
+function withExample(described: object, example: unknown): object {
+  return example === undefined ? described : { ...described, example };
 }
 
 /** Collects the schemas that have a title. */

@@ -20,9 +20,9 @@ type Declaration = ForAllAgents | ForServers;
 
 /** Declares the routes of the native API. Each is one statement: path, handler and options. */
 export class Router {
-  readonly #routes: Routes;
+  readonly #routes: Pick<Routes, "add">;
 
-  constructor(routes: Routes) {
+  constructor(routes: Pick<Routes, "add">) {
     this.#routes = routes;
   }
 

@@ -6,4 +6,4 @@ const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "",
 /** Every route of every API. */
 export const ROUTES: { method: string; path: string; endpoint: any }[] = [];
 for (const api of apisOf(config.value))
-  api.addRoutes({ described: [], add: (method, path, endpoint) => ROUTES.push({ method, path, endpoint }) });
+  api.addRoutes({ add: (method, path, endpoint) => ROUTES.push({ method, path, endpoint }) });

@@ -68,7 +68,6 @@ test("every route that writes is classified", () => {
   const writing: string[] = [];
   for (const api of apisOf({ acl: {}, etcd: { port: 1 }, tls: {} }))
     api.addRoutes({
-      described: [],
       add: (method, path, endpoint) => effectOf(endpoint, method) === "write" && writing.push(`${method} ${path}`),
     });
   const listed = [...Object.keys(DELETING), ...REMOVING, ...OTHERS];

@@ -34,7 +34,7 @@ export const ROUTES = apisOf({ acl: {}, etcd: { port: 1 }, tls: {}, hasSwagger: 
       query: Array.isArray(described?.query) ? described.query : [],
       hasBody: described?.body !== undefined,
     });
-  api.addRoutes({ add, described: [] });
+  api.addRoutes({ add });
   return routes.map((route) => ({
     ...route,
     etcd: ETCD.find(({ paths }) => paths.includes(route.path.replace("/v3/", ""))),

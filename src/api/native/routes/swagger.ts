@@ -35,7 +35,7 @@ export function swaggerRoutes(router: Router, routes: Routes): void {
       "json",
       (version) =>
         file(
-          (document ??= JSON.stringify(require("../describe-api.ts").describeApi(routes, version))),
+          (document ??= JSON.stringify(require("../describe-api.ts").describeApi(routes.elysia(), version))),
           "application/json",
         ),
     ],

@@ -24,7 +24,7 @@ export function declaredRoutes(): readonly DeclaredRoute[] {
     if (described !== undefined)
       routes.push({ ...described, method, path: path.replace(/:(\w+)/, "{$1}") } as DeclaredRoute);
   };
-  addRoutes(new Router({ add, described: [] }), { isMetricsPublic: false });
+  addRoutes(new Router({ add }), { isMetricsPublic: false });
   return routes;
 }
 
