@@ -1,12 +1,23 @@
 import type { Schema } from "../../src/api/native/schemas/schema.ts";
-import { namedSchemas } from "../../src/api/native/testing/declared-routes.ts";
+import { declaredRoutes, namedSchemas } from "../../src/api/native/testing/declared-routes.ts";
 
 const HEAD = `// The responses of Konsul's HTTP API. Generated from src/api/native/schemas by \`bun scripts/docs.ts\`: do not edit.
 // oxlint-disable max-lines, typescript/array-type`;
 
 /** The response schemas as TypeScript types without imports. */
 export function apiTypes(): string {
-  return `${[HEAD, ...namedSchemas().map(declarationOf)].join("\n\n")}\n`;
+  return `${[HEAD, ...namedSchemas().map(declarationOf), responseTable()].join("\n\n")}\n`;
+}
+
+function responseTable(): string {
+  const rows = declaredRoutes().flatMap(({ method, path, responses }) => {
+    const types = Object.entries(responses).flatMap(([status, { content }]) => {
+      const schema = status.startsWith("2") ? content["application/json"]?.schema : undefined;
+      return schema === undefined ? [] : [typeOf(schema, "  ")];
+    });
+    return types.length === 0 ? [] : [`  readonly "${method} ${path}": ${[...new Set(types)].join(" | ")};\n`];
+  });
+  return `/** The JSON body of each route's success. */\nexport interface Responses {\n${rows.join("")}}`;
 }
 
 function declarationOf({ title = "", ...schema }: Schema): string {

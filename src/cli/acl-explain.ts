@@ -17,7 +17,7 @@ export async function explain(args: ParsedArgs): Promise<number> {
   });
   const body = await new Client(args).json("GET", `/acl/explain?${query.toString()}`);
   printResult(args, body, { text: wrap(linesOf(body).map(printable).join("\n")) });
-  return body["allowed"] === true ? 0 : 1;
+  return body.allowed ? 0 : 1;
 }
 
 function linesOf(body: Readonly<Record<string, unknown>>): readonly string[] {

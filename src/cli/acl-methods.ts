@@ -81,7 +81,7 @@ export async function dryRun(args: ParsedArgs): Promise<number> {
   const request = { auth_method: args.positionals[0], ...given };
   const body = await new Client(args).json("POST", "/acl/login/dry-run", request);
   printResult(args, body, { text: dryRunText(body) });
-  return body["allowed"] === true ? 0 : 1;
+  return body.allowed ? 0 : 1;
 }
 
 function dryRunText({ allowed, problem, subject, claims, fields, rules, grants }: Fields): string {

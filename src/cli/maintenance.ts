@@ -97,7 +97,7 @@ export async function machineMaintenance(args: ParsedArgs): Promise<number> {
   const machine = await client.json("GET", `/machines/${encodeURIComponent(args.positionals[0] ?? "")}`);
   const { name: node, last_instance_of: services } = machine;
   if (typeof node !== "string") throw new UsageError("NAME must be the name or address of a machine");
-  const isFiltered = machine["services_filtered"] === true;
+  const isFiltered = machine.services_filtered;
   // An instance that was registered through a server is on the node of its address, which the count makes apparent.
   const count = plural(listIn(machine, "instances").length, "service instance");
   // Servers before 0.4.0 do not report the services. An empty list that was filtered proves nothing.

@@ -2897,3 +2897,134 @@ export interface UpgradeStatus {
 
 /** A server-sent event, by its lines; `data` is JSON on one line. */
 export type WatchEvent = PutEvent | DeleteEvent | ResetEvent | EndEvent;
+
+/** The JSON body of each route's success. */
+export interface Responses {
+  readonly "GET /kv/{key}": KeyEntry | KeyVersions;
+  readonly "PUT /kv/{key}": KeyWritten | LockWritten | KeyReverted;
+  readonly "DELETE /kv/{key}": KeyDeleted | PrefixDeleted | HistoryErased;
+  readonly "GET /kv/txn": KeyEntry | KeyVersions;
+  readonly "PUT /kv/txn": KeyWritten | LockWritten | KeyReverted;
+  readonly "DELETE /kv/txn": KeyDeleted | PrefixDeleted | HistoryErased;
+  readonly "GET /kv": KeyEntry | KeyVersions;
+  readonly "PUT /kv": KeyWritten | LockWritten | KeyReverted;
+  readonly "DELETE /kv": KeyDeleted | PrefixDeleted | HistoryErased;
+  readonly "GET /kv/": KeyPage | KeyNamePage | KeyTreeLevel | KeyPreviewPage | KeySearch | KeySizes;
+  readonly "PUT /kv/": PrefixReverted;
+  readonly "DELETE /kv/": PrefixDeleted | HistoryErased;
+  readonly "POST /kv/txn": TransactionResult | TransactionPreview;
+  readonly "GET /changes": RecentChanges | ChangePage | ServiceKeyChanges | KeyDifferences | BriefKeyDifferences | CatalogDifferences | ChangeCounts | Outages;
+  readonly "PUT /register": Registered;
+  readonly "DELETE /deregister/{name}": Deregistered;
+  readonly "PUT /heartbeat/{name}": HeartbeatReceived;
+  readonly "GET /services/": ServiceList;
+  readonly "GET /services/{name}": Service;
+  readonly "PUT /services/{name}/maintenance": MaintenanceSet;
+  readonly "GET /health/service/{name}": ServiceHealth;
+  readonly "GET /health/checks": CheckList;
+  readonly "PUT /health/check/{id}": CheckUpdated;
+  readonly "GET /sessions": SessionList;
+  readonly "POST /sessions": Session;
+  readonly "GET /sessions/{id}": Session;
+  readonly "DELETE /sessions/{id}": SessionDestroyed;
+  readonly "PUT /sessions/{id}/renew": Session;
+  readonly "GET /health": Health;
+  readonly "GET /health/live": Liveness;
+  readonly "GET /health/ready": Readiness;
+  readonly "GET /cluster/status": ClusterStatus;
+  readonly "GET /cluster/leader": CurrentLeader;
+  readonly "GET /cluster/peers": PeerList;
+  readonly "GET /cluster/config": RaftConfiguration;
+  readonly "POST /cluster/snapshot": SnapshotTaken;
+  readonly "GET /find": InstanceSearch;
+  readonly "GET /cluster/attention": Attention;
+  readonly "GET /security": SecurityReport;
+  readonly "GET /cluster/servers": ServerOverview;
+  readonly "GET /cluster/backups": BackupList;
+  readonly "GET /cluster/times": IndexTimes;
+  readonly "GET /cluster/usage": ClusterUsage;
+  readonly "DELETE /cluster/leave/{id}": MemberRemoved;
+  readonly "POST /cluster/promote/{id}": MemberChanged;
+  readonly "POST /cluster/demote/{id}": MemberChanged;
+  readonly "POST /cluster/accept-size": SizeAccepted;
+  readonly "POST /cluster/transfer": LeadershipTransferred;
+  readonly "GET /machines": MachineList;
+  readonly "GET /machines/{name}": Machine;
+  readonly "DELETE /machines/{name}": MachineRemoved;
+  readonly "POST /cluster/join": MemberJoined;
+  readonly "POST /leave": MemberRemoved;
+  readonly "GET /cluster/health": ClusterHealth;
+  readonly "GET /cluster/autopilot": AutopilotConfiguration;
+  readonly "PUT /cluster/autopilot": AutopilotStored;
+  readonly "GET /cluster/autopilot/state": AutopilotState;
+  readonly "GET /cluster/upgrade": UpgradeStatus;
+  readonly "POST /cluster/upgrade/finalize": UpgradeFinalized;
+  readonly "POST /cluster/advance-index": IndexAdvanced;
+  readonly "PUT /snapshot": Restored | RestorePreview;
+  readonly "POST /backup/skip-restore": RestoreSkipped;
+  readonly "GET /backup/status": BackupStatus;
+  readonly "GET /datacenters": DatacenterList;
+  readonly "POST /datacenters/{name}/invitation": {
+    /** The other datacenter's name, in lower case. */
+    readonly name: string;
+    /** A secret, which works once. */
+    readonly invitation: string;
+    /** The end of its validity. */
+    readonly expires_at: string;
+    /** What may keep the link from working, or makes it insecure. */
+    readonly warnings: ReadonlyArray<string>;
+  };
+  readonly "POST /datacenters": {
+    /** A summary for operators; the wording may change. */
+    readonly message: string;
+    /** The other datacenter's name, in lower case. */
+    readonly name: string;
+    /** What may keep the link from working, or makes it insecure. */
+    readonly warnings: ReadonlyArray<string>;
+  };
+  readonly "DELETE /datacenters/{name}": {
+    /** A summary for operators; the wording may change. */
+    readonly message: string;
+    /** The other datacenter's name, in lower case. */
+    readonly name: string;
+    /** The prepared queries that lose a failover target. */
+    readonly warnings: ReadonlyArray<string>;
+  };
+  readonly "POST /acl/bootstrap": BootstrapToken;
+  readonly "GET /acl/tokens": TokenList;
+  readonly "POST /acl/tokens": TokenCreated;
+  readonly "GET /acl/tokens/self": Token | AnonymousToken;
+  readonly "GET /acl/tokens/{id}": Token;
+  readonly "PUT /acl/tokens/{id}": TokenChanged;
+  readonly "DELETE /acl/tokens/{id}": TokenChanged;
+  readonly "GET /acl/policies": PolicyList;
+  readonly "GET /acl/policies/{name}": Policy;
+  readonly "PUT /acl/policies/{name}": PolicyChanged;
+  readonly "DELETE /acl/policies/{name}": PolicyChanged;
+  readonly "GET /acl/roles": RoleList;
+  readonly "GET /acl/roles/{name}": Role;
+  readonly "PUT /acl/roles/{name}": RoleChanged;
+  readonly "DELETE /acl/roles/{name}": RoleChanged;
+  readonly "GET /acl/templated-policies": TemplatedPolicyList;
+  readonly "GET /acl/auth-methods": AuthMethodList;
+  readonly "GET /acl/auth-methods/{name}": AuthMethod;
+  readonly "PUT /acl/auth-methods/{name}": AuthMethodStored;
+  readonly "DELETE /acl/auth-methods/{name}": AuthMethodDeleted;
+  readonly "GET /acl/binding-rules": BindingRuleList;
+  readonly "POST /acl/binding-rules": BindingRule;
+  readonly "GET /acl/binding-rules/{id}": BindingRule;
+  readonly "PUT /acl/binding-rules/{id}": BindingRule;
+  readonly "DELETE /acl/binding-rules/{id}": BindingRuleDeleted;
+  readonly "POST /acl/login": TokenCreated;
+  readonly "POST /acl/login/dry-run": LoginDryRun;
+  readonly "POST /acl/logout": LoggedOut;
+  readonly "GET /acl/oidc/methods": SignInMethods;
+  readonly "POST /acl/oidc/auth-url": AuthUrl;
+  readonly "POST /acl/oidc/callback": TokenCreated;
+  readonly "POST /acl/oidc/device": DeviceAuthorization;
+  readonly "POST /acl/oidc/device/token": TokenCreated | DevicePending;
+  readonly "GET /acl/explain": Explanation;
+  readonly "GET /acl/may": Permissions;
+  readonly "POST /acl/preview": PolicyPreview;
+  readonly "GET /debug": DebugReport;
+}

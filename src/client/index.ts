@@ -1,5 +1,6 @@
 // The layer below the public API of `package.ts`, on which the command line is built.
 export { isValidToken, parseAddresses } from "./addresses.ts";
+export type * from "./api-types.ts";
 export { distinct, follow } from "./blocking-query.ts";
 export { ConnectionError, redirectAdvice } from "./connection-error.ts";
 export { ForeignResponseError, hasCode, isTransient, isTransientStatus, KonsulError } from "./errors.ts";
@@ -7,6 +8,6 @@ export { followEvents, type ServerEvent } from "./event-stream.ts";
 export { KeptSession, type SessionCalls } from "./kept-session.ts";
 export { followPrefix, keyPages } from "./key-pages.ts";
 export { Lock, type LockRequest } from "./lock.ts";
-export { errorOf, withQuery, type Reply } from "./reply.ts";
+export { asDeclared, errorOf, withQuery, type Reply } from "./reply.ts";
 export { mayBeApplied } from "./retry.ts";
 export { Transport, type AgentRequest } from "./transport.ts";

@@ -1,5 +1,6 @@
 import { shellWord } from "../../base/index.ts";
 import {
+  asDeclared,
   ConnectionError,
   errorOf,
   ForeignResponseError,
@@ -15,9 +16,10 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { connectionOf, type Connection } from "./connection.ts";
-import { toRecord } from "./json-record.ts";
+import { toFields, toRecord } from "./json-record.ts";
 import { CLUSTER_PROBE, LoginSender } from "./login-sender.ts";
 import { bypassProxyForLoopback } from "./proxy.ts";
+import type { ResponseOf } from "./response-of.ts";
 import { clusterOf, readLogins } from "./saved-logins.ts";
 import { noResponse } from "./unreachable.ts";
 
@@ -107,16 +109,16 @@ export class Client {
   }
 
   /** The successful response of `request`. */
-  async json(method: string, path: string, body?: unknown): Promise<Body> {
-    return bodyOf(await this.request(method, path, body));
+  async json<M extends string, P extends string>(method: M, path: P, body?: unknown): Promise<ResponseOf<M, P>> {
+    return asDeclared(bodyOf(await this.request(method, path, body)));
   }
 
   /** The successful response of `write`. */
-  async change(method: string, path: string, body?: unknown): Promise<Body> {
+  async change<M extends string, P extends string>(method: M, path: P, body?: unknown): Promise<ResponseOf<M, P>> {
     const response = await this.write(method, path, body);
     const changed = bodyOf(response);
     warnIfPending(response.headers);
-    return changed;
+    return asDeclared(changed);
   }
 
   /** A long response as it arrives, after the retries of `request`. `busyMs`: how long the agent works before. */
@@ -255,10 +257,10 @@ function bodyOf(response: ApiResponse): Body {
  * Reads from the leader, because only it is in contact with all servers. An agent forwards the request, but 0.1.0
  * returns its own partial view, so the leader is then called directly.
  */
-export async function getFromLeader(args: ParsedArgs, path: string): Promise<Readonly<Record<string, unknown>>> {
+export async function getFromLeader<P extends string>(args: ParsedArgs, path: P): Promise<ResponseOf<"GET", P>> {
   const client = new Client(args);
   const seen = await client.json("GET", path);
-  if (seen["partial"] !== true) return seen;
+  if (toFields(seen)["partial"] !== true) return seen;
   const found = await client.attempt("GET", "/cluster/leader");
   const address = toRecord(found.bytes)["http_address"];
   if (found.status !== 200 || typeof address !== "string") return seen;

@@ -1,5 +1,8 @@
 import { isObject } from "../../base/index.ts";
 
+/** A field of any member of a union. */
+type FieldOf<Body> = Body extends unknown ? keyof Body & string : never;
+
 /** Parses a JSON object. Any other text gives an empty one. */
 export function toRecord(bytes: Uint8Array): Readonly<Record<string, unknown>> {
   try {
@@ -17,7 +20,10 @@ export function toFields(value: unknown): Readonly<Record<string, unknown>> {
 }
 
 /** The objects in a field that is a list; none for any other value. */
-export function listIn(body: Readonly<Record<string, unknown>>, name: string): Readonly<Record<string, unknown>>[] {
+export function listIn<Body extends Readonly<Record<string, unknown>>>(
+  body: Body,
+  name: FieldOf<Body>,
+): Readonly<Record<string, unknown>>[] {
   const list = body[name];
   return Array.isArray(list) ? list.map(toFields) : [];
 }

@@ -190,7 +190,7 @@ export async function clusterHealth(args: ParsedArgs): Promise<number> {
     ...unhealthyMembers(body["nodes"]),
     ...brokenLinks(body).map((line) => `  ${line}`),
     ...(typeof body["advice"] === "string" ? [body["advice"]] : []),
-    ...(body["clocks_disagree"] === true ? ["The servers' clocks disagree: see konsul cluster status"] : []),
+    ...(body.clocks_disagree ? ["The servers' clocks disagree: see konsul cluster status"] : []),
   ];
   printResult(
     args,
@@ -198,7 +198,7 @@ export async function clusterHealth(args: ParsedArgs): Promise<number> {
     { text: aboutServers(lines, namedServers(body["nodes"])) },
   );
   // The exit code is about the present voters: one that is missing does not fail a script.
-  const arePresentHealthy = state === "degraded" && healthy === voters && body["clocks_disagree"] !== true;
+  const arePresentHealthy = state === "degraded" && healthy === voters && !body.clocks_disagree;
   return state === "healthy" || arePresentHealthy ? 0 : 1;
 }
 

@@ -1,6 +1,7 @@
 import { printable } from "../../base/index.ts";
+import { asDeclared, type ApplicationUsage, type ClusterUsage, type KeySizes } from "../../client/index.ts";
 import { Client, failure, isUnknownParameter } from "../agent-api/client.ts";
-import { listIn, toFields, toRecord } from "../agent-api/json-record.ts";
+import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
@@ -10,13 +11,15 @@ import { stdout } from "../terminal/standard-output.ts";
 import { watchScreen } from "../terminal/watch-screen.ts";
 import { wrap } from "../terminal/wrap.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
+type SortField = {
+  [F in keyof ApplicationUsage]: ApplicationUsage[F] extends number ? F : never;
+}[keyof ApplicationUsage];
 
 const REFRESH_MS = 2000;
 /** The rows of a screen that refreshes, which cannot scroll. */
 const SCREEN_ROWS = 18;
 const ROWS = { printed: 100, sorted: 1000 };
-const SORT_FIELDS: ReadonlyMap<string, string> = new Map([
+const SORT_FIELDS: ReadonlyMap<string, SortField> = new Map([
   ["requests", "requests_per_second"],
   ["sent", "sent_bytes_per_second"],
   ["written", "written_bytes_per_second"],
@@ -28,17 +31,17 @@ const REASONS: Readonly<Record<string, string>> = {
   unreachable: "does not respond",
   earlier_release: "runs a release before 0.8.0",
 };
-const COLUMNS: Readonly<Record<string, (row: Fields) => string>> = {
-  APPLICATION: (row) => text(row["name"]),
-  "REQUESTS/S": ({ requests_per_second: rate }) => Number(rate).toFixed(Number(rate) < 10 ? 1 : 0),
-  "SENT/S": (row) => size(row["sent_bytes_per_second"]),
-  "WRITTEN/S": (row) => size(row["written_bytes_per_second"]),
-  ADDED: (row) => size(row["added_bytes"]),
-  WATCHES: (row) => text(row["watches"]),
-  REJECTED: (row) => text(row["rejected"]),
-  MOSTLY: (row) => text(row["route"]),
-  FROM: (row) => text(row["host"]),
-  TOKEN: (row) => text(row["accessor_id"]),
+const COLUMNS: Readonly<Record<string, (row: ApplicationUsage) => string>> = {
+  APPLICATION: (row) => row.name,
+  "REQUESTS/S": ({ requests_per_second: rate }) => rate.toFixed(rate < 10 ? 1 : 0),
+  "SENT/S": (row) => size(row.sent_bytes_per_second),
+  "WRITTEN/S": (row) => size(row.written_bytes_per_second),
+  ADDED: (row) => size(row.added_bytes),
+  WATCHES: (row) => text(row.watches),
+  REJECTED: (row) => text(row.rejected),
+  MOSTLY: (row) => text(row.route),
+  FROM: (row) => text(row.host),
+  TOKEN: (row) => text(row.accessor_id),
 };
 /** TOKEN is not among them: it is what an operator needs to limit or delete a token. */
 const OPTIONAL_COLUMNS = ["MOSTLY", "FROM", "WRITTEN/S", "SENT/S", "ADDED", "WATCHES", "REJECTED"];
@@ -61,14 +64,15 @@ export async function top(args: ParsedArgs): Promise<number> {
   return printResult(args, usage, { text: `${wrap(stateLine(usage))}\n\n${usageTable(usage, sort)}` });
 }
 
-async function readUsage(client: Client, sortField: string | undefined, count: number): Promise<Fields> {
-  const usage = await read(client, `/cluster/usage?limit=${sortField === undefined ? count : ROWS.sorted}`);
+async function readUsage(client: Client, sortField: SortField | undefined, count: number): Promise<ClusterUsage> {
+  const limit = sortField === undefined ? count : ROWS.sorted;
+  const usage = asDeclared<ClusterUsage>(await read(client, `/cluster/usage?limit=${limit}`));
   if (sortField === undefined) return usage;
-  const sorted = listIn(usage, "applications").toSorted((a, b) => Number(b[sortField]) - Number(a[sortField]));
+  const sorted = usage.applications.toSorted((a, b) => b[sortField] - a[sortField]);
   return { ...usage, applications: sorted.slice(0, count) };
 }
 
-async function read(client: Client, path: string): Promise<Fields> {
+async function read(client: Client, path: string): Promise<unknown> {
   const response = await client.request("GET", path);
   if (response.status === 404 || isUnknownParameter(response))
     throw new CommandFailed("konsul top needs a server of release 0.8.0 or later");
@@ -76,23 +80,22 @@ async function read(client: Client, path: string): Promise<Fields> {
   return toRecord(response.bytes);
 }
 
-function stateLine(usage: Fields): string {
-  const state = toFields(usage["state"]);
-  const parts = listIn(state, "parts")
-    .filter(({ bytes }) => Number(bytes) >= Number(state["bytes"]) / 100)
-    .map(({ kind, bytes }) => `${text(kind).replaceAll("_", " ")} ${percent(bytes, state["bytes"])}`);
-  const used = `State: ${percent(state["bytes"], state["bytes_max"])} of ${size(state["bytes_max"])}`;
+function stateLine({ state }: ClusterUsage): string {
+  const parts = state.parts
+    .filter(({ bytes }) => bytes >= state.bytes / 100)
+    .map(({ kind, bytes }) => `${kind.replaceAll("_", " ")} ${percent(bytes, state.bytes)}`);
+  const used = `State: ${percent(state.bytes, state.bytes_max)} of ${size(state.bytes_max)}`;
   return printable(parts.length === 0 ? used : `${used}, of which ${parts.join(", ")}`);
 }
 
-function missingLines(usage: Fields): readonly string[] {
-  return listIn(usage, "missing").map(({ server, reason }) =>
-    printable(`Missing: the requests and watches of ${text(server)}, which ${REASONS[text(reason)] ?? "sent none"}`),
+function missingLines({ missing }: ClusterUsage): readonly string[] {
+  return missing.map(({ server, reason }) =>
+    printable(`Missing: the requests and watches of ${server}, which ${REASONS[reason] ?? "sent none"}`),
   );
 }
 
-function usageTable(usage: Fields, sort: string | undefined): string {
-  const rows = listIn(usage, "applications").map((row) => Object.values(COLUMNS).map((cellOf) => cellOf(row)));
+function usageTable({ applications }: ClusterUsage, sort: string | undefined): string {
+  const rows = applications.map((row) => Object.values(COLUMNS).map((cellOf) => cellOf(row)));
   const optional = OPTIONAL_COLUMNS.filter((name) => name.replace("/S", "").toLowerCase() !== sort);
   return table(Object.keys(COLUMNS), rows, { optional });
 }
@@ -101,24 +104,24 @@ function usageTable(usage: Fields, sort: string | undefined): string {
 async function topKeys(args: ParsedArgs): Promise<number> {
   if (args.has("sort")) throw new UsageError("--sort does not go with --keys");
   const [prefix = ""] = args.positionals;
-  const sizes = await read(new Client(args), `/kv/?sizes&readable&prefix=${encodeURIComponent(prefix)}`);
-  const rows = listIn(sizes, "prefixes").map(({ prefix: name, keys, bytes }) => [
-    text(name),
+  const path = `/kv/?sizes&readable&prefix=${encodeURIComponent(prefix)}`;
+  const sizes = asDeclared<KeySizes>(await read(new Client(args), path));
+  const rows = sizes.prefixes.map(({ prefix: name, keys, bytes }) => [
+    name,
     size(bytes),
-    percent(bytes, sizes["bytes"]),
+    percent(bytes, sizes.bytes),
     text(keys),
   ]);
   return printResult(args, sizes, {
     text: table(["PREFIX", "SIZE", "SHARE", "KEYS"], rows),
-    note: `${size(sizes["bytes"])} in ${plural(sizes["keys"], "readable key")}`,
+    note: `${size(sizes.bytes)} in ${plural(sizes.keys, "readable key")}`,
   });
 }
 
-function size(bytes: unknown): string {
-  const count = Number(bytes);
-  return count === 0 ? "0" : `${count < 0 ? "-" : ""}${sizeText(Math.abs(count))}`;
+function size(bytes: number): string {
+  return bytes === 0 ? "0" : `${bytes < 0 ? "-" : ""}${sizeText(Math.abs(bytes))}`;
 }
 
-function percent(part: unknown, whole: unknown): string {
-  return `${Math.floor((100 * Number(part)) / Math.max(1, Number(whole)))} %`;
+function percent(part: number, whole: number): string {
+  return `${Math.floor((100 * part) / Math.max(1, whole))} %`;
 }

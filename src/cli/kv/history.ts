@@ -1,4 +1,5 @@
 import { isObject, printable } from "../../base/index.ts";
+import { asDeclared, type ChangePage, type KeyDifferences } from "../../client/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -70,9 +71,9 @@ async function changes(args: ParsedArgs, prefix: string): Promise<number> {
   do {
     const query = new URLSearchParams({ prefix, limit: String(Math.min(CHANGES.page, limit + 1 - found.length)) });
     if (typeof until === "number") query.set("until", String(until));
-    const page = await client.json("GET", `/changes?kind=keys&${query.toString()}`);
-    for (const change of listIn(page, "changes")) found.push(change);
-    until = page["next"];
+    const page = asDeclared<ChangePage>(await client.json("GET", `/changes?kind=keys&${query.toString()}`));
+    for (const change of page.changes) found.push(change);
+    until = page.next;
   } while (typeof until === "number" && found.length <= limit);
   const [shown, more] = [found.slice(0, limit), found.length > limit];
   const json = { prefix, changes: shown, more };
@@ -125,11 +126,12 @@ export function sideOf(listed: unknown): Side {
 export async function* differencePages(client: Client, parameters: Record<string, string>): AsyncGenerator<Fields> {
   const query = new URLSearchParams({ differences: "true", limit: "1000", ...parameters });
   for (;;) {
-    const page = await client.json("GET", `/changes?${query.toString()}`);
+    const page = asDeclared<Readonly<KeyDifferences>>(await client.json("GET", `/changes?${query.toString()}`));
     yield page;
-    if (typeof page["next"] !== "string") return;
-    query.set("from", page["next"]);
-    for (const name of ["since", "until"]) query.set(name, String(page[name]));
+    if (page.next === undefined) return;
+    query.set("from", page.next);
+    query.set("since", String(page.since));
+    query.set("until", String(page.until));
   }
 }
 

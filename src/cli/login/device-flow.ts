@@ -19,8 +19,8 @@ export async function signInByDevice(
   const url = webUrlOf(started["verification_uri_complete"] ?? started["verification_uri"]);
   const code = printable(text(started["user_code"]));
   say.info(`To sign in, open this page on any device:\n\n  ${url.href}\n\nEnter or confirm the code ${code}`);
-  const deadline = Date.now() + Number(started["expires_in_ms"]);
-  let intervalMs = Number(started["interval_ms"]);
+  const deadline = Date.now() + started.expires_in_ms;
+  let intervalMs = started.interval_ms;
   while (Date.now() < deadline) {
     await Bun.sleep(intervalMs);
     const response = await poll(client, { auth_method: request.auth_method, device_code: started["device_code"] });

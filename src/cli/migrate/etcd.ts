@@ -70,7 +70,7 @@ async function exactPutsOrRemedy(
 /** 0: it cannot be read. */
 async function clusterVersionOf(agent: Client): Promise<number> {
   const status = await orRejection(agent.json("GET", "/cluster/upgrade"));
-  return status instanceof CommandFailed ? 0 : Number(status["cluster_version"]);
+  return status instanceof CommandFailed ? 0 : status.cluster_version;
 }
 
 /**
