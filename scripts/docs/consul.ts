@@ -13,7 +13,7 @@ export function consulCommands(): string {
   const byReason = Map.groupBy([...Object.entries(UNSUPPORTED), ...flags], ([, why]) => why);
   const rows = [...byReason].map(([why, found]) => [found.map(([name]) => code(name)).join(", "), why]);
   return blocks(
-    `These work: ${COMMANDS.map(({ name }) => code(name)).join(", ")}.`,
-    table(["refused, or without effect", "why, or what to use"], rows),
+    "All commands and flags work, except these:",
+    table(["Rejected, or without effect", "Why, or what to use"], rows),
   );
 }
