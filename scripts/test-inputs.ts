@@ -22,6 +22,9 @@ const READS = {
   variable: /(?<=process\.env(?:\.|\["))\w+/g,
 };
 
+/** Test code imports one of these to start an agent in its process, the executable, or a browser. */
+const STARTS_AGENTS = /from "(?:[./]*(?:src\/agent\/start-agent|(?:test\/)?executable)\.ts|playwright[^"]*)"/;
+
 interface Module {
   readonly code: string;
   /** The test code that the module names, to import, run or read it. */
@@ -66,8 +69,7 @@ export class Inputs {
 
   /** The hash of the inputs of these test files or programs. */
   hashOf(entries: readonly string[]): string {
-    const paths = new Set(entries);
-    for (const path of paths) for (const used of this.#moduleAt(path).uses) paths.add(used);
+    const paths = this.#withUsed(entries);
     const code = [...paths].map((path) => this.#moduleAt(path).code).join("\n");
     const tests = [...paths].filter((path) => TEST_FILE.test(path));
     const named = new Set(code.match(READS.variable));
@@ -81,6 +83,24 @@ export class Inputs {
       variables.map((pair) => pair.join("=")).toSorted(),
       (["manual", "allTests", "lastCommit"] as const).map((group) => READS[group].test(code) && this.#groups[group]),
     ]);
+  }
+
+  /** The test files that start agents or a browser, and are new or changed since the newest of these commits. Undefined: git lacks one. */
+  changedAgentTests(commits: readonly string[]): readonly string[] | undefined {
+    const { root } = this.#environment;
+    const [newest] = git(root, "log", "-z", "--no-walk", "--format=%H", ...commits, "--") ?? [];
+    if (newest === undefined) return undefined;
+    const changed = git(root, "diff", "-z", "--name-only", "--diff-filter=d", newest, "--") ?? [];
+    const untracked = git(root, "ls-files", "-z", "--others", "--exclude-standard") ?? [];
+    const startsAgents = (test: string): boolean =>
+      [...this.#withUsed([test])].some((path) => STARTS_AGENTS.test(this.#moduleAt(path).code));
+    return [...changed, ...untracked].filter((path) => TEST_FILE.test(path) && startsAgents(path));
+  }
+
+  #withUsed(entries: readonly string[]): ReadonlySet<string> {
+    const paths = new Set(entries);
+    for (const path of paths) for (const used of this.#moduleAt(path).uses) paths.add(used);
+    return paths;
   }
 
   #moduleAt(path: string): Module {

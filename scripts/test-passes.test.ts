@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
 import { requires } from "../test/requires.ts";
+import { Inputs } from "./test-inputs.ts";
 import { Passes } from "./test-passes.ts";
 
 const FILES = {
@@ -71,6 +72,24 @@ function repository() {
 }
 
 const withGit = test.if(requires("git"));
+
+withGit("--stress takes the new and changed tests that start agents or a browser, also through a helper", () => {
+  const { root, env, append, commit } = repository();
+  append("test/api/agent.ts", 'export { startAgent } from "../../src/agent/start-agent.ts";');
+  for (const name of ["same", "changed"]) append(`test/api/${name}.test.ts`, 'import "./agent.ts";');
+  commit();
+  append("test/api/changed.test.ts");
+  append("test/api/plain.test.ts");
+  append("test/ui/page.test.ts", 'export { chromium } from "playwright-core";');
+  append("test/e2e/process.test.ts", 'export { KONSUL } from "../executable.ts";');
+  const changedSince = (commits) => Inputs.read({ root, env }).changedAgentTests(commits);
+  expect(changedSince(["HEAD"])).toEqual([
+    "test/api/changed.test.ts",
+    "test/e2e/process.test.ts",
+    "test/ui/page.test.ts",
+  ]);
+  expect(changedSince(["0123abc"])).toBeUndefined();
+});
 
 withGit.each([
   ["test/timings.json", []],

@@ -1,8 +1,9 @@
 // Runs the parts of the test suite, and prints one closing line that counts real tests.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { PARTS, type Level } from "./parts.ts";
+import { Inputs } from "./test-inputs.ts";
 import { describeTime, filesOf, isAtOrBelow, type Environment, type Job } from "./test-part.ts";
 import { Passes } from "./test-passes.ts";
 import { runJobs, totalOf, type Result } from "./test-run.ts";
@@ -15,13 +16,14 @@ const LAST_FAILURES = join(root, ".cache", "test-failed.json");
 const CASE_VARIABLES = ["KONSUL_LONG", "FUZZ_FROM", "FUZZ_SEED", "KONSUL_LATE_FOLLOWERS"];
 
 const NAMES = PARTS.map(({ name }) => name);
-const USAGE = `scripts/test [--check | --all | --only PART,… | --failed | --stress PATH…] [FLAG…]
+const USAGE = `scripts/test [--check | --all | --only PART,… | --failed | --stress [PATH…]] [FLAG…]
   without a flag    format, types, and the quick tests, which are the same on every machine
   --check           format, types, lint and unit tests, as "bun run check"
   --all             every test, as on CI
   --only            these parts: ${NAMES.join(", ")}
   --failed          what failed in the last run, with the same seeds
-  --stress          these test files or directories, ${STRESS_RUNS} times, every second time beside a CPU load
+  --stress          these test files or directories, ${STRESS_RUNS} times, every second time beside a CPU load;
+                    without a path, those that start agents or a browser and have changed since the last release
   --runs N          with --stress: so many times
   --late-followers  with --stress: in-process followers and client agents apply each write 300 ms late
   --resume          leaves out the tests that have passed with the same inputs
@@ -79,8 +81,7 @@ function readOptions(): Options {
   // --only narrows a level, and the other choices exclude each other.
   if ([values.check, values.all ?? only, values.failed, values.stress].filter(Boolean).length > 1)
     throw new TypeError("Choose one of --check, --all, --only, --failed and --stress");
-  if (isStress !== positionals.length > 0)
-    throw new TypeError(isStress ? "--stress needs test files" : `Unexpected argument "${positionals[0]}"`);
+  if (!isStress && positionals.length > 0) throw new TypeError(`Unexpected argument "${positionals[0]}"`);
   if (!isStress && (values.runs ?? values["late-followers"]) !== undefined)
     throw new TypeError("--runs and --late-followers need --stress");
   if (!/^[1-9]\d*$/.test(values.runs ?? "1")) throw new TypeError("--runs needs a positive integer");
@@ -89,7 +90,9 @@ function readOptions(): Options {
     throw new TypeError("--resume does not go with --stress or --failed, which repeat tests");
   const level: Level = values.all === true ? "all" : values.check === true ? "check" : "standard";
   const parts = PARTS.filter(({ name, levels }) => only?.includes(name) ?? levels.includes(level));
-  const chosen = isStress ? jobsOfFiles(positionals) : parts.map((part) => ({ part }));
+  const chosen = isStress
+    ? jobsOfFiles(positionals.length > 0 ? positionals : changedAgentTests())
+    : parts.map((part) => ({ part }));
   const { jobs, variables } = values.failed === true ? lastFailures() : { jobs: chosen, variables: {} };
   return {
     jobs,
@@ -110,6 +113,16 @@ function readOptions(): Options {
 function exitWith(line: string): never {
   say(line);
   return process.exit(0);
+}
+
+function changedAgentTests(): readonly string[] {
+  // Each release has a directory of recordings, which is named by its commit.
+  const releases = readdirSync(join(root, "test/released")).filter((name) => /^[0-9a-f]{7,}$/.test(name));
+  const changed = Inputs.read({ root, env: process.env })?.changedAgentTests(releases);
+  if (changed === undefined)
+    throw new TypeError("--stress needs test files, or a clone with the history of the releases");
+  if (changed.length === 0) exitWith("No test that starts agents has changed since the last release");
+  return changed.map((path) => join(root, path));
 }
 
 /** Each file runs as in its part. */

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { apisOf } from "../../src/agent/compose-http.ts";
+import { followerHeader } from "../../src/agent/protocol/follower-origin.ts";
 import * as M from "../../src/api/etcd/messages.ts";
 import { skipsDetour } from "../../src/api/http/endpoint.ts";
 import { fromUtf8, utf8 } from "../../src/base/index.ts";
@@ -86,7 +87,7 @@ test("the leader serves each API and DNS, judges the token, and acts for the ser
   const audit = join(temporaryFolder(), "audit.log");
   const [recursorPort] = freePorts(1);
   await startAgent({ "dns.port": recursorPort, "dns.domain": "outside" });
-  const { token, admin, policy, call, createToken, etcd, hang, untilBehind, resolve } = await start(1, {
+  const { sick, token, admin, policy, call, createToken, etcd, hang, untilBehind, resolve } = await start(1, {
     "dns.recursors": [`127.0.0.1:${recursorPort}`],
     "audit.enabled": true,
     "audit.file": audit,
@@ -136,6 +137,15 @@ test("the leader serves each API and DNS, judges the token, and acts for the ser
   const secrets = etcd.stream("KV/RangeStream", [M.RangeRequest, M.RangeStreamResponse], () => undefined);
   secrets.send(key("secret"));
   expect(await secrets.ended).toMatchObject({ "grpc-status": "7" });
+
+  // A client cannot choose the address and node for which the leader acts.
+  const forged = followerHeader({ aclMode: "deny", node: "other", address: "192.0.2.1", waitedMs: 0, shownIndex: 0 });
+  const headers = { "x-konsul-token": created.SecretID, [forged[0]]: forged[1] };
+  expect((await sick.call("PUT /kv/forged", "1", headers)).status).toBe(200);
+  const ofForged = await until("it is audited", () => /.*"forged".*\n/.exec(readFileSync(audit, "utf8")));
+  expect(JSON.parse(ofForged[0]).address).toBe("127.0.0.1");
+  const own = (await sick.call("PUT /v1/session/create", { NodeChecks: [] }, headers)).body.ID;
+  expect((await call(`GET /v1/session/info/${own}`)).body[0].Node).toBe("sick");
 
   const large = "é".repeat(200_000);
   for (const at of [1, 2, 3]) expect((await call(`PUT /kv/large/${at}`, large)).status).toBe(200);
