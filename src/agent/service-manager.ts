@@ -1,5 +1,5 @@
 import { dlopen, FFIType, ptr } from "bun:ffi";
-import { repeat, type Clock } from "../base/index.ts";
+import { messageOf, repeat, type Clock } from "../base/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 
 /** Of Linux: `AF_UNIX`, `SOCK_DGRAM | SOCK_CLOEXEC`, `MSG_DONTWAIT | MSG_NOSIGNAL`, `CLOCK_MONOTONIC`. */
@@ -33,9 +33,8 @@ export function connectServiceManager(options: ServiceManagerOptions): ServiceMa
   if (address === "") return undefined;
   const bytes = socketAddress(address);
   const libc = bytes === undefined ? undefined : openLibc();
-  if (bytes !== undefined && libc !== undefined) return new ServiceManager(options, sender(libc, bytes), libc);
-  const why =
-    bytes === undefined ? "it is neither a path nor an abstract name (@…)" : "this system has no such sockets";
+  if (bytes !== undefined && typeof libc === "object") return new ServiceManager(options, sender(libc, bytes), libc);
+  const why = typeof libc === "string" ? libc : "it is neither a path nor an abstract name (@…)";
   options.logger.warn("The service manager is not told when this agent is ready", { NOTIFY_SOCKET: address, why });
   return undefined;
 }
@@ -111,9 +110,9 @@ function socketAddress(address: string): Uint8Array | undefined {
   );
 }
 
-type Libc = NonNullable<ReturnType<typeof openLibc>>;
+type Libc = Exclude<ReturnType<typeof openLibc>, string>;
 
-/** The runtime cannot send datagrams to Unix sockets. */
+/** The runtime cannot send datagrams to Unix sockets. A text says why the C library cannot either. */
 function openLibc() {
   const { i32, u64, ptr: pointer } = FFIType;
   for (const name of ["libc.so.6", `libc.musl-${process.arch === "x64" ? "x86_64" : "aarch64"}.so.1`]) {
@@ -123,11 +122,12 @@ function openLibc() {
         sendto: { args: [i32, pointer, u64, i32, pointer, i32], returns: FFIType.i64 },
         clock_gettime: { args: [i32, pointer], returns: i32 },
       }).symbols;
-    } catch {
-      // The next one, or another system.
+    } catch (cause) {
+      if (messageOf(cause).includes("JIT"))
+        return "the runtime has no JIT, which notifications need: remove MemoryDenyWriteExecute=yes from the unit, or set Type=exec";
     }
   }
-  return undefined;
+  return "this system has no such sockets";
 }
 
 function sender(libc: Libc, address: Uint8Array): Send {
