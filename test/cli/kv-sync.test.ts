@@ -317,6 +317,28 @@ test("--prune spares the keys of an empty directory at any depth, and names it",
   );
 });
 
+test("--check reports the keys of an emptied directory, but not those of a submodule", async () => {
+  const directories = ["flags", "cloned", "lib", "deep/a #b", "own/inner", "lib2"];
+  await konsul(
+    `kv sync ${tree({ a: "1", ...Object.fromEntries(directories.map((one) => [`${one}/x`, "1"])) })} mod --yes`,
+  );
+  const root = tree({
+    ".gitmodules":
+      '[submodule "flags"]\n\tpath = config/lib\r\n[submodule "b"]\n\tPath="config/deep/a #b"\n\tpath = flags\n',
+    "config/a": "1",
+    "config/cloned/.git": "",
+    "config/own/.gitmodules": '[submodule "c"]\n path = inner/ # comment\n',
+  });
+  for (const path of directories) mkdirSync(join(root, "config", path), { recursive: true });
+  const check = async (flags) => {
+    const { code, out } = await konsul(`kv sync ${root}/config mod --check --json${flags}`);
+    return [code, JSON.parse(out).differences.map(({ key }) => key)];
+  };
+  expect(await check(" --prune")).toEqual([1, ["mod/flags/x", "mod/lib2/x"]]);
+  expect(await check(" --prune --exclude flags --exclude lib2")).toEqual([0, []]);
+  expect(await check("")).toEqual([0, []]);
+});
+
 test("--prune deletes the keys of a directory that has only dot files or excluded ones", async () => {
   await konsul(`kv sync ${tree({ a: "1", "kept/x": "1", "module/x": "1", "docs/x": "1" })} bare --yes`);
   const root = tree({ a: "1", "kept/.gitkeep": "", "module/.git": "", "module/.gitignore": "", "docs/a.md": "1" });

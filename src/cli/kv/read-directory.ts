@@ -1,6 +1,6 @@
 // Paths are in the text form of keys, which keeps the bytes of a name that is not UTF-8.
 import { lstatSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { isAbsolute, join, normalize, relative } from "node:path";
+import { dirname, isAbsolute, join, normalize, relative } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { keyBytes, keyText, printable } from "../../base/index.ts";
 import { CommandFailed, readOrFail, UsageError } from "../errors.ts";
@@ -35,14 +35,14 @@ export interface Directory {
   /** The content of each file, by its relative path. */
   readonly files: ReadonlyMap<string, Buffer>;
   /** The directories that have no entry but `.git`. Any other one, such as `.gitkeep`, shows that it was checked out. */
-  readonly empty: ReadonlySet<string>;
+  readonly empty: ReadonlyMap<string, "submodule" | "emptied">;
 }
 
 /** Reads all but dot files and excluded ones. @throws CommandFailed unless it has read them all */
 export async function readDirectory(given: string, isExcluded: PathTest): Promise<Directory> {
   const root = realDirectory(given);
   const [files, visits] = [new Map<string, Buffer>(), new Map<string, number>()];
-  const empty = new Set<string>();
+  const empty = new Map<string, "submodule" | "emptied">();
   const visit = async (path: string, found: string, above: readonly string[]): Promise<void> => {
     const shown = printable(join(given, path));
     const real = readOrFail(shown, () => (lstatSync(pathBytes(found)).isSymbolicLink() ? realPath(found) : found));
@@ -64,7 +64,8 @@ export async function readDirectory(given: string, isExcluded: PathTest): Promis
     if (visitCount > VISITS_MAX) throw rejected(shown, `is reached by more than ${VISITS_MAX} paths of symbolic links`);
     visits.set(real, visitCount);
     const entries = readOrFail(shown, () => readdirSync(pathBytes(real), "buffer")).map(keyText);
-    if (entries.every((name) => name === ".git")) empty.add(path);
+    if (entries.every((name) => name === ".git"))
+      empty.set(path, entries.length > 0 || isSubmodule(real) ? "submodule" : "emptied");
     const names = entries.filter((name) => !name.startsWith(".") && !isExcluded(join(path, name)));
     for (const name of names.toSorted()) await visit(join(path, name), join(real, name), [...above, real]);
   };
@@ -73,6 +74,26 @@ export async function readDirectory(given: string, isExcluded: PathTest): Promis
     async () => visit("", root, []),
   );
   return { files, empty };
+}
+
+/** Whether a `.gitmodules` above this real path names it. The repository's root may be above DIR. */
+function isSubmodule(directory: string): boolean {
+  for (let above = dirname(directory); ; above = dirname(above)) {
+    if (submodulePaths(above).some((path) => join(above, path, ".") === directory)) return true;
+    if (above === dirname(above)) return false;
+  }
+}
+
+function submodulePaths(directory: string): readonly string[] {
+  const file = pathBytes(join(directory, ".gitmodules"));
+  try {
+    // Like Git, this follows no link, which a repository could aim at a device.
+    if (!lstatSync(file).isFile()) return [];
+    const lines = keyText(readFileSync(file)).matchAll(/^\s*path\s*=[ \t]*(?:"((?:\\.|[^"\\])*)"|([^#;\r\n]*))/gim);
+    return Array.from(lines, ([, quoted, plain = ""]) => (quoted ?? plain.trimEnd()).replaceAll(/\\(.)/g, "$1"));
+  } catch {
+    return [];
+  }
 }
 
 function realPath(path: string): string {

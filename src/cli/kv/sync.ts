@@ -28,7 +28,7 @@ export async function sync(args: ParsedArgs): Promise<number> {
   const isExcluded = exclusionOf(args.all("exclude"));
   const current = await readFileKeys(client, prefix, args.has("exclude") ? isExcluded : undefined);
   const found = await readDirectory(directory, isExcluded);
-  const { plan, blocked, notes } = await planSync(args, prefix, found, current);
+  const { plan, unwritable, notes } = await planSync(args, prefix, found, current);
   if (found.files.size === 0 && (plan.steps.length > 0 || plan.skipped.some(({ reason }) => reason === EMPTY)))
     throw new CommandFailed(
       `Nothing was changed, as ${directory} has no files. To delete all keys, use konsul kv delete --recurse`,
@@ -40,7 +40,7 @@ export async function sync(args: ParsedArgs): Promise<number> {
     change.report(client, { prefix, synced: change.keyCount, ...fields }, [...notes, ...more]);
   const show = async (): Promise<unknown> => showDifferences(args, client, plan.steps, current.keys);
   if (args.has("check")) {
-    const [drift, keys] = [[...plan.steps, ...blocked], new Map([...current.keys, ...current.leftAlone])];
+    const [drift, keys] = [[...plan.steps, ...unwritable], new Map([...current.keys, ...current.leftAlone])];
     await report(writer.preview(), { differences: await showDifferences(args, client, drift, keys) });
     return drift.length === 0 ? 0 : 1;
   }
@@ -70,13 +70,13 @@ export async function sync(args: ParsedArgs): Promise<number> {
   );
 }
 
-/** The files are restored like a backup, and then the deletions are narrowed. `blocked`: writes to skipped keys. */
+/** The files are restored like a backup, and then the deletions are narrowed. `unwritable`: drift of skipped keys. */
 async function planSync(
   args: ParsedArgs,
   prefix: string,
   { files, empty }: Directory,
   { keys, parents, skipped, leftAlone }: FileKeys,
-): Promise<{ readonly plan: RestorePlan; readonly blocked: readonly KeyStep[]; readonly notes: readonly string[] }> {
+): Promise<{ readonly plan: RestorePlan; readonly unwritable: readonly KeyStep[]; readonly notes: readonly string[] }> {
   const all = Array.from(files, ([path, content]) => {
     const key = prefix + path;
     const value = args.has("trim-newline") ? withoutFinalNewline(content) : content;
@@ -101,6 +101,9 @@ async function planSync(
   const spared = extra.flatMap(({ key }) => sparedKey(args, key, key.slice(prefix.length), empty) ?? []);
   const sparedKeys = new Set(spared.map(({ key }) => key));
   const pruned = extra.filter(({ key }) => !sparedKeys.has(key));
+  const emptied = extra.filter(({ key }) =>
+    directoriesOf(key.slice(prefix.length)).some((one) => empty.get(one) === "emptied"),
+  );
   const notes = [
     ...namedNote("Skipped keys that differ from their files", blocked),
     ...namedNote("Only --prune deletes the keys without a file", args.has("prune") ? [] : pruned),
@@ -112,13 +115,13 @@ async function planSync(
       skipped: [...skipped, ...kept, ...(args.has("prune") ? spared : [])],
       unchanged,
     },
-    blocked,
+    unwritable: [...blocked, ...(args.has("prune") ? emptied : [])],
     notes,
   };
 }
 
-/** Git stores no empty directory, so one that exists was not removed: its content is missing. */
-function sparedKey(args: ParsedArgs, key: string, path: string, empty: ReadonlySet<string>): Skipped | undefined {
+/** Git stores no empty directory, so one that exists was not removed: its content may only be missing. */
+function sparedKey(args: ParsedArgs, key: string, path: string, empty: Directory["empty"]): Skipped | undefined {
   const found = directoriesOf(path).find((one) => empty.has(one));
   if (found === undefined) return undefined;
   const directory = join(args.positionals[0] ?? "", found);
