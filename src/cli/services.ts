@@ -9,7 +9,7 @@ import { UsageError } from "./errors.ts";
 import { changesBeforeFailure } from "./failure-changes.ts";
 import { say } from "./terminal/messages.ts";
 import { namesText, plural, printResult, rowsOf, table, text } from "./terminal/output.ts";
-import { confirmOrCancel, shouldPrompt } from "./terminal/prompt.ts";
+import { confirmOrCancel, isSessionLeader, shouldPrompt } from "./terminal/prompt.ts";
 
 const NODES_TIMEOUT_MS = 3000;
 
@@ -149,7 +149,8 @@ function checksOf(args: ParsedArgs): readonly Readonly<Record<string, string>>[]
 export async function deregister(args: ParsedArgs): Promise<number> {
   const [name = ""] = args.positionals;
   const client = new Client(args);
-  if (!args.has("id") && shouldPrompt(args)) await confirmSeveral(client, args);
+  // Deployment scripts run this through `ssh -t`, where nobody would answer.
+  if (!args.has("id") && shouldPrompt(args) && !isSessionLeader()) await confirmSeveral(client, args);
   const plain = instancePath(args, "deregister");
   let response = await client.write("DELETE", args.has("json") ? plain : instancePath(args, "deregister", "detail"));
   if (isUnknownParameter(response)) response = await client.write("DELETE", plain);

@@ -338,28 +338,36 @@ test("the instance of an agent that is down is not spared, and can move to a ser
   expect((await instancesOf("orphan")).filter((one) => one.endsWith("passing"))).toHaveLength(1);
 });
 
-test.if(requires("script"))("on a terminal, it asks before it removes several", async () => {
-  const { secret, register, listed } = await team("feed", ["register", "deregister"]);
-  await register([a, b]);
-  await register([server], { id: "external" });
-  const answering = async (typed: string) => {
-    const child = Bun.spawn(["script", "-qec", `exec ${KONSUL} service deregister feed`, "/dev/null"], {
-      env: { PATH: process.env["PATH"] ?? "", KONSUL_HTTP_ADDR: b.url, KONSUL_TOKEN: secret },
-      stdin: "pipe",
-    });
-    let shown = "";
-    for await (const chunk of child.stdout) {
-      const wasAsked = shown.includes("[y/N]");
-      shown += new TextDecoder().decode(chunk);
-      if (!wasAsked && shown.includes("[y/N]")) await child.stdin.write(typed);
-    }
-    return shown;
-  };
-  expect(await answering("n\n")).toContain("instance feed@b of feed on b\r\nDeregister these 2 instances?");
-  expect(await listed()).toHaveLength(3);
-  await answering("y\n");
-  expect(await listed()).toEqual(["a passing"]);
-});
+test.if(requires("script"))(
+  "in an interactive shell it asks before it removes several, but not under ssh -t",
+  async () => {
+    const { secret, register, listed } = await team("feed", ["register", "deregister"]);
+    await register([a, b]);
+    await register([server], { id: "external" });
+    // With job control, as in an interactive shell, the command leads a process group but no session.
+    const answering = async (typed: string, line = `set -m; ${KONSUL} service deregister feed; exit`) => {
+      const child = Bun.spawn(["script", "-qec", line, "/dev/null"], {
+        env: { PATH: process.env["PATH"] ?? "", KONSUL_HTTP_ADDR: b.url, KONSUL_TOKEN: secret },
+        stdin: "pipe",
+      });
+      let shown = "";
+      for await (const chunk of child.stdout) {
+        const wasAsked = shown.includes("[y/N]");
+        shown += new TextDecoder().decode(chunk);
+        if (!wasAsked && shown.includes("[y/N]")) await child.stdin.write(typed);
+      }
+      return shown;
+    };
+    expect(await answering("n\n")).toContain("instance feed@b of feed on b\r\nDeregister these 2 instances?");
+    expect(await listed()).toHaveLength(3);
+    await answering("y\n");
+    expect(await listed()).toEqual(["a passing"]);
+    await register([b]);
+    await register([server], { id: "external" });
+    expect(await answering("n\n", `exec ${KONSUL} service deregister feed`)).not.toContain("[y/N]");
+    expect(await listed()).toEqual(["a passing"]);
+  },
+);
 
 test("a wait for the own instance counts neither another host's, nor a result from before the registration", async () => {
   const { run, register } = await team("site");

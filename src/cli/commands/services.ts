@@ -64,7 +64,7 @@ export const SERVICE_COMMANDS: readonly Command[] = [
     positionals: [SERVICE],
     flags: [
       { name: "id", value: "ID", help: "only this instance; ID@NODE names that of another client agent" },
-      { name: "yes", help: "on a terminal, do not ask before deregistering several instances" },
+      { name: "yes", help: "in an interactive shell, do not ask before deregistering several instances" },
     ],
     note: "Without --id, a client agent spares the instances of other running client agents.",
     meansOwnAgent: () => true,

@@ -9,21 +9,27 @@ import { wrap } from "./wrap.ts";
 export function shouldPrompt(args: ParsedArgs): boolean {
   const isTerminal = process.stdin.isTTY && stdout.isTerminal && stderr.isTerminal;
   const isCi = !["", "0", "false"].includes(process.env["CI"] ?? "");
-  return isTerminal && !isCi && !args.has("yes") && !args.has("dry-run") && isGroupLeader();
+  return isTerminal && !isCi && !args.has("yes") && !args.has("dry-run") && (ownLeadership()?.ofGroup ?? true);
 }
 
-/** An interactive shell gives each command a process group of its own, and a script does not. True if unknown. */
-function isGroupLeader(): boolean {
+/** The only command on a terminal leads its session, as under `ssh -t` and `docker exec -it`. */
+export function isSessionLeader(): boolean {
+  return ownLeadership()?.ofSession ?? false;
+}
+
+/** An interactive shell gives each command a process group of its own, and a script does not. Undefined if unknown. */
+function ownLeadership(): { readonly ofGroup: boolean; readonly ofSession: boolean } | undefined {
   try {
-    const group =
-      process.platform === "linux"
-        ? /.*\) \S+ \d+ (\d+)/s.exec(readFileSync("/proc/self/stat", "utf8"))?.[1]
-        : Bun.spawnSync(["ps", "-o", "pgid=", "-p", String(process.pid)])
-            .stdout.toString()
-            .trim();
-    return group === undefined || group === "" || Number(group) === process.pid;
+    if (process.platform === "linux") {
+      const [, group, session] = /.*\) \S+ \d+ (\d+) (\d+)/s.exec(readFileSync("/proc/self/stat", "utf8")) ?? [];
+      if (group === undefined) return undefined;
+      return { ofGroup: Number(group) === process.pid, ofSession: Number(session) === process.pid };
+    }
+    const listed = Bun.spawnSync(["ps", "-o", "pgid=", "-o", "stat=", "-p", String(process.pid)]).stdout.toString();
+    const [, group, state = ""] = /(\d+) +(\S+)/.exec(listed) ?? [];
+    return group === undefined ? undefined : { ofGroup: Number(group) === process.pid, ofSession: state.includes("s") };
   } catch {
-    return true;
+    return undefined;
   }
 }
 
