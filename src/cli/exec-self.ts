@@ -1,9 +1,8 @@
 import { CString, dlopen, FFIType, read } from "bun:ffi";
-import { readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
+import { readFileSync, realpathSync } from "node:fs";
 
 /** Constants of Linux. */
 const [AT_EXECFN, F_SETFD, FD_CLOEXEC] = [31, 2, 1];
-const [SIGPIPE, SIGXFSZ, SIG_DFL] = [13, 25, 0];
 
 /** A command that was not started, with the exit code that a shell gives it. */
 export interface ExecFailure {
@@ -27,14 +26,14 @@ type Libc = ReturnType<typeof openLibc>;
  * `process.execve` would close inherited descriptors, such as that of `--config <(…)`, and rewrite variables that are
  * not UTF-8.
  */
-export function execSelf(variables: Readonly<Record<string, string>>): void {
+export function execSelf(variables: Readonly<Record<string, string>>, descriptors: readonly number[]): void {
   const libc = openLibc();
   // The kernel names a process after the path that started it, which may be the symbolic link `consul`.
   const path = libc.getauxval(AT_EXECFN);
   if (path === null || realpathSync(new CString(path)) !== process.execPath) return;
   const argv = argumentVector(libc, 0);
   for (const [name, value] of Object.entries(variables)) libc.setenv(cString(name), cString(value), 1);
-  withInherited(libc, inheritedDescriptors(), () => libc.execv(path, argv));
+  withInherited(libc, descriptors, () => libc.execv(path, argv));
 }
 
 /**
@@ -49,20 +48,27 @@ export function execCommand(
   const libc = openLibc();
   const argv = argumentVector(libc, -wordCount);
   for (const [name, value] of variables) libc.setenv(cString(name), cString(value.toString("latin1")), 0);
-  // The runtime ignores these, which an exec would pass on. Those that the caller ignores, as nohup does, stay ignored.
-  for (const signal of [SIGPIPE, SIGXFSZ]) libc.signal(signal, SIG_DFL);
   // oxlint-disable-next-line no-underscore-dangle -- the C library's name
   const errnoAt = libc.__errno_location();
   const errno = withInherited(libc, descriptors, () => {
     libc.execvp(argv[0] ?? 0n, argv);
     return errnoAt === null ? 0 : read.i32(errnoAt);
   });
-  return FAILURES.get(errno) ?? { code: 126, reason: String(libc.strerror(errno)) };
+  return execFailure(errno, String(libc.strerror(errno)));
 }
 
-/** The descriptors that the caller has passed, beyond the standard ones. Call this before anything is opened. */
-export function inheritedDescriptors(): readonly number[] {
-  return readdirSync("/proc/self/fd").map(Number).filter(isInherited);
+/** `bun:ffi` needs the JIT, which a hardened unit forbids. */
+export function canCallLibc(): boolean {
+  try {
+    openLibc();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export function execFailure(errno: number, reason: string): ExecFailure {
+  return FAILURES.get(errno) ?? { code: 126, reason };
 }
 
 /** The words of this process's command line, from this position. */
@@ -81,16 +87,6 @@ function withInherited<T>(libc: Libc, descriptors: readonly number[], exec: () =
   return result;
 }
 
-/** So far, the runtime has opened only its event loop and files about this process. */
-function isInherited(descriptor: number): boolean {
-  try {
-    return descriptor > 2 && !/^(?:anon_inode:|\/proc\/)/.test(readlinkSync(`/proc/self/fd/${descriptor}`));
-  } catch {
-    // The descriptor of the listing itself.
-    return false;
-  }
-}
-
 function cString(bytes: string): Buffer {
   return Buffer.from(`${bytes}\0`, "latin1");
 }
@@ -105,7 +101,6 @@ function openLibc() {
     fcntl: { args: [i32, i32, i32], returns: i32 },
     execv: { args: [pointer, pointer], returns: i32 },
     execvp: { args: [u64, pointer], returns: i32 },
-    signal: { args: [i32, u64], returns: u64 },
     strerror: { args: [i32], returns: FFIType.cstring },
     __errno_location: { args: [], returns: pointer },
   }).symbols;

@@ -39,5 +39,6 @@ export { signInByBrowser } from "./login/browser-flow.ts";
 export { writePrivateFile } from "./login/private-file.ts";
 export { writeNewFiles } from "./new-files.ts";
 export { fileTimestamp, writeBundle } from "./operations/support-bundle.ts";
+export { NO_INHERITANCE, readInheritance, spawnCommand, type SpawnOptions } from "./processes/inheritance.ts";
 export { isStandardOutput, replaceFile, writeVerified } from "./verified-file.ts";
 export { onTerminal, stderr, stdout } from "./terminal/standard-output.ts";

@@ -74,9 +74,9 @@ test.each([
   [{ "db/host": "a", "db-host": "b" }, "db/host and the key"],
   [{ "ld/preload": "a" }, "ld/preload would set LD_PRELOAD"],
   [{ bash_env: "a" }, "bash_env would set BASH_ENV"],
-  [{ path: "a" }, "path would set PATH"],
+  [{ home: "a" }, "home would set HOME"],
   [{ "node.options": "a" }, "node.options would set NODE_OPTIONS"],
-  [{ "konsul/http-addr": "a" }, "konsul/http-addr would set KONSUL_HTTP_ADDR"],
+  [{ "konsul/token": "a" }, "konsul/token would set KONSUL_TOKEN"],
   [{ columns: "a" }, "columns would set COLUMNS"],
   [{ nul: "a\0b" }, "nul has a NUL byte"],
   [{ big: "x".repeat(128 * 1024 - 4) }, "big is too long"],
@@ -93,6 +93,43 @@ test.each([
       out: "",
       problems: expect.stringContaining(`The key ${prefix}${message}`),
     });
+});
+
+test("a variable that hides a key with another value is named, without the values", async () => {
+  await put("hidden/", {
+    "base/same": "old",
+    "prod/same": "1",
+    "prod/db/host": "secret",
+    "prod/path": "x",
+    "prod/b": "2",
+  });
+  const environment = { SAME: "1", DB_HOST: "other" };
+  for (const [command, out] of [
+    ["", "export B='2'\n"],
+    [" -- printenv DB_HOST", "other\n"],
+  ])
+    expect(await env(`hidden/base hidden/prod${command}`.split(" "), { environment })).toMatchObject({
+      code: 0,
+      out,
+      problems: expect.stringMatching(/^[^\n]*hide keys with other values: DB_HOST, PATH\n$/),
+    });
+});
+
+test("--allow permits the reserved names that match, and --allow-empty the layer that it names", async () => {
+  await put("allow/", { "base/ld/host-port": "9090", "base/uid": "7", "prod/": "" });
+  const allowed = "allow/base --allow LD_HOST_* --allow UID";
+  for (const [line, code, text] of [
+    ["allow/base", 1, "--allow LD_HOST_PORT"],
+    ["allow/base --allow LD_*", 1, "--allow UID"],
+    [`${allowed} -- printenv LD_HOST_PORT UID`, 0, "9090\n7\n"],
+    [`${allowed} allow/prod`, 1, "--allow-empty allow/prod/"],
+    [`${allowed} allow/prod allow/none/ --allow-empty allow/prod/`, 1, "--allow-empty allow/none/"],
+    [`${allowed} allow/prod allow/none/ --allow-empty allow/prod/ --allow-empty allow/none`, 0, "export UID='7'"],
+    [`${allowed} --allow-empty allow/prod/`, 2, "names none of the prefixes"],
+  ]) {
+    const result = await env(line.split(" "));
+    expect(result).toMatchObject({ code, [code === 0 ? "out" : "problems"]: expect.stringContaining(text) });
+  }
 });
 
 test("a prefix without keys or with too many, and a missing command, are errors", async () => {

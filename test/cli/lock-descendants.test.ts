@@ -1,6 +1,7 @@
 import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, spyOn, test } from "bun:test";
+import { NO_INHERITANCE } from "../../src/cli/processes/inheritance.ts";
 import { newLimitMark } from "../../src/cli/processes/limit-mark.ts";
 import * as processList from "../../src/cli/processes/process-list.ts";
 import { spawnTree } from "../../src/cli/processes/process-tree.ts";
@@ -138,7 +139,11 @@ test.if(hasTools && requires("bash"))(
 );
 
 test.if(hasTools)("a process that cannot be signalled is named", async () => {
-  const { child, tree } = spawnTree(["sleep", "300"], { limit: newLimitMark() }, { stdin: "ignore" });
+  const { child, tree } = spawnTree(
+    ["sleep", "300"],
+    { limit: newLimitMark() },
+    { stdin: "ignore", inheritance: NO_INHERITANCE },
+  );
   const kill = spyOn(process, "kill").mockImplementation(() => true);
   const survivors = await tree.stop({ graceMs: 0 }).finally(() => kill.mockRestore());
   child.kill();
@@ -146,7 +151,11 @@ test.if(hasTools)("a process that cannot be signalled is named", async () => {
 });
 
 test.if(hasTools)("a command that /proc hides is stopped", async () => {
-  const { child, tree } = spawnTree(["sleep", "300"], { limit: newLimitMark() }, { stdin: "ignore" });
+  const { child, tree } = spawnTree(
+    ["sleep", "300"],
+    { limit: newLimitMark() },
+    { stdin: "ignore", inheritance: NO_INHERITANCE },
+  );
   const hidden = spyOn(processList, "procFile").mockReturnValue("");
   await tree.stop({ graceMs: 60_000 }).finally(() => hidden.mockRestore());
   child.kill("SIGKILL");

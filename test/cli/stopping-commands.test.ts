@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, spyOn, test } from "bun:test";
+import { NO_INHERITANCE } from "../../src/cli/processes/inheritance.ts";
 import { newLimitMark, withLimitMark } from "../../src/cli/processes/limit-mark.ts";
 import { procFile, runningProcess } from "../../src/cli/processes/process-list.ts";
 import { ProcessTree, spawnTree } from "../../src/cli/processes/process-tree.ts";
@@ -73,7 +74,7 @@ test.if(hasTools)("an orphan with the variable is stopped, but not the others wi
   const { child, tree } = spawnTree(
     ["sleep", "300"],
     { limit: newLimitMark(), variable: "X=held" },
-    { stdin: "ignore" },
+    { stdin: "ignore", inheritance: NO_INHERITANCE },
   );
   const foreign = newLimitMark();
   const start = (X: string) =>

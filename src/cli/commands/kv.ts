@@ -152,8 +152,17 @@ export const KV_COMMANDS: readonly Command[] = [
         isRepeatable: true,
       },
     ],
-    flags: [CONSISTENT_FLAG],
-    note: "A variable that is already set wins. Nothing is run or printed if a prefix has no keys, two keys give one name, or a key would set a variable such as PATH or LD_PRELOAD.",
+    flags: [
+      CONSISTENT_FLAG,
+      {
+        name: "allow",
+        value: "GLOB",
+        help: "let keys set the reserved variables that match, such as UID or 'LD_HOST_*'",
+        isRepeatable: true,
+      },
+      { name: "allow-empty", value: "PREFIX", help: "this one of the prefixes may have no keys", isRepeatable: true },
+    ],
+    note: "A variable that is already set wins, and a warning names it if its key has another value. By default, nothing is run or printed if a prefix has no keys, two keys give one name, or a key would set a variable such as PATH or LD_PRELOAD.",
     load: async () => (await import("../kv/env.ts")).env,
   }),
   agentCommand("kv import", "Write keys from JSON lines, or from a Consul export", {

@@ -2,6 +2,7 @@ import { parseDuration } from "../../base/index.ts";
 import {
   CommandFailed,
   KeptSession,
+  readInheritance,
   RETRY_MS,
   retryUntilLeader,
   runUnderLock,
@@ -59,6 +60,7 @@ async function runLocked(client: ConsulClient, args: Args): Promise<number> {
   const limit = Number(args.one("n") ?? "1");
   if (limit < 1) throw new UsageError("Lock holder limit must be positive");
   const line = childArgv(args, command);
+  const inheritance = readInheritance();
   const deadline = deadlineOf(args);
   const say = args.has("verbose") ? out : () => undefined;
   const name = args.one("name") ?? `Consul lock for '${command.join(" ")}' at '${prefix}'`;
@@ -76,7 +78,7 @@ async function runLocked(client: ConsulClient, args: Args): Promise<number> {
       say("Starting handler");
       const untilTaken = async (held: LockedCommand): Promise<string> =>
         untilTakenAway(lock, held, retries === undefined ? Infinity : Number(retries));
-      const held = { key: lock.key, session, times: TIMES, untilTakenAway: untilTaken, hasInput };
+      const held = { key: lock.key, session, times: TIMES, untilTakenAway: untilTaken, hasInput, inheritance };
       const code = await runUnderLock(line, { CONSUL_LOCK_HELD: "true" }, held);
       if (code !== 0) printError(`Error running handler: exit status ${code}`);
       say("Child terminated, releasing lock");

@@ -1,5 +1,13 @@
 import { isObject, messageOf, truthOf } from "../../base/index.ts";
-import { CommandFailed, keyPath, UsageError, type ConsulResponse } from "../index.ts";
+import {
+  CommandFailed,
+  keyPath,
+  NO_INHERITANCE,
+  spawnCommand,
+  UsageError,
+  type ConsulResponse,
+  type SpawnOptions,
+} from "../index.ts";
 import { string, strings, type Flags } from "./declaration.ts";
 import { normalizeKey } from "./key.ts";
 import type { Args } from "./args.ts";
@@ -138,17 +146,17 @@ export async function* watchUpdates(
   }
 }
 
-/** Runs a handler with the data on standard input, and returns its exit code. `end` aborts it. @throws CommandFailed */
+/** Runs a handler with the data on standard input, and returns its exit code. @throws CommandFailed */
 export async function runHandler(
   line: readonly string[],
   { data, index }: WatchUpdate,
-  end?: AbortSignal,
+  options: Pick<SpawnOptions, "inheritance" | "signal"> = { inheritance: NO_INHERITANCE },
 ): Promise<number> {
   try {
-    const child = Bun.spawn([...line], {
-      env: { ...process.env, CONSUL_INDEX: index },
-      stdio: [new Blob([`${data}\n`]), "inherit", "inherit"],
-      ...(end === undefined ? {} : { signal: end }),
+    const child = spawnCommand(line, {
+      ...options,
+      variables: { CONSUL_INDEX: index },
+      stdin: new Blob([`${data}\n`]),
     });
     return await child.exited;
   } catch (cause) {

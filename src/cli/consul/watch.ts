@@ -1,4 +1,4 @@
-import { RETRY_MS, unlessUnreachable, type ConsulClient } from "../index.ts";
+import { readInheritance, RETRY_MS, unlessUnreachable, type ConsulClient } from "../index.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Command } from "./declaration.ts";
 import { out, printError } from "./output.ts";
@@ -25,6 +25,7 @@ async function watch(client: ConsulClient, args: Args): Promise<number> {
     return 0;
   }
   const line = childArgv(args, args.positionals);
+  const inheritance = readInheritance();
   const end = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM"])
     process.once(signal, () => {
@@ -41,7 +42,7 @@ async function watch(client: ConsulClient, args: Args): Promise<number> {
     return response;
   });
   for await (const one of updates) {
-    const code = await runHandler(line, one, end.signal);
+    const code = await runHandler(line, one, { inheritance, signal: end.signal });
     if (code === 0) continue;
     printError(`Error executing handler: exit status ${code}`);
     return 1;

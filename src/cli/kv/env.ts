@@ -1,8 +1,9 @@
-import { printable } from "../../base/index.ts";
+import { printable, shellWord } from "../../base/index.ts";
 import { keyPages, KonsulError } from "../../client/index.ts";
 import { Client, withCommandErrors } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
+import { readInheritance, replaceByCommand } from "../processes/inheritance.ts";
 import { say } from "../terminal/messages.ts";
 import { print, printResult } from "../terminal/output.ts";
 import { stdout, write } from "../terminal/standard-output.ts";
@@ -19,7 +20,11 @@ const ATTEMPTS_MAX = 20;
 /** Runs a command with the keys of some prefixes as environment variables, or prints these. */
 export async function env(args: ParsedArgs): Promise<number> {
   if (args.positionals.includes("")) throw new UsageError("PREFIX is empty");
-  const prefixes = args.positionals.map((prefix) => (prefix.endsWith("/") ? prefix : `${prefix}/`));
+  const prefixes = args.positionals.map(withSlash);
+  // A misspelt one would show only on the day when the layer becomes empty.
+  const stray = args.all("allow-empty").find((one) => !prefixes.includes(withSlash(one)));
+  if (stray !== undefined)
+    throw new UsageError(printable(`--allow-empty ${stray} names none of the prefixes: list it as a PREFIX too`));
   if (!args.has("--"))
     return printVariables(
       args,
@@ -33,14 +38,16 @@ export async function env(args: ParsedArgs): Promise<number> {
   if (args.has("json")) throw new UsageError("Use either --json or a command");
   if (process.platform !== "linux")
     throw new CommandFailed("Only on Linux can this become a command: evaluate its output in a shell instead");
-  const { execCommand, inheritedDescriptors } = await import("../exec-self.ts");
-  // Before any connection is open.
-  const descriptors = inheritedDescriptors();
+  const inheritance = readInheritance();
   const variables = await readVariables(args, prefixes);
   const values = new Map([...variables].map(([name, entry]) => [name, valueBytes(entry)]));
-  const { code, reason } = execCommand(words.length, values, descriptors);
+  const { code, reason } = await replaceByCommand(words, values, inheritance);
   say.error(printable(`Cannot run ${words[0] ?? ""}: ${reason}`));
   return code;
+}
+
+function withSlash(prefix: string): string {
+  return prefix.endsWith("/") ? prefix : `${prefix}/`;
 }
 
 /** Without `--`, a command is taken for further prefixes, which have no keys or are denied. */
@@ -57,12 +64,21 @@ async function readVariables(args: ParsedArgs, prefixes: readonly string[]): Pro
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const listed = await Array.fromAsync(withCommandErrors(listsAtOneIndex(client, prefixes, args.has("consistent"))));
     if (listed.length < prefixes.length) continue;
-    const all = listed.flatMap((entries, position) => [...variablesOf(prefixes[position] ?? "", entries)]);
+    const all = listed.flatMap((entries, position) => [...variablesOf(args, prefixes[position] ?? "", entries)]);
+    warnOfHiddenKeys(new Map(all));
     return new Map(all.filter(([name]) => process.env[name] === undefined));
   }
   throw new CommandFailed(
     "Cannot read the prefixes at one index: the cluster keeps changing, and the history lacks the earlier values. Try again, or use one prefix",
   );
+}
+
+/** Often nobody has set such a variable on purpose. The values may be secrets. */
+function warnOfHiddenKeys(variables: ReadonlyMap<string, Entry>): void {
+  const names = [...variables]
+    .filter(([name, entry]) => process.env[name] !== undefined && process.env[name] !== valueBytes(entry).toString())
+    .map(([name]) => name);
+  if (names.length > 0) say.warn(`Variables that are already set hide keys with other values: ${names.join(", ")}`);
 }
 
 /** The keys of each prefix. It ends early if the state of the first list is no longer known. @throws KonsulError */
@@ -111,7 +127,11 @@ async function list(
 }
 
 /** @throws CommandFailed */
-function variablesOf(prefix: string, entries: readonly Entry[]): ReadonlyMap<string, Entry> {
+function variablesOf(args: ParsedArgs, prefix: string, entries: readonly Entry[]): ReadonlyMap<string, Entry> {
+  const globs = args.all("allow").map((pattern) => new Bun.Glob(pattern));
+  // The key of a variable that is already set is not used.
+  const isAllowed = (name: string): boolean =>
+    process.env[name] !== undefined || globs.some((glob) => glob.match(name));
   const variables = new Map<string, Entry>();
   for (const entry of entries) {
     const value = valueBytes(entry);
@@ -119,7 +139,7 @@ function variablesOf(prefix: string, entries: readonly Entry[]): ReadonlyMap<str
     if (entry.key.endsWith("/") && value.length === 0) continue;
     const rejection = (why: string): CommandFailed =>
       new CommandFailed(printable(`The key ${keepWhole(entry.key)} ${why}`));
-    const named = variableName(entry.key.slice(prefix.length));
+    const named = variableName(entry.key.slice(prefix.length), isAllowed);
     if (!named.ok) throw rejection(named.error);
     const name = named.value;
     const other = variables.get(name);
@@ -129,7 +149,12 @@ function variablesOf(prefix: string, entries: readonly Entry[]): ReadonlyMap<str
       throw rejection("is too long for a variable, which holds less than 128 KiB with its name");
     variables.set(name, entry);
   }
-  if (variables.size === 0) throw new CommandFailed(printable(`There are no keys under the prefix ${prefix}`));
+  if (variables.size === 0 && !args.all("allow-empty").map(withSlash).includes(prefix))
+    throw new CommandFailed(
+      printable(
+        `There are no keys under the prefix ${prefix}. If it may be empty, add --allow-empty ${shellWord(prefix)}`,
+      ),
+    );
   return variables;
 }
 

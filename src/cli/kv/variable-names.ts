@@ -38,10 +38,11 @@ const RESERVED: readonly (readonly [actor: string, names: string])[] = [
 const PATTERNS = RESERVED.map(([actor, names]) => [actor, new RegExp(`^(${names.replaceAll(/\s+/g, "|")})$`)] as const);
 
 /** The variable for a key's name below its prefix: `db/host` is `DB_HOST`. The error completes a sentence about the key. */
-export function variableName(path: string): Result<string, string> {
+export function variableName(path: string, isAllowed: (name: string) => boolean = () => false): Result<string, string> {
   if (!/^[a-z_/.-][\w/.-]*$/i.test(path) || path.endsWith("/"))
     return err("gives no variable name: use ASCII letters, digits and _ - . /, with no digit first and no / last");
   const name = path.toUpperCase().replaceAll(/[/.-]/g, "_");
   const actor = PATTERNS.find(([, pattern]) => pattern.test(name))?.[0];
-  return actor === undefined ? ok(name) : err(`would set ${name}, on which ${actor} acts: rename the key`);
+  if (actor === undefined || isAllowed(name)) return ok(name);
+  return err(`would set ${name}, on which ${actor} acts: rename the key, or permit the name with --allow ${name}`);
 }

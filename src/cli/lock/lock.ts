@@ -4,6 +4,7 @@ import { parseDuration } from "../../config/index.ts";
 import { Client, toCommandError } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
+import { readInheritance } from "../processes/inheritance.ts";
 import { say } from "../terminal/messages.ts";
 import { ownLabel, replaceOldLabel } from "./label.ts";
 import { runUnderLock } from "./locked-command.ts";
@@ -38,6 +39,7 @@ async function runLocked(args: ParsedArgs): Promise<number> {
   const lockDelayMs = durationOf(args, "lock-delay") ?? LOCK_DELAY_MS;
   const periodMs = durationOf(args, "once-per");
   const waitMs = durationOf(args, "wait") ?? Infinity;
+  const inheritance = readInheritance();
   const client = new Client(args);
   const name = args.one("name") ?? ownLabel();
   const times = stopTimes({ ttlMs, lockDelayMs });
@@ -56,7 +58,7 @@ async function runLocked(args: ParsedArgs): Promise<number> {
       KONSUL_LOCK_SESSION: session.id,
     };
     const work = async (): Promise<number> =>
-      runUnderLock(command, environment, { key, session, times, untilTakenAway: async () => takenAway });
+      runUnderLock(command, environment, { key, session, times, inheritance, untilTakenAway: async () => takenAway });
     const outcome = periodMs === undefined ? await work() : await oncePer(periodMs, new LastRun(client, key), work);
     if (typeof outcome === "number") return outcome;
     throw new Conflict(`Nothing to do: the job of ${key} was done at ${outcome.doneAt}`);

@@ -1,6 +1,7 @@
 import { messageOf } from "../../base/index.ts";
 import type { KeptSession } from "../../client/index.ts";
 import { CommandFailed } from "../errors.ts";
+import { keepExitCodes, type Inheritance } from "../processes/inheritance.ts";
 import { newLimitMark } from "../processes/limit-mark.ts";
 import { spawnTree, type SpawnedTree } from "../processes/process-tree.ts";
 import { say } from "../terminal/messages.ts";
@@ -27,6 +28,7 @@ interface HeldLock {
    */
   readonly untilTakenAway: (command: LockedCommand) => Promise<string>;
   readonly hasInput?: boolean;
+  readonly inheritance: Inheritance;
 }
 
 /**
@@ -41,6 +43,7 @@ export async function runUnderLock(
   // Each lock has its own variable, as a command may hold other locks.
   const name = `KONSUL_LOCK_${lock.session.id.replaceAll("-", "_")}`;
   const marks = { limit: newLimitMark(), variable: `${name}=held` };
+  keepExitCodes(lock.inheritance);
   const guard = new Guard(marks);
   let started: SpawnedTree | undefined;
   const forward = (signal: NodeJS.Signals): void => {
@@ -49,8 +52,9 @@ export async function runUnderLock(
   // Listen before the spawn, so that a signal during it does not end only this process.
   for (const signal of FORWARDED) process.on(signal, () => forward(signal));
   try {
-    const env = { ...process.env, ...environment, [name]: "held" };
-    started = spawnTree(command, marks, { env, stdin: lock.hasInput === false ? "ignore" : "inherit" });
+    const variables = { ...environment, [name]: "held" };
+    const stdin = lock.hasInput === false ? "ignore" : "inherit";
+    started = spawnTree(command, marks, { variables, stdin, inheritance: lock.inheritance });
     guard.watch(started.root);
   } catch (cause) {
     say.warn(`Cannot run ${command[0]}: ${messageOf(cause)}`);

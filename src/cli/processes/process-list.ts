@@ -41,7 +41,7 @@ export function runningProcess(pid: number): RunningProcess | undefined {
 }
 
 /** Empty if the process has ended, or the file cannot be read. */
-export function procFile(pid: number | "self", name: "stat" | "environ" | "limits"): string {
+export function procFile(pid: number | "self", name: "stat" | "status" | "environ" | "limits"): string {
   try {
     return readFileSync(`/proc/${pid}/${name}`, "utf8");
   } catch {

@@ -1,6 +1,7 @@
 // Keeps the rule in docs/reference/sessions.md, "Which processes are stopped".
 import { closeSync, openSync } from "node:fs";
 import { printable } from "../../base/index.ts";
+import { spawnCommand, type SpawnOptions } from "./inheritance.ts";
 import { limitMarkOf, markTerminated, withLimitMark } from "./limit-mark.ts";
 import { procFile, runningProcess, runningProcesses, type RunningProcess } from "./process-list.ts";
 
@@ -23,11 +24,6 @@ export interface SpawnedTree {
   readonly isMarked: boolean;
 }
 
-export interface SpawnTreeOptions {
-  readonly stdin: "inherit" | "ignore" | Uint8Array;
-  readonly env?: Readonly<Record<string, string | undefined>>;
-}
-
 /** The process that a command was started as. */
 export type Root = Pick<RunningProcess, "pid" | "startTime">;
 
@@ -45,10 +41,10 @@ interface Member extends Pick<RunningProcess, "pid" | "name"> {
  * Starts a command so that its descendants can be found. Its own process group is the last resort, as the command then
  * has no terminal, and misses the signals that are sent to the caller's group. @throws Error if it cannot be started
  */
-export function spawnTree(command: readonly string[], marks: Marks, options: SpawnTreeOptions): SpawnedTree {
+export function spawnTree(command: readonly string[], marks: Marks, options: SpawnOptions): SpawnedTree {
   return withLimitMark(marks.limit, (isMarked) => {
     const detached = !isMarked && process.platform !== "win32" && !hasTerminal();
-    const child = Bun.spawn([...command], { ...options, detached, stdout: "inherit", stderr: "inherit" });
+    const child = spawnCommand(command, { ...options, detached });
     const startTime = (runningProcess(child.pid) ?? runningProcess(process.pid))?.startTime ?? 0;
     const root = { pid: child.pid, startTime };
     return { child, root, tree: new ProcessTree(root, marks), isMarked };

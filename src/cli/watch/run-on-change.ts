@@ -1,5 +1,6 @@
 import { constants } from "node:os";
 import { backoffMs, messageOf } from "../../base/index.ts";
+import type { Inheritance, SpawnOptions } from "../processes/inheritance.ts";
 import { newLimitMark } from "../processes/limit-mark.ts";
 import { spawnTree, type SpawnedTree } from "../processes/process-tree.ts";
 import { say } from "../terminal/messages.ts";
@@ -24,12 +25,11 @@ export type RunCommand = (command: readonly string[], input?: Uint8Array) => Pro
  * A signal that ends this process is passed on to the running commands, which may take their time. The listeners are never
  * removed: a signal that came just after their removal would be lost, and this process would keep running.
  */
-export function commandRunner(timeoutMs: number | undefined): RunCommand {
+export function commandRunner(timeoutMs: number | undefined, inheritance: Inheritance): RunCommand {
   /** The running commands, with their exit codes. */
   const running = new Map<StartedCommand, Promise<number>>();
   let exiting: Promise<never> | undefined;
   const exit = async (signal: "SIGINT" | "SIGTERM" | "SIGHUP"): Promise<never> => {
-    for (const { tree, child } of running.keys()) tree.forward(child, signal);
     await Promise.all(running.values());
     // A command that has just succeeded is first recorded as done.
     await Bun.sleep(0);
@@ -37,11 +37,13 @@ export function commandRunner(timeoutMs: number | undefined): RunCommand {
   };
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
     process.on(signal, () => {
-      exiting = exit(signal);
+      for (const { tree, child } of running.keys()) tree.forward(child, signal);
+      // Under nohup, SIGHUP is only passed on: a command with a handler may reload on it.
+      if (signal !== "SIGHUP" || !inheritance.ignoredSignals.includes(constants.signals.SIGHUP)) exiting = exit(signal);
     });
   return async (command, input) => {
     if (exiting !== undefined) return exiting;
-    const started = start(command, input ?? "ignore");
+    const started = start(command, { stdin: input ?? "ignore", inheritance });
     if (started === undefined) return NOT_FOUND_CODE;
     const { line, child } = started;
     const advice = timeoutMs === undefined ? ": --command-timeout sets a limit" : "";
@@ -63,9 +65,9 @@ interface StartedCommand extends SpawnedTree {
   readonly line: string;
 }
 
-function start(command: readonly string[], stdin: Uint8Array | "ignore"): StartedCommand | undefined {
+function start(command: readonly string[], options: SpawnOptions): StartedCommand | undefined {
   try {
-    return { ...spawnTree(command, { limit: newLimitMark() }, { stdin }), line: command.join(" ") };
+    return { ...spawnTree(command, { limit: newLimitMark() }, options), line: command.join(" ") };
   } catch (cause) {
     say.error(`Cannot run ${command[0]}: ${messageOf(cause)}`);
     return undefined;

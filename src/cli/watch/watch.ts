@@ -2,6 +2,7 @@ import { parseDuration } from "../../config/index.ts";
 import { Client, failure } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
+import { readInheritance } from "../processes/inheritance.ts";
 import { say } from "../terminal/messages.ts";
 import { write } from "../terminal/standard-output.ts";
 import { renderFiles, targetOf } from "./render-files.ts";
@@ -15,6 +16,8 @@ const HUNG_MS = 30_000;
 
 /** Runs a command with the current state of a source and after each change, or keeps rendered templates up to date. */
 export async function watch(args: ParsedArgs): Promise<number> {
+  // Before any warning, for which the runtime opens the terminal again.
+  const inheritance = readInheritance();
   const templates = args.all("template");
   const sources = sourcesOf(args);
   const [source] = sources;
@@ -29,7 +32,7 @@ export async function watch(args: ParsedArgs): Promise<number> {
   await client.json("GET", "/health/live");
   // Consul's API reports a name without a link like an outage, for which a template would wait.
   if (args.has("datacenter")) await checkDatacenter(client);
-  const run = commandRunner(timeoutMs);
+  const run = commandRunner(timeoutMs, inheritance);
   if (source !== undefined) return watchSource(args, client, source, run);
   if (args.positionals.length > 0)
     throw new UsageError("With --template, put the command into the flag: --template IN:OUT:COMMAND");
