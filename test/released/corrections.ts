@@ -58,7 +58,12 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   ],
   "0.6.0": [CHANGED_FLAGS],
   "0.7.0": [],
-  "0.8.0": [],
+  "0.8.0": [
+    [
+      /^konsul kv env unsafe -- echo ran: /,
+      "the key for PATH stopped the command, although PATH is set and the key is not used",
+    ],
+  ],
 };
 
 /** The differences without a listed correction. */
