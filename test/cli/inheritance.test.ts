@@ -111,14 +111,15 @@ test.if(hasTools)("under nohup, a watch outlives SIGHUP, and each run has the de
   expect(await child.exited).toBe(143);
 });
 
-test.if(hasTools)("after a command has started, the local agent is still reached without the proxy", async () => {
+test.if(hasTools)("a lock and its command reach the local agent without the proxy", async () => {
   const proxied = [];
   using proxy = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
     fetch: ({ url }) => new Response(String(proxied.push(url)), { status: 502 }),
   });
-  const { code } = await run(`http_proxy=${proxy.url.origin} konsul lock proxied -- true`);
+  const { code, out } = await run(`http_proxy=${proxy.url.origin} konsul lock proxied -- printenv no_proxy`);
+  expect(out).toStartWith("localhost,");
   expect([code, proxied, (await agent.call("GET /kv/proxied")).status]).toEqual([0, [], 404]);
 });
 

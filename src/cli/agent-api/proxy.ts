@@ -1,27 +1,12 @@
 const LOOPBACK = ["localhost", "127.0.0.0/8", "::1"];
-const CALLER_NO_PROXY = process.env["no_proxy"];
+const PROXY_VARIABLES = ["http_proxy", "https_proxy", "all_proxy"].flatMap((name) => [name, name.toUpperCase()]);
 
 /**
- * Keeps the runtime from sending local requests, with their token, to the environment's HTTP proxy. `more`: other
- * addresses of this machine.
+ * Keeps the runtime from sending local requests, with their token, to the environment's HTTP proxy. The commands of locks
+ * and watches inherit that, and scripts rely on it. `more`: other addresses of this machine.
  */
 export function bypassProxyForLoopback(more: readonly string[] = []): void {
+  if (PROXY_VARIABLES.every((name) => (process.env[name] ?? "") === "")) return;
   const named = [process.env["no_proxy"], process.env["NO_PROXY"]].find((one) => one !== undefined && one !== "");
   process.env["no_proxy"] = [...(named === undefined ? [] : [named]), ...LOOPBACK, ...more].join(",");
-}
-
-/** A command that `start` starts gets the caller's `no_proxy`, and not the one above. */
-export function withCallerNoProxy<T>(start: () => T): T {
-  const own = process.env["no_proxy"];
-  setNoProxy(CALLER_NO_PROXY);
-  try {
-    return start();
-  } finally {
-    setNoProxy(own);
-  }
-}
-
-function setNoProxy(value: string | undefined): void {
-  if (value === undefined) delete process.env["no_proxy"];
-  else process.env["no_proxy"] = value;
 }

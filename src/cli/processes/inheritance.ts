@@ -2,7 +2,6 @@
 // signals when it starts a program, so `lock`, `watch` and `kv env` all start their commands here.
 import { readdirSync, readlinkSync } from "node:fs";
 import { constants } from "node:os";
-import { withCallerNoProxy } from "../agent-api/proxy.ts";
 import type { ExecFailure } from "../exec-self.ts";
 import { procFile } from "./process-list.ts";
 
@@ -65,14 +64,12 @@ export function spawnCommand(
   const further = Array.from({ length: Math.max(2, ...descriptors) - 2 }, (_, index) =>
     descriptors.includes(index + 3) ? index + 3 : "ignore",
   );
-  return withCallerNoProxy(() =>
-    Bun.spawn([...ignoringPrefix(command[0] ?? "", ignored), ...command], {
-      ...options,
-      // Only without `env` does the runtime keep bytes that are not UTF-8.
-      ...(variables === undefined ? {} : { env: { ...process.env, ...variables } }),
-      stdio: [stdin, "inherit", "inherit", ...further],
-    }),
-  );
+  return Bun.spawn([...ignoringPrefix(command[0] ?? "", ignored), ...command], {
+    ...options,
+    // Only without `env` does the runtime keep bytes that are not UTF-8.
+    ...(variables === undefined ? {} : { env: { ...process.env, ...variables } }),
+    stdio: [stdin, "inherit", "inherit", ...further],
+  });
 }
 
 /** Replaces this process by the command that ends its command line. It returns only if that fails. Linux only. */
@@ -87,7 +84,7 @@ export async function replaceByCommand(
   const { canCallLibc, execCommand } = await import("../exec-self.ts");
   if (canCallLibc()) return execCommand(command.length, variables, descriptors);
   const { execWithoutJit } = await import("./exec-without-jit.ts");
-  return withCallerNoProxy(() => execWithoutJit(command, variables, descriptors));
+  return execWithoutJit(command, variables, descriptors);
 }
 
 /** The words that ignore the signals, and then become the program in the same process. */
