@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cleanUp } from "../e2e/agent-process.ts";
 import { until } from "../until.ts";
@@ -9,6 +9,7 @@ import { askDns, dnsDifferences } from "./dns.ts";
 import { describeFolders } from "./folder-tests.ts";
 import { holdAddresses } from "./old-folders.ts";
 import { recorded, recordedPath, RELEASES, type Release } from "./releases.ts";
+import { mergedScripts, stepsOf, type Step } from "./scripts.ts";
 import { shown } from "./shapes.ts";
 import { restoredDifferences, storedAt } from "./stored.ts";
 
@@ -22,33 +23,42 @@ afterAll(() => addresses.stop());
 
 describeFolders((name) => name === ASKED_CLUSTER);
 
-describe.each(RELEASES)("what $version promised", (release) => {
-  const [requests, commands, expected] = ["requests.json", "commands.json", "expected.json"].map((name) =>
-    recorded(release, name),
-  );
-  const dns = existsSync(recordedPath(release, "dns.json")) ? recorded(release, "dns.json") : [];
-  const groups: string[] = [...new Set([...requests, ...dns, ...commands].map((row) => row.group))];
+const SCRIPTS = mergedScripts();
+/** Of all agents so far: a release's script may have run on the agents of a later one. */
+const found = new Map<string, ReturnType<typeof metricsIn> extends Map<string, infer T> ? T : never>();
+
+test("every recorded answer is compared", () => {
+  const answers = SCRIPTS.flatMap(({ steps }) => steps.flatMap(({ expected }) => expected.map(({ was }) => was)));
+  expect(answers).not.toContain(undefined);
+  expect(answers).toHaveLength(RELEASES.flatMap(stepsOf).length);
+});
+
+describe.each(RELEASES.toReversed())("what $version promised", (release) => {
+  const scripts = new Map(SCRIPTS.filter((one) => one.release === release).map(({ group, steps }) => [group, steps]));
+  const groups = [...scripts.keys()];
+  const rowsOf = (wanted: string) =>
+    [...scripts.values()].flat().flatMap(({ kind, row }) => (kind === wanted ? [row] : []));
+  const requests = rowsOf("requests");
   let agents: Awaited<ReturnType<typeof startAskedAgents>>;
 
   beforeAll(async () => {
-    agents = await startAskedAgents(release, { requests, dns, commands });
+    agents = await startAskedAgents(release, { requests, dns: rowsOf("dns"), commands: rowsOf("commands") });
   }, 300_000);
 
   afterAll(cleanUp);
 
+  const replay = async (step: Step, values: Values) => {
+    const { kind, row } = step;
+    if (kind === "requests") return differencesOfRequest(step, values);
+    return kind === "dns"
+      ? compared(step, dnsDifferences, await askDns(row, agents.dnsPorts[row.at ?? "dns"]))
+      : compared(step, commandDifferences, await runCommand(row, values));
+  };
+
   const replayGroup = async (group: string) => {
     const own = { ...agents.values };
     const differences: string[] = [];
-    const replay = async (kind: string, rows, differencesOf) => {
-      for (const [at, row] of rows.entries()) {
-        if (row.group === group) differences.push(...(await differencesOf(expected.answers[`${kind} ${at}`], row)));
-      }
-    };
-    await replay("requests", requests, async (was, row) => differencesOfRequest(release, was, row, own));
-    await replay("dns", dns, async (was, row) =>
-      dnsDifferences(was, await askDns(row, agents.dnsPorts[row.at ?? "dns"])),
-    );
-    await replay("commands", commands, async (was, row) => commandDifferences(was, await runCommand(row, own)));
+    for (const step of scripts.get(group)) differences.push(...(await replay(step, own)));
     if (group === "access commands") {
       differences.push(...(await restore(release, "backup.konsul", `${own.guarded2}/snapshot`, own.root)));
     }
@@ -65,7 +75,6 @@ describe.each(RELEASES)("what $version promised", (release) => {
   test.concurrent.each(groups.filter((group) => !runsAlone(group)))("holds for the answers to: %s", replayGroup);
 
   test("holds for metrics: name, kind, labels and their values", async () => {
-    const found = new Map<string, ReturnType<typeof metricsIn> extends Map<string, infer T> ? T : never>();
     for (const url of agents.urls) {
       for (const [name, { kind, labels, values: seen }] of metricsIn(await (await fetch(`${url}/metrics`)).text())) {
         const known = found.get(name);
@@ -76,7 +85,7 @@ describe.each(RELEASES)("what $version promised", (release) => {
         });
       }
     }
-    const differences = Object.entries<any>(expected.metrics).flatMap(([name, was]) => {
+    const differences = Object.entries<any>(recorded(release, "expected.json").metrics).flatMap(([name, was]) => {
       const is = found.get(name);
       if (is?.kind !== was.kind) return [`metric ${name}: was a ${was.kind}, is ${is?.kind}`];
       const pairs = Object.entries<string[]>(was.values).flatMap(([label, all]) => all.map((one) => `${label}=${one}`));
@@ -89,11 +98,19 @@ describe.each(RELEASES)("what $version promised", (release) => {
   });
 });
 
+/** How an answer differs from that of each release, except for the release's corrections. */
+function compared({ expected }: Step, differencesOf, answer) {
+  return expected.flatMap(({ release, was }) =>
+    uncorrected(release, differencesOf(was, answer)).map((line) => `${release.version}: ${line}`),
+  );
+}
+
 /**
  * A read that differs is asked again: on a busy machine a node tells less for a moment, as another one is late. So is
  * one that lacks the text that it `awaits`, on which the next rows depend.
  */
-async function differencesOfRequest(release: Release, was, row, values: Values) {
+async function differencesOfRequest(step: Step, values: Values) {
+  const { row } = step;
   let triesLeft = row.do.startsWith("GET ") || row.awaits !== undefined ? 20 : 0;
   let isEarly = false;
   const compare = async () => {
@@ -102,10 +119,10 @@ async function differencesOfRequest(release: Release, was, row, values: Values) 
     if (isEarly) return [`${row.do} has no ${row.awaits}: ${shown(answer.body)}`];
     // It says itself that the leader was late, which goes on while the other groups start their commands.
     if (answer.body?.partial === true && triesLeft > 0) triesLeft += 1;
-    return uncorrected(release, answerDifferences(was, answer));
+    return compared(step, answerDifferences, answer);
   };
   return until(`${row.do} is compared`, compare, {
-    is: (found) => !isEarly && (found.length === 0 || triesLeft-- === 0),
+    is: (lines) => !isEarly && (lines.length === 0 || triesLeft-- === 0),
     everyMs: 500,
   });
 }
