@@ -39,7 +39,7 @@ export function createStartingApp(
       const url = urls.of(request.url);
       if (url === undefined) return rejectBeforeRouting(apis, { request, url }, badHost());
       const probe = probeOf(url.pathname);
-      if (probe === "live" && !wantsRaft(request)) return probed(request, 200, { status: "live" });
+      if (probe === "live" && isLive(request, waiting())) return probed(request, 200, { status: "live" });
       const { code, reason, joining, formation } = waiting();
       if (probe !== undefined) return probed(request, 503, { status: "not ready", reason });
       const member = joining && apiOf(apis, url.pathname).memberNamedBy?.(request, url.pathname, joining.ownAddress);
@@ -74,9 +74,16 @@ async function join(
   );
 }
 
-/** `/health/live?raft` succeeds only once the real application has replaced this one. */
-function wantsRaft({ url }: Request): boolean {
-  const value = new URL(url).searchParams.get("raft");
+/**
+ * `?raft` succeeds only once the real application has replaced this one. `?raft_or_waiting` also does while the node
+ * waits for other servers or for its disk, as a restart would not end that wait.
+ */
+function isLive({ url }: Request, reason: NotServingReason): boolean {
+  const query = new URL(url).searchParams;
+  return !isSet(query.get("raft")) && !(isSet(query.get("raft_or_waiting")) && reason === STARTING);
+}
+
+function isSet(value: string | null): boolean {
   return value !== null && value !== "false" && value !== "0";
 }
 

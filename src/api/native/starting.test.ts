@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { createStartingApp, WAITING_FOR_CLUSTER } from "../http/index.ts";
+import { createStartingApp, STARTING, WAITING_FOR_CLUSTER } from "../http/index.ts";
 import { nativeApi } from "./native-api.ts";
 
 const native = nativeApi({ isMetricsPublic: false, hasSwagger: false, hasUi: false });
@@ -26,4 +26,17 @@ test("a node whose Raft has not started is live, but fails the startup probe", (
     (query) => fetch(new Request(`http://localhost/health/live${query}`)).status,
   );
   expect(statuses).toEqual([200, 503, 503, 200]);
+});
+
+test("a probe that requires Raft fails while the state loads, and spares a node that waits", () => {
+  const resyncing = { code: "untrusted_node", reason: "it waits for the other members" } as const;
+  const statuses = [STARTING, WAITING_FOR_CLUSTER, resyncing].map((reason) => {
+    const { fetch } = createStartingApp(() => reason, [native]);
+    return ["", "?raft_or_waiting"].map((query) => fetch(new Request(`http://localhost/health/live${query}`)).status);
+  });
+  expect(statuses).toEqual([
+    [200, 503],
+    [200, 200],
+    [200, 200],
+  ]);
 });
