@@ -15,8 +15,9 @@ export function routesReference(): string {
 /** What the route requires of a request that names only its key or service. */
 function permissionOf({ needs, method }: DeclaredRoute): string {
   if (needs === "open") return "none";
+  const url = new URL("http://localhost/?key=name");
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- permissions depend on these fields alone
-  const call = { method, rawName: "name", url: new URL("http://localhost/?key=name") } as unknown as Call;
+  const call = { method, rawName: "name", url, caller: { isStatusForAdmins: false } } as unknown as Call;
   const all = typeof needs === "function" ? needs(call) : [needs.checkedByHandler];
   return all.map(({ resource, capability }) => code(`${resource}:${capability}`)).join(", ") || "any valid token";
 }

@@ -34,6 +34,7 @@ export function startSecurityReport({
   const settings = {
     "acl.enabled": String(acl.isEnabled),
     "acl.default_policy": acl.isEnabled && !acl.isAllowedByDefault ? "deny" : "allow",
+    "acl.status_needs_admin": String(acl.isEnabled && acl.isStatusForAdmins),
     "tls.enabled": String(tls.isEnabled),
     "tls.client_auth": tls.isEnabled && tls.areClientsChecked ? "require" : "off",
     "raft.tls.enabled": String(raft.tls.isEnabled),

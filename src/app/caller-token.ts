@@ -12,6 +12,8 @@ export interface AclOptions extends InitialToken {
   /** A node with an older state may not know of revoked permissions: then it serves operators alone. */
   readonly staleMsMax: number;
   readonly isMetricsPublic: boolean;
+  /** Missing on a client agent, which forwards requests for the cluster's status. */
+  readonly isStatusForAdmins?: boolean;
   /** On a client agent: fetches a token's permissions if they may have changed. Empty: the anonymous token. */
   readonly refresh?: (secretHash: string) => Promise<unknown>;
 }

@@ -88,6 +88,11 @@ export class Caller {
     return !this.#context.access.isEnabled;
   }
 
+  /** The cluster's status needs `cluster:admin` instead of `cluster:read`. */
+  get isStatusForAdmins(): boolean {
+    return this.#context.access.isStatusForAdmins === true;
+  }
+
   /** Whether the permissions have been checked. A response without a check is a bug in this program. */
   get isDecided(): boolean {
     return this.#isDecided;

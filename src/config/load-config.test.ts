@@ -163,6 +163,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "acl.enabled": "true",
   "acl.default_policy": "allow",
   "acl.max_stale": "1s",
+  "acl.status_needs_admin": "true",
   insecure: "true",
   datacenter: "berlin",
   node_ip: "10.0.0.1",

@@ -190,6 +190,11 @@ export const SETTING_TREE = {
       computeDefault: (of) => !of(HAS_ACL),
       help: "serve /metrics without a token; unset: true unless acl.enabled",
     }),
+    isStatusForAdmins: flag({
+      key: "acl.status_needs_admin",
+      default: "false",
+      help: "the cluster's status needs cluster:admin instead of cluster:read; set it on all servers",
+    }),
     /** Empty: none. */
     initialManagementToken: text({
       key: "acl.initial_management_token",

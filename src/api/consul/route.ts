@@ -40,6 +40,8 @@ export interface RouteOptions extends Pick<
    */
   readonly path: string;
   readonly needs: Needs;
+  /** It shows the cluster's status, so `acl.status_needs_admin` raises the level of `needs` to `write`. */
+  readonly isStatus?: true;
   /** Of a read that ACLs filter: the permissions with which nothing is left out. Default: those of `catalogRead`. */
   readonly covers?: (call: Call) => readonly ConsulPermission[];
   /** The error for an empty name in the path; missing: the handler accepts one. */

@@ -89,7 +89,7 @@ function authorizeAndHandle<C extends Context>(route: Route<C>, call: Call<C>): 
   return route.handle(call);
 }
 
-function authorize({ needs, body, path }: RouteOptions, call: Call): undefined {
+function authorize({ needs, body, path, isStatus }: RouteOptions, call: Call): undefined {
   const { access, caller, context, name } = call;
   if (needs === "nothing") caller.open();
   else if (needs === "checked-by-handler") {
@@ -100,7 +100,7 @@ function authorize({ needs, body, path }: RouteOptions, call: Call): undefined {
     const isNameless = resource === "acl" || resource === "operator";
     access.authorize({
       resource,
-      level,
+      level: isStatus === true && caller.isStatusForAdmins ? "write" : level,
       name: isNameless ? "" : resource === "agent" ? localNode(context, call) : name,
     });
   }

@@ -9,6 +9,9 @@ import type { Call, RequiredPermission } from "./route.ts";
 import { splitCheckId } from "./services/check-id.ts";
 
 export const CLUSTER_READ = clusterWidePermission("cluster", "read");
+/** To read the health of the servers, as `/cluster/status` shows it. */
+export const STATUS_READ = ({ caller }: Call): readonly AclNeed[] =>
+  caller.isStatusForAdmins ? CLUSTER_ADMIN() : CLUSTER_READ();
 /** To take a backup; `cluster:admin` includes it. */
 export const BACKUP = clusterWidePermission("cluster", "backup");
 export const ACL_ADMIN = clusterWidePermission("acl", "admin");
@@ -90,5 +93,5 @@ export function isOperatorAction(needs: RequiredPermission): boolean {
 
 /** Reports about the cluster show the view of the server that is called. Its changes find the leader by themselves. */
 export function isAboutCluster(needs: RequiredPermission): boolean {
-  return needs === CLUSTER_READ || needs === CLUSTER_ADMIN;
+  return needs === CLUSTER_READ || needs === STATUS_READ || needs === CLUSTER_ADMIN;
 }

@@ -15,6 +15,7 @@ export const OPERATOR_ROUTES: readonly Route[] = [
     method: "GET",
     path: "operator/raft/configuration",
     isAboutServers: true,
+    isStatus: true,
     needs: ["operator", "read"],
     summary: "The Raft configuration",
     query: { stale: "served by the receiving server, which may know only its own last index" },

@@ -55,7 +55,7 @@ function sentences(...all: readonly string[]): string {
 }
 
 /**
- * The status for a caller without `cluster:read`. Of servers and machines, it says only what the readiness probe does:
+ * The status for a caller without `STATUS_READ`. Of servers and machines, it says only what the readiness probe does:
  * whether there is a leader.
  */
 export function restrictedVerdictOf(context: ServerContext, services: HealthReport, seesAll: boolean): Verdict {
@@ -76,7 +76,10 @@ export function restrictedVerdictOf(context: ServerContext, services: HealthRepo
       short: "Leader not responding",
       ...stale,
     };
-  const hidden = "The state of the servers and their backups needs cluster:read.";
+  const hidden =
+    context.access.isStatusForAdmins === true
+      ? "The state of the servers needs cluster:admin."
+      : "The state of the servers and their backups needs cluster:read.";
   const text = sentences(maintenanceSentence(services), hidden);
   const headline =
     services.names.length === 0

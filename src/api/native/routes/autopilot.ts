@@ -4,7 +4,7 @@ import { parameter } from "../../http/index.ts";
 import { readFields } from "../bodies/body.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
 import { bestView } from "../leader-view.ts";
-import { CLUSTER_READ } from "../permissions.ts";
+import { CLUSTER_READ, STATUS_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call, type Handle } from "../route.ts";
 import type { Router } from "../router.ts";
@@ -14,7 +14,7 @@ import { voterShortage, withShortage } from "../voter-shortage.ts";
 export function autopilotRoutes(router: Router): void {
   router
     .get("/cluster/health", withMissingVoters(clusterHealth), {
-      needs: CLUSTER_READ,
+      needs: STATUS_READ,
       summary: "Reports the leader's view of each server's health",
       query: "any",
       responses: { 200: CLUSTER_HEALTH },
@@ -39,7 +39,7 @@ export function autopilotRoutes(router: Router): void {
       responses: { 200: AUTOPILOT_STORED, ...WRITE_FAILURES, 409: "`cas_conflict`" },
     })
     .get("/cluster/autopilot/state", withMissingVoters(autopilotState), {
-      needs: CLUSTER_READ,
+      needs: STATUS_READ,
       summary: "Reports autopilot's view of the servers, and what it waits for",
       query: "any",
       responses: { 200: AUTOPILOT_STATE },

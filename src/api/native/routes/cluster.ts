@@ -18,7 +18,7 @@ import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
 import { datacenterViews, DATACENTERS_CACHE_MS } from "../insight/datacenter-view.ts";
 import { clusterFindings } from "../insight/security.ts";
 import { leaderView, withLeaderView } from "../leader-view.ts";
-import { CLUSTER_READ } from "../permissions.ts";
+import { CLUSTER_READ, STATUS_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
@@ -30,7 +30,7 @@ export function clusterRoutes(router: Router): void {
   router
     .get("/cluster/status", clusterStatus, {
       isServedBeforeRestore: true,
-      needs: CLUSTER_READ,
+      needs: STATUS_READ,
       summary: "Reports the leader's view of the cluster",
       query: "any",
       responses: { 200: CLUSTER_STATUS },
@@ -43,7 +43,7 @@ export function clusterRoutes(router: Router): void {
     })
     .get("/cluster/peers", withLeaderView(clusterPeers), {
       isServedBeforeRestore: true,
-      needs: CLUSTER_READ,
+      needs: STATUS_READ,
       summary: "Lists the servers",
       query: "any",
       responses: { 200: PEER_LIST },

@@ -32,7 +32,7 @@ import { restrictedVerdictOf, verdictOf } from "../insight/verdict.ts";
 import { leaderView, serverView } from "../leader-view.ts";
 import { ageMsMaxOf, MAX_AGE } from "../lists.ts";
 import type { Query } from "../query.ts";
-import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ } from "../permissions.ts";
+import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ, STATUS_READ } from "../permissions.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { ATTENTION, BACKUP_LIST, INDEX_TIMES, SECURITY_REPORT, SERVER_OVERVIEW } from "../schemas/insight.ts";
@@ -60,7 +60,7 @@ export function insightRoutes(router: Router): void {
       responses: { 200: SECURITY_REPORT },
     })
     .get("/cluster/servers", servers, {
-      needs: CLUSTER_READ,
+      needs: STATUS_READ,
       summary: "Lists the servers with their last 24 hours, and the figures of the cluster",
       query: [parameter("own", "boolean", "only this server's local view"), MAX_AGE],
       responses: { 200: SERVER_OVERVIEW },
@@ -86,7 +86,7 @@ const EXPLAINED_MAX = 10;
 /** Comes from the leader, which alone hears from all members. The indexes and the time are this server's own. */
 async function attention(context: ServerContext, call: Call): Promise<Response> {
   call.caller.requireTokenOrAnonymousRules();
-  const seesCluster = CLUSTER_READ().every((need) => call.caller.may(need));
+  const seesCluster = STATUS_READ(call).every((need) => call.caller.may(need));
   const [remote, findings, backup, datacenters] = await Promise.all([
     leaderView(context, call),
     seesCluster ? clusterFindings(context, call) : [],
@@ -136,9 +136,10 @@ function limitedFor(caller: Caller): readonly string[] {
   });
 }
 
-async function ownView(context: ServerContext, { caller }: Call): Promise<Fields> {
+async function ownView(context: ServerContext, call: Call): Promise<Fields> {
+  const { caller } = call;
   const mayRead = ([need]: readonly AclNeed[]): boolean => need !== undefined && caller.may(need);
-  const [seesCluster, seesServices] = [mayRead(CLUSTER_READ()), mayRead(onEveryService("service")())];
+  const [seesCluster, seesServices] = [mayRead(STATUS_READ(call)), mayRead(onEveryService("service")())];
   const report = await readableReport(context, caller, { seesCluster, seesServices });
   const registrations = registrationItems(context, caller, seesCluster);
   const ofCatalog = (seesCluster ? verdictOf : restrictedVerdictOf)(context, report, seesServices);
