@@ -19,6 +19,8 @@ const OF_OLD_CHART = [
   "jobs",
   "safetyChecks",
   "podMonitor",
+  "livenessProbe",
+  "settingsConfigMap",
   "readinessDelaySeconds",
   "agents.dataDirectory",
 ].map((name) => `${name}=null`);

@@ -133,6 +133,7 @@ const SLOW_INTEGRATION = [
   "scripts/helm-checks.test.ts",
   "scripts/helm-monitoring.test.ts",
   "scripts/helm-pods.test.ts",
+  "scripts/helm-prepare.test.ts",
   "scripts/helm.test.ts",
   "test/bench/bench.test.ts",
   "test/bench/konsul-cluster.test.ts",

@@ -18,7 +18,11 @@ const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 const PODS = [0, 1, 2].map((at) => `k-${at}.k-peers.ns.svc`);
 const SERVICES = ["k", "k.ns", "k.ns.svc", "k.ns.svc.cluster.local", "k-0.k-peers.ns.svc.cluster.local"];
 const BALANCER = "konsul.example";
-const NAMES = [[PODS[0], ...SERVICES, "k-etcd.ns.svc", BALANCER, "other.example"], [PODS[1]], [PODS[2]]];
+const NAMES = [
+  [PODS[0], ...SERVICES, "k-etcd.ns.svc", BALANCER, "other.example"],
+  [PODS[1], "k-peers.ns.svc"],
+  [PODS[2]],
+];
 const ALL_PARTS = [
   "agents.enabled=true,dns.enabled=true,etcd.enabled=true",
   "backup.enabled=true,backup.claim=backups,backup.tokenSecret.name=admin",
@@ -110,10 +114,14 @@ test.if(requires("network namespaces", "dig", "curl"))(
     const servers = [0, 1, 2].map((at) => podOf(release, "StatefulSet", at));
     const [agent, backup] = ["DaemonSet", "CronJob"].map((kind) => podOf(release, kind, 3));
     expect([agent.mounted, backup.mounted]).toEqual([["client.yaml"], ["ca.crt"]]);
-    for (const server of servers) expect(await server.prepare()).toMatchObject({ code: 0 });
+    for (const prepared of await Promise.all(servers.map(async (server) => server.prepare())))
+      expect(prepared).toMatchObject({ code: 0, out: expect.stringContaining("a new cluster of 3") });
     const logs = [...servers, agent].map((pod) => pod.start());
     for (const [at, pod] of [...servers, agent].entries()) await untilProbesPass(pod, at);
     expect(await servers[1].exec(["cluster", "wait", "--voters=3", "--machine=node-a"])).toMatchObject({ code: 0 });
+
+    const replaced = podOf(release, "StatefulSet", 2);
+    await until("a new pod finds the cluster", async () => (await replaced.prepare()).out.includes("running cluster"));
 
     expect(await agent.exec(["kv", "put", "a", "1"])).toMatchObject({ code: 0 });
     expect((await fetch(`http://${network.address(3)}:8888/kv/a`)).status).toBe(401);

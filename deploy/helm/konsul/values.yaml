@@ -87,6 +87,9 @@ etcd:
 # Any other setting of the servers, and other environment variables, such as HTTPS_PROXY.
 extraEnvironment: {}
 #  KONSUL_SERVICE_TTL: 30s
+# Your own ConfigMap with environment variables for the servers. The chart's settings and extraEnvironment override it. After you edit it,
+# run `kubectl rollout restart`.
+settingsConfigMap: ""
 
 service:
   # Type of the HTTP API's Service: ClusterIP, LoadBalancer or NodePort. If empty, ClusterIP; an upgrade keeps the existing type.
@@ -116,6 +119,10 @@ updateStrategy: RollingUpdate
 # A started server counts as ready only after this time. It must be at least half as long as the cluster's DNS caches a pod's old address,
 # or a rollout could stop a server before the others reach each other. With one server, 0 shortens a restart.
 readinessDelaySeconds: 15
+
+livenessProbe:
+  # Also restarts a server whose Raft has not loaded its state after five minutes. One that waits to form a cluster or to resync stays live.
+  requireRaft: false
 
 podDisruptionBudget:
   enabled: true

@@ -169,6 +169,25 @@ httpGet: { path: /health/{{ .endpoint }}, port: http, scheme: {{ ternary "HTTPS"
 {{- end -}}
 {{- end -}}
 
+{{/*
+A liveness probe that also fails while Raft has not loaded its state, unless the server waits for other servers. The image of an earlier
+release ignores the parameter, so none of its waiting servers is killed either.
+*/}}
+{{- define "konsul.raftProbe" -}}
+{{- if .root.Values.tls.api.requireClientCertificate -}}
+exec:
+  command:
+    - /bin/sh
+    - -c
+    - konsul health --live "$@" && ! konsul health --ready "$@" | grep 'does not serve yet'
+    - probe
+    - --http-addr=https://127.0.0.1:8888
+    - --tls-server-name={{ .serverName }}
+{{- else -}}
+httpGet: { path: "/health/live?raft_or_waiting", port: http, scheme: {{ ternary "HTTPS" "HTTP" .isHttps }} }
+{{- end -}}
+{{- end -}}
+
 {{/* An upgrade keeps the existing Service type unless service.type is set. */}}
 {{- define "konsul.serviceType" -}}
 {{- $existing := lookup "v1" "Service" .Release.Namespace (include "konsul.name" .) -}}

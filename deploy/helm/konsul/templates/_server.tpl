@@ -1,8 +1,8 @@
 {{/* The pod template of the servers. */}}
 {{- define "konsul.serverPod" -}}
-{{- $settings := include "konsul.settings" . | fromYaml -}}
 {{- $probe := dict "root" . "isHttps" (not (empty (include "konsul.https" .))) "serverName" (include "konsul.certifiedName" .) }}
 {{- $live := include "konsul.probe" (set $probe "endpoint" "live") }}
+{{- if (.Values.livenessProbe).requireRaft }}{{ $live = include "konsul.raftProbe" $probe }}{{ end }}
 {{- $ready := include "konsul.probe" (set $probe "endpoint" "ready") -}}
 metadata:
   {{- include "konsul.podMetadata" (dict "values" .Values "labels" (include "konsul.labels" .)) | nindent 2 }}
@@ -39,32 +39,22 @@ spec:
   tolerations: {{- toYaml . | nindent 4 }}
   {{- end }}
   initContainers:
-    # Reports a missing volume, secret or certificate before the agent starts.
+    # Reports a missing volume, secret or certificate before the agent starts, and which cluster a new pod will form or join.
     - name: prepare
       image: {{ include "konsul.image" . }}
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       command: [/bin/sh, -c]
       args:
         - |
-          set -eu
-          fail() { echo "$1" >&2; exit 1; }
-          mkdir -p /data/konsul && chmod 700 /data/konsul
-          [ -w /data/konsul ] || fail "the volume at /data is not writable by user $(id -u): check its fsGroup"
-          {{- if (.Values.init).secret }}
-          grep -q 'ca_key:' /etc/konsul/init/server.yaml || fail "server.yaml in init.secret is not the one from konsul init"
-          # The chart's list replaces the file's.
-          set -f
-          for name in $(sed -n 's/^  names: \[\(.*\)\]/\1/p' /etc/konsul/init/server.yaml | tr '",' '  '); do
-            case ",$KONSUL_AUTO_TLS_NAMES," in *",$name,"*) ;; *) fail "$name is in auto_tls.names of server.yaml: add it to init.names" ;; esac
-          done
-          {{- else }}
-          [ -s "$KONSUL_RAFT_JOIN_TOKEN_FILE" ] || fail "the join token secret is empty or lacks the key in joinToken.key"
-          {{- end }}
-          for file in "${KONSUL_RAFT_TLS_CA_FILE:-}" "${KONSUL_RAFT_TLS_CERT_FILE:-}" "${KONSUL_RAFT_TLS_KEY_FILE:-}" \
-            "${KONSUL_TLS_CA_FILE:-}" "${KONSUL_TLS_CERT_FILE:-}" "${KONSUL_TLS_KEY_FILE:-}"; do
-            [ -z "$file" ] || [ -s "$file" ] || fail "$file is missing or empty: check the TLS secret"
-          done
-      env: {{- include "konsul.env" $settings | nindent 8 }}
+          {{- include "konsul.prepareScript" . | nindent 10 }}
+      env: {{- include "konsul.serverEnv" . | nindent 8 }}
+      envFrom:
+        {{- with .Values.settingsConfigMap }}
+        # With a prefix, so that the script can tell the user's settings from the chart's.
+        - { prefix: GIVEN_, configMapRef: { name: {{ quote . }} } }
+        {{- end }}
+        - configMapRef:
+            name: {{ include "konsul.name" . }}-forming
       # A pod needs the maximum of its init containers and its containers, so these cost nothing. A quota requires them.
       resources: {{- toYaml .Values.resources | nindent 8 }}
       securityContext: {{- include "konsul.securityContext" . | nindent 8 }}
@@ -74,18 +64,17 @@ spec:
       image: {{ include "konsul.image" . }}
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       args: [agent{{ if (.Values.init).secret }}, --config, /etc/konsul/init/server.yaml{{ end }}]
-      {{- $own := include "konsul.podSettings" . | fromYamlArray }}
-      {{- $others := omit $settings "KONSUL_RAFT_BOOTSTRAP_EXPECT" "KONSUL_RAFT_JOIN_ADDRESSES" }}
-      {{- range $own }}{{ $_ := unset $others .name }}{{ end }}
       {{- /*
       Not in a ConfigMap, so that in a halted rollout an old pod keeps the old settings when its container restarts. A deleted pod
       returns with them only if its ordinal is below the number of old pods that remain, and only while the StatefulSet's strategy is
       RollingUpdate without a rollingUpdate field. So the highest old pod always returns with the new ones.
       */}}
-      env:
-        {{- toYaml $own | nindent 8 }}
-        {{- include "konsul.env" $others | nindent 8 }}
+      env: {{- include "konsul.serverEnv" . | nindent 8 }}
+      # The last source of a variable wins, and env wins over all of them.
       envFrom:
+        {{- with .Values.settingsConfigMap }}
+        - configMapRef: { name: {{ quote . }} }
+        {{- end }}
         - configMapRef:
             name: {{ include "konsul.name" . }}-forming
       # Services keep routing to a terminating pod for a few seconds.

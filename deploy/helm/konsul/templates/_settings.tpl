@@ -5,6 +5,25 @@
 {{- toYaml $all -}}
 {{- end -}}
 
+{{/* The env of a server's containers. */}}
+{{- define "konsul.serverEnv" -}}
+{{- $own := include "konsul.podSettings" . | fromYamlArray -}}
+{{- $others := omit (include "konsul.settings" . | fromYaml) "KONSUL_RAFT_BOOTSTRAP_EXPECT" "KONSUL_RAFT_JOIN_ADDRESSES" -}}
+{{- range $own }}{{ $_ := unset $others .name }}{{ end -}}
+{{ toYaml $own }}
+{{ include "konsul.env" $others }}
+{{- end -}}
+
+{{/* The settings that depend on replicas, as a YAML mapping. */}}
+{{- define "konsul.formingSettings" -}}
+KONSUL_RAFT_BOOTSTRAP_EXPECT: {{ .Values.replicas | quote }}
+KONSUL_RAFT_JOIN_ADDRESSES: {{ include "konsul.joinAddresses" . }}
+{{- if not (or (.Values.init).secret (hasKey .Values.extraEnvironment "KONSUL_AUTOPILOT_MIN_QUORUM")) }}
+# A pod that is down for long, as in a halted rollout, stays a member. server.yaml of konsul init has this setting too.
+KONSUL_AUTOPILOT_MIN_QUORUM: {{ .Values.replicas | quote }}
+{{- end }}
+{{- end -}}
+
 {{/* A mapping as a container's env. Kubernetes would expand a single $. */}}
 {{- define "konsul.env" -}}
 {{- $list := list -}}
@@ -23,6 +42,12 @@ KONSUL_INSECURE: {{ .Values.insecure | quote }}
 KONSUL_ACL_ENABLED: {{ .Values.acl.enabled | quote }}
 KONSUL_FOLLOWER_WRITES: {{ .Values.followerWrites }}
 KONSUL_RAFT_BIND_ADDR: 0.0.0.0:7000
+{{- $hasTmp := false }}
+{{- range .Values.extraVolumeMounts }}{{ if eq (clean (toString .mountPath)) "/tmp" }}{{ $hasTmp = true }}{{ end }}{{ end }}
+{{- if not $hasTmp }}
+# The root is read-only. An emptyDir would make kubectl drain and the cluster autoscaler refuse to evict the pod.
+TMPDIR: /data/tmp
+{{- end }}
 {{- include "konsul.checkInit" . }}
 {{- if (.Values.init).secret }}
 KONSUL_AUTO_TLS_NAMES: {{ include "konsul.certificateNames" . | quote }}
