@@ -220,7 +220,7 @@ describe("the Helm chart", () => {
 
   test("sets only settings that there are, and ones that fit together", () => {
     const forCommands = ["KONSUL_HTTP_ADDR", "KONSUL_CA_CERT", "KONSUL_CLIENT_CERT", "KONSUL_CLIENT_KEY"];
-    const known = new Set([...SETTINGS.map(variableOf), ...forCommands]);
+    const known = new Set([...SETTINGS.map(variableOf), ...forCommands, "TMPDIR"]);
     for (const values of VARIANTS) {
       const manifests = render(values);
       const [set] = pick(manifests, "StatefulSet");
