@@ -134,5 +134,5 @@ test("only with its value do the probes require Raft, and then they spare a serv
   const { main } = render(value, "tls.api.enabled=true,tls.api.secret=api,tls.api.requireClientCertificate=true");
   const passes = (LIVE: string, FIRST: string) => run(main.livenessProbe.exec.command, { LIVE, FIRST }).exitCode === 0;
   expect(["ready", WAITING, LOADING].map((state) => passes("live", state))).toEqual([true, true, false]);
-  expect(passes("", "")).toBe(false);
+  expect([passes("live", ""), passes("", "")]).toEqual([true, false]);
 });

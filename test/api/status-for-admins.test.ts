@@ -41,7 +41,7 @@ test("only administrators read the status, at every agent and in every API", asy
   };
   const [reader, admin] = [await tokenWith("read"), await tokenWith("admin")];
   for (const agent of [leader, followers[0], await startMachine(peers)]) {
-    const denied = [];
+    const denied: string[] = [];
     for (const path of ABOUT_CLUSTER) {
       const { status, text } = await agent.call(`GET ${path}`, undefined, reader);
       if (status === 403) denied.push(path);

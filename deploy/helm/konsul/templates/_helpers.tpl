@@ -179,7 +179,12 @@ exec:
   command:
     - /bin/sh
     - -c
-    - konsul health --live "$@" && ! konsul health --ready "$@" | grep 'does not serve yet'
+    - |
+      case $(konsul health --ready "$@") in
+        *"does not serve yet"*) echo "Raft has not loaded its state"; exit 1 ;;
+        ready* | "not ready"*) ;;
+        *) exec konsul health --live "$@" ;;
+      esac
     - probe
     - --http-addr=https://127.0.0.1:8888
     - --tls-server-name={{ .serverName }}
