@@ -53,5 +53,7 @@ test("only administrators read the status, at every agent and in every API", asy
   }
   const attention = async (headers) => (await leader.call("GET /cluster/attention", undefined, headers)).body;
   expect((await attention(reader)).verdict.text).toBe("The state of the servers needs cluster:admin.");
+  // Without this field, the web UI would say that continuous backup is off.
+  expect(await attention(reader)).toHaveProperty("backup");
   expect((await attention(admin)).verdict.text).toContain("failure tolerance");
 });

@@ -86,10 +86,11 @@ const EXPLAINED_MAX = 10;
 /** Comes from the leader, which alone hears from all members. The indexes and the time are this server's own. */
 async function attention(context: ServerContext, call: Call): Promise<Response> {
   call.caller.requireTokenOrAnonymousRules();
-  const seesCluster = STATUS_READ(call).every((need) => call.caller.may(need));
+  const seesCluster = CLUSTER_READ().every((need) => call.caller.may(need));
+  const seesStatus = STATUS_READ(call).every((need) => call.caller.may(need));
   const [remote, findings, backup, datacenters] = await Promise.all([
     leaderView(context, call),
-    seesCluster ? clusterFindings(context, call) : [],
+    seesStatus ? clusterFindings(context, call) : [],
     seesCluster ? backupView(context, call, BACKUP_CACHE_MS) : undefined,
     seesCluster ? datacenterViews(context, call, DATACENTERS_CACHE_MS) : [],
   ]);
@@ -100,7 +101,7 @@ async function attention(context: ServerContext, call: Call): Promise<Response> 
     datacenters,
   );
   const view = seesCluster ? withFailoverItem(context, call.caller, linked) : linked;
-  const shortage = seesCluster ? await voterShortage(context, call) : undefined;
+  const shortage = seesStatus ? await voterShortage(context, call) : undefined;
   const { fsm } = context.replica;
   return call.respond.json({
     ...withQuorumFirst(shortage === undefined ? view : withShortageItem(view, shortage, labelOf)),
