@@ -105,7 +105,9 @@ function waitingFor(options: BootstrapOptions, seen: Survey): string {
   const others = pristine.filter(({ answer }) => answer.expect !== expect).map(({ address }) => address);
   const different = others.length === 0 ? "" : `; with another bootstrap_expect: ${others.join(", ")}`;
   const isBlocked = pristine.length + 1 >= expect && awaited(options, seen).length > 0;
-  const unlisted = isBlocked ? "; other servers do not replace a join address that is unreachable" : "";
+  const unlisted = isBlocked
+    ? "; more join addresses must respond, as other servers do not replace a join address that is unreachable"
+    : "";
   return `Waiting for ${expect} empty nodes to start a cluster: found ${pristine.length + 1}${nonVoters}${missing}${different}${unlisted}`;
 }
 
@@ -135,7 +137,7 @@ function proposedTo(options: BootstrapOptions, seen: Survey): readonly Pristine[
   // The proposer is the first voter.
   const isFirst = !self.nonVoter && fitting.every(({ answer }) => answer.isNonVoter || key < answer.key);
   if (known === undefined ? !isFirst : !known.isOwn) return undefined;
-  if (options.listed !== undefined) return fitting;
+  if (seen.listed !== undefined) return fitting;
   return fitting.toSorted((a, b) => (a.answer.key < b.answer.key ? -1 : 1)).slice(0, expect - 1);
 }
 
@@ -143,8 +145,9 @@ function proposedTo(options: BootstrapOptions, seen: Survey): readonly Pristine[
 function awaited({ expect }: BootstrapOptions, { listed, silent }: Survey): readonly string[] {
   const addresses = new Set(listed?.addresses);
   const missing = silent.filter((address) => addresses.has(address));
-  // The configuration has checked that `expect` is a majority of a fixed list. Nothing limits a changing one.
-  return listed?.isChanging === true || missing.length > addresses.size - expect ? missing : [];
+  // Two majorities of a fixed list share a server. Those of a changing one need not.
+  const needed = Math.max(expect, Math.floor(addresses.size / 2) + 1);
+  return listed?.isChanging === true || addresses.size - missing.length < needed ? missing : [];
 }
 
 function isAccepted({ outcome }: CallResult): boolean {

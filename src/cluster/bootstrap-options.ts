@@ -21,6 +21,14 @@ export interface ListedServers {
   readonly isPending?: boolean;
 }
 
+/**
+ * Whether the listed servers and one more could be two groups of `expect`. The answer must not depend on whether this
+ * server is listed: all servers with the same list must apply the same rule.
+ */
+export function allowsTwoGroups(listedCount: number, expect: number): boolean {
+  return listedCount + 1 >= 2 * expect;
+}
+
 export interface BootstrapOptions extends FormerClusterOptions {
   readonly random: () => number;
   readonly self: Member;
@@ -36,10 +44,10 @@ export interface BootstrapOptions extends FormerClusterOptions {
   /** `bootstrap_expect`; 0: off. */
   readonly expect: number;
   /**
-   * Set if any number of servers may have these settings, so that `expect` of them need not be a majority. It returns
-   * the configured join addresses, which decide then. Missing: there are fewer than twice `expect` servers.
+   * For settings that any number of servers may have, so that `expect` of them need not be a majority. It returns
+   * the configured join addresses, which decide then. No result: there are fewer than twice `expect` servers.
    */
-  readonly listed?: (() => ListedServers) | undefined;
+  readonly listed?: (() => ListedServers | undefined) | undefined;
   /** Takes what this node waits for after every round, whereas `note` gets it only now and then. */
   readonly onRound?: (waitingFor: string) => void;
   readonly found: DiscoveredNodes;

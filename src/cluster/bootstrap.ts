@@ -147,7 +147,7 @@ function mayStartAlone({ isBootstrap, expect }: BootstrapOptions): boolean {
 }
 
 function isListPending({ listed }: BootstrapOptions): boolean {
-  return listed?.().isPending === true;
+  return listed?.()?.isPending === true;
 }
 
 function othersOf({ joinAddresses, self }: BootstrapOptions): readonly string[] {

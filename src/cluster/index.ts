@@ -3,7 +3,12 @@ export { Autopilot, type AutopilotView } from "./autopilot/autopilot.ts";
 export { expectedVoters, presentSize, reducedSize, type ClusterSize } from "./autopilot/cluster-size.ts";
 export { assessHealth, type ClusterHealth, type ServerState, type ServerStats } from "./autopilot/server-health.ts";
 export type { AutopilotSettings } from "./autopilot/settings.ts";
-export type { BootstrapOptions, BootstrapOutcome, ListedServers } from "./bootstrap-options.ts";
+export {
+  allowsTwoGroups,
+  type BootstrapOptions,
+  type BootstrapOutcome,
+  type ListedServers,
+} from "./bootstrap-options.ts";
 export { bootstrapOrJoin } from "./bootstrap.ts";
 export { handleClusterCall, type ClusterCallOptions } from "./cluster-calls.ts";
 export { DiscoveredNodes } from "./discovered-nodes.ts";

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { createPrng, format, type Prng } from "../../src/base/index.ts";
 import {
+  allowsTwoGroups,
   bootstrapOrJoin,
   DiscoveredNodes,
   handleClusterCall,
@@ -265,6 +266,37 @@ test("any number of servers beyond the join addresses never makes a second clust
     expect([seed, world.creators.length, clusters.size, clusters.has(undefined)]).toEqual([seed, 1, 1, false]);
   }
 });
+
+// The settings accept each of these, as no server knows whether a name is its own.
+test.each([
+  [1, 1],
+  [2, 3],
+  [2, 4],
+  [2, 5],
+  [3, 5],
+  [3, 6],
+])(
+  "expecting %d of %d names, servers that are not listed make no second cluster in any partition",
+  (expected, count) => {
+    for (const seed of seedsOf(60)) {
+      const prng = createPrng(seed);
+      const world = new World(prng, count + 3, expected, 0);
+      const names = world.addresses.slice(0, count).map((address) => `name-${address}`);
+      for (const name of names) world.aliases.set(name, name.slice("name-".length));
+      world.joinsOf = () => names;
+      world.listedOf = () => (allowsTwoGroups(names.length, expected) ? { addresses: names } : undefined);
+      const left = world.addresses.filter(() => prng.chance(0.5));
+      const right = world.addresses.filter((address) => !left.includes(address));
+      for (const a of left) for (const b of right) world.cut.add(`${a} ${b}`).add(`${b} ${a}`);
+      for (const address of world.addresses) world.start(address);
+      world.clock.advance(60_000);
+      world.cut.clear();
+      world.clock.advance(200_000);
+      const clusters = new Set(world.addresses.map((address) => world.clusterOf(address)));
+      expect([seed, world.creators.length, clusters.size, clusters.has(undefined)]).toEqual([seed, 1, 1, false]);
+    }
+  },
+);
 
 test("extra servers and a listed one that lost its disk make no cluster while the others are unreachable", () => {
   const world = withExtraServers(new World(createPrng(1), 5, 3, 0), 3);

@@ -12,6 +12,7 @@ import {
 } from "../../base/index.ts";
 import {
   askJoinState,
+  allowsTwoGroups,
   bootstrapOrJoin,
   callAbsentServers,
   Callers,
@@ -273,11 +274,10 @@ export class Peers implements OwnCluster {
   async form(known: readonly string[] = []): Promise<BootstrapOutcome> {
     const { config, clock, logger, self, formations, formerCluster, joins } = this.#options;
     const { isBootstrap, bootstrapExpect } = config.raft;
-    const listed = (): ListedServers => ({
-      addresses: joins.current,
-      isChanging: joins.isChanging,
-      isPending: !joins.isComplete,
-    });
+    const listed = (): ListedServers | undefined =>
+      config.isAddressAuto || joins.isChanging || allowsTwoGroups(joins.current.length, bootstrapExpect)
+        ? { addresses: joins.current, isChanging: joins.isChanging, isPending: !joins.isComplete }
+        : undefined;
     const onRound = (message: string): void => {
       this.#formation = message;
     };
@@ -301,7 +301,7 @@ export class Peers implements OwnCluster {
       ],
       expect: bootstrapExpect,
       refresh: async () => joins.refresh(),
-      listed: config.isAddressAuto || joins.isChanging ? listed : undefined,
+      listed,
       formations,
       found: this.#found,
       callers: this.#callers,
