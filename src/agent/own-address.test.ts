@@ -98,3 +98,12 @@ test("with auto, bootstrap_expect must be more than half of the join addresses",
   expect([isValid(1, 1), isValid(3, 3), isValid(3, 2), isValid(5, 3)]).toEqual([true, true, true, true]);
   expect([isValid(2, 1), isValid(6, 3), isValid(3, 5)]).toEqual([false, false, false]);
 });
+
+test("a list of names may include this server, but a list of other IP addresses does not", () => {
+  const isValid = (expected, hosts) => {
+    const joins = JSON.stringify(hosts.split(",").map((host) => `${host}:7000`));
+    return load(`advertise_addr: "10.0.1.9:7000", bootstrap_expect: ${expected}, join_addresses: ${joins}`).ok;
+  };
+  expect([isValid(2, "a,b,c"), isValid(3, "a,b,c,d,e")]).toEqual([true, true]);
+  expect([isValid(2, "a,b,c,d"), isValid(2, "10.0.1.1,10.0.1.2,10.0.1.3")]).toEqual([false, false]);
+});

@@ -1,5 +1,6 @@
 import { constants } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { shellWord } from "../base/index.ts";
 import { isDirectory, isFile, readCall } from "../disk/index.ts";
 import type { Config } from "./config.ts";
 import { settingFindings, type Finding } from "./findings.ts";
@@ -25,7 +26,7 @@ function modeFindings({ setting, path, hasSecret }: NamedFile): readonly Finding
   if (stats === undefined || !isFile(stats)) return [];
   // A directory of service files is protected as a whole, as other programs add files to it.
   if (setting === "machine.services" && ((statsOf(dirname(path))?.mode ?? 0) & OTHERS.enter) === 0) return [];
-  const remedy = `every user of this host: chmod o-rw ${path}`;
+  const remedy = `every user of this host: chmod o-rw ${shellWord(path)}`;
   if ((stats.mode & OTHERS.write) !== 0)
     return [{ code: "writable_file", setting, message: `is in a file that can be changed by ${remedy}` }];
   const isExposed = hasSecret && (stats.mode & OTHERS.read) !== 0;

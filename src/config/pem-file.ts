@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../base/index.ts";
+import { err, ok, shellWord, type Result } from "../base/index.ts";
 import { readCall } from "../disk/index.ts";
 import { decodeText, named, readTextFile } from "./text-file.ts";
 
@@ -24,7 +24,7 @@ export function readPrivateKey(path: string, source?: string): Result<string, st
   const pem = readPem({ path, source }, "private key");
   if (!pem.ok || !/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(pem.value)) return pem;
   return err(
-    `The private key in ${named(path, source)} is encrypted: openssl pkey -in ${path} -out NEW.pem decrypts it`,
+    `The private key in ${named(path, source)} is encrypted: openssl pkey -in ${shellWord(path)} -out NEW.pem decrypts it`,
   );
 }
 
@@ -63,7 +63,7 @@ function guessFormat(path: string): string | undefined {
   if (body === undefined) return decodeText(bytes).ok ? "" : undefined;
   // PKCS#12 begins with its version, the number 3.
   return body.subarray(0, 3).join() === "2,1,3"
-    ? `: it is PKCS#12, which openssl pkcs12 -in ${path} -nodes -out NEW.pem converts`
+    ? `: it is PKCS#12, which openssl pkcs12 -in ${shellWord(path)} -nodes -out NEW.pem converts`
     : `: it is DER, which openssl x509 or openssl pkey with -inform der converts`;
 }
 

@@ -2,7 +2,7 @@ import { ok } from "../base/index.ts";
 import { pathExists } from "../disk/index.ts";
 import type { Config } from "./config.ts";
 import { joinSourceError, parseJoinSource } from "./join-source.ts";
-import { isLoopback, parseNetwork } from "./network.ts";
+import { ipVersion, isLoopback, parseNetwork } from "./network.ts";
 import { raftDirectoryError } from "./raft-directory.ts";
 import type { RawValue } from "./raw-value.ts";
 import { withoutPassword } from "./redact.ts";
@@ -290,9 +290,12 @@ function checkPeers({ raft, isInsecure, isAddressAuto }: Config, report: Report)
 function checkExpected({ raft, isAddressAuto }: Config, report: Report, arePeersDiscovered: boolean): void {
   const { bootstrapExpect: expected, joinAddresses } = raft;
   const serverCount = new Set([...joinAddresses, raft.advertiseAddress]).size;
-  // With `auto` this node may be among the join addresses. If not, it forms no cluster without them.
-  const serverCountMin = isAddressAuto ? serverCount - 1 : serverCount;
-  const isTooFew = expected * 2 <= serverCountMin;
+  // A join address may be this node in another spelling. If not, the node forms no cluster without most of them.
+  const mayBeListed =
+    isAddressAuto || [...joinAddresses, raft.advertiseAddress].some((one) => ipVersion(hostOf(one)) === 0);
+  const serverCountMin = mayBeListed ? new Set(joinAddresses).size : serverCount;
+  // Consul accepts any number. The bootstrap then waits for a majority of the join addresses.
+  const isTooFew = expected * 2 <= serverCountMin && !arePeersDiscovered;
   if (expected > 0 && raft.isBootstrap) {
     report("raft.bootstrap_expect", "conflicts with raft.bootstrap: set only one of them");
   }

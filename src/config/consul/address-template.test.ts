@@ -58,3 +58,8 @@ test.each([
   ['{{ GetAllInterfaces | include "flags" "fast" | attr "address" }}', '"fast" is not an interface flag'],
   ['{{ GetAllInterfaces | include "network" "10" | attr "address" }}', "is not a network"],
 ])("%s is rejected: %s", (template, why) => expect(() => expandAddressTemplate(template, OWN)).toThrow(why));
+
+test.each(['{{ . | attr "address" }}', '{{attr "address" .}}'])("range repeats %s for each address", (body) => {
+  const template = `a {{range GetAllInterfaces | include "name" "^eth" | include "type" "IPv4" | limit 2}}${body} {{end}}b`;
+  expect(expandAddressTemplate(template, OWN)).toBe("a 10.1.2.3 192.168.9.1 b");
+});

@@ -10,11 +10,29 @@ type Addresses = readonly InterfaceAddress[];
  */
 export function expandAddressTemplate(template: string, own: Addresses): string {
   const trimmed = template.replaceAll(/\s*\{\{-\s/g, "{{").replaceAll(/\s-\}\}\s*/g, "}}");
-  return trimmed.replaceAll(/\{\{([^]*?)\}\}/g, (_, inner: string) => {
-    const [source = [], ...steps] = stepsOf(inner);
-    const chosen = steps.reduce<Addresses | string>((found, step) => applyStep(found, step), sourceOf(source, own));
+  const unrolled = trimmed.replaceAll(RANGE, (_, pipeline: string, body: string) => {
+    const found = evaluated(pipeline, own);
+    if (typeof found === "string") throw new SyntaxError("range needs interfaces, and there are addresses after it");
+    return found.map((one) => expanded(body, own, one)).join("");
+  });
+  return expanded(unrolled, own);
+}
+
+const RANGE = /\{\{\s*range\s([^]*?)\}\}([^]*?)\{\{\s*end\s*\}\}/g;
+
+/** `current`: what `.` stands for in the body of a `range`. */
+function expanded(text: string, own: Addresses, current?: InterfaceAddress): string {
+  return text.replaceAll(/\{\{([^]*?)\}\}/g, (_, pipeline: string) => {
+    const chosen = evaluated(pipeline, own, current);
     return typeof chosen === "string" ? chosen : joined(chosen, " ");
   });
+}
+
+function evaluated(pipeline: string, own: Addresses, current?: InterfaceAddress): Addresses | string {
+  const [source = [], ...steps] = stepsOf(pipeline);
+  if (current === undefined || source.at(-1) !== ".") return steps.reduce(applyStep, sourceOf(source, own));
+  // `attr "address" .` means `. | attr "address"`.
+  return (source.length === 1 ? steps : [source.slice(0, -1), ...steps]).reduce(applyStep, [current]);
 }
 
 /** The words of each step; a quoted string is one word. */

@@ -40,8 +40,19 @@ const SOURCES = Map.groupBy(Object.keys(MAPPED), (name) => MAPPED[name] ?? "");
 function withConsulNames(settings: Settings, { source, message }: ConfigError): string {
   const key = source.replace(/^consul: /, "");
   const own = sourceOf(settings, key);
-  return `${own === undefined ? key : settings.named(own)} ${inConsulNames(settings, message)}`;
+  const lack = LACKS.find((one) => one.key === key && message.startsWith(one.message));
+  const why = lack === undefined ? "" : `. Konsul does not support ${lack.feature}`;
+  return `${own === undefined ? key : settings.named(own)} ${inConsulNames(settings, message)}${why}`;
 }
+
+/** The features of Consul that are behind the errors of Konsul's settings, by key and the start of the message. */
+const LACKS = [
+  { key: "dns.recursors", message: "must be IP", feature: "host names as recursors" },
+  { key: MAPPED["limits.kv_max_value_size"], message: "must be from", feature: "larger values" },
+  { key: MAPPED["limits.txn_max_req_len"], message: "must be from", feature: "transactions of other sizes" },
+  { key: "raft.bootstrap_expect", message: "must be from", feature: "more voters" },
+  { key: "raft.tls.cert_file", message: "is missing", feature: "TLS between agents without a certificate on each" },
+] as const;
 
 /** Replaces the keys of Konsul's settings in a text. */
 export function inConsulNames(settings: Settings, text: string): string {

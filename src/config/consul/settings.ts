@@ -151,7 +151,9 @@ export class Settings {
 
   #addGroup(file: string, { entries }: HclBody, group: string): void {
     const byName = Map.groupBy(entries, ({ name }) => name.toLowerCase());
-    for (const [name, found] of byName) {
+    for (const [name, all] of byName) {
+      // A repeated line loses nothing.
+      const found = all.filter(({ value }, at) => at === 0 || value !== all[0]?.value);
       refuseTwice(found);
       const path = group === "" ? name : `${group}.${name}`;
       for (const entry of found) this.#addEntry(file, entry, { group, path });
@@ -207,7 +209,7 @@ function isList(value: Plain | undefined): value is readonly Plain[] {
 
 /** Whether merging the second value would lose part of the first. */
 function isLostIn(known: Plain, value: Plain): boolean {
-  if (isList(known) && isList(value)) return false;
+  if (known === value || (isList(known) && isList(value))) return false;
   return !isPlainObject(known) || !isPlainObject(value) || Object.keys(known).some((key) => key in value);
 }
 

@@ -1,3 +1,4 @@
+import { parseDuration } from "../../base/index.ts";
 import { parseJoinSource } from "../index.ts";
 import {
   bracketed,
@@ -39,6 +40,19 @@ const SAME = [
   "read_replica",
 ] as const;
 
+/** The settings that Consul's client agents ignore, so one file can serve both roles. */
+const OF_SERVERS: ReadonlySet<string> = new Set(["non_voting_server", "read_replica"]);
+
+/** The settings for which Consul takes zero to mean the default. */
+const ZERO_IS_DEFAULT: ReadonlySet<string> = new Set([
+  "max_query_time",
+  "raft_snapshot_interval",
+  "raft_snapshot_threshold",
+  "reconnect_timeout",
+]);
+
+const FORGET_MS_MAX = 366 * 24 * 3_600_000;
+
 const LEVELS: Readonly<Record<string, string>> = { trace: "debug", err: "error" };
 
 /** Consul's configuration in Konsul's terms. */
@@ -62,7 +76,8 @@ export function toKonsul(
   { own, ...role }: Role & { readonly own: readonly InterfaceAddress[] },
 ): Translated {
   const { isDev } = role;
-  const same = SAME.filter((name) => !settings.isEmpty(name)).map(
+  const isIgnored = (name: string): boolean => !role.isServer && OF_SERVERS.has(name);
+  const same = SAME.filter((name) => !isUnset(settings, name) && !isIgnored(name)).map(
     (name) => [MAPPED[name] ?? name, settings.value(name)] as const,
   );
   const level = settings.text("log_level")?.toLowerCase();
@@ -92,6 +107,17 @@ export function toKonsul(
       ...values,
     },
   };
+}
+
+function isUnset(settings: Settings, name: string): boolean {
+  return settings.isEmpty(name) || (ZERO_IS_DEFAULT.has(name) && /^0+[a-z]*$/.test(settings.text(name) ?? ""));
+}
+
+/** Consul has no value for "never", so files give many years. @throws SettingsError */
+function forgetAfter(settings: Settings): string | undefined {
+  const name = "reconnect_timeout";
+  if (isUnset(settings, name)) return undefined;
+  return (parseDuration(settings.text(name) ?? "") ?? 0) > FORGET_MS_MAX ? `${FORGET_MS_MAX}ms` : settings.text(name);
 }
 
 /** Konsul always serves the domain "consul", so only the other of the two domains needs to be configured. */
@@ -173,8 +199,8 @@ function raftOf(settings: Settings, { isDev, isServer, isOpen }: Role, own: read
   if (isDev && !settings.has("ports.server")) return { values: timing, peers: undefined };
   const expected = settings.number("bootstrap_expect") ?? 0;
   const isFirst = isDev || settings.boolean("bootstrap") === true || expected === 1;
-  if (settings.boolean("bootstrap") === true && expected > 0)
-    throw settings.error("bootstrap_expect", "and bootstrap are mutually exclusive: set one of them");
+  if (settings.boolean("bootstrap") === true && expected > 1)
+    throw settings.error("bootstrap_expect", "above 1 and bootstrap are mutually exclusive: set one of them");
   const hasOthers = settings.has("retry_join") || settings.has("start_join");
   const peers = peerAddresses(settings, own, isFirst && !hasOthers);
   return {
@@ -190,7 +216,7 @@ function raftOf(settings: Settings, { isDev, isServer, isOpen }: Role, own: read
       "raft.join_addresses": isDev ? undefined : peers.joins,
       "raft.join_exec_port": execPort(settings, peers.joins),
       "raft.join_tokens": joinTokens(settings),
-      "agents.forget_after": settings.text("reconnect_timeout"),
+      "agents.forget_after": forgetAfter(settings),
     },
   };
 }

@@ -93,6 +93,26 @@ describe("roles and defaults of Consul", () => {
     expect(() => raft("-bootstrap-expect=9")).toThrow("-bootstrap-expect: bootstrap_expect must be from 0 to 7");
   });
 
+  test.each([
+    "bootstrap = true bootstrap_expect = 1",
+    'bootstrap_expect = 3 retry_join = ["a", "b", "c", "d", "e"]',
+    'bootstrap_expect = 3 retry_join = ["a", "b", "c"] start_join = ["10.0.0.2", "10.0.0.3", "10.0.0.4"]',
+    'raft_snapshot_threshold = 0 raft_snapshot_interval = "0s" max_query_time = "0s" reconnect_timeout = "0s"',
+    'reconnect_timeout = "87600h"',
+    "server = false non_voting_server = true",
+    "ui = true\nui = true\nacl { enabled = true }\nacl { enabled = true }",
+  ])("Consul starts with %j, and so does Konsul", (text) => expect(() => plan(SERVER, text)).not.toThrow());
+
+  test.each([
+    ['recursors = ["dns.example"]', "host names as recursors"],
+    ["limits { kv_max_value_size = 10485760 }", "larger values"],
+    ["limits { txn_max_req_len = 10485760 }", "transactions of other sizes"],
+    ["bootstrap_expect = 9", "more voters"],
+    ["verify_outgoing = true", "TLS between agents without a certificate on each"],
+  ])("the error for %j names the missing feature", (text, feature) =>
+    expect(() => plan(SERVER, text)).toThrow(`Konsul does not support ${feature}`),
+  );
+
   test("addresses in retry_join are hosts, or have the gossip port or the peer port", () => {
     const joins = (flags) => raft(flags).joinAddresses;
     expect(joins("-retry-join=10.0.0.2 -join=a.example")).toEqual(["10.0.0.2:8300", "a.example:8300"]);
