@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { METHODS } from "../../src/api/etcd/methods.ts";
 import { STREAMS } from "../../src/api/etcd/streams.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { call, startCluster, startMachine, stopAgents } from "./agent.ts";
 import { addLoginMethod } from "./login-method.ts";
 
@@ -32,7 +33,7 @@ afterAll(stopAgents);
 
 describe.each(["follower", "client agent"])("at a %s", (place) => {
   const etcd = async (secret, path, body) =>
-    call(agents[place].etcd, `POST /v3/${path}`, body, { authorization: secret });
+    call(agents[place].etcd, `POST /v3/${path}`, body, secret === "" ? {} : { authorization: secret });
   const grant = async (secret) => (await etcd(secret, "lease/grant", { TTL: 3600 })).body.ID;
   const attach = async (secret, key, lease) =>
     expect((await etcd(secret, "kv/put", { key: btoa(key), lease })).status).toBe(200);
@@ -102,7 +103,8 @@ describe.each(["follower", "client agent"])("at a %s", (place) => {
       expect(await revokes(b, ID)).toBe(false);
       await attach(owner, "a/secret", ID);
       expect((await etcd(b, "lease/timetolive", { ID, keys: true })).status).toBe(403);
-      expect([await revokes(b, ID), await revokes(a, ID)]).toEqual([false, false]);
+      expect(await revokes(b, ID)).toBe(false);
+      if (owner !== a) expect(await revokes(a, ID)).toBe(false);
       await remove("a/secret");
       expect(await revokes(b, ID)).toBe(false);
       await remove("b/1");
@@ -114,6 +116,39 @@ describe.each(["follower", "client agent"])("at a %s", (place) => {
     const { id } = await admin("POST /sessions", { ttl: "10m" });
     for (const request of [`DELETE /sessions/${id}`, `PUT /v1/session/destroy/${id}`])
       expect((await agents[place].call(request, undefined, { "x-konsul-token": b })).status).toBe(403);
+  });
+
+  test("a stranger's keys do not keep the grantor from revoking, even while they are written", async () => {
+    const [a, b, next] = [await tokenOf(rulesOf("a/")), await tokenOf(rulesOf("b/")), await tokenOf(rulesOf("a/"))];
+    const ID = await grant(a);
+    await attach(a, "a/1", ID);
+    await attach(b, "b/1", ID);
+    expect(await revokes(next, ID)).toBe(false);
+    const put = async () => (await etcd(b, "kv/put", { key: btoa("b/1"), lease: ID })).status;
+    const write = async () => ((await put()) === 200 ? write() : undefined);
+    const writers = Array.from({ length: 8 }, write);
+    await put();
+    expect(await revokes(a, ID)).toBe(true);
+    await Promise.all(writers);
+  });
+
+  test("requests without a token are not one grantor", async () => {
+    await admin("PUT /acl/tokens/anonymous", { policies: [await policyOf(rulesOf("a/"))] });
+    const granted = async () => (await etcd("", "lease/grant", { TTL: 3600 })).body.ID;
+    const ID = await until("the anonymous token may grant", granted);
+    await attach(root, "hidden/2", ID);
+    expect((await etcd("", "lease/revoke", { ID })).status).toBe(401);
+    await admin("PUT /acl/tokens/anonymous", { policies: [] });
+  });
+
+  test("an expired token gets the status of an unknown one where a token describes itself", async () => {
+    const { secret } = await admin("POST /acl/tokens", { policies: [await policyOf(rulesOf("a/"))], ttl: "1s" });
+    const statusOf = async (request, token) =>
+      (await agents[place].call(request, undefined, { "x-konsul-token": token })).status;
+    await until("it has expired", async () => statusOf("GET /acl/tokens/self", secret), { equals: 401 });
+    for (const request of ["GET /v1/acl/token/self", "POST /v1/acl/logout", "GET /v1/agent/self", "POST /acl/logout"])
+      expect([request, await statusOf(request, secret)]).toEqual([request, await statusOf(request, "unknown")]);
+    expect(await statusOf("GET /v1/acl/token/self", secret)).toBe(403);
   });
 
   test("a token that replaces the owner, as after a rotation or a migration, takes its leases over", async () => {
@@ -132,6 +167,7 @@ describe.each(["follower", "client agent"])("at a %s", (place) => {
     const logIn = async () => (await admin("POST /acl/login", login)).secret;
     const [empty, used] = [await grant(await logIn()), await grant(await logIn())];
     await attach(await logIn(), "a/login", used);
+    await attach(root, "hidden/3", empty);
     const other = await tokenOf(rulesOf("a/"));
     expect([await revokes(other, empty), await revokes(await logIn(), empty)]).toEqual([false, true]);
     expect(await revokes(other, used)).toBe(true);

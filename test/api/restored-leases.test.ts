@@ -70,3 +70,20 @@ test("sessions, locks and the keys of sessions are named by the restore, its dry
   }
   expect((await agent.call("GET /kv/?keys")).body.keys).toEqual(["release", "ttl"]);
 });
+
+test.each([0, 2])(
+  "after a restore of %d keys, no range has a key with a later revision than its own",
+  async (count) => {
+    const agent = await start();
+    for (let at = 0; at < count; at += 1) await agent.call(`PUT /kv/a/${at}`, "1");
+    const backup = await save(agent);
+    const { header } = await etcd(agent, "kv/put", { key: btoa("a/0"), value: btoa("2") });
+    await agent.call("PUT /snapshot", backup);
+    const range = async (revision) => etcd(agent, "kv/range", { key: btoa("a/"), range_end: btoa("a0"), revision });
+    expect((await range(header.revision)).message).toContain("compacted");
+    const restored = await range(0);
+    await agent.call("PUT /kv/a/0", "3");
+    expect((await range(restored.header.revision)).kvs).toEqual(restored.kvs);
+    expect((await range(restored.header.revision)).message).toBeUndefined();
+  },
+);

@@ -60,6 +60,14 @@ export function neededToRevoke(caller: Caller, lease: LeaseRow): readonly AclNee
   return isOwn(caller, lease) ? [] : [WRITE_ALL];
 }
 
+/**
+ * The token or login subject that granted a lease may end it with any keys: it could also let it expire. Requests
+ * without a token do not count, as they come from anybody.
+ */
+export function isGrantor(caller: Caller, { owner }: LeaseRow): boolean {
+  return owner !== undefined && !caller.isAnonymous && owner.name === ownerNameOf(caller);
+}
+
 export function mayList(caller: Caller, lease: LeaseRow): boolean {
   return caller.may(READ_ALL) || isOwn(caller, lease);
 }

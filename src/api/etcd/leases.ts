@@ -7,6 +7,7 @@ import {
   ASK_FOR_TTL,
   demandTtlOf,
   HOLD_LEASES,
+  isGrantor,
   mayList,
   neededToRevoke,
   newOwnerOf,
@@ -49,14 +50,17 @@ export async function revoke(
   const id = String(ID);
   const { fsm } = call.context.replica;
   await HOLD_LEASES(call.caller, call.context);
-  for (;;) {
+  for (let isRepeated = false; ; isRepeated = true) {
     // A follower may not know yet which keys are attached to it.
     await call.readable(true);
     const [seenAt, lease] = [fsm.stateIndex, fsm.leases.get(id)];
     // Another client could be granted this ID before the command is applied.
     if (lease === undefined) throw notFound();
-    await call.demand(...neededToRevoke(call.caller, lease), ...onEach("delete", fsm.leases.keysOf(id)));
-    const condition = call.caller.may(DELETE_ALL) ? {} : { seenAt };
+    const hasGranted = isGrantor(call.caller, lease);
+    const keys = hasGranted ? [] : fsm.leases.keysOf(id);
+    await call.demand(...neededToRevoke(call.caller, lease), ...onEach("delete", keys));
+    // The condition also protects a new lease with this ID. But keys that are written all the time must not block the grantor.
+    const condition = call.caller.may(DELETE_ALL) || (hasGranted && isRepeated) ? {} : { seenAt };
     const result = await call.command({ kind: "lease-revoke", ids: [id], ...condition });
     // A key was written meanwhile: it may be another one, which this caller must not delete.
     if (result.kind === "lease-changed") continue;

@@ -2,7 +2,7 @@ import { historyOf, rejectErased, skippedRangeAround, whileKnown, type ServerCon
 import { ByteReader, compareBytes, type KeyRange, type LogIndex, type TableEntry } from "../../base/index.ts";
 import { keyAfter, KEYS_TABLE, type KeySource } from "../../fsm/index.ts";
 import type { OldRow } from "../../history/index.ts";
-import { compactedAt } from "./compaction.ts";
+import { readableFrom } from "./compaction.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
 import { commonPrefix, future, isOneKey, type Bounds } from "./requests.ts";
 
@@ -18,7 +18,7 @@ export function keysAt(context: ServerContext, revision: LogIndex, bounds: Bound
   const { fsm } = context.replica;
   if (revision <= 0) return fsm.kv.moment();
   if (revision > fsm.keysChangedAt) throw future();
-  if (revision < compactedAt(fsm)) throw new EtcdError(CODE.outOfRange, COMPACTED);
+  if (revision < readableFrom(fsm)) throw new EtcdError(CODE.outOfRange, COMPACTED);
   const scope = isOneKey(bounds) ? { key: bounds.from } : { prefix: commonPrefix(bounds) };
   const isCurrent = revision === fsm.keysChangedAt || !fsm.kv.hasChangedSince(scope, revision);
   return isCurrent ? fsm.kv.moment() : fromHistory(context, revision, bounds);

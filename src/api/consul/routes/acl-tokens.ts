@@ -219,6 +219,8 @@ function expansionOf({ context }: Call, acl: AclQueries, accessor: string): Json
 function ownToken(call: Call): Reply {
   const accessor = call.caller.accessor;
   if (accessor === undefined) throw new ConsulError(403, "ACL not found");
+  // Throws for an expired token, which stays stored for a while.
+  call.caller.judged(true);
   // Native tokens and those of logins store only a hash of the secret, but the caller has just presented it.
   const isOwn = !call.request.headers.has(TOKEN_SOURCE_HEADER);
   const secret = isOwn && call.caller.secret !== undefined ? { SecretID: call.caller.secret } : {};
