@@ -1,5 +1,6 @@
-import { accessSync, closeSync, constants, existsSync, openSync, readSync, statSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { accessSync, closeSync, constants, existsSync, openSync, readSync, realpathSync, statSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { shellWord } from "../base/index.ts";
 import { userName } from "../config/index.ts";
 
 /**
@@ -26,8 +27,24 @@ export function dataDirectoryProblem(
     // The storage reports all other errors.
     if (!(cause instanceof Error && "code" in cause && cause.code === "EACCES")) return undefined;
     const user = userName();
-    return `Cannot store data in ${directory}, as the user ${user} may not write to ${existing}: chown ${user} ${existing}, or set another data_dir`;
+    if ("path" in cause && cause.path !== existing)
+      return `Cannot store data in ${directory}, as the user ${user} may not read ${String(cause.path)}: run the agent as that file's owner, or set another data_dir`;
+    const command = repairCommand(resolve(directory), existing, user);
+    const remedy = command === undefined ? "set a data_dir that this user owns" : `${command}, or set another data_dir`;
+    return `Cannot store data in ${directory}, as the user ${user} may not write to ${existing}: ${remedy}`;
   }
+}
+
+/** A command that gives the user the data directory and nothing else; undefined: none is both safe and enough. */
+function repairCommand(directory: string, existing: string, user: string): string | undefined {
+  const [owner, path] = [shellWord(user), shellWord(directory)];
+  if (existing !== directory) return mayEnter(existing) ? `install -d -m 700 -o ${owner} ${path}` : undefined;
+  // Any other directory may belong to the system, as /var/lib does, or to another program.
+  return /konsul/i.test(basename(realpathSync(directory))) ? `chown ${owner} ${path}` : undefined;
+}
+
+function mayEnter(directory: string): boolean {
+  return existsSync(`${directory}/.`);
 }
 
 /** The files of a Consul server's Raft log, oldest format first. The first has the same name as Konsul's. */
