@@ -41,3 +41,4 @@ export { writeNewFiles } from "./new-files.ts";
 export { fileTimestamp, writeBundle } from "./operations/support-bundle.ts";
 export { isStandardOutput, replaceFile, writeVerified } from "./verified-file.ts";
 export { onTerminal, stderr, stdout } from "./terminal/standard-output.ts";
+export { isSystemError } from "./system-error.ts";

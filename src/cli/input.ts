@@ -5,6 +5,7 @@ import { jsonProblem } from "../base/index.ts";
 import { decodeText, readTextFile } from "../config/index.ts";
 import { pathExists } from "../disk/index.ts";
 import { CommandFailed, unreadable, valueOrFail } from "./errors.ts";
+import { temporaryFileError } from "./system-error.ts";
 
 // Input arguments. In every command, `-` is standard input and `@FILE` is FILE.
 
@@ -64,16 +65,26 @@ export async function spool(chunks: AsyncIterable<Uint8Array>): Promise<TempFile
   const { unfinished } = await import("../agent/index.ts");
   const file = join(tmpdir(), `konsul-input-${crypto.randomUUID()}`);
   const copy = unfinished(file);
-  const fd = openSync(file, "wx", 0o600);
+  let fd: number | undefined;
   try {
-    for await (const chunk of chunks) writeFileSync(fd, chunk);
+    const opened = inTemporaryDirectory(() => openSync(file, "wx", 0o600));
+    fd = opened;
+    for await (const chunk of chunks) inTemporaryDirectory(() => writeFileSync(opened, chunk));
   } catch (cause) {
     copy.remove();
     throw cause;
   } finally {
-    closeSync(fd);
+    if (fd !== undefined) closeSync(fd);
   }
   return { file, remove: () => copy.remove() };
+}
+
+function inTemporaryDirectory<T>(write: () => T): T {
+  try {
+    return write();
+  } catch (cause) {
+    throw temporaryFileError(cause);
+  }
 }
 
 /** Parses hand-written JSON. Rejects a duplicate field, one of whose values would be lost. @throws CommandFailed */

@@ -1,6 +1,7 @@
 import { withTarget } from "./agent-api/target.ts";
 import { parseArguments } from "./arguments.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
+import { isSystemError } from "./system-error.ts";
 import { layOutFor, widthOf } from "./terminal/layout.ts";
 import { say } from "./terminal/messages.ts";
 import { print } from "./terminal/output.ts";
@@ -20,7 +21,7 @@ export async function run(argv: readonly string[]): Promise<number> {
     });
     return code;
   } catch (cause) {
-    if (!(cause instanceof UsageError) && !(cause instanceof CommandFailed)) throw cause;
+    if (!(cause instanceof UsageError) && !(cause instanceof CommandFailed) && !isSystemError(cause)) throw cause;
     say.error(cause.message);
     return cause instanceof UsageError ? 2 : 1;
   }

@@ -14,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { CommandFailed } from "./errors.ts";
+import { isSystemError, temporaryFileError } from "./system-error.ts";
 import { write } from "./terminal/standard-output.ts";
 
 const STANDARD_OUTPUT = 1;
@@ -35,15 +36,30 @@ export async function writeVerified<T>(
   options: VerifyOptions<T>,
 ): Promise<T> {
   try {
-    if (isStream(file)) return await writeBeside(file, tmpdir(), { chunks, ...options });
+    if (isStream(file)) return await writeThroughTemporary(file, { chunks, ...options });
     const target = resolveLinks(file);
     const written = await writeBeside(target, dirname(target), { chunks, ...options });
     syncDirectoryOf(target);
     return written;
   } catch (cause) {
-    if (cause instanceof Error && "syscall" in cause) throw unwritable(file, cause);
+    if (isSystemError(cause)) throw unwritable(file, cause);
     throw cause;
   }
+}
+
+/** An error before the verified bytes go to the stream is one of the temporary directory. */
+async function writeThroughTemporary<T>(
+  file: string,
+  options: VerifyOptions<T> & { readonly chunks: AsyncIterable<Uint8Array> },
+): Promise<T> {
+  let isVerified = false;
+  const name = async (part: string): Promise<void> => {
+    isVerified = true;
+    await options.name(part, file);
+  };
+  return writeBeside(file, tmpdir(), { ...options, name }).catch((cause: unknown) => {
+    throw isVerified ? cause : temporaryFileError(cause);
+  });
 }
 
 async function writeBeside<T>(

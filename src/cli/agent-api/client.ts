@@ -14,6 +14,7 @@ import {
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
+import { fetchAs } from "./client-certificate.ts";
 import { connectionOf, type Connection } from "./connection.ts";
 import { toRecord } from "./json-record.ts";
 import { CLUSTER_PROBE, LoginSender } from "./login-sender.ts";
@@ -50,9 +51,9 @@ export class Client {
     bypassProxyForLoopback();
     this.#args = args;
     this.#connection = connectionOf(args);
-    const { addresses, token, datacenter, timeoutMs } = this.#connection;
+    const { addresses, token, datacenter, timeoutMs, certificate } = this.#connection;
     const send = async (url: string, init: RequestInit): Promise<Response> =>
-      fetch(url, { ...init, keepalive: false, ...this.#tlsFor(url) });
+      fetchAs(certificate, url, { ...init, keepalive: false, ...this.#tlsFor(url) });
     this.#logins = new LoginSender(token === undefined ? readLogins() : [], send);
     const withLogin = async (url: string, init: RequestInit): Promise<Response> =>
       this.#logins.send(this.#addressOf(url), url, init);

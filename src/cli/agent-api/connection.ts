@@ -11,6 +11,7 @@ import {
 import type { ParsedArgs } from "../command.ts";
 import { UsageError, valueOrFail } from "../errors.ts";
 import { inputPath } from "../input.ts";
+import type { ClientCertificate } from "./client-certificate.ts";
 
 /** How to reach an agent, from the common flags and their environment variables. */
 export interface Connection {
@@ -22,6 +23,7 @@ export interface Connection {
   /** Maximum wait for a response, or for a leader. */
   readonly timeoutMs: number;
   readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string };
+  readonly certificate: ClientCertificate | undefined;
   readonly serverName: string | undefined;
 }
 
@@ -38,12 +40,17 @@ export function connectionOf(args: ParsedArgs): Connection {
   const datacenter = args.one("datacenter");
   // An unset shell variable must not select the local data.
   if (datacenter === "") throw new UsageError("--datacenter must not be empty");
+  const addresses = addressesOf(args.one("http-addr") ?? process.env["KONSUL_HTTP_ADDR"] ?? "");
+  const token = tokenOf(args);
+  const tls = tlsOf(args);
+  const source = args.one("client-cert") ?? `${process.env["KONSUL_CLIENT_CERT"]} (KONSUL_CLIENT_CERT)`;
   return {
     datacenter,
-    addresses: addressesOf(args.one("http-addr") ?? process.env["KONSUL_HTTP_ADDR"] ?? ""),
-    token: tokenOf(args),
+    addresses,
+    token,
     timeoutMs: timeout.value,
-    tls: tlsOf(args),
+    tls,
+    certificate: tls.cert === undefined ? undefined : { pem: tls.cert, source },
     serverName: args.one("tls-server-name"),
   };
 }

@@ -1,5 +1,6 @@
 import { redirectAdvice, type ConnectionError } from "../../client/index.ts";
 import { Unreachable } from "../errors.ts";
+import { CertificateRejected } from "./client-certificate.ts";
 
 /** Explains the runtime's error codes. Its own messages name functions that users do not know. */
 const REASONS: ReadonlyMap<string, string> = new Map([
@@ -27,7 +28,11 @@ export class NoResponse extends Unreachable {
 
 /** Explains why a request got no response, and names a remedy. */
 export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionError, method: string): NoResponse {
-  const { probed, timeoutMs } = failure;
+  const { probed, timeoutMs, cause } = failure;
+  if (cause instanceof CertificateRejected) {
+    const outcome = mayHaveArrived && method !== "GET" ? ". If the cause is another, the write may have happened" : "";
+    return new NoResponse(`${cause.message}${outcome}`, mayHaveArrived);
+  }
   const why =
     mayHaveArrived || timeoutMs !== undefined
       ? interruptedMessage(failure, mayHaveArrived && method !== "GET")
@@ -72,6 +77,7 @@ function connectRemedy(url: string, code: string): string {
 /** The same in a few words, without flags of the command line. */
 export function shortReason(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
+  if (cause instanceof CertificateRejected) return cause.message;
   if (cause.name === "TimeoutError") return "timed out";
   const code = "code" in cause ? String(cause.code) : "";
   if (code === "EPROTO") return "it has no TLS on this port, or requires a client certificate";

@@ -1,6 +1,7 @@
 import { isObject, parseExact } from "../../base/index.ts";
 import { isTransientStatus } from "../../client/index.ts";
 import { warnIfPending } from "../agent-api/client.ts";
+import { fetchAs } from "../agent-api/client-certificate.ts";
 import { bypassProxyForLoopback } from "../agent-api/proxy.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
@@ -142,8 +143,9 @@ export class ConsulClient {
 
   async #send(target: string, init: RequestInit): Promise<Response> {
     try {
+      const { tls, certificate } = this.#target;
       const socket = this.#socket === undefined ? {} : { unix: this.#socket };
-      return await fetch(`${this.#origin}${target}`, { ...init, tls: this.#target.tls, ...socket });
+      return await fetchAs(certificate, `${this.#origin}${target}`, { ...init, tls, ...socket });
     } catch (cause) {
       const hint = this.base.endsWith(DEFAULT_ADDRESS)
         ? ". If you started it with konsul agent: CONSUL_HTTP_ADDR=http://127.0.0.1:8888"

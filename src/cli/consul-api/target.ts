@@ -2,6 +2,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { ANY_ANCHOR, truthOf } from "../../base/index.ts";
 import { readCertificates, readPrivateKey, readSingleToken } from "../../config/index.ts";
+import type { ClientCertificate } from "../agent-api/client-certificate.ts";
 import { checkToken } from "../agent-api/connection.ts";
 import { readOrFail, UsageError, valueOrFail } from "../errors.ts";
 
@@ -30,6 +31,7 @@ export interface Target {
   readonly address: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly tls: Bun.TLSOptions;
+  readonly certificate?: ClientCertificate;
   readonly query: Readonly<Record<string, string>>;
 }
 
@@ -70,13 +72,16 @@ export function targetOf(flags: TargetFlags, environment: NodeJS.ProcessEnv = pr
   const login = variable("HTTP_AUTH");
   const datacenter = flags.one("datacenter");
   const [namespace, partition] = [given("namespace", "NAMESPACE"), given("partition", "PARTITION")];
+  const tls = tlsOf(given);
+  const source = given("client-cert", "CLIENT_CERT")?.value ?? "";
   return {
+    ...(typeof tls.cert === "string" ? { certificate: { pem: tls.cert, source } } : {}),
     address: address.includes("://") ? address : `${isSecure ? "https" : "http"}://${address}`,
     headers: {
       ...(token === undefined ? {} : { "X-Consul-Token": token }),
       ...(login === undefined ? {} : { Authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
     },
-    tls: { ...tlsOf(given), rejectUnauthorized: isOn("HTTP_SSL_VERIFY", true) },
+    tls: { ...tls, rejectUnauthorized: isOn("HTTP_SSL_VERIFY", true) },
     query: {
       ...(datacenter === undefined ? {} : { dc: datacenter }),
       ...(flags.has("stale") ? { stale: "" } : {}),

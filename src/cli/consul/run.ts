@@ -1,5 +1,5 @@
 import { suggestion } from "../../config/index.ts";
-import { CommandFailed, UsageError } from "../index.ts";
+import { CommandFailed, isSystemError, UsageError } from "../index.ts";
 import { SettingsError } from "../../config/consul/index.ts";
 import { unsupportedCommand } from "./unsupported.ts";
 import { ACL_COMMANDS } from "./acl.ts";
@@ -85,18 +85,13 @@ export async function runConsul(given: readonly string[]): Promise<number> {
         cause instanceof CommandFailed ||
         cause instanceof UsageError ||
         cause instanceof SettingsError ||
-        isOfSystem(cause)
+        isSystemError(cause)
       )
     )
       throw cause;
     printError(cause.message);
     return 1;
   }
-}
-
-/** System errors already name the file and the cause. */
-function isOfSystem(cause: unknown): cause is Error {
-  return cause instanceof Error && "syscall" in cause;
 }
 
 /** Flags end at the first argument: `consul lock backups df -h`. */

@@ -1,6 +1,7 @@
 import type { GrpcClient } from "../../api/etcd/index.ts";
 import { ANY_ANCHOR, isObject } from "../../base/index.ts";
 import { readCertificates, readPrivateKey } from "../../config/index.ts";
+import { fetchAs } from "../agent-api/client-certificate.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
 import { CommandFailed, Unreachable, UsageError, valueOrFail } from "../errors.ts";
 
@@ -25,6 +26,8 @@ export class EtcdConnection {
   readonly address: string;
   readonly #login: { readonly name: string; readonly password: string } | undefined;
   readonly #tls = tlsOfEtcd();
+  readonly #certificate =
+    this.#tls.cert === undefined ? undefined : { pem: this.#tls.cert, source: process.env["ETCDCTL_CERT"] ?? "" };
   #token: string | undefined;
   #grpc: GrpcClient | undefined;
 
@@ -106,7 +109,7 @@ export class EtcdConnection {
       if (this.#grpc !== undefined) return await this.#grpc.call(path, request, this.#token);
       const headers = this.#token === undefined ? {} : { authorization: this.#token };
       const options = { method: "POST", headers, body: JSON.stringify(request), tls: this.#tls };
-      const response = await fetch(`${this.address}/v3/${path}`, options);
+      const response = await fetchAs(this.#certificate, `${this.address}/v3/${path}`, options);
       const text = await response.text();
       return { ok: response.ok, body: parsed(text) ?? `status ${response.status}, ${text.trim().slice(0, SHOWN)}` };
     } catch (cause) {
