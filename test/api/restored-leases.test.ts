@@ -71,19 +71,18 @@ test("sessions, locks and the keys of sessions are named by the restore, its dry
   expect((await agent.call("GET /kv/?keys")).body.keys).toEqual(["release", "ttl"]);
 });
 
-test.each([0, 2])(
-  "after a restore of %d keys, no range has a key with a later revision than its own",
-  async (count) => {
-    const agent = await start();
-    for (let at = 0; at < count; at += 1) await agent.call(`PUT /kv/a/${at}`, "1");
-    const backup = await save(agent);
-    const { header } = await etcd(agent, "kv/put", { key: btoa("a/0"), value: btoa("2") });
-    await agent.call("PUT /snapshot", backup);
-    const range = async (revision) => etcd(agent, "kv/range", { key: btoa("a/"), range_end: btoa("a0"), revision });
-    expect((await range(header.revision)).message).toContain("compacted");
-    const restored = await range(0);
-    await agent.call("PUT /kv/a/0", "3");
-    expect((await range(restored.header.revision)).kvs).toEqual(restored.kvs);
-    expect((await range(restored.header.revision)).message).toBeUndefined();
-  },
-);
+test("no range before a restore has a key with the restore's revision", async () => {
+  const agent = await start();
+  for (const key of ["a/1", "a/2"]) await agent.call(`PUT /kv/${key}`, "1");
+  const backup = await save(agent);
+  const { revision } = (await etcd(agent, "kv/put", { key: btoa("a/1"), value: btoa("2") })).header;
+  const restored = (await agent.call("PUT /snapshot", backup)).body.modify_index;
+  const range = async (key, end, at) => etcd(agent, "kv/range", { key: btoa(key), range_end: btoa(end), revision: at });
+  for (const next of ["b", "a/2", "b"]) {
+    for (const [key, end] of Object.entries({ "a/": "a0", "a/2": "" }))
+      expect((await range(key, end, revision)).message).toContain("compacted");
+    expect((await range("a/1", "", revision)).kvs).toMatchObject([{ value: btoa("2"), mod_revision: revision }]);
+    expect((await range("a/", "a0", restored)).count).toBe("2");
+    await agent.call(`PUT /kv/${next}`, "3");
+  }
+});

@@ -11,16 +11,15 @@ export function compactedAt(fsm: Pick<KonsulFsm, "settings">): LogIndex {
   return Number(fsm.settings(ETCD_COMPACTED) ?? 0);
 }
 
-/** Ranges can be read from this revision. A restore gives all keys its own, also in the view of an earlier one. */
-export function readableFrom(fsm: Pick<KonsulFsm, "settings" | "settingsRow" | "keysChangedAt">): LogIndex {
-  const restoredAt = fsm.settingsRow(LAST_RESTORE)?.modifyIndex ?? 0;
-  return Math.max(compactedAt(fsm), Math.min(restoredAt, fsm.keysChangedAt));
+/** The revision of the last restore; 0: there was none. */
+export function restoredAt(fsm: Pick<KonsulFsm, "settingsRow">): LogIndex {
+  return fsm.settingsRow(LAST_RESTORE)?.modifyIndex ?? 0;
 }
 
 /** Watches can begin at this revision. A restore gives all keys new ones, so its events alone would not do. */
 export function watchableFrom(fsm: Pick<KonsulFsm, "settings" | "settingsRow">): LogIndex {
-  const restoredAt = fsm.settingsRow(LAST_RESTORE)?.modifyIndex;
-  return Math.max(compactedAt(fsm), restoredAt === undefined ? 0 : restoredAt + 1);
+  const restored = restoredAt(fsm);
+  return Math.max(compactedAt(fsm), restored === 0 ? 0 : restored + 1);
 }
 
 /**

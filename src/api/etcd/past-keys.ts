@@ -1,8 +1,8 @@
 import { historyOf, rejectErased, skippedRangeAround, whileKnown, type ServerContext } from "../../app/index.ts";
 import { ByteReader, compareBytes, type KeyRange, type LogIndex, type TableEntry } from "../../base/index.ts";
-import { keyAfter, KEYS_TABLE, type KeySource } from "../../fsm/index.ts";
+import { keyAfter, KEYS_TABLE, readKvHead, type KeySource } from "../../fsm/index.ts";
 import type { OldRow } from "../../history/index.ts";
-import { readableFrom } from "./compaction.ts";
+import { compactedAt, restoredAt } from "./compaction.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
 import { commonPrefix, future, isOneKey, type Bounds } from "./requests.ts";
 
@@ -18,10 +18,20 @@ export function keysAt(context: ServerContext, revision: LogIndex, bounds: Bound
   const { fsm } = context.replica;
   if (revision <= 0) return fsm.kv.moment();
   if (revision > fsm.keysChangedAt) throw future();
-  if (revision < readableFrom(fsm)) throw new EtcdError(CODE.outOfRange, COMPACTED);
+  if (revision < compactedAt(fsm)) throw new EtcdError(CODE.outOfRange, COMPACTED);
   const scope = isOneKey(bounds) ? { key: bounds.from } : { prefix: commonPrefix(bounds) };
-  const isCurrent = revision === fsm.keysChangedAt || !fsm.kv.hasChangedSince(scope, revision);
+  const isCurrent =
+    revision === fsm.keysChangedAt || (revision >= restoredAt(fsm) && !fsm.kv.hasChangedSince(scope, revision));
   return isCurrent ? fsm.kv.moment() : fromHistory(context, revision, bounds);
+}
+
+/**
+ * A restore gives all keys its revision, and the history has no earlier row of those that kept their value. So the
+ * first such key ends this loop. @throws EtcdError if a key is newer than the revision
+ */
+function rejectRestored(source: KeySource, revision: LogIndex, bounds: Bounds): void {
+  for (const { row } of source.entries(bounds))
+    if (readKvHead(row).modifyIndex > revision) throw new EtcdError(CODE.outOfRange, COMPACTED);
 }
 
 async function fromHistory(context: ServerContext, revision: LogIndex, bounds: Bounds): Promise<KeySource> {
@@ -38,7 +48,7 @@ async function fromHistory(context: ServerContext, revision: LogIndex, bounds: B
     throw new EtcdError(CODE.outOfRange, COMPACTED);
   const old = found.rows.filter(({ key }) => isIn(key, bounds));
   for (const { row } of old) if (typeof row === "string") rejectErased(row);
-  return {
+  const source: KeySource = {
     entries: (range) => withOldRows(now, old, range),
     countIn: (range) => {
       let count = now.countIn(range);
@@ -47,6 +57,8 @@ async function fromHistory(context: ServerContext, revision: LogIndex, bounds: B
       return count;
     },
   };
+  if (revision < restoredAt(fsm)) rejectRestored(source, revision, bounds);
+  return source;
 }
 
 /** The present rows between the keys that have changed, and the old rows of those. */
