@@ -42,3 +42,4 @@ export { fileTimestamp, writeBundle } from "./operations/support-bundle.ts";
 export { NO_INHERITANCE, readInheritance, spawnCommand, type SpawnOptions } from "./processes/inheritance.ts";
 export { isStandardOutput, replaceFile, writeVerified } from "./verified-file.ts";
 export { onTerminal, stderr, stdout } from "./terminal/standard-output.ts";
+export { isSystemError } from "./system-error.ts";

@@ -70,3 +70,19 @@ test("sessions, locks and the keys of sessions are named by the restore, its dry
   }
   expect((await agent.call("GET /kv/?keys")).body.keys).toEqual(["release", "ttl"]);
 });
+
+test("no range before a restore has a key with the restore's revision", async () => {
+  const agent = await start();
+  for (const key of ["a/1", "a/2"]) await agent.call(`PUT /kv/${key}`, "1");
+  const backup = await save(agent);
+  const { revision } = (await etcd(agent, "kv/put", { key: btoa("a/1"), value: btoa("2") })).header;
+  const restored = (await agent.call("PUT /snapshot", backup)).body.modify_index;
+  const range = async (key, end, at) => etcd(agent, "kv/range", { key: btoa(key), range_end: btoa(end), revision: at });
+  for (const next of ["b", "a/2", "b"]) {
+    for (const [key, end] of Object.entries({ "a/": "a0", "a/2": "" }))
+      expect((await range(key, end, revision)).message).toContain("compacted");
+    expect((await range("a/1", "", revision)).kvs).toMatchObject([{ value: btoa("2"), mod_revision: revision }]);
+    expect((await range("a/", "a0", restored)).count).toBe("2");
+    await agent.call(`PUT /kv/${next}`, "3");
+  }
+});
