@@ -220,6 +220,7 @@ function* aclFindings(config: Config, isDev: boolean): Generator<Finding> {
       "acl.default_policy": writtenKeys.includes("acl.default_policy") && !acl.isAllowedByDefault,
       [initialTokenKey(acl)]: hasInitialToken(acl),
       ...harmlessInitialAcl(acl),
+      "acl.status_needs_admin": acl.isStatusForAdmins,
       "http.metrics_public": !acl.isMetricsPublic,
       "etcd.certificate_tokens": Object.keys(etcd.certificateTokenFiles).length > 0,
     };
