@@ -87,6 +87,12 @@ test.if(hasTools).each(["lock", "watch"])("%s keeps SIGINT and SIGTERM, and the 
   });
 });
 
+test.if(hasTools)("each wrapper runs a file without an interpreter line as a shell script, as env does", async () => {
+  writeFileSync(join(directory, "plain-script"), 'echo "$@"; exit 1', { mode: 0o755 });
+  const found = await Promise.all(Object.values(WRAPPERS).map(async (line) => run(`${line} ./plain-script 'a  b'`)));
+  expect(found.map(({ out }) => out)).toEqual(ALL.map(() => "a  b\n"));
+});
+
 test.if(hasTools)("under nohup, a job gets SIGHUP, and the lock waits for its end", async () => {
   const log = join(directory, "lock.log");
   const job = `trap "echo reloaded; exit 3" HUP; echo started; while sleep 0.05; do :; done`;

@@ -64,12 +64,20 @@ export function spawnCommand(
   const further = Array.from({ length: Math.max(2, ...descriptors) - 2 }, (_, index) =>
     descriptors.includes(index + 3) ? index + 3 : "ignore",
   );
-  return Bun.spawn([...ignoringPrefix(command[0] ?? "", ignored), ...command], {
-    ...options,
-    // Only without `env` does the runtime keep bytes that are not UTF-8.
-    ...(variables === undefined ? {} : { env: { ...process.env, ...variables } }),
-    stdio: [stdin, "inherit", "inherit", ...further],
-  });
+  const spawn = (prefix: readonly string[]): Bun.Subprocess =>
+    Bun.spawn([...prefix, ...command], {
+      ...options,
+      // Only without `env` does the runtime keep bytes that are not UTF-8.
+      ...(variables === undefined ? {} : { env: { ...process.env, ...variables } }),
+      stdio: [stdin, "inherit", "inherit", ...further],
+    });
+  try {
+    return spawn(ignoringPrefix(command[0] ?? "", ignored));
+  } catch (cause) {
+    if (!(cause instanceof Error && "code" in cause && cause.code === "ENOEXEC")) throw cause;
+    // As for `env` and `flock`, a file without an interpreter line is a shell script.
+    return spawn(["/bin/sh", "-c", 'exec "$@"', "sh"]);
+  }
 }
 
 /** Replaces this process by the command that ends its command line. It returns only if that fails. Linux only. */
