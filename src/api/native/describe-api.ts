@@ -38,7 +38,8 @@ export function describeApi(elysia: Elysia, version: string): object {
 }
 
 function operationsOf(elysia: Elysia): Operations {
-  // Without these, the plugin would replace the declared parameters with the bare names from the path.
+  // Without `params`, the plugin would replace the declared parameters with the bare names from the path. It stores that
+  // schema in the live route's hooks, from which Elysia validates nothing. It ignores the others, which its types require.
   const nothing = t.Unknown();
   const stated = { params: t.Object({}), query: nothing, headers: nothing, body: nothing, response: {} };
   const references = Object.fromEntries(
