@@ -5,7 +5,7 @@ import type { Operation } from "../http/index.ts";
 import { groupOf, GROUPS } from "./operation-groups.ts";
 import { REQUEST_EXAMPLES } from "./request-examples.ts";
 
-/** By path and method. */
+/** The operations of the API, by path and method. */
 type Operations = Readonly<Record<string, Readonly<Record<string, Operation>>>>;
 
 /** The OpenAPI document of the routes that this instance serves. */
