@@ -105,5 +105,7 @@ test("a list of names may include this server, but a list of other IP addresses 
     return load(`advertise_addr: "10.0.1.9:7000", bootstrap_expect: ${expected}, join_addresses: ${joins}`).ok;
   };
   expect([isValid(2, "a,b,c"), isValid(3, "a,b,c,d,e")]).toEqual([true, true]);
+  // The name may resolve to every server that has this file.
+  expect(isValid(1, "a")).toBe(false);
   expect([isValid(2, "a,b,c,d"), isValid(2, "10.0.1.1,10.0.1.2,10.0.1.3")]).toEqual([false, false]);
 });

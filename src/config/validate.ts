@@ -291,8 +291,9 @@ function checkExpected({ raft, isAddressAuto }: Config, report: Report, arePeers
   const { bootstrapExpect: expected, joinAddresses } = raft;
   const serverCount = new Set([...joinAddresses, raft.advertiseAddress]).size;
   // A join address may be this node in another spelling. If not, the node forms no cluster without most of them.
-  const mayBeListed =
-    isAddressAuto || [...joinAddresses, raft.advertiseAddress].some((one) => ipVersion(hostOf(one)) === 0);
+  // With 1, each server that a shared name leads to itself would form its own.
+  const hasName = [...joinAddresses, raft.advertiseAddress].some((one) => ipVersion(hostOf(one)) === 0);
+  const mayBeListed = isAddressAuto || (hasName && expected > 1);
   const serverCountMin = mayBeListed ? new Set(joinAddresses).size : serverCount;
   // Consul accepts any number. The bootstrap then waits for a majority of the join addresses.
   const isTooFew = expected * 2 <= serverCountMin && !arePeersDiscovered;

@@ -117,6 +117,19 @@ test("a server that is told of no other waits, until agent/join names a member",
   await Promise.all([first.end(), second.end()]);
 });
 
+test("bootstrap_expect servers form no cluster until most of the join addresses respond", async () => {
+  const ports = Array.from({ length: 5 }, () => freePorts(3));
+  const joins = ports.map(([, , server]) => `-retry-join=127.0.0.1:${server}`);
+  const flags = ["-server", "-bind=127.0.0.1", "-bootstrap-expect=2", ...joins];
+  const server = async (at: number, isLed: boolean) =>
+    start({ data_dir: `listed-${at}`, node_name: `listed-${at}` }, flags, isLed, ports[at]);
+  const two = await Promise.all([server(0, false), server(1, false)]);
+  await until("two of five wait", async () =>
+    (await (await fetch(`http://127.0.0.1:${ports[0]?.[0]}/cluster/status`)).text()).includes("more join addresses"),
+  );
+  await Promise.all([...two, await server(2, true)].map(async ({ end }) => end()));
+});
+
 test("agent/reload ends when the services of the files are there, or says why nothing changed", async () => {
   const agent = await start({ service: { name: "old" } });
   const reload = async () => agent.call("agent/reload", { method: "PUT" });

@@ -269,20 +269,21 @@ test("any number of servers beyond the join addresses never makes a second clust
 
 // The settings accept each of these, as no server knows whether a name is its own.
 test.each([
-  [1, 1],
   [2, 3],
   [2, 4],
   [2, 5],
   [3, 5],
   [3, 6],
+  [2, 7],
 ])(
   "expecting %d of %d names, servers that are not listed make no second cluster in any partition",
   (expected, count) => {
     for (const seed of seedsOf(60)) {
       const prng = createPrng(seed);
       const world = new World(prng, count + 3, expected, 0);
-      const names = world.addresses.slice(0, count).map((address) => `name-${address}`);
-      for (const name of names) world.aliases.set(name, name.slice("name-".length));
+      const names = Array.from({ length: count }, (_, at) => `name-${at}`);
+      // Every other list has two spellings of some servers.
+      for (const [at, name] of names.entries()) world.aliases.set(name, world.addresses[seed % 2 === 0 ? at : at >> 1]);
       world.joinsOf = () => names;
       world.listedOf = () => (allowsTwoGroups(names.length, expected) ? { addresses: names } : undefined);
       const left = world.addresses.filter(() => prng.chance(0.5));
