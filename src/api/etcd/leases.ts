@@ -59,7 +59,8 @@ export async function revoke(
     const hasGranted = isGrantor(call.caller, lease);
     const keys = hasGranted ? [] : fsm.leases.keysOf(id);
     await call.demand(...neededToRevoke(call.caller, lease), ...onEach("delete", keys));
-    // The condition also protects a new lease with this ID. But keys that are written all the time must not block the grantor.
+    // The condition also protects the keys of a new lease with this ID. The grantor's second attempt has none, as keys
+    // that are written all the time would block it.
     const condition = call.caller.may(DELETE_ALL) || (hasGranted && isRepeated) ? {} : { seenAt };
     const result = await call.command({ kind: "lease-revoke", ids: [id], ...condition });
     // A key was written meanwhile: it may be another one, which this caller must not delete.

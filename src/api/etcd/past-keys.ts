@@ -26,8 +26,8 @@ export function keysAt(context: ServerContext, revision: LogIndex, bounds: Bound
 }
 
 /**
- * A restore gives all keys its revision, and the history has no earlier row of those that kept their value. So the
- * first such key ends this loop. @throws EtcdError if a key is newer than the revision
+ * A restore gives all keys its revision, and the history has no earlier row of those that kept their value. The first
+ * such key ends the loop, so it costs no more than the changes that were read. @throws EtcdError if a key is newer than the revision
  */
 function rejectRestored(source: KeySource, revision: LogIndex, bounds: Bounds): void {
   for (const { row } of source.entries(bounds))
