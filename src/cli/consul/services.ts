@@ -4,6 +4,7 @@ import {
   registrationsOf,
   Settings,
   findConfigFiles,
+  withLastValues,
   type Registration,
 } from "../../config/consul/index.ts";
 import { CommandFailed, UsageError, withErrorContext, type ConsulClient } from "../index.ts";
@@ -118,8 +119,11 @@ async function servicesIn(files: readonly string[]): Promise<readonly Registrati
   const settings = new Settings();
   const named = files.flatMap((file) => (file === "-" ? [file] : findConfigFiles([file], false).files));
   for (const file of named) {
-    if (file === "-") settings.addFile("standard input", parseConfig("standard input", argumentText(file)));
-    else settings.addFile(file, readHclFile(file));
+    const source = file === "-" ? "standard input" : file;
+    const given = file === "-" ? parseConfig(source, argumentText(file)) : readHclFile(file);
+    const { body, warnings } = withLastValues(given, source, !file.endsWith(".hcl"));
+    for (const warning of warnings) printError(warning);
+    settings.addFile(source, body);
   }
   const { registrationProblem } = await import("../../agent/index.ts");
   const found = registrationsOf(settings, registrationProblem);

@@ -116,6 +116,9 @@ export function joinsIn(settings: Settings, own: readonly InterfaceAddress[]): r
   return [...new Set(all)];
 }
 
+/** Consul starts with a URL as a join address. Its port is the API's, so only the host counts. */
+const API_URL = /^https?:\/\/(\[[^\]]+\]|[^:/]+)(?::\d+)?\/?$/;
+
 interface JoinText {
   readonly text: string;
   readonly own: readonly InterfaceAddress[];
@@ -131,8 +134,9 @@ function joinAddresses(settings: Settings, name: string, { text, own, port, goss
   if (parseJoinSource(text.trim()) !== undefined) return [text.trim()];
   if (/(?:^|\s)provider=/.test(text)) throw settings.error(name, cloudJoinError(text));
   return expanded(settings, name, { text, own })
-    .split(/\s+/)
+    .split(/[\s,]+/)
     .filter((address) => address !== "")
+    .map((address) => API_URL.exec(address)?.[1] ?? address)
     .map((address) => {
       const [, host = address, given] =
         isIP(address) === 6 ? [] : (/^(\[[^\]]+\]|[^:]+)(?::(\d+))?$/.exec(address) ?? ["", ""]);

@@ -3,6 +3,7 @@ export { bracketed, type GossipPort, type PeerAddresses } from "./addresses.ts";
 export { registrationsOf, scriptProblem, type Registration, type RegistrationProblem } from "./definitions.ts";
 export { parseConfig, readHclFile, readPlainFile, findConfigFiles } from "./files.ts";
 export { loadSettings, rejectUnenforceable } from "./load.ts";
+export { withLastValues } from "./repeated-names.ts";
 export { warningsOf } from "./warnings.ts";
 export { interfaceAddresses } from "./interface-addresses.ts";
 export { isServerIn } from "./role.ts";

@@ -151,9 +151,7 @@ export class Settings {
 
   #addGroup(file: string, { entries }: HclBody, group: string): void {
     const byName = Map.groupBy(entries, ({ name }) => name.toLowerCase());
-    for (const [name, all] of byName) {
-      // A repeated line loses nothing.
-      const found = all.filter(({ value }, at) => at === 0 || value !== all[0]?.value);
+    for (const [name, found] of byName) {
       refuseTwice(found);
       const path = group === "" ? name : `${group}.${name}`;
       for (const entry of found) this.#addEntry(file, entry, { group, path });

@@ -35,7 +35,10 @@ function caFile(settings: Settings, protocol: Protocol): string | undefined {
   const file = settings.text(nameOf(settings, protocol, "ca_file"));
   const directory = nameOf(settings, protocol, "ca_path");
   if (file !== undefined || settings.text(directory) === undefined) return file;
-  throw settings.error(directory, "is a directory: concatenate its certificates into one file, and set ca_file to it");
+  throw settings.error(
+    directory,
+    "is a directory, and Konsul does not support a directory of CAs: concatenate its certificates into one file, and set ca_file to it",
+  );
 }
 
 /** Consul lowercases the datacenter name. */

@@ -51,6 +51,9 @@ const ZERO_IS_DEFAULT: ReadonlySet<string> = new Set([
   "reconnect_timeout",
 ]);
 
+/** Consul takes it as the name of a directory. Konsul's own settings reject it. */
+export const TILDE = /^~(?:\/|$)/;
+
 const FORGET_MS_MAX = 366 * 24 * 3_600_000;
 
 const LEVELS: Readonly<Record<string, string>> = { trace: "debug", err: "error" };
@@ -92,7 +95,7 @@ export function toKonsul(
       "dns.domain": domainOf(settings),
       "dns.max_addresses": addressLimitOf(settings),
       ...(settings.boolean("dns_config.allow_stale") === false ? { "dns.max_stale": "0s" } : {}),
-      data_dir: isDev ? undefined : settings.text("data_dir"),
+      data_dir: isDev ? undefined : settings.text("data_dir")?.replace(TILDE, "./$&"),
       log_level: level === undefined ? undefined : (LEVELS[level] ?? level),
       log_format: settings.boolean("log_json") === true ? "json" : undefined,
       "http.ui": settings.boolean("ui_config.enabled") ?? settings.boolean("ui"),
@@ -122,8 +125,13 @@ function forgetAfter(settings: Settings): string | undefined {
 
 /** Konsul always serves the domain "consul", so only the other of the two domains needs to be configured. */
 function domainOf(settings: Settings): string | undefined {
-  const domain = settings.text("domain");
-  return domain === undefined || /^consul\.?$/i.test(domain) ? (settings.text("alt_domain") ?? domain) : domain;
+  const domain = domainIn(settings, "domain");
+  return domain === undefined || /^consul\.?$/i.test(domain) ? (domainIn(settings, "alt_domain") ?? domain) : domain;
+}
+
+/** Consul starts with a domain such as `.consul`. @throws SettingsError */
+export function domainIn(settings: Settings, name: "domain" | "alt_domain"): string | undefined {
+  return settings.text(name)?.replace(/^\.(?=.)/, "");
 }
 
 /** No value prevents a start, as releases before 0.7.0 ignored the setting. */

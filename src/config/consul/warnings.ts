@@ -1,6 +1,7 @@
 import type { Config } from "../index.ts";
 import type { Registration } from "./definitions.ts";
 import type { Settings } from "./settings.ts";
+import { domainIn, TILDE } from "./to-konsul.ts";
 
 /** Warnings about combinations of settings that are ineffective. Those that affect security are in `findings.ts`. */
 export function warningsOf(
@@ -9,8 +10,12 @@ export function warningsOf(
   registrations: readonly Registration[],
 ): readonly string[] {
   const warnings: string[] = [];
-  if (![undefined, config.dns.domain].includes(settings.text("alt_domain")))
+  if (![undefined, config.dns.domain].includes(domainIn(settings, "alt_domain")))
     warnings.push(`${settings.named("alt_domain")} has no effect: DNS serves ${config.dns.domain} and consul`);
+  if (TILDE.test(settings.text("data_dir") ?? ""))
+    warnings.push(
+      `${settings.named("data_dir")} is in a directory named ~, not in the home directory: use a full path`,
+    );
   const ofClients = ["leave_on_terminate", "skip_leave_on_interrupt"].filter((name) => settings.has(name));
   if (!config.isClient && ofClients.length > 0)
     warnings.push(`A server stays a member when it stops, so these have no effect: ${ofClients.join(", ")}`);

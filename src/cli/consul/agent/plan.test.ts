@@ -201,12 +201,37 @@ describe("roles and defaults of Consul", () => {
   });
 });
 
-test("a duplicate key is rejected with its line, and blocks and lists of several files are merged", () => {
+test("of a name that is assigned twice the last value wins, with a warning, but the lists of HCL are appended", () => {
+  for (const [text, config] of [
+    ['domain = "a"\ndomain = "b"', { dns: { domain: "b" } }],
+    ['node_meta { a = "1"\na = "2" }', { nodeMeta: { a: "2" } }],
+    ['{"recursors": ["10.0.0.1"],\n"recursors": ["10.0.0.2"]}', { dns: { recursors: ["10.0.0.2"] } }],
+  ])
+    expect(plan("-dev", text)).toMatchObject({
+      config,
+      warnings: [expect.stringMatching(/^-hcl line 2: \w+ replaces its value of line 1: keep one$/)],
+    });
+  expect(plan("-dev", 'services = [{ name = "a" port = 1 port = 2 }]').registrations[0].body.port).toBe(2);
+  const lists = plan("-dev", 'recursors = ["10.0.0.1"] recursors = ["10.0.0.2"] ui = true ui = true');
+  expect([lists.config.dns.recursors, lists.warnings]).toEqual([["10.0.0.1", "10.0.0.2"], []]);
+});
+
+test("slips with which Consul starts do not prevent a start", () => {
+  for (const name of ["domain", "alt_domain"])
+    expect(plan("-dev", `${name} = ".example"`)).toMatchObject({
+      config: { dns: { domain: "example" } },
+      warnings: [],
+    });
+  const joins = raft("", 'retry_join = ["a, b,c:7000", "http://d:8500", "https://[::2]/"]').joinAddresses;
+  expect(joins).toEqual(["a:8300", "b:8300", "c:7000", "d:8300", "[::2]:8300"]);
+  const { config, warnings } = plan(`${SERVER} -data-dir=~/consul`);
+  expect([config.dataDir, warnings]).toEqual(["./~/consul", [expect.stringContaining("a directory named ~")]]);
+});
+
+test("a setting that two blocks of a file have is rejected with its line, and blocks and lists of several files are merged", () => {
   for (const [text, why] of [
-    ['{"service": {"name": "a"},\n"service": {"name": "b"}}', "line 2: service appears twice"],
     ['acl { default_policy = "deny" }\nacl { default_policy = "allow" }', "line 2: acl.default_policy appears twice"],
     ['node_meta { a = "1" }\nnode_meta { a = "2" }', "line 2: node_meta appears twice"],
-    ['service { name = "a" port = 1\nport = 2 }', "line 2: port appears twice"],
   ])
     expect(() => plan("-dev", text)).toThrow(why);
   const both = plan(

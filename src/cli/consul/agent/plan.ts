@@ -1,4 +1,5 @@
 import { join, resolve } from "node:path";
+import type { HclBody } from "../../../base/index.ts";
 import {
   findConfigFiles,
   ignoredSettings,
@@ -12,6 +13,7 @@ import {
   Settings,
   SettingsError,
   warningsOf,
+  withLastValues,
   type PeerAddresses,
   type Registration,
   type RegistrationProblem,
@@ -90,13 +92,20 @@ export function readConfiguration(args: Args): Configuration {
   const settings = new Settings();
   const { files, skipped } = findConfigFiles(args.all("config-file"), args.one("config-format") !== undefined);
   settings.files.push(...files);
-  for (const file of files) settings.addFile(file, readHclFile(file));
+  const replaced: string[] = [];
+  const add = (source: string, given: HclBody, isJson: boolean): void => {
+    const { body, warnings } = withLastValues(given, source, isJson);
+    settings.addFile(source, body);
+    replaced.push(...warnings);
+  };
+  for (const file of files) add(file, readHclFile(file), (args.one("config-format") ?? file).endsWith("json"));
   addFlags(settings, args);
-  for (const text of args.all("hcl")) settings.addFile("-hcl", parseConfig("-hcl", text));
+  for (const text of args.all("hcl")) add("-hcl", parseConfig("-hcl", text), text.trimStart().startsWith("{"));
   rejectUnenforceable(settings);
   const ignored = ignoredSettings(settings.names);
   const federating = ignored.filter((name) => /join_wan$|^primary_|^peering|replication/.test(name));
   const warnings = [
+    ...replaced,
     skipped.length === 0 ? "" : `Not read, as their names do not end in .hcl or .json: ${skipped.join(", ")}`,
     ignored.length === 0 ? "" : `These settings of Consul have no effect in Konsul: ${ignored.join(", ")}`,
     federating.length === 0
