@@ -200,3 +200,9 @@ test("members are sorted, filtered, and named with their datacenter on request",
   ]);
   expect(await names("-filter=Name != `node-1`")).toEqual(all.filter((name) => name !== "node-1"));
 });
+
+test("a service's field that a file assigns twice has its last value, with a warning", async () => {
+  save("twice.hcl", 'service { name = "a"\nname = "twice" }');
+  const warning = expect.stringContaining("twice.hcl line 2: name replaces its value of line 1");
+  expect(await consul("services", "register", "twice.hcl")).toEqual([0, expect.stringContaining("twice"), warning]);
+});
