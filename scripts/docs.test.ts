@@ -11,7 +11,7 @@ import { EXAMPLES } from "../src/cli/examples.ts";
 import { resolveCommand } from "../src/cli/tree.ts";
 import { flagOf, SETTINGS, variableOf } from "../src/config/index.ts";
 import { CATALOGUE } from "../src/telemetry/index.ts";
-import { manualPages, readPages, strayCommands, unguarded, untagged } from "../test/e2e/runbooks/pages.ts";
+import { abridged, manualPages, readPages, strayCommands, unguarded, untagged } from "../test/e2e/runbooks/pages.ts";
 import { API_FIELDS, API_TYPES, GENERATED, regenerate } from "./docs.ts";
 import { apiFields, identifyingFields } from "./docs/api-fields.ts";
 import { apiTypes } from "./docs/api-types.ts";
@@ -263,11 +263,13 @@ describe("required content:", () => {
     expect(lines.slice(0, 20).join("\n")).toContain(section("README.md", "Install, run and test"));
   });
 
-  test("the production setup is short, and begins with the README's four commands", () => {
+  test("the production setup is short, and takes its steps in order", () => {
     const page = read("docs/production.md");
-    const [first] = readPages().filter(({ place }) => place.startsWith("docs/production.md"));
-    expect([first.place, first.text.split("\n").length]).toEqual(["docs/production.md:3", 4]);
-    expect(read("README.md")).toContain(first.text);
+    expect(headingsOf(page).slice(1, 4)).toEqual([
+      "Install Konsul on the hosts",
+      "Create the configuration",
+      "Run the agents with systemd",
+    ]);
     expect(page.split("\n").length).toBeLessThanOrEqual(154);
     expect(page.split(/\s+/).length).toBeLessThanOrEqual(1024);
   });
@@ -337,6 +339,10 @@ describe("commands in pages", () => {
     expect(blocks.length).toBeGreaterThan(20);
     expect(blocks.map(untagged).filter((problem) => problem !== undefined)).toEqual([]);
     expect(blocks.map(unguarded).filter((problem) => problem !== undefined)).toEqual([]);
+  });
+
+  test("are followed by their whole output, except for the excerpts of the reference", () => {
+    expect(readPages().flatMap((block) => abridged(block) ?? [])).toEqual([]);
   });
 
   test("wait for an agent with cluster wait, not with a loop", () => {

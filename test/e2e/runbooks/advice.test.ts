@@ -3,7 +3,7 @@ import { afterAll, expect, test } from "bun:test";
 import { INSPECT, RECOVER, replacementOf, START_EMPTY } from "../../../src/ui/text/server-commands.ts";
 import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
-import { readPages, testedBlock, type Block } from "./pages.ts";
+import { readPages, step, testedBlock } from "./pages.ts";
 import { Runbook } from "./run-runbook.ts";
 
 /** Not that of a runbook of the manual, whose addresses follow from it. */
@@ -11,10 +11,6 @@ const NUMBER = 200;
 const SERVERS = "10.0.1.10 10.0.1.11 10.0.1.12";
 
 afterAll(cleanUp);
-
-function step(text: string, on = ""): Block {
-  return { place: text, language: "sh", tags: new Map([["on", on]]), text };
-}
 
 const STEPS = [
   ...readPages().filter(({ tags }) => tags.get("tested") === "scripts"),

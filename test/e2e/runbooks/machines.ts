@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { join } from "node:path";
 import { KONSUL, temporaryFolder } from "../agent-process.ts";
 
-/** Replace the commands that need root or other hosts: systemctl, journalctl, ssh, scp, chown and install. */
+/** Replace the commands that need root or other hosts: systemctl, journalctl, ssh, scp, chown, install and hostname. */
 const STAND_INS = join(import.meta.dir, "stand-ins");
 const OWN_DIRECTORIES = ["/etc/konsul", "/var/lib/konsul", "/usr/local/bin"];
 const SHARED_DIRECTORY = "/mnt/backup/konsul";

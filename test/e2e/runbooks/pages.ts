@@ -9,6 +9,8 @@ export interface Block {
   readonly language: string;
   readonly tags: ReadonlyMap<string, string>;
   readonly text: string;
+  /** The block is in an HTML comment, so only the runner sees it. */
+  readonly isHidden?: boolean;
 }
 
 const TAG = /([\w-]+)(?:=(?:"([^"]*)"|(\S+)))?/g;
@@ -38,7 +40,9 @@ export function blocksOf(page: string, text: string): readonly Block[] {
   let open:
     | { readonly head: string; readonly indent: number; readonly line: number; readonly lines: string[] }
     | undefined;
+  let isHidden = false;
   for (const [at, line] of text.split("\n").entries()) {
+    if (open === undefined && /^ *(?:<!--|-->)/.test(line)) isHidden = !line.includes("-->");
     const fence = /^( *)```(.*)$/.exec(line);
     if (fence === null) open?.lines.push(line.slice(open.indent));
     else if (open === undefined)
@@ -48,11 +52,16 @@ export function blocksOf(page: string, text: string): readonly Block[] {
       const tags = new Map(
         [...rest.matchAll(TAG)].map(([, name = "", quoted, plain]) => [name, quoted ?? plain ?? ""]),
       );
-      blocks.push({ place: `${page}:${open.line}`, language, tags, text: open.lines.join("\n") });
+      blocks.push({ place: `${page}:${open.line}`, language, tags, text: open.lines.join("\n"), isHidden });
       open = undefined;
     }
   }
   return blocks;
+}
+
+/** Commands that are on no page, for the machines with these addresses. */
+export function step(text: string, on = ""): Block {
+  return { place: text, language: "sh", tags: new Map([["on", on]]), text };
 }
 
 /** Commands outside of a fenced block, where no test can see them. */
@@ -86,6 +95,15 @@ export function unguarded({ place, language, tags, text }: Block): string | unde
     (line) => /konsul agent .*--host (?!127\.)/.test(line) && !/--config |--acl-enabled/.test(line),
   );
   return isWrong ? `${place}: this agent would refuse to start there: its API has no access control` : undefined;
+}
+
+/** Why an output block may not be whole, though it has to be. Undefined: it is, or it is an excerpt in the reference. */
+export function abridged({ place, language, tags, text }: Block): string | undefined {
+  if (language !== "text") return undefined;
+  const isReference = place.startsWith("docs/reference/");
+  if (isReference && (tags.has("excerpt") || !tags.has("run"))) return undefined;
+  if (!tags.has("excerpt") && !text.includes("…")) return undefined;
+  return `${place}: show the whole output${isReference ? ", or add the tag excerpt" : ""}`;
 }
 
 /** The text of the block with the tag `tested=NAME`, for a page that a test of its own runs. */

@@ -5,10 +5,14 @@ import { until } from "../../until.ts";
 import { figureOf, startWriters, type WriterReport } from "../steady-writers.ts";
 import type { RunningCluster } from "./ending.ts";
 import { Machines } from "./machines.ts";
+import { differenceOf, missingOf } from "./output.ts";
 import type { Block } from "./pages.ts";
+import { Screen } from "./screen.ts";
 
 /** Ends a step that hangs. On a busy machine, five restarts in one step take minutes. */
 const STEP_MS_MAX = 300_000;
+const SETTLE_MS_MAX = 120_000;
+const REPEAT_MS = 500;
 const CLIENTS = 2;
 /** Leaves CPU time to the steps. */
 const CLIENT_PAUSE_MS = 40;
@@ -25,18 +29,36 @@ function afterForming(command: string, agentCount: number): string {
   return command.replace("konsul ", `konsul cluster wait --voters 3 --machines ${agentCount - 3} && konsul `);
 }
 
+/** The steps whose whole output a page shows. */
+function shownSteps(blocks: readonly Block[]): ReadonlySet<Block> {
+  const visible = blocks.filter(({ isHidden }) => isHidden !== true);
+  return new Set(visible.filter((_, at) => visible[at + 1]?.language === "text" && !visible[at + 1].tags.has("excerpt")));
+}
+
+/** The commands, with the runner's value in place of the page's, as the tag `example="15=$BEFORE"` asks. */
+function withOwnValue({ place, tags, text }: Block): string {
+  if (!tags.has("example")) return text;
+  const [example = "", own = ""] = (tags.get("example") ?? "").split("=");
+  if (!text.includes(` ${example}`)) throw new Error(`${place} does not have the example ${example}`);
+  return text.replaceAll(` ${example}`, () => ` ${own}`);
+}
+
 /** One runbook from its first block to its last, in one folder. */
 export class Runbook {
   readonly #addresses: readonly string[];
   readonly #machines: Machines;
   readonly #groups: number[] = [];
-  #output = "";
+  readonly #shownSteps: ReadonlySet<Block>;
+  readonly #screens: Screen[] = [];
+  /** The last step that the reader sees, with its output. */
+  #last: { readonly step: Block; readonly output: string } | undefined;
   #stopClients: (() => Promise<WriterReport>) | undefined;
 
   constructor(number: number, blocks: readonly Block[]) {
     const named = blocks.flatMap(({ text }) => text.match(/\b10\.0\.1\.\d+/g) ?? []);
     this.#addresses = [...new Set([...blocks.flatMap(machinesOf), ...named])];
     this.#machines = new Machines(number, this.#addresses);
+    this.#shownSteps = shownSteps(blocks);
     if (blocks.some(({ text }) => text.includes("dist/release/konsul-client-"))) {
       const release = join(this.#machines.folder, "dist", "release");
       mkdirSync(release, { recursive: true });
@@ -46,7 +68,7 @@ export class Runbook {
 
   /** @throws Error that names the block */
   async run(block: Block): Promise<void> {
-    const { language, tags, text } = block;
+    const { language, tags } = block;
     if (tags.has("file")) return this.#write(block, tags.get("file") ?? "");
     if (language === "text") return this.#expectOutput(block);
     if (tags.has("needs") && Bun.which(tags.get("needs") ?? "") === null) {
@@ -60,7 +82,7 @@ export class Runbook {
     if (tags.has("clients")) await this.#changeClients(block, tags.get("clients") ?? "");
     if (tags.get("on")?.includes(";") === true) return this.#runInTerminals(block);
     for (const on of machinesOf(block)) {
-      const command = this.#commands(text, on);
+      const command = this.#commands(withOwnValue(block), on);
       if (tags.has("background")) await this.#start(block, command, on);
       else await this.#finish(block, command, on);
     }
@@ -82,6 +104,7 @@ export class Runbook {
   /** Ends all processes of the steps, also those in the background. */
   end(): void {
     void this.#stopClients?.();
+    for (const screen of this.#screens) screen.close();
     for (const group of this.#groups) {
       try {
         process.kill(-group, "SIGKILL");
@@ -150,39 +173,37 @@ export class Runbook {
     }
   }
 
-  /**
-   * The last command must have printed every line of the page; `…` stands for any text. A value on a pipe has no line
-   * end.
-   */
-  #expectOutput({ place, text }: Block): void {
-    for (const line of this.#machines.text(text, "").split("\n")) {
-      const parts = line.trim().split("…");
-      const pattern = new RegExp(
-        parts
-          .map((part) =>
-            part
-              .split(/ +/)
-              .map((word) => RegExp.escape(word))
-              .join(" +"),
-          )
-          .join(".*"),
-      );
-      if (!pattern.test(this.#output)) {
-        throw new Error(`${place} shows "${line}", and the command before it said:\n${this.#output}`);
-      }
+  /** With the tag `repeat`, the last step runs again until the cluster has settled and it prints this output. */
+  async #expectOutput({ place, tags, text }: Block): Promise<void> {
+    const shown = this.#machines.text(text, "");
+    const deadline = performance.now() + (tags.has("repeat") ? SETTLE_MS_MAX : 0);
+    while (this.#last !== undefined) {
+      const { step, output } = this.#last;
+      const difference = tags.has("excerpt")
+        ? missingOf(shown, output)
+        : differenceOf(shown, output, { isInAnyOrder: tags.has("any-order") });
+      if (difference === undefined) return;
+      if (performance.now() >= deadline) throw new Error(`${place} ${difference}. The step printed:\n${output}`);
+      await Bun.sleep(REPEAT_MS);
+      await this.run(step);
     }
+    throw new Error(`${place} follows no step`);
   }
 
-  async #finish({ place, tags }: Block, command: string, on: string): Promise<void> {
-    const { child, output } = this.#spawn(command, on);
+  async #finish(step: Block, command: string, on: string): Promise<void> {
+    const { place, tags, isHidden } = step;
+    const screen = this.#shownSteps.has(step) ? new Screen() : undefined;
+    if (screen !== undefined) this.#screens.push(screen);
+    const { child, output: readFiles } = this.#spawn(command, on, await screen?.open());
     const isTooLong = await Promise.race([child.exited.then(() => false), Bun.sleep(STEP_MS_MAX).then(() => true)]);
-    this.#output = output();
+    const output = (await screen?.read()) ?? readFiles();
+    if (isHidden !== true) this.#last = { step, output };
     const wanted = Number(tags.get("exit") ?? 0);
     if (!isTooLong && child.exitCode === wanted) return;
     const why = isTooLong
       ? `takes longer than ${STEP_MS_MAX / 1000} s`
       : `ended with ${child.exitCode} instead of ${wanted}`;
-    throw new Error(`${place} ${why}:\n${command}\n${this.#output}${this.#machines.journals(this.#addresses)}`);
+    throw new Error(`${place} ${why}:\n${command}\n${output}${this.#machines.journals(this.#addresses)}`);
   }
 
   /** Starts an agent as in a terminal of its own, and goes on once it listens. */
@@ -194,7 +215,8 @@ export class Runbook {
     return child;
   }
 
-  #spawn(command: string, on: string): { readonly child: Bun.Subprocess; readonly output: () => string } {
+  /** @param terminal the file descriptor that gets the output, instead of files */
+  #spawn(command: string, on: string, terminal?: number): { readonly child: Bun.Subprocess; readonly output: () => string } {
     const file = join(this.#machines.folder, `output-${this.#groups.length}`);
     const variables = this.#machines.variablesFile(on);
     // The next step on this machine gets the variables of this one, as in one terminal.
@@ -204,10 +226,11 @@ export class Runbook {
     const script = `set -euo pipefail\n. ${variables}\ntrap "${keep.replaceAll('"', '\\"')}" EXIT\n${command}\n`;
     const child = Bun.spawn(["bash", "-c", script], {
       cwd: this.#machines.folder,
-      env: this.#machines.environment(on),
+      // A dumb terminal gets no colours and no progress lines.
+      env: { ...this.#machines.environment(on), TERM: "dumb" },
       stdin: "ignore",
-      stdout: Bun.file(file),
-      stderr: Bun.file(`${file}-problems`),
+      stdout: terminal ?? Bun.file(file),
+      stderr: terminal ?? Bun.file(`${file}-problems`),
       // A process group of its own, so that its background processes can be ended, too.
       detached: true,
     });

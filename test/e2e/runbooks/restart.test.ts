@@ -1,0 +1,90 @@
+// The guide's recipe that restarts an application when a key changes, on three hosts, with the guide's policy.
+import { afterAll, test } from "bun:test";
+import { requires } from "../../requires.ts";
+import { cleanUp } from "../agent-process.ts";
+import { step, testedBlock, type Block } from "./pages.ts";
+import { Runbook } from "./run-runbook.ts";
+
+/** Not that of a runbook of the manual, whose addresses follow from it. */
+const NUMBER = 201;
+const HOSTS = "10.0.1.20,10.0.1.21,10.0.1.22";
+
+afterAll(cleanUp);
+
+/** It serves its `LIMIT`, and does not start unless that is a number. */
+const APPLICATION = `if (!/^\\d+$/.test(process.env.LIMIT)) process.exit(1);
+Bun.serve({ hostname: "127.0.0.1", port: 8080, fetch: () => new Response(process.env.LIMIT) });`;
+
+/** Returns once the application serves or has exited, so that the script need not wait for it. */
+const RESTART = `cd /etc/konsul
+  if [ -e pid ] && kill $(cat pid); then while curl -so /dev/null http://127.0.0.1:8080/; do sleep 0.1; done; fi
+  konsul kv env web/prod/ --consistent -- "${process.execPath}" application.js > log 2>&1 &
+  echo $! > pid
+  until curl -so /dev/null http://127.0.0.1:8080/ || ! kill -0 $!; do sleep 0.1; done`;
+
+/** Without the pauses, which are for callers and for applications that start or fail slowly. */
+const DEPLOY = testedBlock("discovery.md", "deploy")
+  .replaceAll(/^sleep .*\n?/gm, "")
+  .replace("--retry 30", "--retry 0")
+  .replace("8888/health/live", "8080/");
+
+const WATCH = testedBlock("discovery.md", "restart").replace(
+  "deploy.sh systemctl restart web",
+  "/etc/konsul/deploy.sh bash /etc/konsul/restart.sh",
+);
+
+function file(name: string, text: string): Block {
+  const { tags, ...rest } = step(text, HOSTS);
+  return { ...rest, tags: new Map([...tags, ["file", `/etc/konsul/${name}`]]) };
+}
+
+/** Waits until all three instances serve this value, and callers find them. */
+function allServe(value: string): Block {
+  return step(
+    `until [ "$(curl -s http://127.0.0.1:8080/)" = ${value} ]; do sleep 1; done
+    konsul cluster wait --service web --id web`,
+    HOSTS,
+  );
+}
+
+const STEPS = [
+  step(`konsul init --servers 10.0.1.10 --out prod && konsul scripts
+    sh push.sh prod/server.yaml restart 10.0.1.10
+    sh push.sh prod/client.yaml restart ${HOSTS.replaceAll(",", " ")}
+    . prod/admin.env
+    konsul cluster wait --machines 3
+    ${testedBlock("production.md", "tokens")}
+    konsul kv put web/prod/limit 100`),
+  file("application.js", APPLICATION),
+  file("restart.sh", RESTART),
+  file("deploy.sh", DEPLOY),
+  step(
+    `export KONSUL_TOKEN=$(cat prod/web-token)
+    konsul service register web --port 8080 --check-http http://127.0.0.1:8080/ --check-interval 2s
+    ${WATCH} >> watch-$(hostname).log 2>&1 &`,
+    HOSTS,
+  ),
+  allServe("100"),
+
+  step(`: | tee watch-*.log
+    konsul kv put web/prod/limit 1o00
+    until [ "$(grep -l 'Not deploying' watch-*.log | wc -l)" = 2 ]; do sleep 1; done
+    konsul cluster wait --service web --instances 2
+    [ "$(konsul service get web --consistent --json | jq -c '[.instances[].status] | sort')" = '["critical","passing","passing"]' ]`),
+  step(`curl -s http://127.0.0.1:8080/ >> served || true`, HOSTS),
+  step(`[ "$(cat served)" = 100100 ] && konsul kv revert web/prod/limit`),
+  allServe("100"),
+];
+
+test.if(requires("jq", "curl"))(
+  "a wrong value stops one of three instances, which recovers after kv revert",
+  async () => {
+    const runbook = new Runbook(NUMBER, STEPS);
+    try {
+      for (const block of STEPS) await runbook.run(block);
+    } finally {
+      runbook.end();
+    }
+  },
+  600_000,
+);
