@@ -25,7 +25,7 @@ const VARYING_COLUMNS: Readonly<Record<string, RegExp>> = {
   FROM: /^(?:[\d.]+|-)$/,
   TOKEN: /^(?:<id>|-)$/,
   // Small sizes include times and IDs.
-  ADDED: /^[\d.]+ kB$/,
+  ADDED: /^[\d.]+ (?:bytes|kB)$/,
 };
 
 /** Lines that only some runs print. */

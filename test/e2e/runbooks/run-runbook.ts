@@ -11,8 +11,6 @@ import { Screen } from "./screen.ts";
 
 /** Ends a step that hangs. On a busy machine, five restarts in one step take minutes. */
 const STEP_MS_MAX = 300_000;
-const SETTLE_MS_MAX = 120_000;
-const REPEAT_MS = 500;
 const CLIENTS = 2;
 /** Leaves CPU time to the steps. */
 const CLIENT_PAUSE_MS = 40;
@@ -32,7 +30,9 @@ function afterForming(command: string, agentCount: number): string {
 /** The steps whose whole output a page shows. */
 function shownSteps(blocks: readonly Block[]): ReadonlySet<Block> {
   const visible = blocks.filter(({ isHidden }) => isHidden !== true);
-  return new Set(visible.filter((_, at) => visible[at + 1]?.language === "text" && !visible[at + 1].tags.has("excerpt")));
+  return new Set(
+    visible.filter((_, at) => visible[at + 1]?.language === "text" && !visible[at + 1].tags.has("excerpt")),
+  );
 }
 
 /** The commands, with the runner's value in place of the page's, as the tag `example="15=$BEFORE"` asks. */
@@ -176,18 +176,22 @@ export class Runbook {
   /** With the tag `repeat`, the last step runs again until the cluster has settled and it prints this output. */
   async #expectOutput({ place, tags, text }: Block): Promise<void> {
     const shown = this.#machines.text(text, "");
-    const deadline = performance.now() + (tags.has("repeat") ? SETTLE_MS_MAX : 0);
-    while (this.#last !== undefined) {
-      const { step, output } = this.#last;
+    const step = this.#last?.step;
+    if (step === undefined) throw new Error(`${place} follows no step`);
+    const problem = (): string | undefined => {
+      const output = this.#last?.output ?? "";
       const difference = tags.has("excerpt")
         ? missingOf(shown, output)
         : differenceOf(shown, output, { isInAnyOrder: tags.has("any-order") });
-      if (difference === undefined) return;
-      if (performance.now() >= deadline) throw new Error(`${place} ${difference}. The step printed:\n${output}`);
-      await Bun.sleep(REPEAT_MS);
+      return difference === undefined ? undefined : `${place} ${difference}. The step printed:\n${output}`;
+    };
+    if (problem() === undefined) return;
+    if (!tags.has("repeat")) throw new Error(problem());
+    const again = async (): Promise<string | undefined> => {
       await this.run(step);
-    }
-    throw new Error(`${place} follows no step`);
+      return problem();
+    };
+    await until(`the step prints what ${place} shows`, again, { is: (found) => found === undefined });
   }
 
   async #finish(step: Block, command: string, on: string): Promise<void> {
@@ -216,7 +220,11 @@ export class Runbook {
   }
 
   /** @param terminal the file descriptor that gets the output, instead of files */
-  #spawn(command: string, on: string, terminal?: number): { readonly child: Bun.Subprocess; readonly output: () => string } {
+  #spawn(
+    command: string,
+    on: string,
+    terminal?: number,
+  ): { readonly child: Bun.Subprocess; readonly output: () => string } {
     const file = join(this.#machines.folder, `output-${this.#groups.length}`);
     const variables = this.#machines.variablesFile(on);
     // The next step on this machine gets the variables of this one, as in one terminal.
