@@ -24,7 +24,7 @@ const RESTART = `cd /etc/konsul
 
 /** Without the pauses, which are for callers and for applications that start or fail slowly. */
 const DEPLOY = testedBlock("discovery.md", "deploy")
-  .replaceAll(/^sleep .*\n?/gm, "")
+  .replaceAll(/sleep \d+/g, "true")
   .replace("--retry 30", "--retry 0")
   .replace("8888/health/live", "8080/");
 
