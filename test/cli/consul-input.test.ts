@@ -206,3 +206,11 @@ test("a service's field that a file assigns twice has its last value, with a war
   const warning = expect.stringContaining("twice.hcl line 2: name replaces its value of line 1");
   expect(await consul("services", "register", "twice.hcl")).toEqual([0, expect.stringContaining("twice"), warning]);
 });
+
+test("the lists of HCL are appended, also if no file name tells the format, and those of JSON are replaced", async () => {
+  save("hcl", 'services = [{ name = "first" }]\nservices = [{ name = "second" }]');
+  save("json", '{"services": [{"name": "first"}], "services": [{"name": "second"}]}');
+  const [first, second] = ["Registered service: first\n", "Registered service: second\n"];
+  expect(await consul("services", "register", "hcl")).toEqual([0, first + second, ""]);
+  expect(await consul("services", "register", "json")).toEqual([0, second, expect.stringContaining("replaces")]);
+});

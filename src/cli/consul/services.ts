@@ -1,6 +1,5 @@
 import {
   parseConfig,
-  readHclFile,
   registrationsOf,
   Settings,
   findConfigFiles,
@@ -10,7 +9,7 @@ import {
 import { CommandFailed, UsageError, withErrorContext, type ConsulClient } from "../index.ts";
 import { apiCommand } from "./api-command.ts";
 import { number, rejected, string, strings, type Command } from "./declaration.ts";
-import { argumentText } from "./argument-data.ts";
+import { argumentText, readTextOf } from "./argument-data.ts";
 import { out, printError } from "./output.ts";
 import type { Args } from "./args.ts";
 
@@ -120,8 +119,9 @@ async function servicesIn(files: readonly string[]): Promise<readonly Registrati
   const named = files.flatMap((file) => (file === "-" ? [file] : findConfigFiles([file], false).files));
   for (const file of named) {
     const source = file === "-" ? "standard input" : file;
-    const given = file === "-" ? parseConfig(source, argumentText(file)) : readHclFile(file);
-    const { body, warnings } = withLastValues(given, source, !file.endsWith(".hcl"));
+    const text = file === "-" ? argumentText(file) : readTextOf(file);
+    const isJson = !file.endsWith(".hcl") && text.trimStart().startsWith("{");
+    const { body, warnings } = withLastValues(parseConfig(source, text), source, isJson);
     for (const warning of warnings) printError(warning);
     settings.addFile(source, body);
   }
