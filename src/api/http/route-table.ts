@@ -49,9 +49,9 @@ export class RouteTable implements Routes {
   }
 
   /**
-   * The target of a path that bypasses Elysia: single keys, probes, metrics and etcd's API. Elysia would add a tenth to the
-   * CPU time of a read of a key, and needs a `Request`, which costs a third of a gRPC call. An agent that serves only these
-   * saves its 20 MiB.
+   * The target of a path that bypasses Elysia: single keys, probes, metrics and etcd's API. Elysia would add 4 µs to the
+   * 41 µs of a key's read, and needs a `Request`, which costs a third of a gRPC call. An agent that serves only these paths
+   * also saves Elysia's 8 MiB.
    */
   directTarget(pathname: string): PathRoutes | undefined {
     for (const [matches, target] of this.#keyRoutes) if (matches(pathname)) return target;
