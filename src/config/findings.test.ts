@@ -1,4 +1,4 @@
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect, onTestFinished, spyOn, test } from "bun:test";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -129,6 +129,21 @@ test("a readable configuration file is a finding only if it contains a secret", 
     "etcd: { certificate_tokens: [a=b] }",
   ])
     expect([text, of(text)]).toEqual([text, []]);
+});
+
+test("the advice for an exposed file keeps it readable for an agent that is neither its owner nor in its group", () => {
+  const advice = (mode, setting = "tls.key_file") =>
+    findings({ ...HTTPS, data_dir: directory, [setting]: file("exposed", mode) })[0].message.replaceAll(
+      `${directory}/`,
+      "",
+    );
+  const spies = Object.entries({ getuid: 54_321, getgid: 54_322, getgroups: [] }).map(([call, value]) =>
+    spyOn(process, call).mockReturnValue(value),
+  );
+  onTestFinished(() => spies.forEach((spy) => spy.mockRestore()));
+  for (const mode of [0o644, 0o604, 0o666])
+    expect(advice(mode)).toEndWith("chgrp 54322 exposed && chmod g=r,o-rw exposed");
+  expect(advice(0o666, "tls.cert_file")).toEndWith(": chmod o-w exposed");
 });
 
 test("every setting that names a file to read is examined", () => {

@@ -1,16 +1,25 @@
 import { dirname } from "node:path";
 import { readCall, type FileStats } from "../disk/index.ts";
 import type { Config } from "./config.ts";
-import { UNIT_DATA_DIR } from "./file-findings.ts";
 import type { Finding } from "./findings.ts";
 import { namedFiles, statsOf } from "./named-files.ts";
-import { readTextFile } from "./text-file.ts";
+import { readTextFile, userName } from "./text-file.ts";
 
 interface User {
   readonly name: string;
   readonly uid: number;
+  /** The primary group is first. */
   readonly gids: readonly number[];
 }
+
+export interface Reader {
+  readonly name: string;
+  /** The name or number of the user's primary group. */
+  readonly group: string;
+}
+
+/** The data directory of the systemd unit, which creates it at the first start. */
+export const UNIT_DATA_DIR = "/var/lib/konsul";
 
 const MAY = { read: 4, write: 2, enter: 1 };
 
@@ -20,7 +29,7 @@ const MAY = { read: 4, write: 2, enter: 1 };
  */
 export function serviceUserFindings(config: Config, configFiles: readonly string[]): readonly Finding[] {
   const hasDataDir = config.writtenKeys.includes("data_dir");
-  const user = serviceUser(hasDataDir ? config.dataDir : UNIT_DATA_DIR);
+  const user = serviceUser(config);
   if (user === undefined || user.uid === process.getuid?.()) return [];
   const audit = statsOf(config.auditFile) === undefined ? dirname(config.auditFile) : config.auditFile;
   const needs = [
@@ -36,9 +45,21 @@ export function serviceUserFindings(config: Config, configFiles: readonly string
   });
 }
 
+/** The user of this process, or else of the service, if it is neither root, nor the file's owner, nor in its group. */
+export function readerAsOther(config: Config, file: FileStats): Reader | undefined {
+  const gids = [process.getgid?.() ?? 0, ...(process.getgroups?.() ?? [])];
+  const own = { name: userName(), uid: process.getuid?.() ?? 0, gids };
+  const user = [own, serviceUser(config)].find(
+    (one) => one !== undefined && one.uid !== 0 && one.uid !== file.uid && !one.gids.includes(file.gid),
+  );
+  if (user === undefined) return undefined;
+  const gid = String(user.gids[0]);
+  return { name: user.name, group: rowsOf("/etc/group").find((row) => row[2] === gid)?.[0] ?? gid };
+}
+
 /** The owner of the data directory unless that is root, or else the user that the packages create. */
-function serviceUser(dataDir: string): User | undefined {
-  const owner = statsOf(dataDir);
+function serviceUser({ writtenKeys, dataDir }: Config): User | undefined {
+  const owner = statsOf(writtenKeys.includes("data_dir") ? dataDir : UNIT_DATA_DIR);
   const uid = owner?.uid ?? 0;
   const account = rowsOf("/etc/passwd").find(([name, , id]) => (uid === 0 ? name === "konsul" : Number(id) === uid));
   if (account === undefined) return owner && uid !== 0 ? { name: String(uid), uid, gids: [owner.gid] } : undefined;

@@ -4,7 +4,7 @@ import { wholePhrases } from "./layout.ts";
 const WORD = /(?:"(?:[^"\\]|\\.)*"|`[^`]*`|\\.|(?<![\p{L}\p{N}])'[^']*'|[^ ])+/gu;
 /** The programs that messages tell the user to run. */
 const PROGRAM =
-  /^\(?(?:konsul(?:-[a-z-]+)?|consul|etcdctl|systemctl|journalctl|kubectl|helm|curl|openssl|sudo|echo|printf|chmod|chown)$/;
+  /^\(?(?:konsul(?:-[a-z-]+)?|consul|etcdctl|systemctl|journalctl|kubectl|helm|curl|openssl|sudo|echo|printf|chgrp|chmod|chown)$/;
 /** All that follows such a label is a command. */
 const LABEL = /^(?:Command|Undo):$/;
 const FLAG = /^--?[a-z]/i;
