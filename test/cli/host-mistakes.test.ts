@@ -46,10 +46,10 @@ async function issuedAt(days: number, issue) {
 }
 
 /** Writes through a server that counts its writes, with a certificate for one day from so many days from now. */
-async function writeWith(days: number, { issuer = ca, isRequired = true, argv0 = "konsul" } = {}) {
+async function writeWith(days: number, { issuer = ca, isRequired = true, argv0 = "konsul", key = "" } = {}) {
   const own = (await issueManually(ca, { name: "server", days: 1, names: [{ type: "ip", value: "127.0.0.1" }] })).value;
   const { value } = await issuedAt(days, async () => issueManually(issuer, { name: "client", days: 1 }));
-  writeFileSync(join(cwd, "client.pem"), value.certificate + value.key);
+  writeFileSync(join(cwd, "client.pem"), value.certificate + (key || value.key));
   let writes = 0;
   const required = isRequired ? { ca: ca.certificate, requestCert: true, rejectUnauthorized: true } : {};
   await using server = Bun.serve({
@@ -88,3 +88,9 @@ test("a certificate of another CA is named as the likely cause", async () => {
 
 test("an expired certificate is no obstacle where none is required", async () =>
   expect((await writeWith(-5, { isRequired: false })).writes).toBe(1));
+
+test.each(["konsul", "consul"])("%s names a key that does not belong to the certificate", async (argv0) => {
+  const { problems } = await writeWith(0, { argv0, key: ca.key });
+  expect(problems).toContain("the client key does not belong to the client certificate in client.pem");
+  expect(problems).not.toMatch(/refused|happened/);
+});

@@ -20,6 +20,8 @@ export class CertificateRejected extends Error {
 }
 
 const CLOSED = "ECONNRESET";
+/** The runtime also reports this for a certificate and key that it cannot load. */
+const NOT_OPENED = "FailedToOpenSocket";
 /** Consul and etcd send an alert first. */
 const REJECTED = /^(?:ECONNRESET|EPROTO)$|ALERT/;
 
@@ -41,6 +43,11 @@ export async function fetchAs(
   try {
     return await fetch(url, init);
   } catch (cause) {
+    if (codeOf(cause) === NOT_OPENED && (await isOtherKey(certificate.pem, init.tls?.key)))
+      throw new CertificateRejected(
+        `The request was not sent: the client key does not belong to ${subject}. Use the key that was created with it`,
+        false,
+      );
     if (codeOf(cause) !== CLOSED || (await probe(origin, init)) !== CLOSED) throw cause;
     const remedy = "check that it is for clients, and from a CA that the server trusts";
     throw new CertificateRejected(
@@ -62,6 +69,16 @@ async function validityProblem(pem: string): Promise<string | undefined> {
     return `is not valid until ${from.toISOString()}. Compare the clocks of this machine (${now.toISOString()}), the agent and the issuer`;
   } catch {
     return undefined;
+  }
+}
+
+/** False also if either cannot be parsed. */
+async function isOtherKey(pem: string, key: unknown): Promise<boolean> {
+  const { createPrivateKey, X509Certificate } = await import("node:crypto");
+  try {
+    return typeof key === "string" && !new X509Certificate(pem).checkPrivateKey(createPrivateKey(key));
+  } catch {
+    return false;
   }
 }
 
