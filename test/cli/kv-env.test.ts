@@ -125,6 +125,11 @@ test("--allow permits the reserved names that match, and --allow-empty the layer
     [`${allowed} allow/prod`, 1, "--allow-empty allow/prod/"],
     [`${allowed} allow/prod allow/none/ --allow-empty allow/prod/`, 1, "--allow-empty allow/none/"],
     [`${allowed} allow/prod allow/none/ --allow-empty allow/prod/ --allow-empty allow/none`, 0, "export UID='7'"],
+    ["allow/base", 1, "--allow UID"],
+    ["allow/base/ld allow/base", 1, "--allow UID"],
+    ["allow/base --allow {UID,LD_[A-Z]*}", 0, "export UID='7'"],
+    ["allow/base --allow UID,LD_*", 2, "matches no variable"],
+    ["allow/base --allow uid", 2, "matches no variable"],
     [`${allowed} --allow-empty allow/prod/`, 2, "names none of the prefixes"],
   ]) {
     const result = await env(line.split(" "));
@@ -138,6 +143,9 @@ test("a prefix without keys or with too many, and a missing command, are errors"
   for (const [words, code, message] of [
     [["some/", "nothing/"], 1, "no keys under the prefix nothing/"],
     [["some/folder"], 1, "no keys under the prefix some/folder/"],
+    [["/some/"], 1, "/some/. Did you mean some/, without the leading slash?\n"],
+    [["/nothing/"], 1, "--allow-empty /nothing/"],
+    [["some/a"], 1, "some/a/. some/a is a key"],
     [["many/"], 1, "The prefix many/ is too large"],
     [[""], 2, "PREFIX is empty"],
     [["--", "env"], 2, "needs PREFIX"],

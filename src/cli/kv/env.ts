@@ -8,6 +8,8 @@ import { say } from "../terminal/messages.ts";
 import { print, printResult } from "../terminal/output.ts";
 import { stdout, write } from "../terminal/standard-output.ts";
 import { toEntry, valueBytes, type Entry } from "./entry.ts";
+import { pathOf } from "./keys.ts";
+import { surveyIfAllowed } from "./prefix-survey.ts";
 import { variableName } from "./variable-names.ts";
 import { keepWhole } from "../terminal/layout.ts";
 
@@ -17,6 +19,13 @@ const PREFIX_BYTES_MAX = 6 * 2 ** 20;
 const PREFIX_KEYS_MAX = 10_000;
 const ATTEMPTS_MAX = 20;
 
+/** What the keys of one prefix set. */
+interface Layer {
+  readonly variables: ReadonlyMap<string, Entry>;
+  /** A message for each key whose name is invalid or reserved. */
+  readonly wrongNames: readonly string[];
+}
+
 /** Runs a command with the keys of some prefixes as environment variables, or prints these. */
 export async function env(args: ParsedArgs): Promise<number> {
   if (args.positionals.includes("")) throw new UsageError("PREFIX is empty");
@@ -25,6 +34,7 @@ export async function env(args: ParsedArgs): Promise<number> {
   const stray = args.all("allow-empty").find((one) => !prefixes.includes(withSlash(one)));
   if (stray !== undefined)
     throw new UsageError(printable(`--allow-empty ${stray} names none of the prefixes: list it as a PREFIX too`));
+  for (const pattern of args.all("allow")) checkGlob(pattern);
   if (!args.has("--"))
     return printVariables(
       args,
@@ -46,6 +56,19 @@ export async function env(args: ParsedArgs): Promise<number> {
   return code;
 }
 
+/** A pattern that can match no name would permit nothing, without a word. @throws UsageError */
+function checkGlob(pattern: string): void {
+  const plain = pattern
+    .replaceAll(/\{.*\}/g, (choices) => choices.replaceAll(",", ""))
+    .replaceAll(/\[.*?\]/g, (range) => range.replaceAll(/[-^]/g, ""));
+  if (!/^[A-Z0-9_*?!{}[\]]+$/.test(plain))
+    throw new UsageError(
+      printable(
+        `--allow ${shellWord(pattern)} matches no variable: names have only A-Z, 0-9 and _. For several names, repeat the flag`,
+      ),
+    );
+}
+
 function withSlash(prefix: string): string {
   return prefix.endsWith("/") ? prefix : `${prefix}/`;
 }
@@ -64,13 +87,34 @@ async function readVariables(args: ParsedArgs, prefixes: readonly string[]): Pro
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const listed = await Array.fromAsync(withCommandErrors(listsAtOneIndex(client, prefixes, args.has("consistent"))));
     if (listed.length < prefixes.length) continue;
-    const all = listed.flatMap((entries, position) => [...variablesOf(args, prefixes[position] ?? "", entries)]);
+    const layers = listed.map((entries, position) => layerOf(args, prefixes[position] ?? "", entries));
+    const wrongNames = layers.flatMap((layer) => layer.wrongNames);
+    if (wrongNames.length > 0) throw new CommandFailed(wrongNames.join("\n"));
+    const mayBeEmpty = args.all("allow-empty").map(withSlash);
+    const empty = prefixes.find((prefix, at) => layers[at]?.variables.size === 0 && !mayBeEmpty.includes(prefix));
+    if (empty !== undefined)
+      throw new CommandFailed(
+        printable(`There are no keys under the prefix ${empty}. ${await emptyAdvice(client, empty)}`),
+      );
+    const all = layers.flatMap(({ variables }) => [...variables]);
     warnOfHiddenKeys(new Map(all));
     return new Map(all.filter(([name]) => process.env[name] === undefined));
   }
   throw new CommandFailed(
     "Cannot read the prefixes at one index: the cluster keeps changing, and the history lacks the earlier values. Try again, or use one prefix",
   );
+}
+
+/** After a slip in the prefix, `--allow-empty` would start the application without its settings. */
+async function emptyAdvice(client: Client, prefix: string): Promise<string> {
+  const relative = prefix.replace(/^\/+/, "");
+  if (relative !== prefix && relative !== "" && ((await surveyIfAllowed(client, relative, 1))?.count ?? 0) > 0)
+    return `Did you mean ${relative}, without the leading slash?`;
+  for (const key of new Set([prefix.slice(0, -1), relative.slice(0, -1)])) {
+    const isKey = key !== "" && (await client.request("GET", pathOf(key, {}))).status === 200;
+    if (isKey) return `${key} is a key: name a prefix that has one key for each variable`;
+  }
+  return `If it may be empty, add --allow-empty ${shellWord(prefix)}`;
 }
 
 /** Often nobody has set such a variable on purpose. The values may be secrets. */
@@ -127,12 +171,13 @@ async function list(
 }
 
 /** @throws CommandFailed */
-function variablesOf(args: ParsedArgs, prefix: string, entries: readonly Entry[]): ReadonlyMap<string, Entry> {
+function layerOf(args: ParsedArgs, prefix: string, entries: readonly Entry[]): Layer {
   const globs = args.all("allow").map((pattern) => new Bun.Glob(pattern));
   // The key of a variable that is already set is not used.
   const isAllowed = (name: string): boolean =>
     process.env[name] !== undefined || globs.some((glob) => glob.match(name));
   const variables = new Map<string, Entry>();
+  const wrongNames: string[] = [];
   for (const entry of entries) {
     const value = valueBytes(entry);
     // Consul's web UI creates such keys as folders.
@@ -140,7 +185,10 @@ function variablesOf(args: ParsedArgs, prefix: string, entries: readonly Entry[]
     const rejection = (why: string): CommandFailed =>
       new CommandFailed(printable(`The key ${keepWhole(entry.key)} ${why}`));
     const named = variableName(entry.key.slice(prefix.length), isAllowed);
-    if (!named.ok) throw rejection(named.error);
+    if (!named.ok) {
+      wrongNames.push(rejection(named.error).message);
+      continue;
+    }
     const name = named.value;
     const other = variables.get(name);
     if (other !== undefined) throw rejection(`and the key ${keepWhole(other.key)} would both set ${name}: rename one`);
@@ -149,13 +197,7 @@ function variablesOf(args: ParsedArgs, prefix: string, entries: readonly Entry[]
       throw rejection("is too long for a variable, which holds less than 128 KiB with its name");
     variables.set(name, entry);
   }
-  if (variables.size === 0 && !args.all("allow-empty").map(withSlash).includes(prefix))
-    throw new CommandFailed(
-      printable(
-        `There are no keys under the prefix ${prefix}. If it may be empty, add --allow-empty ${shellWord(prefix)}`,
-      ),
-    );
-  return variables;
+  return { variables, wrongNames };
 }
 
 async function printVariables(args: ParsedArgs, variables: ReadonlyMap<string, Entry>): Promise<number> {
