@@ -105,6 +105,8 @@ describe("konsul debug", () => {
     const refused = await konsul(["debug", "--out", join(out, "again"), "--profile=0"], { url: node.url });
     expect(refused.code).toBe(1);
     expect(refused.problems).toContain("settings, log and profile: ");
+    expect(readdirSync(join(out, "again"))).not.toContain("status.json");
+    expect(readFileSync(join(out, "again", "problems.txt"), "utf8")).toContain("status.json: ");
     expect(refused.problems).not.toContain("\n    at ");
     const nobody = await konsul(["debug"], { url: "http://127.0.0.1:9" });
     expect([nobody.code, nobody.out]).toEqual([1, ""]);

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { COMMIT, VERSION } from "../../base/index.ts";
-import { Client } from "../agent-api/client.ts";
+import { Client, failure } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
@@ -32,7 +32,10 @@ export async function debug(args: ParsedArgs): Promise<number> {
   for (const [name, content] of own.files) files.set(name, content);
   for (const [name, path] of Object.entries(ROUTES)) {
     try {
-      files.set(name, new TextDecoder().decode((await client.attempt("GET", path)).bytes));
+      const response = await client.attempt("GET", path);
+      // Any other status is evidence, such as 503 from an agent that is not ready.
+      if (response.status === 401 || response.status === 403) throw failure(response);
+      files.set(name, new TextDecoder().decode(response.bytes));
     } catch (cause) {
       if (!(cause instanceof CommandFailed)) throw cause;
       problems.push(`${name}: ${cause.message}`);
