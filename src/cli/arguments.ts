@@ -20,13 +20,13 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
     const expected = command.positionals[positionals.length]?.name;
     // No flag begins with three dashes, but PEM and YAML documents do.
     if (!word.startsWith("--") || (expected === "VALUE" && word.startsWith("---"))) {
-      if (isOneDashFlag(command, word, positionals.length)) throw unknownFlag(command, word);
+      if (isOneDashFlag(command, word, positionals.length)) throw unknownFlag(command, word, positionals.length);
       positionals.push(word);
       continue;
     }
     const [name = "", ...written] = word.slice(2).split("=");
     const flag = known.get(name);
-    if (flag === undefined) throw unknownFlag(command, `--${name}`, expected === "VALUE");
+    if (flag === undefined) throw unknownFlag(command, `--${name}`, positionals.length);
     const value = written.length > 0 ? written.join("=") : flag.value === undefined ? "true" : queue.shift();
     if (value === undefined) throw new UsageError(`--${name} needs a value: ${flag.value ?? ""}`);
     if (flag.value === undefined && value !== "true" && value !== "false" && flag.isSetting !== true) {
@@ -42,6 +42,23 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
   checkPositions(command, positionals);
   for (const [at, value] of positionals.entries()) checkKeyArgument(command.positionals[at]?.name, value);
   return new ParsedArgs(positionals, flags);
+}
+
+/** Konsul's flags among the words of a wrapped command. Without `--`, that command does not get them. */
+export function flagsInCommand(command: Command, rest: readonly string[]): readonly string[] {
+  // A list of arguments takes all words before `--`, so no command has begun there.
+  if (command.positionals.at(-2)?.isRepeatable === true) return [];
+  const found: string[] = [];
+  const queue = [...rest];
+  let count = 0;
+  for (let word = queue.shift(); word !== undefined && word !== "--"; word = queue.shift()) {
+    const [name = ""] = word.split("=");
+    const flag = command.flags.find((one) => `--${one.name}` === name);
+    if (flag === undefined && !["--help", "-h", "--no-color"].includes(word)) count += 1;
+    else if (hasCommandBegun(command, count)) found.push(name);
+    if (flag?.value !== undefined && word === name) queue.shift();
+  }
+  return found;
 }
 
 /** The pairs of `--meta NAME=VALUE`. @throws UsageError */
@@ -60,7 +77,7 @@ function checkPositions(command: Command, positionals: readonly string[]): void 
   if (missing !== undefined) throw new UsageError(`${name} needs ${missing.name}: ${missing.help}`);
   const more = positionals[command.positionals.length];
   if (more === undefined || command.positionals.at(-1)?.isRepeatable === true) return;
-  if (/^-[a-z]/i.test(more)) throw unknownFlag(command, more);
+  if (/^-[a-z]/i.test(more)) throw unknownFlag(command, more, command.positionals.length);
   throw new UsageError(`Unexpected argument "${more}": see ${name} --help`);
 }
 
@@ -77,7 +94,7 @@ const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
   ["kv put session", "use --acquire SESSION or --release SESSION"],
 ]);
 
-function unknownFlag(command: Command, word: string, mayBeValue = false): UsageError {
+function unknownFlag(command: Command, word: string, position: number): UsageError {
   // The value is left out, as it may be a secret.
   const [flag = ""] = word.split("=");
   const [path, name] = [command.path.join(" "), flag.replace(/^-+/, "")];
@@ -86,8 +103,16 @@ function unknownFlag(command: Command, word: string, mayBeValue = false): UsageE
   const meant = name === "dc" ? "datacenter" : name;
   const advice =
     replacement === undefined ? suggestion(meant, names, "--") || `: see konsul ${path} --help` : `: ${replacement}`;
-  const mayBeArgument = mayBeValue || (!flag.startsWith("--") && command.positionals.length > 0);
-  return new UsageError(
-    `Unknown flag ${flag} for konsul ${path}${advice}${mayBeArgument ? ". If it is an argument, put -- before it" : ""}`,
-  );
+  const message = `Unknown flag ${flag} for konsul ${path}${advice}`;
+  if (hasCommandBegun(command, position))
+    return new UsageError(`${message}. If it belongs to the command, put -- before the command`);
+  const mayBeArgument = flag.startsWith("--")
+    ? command.positionals[position]?.name === "VALUE"
+    : command.positionals.length > 0;
+  return new UsageError(mayBeArgument ? `${message}. If it is an argument, put -- before it` : message);
+}
+
+/** Whether this many positional arguments may include the first word of another program's command line. */
+function hasCommandBegun({ positionals }: Command, count: number): boolean {
+  return count >= positionals.length && positionals.at(-1)?.name === "-- COMMAND";
 }

@@ -1,5 +1,5 @@
 import { withTarget } from "./agent-api/target.ts";
-import { parseArguments } from "./arguments.ts";
+import { flagsInCommand, parseArguments } from "./arguments.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { isSystemError } from "./system-error.ts";
 import { layOutFor, widthOf } from "./terminal/layout.ts";
@@ -17,6 +17,7 @@ export async function run(argv: readonly string[]): Promise<number> {
     if (isHelp && hasHelpAsValue(argv.filter((word) => word !== "--no-color")))
       throw new UsageError("Nothing was written: use --help for the help, or put -- before the value -h");
     await resolveCommand(words, async (node, rest) => {
+      await prepareWrapper(node, argv);
       code = isHelp || node.path.length === 0 ? await printHelp(node, isHelp) : await execute(node, rest);
     });
     return code;
@@ -25,6 +26,18 @@ export async function run(argv: readonly string[]): Promise<number> {
     say.error(cause.message);
     return cause instanceof UsageError ? 2 : 1;
   }
+}
+
+/** Records what the program under `lock`, `watch` or `kv env` inherits, and warns of flags that it does not get. */
+async function prepareWrapper({ command, path }: CommandNode, argv: readonly string[]): Promise<void> {
+  if (command?.positionals.at(-1)?.name !== "-- COMMAND") return;
+  // For a warning, the runtime opens the terminal again, and the program must not inherit that descriptor.
+  (await import("./processes/inheritance.ts")).readInheritance();
+  const flags = flagsInCommand(command, argv.slice(argv.indexOf(path.at(-1) ?? "") + 1));
+  if (flags.length > 0)
+    say.warn(
+      `konsul ${path.join(" ")} takes ${flags.join(", ")} for itself, and not for the command. Put its own flags first, and -- before the command`,
+    );
 }
 
 async function printHelp(node: CommandNode, isRequested: boolean): Promise<number> {

@@ -141,3 +141,36 @@ test.if(hasTools)("without a JIT, kv env starts what env starts, and names what 
     problems: expect.stringMatching(/no JIT.*descriptors: 7\n.*not UTF-8 are replaced in: ODD\n$/),
   });
 });
+
+test.if(hasTools).each(["lock", "watch"])(
+  "%s starts a command without descriptors that exceed the limit",
+  async (name) => {
+    const under = async (limit) =>
+      run(`exec 7</dev/null 300</dev/null; ulimit -n ${limit}; ${WRAPPERS[name]} ls /proc/self/fd/7 /proc/self/fd/300`);
+    for (const limit of [128, 301])
+      expect(await under(limit)).toMatchObject({
+        out: "/proc/self/fd/7\n",
+        problems: expect.stringMatching(/ulimit -n.*[:,] 300\n/),
+      });
+    expect(await under(400)).toMatchObject({ code: 0, problems: "" });
+  },
+);
+
+test.if(hasTools).each(["lock", "watch"])(
+  "%s says why it cannot run a file, and which flags it takes",
+  async (name) => {
+    for (const [program, why] of [
+      ["/etc/passwd", "it is not executable"],
+      ["missing", "it was not found"],
+    ])
+      expect(await run(`${WRAPPERS[name]} ${program}`)).toMatchObject({
+        code: 127,
+        problems: expect.stringContaining(`Cannot run ${program}: ${why}\n`),
+      });
+    expect(await run(`${WRAPPERS[name].replace(/ --$/, "")} echo deploy --timeout 5s`)).toEqual({
+      code: 0,
+      out: "deploy\n",
+      problems: expect.stringMatching(/takes --timeout for itself.* -- before the command\n$/),
+    });
+  },
+);

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
-import { parseArguments } from "../../src/cli/arguments.ts";
+import { flagsInCommand, parseArguments } from "../../src/cli/arguments.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { COMMANDS as CONSUL_COMMANDS } from "../../src/cli/consul/run.ts";
 import { startAgent, stopAgents } from "../api/agent.ts";
@@ -67,4 +67,24 @@ test("a PEM or YAML document is a value, and the error for a value like a flag n
   expect(() => parse("kv put", "k --verbose")).toThrow("put -- before it");
   expect(() => parse("kv put", "k v --verbose")).toThrow(/--help$/);
   expect(() => parse("kv get", "---json")).toThrow("Unknown flag");
+});
+
+test.each([
+  ["lock", "k echo deploy --timeout 5s --json", ["--timeout", "--json"]],
+  ["lock", "k df -h --token=secret -- --json", ["-h", "--token"]],
+  ["lock", "--ttl 5s k --wait 1s --json echo", []],
+  ["lock", "k -- echo --json", []],
+  ["watch", "--key k cat --once", ["--once"]],
+  ["watch", "--key k --once", []],
+  ["kv env", "a/ b/ --json", []],
+  ["kv put", "k v --json", []],
+])("konsul %s %s has these flags inside its command: %j", (name, line, flags) => {
+  const command = COMMANDS.find(({ path }) => path.join(" ") === name);
+  expect(flagsInCommand(command, line.split(" "))).toEqual(flags);
+});
+
+test("an unknown flag after a command's first word gets the hint about --", () => {
+  for (const name of ["kv env", "lock", "watch"])
+    expect(() => parse(name, "a/ ./server --port 80")).toThrow("put -- before the command");
+  expect(() => parse("kv env", "a/ --port 80")).toThrow(/--help$/);
 });

@@ -1,9 +1,8 @@
-import { messageOf } from "../../base/index.ts";
 import type { KeptSession } from "../../client/index.ts";
 import { CommandFailed } from "../errors.ts";
 import { keepExitCodes, type Inheritance } from "../processes/inheritance.ts";
 import { newLimitMark } from "../processes/limit-mark.ts";
-import { spawnTree, type SpawnedTree } from "../processes/process-tree.ts";
+import { spawnFailure, spawnTree, type SpawnedTree } from "../processes/process-tree.ts";
 import { say } from "../terminal/messages.ts";
 import { Guard } from "./guard.ts";
 import type { StopTimes } from "./stop-times.ts";
@@ -12,8 +11,6 @@ const NOT_FOUND_CODE = 127;
 
 /** Signals that `konsul lock` forwards to the command. */
 const FORWARDED = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM"] as const;
-/** The terminal also sends these to the command, and many programs take a second one as "exit immediately". */
-const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
 export interface LockedCommand {
   readonly hasEnded: boolean;
@@ -46,18 +43,15 @@ export async function runUnderLock(
   keepExitCodes(lock.inheritance);
   const guard = new Guard(marks);
   let started: SpawnedTree | undefined;
-  const forward = (signal: NodeJS.Signals): void => {
-    if (!FROM_TERMINAL.has(signal) || !process.stdin.isTTY) started?.tree.forward(started.child, signal);
-  };
   // Listen before the spawn, so that a signal during it does not end only this process.
-  for (const signal of FORWARDED) process.on(signal, () => forward(signal));
+  for (const signal of FORWARDED) process.on(signal, () => started?.tree.forward(started.child, signal));
   try {
     const variables = { ...environment, [name]: "held" };
     const stdin = lock.hasInput === false ? "ignore" : "inherit";
     started = spawnTree(command, marks, { variables, stdin, inheritance: lock.inheritance });
     guard.watch(started.root);
   } catch (cause) {
-    say.warn(`Cannot run ${command[0]}: ${messageOf(cause)}`);
+    say.warn(spawnFailure(command, cause));
   }
   // After an unexpected error, the guard stays and kills the command.
   const outcome = started === undefined ? NOT_FOUND_CODE : await supervise(started, lock);

@@ -3,6 +3,7 @@
 import { readdirSync, readlinkSync } from "node:fs";
 import { constants } from "node:os";
 import type { ExecFailure } from "../exec-self.ts";
+import { say } from "../terminal/messages.ts";
 import { procFile } from "./process-list.ts";
 
 const { SIGCHLD, SIGINT, SIGPIPE, SIGTERM, SIGXFSZ } = constants.signals;
@@ -30,9 +31,14 @@ export interface SpawnOptions {
 export const NO_INHERITANCE: Inheritance = { descriptors: [], ignoredSignals: [] };
 
 let canEnvIgnore: boolean | undefined;
+let inherited: Inheritance | undefined;
 
-/** Call this before the process opens anything, or listens to a signal. */
+/** The first call counts. It must come before the process opens anything, or listens to a signal. */
 export function readInheritance(): Inheritance {
+  return (inherited ??= presentInheritance());
+}
+
+function presentInheritance(): Inheritance {
   const mask = /^SigIgn:\s*(\w+)/m.exec(procFile("self", "status"))?.[1];
   if (mask === undefined) return NO_INHERITANCE;
   // The runtime always ignores SIGPIPE and SIGXFSZ, which hides the caller's choice. systemd ignores SIGPIPE by default.
@@ -61,16 +67,15 @@ export function spawnCommand(
   keepExitCodes(inheritance);
   const { descriptors, ignoredSignals } = inheritance;
   const ignored = ignoredSignals.filter((signal) => signal !== SIGINT && signal !== SIGTERM);
-  const further = Array.from({ length: Math.max(2, ...descriptors) - 2 }, (_, index) =>
-    descriptors.includes(index + 3) ? index + 3 : "ignore",
-  );
   const spawn = (prefix: readonly string[]): Bun.Subprocess =>
-    Bun.spawn([...prefix, ...command], {
-      ...options,
-      // Only without `env` does the runtime keep bytes that are not UTF-8.
-      ...(variables === undefined ? {} : { env: { ...process.env, ...variables } }),
-      stdio: [stdin, "inherit", "inherit", ...further],
-    });
+    withDescriptors(descriptors, (further) =>
+      Bun.spawn([...prefix, ...command], {
+        ...options,
+        // Only without `env` does the runtime keep bytes that are not UTF-8.
+        ...(variables === undefined ? {} : { env: { ...process.env, ...variables } }),
+        stdio: [stdin, "inherit", "inherit", ...further],
+      }),
+    );
   try {
     return spawn(ignoringPrefix(command[0] ?? "", ignored));
   } catch (cause) {
@@ -93,6 +98,30 @@ export async function replaceByCommand(
   if (canCallLibc()) return execCommand(command.length, variables, descriptors);
   const { execWithoutJit } = await import("./exec-without-jit.ts");
   return execWithoutJit(command, variables, descriptors);
+}
+
+/**
+ * The runtime first copies each descriptor to a number above the highest one, which must be within the limit of open
+ * files. A command seldom needs the descriptors that prevent this, so it starts without them.
+ */
+function withDescriptors(
+  descriptors: readonly number[],
+  spawn: (further: readonly (number | "ignore")[]) => Bun.Subprocess,
+): Bun.Subprocess {
+  const kept = descriptors.toSorted((a, b) => a - b);
+  for (;;) {
+    const numbers = Array.from({ length: (kept.at(-1) ?? 2) - 2 }, (_, index) => index + 3);
+    try {
+      const child = spawn(numbers.map((number) => (kept.includes(number) ? number : "ignore")));
+      const omitted = descriptors.filter((one) => !kept.includes(one)).join(", ");
+      if (omitted !== "")
+        say.warn(`The limit of open files (ulimit -n) is too low to pass these descriptors to the command: ${omitted}`);
+      return child;
+    } catch (cause) {
+      const isCopyFailure = cause instanceof Error && "syscall" in cause && cause.syscall === "fcntl";
+      if (!isCopyFailure || kept.pop() === undefined) throw cause;
+    }
+  }
 }
 
 /** The words that ignore the signals, and then become the program in the same process. */

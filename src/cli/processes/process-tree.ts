@@ -1,6 +1,7 @@
 // Keeps the rule in docs/reference/sessions.md, "Which processes are stopped".
 import { closeSync, openSync } from "node:fs";
-import { printable } from "../../base/index.ts";
+import { messageOf, printable } from "../../base/index.ts";
+import { execFailure } from "../exec-self.ts";
 import { spawnCommand, type SpawnOptions } from "./inheritance.ts";
 import { limitMarkOf, markTerminated, withLimitMark } from "./limit-mark.ts";
 import { procFile, runningProcess, runningProcesses, type RunningProcess } from "./process-list.ts";
@@ -8,6 +9,8 @@ import { procFile, runningProcess, runningProcesses, type RunningProcess } from 
 const POLL_MS = 50;
 /** How long to wait for processes to exit after SIGKILL. */
 const KILLED_MS = 5000;
+/** The terminal also sends these to the command, and many programs take a second one as "exit immediately". */
+const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
 /** What a command's descendants inherit, and keep when their parent ends. */
 export interface Marks {
@@ -51,6 +54,12 @@ export function spawnTree(command: readonly string[], marks: Marks, options: Spa
   });
 }
 
+/** The message for an error of `spawnTree`. */
+export function spawnFailure([program = ""]: readonly string[], cause: unknown): string {
+  const errno = cause instanceof Error && "errno" in cause ? Math.abs(Number(cause.errno)) : 0;
+  return printable(`Cannot run ${program}: ${execFailure(errno, messageOf(cause)).reason}`);
+}
+
 /** A command and all its descendants, which are found by their marks, parents and process groups. */
 export class ProcessTree {
   readonly #root: Root | undefined;
@@ -76,6 +85,7 @@ export class ProcessTree {
   /** Passes a signal that this process has received on to the command. */
   forward(child: Bun.Subprocess, signal: NodeJS.Signals): void {
     if (child.exitCode !== null || child.signalCode !== null) return;
+    if (FROM_TERMINAL.has(signal) && process.stdin.isTTY) return;
     // An outer lock signals the command along with this process. A further SIGTERM is an operator's, and is meant.
     if (signal === "SIGTERM" && !this.#hasForwardedSigterm) {
       this.#hasForwardedSigterm = true;

@@ -1,8 +1,8 @@
 import { constants } from "node:os";
-import { backoffMs, messageOf } from "../../base/index.ts";
+import { backoffMs } from "../../base/index.ts";
 import type { Inheritance, SpawnOptions } from "../processes/inheritance.ts";
 import { newLimitMark } from "../processes/limit-mark.ts";
-import { spawnTree, type SpawnedTree } from "../processes/process-tree.ts";
+import { spawnFailure, spawnTree, type SpawnedTree } from "../processes/process-tree.ts";
 import { say } from "../terminal/messages.ts";
 
 const NOT_FOUND_CODE = 127;
@@ -69,7 +69,7 @@ function start(command: readonly string[], options: SpawnOptions): StartedComman
   try {
     return { ...spawnTree(command, { limit: newLimitMark() }, options), line: command.join(" ") };
   } catch (cause) {
-    say.error(`Cannot run ${command[0]}: ${messageOf(cause)}`);
+    say.error(spawnFailure(command, cause));
     return undefined;
   }
 }

@@ -16,7 +16,6 @@ const HUNG_MS = 30_000;
 
 /** Runs a command with the current state of a source and after each change, or keeps rendered templates up to date. */
 export async function watch(args: ParsedArgs): Promise<number> {
-  // Before any warning, for which the runtime opens the terminal again.
   const inheritance = readInheritance();
   const templates = args.all("template");
   const sources = sourcesOf(args);
