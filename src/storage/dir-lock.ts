@@ -24,7 +24,7 @@ export function lockFolder(dataDir: string, lockPath: string): Result<FolderLock
     if (errnoOf(cause)?.startsWith("SQLITE_BUSY") === true) {
       return err(`Cannot use the data directory ${dataDir} as another process is using it: stop that process first`);
     }
-    throw new EnvironmentFailure(`Cannot lock the data directory ${dataDir}: ${messageOf(cause)}`, { cause });
+    throw new EnvironmentFailure(`${messageOf(cause)} (while locking ${lockPath})`, { cause });
   }
   const held = database;
   return ok({ release: () => held.close() });

@@ -35,7 +35,8 @@ export function errnoOf(cause: unknown): string | undefined {
  */
 export function classifyFailure(cause: unknown, dir: string, offsets: readonly number[] = []): DiskFailure {
   const code = errnoOf(cause) ?? "";
-  const message = `${code === "" ? "" : `${code}: `}${messageOf(cause)}`;
+  // The message of a system call begins with its code, and that of SQLite does not.
+  const message = messageOf(cause).startsWith(code) ? messageOf(cause) : `${code}: ${messageOf(cause)}`;
   if (code === "SQLITE_FULL" || FULL_ERRNOS.has(code)) return { kind: "full", message };
   if (cause instanceof SQLiteError && ENVIRONMENT_CODES.test(code)) return { kind: "environment", message };
   if (!(cause instanceof SQLiteError) && ENVIRONMENT_ERRNOS.has(code)) return { kind: "environment", message };

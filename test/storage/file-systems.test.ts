@@ -1,5 +1,6 @@
 import { readdirSync } from "node:fs";
 import { expect, test } from "bun:test";
+import { lockFolder } from "../../src/storage/dir-lock.ts";
 import { classifyFailure, freeBytes } from "../../src/storage/failures.ts";
 import { requires } from "../requires.ts";
 import { DrivenLog, inspect, makeDataDir, readFiles, removeDataDir, writeFiles } from "./log-folder.ts";
@@ -25,6 +26,12 @@ test.if(requires("mkfifo"))("a log is opened where the file system has no memory
 
 test.if(requires("linux"))("a file system that does not tell its size is not full", () => {
   expect(freeBytes("/proc")).toBeGreaterThan(2 ** 40);
+});
+
+test("a failure names its code once, and leaves naming the data directory to the caller", () => {
+  const cause = Object.assign(new Error("ENOSPC: no space left on device, write"), { code: "ENOSPC" });
+  expect(classifyFailure(cause, "/")).toEqual({ kind: "full", message: cause.message });
+  expect(() => lockFolder("/dev/null/data", "/dev/null/data/lock")).toThrow(/^ENOTDIR: /);
 });
 
 const small = mountSmall(1);
