@@ -190,3 +190,10 @@ test.each([
   const { exitCode, stderr } = template([value]);
   expect([exitCode, stderr.toString()]).toEqual([1, expect.stringContaining(`: ${value.split("=")[0]}`)]);
 });
+
+test("settingsConfigMap may name none of the chart's own ConfigMaps", () => {
+  const own = render([...ALL_PARTS, "settingsConfigMap=k-settings"]).filter(({ kind }) => kind === "ConfigMap");
+  expect(own).not.toBeEmpty();
+  for (const { metadata } of own)
+    expect(template([`settingsConfigMap=${metadata.name}`]).stderr.toString()).toContain("belongs to the chart");
+});

@@ -75,6 +75,11 @@ KONSUL_TLS_KEY_FILE: /etc/konsul/api/tls.key
 KONSUL_TLS_CLIENT_AUTH: require
 KONSUL_TLS_CA_FILE: /etc/konsul/api/ca.crt
 {{- end }}
+{{- range list "" "-forming" "-revision" }}
+{{- if eq (toString $.Values.settingsConfigMap) (print (include "konsul.name" $) .) }}
+{{- fail (print "settingsConfigMap: " $.Values.settingsConfigMap " belongs to the chart, which overwrites it. Create a ConfigMap with another name") }}
+{{- end }}
+{{- end }}
 {{- if hasKey .Values.extraEnvironment "KONSUL_TLS_CLIENT_AUTH" }}
 {{- fail "extraEnvironment.KONSUL_TLS_CLIENT_AUTH: set tls.api.requireClientCertificate instead, or the probes will fail" }}
 {{- end }}
