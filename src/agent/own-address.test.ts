@@ -99,6 +99,11 @@ test("with auto, bootstrap_expect must be more than half of the join addresses",
   expect([isValid(2, 1), isValid(6, 3), isValid(3, 5)]).toEqual([false, false, false]);
 });
 
+test("a second server with the file of a one-server cluster is told of set-servers.sh", () => {
+  const { error } = load(`advertise_addr: "10.0.1.11:7000", bootstrap_expect: 1, join_addresses: ["10.0.1.10:7000"]`);
+  expect(error).toMatchObject([{ message: expect.stringContaining("set-servers.sh") }]);
+});
+
 test("a list of names may include this server, but a list of other IP addresses does not", () => {
   const isValid = (expected, hosts) => {
     const joins = JSON.stringify(hosts.split(",").map((host) => `${host}:7000`));

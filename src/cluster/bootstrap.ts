@@ -74,7 +74,7 @@ async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | 
       note(
         isPending
           ? WAITING_FOR_LIST
-          : `Waiting to start a cluster: ${withCauses(silent)} did not respond yet. If one of them is permanently lost, start this node without join addresses`,
+          : `Waiting to start a cluster: ${withCauses(silent)} did not respond yet. If one of them is permanently lost, start this node without join addresses, but only if none of them is in a cluster: it would start a second one`,
       );
     }
     await pause(clock, BACKOFF_MS.min);

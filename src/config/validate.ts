@@ -307,7 +307,7 @@ function checkExpected({ raft, isAddressAuto }: Config, report: Report, arePeers
   } else if (expected > 0 && (isTooFew || (expected > serverCount && !arePeersDiscovered))) {
     report(
       "raft.bootstrap_expect",
-      `must be more than half of, and at most, the ${isTooFew ? serverCountMin : serverCount} servers (the join addresses and this node): current value is ${expected}`,
+      `must be more than half of, and at most, the ${isTooFew ? serverCountMin : serverCount} servers (the join addresses and this node): current value is ${expected}. In the files of konsul init, list all servers with set-servers.sh, from konsul scripts`,
     );
   }
 }

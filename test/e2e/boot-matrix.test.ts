@@ -89,6 +89,7 @@ describe("no cluster is made beside a folder with data", () => {
     rmSync(join(one.folder, "n0"), { recursive: true });
     const wiped = launchAgent(one.flags(0, "--bootstrap", PEERS_OF(one)));
     await said(wiped, "Waiting to start a cluster");
+    await said(wiped, "it would start a second one");
     expect((await fetch(`${one.urls[0]}/health/ready`)).status).toBe(503);
     for (const at of [2, 1]) launchAgent(one.flags(at, PEERS_OF(one)));
     const all = await untilVoters(one.urls, 3);
