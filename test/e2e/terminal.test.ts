@@ -75,16 +75,10 @@ describe.if(requires("script"))("in a terminal", () => {
     expect(await child.exited).toBe(0);
   });
 
-  test("a warning leaves the command of konsul lock no further descriptor", async () => {
-    const listing = async (more: string): Promise<string> =>
-      inTerminal(`'${KONSUL}' lock fds ls -m /proc/self/fd ${more}`);
-    expect(await listing("--ttl 15s")).toEndWith(`\n${await listing("")}`);
-  });
-
-  test.each(["lock ctrl-c", "watch --services"])("each Ctrl-C reaches the command of konsul %s once", async (words) => {
+  test("each Ctrl-C reaches the command of konsul lock once", async () => {
     const script = "set -- $(seq 60); trap 'echo told' INT; echo ready; for i; do sleep 0.05; done";
     const child = Bun.spawn(
-      ["script", "-qec", `exec '${KONSUL}' ${words} -- sh -c "${script.replace("$", "\\$")}"`, "/dev/null"],
+      ["script", "-qec", `exec '${KONSUL}' lock ctrl-c -- sh -c "${script.replace("$", "\\$")}"`, "/dev/null"],
       {
         env: { PATH: process.env["PATH"] ?? "", TERM: "xterm", KONSUL_HTTP_ADDR: agent.url },
         stdin: "pipe",

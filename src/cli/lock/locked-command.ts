@@ -11,6 +11,8 @@ const NOT_FOUND_CODE = 127;
 
 /** Signals that `konsul lock` forwards to the command. */
 const FORWARDED = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM"] as const;
+/** The terminal also sends these to the command, and many programs take a second one as "exit immediately". */
+const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
 export interface LockedCommand {
   readonly hasEnded: boolean;
@@ -43,8 +45,11 @@ export async function runUnderLock(
   keepExitCodes(lock.inheritance);
   const guard = new Guard(marks);
   let started: SpawnedTree | undefined;
+  const forward = (signal: NodeJS.Signals): void => {
+    if (!FROM_TERMINAL.has(signal) || !process.stdin.isTTY) started?.tree.forward(started.child, signal);
+  };
   // Listen before the spawn, so that a signal during it does not end only this process.
-  for (const signal of FORWARDED) process.on(signal, () => started?.tree.forward(started.child, signal));
+  for (const signal of FORWARDED) process.on(signal, () => forward(signal));
   try {
     const variables = { ...environment, [name]: "held" };
     const stdin = lock.hasInput === false ? "ignore" : "inherit";

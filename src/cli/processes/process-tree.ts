@@ -9,8 +9,6 @@ import { procFile, runningProcess, runningProcesses, type RunningProcess } from 
 const POLL_MS = 50;
 /** How long to wait for processes to exit after SIGKILL. */
 const KILLED_MS = 5000;
-/** The terminal also sends these to the command, and many programs take a second one as "exit immediately". */
-const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
 /** What a command's descendants inherit, and keep when their parent ends. */
 export interface Marks {
@@ -85,7 +83,6 @@ export class ProcessTree {
   /** Passes a signal that this process has received on to the command. */
   forward(child: Bun.Subprocess, signal: NodeJS.Signals): void {
     if (child.exitCode !== null || child.signalCode !== null) return;
-    if (FROM_TERMINAL.has(signal) && process.stdin.isTTY) return;
     // An outer lock signals the command along with this process. A further SIGTERM is an operator's, and is meant.
     if (signal === "SIGTERM" && !this.#hasForwardedSigterm) {
       this.#hasForwardedSigterm = true;
