@@ -366,6 +366,11 @@ test.if(requires("script"))(
     await register([server], { id: "external" });
     expect(await answering("n\n", `exec ${KONSUL} service deregister feed`)).not.toContain("[y/N]");
     expect(await listed()).toEqual(["a passing"]);
+    if (!requires("root", "sudo")) return;
+    await register([b]);
+    await register([server], { id: "external" });
+    expect(await answering("n\n", `exec sudo -E ${KONSUL} service deregister feed`)).not.toContain("[y/N]");
+    expect(await listed()).toEqual(["a passing"]);
   },
 );
 

@@ -1,9 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { symlinkSync } from "node:fs";
+import { join } from "node:path";
 import { AGENT_FLAGS } from "../../src/cli/command.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
-import { cleanUp, KONSUL, konsul, startAgent, type AgentProcess } from "./agent-process.ts";
+import { cleanUp, KONSUL, konsul, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 
 let agent: AgentProcess;
 beforeAll(async () => {
@@ -35,6 +37,42 @@ describe.if(requires("script"))("in a terminal", () => {
     }
     for (const words of ["cluster peers --wide", "cluster peers | cat"])
       expect(await run(words)).toMatch(/^ID .* HTTP .* VERSION\r\n.*\r\n$/);
+  });
+
+  describe("under ssh -t", () => {
+    const WHOLE = /^ID .* HTTP .* VERSION\r\n.*\r\n$/;
+    const peers = `'${KONSUL}' cluster peers`;
+    /** `script` stands in for sshd: both are the parent of the session's leader. A redrawn screen gets a Ctrl-C. */
+    async function underSsh(command: string): Promise<string> {
+      const sshd = join(temporaryFolder(), "sshd");
+      symlinkSync(Bun.which("script"), sshd);
+      const child = Bun.spawn([sshd, "-qec", `stty cols 60 rows 40; ${command}`, "/dev/null"], {
+        env: { PATH: process.env["PATH"] ?? "", TERM: "xterm", NO_COLOR: "1", KONSUL_HTTP_ADDR: agent.url },
+        stdin: "pipe",
+      });
+      let shown = "";
+      for await (const chunk of child.stdout) {
+        const wasDrawn = shown.includes("\u001B[J");
+        shown += new TextDecoder().decode(chunk);
+        if (!wasDrawn && shown.includes("\u001B[J")) await child.stdin.write("\u0003");
+      }
+      return shown;
+    }
+
+    test("a script gets whole tables, and a shell with job control or a redrawn screen gets narrow ones", async () => {
+      for (const command of [`exec ${peers}`, `${peers}; exit`]) expect(await underSsh(command)).toMatch(WHOLE);
+      for (const command of [`set -m; ${peers}; exit`, `exec '${KONSUL}' cluster status --watch`])
+        expect(await underSsh(command)).toContain("--wide");
+    });
+
+    test.if(requires("root", "sudo"))("the way that sudo was started decides, unless it runs a shell", async () => {
+      // Without a name for its host, sudo warns.
+      const sudo = async (command: string) => (await underSsh(command)).replace(/^sudo: .*\r\n/, "");
+      for (const command of [`exec sudo -E ${peers}`, `sudo -E sh -c "${peers}; exit"; exit`])
+        expect(await sudo(command)).toMatch(WHOLE);
+      for (const command of [`set -m; sudo -E ${peers}; exit`, `exec sudo -E sh -mc "${peers}; exit"`])
+        expect(await sudo(command)).toContain("--wide");
+    });
   });
 
   test("states have colours unless they are switched off", async () => {

@@ -1,10 +1,12 @@
 import type { ParsedArgs } from "../command.ts";
+import { isSshCommand } from "./only-command.ts";
 import { stdout, type OutputChannel } from "./standard-output.ts";
 
 /** A command that refreshes its screen must not collect phrases without end. */
 const PHRASES_MAX = 1000;
 
 let call: ParsedArgs | undefined;
+let mayBeParsed: boolean | undefined;
 const phrases = new Set<string>();
 
 /** Makes the output follow the flags of this command line. Its arguments, such as keys, are never wrapped. */
@@ -14,9 +16,15 @@ export function layOutFor(args: ParsedArgs): void {
   for (const word of [...args.positionals, ...[...args.flags.values()].flat()]) keepWhole(word);
 }
 
-/** The width that text must fit. Undefined: the output is for a program, or the terminal does not know its width. */
+/** No program parses a screen that is redrawn in place, so it always fits the terminal. */
+export function layOutForScreen(): void {
+  mayBeParsed = false;
+}
+
+/** The width that text must fit. Undefined: the output may be for a program, or the terminal does not know its width. */
 export function widthOf(channel: OutputChannel = stdout): number | undefined {
-  return call?.has("json") === true ? undefined : channel.columns;
+  const columns = call?.has("json") === true ? undefined : channel.columns;
+  return columns === undefined || (mayBeParsed ??= isSshCommand()) ? undefined : columns;
 }
 
 export function isWide(): boolean {

@@ -1,7 +1,8 @@
-import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
+import { runningProcess } from "../processes/process-list.ts";
+import { isOnlyCommand } from "./only-command.ts";
 import { stderr, stdout } from "./standard-output.ts";
 import { wrap } from "./wrap.ts";
 
@@ -12,18 +13,17 @@ export function shouldPrompt(args: ParsedArgs): boolean {
   return isTerminal && !isCi && !args.has("yes") && !args.has("dry-run") && (ownLeadership()?.ofGroup ?? true);
 }
 
-/** The only command on a terminal leads its session, as under `ssh -t` and `docker exec -it`. */
-export function isSessionLeader(): boolean {
-  return ownLeadership()?.ofSession ?? false;
+/** Whether a script may have created the terminal, as with `ssh -t` or `docker exec -it`. */
+export function mayBeUnattended(): boolean {
+  return ownLeadership()?.ofSession === true || isOnlyCommand();
 }
 
 /** An interactive shell gives each command a process group of its own, and a script does not. Undefined if unknown. */
 function ownLeadership(): { readonly ofGroup: boolean; readonly ofSession: boolean } | undefined {
   try {
     if (process.platform === "linux") {
-      const [, group, session] = /.*\) \S+ \d+ (\d+) (\d+)/s.exec(readFileSync("/proc/self/stat", "utf8")) ?? [];
-      if (group === undefined) return undefined;
-      return { ofGroup: Number(group) === process.pid, ofSession: Number(session) === process.pid };
+      const own = runningProcess(process.pid);
+      return own && { ofGroup: own.group === process.pid, ofSession: own.session === process.pid };
     }
     const listed = Bun.spawnSync(["ps", "-o", "pgid=", "-o", "stat=", "-p", String(process.pid)]).stdout.toString();
     const [, group, state = ""] = /(\d+) +(\S+)/.exec(listed) ?? [];

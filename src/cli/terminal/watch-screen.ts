@@ -1,4 +1,5 @@
 import { CommandFailed } from "../errors.ts";
+import { layOutForScreen } from "./layout.ts";
 import { say } from "./messages.ts";
 import { stdout } from "./standard-output.ts";
 import { wrap } from "./wrap.ts";
@@ -16,6 +17,7 @@ const SHOW_CURSOR = "\u001B[?25h";
  */
 export async function watchScreen(intervalMs: number, draw: () => Promise<string>): Promise<number> {
   const show = stdout.isTerminal ? showInPlace : showBelow;
+  layOutForScreen();
   let shown = await draw();
   const interrupted = new Promise<boolean>((resolve) => {
     const end = (): void => resolve(true);
