@@ -80,12 +80,13 @@ export class WriteLanes {
     const forwardedWaitMs = limits.requestTimeoutMs * FORWARDED_TIMEOUTS;
     const waitMs = origin === "own" ? limits.requestTimeoutMs * LANE_TIMEOUTS : forwardedWaitMs;
     const deadline = clock.now() + waitMs;
-    // A forwarded write has waited at its follower, so it does not queue behind the leader's own. A large one then goes
-    // ahead, as the follower's lane limits how many do.
-    if (!(await paced.lane.enter(origin + application, cost, waitMs)))
-      return origin === "forwarded" && kind === "large"
-        ? write()
-        : { kind: "refused", refusal: { kind: "overloaded" } };
+    // A forwarded write has waited at its follower, so it does not queue behind the leader's own.
+    if (!(await paced.lane.enter(origin + application, cost, waitMs))) {
+      // A large write goes ahead at its deadline, whose timer may fire a millisecond early. A forwarded one also passes
+      // a full queue, as the follower's lane limits how many do.
+      const goesAhead = kind === "large" && (origin === "forwarded" || clock.now() + 1 >= deadline);
+      return goesAhead ? write() : { kind: "refused", refusal: { kind: "overloaded" } };
+    }
     try {
       let enteredAt: number;
       let outcome: Outcome;

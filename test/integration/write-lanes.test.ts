@@ -158,6 +158,16 @@ test("a forwarded large write goes ahead after a third of the timeout, and one o
   expect(node.pendingCount).toBe(3);
 });
 
+test("a large write that has waited for four timeouts goes ahead", () => {
+  const { clock, node, leader, write } = modelledServers({ syncMs: 5 * TIMEOUT_MS });
+  leader.neighbours.note("shop");
+  for (const by of ["orders-1", "orders-2"]) void write("leader", by, put(400_000));
+  clock.advance(4 * TIMEOUT_MS - 1);
+  expect(node.pendingCount).toBe(1);
+  clock.advance(2);
+  expect(node.pendingCount).toBe(2);
+});
+
 test("only the application with twice the limit of pending writes waiting is rejected", () => {
   const { clock, leader, write } = modelledServers();
   leader.neighbours.note("");
