@@ -9,7 +9,7 @@ import { UsageError } from "./errors.ts";
 import { changesBeforeFailure } from "./failure-changes.ts";
 import { say } from "./terminal/messages.ts";
 import { namesText, plural, printResult, rowsOf, table, text } from "./terminal/output.ts";
-import { confirmOrCancel, mayBeUnattended, shouldPrompt } from "./terminal/prompt.ts";
+import { confirmOrCancel, shouldPromptInShell } from "./terminal/prompt.ts";
 
 const NODES_TIMEOUT_MS = 3000;
 
@@ -150,7 +150,7 @@ export async function deregister(args: ParsedArgs): Promise<number> {
   const [name = ""] = args.positionals;
   const client = new Client(args);
   // Deployment scripts run this through `ssh -t`, where nobody would answer.
-  if (!args.has("id") && shouldPrompt(args) && !mayBeUnattended()) await confirmSeveral(client, args);
+  if (!args.has("id") && shouldPromptInShell(args)) await confirmSeveral(client, args);
   const plain = instancePath(args, "deregister");
   let response = await client.write("DELETE", args.has("json") ? plain : instancePath(args, "deregister", "detail"));
   if (isUnknownParameter(response)) response = await client.write("DELETE", plain);

@@ -367,10 +367,14 @@ test.if(requires("script"))(
     expect(await answering("n\n", `exec ${KONSUL} service deregister feed`)).not.toContain("[y/N]");
     expect(await listed()).toEqual(["a passing"]);
     if (!requires("root", "sudo")) return;
-    await register([b]);
-    await register([server], { id: "external" });
-    expect(await answering("n\n", `exec sudo -E ${KONSUL} service deregister feed`)).not.toContain("[y/N]");
-    expect(await listed()).toEqual(["a passing"]);
+    const sudo = `sudo -E ${KONSUL} service deregister feed`;
+    for (const line of [`exec ${sudo}`, `set -m; sh -c '${sudo}; exit'; exit`]) {
+      await register([b]);
+      await register([server], { id: "external" });
+      expect(await answering("n\n", `set -m; ${sudo}; exit`)).toContain("[y/N]");
+      expect(await answering("n\n", line)).not.toContain("[y/N]");
+      expect(await listed()).toEqual(["a passing"]);
+    }
   },
 );
 

@@ -25,13 +25,13 @@ export function runningProcesses(): readonly RunningProcess[] | undefined {
 }
 
 /** Undefined if the process has ended, or /proc does not show it. */
-export function runningProcess(pid: number): RunningProcess | undefined {
-  const [, name, fields = ""] = /\((.*)\) (.*)/s.exec(procFile(pid, "stat")) ?? [];
+export function runningProcess(which: number | "self"): RunningProcess | undefined {
+  const [, pid, name, fields = ""] = /(\d+) \((.*)\) (.*)/s.exec(procFile(which, "stat")) ?? [];
   const { 0: state, 1: parent, 2: group, 3: session, 17: threadCount, 19: startTime } = fields.split(" ");
   // A process also shows as a zombie if only its main thread has ended.
   if (name === undefined || (state === "Z" && Number(threadCount) <= 1)) return undefined;
   return {
-    pid,
+    pid: Number(pid),
     parent: Number(parent),
     group: Number(group),
     session: Number(session),

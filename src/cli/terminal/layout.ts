@@ -1,5 +1,5 @@
 import type { ParsedArgs } from "../command.ts";
-import { isSshCommand } from "./only-command.ts";
+import { isSshCommand } from "./caller.ts";
 import { stdout, type OutputChannel } from "./standard-output.ts";
 
 /** A command that refreshes its screen must not collect phrases without end. */

@@ -2,7 +2,7 @@ import { createInterface } from "node:readline";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
 import { runningProcess } from "../processes/process-list.ts";
-import { isOnlyCommand } from "./only-command.ts";
+import { isTypedCommand } from "./caller.ts";
 import { stderr, stdout } from "./standard-output.ts";
 import { wrap } from "./wrap.ts";
 
@@ -13,16 +13,17 @@ export function shouldPrompt(args: ParsedArgs): boolean {
   return isTerminal && !isCi && !args.has("yes") && !args.has("dry-run") && (ownLeadership()?.ofGroup ?? true);
 }
 
-/** Whether a script may have created the terminal, as with `ssh -t` or `docker exec -it`. */
-export function mayBeUnattended(): boolean {
-  return ownLeadership()?.ofSession === true || isOnlyCommand();
+/** Like `shouldPrompt`, but not for the only command of `ssh -t` or `docker exec -it`, or for a script's `sudo`. */
+export function shouldPromptInShell(args: ParsedArgs): boolean {
+  // Without /proc, only the command's own leadership of its session shows that.
+  return shouldPrompt(args) && (isTypedCommand() ?? ownLeadership()?.ofSession !== true);
 }
 
 /** An interactive shell gives each command a process group of its own, and a script does not. Undefined if unknown. */
 function ownLeadership(): { readonly ofGroup: boolean; readonly ofSession: boolean } | undefined {
   try {
     if (process.platform === "linux") {
-      const own = runningProcess(process.pid);
+      const own = runningProcess("self");
       return own && { ofGroup: own.group === process.pid, ofSession: own.session === process.pid };
     }
     const listed = Bun.spawnSync(["ps", "-o", "pgid=", "-o", "stat=", "-p", String(process.pid)]).stdout.toString();

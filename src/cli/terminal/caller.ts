@@ -1,0 +1,27 @@
+// Tells a typed command from a script's. Both can have a terminal, as under `ssh -t` and `docker exec -it`, but only an
+// interactive shell gives each command a process group of its own.
+import { runningProcess, type RunningProcess } from "../processes/process-list.ts";
+
+/** These can start their command in a new session. sudo does so through a second process of its name. */
+const USER_SWITCHERS = new Set(["sudo", "su", "runuser"]);
+
+/** Whether an interactive shell started this command; undefined: /proc does not show it. */
+export function isTypedCommand(): boolean | undefined {
+  const job = callersProcess(runningProcess("self"));
+  return job && job.pid === job.group && job.pid !== job.session;
+}
+
+/** Whether `ssh -t HOST COMMAND` runs this. Its terminal has the caller's width, even if a pipe takes the output there. */
+export function isSshCommand(): boolean {
+  const job = callersProcess(runningProcess("self"));
+  const sessionLeader = job !== undefined && job.group === job.session ? runningProcess(job.session) : undefined;
+  return sessionLeader !== undefined && /^(?:sshd|dropbear)/.test(runningProcess(sessionLeader.parent)?.name ?? "");
+}
+
+/** The process that the caller started: `member`, or the outermost `sudo` or `su` that runs its process group. */
+function callersProcess(member: RunningProcess | undefined): RunningProcess | undefined {
+  const groupLeader = member && runningProcess(member.group);
+  const parent = groupLeader && runningProcess(groupLeader.parent);
+  const isSwitched = parent !== undefined && USER_SWITCHERS.has(parent.name) && parent.group !== member?.group;
+  return isSwitched ? callersProcess(parent) : member;
+}
