@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { changedKeyLines } from "./cluster/problems.ts";
 import { isSafeToUndo, rangeBefore } from "./failure-changes.ts";
 
 const at = (time) => `2026-05-01T${time}:00.000Z`;
@@ -29,4 +30,17 @@ test.each([
 ])("an undo is offered for %s: %j, %d changes, %p", (_, fields, count, isOffered) => {
   const range = { since: at("11:30"), first: at("12:00"), until: at("12:10") };
   expect(isSafeToUndo({ last: { was: "80", is_latest: true, ...fields }, count }, range)).toBe(isOffered);
+});
+
+test.each([
+  [["80", "9o", "80"], false],
+  [[null, "80", "9o", "8o", "80"], false],
+  [["80", "9o", "80", "9o"], true],
+  [[null, "80", "9o"], true],
+])("an undo is offered for the values %j: %p", (values, isOffered) => {
+  const range = { since: at("11:30"), first: at("12:00"), until: at("12:00") };
+  const change = { key: "port", time: at("11:59"), is_latest: true };
+  const changes = values.slice(1).map((now, index) => ({ ...change, index, was: values[index], now }));
+  const lines = changedKeyLines(changes, Boolean, false, (changed) => [String(isSafeToUndo(changed, range))]);
+  expect(lines).toEqual([String(isOffered)]);
 });

@@ -77,10 +77,10 @@ function hasOwnCheck(instance: Fields, wanted: string): boolean {
   );
 }
 
-/** The last of several changes may be the repair, if an instance had already failed or the key was deleted. */
-export function isSafeToUndo({ last, count }: ChangedKey, { first, until }: Range): boolean {
+/** The last of several changes may be the repair: it is a revert, an instance had already failed, or the key was deleted. */
+export function isSafeToUndo({ last, count, isReverted }: ChangedKey, { first, until }: Range): boolean {
   const isAfterFailure = first !== until && Date.parse(String(last["time"])) > Date.parse(first);
-  return last["is_latest"] === true && (count === 1 || (last["was"] !== null && !isAfterFailure));
+  return last["is_latest"] === true && (count === 1 || (last["was"] !== null && !isAfterFailure && !isReverted));
 }
 
 function linesOf(args: ParsedArgs, changed: ChangedKey, range: Range): readonly string[] {

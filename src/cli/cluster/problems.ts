@@ -103,6 +103,8 @@ export interface ChangedKey {
   readonly last: Fields;
   /** The number of its changes, without a creation that others followed. */
   readonly count: number;
+  /** Its last change restored the value from before its first edit. */
+  readonly isReverted: boolean;
   /** The server left out some changes, so there may be more. */
   readonly isPartial: boolean;
 }
@@ -117,8 +119,10 @@ export function changedKeyLines(
   const keys = [...Map.groupBy(changes, ({ key }) => key).values()].filter((ofKey) => ofKey.some(isCause));
   const lines = keys.slice(0, KEYS_MAX).flatMap((ofKey) => {
     const sorted = ofKey.toSorted((a, b) => Number(a["index"]) - Number(b["index"]));
-    const count = Math.max(1, sorted.length - Number(sorted[0]?.["was"] === null));
-    return linesOf({ last: sorted.at(-1) ?? {}, count, isPartial });
+    const edits = sorted.slice(Number(sorted[0]?.["was"] === null));
+    const last = sorted.at(-1) ?? {};
+    const isReverted = edits.length > 1 && edits[0]?.["was"] === last["now"];
+    return linesOf({ last, count: Math.max(1, edits.length), isReverted, isPartial });
   });
   const omitted = `  Not shown: ${isPartial ? "at least " : ""}${plural(keys.length - KEYS_MAX, "more key")}`;
   return keys.length > KEYS_MAX ? [...lines, omitted] : lines;
