@@ -35,7 +35,8 @@ test.each([
 test.each([
   [["80", "9o", "80"], false],
   [[null, "80", "9o", "8o", "80"], false],
-  [["80", "9o", "80", "9o"], true],
+  [["80", "81", "8o", "81"], false],
+  [["", "", ""], true],
   [[null, "80", "9o"], true],
 ])("an undo is offered for the values %j: %p", (values, isOffered) => {
   const range = { since: at("11:30"), first: at("12:00"), until: at("12:00") };

@@ -82,10 +82,9 @@ export class WriteLanes {
     const deadline = clock.now() + waitMs;
     // A forwarded write has waited at its follower, so it does not queue behind the leader's own.
     if (!(await paced.lane.enter(origin + application, cost, waitMs))) {
-      // A large write goes ahead at its deadline, whose timer may fire a millisecond early. A forwarded one also passes
-      // a full queue, as the follower's lane limits how many do.
-      const goesAhead = kind === "large" && (origin === "forwarded" || clock.now() + 1 >= deadline);
-      return goesAhead ? write() : { kind: "refused", refusal: { kind: "overloaded" } };
+      // A timer may fire a millisecond early.
+      const hasWaited = origin === "forwarded" || clock.now() + 1 >= deadline;
+      return kind === "large" && hasWaited ? write() : { kind: "refused", refusal: { kind: "overloaded" } };
     }
     try {
       let enteredAt: number;

@@ -103,7 +103,7 @@ export interface ChangedKey {
   readonly last: Fields;
   /** The number of its changes, without a creation that others followed. */
   readonly count: number;
-  /** Its last change restored the value from before its first edit. */
+  /** Its last change seems to restore an earlier value. Only excerpts of the values are known. */
   readonly isReverted: boolean;
   /** The server left out some changes, so there may be more. */
   readonly isPartial: boolean;
@@ -121,7 +121,7 @@ export function changedKeyLines(
     const sorted = ofKey.toSorted((a, b) => Number(a["index"]) - Number(b["index"]));
     const edits = sorted.slice(Number(sorted[0]?.["was"] === null));
     const last = sorted.at(-1) ?? {};
-    const isReverted = edits.length > 1 && edits[0]?.["was"] === last["now"];
+    const isReverted = last["now"] !== "" && edits.slice(0, -1).some(({ was }) => was === last["now"]);
     return linesOf({ last, count: Math.max(1, edits.length), isReverted, isPartial });
   });
   const omitted = `  Not shown: ${isPartial ? "at least " : ""}${plural(keys.length - KEYS_MAX, "more key")}`;

@@ -18,10 +18,10 @@ export function isSshCommand(): boolean {
   return sessionLeader !== undefined && /^(?:sshd|dropbear)/.test(runningProcess(sessionLeader.parent)?.name ?? "");
 }
 
-/** The process that the caller started: `member`, or the outermost `sudo` or `su` that runs its process group. */
-function callersProcess(member: RunningProcess | undefined): RunningProcess | undefined {
-  const groupLeader = member && runningProcess(member.group);
+/** `command`, or the outermost `sudo` or `su` that made its process group. The caller has chosen that one's group. */
+function callersProcess(command: RunningProcess | undefined): RunningProcess | undefined {
+  const groupLeader = command && runningProcess(command.group);
   const parent = groupLeader && runningProcess(groupLeader.parent);
-  const isSwitched = parent !== undefined && USER_SWITCHERS.has(parent.name) && parent.group !== member?.group;
-  return isSwitched ? callersProcess(parent) : member;
+  const madeTheGroup = parent !== undefined && parent.group !== command?.group;
+  return madeTheGroup && USER_SWITCHERS.has(parent.name) ? callersProcess(parent) : command;
 }
