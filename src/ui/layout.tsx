@@ -108,7 +108,7 @@ function Clock(): JSX.Element {
       title={`Show ${isUtc.value ? "local time" : "UTC"}`}
       onClick={toggleTimeZone}
     >
-      {clockText()}
+      <span class="truncate">{clockText()}</span>
     </button>
   );
 }

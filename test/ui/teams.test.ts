@@ -17,6 +17,18 @@ const WIDTHS = [
   390, 480, 600, 759, 760, 830, 899, 900, 1023, 1024, 1199, 1200, 1279, 1280, 1360, 1400, 1440, 1600, 1920,
 ];
 
+async function overlapsAtAllWidths(page) {
+  const faults = [];
+  for (const width of WIDTHS) {
+    await page.setViewportSize({ width, height: 900 });
+    await page.evaluate(
+      "scrollTo(0, 0); new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))",
+    );
+    faults.push(...(await overlapsOf(page)).slice(0, 4).map((fault) => `${width}: ${fault}`));
+  }
+  return faults;
+}
+
 describe.if(requires(BROWSER))("a team in the browser", () => {
   let url;
   let tokens;
@@ -205,14 +217,14 @@ describe.if(requires(BROWSER))("a team in the browser", () => {
     await page.locator(".account").waitFor();
     await page.locator("main").getByText(text).filter({ visible: true }).first().waitFor();
     if (path.startsWith("service?")) await page.locator(".opener").nth(1).click();
-    const faults = [];
-    for (const width of WIDTHS) {
-      await page.setViewportSize({ width, height: 900 });
-      await page.evaluate(
-        "scrollTo(0, 0); new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))",
-      );
-      faults.push(...(await overlapsOf(page)).slice(0, 4).map((fault) => `${width}: ${fault}`));
-    }
-    expect(faults).toEqual([]);
+    expect(await overlapsAtAllWidths(page)).toEqual([]);
+  });
+
+  test.each(["", "services"])("nor on /ui/%s while the agent does not respond", async (path) => {
+    const page = await open(path, ROOT);
+    await page.locator("main").getByText("payments-web").filter({ visible: true }).first().waitFor();
+    await page.route("**/cluster/attention*", async (route) => route.abort());
+    await page.locator(".clock", { hasText: "Last update" }).waitFor();
+    expect(await overlapsAtAllWidths(page)).toEqual([]);
   });
 });
