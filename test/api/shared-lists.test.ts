@@ -1,7 +1,9 @@
 // Thousands of clients may wait for one list, and each change wakes all of them. So a list is made once for all, and in
 // small steps. Counts rows that are read, for each route of both APIs.
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { SharedScan } from "../../src/app/insight/shared-scan.ts";
 import { PageCursor } from "../../src/fsm/table/page-cursor.ts";
+import { StepQueue } from "../../src/replica/step-queue.ts";
 import { until } from "../until.ts";
 import { startAgent, stopAgents, type TestAgent } from "./agent.ts";
 
@@ -35,13 +37,48 @@ let agent: TestAgent;
 let token = "";
 /** Lists below `/v1/agent/` show the services of this node alone. */
 let node = "";
-let [reads, readBefore, rowsInTurnMax] = [0, 0, 0];
-// A spy would record each of millions of calls.
-const { value: next } = Object.getOwnPropertyDescriptor(PageCursor.prototype, "next")!;
-PageCursor.prototype.next = function () {
-  reads += 1;
-  return next.call(this);
-};
+let [reads, readBefore, rowsInStepMax, scans] = [0, 0, 0, 0];
+
+const restorers: (() => void)[] = [];
+/** A spy would record each of millions of calls. */
+function intercept({ prototype }, name, wrap) {
+  const original = prototype[name];
+  prototype[name] = wrap(original);
+  restorers.push(() => (prototype[name] = original));
+}
+
+intercept(
+  PageCursor,
+  "next",
+  (next) =>
+    function () {
+      reads += 1;
+      return next.call(this);
+    },
+);
+intercept(
+  SharedScan,
+  "get",
+  (get) =>
+    function () {
+      scans += 1;
+      return get.call(this);
+    },
+);
+// The queue may pause after each step. How many steps fit into a turn of the event loop depends on the machine.
+intercept(
+  StepQueue,
+  "run",
+  (run) =>
+    function (steps, done) {
+      const next = () => {
+        const step = steps.next();
+        endStep();
+        return step;
+      };
+      run.call(this, { next }, done);
+    },
+);
 
 const call = async (request, body = undefined) => {
   const answer = await agent.call(request, body, { "x-konsul-token": token });
@@ -67,14 +104,18 @@ const setService = (at) => ({
   Service: { Verb: "set", Node: node, Service: { ID: `w${at}`, Service: "web", Port: port() } },
 });
 
-function afterTurn() {
-  rowsInTurnMax = Math.max(rowsInTurnMax, reads - readBefore);
+function endStep() {
+  rowsInStepMax = Math.max(rowsInStepMax, reads - readBefore);
   readBefore = reads;
+}
+
+function afterTurn() {
+  endStep();
   if (token !== "") setImmediate(afterTurn);
 }
 
 function countAnew() {
-  [reads, readBefore, rowsInTurnMax] = [0, 0, 0];
+  [reads, readBefore, rowsInStepMax] = [0, 0, 0];
 }
 
 beforeAll(async () => {
@@ -111,7 +152,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  PageCursor.prototype.next = next;
+  for (const restore of restorers) restore();
   token = "";
   await stopAgents();
 });
@@ -126,12 +167,15 @@ async function change(path) {
 async function result() {
   // The last turn ends with the next one.
   for (const _ of [1, 2]) await new Promise((resolve) => setImmediate(resolve));
-  return { rows: reads, rowsInTurnMax };
+  return { rows: reads, rowsInStepMax };
 }
 
 /** Rows that are read for so many clients that ask at once, or wait for one change. */
 async function rowsFor(path, url, { readers, mayWait }) {
+  const scansBefore = scans;
   const { headers } = await call(`GET ${url}`);
+  // The result of a shared scan is reused for a while, whatever changes, and would hide the list's rows.
+  if (scans > scansBefore) await Bun.sleep(SCAN_REUSE_MS_MAX);
   const index = headers.get("x-konsul-index") ?? headers.get("x-consul-index");
   const ask = async (query = "") => call(`GET ${url}${url.includes("?") ? "&" : "?"}${query}`);
   countAnew();
@@ -153,17 +197,11 @@ async function rowsFor(path, url, { readers, mayWait }) {
 /** Measures up to three times: the agent also reads rows for work that it begins by itself, but not each time. */
 async function atRest(rowsOf, terms, isFine) {
   let found = await rowsOf(terms);
-  for (let tries = 1; tries < 3 && !isFine(found); tries += 1) found = await rowsOf(terms, true);
+  for (let tries = 1; tries < 3 && !isFine(found); tries += 1) found = await rowsOf(terms);
   return found;
 }
 
-/** The rows for one reader, once the shared results of earlier scans have expired. */
-async function uncachedRowsOf(rowsOf) {
-  await Bun.sleep(SCAN_REUSE_MS_MAX);
-  return (await rowsOf({ readers: 1, mayWait: false })).rows;
-}
-
-test("each list of both APIs is made once for all who wait for it, and in more than one turn", async () => {
+test("each list of both APIs is made once for all who wait for it, and in short steps", async () => {
   const { paths } = (await call("GET /swagger/json")).body;
   const lists: string[] = [];
   for (const [path, { get }] of Object.entries(paths)) {
@@ -174,24 +212,20 @@ test("each list of both APIs is made once for all who wait for it, and in more t
       const one = await atRest(rowsOf, { readers: 1, mayWait: false }, ({ rows }) => rows < ROWS / 2);
       if (one.rows < ROWS / 2) continue;
       const mayWait = get.parameters?.some(({ name }) => name === "index") === true;
-      let listRows = one.rows;
       const many = await atRest(
-        async (terms, isRetry) => {
-          // A single reader may have been given a part of the list from a cache, which understates the list's rows.
-          if (isRetry) listRows = Math.max(listRows, await uncachedRowsOf(rowsOf));
-          return rowsOf(terms);
-        },
+        rowsOf,
         { readers: READERS, mayWait },
         // On a busy machine, some requests come when the list for the first ones is done.
-        (found) => found.rows < (READERS / 2) * listRows && found.rowsInTurnMax < listRows / 2,
+        (found) => found.rows < (READERS / 2) * one.rows && found.rowsInStepMax < ROWS / 2,
       );
-      expect(many.rows, `rows that ${READERS} readers of ${url} cost`).toBeLessThan((READERS / 2) * listRows);
-      expect(many.rowsInTurnMax, `rows that ${url} reads in one turn`).toBeLessThan(listRows / 2);
+      expect(many.rows, `rows that ${READERS} readers of ${url} cost`).toBeLessThan((READERS / 2) * one.rows);
+      expect(many.rowsInStepMax, `rows that ${url} reads in one step`).toBeLessThan(ROWS / 2);
       lists.push(path);
     }
   }
   // Else the test would have looked at lists that are empty.
   expect(lists.length).toBeGreaterThan(30);
+  expect(lists).toContain("/cluster/attention");
 });
 
 test("a write reads few rows, however many there are", async () => {
