@@ -366,14 +366,18 @@ test.if(requires("script"))(
     await register([server], { id: "external" });
     expect(await answering("n\n", `exec ${KONSUL} service deregister feed`)).not.toContain("[y/N]");
     expect(await listed()).toEqual(["a passing"]);
-    if (!requires("root", "sudo")) return;
-    const sudo = `sudo -E ${KONSUL} service deregister feed`;
-    for (const line of [`exec ${sudo}`, `set -m; sh -c '${sudo}; exit'; exit`]) {
-      await register([b]);
-      await register([server], { id: "external" });
-      expect(await answering("n\n", `set -m; ${sudo}; exit`)).toContain("[y/N]");
-      expect(await answering("n\n", line)).not.toContain("[y/N]");
-      expect(await listed()).toEqual(["a passing"]);
+    if (!requires("root", "sudo", "su", "runuser")) return;
+    const command = `${KONSUL} service deregister feed`;
+    // For root's own commands, su and runuser start a new session only with --pty.
+    const withPty = ["su", "runuser"].map((name) => `${name} -m --pty -c "exec ${command}"`);
+    for (const switched of [`sudo -E ${command}`, ...withPty]) {
+      for (const line of [`exec ${switched}`, `set -m; sh -c '${switched}; exit'; exit`]) {
+        await register([b]);
+        await register([server], { id: "external" });
+        expect(await answering("n\n", `set -m; ${switched}; exit`), switched).toContain("[y/N]");
+        expect(await answering("n\n", line), line).not.toContain("[y/N]");
+        expect(await listed()).toEqual(["a passing"]);
+      }
     }
   },
 );
