@@ -37,6 +37,8 @@ test.each([
   [[null, "80", "9o", "8o", "80"], false],
   [["80", "81", "8o", "81"], false],
   [["", "", ""], true],
+  // The excerpts of a line that is added and removed again.
+  [["", "typo", ""], false],
   [[null, "80", "9o"], true],
 ])("an undo is offered for the values %j: %p", (values, isOffered) => {
   const range = { since: at("11:30"), first: at("12:00"), until: at("12:00") };
