@@ -1,6 +1,8 @@
 // Thousands of clients may wait for one list, and each change wakes all of them. So a list is made once for all, and in
 // small steps. Counts rows that are read, for each route of both APIs.
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { once } from "node:events";
+import { connect } from "node:net";
 import { SharedScan } from "../../src/app/insight/shared-scan.ts";
 import { PageCursor } from "../../src/fsm/table/page-cursor.ts";
 import { StepQueue } from "../../src/replica/step-queue.ts";
@@ -170,6 +172,16 @@ async function result() {
   return { rows: reads, rowsInStepMax };
 }
 
+/** The agent shares this thread, so all requests reach it in one turn. Those of `fetch` are sent by another thread. */
+async function getAtOnce(url, count) {
+  const { hostname, port: agentPort } = new URL(agent.url);
+  const sockets = Array.from({ length: count }, () => connect(Number(agentPort), hostname));
+  await Promise.all(sockets.map(async (socket) => once(socket, "connect")));
+  const request = `GET ${url} HTTP/1.1\r\nHost: ${hostname}\r\nX-Konsul-Token: ${token}\r\nConnection: close\r\n\r\n`;
+  for (const socket of sockets) socket.write(request);
+  await Promise.all(sockets.map(async (socket) => once(socket.resume(), "close")));
+}
+
 /** Rows that are read for so many clients that ask at once, or wait for one change. */
 async function rowsFor(path, url, { readers, mayWait }) {
   const scansBefore = scans;
@@ -177,11 +189,11 @@ async function rowsFor(path, url, { readers, mayWait }) {
   // The result of a shared scan is reused for a while, whatever changes, and would hide the list's rows.
   if (scans > scansBefore) await Bun.sleep(SCAN_REUSE_MS_MAX);
   const index = headers.get("x-konsul-index") ?? headers.get("x-consul-index");
-  const ask = async (query = "") => call(`GET ${url}${url.includes("?") ? "&" : "?"}${query}`);
+  const ask = async (query) => call(`GET ${url}${url.includes("?") ? "&" : "?"}${query}`);
   countAnew();
   if (!mayWait) {
     await change(path);
-    await Promise.all(Array.from({ length: readers }, async () => ask()));
+    await getAtOnce(url, readers);
     return result();
   }
   const answers = Promise.all(Array.from({ length: readers }, async () => ask(`index=${index}&wait=60s`)));
@@ -215,7 +227,6 @@ test("each list of both APIs is made once for all who wait for it, and in short 
       const many = await atRest(
         rowsOf,
         { readers: READERS, mayWait },
-        // On a busy machine, some requests come when the list for the first ones is done.
         (found) => found.rows < (READERS / 2) * one.rows && found.rowsInStepMax < ROWS / 2,
       );
       expect(many.rows, `rows that ${READERS} readers of ${url} cost`).toBeLessThan((READERS / 2) * one.rows);
