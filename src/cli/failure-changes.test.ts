@@ -39,6 +39,8 @@ test.each([
   [["", "", ""], true],
   // The excerpts of a line that is added and removed again.
   [["", "typo", ""], false],
+  // Those of white space that is added and removed again.
+  [["80", "80", "80"], false],
   [[null, "80", "9o"], true],
 ])("an undo is offered for the values %j: %p", (values, isOffered) => {
   const range = { since: at("11:30"), first: at("12:00"), until: at("12:00") };

@@ -121,7 +121,8 @@ export function changedKeyLines(
     const sorted = ofKey.toSorted((a, b) => Number(a["index"]) - Number(b["index"]));
     const edits = sorted.slice(Number(sorted[0]?.["was"] === null));
     const last = sorted.at(-1) ?? {};
-    const isReverted = last["now"] !== last["was"] && edits.slice(0, -1).some(({ was }) => was === last["now"]);
+    const hasExcerpt = last["was"] !== "" || last["now"] !== "";
+    const isReverted = hasExcerpt && edits.slice(0, -1).some(({ was }) => was === last["now"]);
     return linesOf({ last, count: Math.max(1, edits.length), isReverted, isPartial });
   });
   const omitted = `  Not shown: ${isPartial ? "at least " : ""}${plural(keys.length - KEYS_MAX, "more key")}`;
