@@ -17,10 +17,10 @@ export const PATIENT = {
   KONSUL_RAFT_LEADER_LEASE_TIMEOUT: "5s",
 };
 
-/** The product's defaults, for tests whose subject is a timeout. `scripts/parts.ts` runs their files at a higher priority. */
+/** The product's defaults, for tests whose subject is a timeout. `test/runner/parts.ts` runs their files at a higher priority. */
 export const SHORT_TIMEOUTS = ["--heartbeat-timeout=1s", "--election-timeout=1s", "--leader-lease-timeout=500ms"];
 
-/** The runtime's settings, which `scripts/parts.ts` chooses for each part. */
+/** The runtime's settings, which `test/runner/parts.ts` chooses for each part. */
 const RUNTIME = Object.fromEntries(Object.entries(process.env).filter(([name]) => /^(?:BUN_JSC|MIMALLOC)_/.test(name)));
 
 const processes = new Set<Bun.Subprocess>();

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
-import { helm } from "../../scripts/helm.ts";
+import { helm } from "../deploy/helm.ts";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder } from "./agent-process.ts";
 
 afterEach(cleanUp);

@@ -2,7 +2,7 @@ import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
-import { helm } from "../../scripts/helm.ts";
+import { helm } from "../deploy/helm.ts";
 import { until } from "../until.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
-import { helm } from "../../scripts/helm.ts";
+import { helm } from "../deploy/helm.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, konsul, temporaryFolder } from "./agent-process.ts";

@@ -2,7 +2,7 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
-import { helm } from "../../scripts/helm.ts";
+import { helm } from "../deploy/helm.ts";
 import { cleanUp, KONSUL, temporaryFolder } from "./agent-process.ts";
 import { AutopilotNodes, THRESHOLDS } from "./autopilot-nodes.ts";
 

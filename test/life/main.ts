@@ -3,7 +3,7 @@ import { mkdtempSync, openSync, readFileSync, realpathSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { AGENT_JIT } from "../../scripts/test-prefixes.ts";
+import { AGENT_JIT } from "../runner/prefixes.ts";
 import { HAS_USUAL_SEEDS, SEED, seedsOf } from "../fuzz.ts";
 import { unmet } from "../requires.ts";
 import { describeStart, describeStep, planOf } from "./plan.ts";

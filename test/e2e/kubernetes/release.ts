@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "bun:test";
-import { AGENT_JIT } from "../../../scripts/test-prefixes.ts";
+import { AGENT_JIT } from "../../runner/prefixes.ts";
 import { until } from "../../until.ts";
 import { adminOf } from "../containers.ts";
 import { IMAGE, Namespace } from "./namespace.ts";

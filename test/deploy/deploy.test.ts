@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
 import { parse } from "yaml";
-import { loadConfig, SETTINGS, variableOf } from "../src/config/index.ts";
-import { requires } from "../test/requires.ts";
+import { loadConfig, SETTINGS, variableOf } from "../../src/config/index.ts";
+import { requires } from "../requires.ts";
 
-const TOP = join(import.meta.dir, "..");
+const TOP = join(import.meta.dir, "..", "..");
 const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...path), "utf8");
 
 interface Compose {

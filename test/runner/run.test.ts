@@ -3,9 +3,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { getPriority, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
-import { runJobs } from "./test-run.ts";
-import { stress } from "./test-stress.ts";
-import { savedTimings, saveTimings, TIMINGS } from "./test-timings.ts";
+import { runJobs } from "./run.ts";
+import { stress } from "./stress.ts";
+import { savedTimings, saveTimings, TIMINGS } from "./timings.ts";
 
 const SOURCES = {
   good: `test("holds", () => {});`,

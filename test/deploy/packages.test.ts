@@ -2,13 +2,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
-import { COMMANDS } from "../src/cli/commands.ts";
-import { EXAMPLES } from "../src/cli/examples.ts";
-import { requires } from "../test/requires.ts";
-import { manPage, upgradeManPage } from "./man-page.ts";
-import { packArchive, packDebian } from "./packages.ts";
+import { COMMANDS } from "../../src/cli/commands.ts";
+import { EXAMPLES } from "../../src/cli/examples.ts";
+import { requires } from "../requires.ts";
+import { manPage, upgradeManPage } from "../../scripts/man-page.ts";
+import { packArchive, packDebian } from "../../scripts/packages.ts";
 
-const root = join(import.meta.dir, "..");
+const root = join(import.meta.dir, "..", "..");
 const folder = mkdtempSync(join(tmpdir(), "konsul-packages-"));
 const executable = join(folder, "konsul");
 writeFileSync(executable, "#!/bin/sh\n");

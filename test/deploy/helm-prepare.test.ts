@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
-import { STARTING, WAITING_FOR_CLUSTER } from "../src/api/http/index.ts";
+import { STARTING, WAITING_FOR_CLUSTER } from "../../src/api/http/index.ts";
 import { helm } from "./helm.ts";
 
-const CHART = join(import.meta.dir, "..", "deploy", "helm", "konsul");
+const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 const WAITING = `not ready: ${WAITING_FOR_CLUSTER.reason}`;
 const LOADING = `not ready: ${STARTING.reason}`;
 /** Each call is noted in $CALLS. The clock advances by two seconds for each. */

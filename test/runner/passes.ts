@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Inputs } from "./test-inputs.ts";
-import { filesOf, type Environment, type Job, type Outcome } from "./test-part.ts";
-import { toRepeat } from "./test-run.ts";
+import { Inputs } from "./inputs.ts";
+import { filesOf, type Environment, type Job, type Outcome } from "./job.ts";
+import { toRepeat } from "./run.ts";
 
 const PASSES = ".cache/test-passed.json";
 

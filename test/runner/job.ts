@@ -2,10 +2,10 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Glob } from "bun";
 import type { Part, Stage, TestFiles } from "./parts.ts";
-import { countsOf, type Counts } from "./test-counts.ts";
-import { failureOfPart, FailureReader, withLateReason, type Failure } from "./test-failures.ts";
-import { standardEnvironment } from "./test-standard.ts";
-import { measuredTimingsOf, TIMINGS } from "./test-timings.ts";
+import { countsOf, type Counts } from "./counts.ts";
+import { failureOfPart, FailureReader, withLateReason, type Failure } from "./failures.ts";
+import { standardEnvironment } from "./standard.ts";
+import { measuredTimingsOf, TIMINGS } from "./timings.ts";
 
 /** As in test/preload.ts, which the projects of the runner's own tests lack. */
 const TEST_MS_MAX = 300_000;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { FailureReader, withLateReason } from "./test-failures.ts";
+import { FailureReader, withLateReason } from "./failures.ts";
 
 const FIRST = ["test/a.test.ts:", "error: 1 is not 2", "(fail) adds [1.00ms]"];
 const SECOND = ["test/c.test.ts:", "(fail) waits [9.00ms]", "  ^ this test timed out after 9ms."];

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { countsOf } from "./test-counts.ts";
+import { countsOf } from "./counts.ts";
 
 test("countsOf() reads the runner's closing lines", () => {
   const output = "(pass) a\n\n 12 pass\n 1 skip\n 2 fail\n 30 expect() calls\n";

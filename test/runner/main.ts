@@ -3,14 +3,14 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname, join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { PARTS, type Level } from "./parts.ts";
-import { Inputs } from "./test-inputs.ts";
-import { describeTime, filesOf, isAtOrBelow, type Environment, type Job } from "./test-part.ts";
-import { Passes } from "./test-passes.ts";
-import { runJobs, totalOf, type Result } from "./test-run.ts";
-import { stress, STRESS_RUNS } from "./test-stress.ts";
-import { saveTimings, TIMINGS } from "./test-timings.ts";
+import { Inputs } from "./inputs.ts";
+import { describeTime, filesOf, isAtOrBelow, type Environment, type Job } from "./job.ts";
+import { Passes } from "./passes.ts";
+import { runJobs, totalOf, type Result } from "./run.ts";
+import { stress, STRESS_RUNS } from "./stress.ts";
+import { saveTimings, TIMINGS } from "./timings.ts";
 
-const root = join(import.meta.dir, "..");
+const root = join(import.meta.dir, "..", "..");
 const LAST_FAILURES = join(root, ".cache", "test-failed.json");
 /** They choose the cases, so `--failed` takes them from the run that failed. */
 const CASE_VARIABLES = ["KONSUL_LONG", "FUZZ_FROM", "FUZZ_SEED", "KONSUL_LATE_FOLLOWERS"];

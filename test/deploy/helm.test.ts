@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
-import { loadConfig, SETTINGS, variableOf } from "../src/config/index.ts";
+import { loadConfig, SETTINGS, variableOf } from "../../src/config/index.ts";
 import { helm } from "./helm.ts";
 
-const TOP = join(import.meta.dir, "..");
+const TOP = join(import.meta.dir, "..", "..");
 const CHART = join(TOP, "deploy", "helm", "konsul");
 
 const ALL_PORTS = [

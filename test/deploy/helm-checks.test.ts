@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
-import { REMOVED_MESSAGE } from "../src/replica/index.ts";
+import { REMOVED_MESSAGE } from "../../src/replica/index.ts";
 import { helm } from "./helm.ts";
 
-const CHART = join(import.meta.dir, "..", "deploy", "helm", "konsul");
+const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 const GROUPS = {
   "/api/v1": ["Pod", "Secret", "ConfigMap", "Service", "PersistentVolumeClaim"],
   "/apis/apps/v1": ["StatefulSet", "DaemonSet"],

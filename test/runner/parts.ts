@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { Glob } from "bun";
 import { coverageProblemsIn } from "./fsm-coverage.ts";
-import { AGENT_JIT, IN_MEMORY, KEEP_MEMORY, NO_FTL, OWN_NETWORK, SHORT_LIVED } from "./test-prefixes.ts";
+import { AGENT_JIT, IN_MEMORY, KEEP_MEMORY, NO_FTL, OWN_NETWORK, SHORT_LIVED } from "./prefixes.ts";
 
 /** How much is run: `check` while working, `standard` for every commit, `all` before a change is accepted. */
 export type Level = "check" | "standard" | "all";
@@ -53,7 +53,7 @@ const FSM = "src/fsm";
 const UNIT = ["src", "test/sim/planted", "test/until.test.ts", "scripts/docs.test.ts"];
 /** Checks of the test suite itself: they list or read other test files. */
 const SUITE = [
-  "scripts/parts.test.ts",
+  "test/runner/parts.test.ts",
   "scripts/source-links.test.ts",
   "test/rules/fault-model.test.ts",
   "test/sim/scenarios/coverage.test.ts",
@@ -107,13 +107,13 @@ const MAIN_CLI = [
 ];
 /** They depend on the machine: on a program, the user, the network or outside test data. */
 const SYSTEM = [
-  ...new Glob("src/**/*.system.test.ts").scanSync(join(import.meta.dir, "..")),
-  "scripts/deploy.test.ts",
+  ...new Glob("src/**/*.system.test.ts").scanSync(join(import.meta.dir, "..", "..")),
+  "test/deploy/deploy.test.ts",
   "scripts/lint/planted.test.ts",
-  "scripts/packages.test.ts",
+  "test/deploy/packages.test.ts",
   "scripts/shell.test.ts",
-  "scripts/test-passes.test.ts",
-  "scripts/test-run.test.ts",
+  "test/runner/passes.test.ts",
+  "test/runner/run.test.ts",
   "src/api/http/budget/budget.test.ts",
   "src/config/consul/system-addresses.test.ts",
   "test/conformance/autopilot.test.ts",
@@ -129,12 +129,12 @@ const SYSTEM = [
 ];
 /** Too slow for the standard level, or they download a program. */
 const SLOW_INTEGRATION = [
-  "scripts/helm-backup.test.ts",
-  "scripts/helm-checks.test.ts",
-  "scripts/helm-monitoring.test.ts",
-  "scripts/helm-pods.test.ts",
-  "scripts/helm-prepare.test.ts",
-  "scripts/helm.test.ts",
+  "test/deploy/helm-backup.test.ts",
+  "test/deploy/helm-checks.test.ts",
+  "test/deploy/helm-monitoring.test.ts",
+  "test/deploy/helm-pods.test.ts",
+  "test/deploy/helm-prepare.test.ts",
+  "test/deploy/helm.test.ts",
   "test/bench/bench.test.ts",
   "test/bench/konsul-cluster.test.ts",
   "test/bench/main.test.ts",

@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import type { Environment } from "./test-part.ts";
-import { TIMINGS } from "./test-timings.ts";
+import type { Environment } from "./job.ts";
+import { TIMINGS } from "./timings.ts";
 
 const TEST_FILE = /\.test\.tsx?$/;
 const MANUAL_FILE = /^docs\/|\.md$/;

@@ -3,9 +3,9 @@ import { appendFileSync, chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
-import { requires } from "../test/requires.ts";
-import { Inputs } from "./test-inputs.ts";
-import { Passes } from "./test-passes.ts";
+import { requires } from "../requires.ts";
+import { Inputs } from "./inputs.ts";
+import { Passes } from "./passes.ts";
 
 const FILES = {
   ".gitignore": ".cache/\nbin/\n",

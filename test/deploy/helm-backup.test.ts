@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { beforeAll, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
-import { SETTINGS, variableOf } from "../src/config/index.ts";
+import { SETTINGS, variableOf } from "../../src/config/index.ts";
 import { helm } from "./helm.ts";
 
-const CHART = join(import.meta.dir, "..", "deploy", "helm", "konsul");
+const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 const own = (...values: string[]) => values.map((value) => `backup.continuous.${value}`);
 const WITH_KEY = own("url=s3://bucket/prod", "keySecret.name=keys");
 

@@ -1,6 +1,6 @@
 import { availableParallelism } from "node:os";
-import { describeTime, runJob, type Environment, type Job, type Outcome } from "./test-part.ts";
-import { totalOf, type Result } from "./test-run.ts";
+import { describeTime, runJob, type Environment, type Job, type Outcome } from "./job.ts";
+import { totalOf, type Result } from "./run.ts";
 
 export const STRESS_RUNS = 10;
 const LOAD_PROCESSES_MAX = 16;

@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { parse, parseAllDocuments } from "yaml";
-import { requires } from "../test/requires.ts";
+import { requires } from "../requires.ts";
 import { helm } from "./helm.ts";
 
-const CHART = join(import.meta.dir, "..", "deploy", "helm", "konsul");
+const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 const MONITORED = "serviceMonitor.enabled=true,serviceMonitor.tokenSecret.name=metrics,prometheusRule.enabled=true";
 const AGENTS = "agents.enabled=true,init.secret=files,podMonitor.enabled=true";
 const JOB = "konsul-ns-k";

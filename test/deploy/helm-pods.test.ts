@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { parse, parseAllDocuments } from "yaml";
-import { RELEASES } from "../test/released/releases.ts";
-import { requires } from "../test/requires.ts";
+import { RELEASES } from "../released/releases.ts";
+import { requires } from "../requires.ts";
 import { helm } from "./helm.ts";
 
-const CHART = join(import.meta.dir, "..", "deploy", "helm", "konsul");
+const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 const ALL_PODS = ["init.secret=files,agents.enabled=true,backup.enabled=true,backup.claim=c,backup.tokenSecret.name=t"];
 const DIRECTORY = "agents.dataDirectory=/var/lib/konsul-agent";
 const NO_IDS = ["runAsUser", "runAsGroup", "fsGroup"].map((id) => `podSecurityContext.${id}=null`);
@@ -89,7 +89,9 @@ test.if(requires(["a clone with the history of the releases", hasHistory])).each
   "with the values of $version, no pod gains a privilege",
   ({ commit }) => {
     const folder = mkdtempSync(join(parent, "release-"));
-    const archive = Bun.spawnSync(["git", "archive", `${commit}:deploy/helm`], { cwd: join(import.meta.dir, "..") });
+    const archive = Bun.spawnSync(["git", "archive", `${commit}:deploy/helm`], {
+      cwd: join(import.meta.dir, "..", ".."),
+    });
     Bun.spawnSync(["tar", "-x", "-C", folder], { stdin: archive.stdout });
     const [old, reusing] = [join(folder, "konsul"), join(folder, "reusing")];
     // With --reuse-values, the old chart's defaults replace those of the new chart.

@@ -3,20 +3,20 @@ import { dirname, join } from "node:path";
 import { Glob } from "bun";
 import { expect, test } from "bun:test";
 import { PARTS } from "./parts.ts";
-import { filesOf, hasFile } from "./test-part.ts";
-import { OWN_NETWORK } from "./test-prefixes.ts";
+import { filesOf, hasFile } from "./job.ts";
+import { OWN_NETWORK } from "./prefixes.ts";
 
-const ROOT = join(import.meta.dir, "..");
+const ROOT = join(import.meta.dir, "..", "..");
 const FILES = [...new Glob("{src,test,scripts}/**/*.test.{ts,tsx}").scanSync(ROOT)].filter(
   (file) => !file.includes("/node_modules/"),
 );
 
-test("each test file is in exactly one part of scripts/parts.ts", () => {
+test("each test file is in exactly one part of test/runner/parts.ts", () => {
   expect(FILES.length).toBeGreaterThan(500);
   expect(PARTS.flatMap((part) => filesOf({ part }, ROOT)).toSorted()).toEqual(FILES.toSorted());
 });
 
-test("each path in scripts/parts.ts exists", () => {
+test("each path in test/runner/parts.ts exists", () => {
   const paths = PARTS.flatMap(({ tests }) => [...(tests?.paths ?? []), ...(tests?.except ?? [])]);
   expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });
@@ -26,7 +26,7 @@ test("the first stage is the standard level, so --all shows its failures as soon
   expect(first).toEqual(PARTS.filter(({ levels }) => levels.includes("standard")));
 });
 
-test("no test of the standard level asks what the machine has: list such a file in SYSTEM of scripts/parts.ts", () => {
+test("no test of the standard level asks what the machine has: list such a file in SYSTEM of test/runner/parts.ts", () => {
   const asksMachine = /\b(?:requires\((?!"linux"\)|…)|unmet\(|Bun\.which\(|process\.gete?uid|outsideFolder\()/;
   const standard = PARTS.filter(({ levels }) => levels.includes("standard"));
   // Each module of test code, and a test that imports it.

@@ -1,8 +1,8 @@
 import type { Part, Stage } from "./parts.ts";
-import { addCounts, NO_COUNTS, type Counts } from "./test-counts.ts";
-import type { Failure } from "./test-failures.ts";
-import { describeTime, filesOf, runJob, type Environment, type Job, type Outcome } from "./test-part.ts";
-import { savedTimings } from "./test-timings.ts";
+import { addCounts, NO_COUNTS, type Counts } from "./counts.ts";
+import type { Failure } from "./failures.ts";
+import { describeTime, filesOf, runJob, type Environment, type Job, type Outcome } from "./job.ts";
+import { savedTimings } from "./timings.ts";
 
 /** How many jobs of a stage run at a time. Those of the queue wait most of the time, and six keep two cores busy. */
 const AT_ONCE: Readonly<Record<Stage, number>> = { first: 3, second: 3, third: 1, lane: 1, queue: 6, background: 2 };
