@@ -1,9 +1,12 @@
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync } from "node:fs";
+import { homedir } from "node:os";
 import { join } from "node:path";
 import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
 import { cleanUp, temporaryFolder } from "./agent-process.ts";
 
 const ROOT = join(import.meta.dir, "..", "..");
+/** All clones of a user share the builds. */
+const BUILDS = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "konsul-tests");
 
 /**
  * Earlier releases, with the highest cluster version that each understands. Their nodes and today's work in one cluster
@@ -18,6 +21,7 @@ export const RELEASES = [
   { version: "0.6.0", commit: "3df04641", understands: 6 },
   { version: "0.7.0", commit: "6b7c3706", understands: 7 },
   { version: "0.8.0", commit: "deda112a", understands: 8 },
+  { version: "0.9.0", commit: "d68469a0", understands: 8 },
 ] as const;
 
 /** The `next_version` of a cluster that the release began, once this build runs on all its servers. */
@@ -33,7 +37,7 @@ export const RELEASE_HISTORY = ["a clone with the history of the releases", hasR
 
 /** The executable of a release, built from the history with that release's own packages and Bun. */
 export function buildReleased({ commit }: Pick<(typeof RELEASES)[number], "commit"> = RELEASES[0]) {
-  const executable = join(ROOT, ".cache", `konsul-${commit}`);
+  const executable = join(BUILDS, `konsul-${commit}`);
   if (existsSync(executable)) return executable;
   const folder = temporaryFolder();
   const run = (command: string) => {
@@ -42,8 +46,10 @@ export function buildReleased({ commit }: Pick<(typeof RELEASES)[number], "commi
   };
   run(`git -C '${ROOT}' archive ${commit} | tar -x`);
   run(`'${process.execPath}' install --frozen-lockfile`);
-  mkdirSync(join(ROOT, ".cache"), { recursive: true });
-  run(`node_modules/.bin/bun scripts/build.ts '${executable}'`);
+  mkdirSync(BUILDS, { recursive: true });
+  const unfinished = `${executable}.${process.pid}`;
+  run(`node_modules/.bin/bun scripts/build.ts '${unfinished}'`);
+  renameSync(unfinished, executable);
   return executable;
 }
 

@@ -64,6 +64,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
       "the key for PATH stopped the command, although PATH is set and the key is not used",
     ],
   ],
+  "0.9.0": [],
 };
 
 /** The differences without a listed correction. */

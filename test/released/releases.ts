@@ -159,6 +159,21 @@ export const RELEASES: readonly Release[] = [
     ],
     secureHost: 230,
   },
+  {
+    version: "0.9.0",
+    commit: "d68469a0",
+    node: "promise-1",
+    hasConsulApi: true,
+    recordedOn: "2027-01-02",
+    folders: [
+      { name: "one-clean", hasAcl: true },
+      { name: "one-killed" },
+      { name: "one-raised", hasAcl: true },
+      { name: "three-clean", host: 240 },
+      { name: "with-machine", hasAcl: true, host: 244, hasClientAgent: true },
+    ],
+    secureHost: 247,
+  },
 ];
 
 export function isAtLeast({ version }: Release, first: string) {
