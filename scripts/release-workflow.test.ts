@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "bun:test";
 import { parse } from "yaml";
@@ -30,4 +30,15 @@ test("a manual run needs no tag: only the check of the version reads its name", 
   expect(steps.filter((step) => /github[._]ref/i.test(JSON.stringify(step)))).toMatchObject([
     { id: "version", run: expect.stringContaining('[ "$GITHUB_REF_TYPE" = tag ] &&') },
   ]);
+});
+
+test("no workflow runs more than weekly, or keeps an artifact for more than three days", () => {
+  const names = readdirSync(join(import.meta.dir, "..", ".github/workflows"));
+  const workflows = names.map((name) => workflowAt(`.github/workflows/${name}`));
+  const schedules = workflows.flatMap((workflow) => workflow.on.schedule ?? []);
+  const steps = workflows.flatMap((workflow) => Object.values(workflow.jobs)).flatMap((job) => job.steps ?? []);
+  const uploads = steps.filter(({ uses }) => uses?.includes("upload-artifact"));
+  expect([schedules.length, uploads.length]).not.toContain(0);
+  for (const { cron } of schedules) expect(cron).toMatch(/^\d+ \d+ \* \* \d$/);
+  for (const upload of uploads) expect(upload.with["retention-days"]).toBeWithin(1, 4);
 });

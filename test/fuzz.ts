@@ -1,4 +1,4 @@
-// The seeds of all model and property tests. They begin at 1, or at FUZZ_FROM, which the nightly run sets. FUZZ_SEED
+// The seeds of all model and property tests. They begin at 1, or at FUZZ_FROM, which the weekly run sets. FUZZ_SEED
 // repeats one seed, and FUZZ_SECONDS makes each `forSeeds` run that long with new seeds.
 import { createPrng, type Prng } from "../src/base/index.ts";
 

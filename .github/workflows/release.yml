@@ -1,5 +1,5 @@
 # Builds all executables, archives and packages of a tag, with SHA256SUMS, and attaches them to a draft release.
-# A manual run is a trial, of any branch or tag: it keeps the files as the artifact "dist", and publishes nothing.
+# A manual run is a trial, of any branch or tag: it keeps the files as the artifact "dist" for two days, and publishes nothing.
 name: Release
 on:
   push:
@@ -43,6 +43,7 @@ jobs:
             dist/release
             dist/notes.md
           if-no-files-found: error
+          retention-days: 2
   start:
     needs: build
     strategy:

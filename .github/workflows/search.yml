@@ -2,7 +2,7 @@
 name: Search
 on:
   schedule:
-    - cron: "17 3 * * *"
+    - cron: "17 3 * * 0"
   workflow_dispatch:
 permissions:
   contents: read

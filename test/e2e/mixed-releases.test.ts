@@ -1,7 +1,8 @@
 import { afterEach, expect, test } from "bun:test";
 import { Konsul } from "../../src/client/package.ts";
 import { call } from "../api/agent.ts";
-import { firstAndLast, requires, unmet } from "../requires.ts";
+import { requires, unmet } from "../requires.ts";
+import { releasesInTurn } from "../runner/shards.ts";
 import { until } from "../until.ts";
 import { cleanUp, KONSUL } from "./agent-process.ts";
 import { buildReleased, nextVersionAfter, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
@@ -89,7 +90,7 @@ async function namesTheUpgrade(url: string) {
 /** The leaders after each of the three restarts: one of each release that still runs. */
 const LEADERS = unmet("--long").length === 0 ? [0, 1, 2].map(() => [0, 1, 2]) : [[0, 2], [1, 2], [2]];
 
-test.if(requires(RELEASE_HISTORY)).each(firstAndLast(RELEASES))(
+test.if(requires(RELEASE_HISTORY)).each(releasesInTurn(RELEASES))(
   "nodes of $version and of this build work in one cluster, whichever of them leads, and after a rollback",
   async (release) => {
     const older = buildReleased(release);

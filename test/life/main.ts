@@ -11,7 +11,7 @@ import type { SeedOptions } from "./run-seed.ts";
 
 /** Together they move, upgrade, grow, replace, rotate, stall, restore, recover, lose all disks, and hang and fill some. */
 const CI = { seeds: [861, 1479, 5264], operations: "4", workers: "3" };
-const NIGHTLY_SEEDS = 10;
+const WEEKLY_SEEDS = 10;
 
 const USAGE = `Usage: bun test/life/main.ts [OPTION…]
   --seed N,…         these seeds
@@ -23,7 +23,7 @@ const USAGE = `Usage: bun test/life/main.ts [OPTION…]
   --release VERSION  the one that seeds upgrade from, 0.6.0 or later (the last)
   --workers N        seeds at a time (2)
   --patience N       seconds that any one condition may take (180)
-  --ci               the short seeds of scripts/test --all; with FUZZ_FROM, ${NIGHTLY_SEEDS} whole ones
+  --ci               the short seeds of scripts/test --all; with FUZZ_FROM, ${WEEKLY_SEEDS} whole ones
   --plan             print the operations, and run nothing
   --keep             keep the steps, logs and data of seeds that pass`;
 
@@ -49,7 +49,7 @@ const { values } = parseArgs({
 });
 if (values.help) exit(0, USAGE);
 if (values.ci) {
-  const { seeds, ...more } = HAS_USUAL_SEEDS ? CI : { seeds: seedsOf(NIGHTLY_SEEDS) };
+  const { seeds, ...more } = HAS_USUAL_SEEDS ? CI : { seeds: seedsOf(WEEKLY_SEEDS) };
   Object.assign(values, { seed: seeds.join(), ...more });
 }
 const seeds =

@@ -2,31 +2,32 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { PARTS, type Level } from "./parts.ts";
-import { Inputs } from "./inputs.ts";
+import { changedAgentTests } from "./changed-tests.ts";
+import { gateOf } from "./gate.ts";
 import { describeTime, filesOf, isAtOrBelow, type Environment, type Job } from "./job.ts";
-import { Passes } from "./passes.ts";
+import { PARTS, type Level } from "./parts.ts";
 import { runJobs, totalOf, type Result } from "./run.ts";
+import { parseShard, SHARD_VARIABLE, SHARDS } from "./shards.ts";
 import { stress, STRESS_RUNS } from "./stress.ts";
-import { saveTimings, TIMINGS } from "./timings.ts";
+import { savedTimings, saveTimings, TIMINGS } from "./timings.ts";
 
 const root = join(import.meta.dir, "..", "..");
 const LAST_FAILURES = join(root, ".cache", "test-failed.json");
 /** They choose the cases, so `--failed` takes them from the run that failed. */
-const CASE_VARIABLES = ["KONSUL_LONG", "FUZZ_FROM", "FUZZ_SEED", "KONSUL_LATE_FOLLOWERS"];
+const CASE_VARIABLES = ["KONSUL_LONG", "FUZZ_FROM", "FUZZ_SEED", "KONSUL_LATE_FOLLOWERS", SHARD_VARIABLE];
 
 const NAMES = PARTS.map(({ name }) => name);
-const USAGE = `scripts/test [--check | --all | --only PART,… | --failed | --stress [PATH…]] [FLAG…]
+const USAGE = `scripts/test [--check | --gate N/${SHARDS} | --all | --only PART,… | --failed | --stress [PATH…]] [FLAG…]
   without a flag    format, types, and the quick tests, which are the same on every machine
   --check           format, types, lint and unit tests, as "bun run check"
-  --all             every test, as on CI
+  --gate N/${SHARDS}        all quick tests, all that guard data and promises, and shard N of the other slow ones, as on CI
+  --all             every test
   --only            these parts: ${NAMES.join(", ")}
   --failed          what failed in the last run, with the same seeds
   --stress          these test files or directories, ${STRESS_RUNS} times, every second time beside a CPU load;
                     without a path, those that start agents or a browser and have changed since the last release
   --runs N          with --stress: so many times
   --late-followers  with --stress: in-process followers and client agents apply each write 300 ms late
-  --resume          leaves out the tests that have passed with the same inputs
   --long            longer histories, more rounds
   --keep-going      runs the later stages even if the first has failed
   --save-timings    afterwards writes the durations of the files to ${TIMINGS}
@@ -38,7 +39,7 @@ interface Options {
   readonly variables: Readonly<Record<string, string | undefined>>;
   readonly isStress: boolean;
   readonly stressRuns: number;
-  readonly resumes: boolean;
+  readonly gateSummary: string | undefined;
   readonly keepsGoing: boolean;
   readonly isRepeat: boolean;
   readonly savesTimings: boolean;
@@ -60,13 +61,13 @@ function readOptions(): Options {
     options: {
       help: flag,
       check: flag,
+      gate: { type: "string" },
       all: flag,
       only: { type: "string", multiple: true },
       failed: flag,
       stress: flag,
       runs: { type: "string" },
       "late-followers": flag,
-      resume: flag,
       long: flag,
       "keep-going": flag,
       "save-timings": flag,
@@ -78,32 +79,34 @@ function readOptions(): Options {
   const only = values.only?.flatMap((list) => list.split(","));
   const unknown = only?.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) throw new TypeError(`There is no part "${unknown}"`);
+  const shard = values.gate === undefined ? undefined : parseShard(values.gate);
   // --only narrows a level, and the other choices exclude each other.
-  if ([values.check, values.all ?? only, values.failed, values.stress].filter(Boolean).length > 1)
-    throw new TypeError("Choose one of --check, --all, --only, --failed and --stress");
+  if ([values.check, shard, values.all ?? only, values.failed, values.stress].filter(Boolean).length > 1)
+    throw new TypeError("Choose one of --check, --gate, --all, --only, --failed and --stress");
   if (!isStress && positionals.length > 0) throw new TypeError(`Unexpected argument "${positionals[0]}"`);
   if (!isStress && (values.runs ?? values["late-followers"]) !== undefined)
     throw new TypeError("--runs and --late-followers need --stress");
   if (!/^[1-9]\d*$/.test(values.runs ?? "1")) throw new TypeError("--runs needs a positive integer");
-  if (isStress && values["save-timings"] === true) throw new TypeError("--save-timings does not go with --stress");
-  if (values.resume === true && (isStress || values.failed === true))
-    throw new TypeError("--resume does not go with --stress or --failed, which repeat tests");
+  if ((isStress || shard !== undefined) && values["save-timings"] === true)
+    throw new TypeError("--save-timings does not go with --stress or --gate");
   const level: Level = values.all === true ? "all" : values.check === true ? "check" : "standard";
   const parts = PARTS.filter(({ name, levels }) => only?.includes(name) ?? levels.includes(level));
+  const gate = shard === undefined ? undefined : gateOf(shard, root, savedTimings(root));
   const chosen = isStress
-    ? jobsOfFiles(positionals.length > 0 ? positionals : changedAgentTests())
-    : parts.map((part) => ({ part }));
+    ? jobsOfFiles(positionals.length > 0 ? positionals : testsToStress())
+    : (gate?.jobs ?? parts.map((part) => ({ part })));
   const { jobs, variables } = values.failed === true ? lastFailures() : { jobs: chosen, variables: {} };
   return {
     jobs,
     variables: {
+      [SHARD_VARIABLE]: shard?.toString(),
       ...variables,
       ...(values.long === true ? { KONSUL_LONG: "1" } : {}),
       ...(values["late-followers"] === true ? { KONSUL_LATE_FOLLOWERS: "1" } : {}),
     },
     isStress,
     stressRuns: Number(values.runs ?? STRESS_RUNS),
-    resumes: values.resume === true,
+    gateSummary: gate?.summary,
     keepsGoing: values["keep-going"] === true || values.failed === true,
     isRepeat: values.failed === true,
     savesTimings: values["save-timings"] === true,
@@ -115,10 +118,10 @@ function exitWith(line: string): never {
   return process.exit(0);
 }
 
-function changedAgentTests(): readonly string[] {
+function testsToStress(): readonly string[] {
   // Each release has a directory of recordings, which is named by its commit.
   const releases = readdirSync(join(root, "test/released")).filter((name) => /^[0-9a-f]{7,}$/.test(name));
-  const changed = Inputs.read({ root, env: process.env })?.changedAgentTests(releases);
+  const changed = changedAgentTests(root, releases);
   if (changed === undefined)
     throw new TypeError("--stress needs test files, or a clone with the history of the releases");
   if (changed.length === 0) exitWith("No test that starts agents has changed since the last release");
@@ -193,9 +196,8 @@ try {
   process.exit(2);
 }
 const environment = environmentOf(options);
-const passes = new Passes(options.jobs, environment);
-const result = await run(options.resumes ? passes.jobsToRun() : options.jobs, options, environment);
-passes.record(result.outcomes);
+if (options.gateSummary !== undefined) say(options.gateSummary);
+const result = await run(options.jobs, options, environment);
 const isInterrupted = environment.signal.aborted;
 // An interrupted run has not shown that the earlier failures are gone.
 if (!isInterrupted || (result.failed.length > 0 && !options.isRepeat)) saveFailures(result, environment);
@@ -205,8 +207,8 @@ if (options.savesTimings)
     result.outcomes.filter(({ counts }) => counts.failed === 0),
   );
 const { passed, failed, skipped } = result.counts;
+if (options.gateSummary !== undefined) say(options.gateSummary);
 say(`The run took ${describeTime({ ...totalOf(result.outcomes), seconds: process.uptime() })}`);
 if (failed > 0) say("scripts/test --failed repeats what failed");
 say(`${passed} passed, ${failed} failed, ${skipped} skipped`);
-// A resumed run may have nothing left to do.
-process.exit(failed > 0 || (passed === 0 && result.outcomes.length > 0) || isInterrupted ? 1 : 0);
+process.exit(failed > 0 || passed === 0 || isInterrupted ? 1 : 0);

@@ -29,7 +29,7 @@ test("the first stage is the standard level, so --all shows its failures as soon
 test("no test of the standard level asks what the machine has: list such a file in SYSTEM of test/runner/parts.ts", () => {
   const asksMachine = /\b(?:requires\((?!"linux"\)|…)|unmet\(|Bun\.which\(|process\.gete?uid|outsideFolder\()/;
   const standard = PARTS.filter(({ levels }) => levels.includes("standard"));
-  // Each module of test code, and a test that imports it.
+  // Each module of test code but the runner, and a test that imports it.
   const users = new Map(standard.flatMap((part) => filesOf({ part }, ROOT)).map((file) => [file, file]));
   const offenders = [];
   for (const [file, user] of users) {
@@ -37,7 +37,8 @@ test("no test of the standard level asks what the machine has: list such a file 
     if (asksMachine.test(source)) offenders.push(file === user ? file : `${user}, through ${file}`);
     for (const [, name] of source.matchAll(/^(?:import|export|\}).* from "(\..+\.tsx?)";$/gm)) {
       const used = join(dirname(file), name);
-      if (/^test\/|\/testing\//.test(used) && used !== "test/requires.ts" && !users.has(used)) users.set(used, user);
+      if (/^test\/(?!runner\/)|\/testing\//.test(used) && used !== "test/requires.ts" && !users.has(used))
+        users.set(used, user);
     }
   }
   expect(users.has("test/api/agent.ts")).toBe(true);
@@ -53,20 +54,13 @@ test("each test with a browser runs in a network namespace of its own", () => {
   expect(browsing.filter((file) => !isolated.some((part) => hasFile(part, file)))).toEqual([]);
 });
 
-test("tests take their seeds from test/fuzz.ts, so that the nightly run gives them fresh ones", () => {
+test("tests take their seeds from test/fuzz.ts, so that the weekly run gives them fresh ones", () => {
   const ownSeeds = /process\.env\["\w*SEED"\]|for \(let seed = \d/;
   const offenders = FILES.filter((file) => {
-    // The simulator and the rules of Raft have the nightly search.
+    // The simulator and the rules of Raft have the weekly search.
     if (/^(?:test\/sim|src\/raft\/rules|test\/rules\/fault-model)/.test(file)) return false;
     const source = readFileSync(join(ROOT, file), "utf8");
     return ownSeeds.test(source) || (file.endsWith("-model.test.ts") && !source.includes('/fuzz.ts"'));
   });
   expect(offenders).toEqual([]);
-});
-
-test("CI and the nightly run never resume", () => {
-  const files = [".ci/run", ...new Glob(".github/workflows/*").scanSync({ cwd: ROOT, dot: true })];
-  const callers = files.map((file) => readFileSync(join(ROOT, file), "utf8")).filter((text) => text.includes("--all"));
-  expect(callers.length).toBeGreaterThanOrEqual(2);
-  expect(callers.filter((text) => text.includes("--resume"))).toEqual([]);
 });

@@ -3,7 +3,7 @@ import { Glob } from "bun";
 import { coverageProblemsIn } from "./fsm-coverage.ts";
 import { AGENT_JIT, IN_MEMORY, KEEP_MEMORY, NO_FTL, OWN_NETWORK, SHORT_LIVED } from "./prefixes.ts";
 
-/** How much is run: `check` while working, `standard` for every commit, `all` before a change is accepted. */
+/** How much is run: `check` while working, `standard` for every commit, `all` for a release. The gate takes a share of `all`. */
 export type Level = "check" | "standard" | "all";
 
 /**
@@ -53,6 +53,7 @@ const FSM = "src/fsm";
 const UNIT = ["src", "test/sim/planted", "test/until.test.ts", "scripts/docs.test.ts"];
 /** Checks of the test suite itself: they list or read other test files. */
 const SUITE = [
+  "test/runner/gate.test.ts",
   "test/runner/parts.test.ts",
   "scripts/source-links.test.ts",
   "test/rules/fault-model.test.ts",
@@ -112,7 +113,7 @@ const SYSTEM = [
   "scripts/lint/planted.test.ts",
   "test/deploy/packages.test.ts",
   "scripts/shell.test.ts",
-  "test/runner/passes.test.ts",
+  "test/runner/changed-tests.test.ts",
   "test/runner/run.test.ts",
   "src/api/http/budget/budget.test.ts",
   "src/config/consul/system-addresses.test.ts",

@@ -164,7 +164,7 @@ function failedFilesOf(failures: readonly Failure[]): string[] {
 }
 
 /** A failure without a file can be in any file that ran. */
-export function toRepeat({ part, files, failures }: Outcome): Job {
+function toRepeat({ part, files, failures }: Outcome): Job {
   if (failures.every(({ file }) => file !== undefined)) return { part, files: failedFilesOf(failures) };
   return files === undefined ? { part } : { part, files };
 }

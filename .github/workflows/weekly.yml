@@ -1,8 +1,8 @@
 # Runs all tests with their long repetitions, and with seeds that no earlier run is likely to have used.
-name: Nightly
+name: Weekly
 on:
   schedule:
-    - cron: "17 1 * * *"
+    - cron: "17 1 * * 0"
   workflow_dispatch:
     inputs:
       from:
@@ -12,34 +12,10 @@ permissions:
   contents: read
 jobs:
   all:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 360
-    # The tests install Debian's packages, and need root for network namespaces, loop devices and Docker.
-    container:
-      image: node:22-bookworm
-      options: --privileged --init --volume /var/lib/docker
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          persist-credentials: false
-          # Earlier releases are built from the history.
-          fetch-depth: 0
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Tests with short timeouts keep their files there if it has 8 GiB and allows programs. Docker's has 64 MB and noexec.
-      - name: Enlarge /dev/shm
-        run: mount -o remount,exec,size=10g /dev/shm
-      - uses: actions/setup-go@v5
-        with:
-          go-version: stable
-          cache: false
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - name: Choose the seeds
-        run: echo "FUZZ_FROM=${FROM:-$(shuf -i 1000000-100000000 -n 1)}" | tee -a "$GITHUB_ENV"
-        env:
-          FROM: ${{ inputs.from }}
-      - run: scripts/test --all --long --system --keep-going
+    uses: ./.github/workflows/system-tests.yml
+    with:
+      flags: --all --long
+      from: ${{ inputs.from || 'random' }}
   kubernetes:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
