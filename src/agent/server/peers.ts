@@ -1,6 +1,4 @@
-import type { Joining } from "../../api/http/index.ts";
 import {
-  pause,
   EMPTY_BYTES,
   format,
   memberKey,
@@ -11,13 +9,8 @@ import {
   type Result,
 } from "../../base/index.ts";
 import {
-  askJoinState,
-  allowsTwoGroups,
-  bootstrapOrJoin,
   callAbsentServers,
-  Callers,
   detectSplitBrain,
-  DiscoveredNodes,
   encodeTraces,
   findMovedMembers,
   handleClusterCall,
@@ -25,25 +18,18 @@ import {
   joinRequestFormat,
   MemberRecordUpdater,
   watchOwnRemoval,
-  type BootstrapOutcome,
   type ClusterCallOptions,
-  type FormationStore,
   type InviteOutcome,
-  type ListedServers,
   type PeerCalls,
   type PeerIdentity,
   type SplitBrainOptions,
 } from "../../cluster/index.ts";
-import { joinTokenPlaceholders } from "../../config/index.ts";
 import type { Identity, LogStore, RaftNode } from "../../node/index.ts";
 import type { TracedEntry } from "../../telemetry/index.ts";
 import type { Introduction, TcpTransport } from "../../transport/index.ts";
-import type { JoinAddresses } from "../join-addresses.ts";
 import { createPeerPort, listenForPeers, type OwnCluster, type PeerPortOptions } from "../peer-port.ts";
 import { Forwarding } from "./forwarding.ts";
-
-const JOIN_MS_MAX = 10_000;
-const JOIN_POLL_MS = 20;
+import { ClusterJoiner, type JoinOptions } from "./join-cluster.ts";
 
 const CONFESSION_MS_MAX = 1000;
 const TRACE_TIMEOUT_MS = 5000;
@@ -56,13 +42,7 @@ export type MemberCall = (
   answer: (body: Uint8Array) => void,
 ) => void;
 
-export interface PeersOptions extends PeerPortOptions {
-  /** The cluster that this node belonged to before its data was lost; empty: none. */
-  readonly formerCluster: string;
-  readonly formations: FormationStore;
-  readonly joins: JoinAddresses;
-  readonly isDev: boolean;
-}
+export type PeersOptions = PeerPortOptions & JoinOptions;
 
 /**
  * The peer port. It handles bootstrap and join calls before this node belongs to a cluster, and also Raft's messages
@@ -71,18 +51,12 @@ export interface PeersOptions extends PeerPortOptions {
 export class Peers implements OwnCluster {
   readonly transport: TcpTransport;
   readonly forwarding: Forwarding;
+  readonly joiner: ClusterJoiner;
   readonly #options: PeersOptions;
   #identity: Identity | undefined;
-  /** Address of a leader that has invited this node into its cluster. */
-  #invitedBy: string | undefined;
-  /** Addresses of members that clients have asked this node to join. */
-  readonly #named = new Set<string>();
-  #formation: string | undefined;
   #node: RaftNode | undefined;
   #onForeign: SplitBrainOptions["onForeign"] | undefined;
   readonly #answering: ClusterCallOptions;
-  readonly #found = new DiscoveredNodes();
-  readonly #callers: Callers;
   /** The handler of each method. */
   readonly #memberCalls = new Map<string, MemberCall>();
   #startSeq = 0;
@@ -91,21 +65,19 @@ export class Peers implements OwnCluster {
     this.#options = options;
     this.transport = transport;
     const { clock, config, self, formerCluster, formations, logger } = options;
-    this.#callers = new Callers(clock, options.isDev ? 0 : config.raft.bootstrapWaitMs);
+    this.joiner = new ClusterJoiner({ ...options, calls: this.calls(), node: () => this.#node });
     this.#answering = {
       clock,
       self,
       formerCluster,
       formations,
-      found: this.#found,
+      found: this.joiner.found,
       isBootstrap: config.raft.isBootstrap,
       hasClusterCa: config.autoTls.caKey !== "",
       expect: config.raft.bootstrapExpect,
       identity: () => this.#identity,
       node: () => this.#node,
-      onInvited: (address) => {
-        this.#invitedBy = address;
-      },
+      onInvited: (address) => this.joiner.onInvited(address),
       onRefused: ({ code, reason }) => logger.warn("Rejected a join request", { code, reason }),
       onClaimed: (foreign) => this.#onForeign?.(foreign),
     };
@@ -232,84 +204,6 @@ export class Peers implements OwnCluster {
     );
   }
 
-  /** Whether a node at a join address, or at one of these, knows a leader. */
-  async knowsLeader(known: readonly string[]): Promise<boolean> {
-    const addresses = [...new Set([...known, ...this.#options.joins.current])];
-    const asked = await Promise.all(addresses.map(async (address) => askJoinState(this.calls(), address)));
-    return asked.some(({ standing }) => standing !== undefined && standing.leaderAddress !== "");
-  }
-
-  /** For join requests to a node that has no cluster yet. */
-  get joining(): Joining {
-    const { self, config, clock } = this.#options;
-    return {
-      name: self.name,
-      id: self.id,
-      datacenter: config.datacenter.value,
-      ownAddress: self.address,
-      askAt: async (address) => {
-        const { outcome, standing } = await askJoinState(this.calls(), address);
-        if (standing === undefined)
-          return outcome.kind === "not-sent" ? outcome.reason : "it is not a node of a cluster";
-        this.#named.add(address);
-        // Servers that all wait form a cluster only when as many as expected have met.
-        if (standing.standing !== "member") return undefined;
-        const end = clock.now() + JOIN_MS_MAX;
-        const isMember = (): boolean => {
-          const status = this.#node?.status();
-          return status?.core.committedMembership.members.has(status.self) === true;
-        };
-        while (!isMember() && clock.now() < end) await pause(clock, JOIN_POLL_MS);
-        return isMember() ? undefined : "its cluster has not admitted this server yet, which goes on trying";
-      },
-    };
-  }
-
-  /** What `form` waits for, as in the log. Undefined: its first round has not ended. */
-  get formation(): string | undefined {
-    return this.#formation;
-  }
-
-  /** Bootstraps or joins a cluster. `known`: the last known addresses of members. */
-  async form(known: readonly string[] = []): Promise<BootstrapOutcome> {
-    const { config, clock, logger, self, formations, formerCluster, joins } = this.#options;
-    const { isBootstrap, bootstrapExpect } = config.raft;
-    const listed = (): ListedServers | undefined =>
-      config.isAddressAuto || joins.isChanging || allowsTwoGroups(joins.current.length, bootstrapExpect)
-        ? { addresses: joins.current, isChanging: joins.isChanging, isPending: !joins.isComplete }
-        : undefined;
-    const onRound = (message: string): void => {
-      this.#formation = message;
-    };
-    const note = (message: string): void => {
-      onRound(message);
-      logger.info(message);
-    };
-    return bootstrapOrJoin({
-      clock,
-      random: Math.random,
-      calls: this.calls(),
-      self,
-      isBootstrap,
-      onlyJoins: joinTokenPlaceholders(config).length > 0,
-      formerCluster,
-      joinAddresses: () => [
-        ...(this.#invitedBy === undefined ? [] : [this.#invitedBy]),
-        ...this.#named,
-        ...new Set([...joins.current, ...known]),
-        ...(bootstrapExpect > 0 ? this.#found.addresses : []),
-      ],
-      expect: bootstrapExpect,
-      refresh: async () => joins.refresh(),
-      listed,
-      formations,
-      found: this.#found,
-      callers: this.#callers,
-      note,
-      onRound,
-    });
-  }
-
   /** On the leader: dials the address and admits the node there. */
   async invite(address: string, id: string | undefined): Promise<InviteOutcome> {
     const [node, identity] = [this.#node, this.#identity];
@@ -346,7 +240,7 @@ export class Peers implements OwnCluster {
 
   /** Only for calls about membership: a copy that is restored from a backup probes this address too. */
   #onCalled(caller: Introduction): void {
-    if (this.#identity === undefined) this.#callers.add(caller);
+    if (this.#identity === undefined) this.joiner.callers.add(caller);
   }
 
   /**

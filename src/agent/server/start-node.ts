@@ -223,7 +223,7 @@ async function openAnew(
 async function untilNoLeader(peers: Peers, clock: Clock, addresses: readonly string[]): Promise<BootstrapOutcome> {
   for (let polls = 0; polls < POLLS_MAX; polls += 1) {
     await pause(clock, POLL_MS);
-    if (await peers.knowsLeader(addresses)) polls = 0;
+    if (await peers.joiner.knowsLeader(addresses)) polls = 0;
   }
   const reason = "there is no leader to resync from: restart this node, so that it checks its own data";
   return { kind: "stop", reason };
@@ -245,14 +245,14 @@ async function wait({ config, foreign, onWaiting }: NodeStart, peers: Peers | un
   const waiting = {
     ...WAITING_FOR_CLUSTER,
     reason,
-    ...(setting === undefined && { formation: () => peers?.formation }),
+    ...(setting === undefined && { formation: () => peers?.joiner.formation }),
   };
-  onWaiting(isOpen ? { ...waiting, joining: peers.joining } : waiting);
+  onWaiting(isOpen ? { ...waiting, joining: peers.joiner.joining } : waiting);
   return form(peers, foreign === undefined ? [] : [foreign.address]);
 }
 
 async function form(peers: Peers | undefined, addresses: readonly string[] = []): Promise<BootstrapOutcome> {
-  return peers === undefined ? { kind: "create" } : peers.form(addresses);
+  return peers === undefined ? { kind: "create" } : peers.joiner.form(addresses);
 }
 
 function wasRemoved({ formerMember }: Stores, { incarnation }: Identity): boolean {
