@@ -147,9 +147,10 @@ export class Peers implements OwnCluster {
   }
 
   /**
-   * Detects a split brain, members with new addresses, and this node's own removal. Returns a function that stops this.
+   * Detects a split brain, members with new addresses and this node's own removal, and calls absent servers. Returns a
+   * function that stops this.
    */
-  detectSplitBrain(
+  watchMembership(
     node: RaftNode,
     identity: Identity,
     { onForeign, isEmpty }: Pick<SplitBrainOptions, "onForeign" | "isEmpty">,

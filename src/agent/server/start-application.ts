@@ -182,7 +182,7 @@ function startBackgroundTasks(parts: ApplicationParts, clocks: ServerClocks): re
     startHistory(parts, clocks),
     shareHistory(parts),
     awaitRestore(options, replica, parts.identity.clusterId, parts.peers),
-    detectSplitBrain(parts),
+    watchMembership(parts),
     fullDisks.stop.bind(fullDisks),
     reclaimDiskSpace(clock, replica),
     history && !isDev ? shrinkHistoryOnFullDisk({ clock, config, replica, history }) : undefined,
@@ -208,9 +208,9 @@ function startBackup(
 }
 
 /** Returns a function that stops this. */
-function detectSplitBrain({ options, replica, node, identity, peers }: ApplicationParts): (() => void) | undefined {
+function watchMembership({ options, replica, node, identity, peers }: ApplicationParts): (() => void) | undefined {
   const { fsm } = replica;
-  return peers?.detectSplitBrain(node, identity, {
+  return peers?.watchMembership(node, identity, {
     isEmpty: () => fsm.keyCount() + fsm.services.count === 0,
     // The operator may have to choose between two data directories.
     onForeign: (foreign) => {
