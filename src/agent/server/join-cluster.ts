@@ -131,3 +131,8 @@ export class ClusterJoiner {
     });
   }
 }
+
+/** A server without a peer port creates its own cluster. */
+export async function form(joiner: ClusterJoiner | undefined, addresses: readonly string[]): Promise<BootstrapOutcome> {
+  return joiner === undefined ? { kind: "create" } : joiner.form(addresses);
+}

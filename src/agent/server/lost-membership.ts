@@ -1,13 +1,19 @@
 import { closeSync, cpSync, existsSync, fsyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { err, messageOf, ok, pause, type Clock, type Result } from "../../base/index.ts";
+import type { BootstrapOutcome } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
 import { lastQuarantine, quarantine, readMembershipRecord, storePaths, type DataFolders } from "../../storage/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
-import type { StartOptions } from "../start-options.ts";
-import { DIVERGED_RUNBOOK, ROLLED_BACK } from "./directory-marks.ts";
+import type { NodeStart, StartOptions } from "../start-options.ts";
+import { DIVERGED_RUNBOOK, ROLLED_BACK, ROLLED_BACK_ADVICE } from "./directory-marks.ts";
+import { form, type ClusterJoiner } from "./join-cluster.ts";
 import { readKnownPeers } from "./known-peers.ts";
+import { RejoinMarker } from "./rejoin-marker.ts";
 import type { Stores, StoresFailure } from "./stores.ts";
+
+/** With a quorum, a new leader is elected much sooner. */
+const [POLLS_MAX, POLL_MS] = [6, 5_000];
 
 const DISK_TRY_MS = 3_000;
 const PROBE_BYTES = 64 * 1024;
@@ -89,8 +95,51 @@ function logIsGone({ dataDir, raft }: Config): string {
   );
 }
 
+/** Waits without a timeout until the other members admit this node as an empty learner. */
+export async function rejoin(
+  options: NodeStart,
+  lost: LostMembership,
+  joiner: ClusterJoiner | undefined,
+): Promise<BootstrapOutcome> {
+  const { config, clock, logger, onWaiting } = options;
+  const advice = lost.reason === ROLLED_BACK ? ROLLED_BACK_ADVICE : undefined;
+  const reason = `this node's data cannot be used (${lost.reason}): it waits for the other members to send theirs`;
+  onWaiting({ code: "untrusted_node", reason: advice === undefined ? reason : `${reason} (${advice})` });
+  logger.error("The data of this node cannot be used: it resyncs from the other members", {
+    reason: lost.reason,
+    cluster_id: lost.clusterId,
+    asks: lost.addresses.join(", "),
+    advice,
+  });
+  if (lost.hasFolder) await untilResyncIsDue(config, clock, logger);
+  await untilDiskWorks(config, clock, logger);
+  if (lost.hasFolder) await new RejoinMarker(options).set();
+  const formed = await (joiner !== undefined && options.mayBeWhole
+    ? Promise.race([form(joiner, lost.addresses), untilNoLeader(joiner, clock, lost.addresses)])
+    : form(joiner, lost.addresses));
+  if (formed.kind === "joined" && lost.hasFolder) quarantineData(options, lost);
+  return formed;
+}
+
+/**
+ * Ends the wait of a node whose disk has just failed, if there is no leader to admit it: the others may be waiting too,
+ * as after a storage pool was full. Only a new process can open the directory again, and find out whether it is intact.
+ */
+async function untilNoLeader(
+  joiner: ClusterJoiner,
+  clock: Clock,
+  addresses: readonly string[],
+): Promise<BootstrapOutcome> {
+  for (let polls = 0; polls < POLLS_MAX; polls += 1) {
+    await pause(clock, POLL_MS);
+    if (await joiner.knowsLeader(addresses)) polls = 0;
+  }
+  const reason = "there is no leader to resync from: restart this node, so that it checks its own data";
+  return { kind: "stop", reason };
+}
+
 /** Rate-limits resyncs, since a bad disk would have the whole state sent again and again. */
-export async function untilResyncIsDue(config: Config, clock: Clock, logger: Logger): Promise<void> {
+async function untilResyncIsDue(config: Config, clock: Clock, logger: Logger): Promise<void> {
   const { raft } = config;
   const last = lastQuarantine(foldersOf(config));
   const wait = last === undefined ? 0 : last + raft.resyncIntervalMs - clock.wall();
@@ -106,7 +155,7 @@ export async function untilResyncIsDue(config: Config, clock: Clock, logger: Log
  * Waits until the disk works. A node with a failing disk would join and fail again and again, at the cost of the other
  * members.
  */
-export async function untilDiskWorks({ raft }: Config, clock: Clock, logger: Logger): Promise<void> {
+async function untilDiskWorks({ raft }: Config, clock: Clock, logger: Logger): Promise<void> {
   // Test the parent, since the directory itself may have to be renamed.
   const folder = dirname(raft.dataDir);
   let said = "";
@@ -142,7 +191,7 @@ function tryDisk(folder: string): string | undefined {
  * Renames the old raft directory. Call this once the members have admitted a new incarnation, because until then they
  * count on the old one.
  */
-export function quarantineData(
+function quarantineData(
   { config, clock, logger }: Pick<StartOptions, "config" | "clock" | "logger">,
   { reason }: LostMembership,
 ): void {

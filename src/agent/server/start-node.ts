@@ -1,6 +1,6 @@
 import { applicationOfWriter, type Application } from "../../acl/index.ts";
 import { WAITING_FOR_CLUSTER } from "../../api/http/index.ts";
-import { CLUSTER_VERSION_MAX, err, fromUtf8, memberKey, ok, pause, type Clock, type Result } from "../../base/index.ts";
+import { CLUSTER_VERSION_MAX, err, fromUtf8, memberKey, ok, type Result } from "../../base/index.ts";
 import { keepOwnRecord, type BootstrapOutcome, type FullDisks } from "../../cluster/index.ts";
 import { joinTokenPlaceholders, type Config } from "../../config/index.ts";
 import { createKonsulFsm, WATCH_WINDOW, type KonsulFsm, type Writer } from "../../fsm/index.ts";
@@ -19,26 +19,17 @@ import { roomForWatchesIn } from "../agent-budget.ts";
 import { identify, lineageOf, mintBootId, peerKeyFor, restoresOnBootstrap } from "../identity.ts";
 import { ownMember, raftSettings } from "../node-settings.ts";
 import type { NodeStart } from "../start-options.ts";
-import { markOnFailure, ROLLED_BACK, ROLLED_BACK_ADVICE } from "./directory-marks.ts";
+import { markOnFailure, ROLLED_BACK } from "./directory-marks.ts";
 import { createFormationMemory, openFormationFile } from "./formation-file.ts";
 import { diskChecks, watchDiskSpace, watchFullDisks, type DiskWatch } from "./full-disk.ts";
-import {
-  findLostMembership,
-  quarantineData,
-  untilDiskWorks,
-  untilResyncIsDue,
-  type LostMembership,
-} from "./lost-membership.ts";
+import { form } from "./join-cluster.ts";
+import { findLostMembership, rejoin } from "./lost-membership.ts";
 import { isOlderCopy } from "./older-copy.ts";
 import { openHistory, snapshotsAfterHistory } from "./open-history.ts";
 import { Peers } from "./peers.ts";
-import { RejoinMarker } from "./rejoin-marker.ts";
 import { startApplication, type NodeAgent } from "./start-application.ts";
 import { startTracing } from "./start-tracing.ts";
 import { openStores, untrustedDataFailure, type Stores } from "./stores.ts";
-
-/** With a quorum, a new leader is elected much sooner. */
-const [POLLS_MAX, POLL_MS] = [6, 5_000];
 
 /** Of the memory, for a server with less than 2 GiB. */
 const WATCH_WINDOW_SHARE = 1 / 32;
@@ -74,7 +65,7 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
     ? Peers.open({ ...options, metrics, budget, boot, self, peerKey, formerCluster, formations, tls: peer })
     : ok(undefined);
   if (!peers.ok) return peers;
-  const returned = lost.value === undefined ? undefined : await rejoin(options, lost.value, peers.value);
+  const returned = lost.value === undefined ? undefined : await rejoin(options, lost.value, peers.value?.joiner);
   const stores = found.ok ? found : await openAnew(returned, open);
   if (!stores.ok) return err(stores.error.message);
   for (const note of stores.value.notes) logger.warn(note);
@@ -181,28 +172,6 @@ function createReplica(
   return { replica, fullDisks };
 }
 
-/** Waits without a timeout until the other members admit this node as an empty learner. */
-async function rejoin(options: NodeStart, lost: LostMembership, peers: Peers | undefined): Promise<BootstrapOutcome> {
-  const { config, clock, logger, onWaiting } = options;
-  const advice = lost.reason === ROLLED_BACK ? ROLLED_BACK_ADVICE : undefined;
-  const reason = `this node's data cannot be used (${lost.reason}): it waits for the other members to send theirs`;
-  onWaiting({ code: "untrusted_node", reason: advice === undefined ? reason : `${reason} (${advice})` });
-  logger.error("The data of this node cannot be used: it resyncs from the other members", {
-    reason: lost.reason,
-    cluster_id: lost.clusterId,
-    asks: lost.addresses.join(", "),
-    advice,
-  });
-  if (lost.hasFolder) await untilResyncIsDue(config, clock, logger);
-  await untilDiskWorks(config, clock, logger);
-  if (lost.hasFolder) await new RejoinMarker(options).set();
-  const formed = await (peers !== undefined && options.mayBeWhole
-    ? Promise.race([form(peers, lost.addresses), untilNoLeader(peers, clock, lost.addresses)])
-    : form(peers, lost.addresses));
-  if (formed.kind === "joined" && lost.hasFolder) quarantineData(options, lost);
-  return formed;
-}
-
 /** For data that no process could recover from this directory. */
 async function startAnew(options: NodeStart, damage: string): Promise<Result<NodeAgent, string>> {
   return startNode({ ...options, distrust: damage, mayBeWhole: false });
@@ -214,19 +183,6 @@ async function openAnew(
   open: () => ReturnType<typeof openStores>,
 ): ReturnType<typeof openStores> {
   return returned?.kind === "stop" ? err({ message: returned.reason, distrust: undefined }) : open();
-}
-
-/**
- * Ends the wait of a node whose disk has just failed, if there is no leader to admit it: the others may be waiting too,
- * as after a storage pool was full. Only a new process can open the directory again, and find out whether it is intact.
- */
-async function untilNoLeader(peers: Peers, clock: Clock, addresses: readonly string[]): Promise<BootstrapOutcome> {
-  for (let polls = 0; polls < POLLS_MAX; polls += 1) {
-    await pause(clock, POLL_MS);
-    if (await peers.joiner.knowsLeader(addresses)) polls = 0;
-  }
-  const reason = "there is no leader to resync from: restart this node, so that it checks its own data";
-  return { kind: "stop", reason };
 }
 
 function peersNotEnabled({ dataDir }: Config, memberCount: number): string {
@@ -248,11 +204,7 @@ async function wait({ config, foreign, onWaiting }: NodeStart, peers: Peers | un
     ...(setting === undefined && { formation: () => peers?.joiner.formation }),
   };
   onWaiting(isOpen ? { ...waiting, joining: peers.joiner.joining } : waiting);
-  return form(peers, foreign === undefined ? [] : [foreign.address]);
-}
-
-async function form(peers: Peers | undefined, addresses: readonly string[] = []): Promise<BootstrapOutcome> {
-  return peers === undefined ? { kind: "create" } : peers.joiner.form(addresses);
+  return form(peers?.joiner, foreign === undefined ? [] : [foreign.address]);
 }
 
 function wasRemoved({ formerMember }: Stores, { incarnation }: Identity): boolean {
