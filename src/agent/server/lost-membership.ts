@@ -13,7 +13,8 @@ import { RejoinMarker } from "./rejoin-marker.ts";
 import type { Stores, StoresFailure } from "./stores.ts";
 
 /** With a quorum, a new leader is elected much sooner. */
-const [POLLS_MAX, POLL_MS] = [6, 5_000];
+const POLLS_MAX = 6;
+const POLL_MS = 5_000;
 
 const DISK_TRY_MS = 3_000;
 const PROBE_BYTES = 64 * 1024;

@@ -1,9 +1,9 @@
-import { applicationOfWriter, type Application } from "../../acl/index.ts";
+import { applicationOfWriter } from "../../acl/index.ts";
 import { WAITING_FOR_CLUSTER } from "../../api/http/index.ts";
-import { CLUSTER_VERSION_MAX, err, fromUtf8, memberKey, ok, type Result } from "../../base/index.ts";
-import { keepOwnRecord, type BootstrapOutcome, type FullDisks } from "../../cluster/index.ts";
+import { CLUSTER_VERSION_MAX, err, fromUtf8, memberKey, ok, type BootId, type Result } from "../../base/index.ts";
+import { keepOwnRecord, type BootstrapOutcome, type FormationStore } from "../../cluster/index.ts";
 import { joinTokenPlaceholders, type Config } from "../../config/index.ts";
-import { createKonsulFsm, WATCH_WINDOW, type KonsulFsm, type Writer } from "../../fsm/index.ts";
+import { createKonsulFsm, WATCH_WINDOW, type KonsulFsm } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import {
   openRaftNode,
@@ -12,9 +12,10 @@ import {
   type NodeRefusal,
   type RaftNode,
   type RaftNodeOptions,
+  type StoredState,
 } from "../../node/index.ts";
 import { Replica, type ReplicaOptions } from "../../replica/index.ts";
-import { createNoTransport } from "../../transport/index.ts";
+import { createNoTransport, type PeerKey } from "../../transport/index.ts";
 import { roomForWatchesIn } from "../agent-budget.ts";
 import { identify, lineageOf, mintBootId, peerKeyFor, restoresOnBootstrap } from "../identity.ts";
 import { ownMember, raftSettings } from "../node-settings.ts";
@@ -23,7 +24,7 @@ import { markOnFailure, ROLLED_BACK } from "./directory-marks.ts";
 import { createFormationMemory, openFormationFile } from "./formation-file.ts";
 import { diskChecks, watchDiskSpace, watchFullDisks, type DiskWatch } from "./full-disk.ts";
 import { form } from "./join-cluster.ts";
-import { findLostMembership, rejoin } from "./lost-membership.ts";
+import { findLostMembership, rejoin, type LostMembership } from "./lost-membership.ts";
 import { isOlderCopy } from "./older-copy.ts";
 import { openHistory, snapshotsAfterHistory } from "./open-history.ts";
 import { Peers } from "./peers.ts";
@@ -31,158 +32,241 @@ import { startApplication, type NodeAgent } from "./start-application.ts";
 import { startTracing } from "./start-tracing.ts";
 import { openStores, untrustedDataFailure, type Stores } from "./stores.ts";
 
-/** Of the memory, for a server with less than 2 GiB. */
+/** The share of the memory that the watch window may use. It matters below 2 GiB. */
 const WATCH_WINDOW_SHARE = 1 / 32;
 
-/**
- * Starts the parts of a node in this order: stores, identity, state machine, Raft node, application. An untrusted
- * directory stays in place until the other members have admitted a new incarnation of this node.
- */
-export async function startNode(options: NodeStart): Promise<Result<NodeAgent, string>> {
-  const { config, clock, logger, isDev, foreign } = options;
-  const { metrics, peer } = options.files;
-  const boot = mintBootId();
-  let distrust: ((reason: string) => void) | undefined;
-  const onUntrusted = ({ message }: { readonly message: string }): void => {
-    logger.error("The disk lost or corrupted synced data", { reason: message });
-    distrust?.(message);
-  };
-  const open = async (): ReturnType<typeof openStores> => openStores({ config, boot, isDev, onUntrusted, foreign });
-  const found =
-    options.distrust === undefined ? await open() : err(untrustedDataFailure(config.dataDir, options.distrust));
-  const lost = findLostMembership(options, found);
-  if (!lost.ok) return lost;
-  const known = found.ok ? found.value.log.initial.identity : undefined;
-  const peerKey = peerKeyFor(known);
-  // With port 0 the system chooses the port, and other members need the chosen one.
-  const reached = { ...config, port: options.server.port };
-  const self = ownMember(reached, known ?? lost.value, peerKey.publicKey);
-  const promised = isDev ? ok(createFormationMemory()) : openFormationFile(config.dataDir, known !== undefined);
-  if (!promised.ok) return promised;
-  const [formations, formerCluster] = [promised.value, lost.value?.clusterId ?? ""];
-  const budget = options.budget.ports.peer;
-  const peers = config.raft.isEnabled
-    ? Peers.open({ ...options, metrics, budget, boot, self, peerKey, formerCluster, formations, tls: peer })
-    : ok(undefined);
-  if (!peers.ok) return peers;
-  const returned = lost.value === undefined ? undefined : await rejoin(options, lost.value, peers.value?.joiner);
-  const stores = found.ok ? found : await openAnew(returned, open);
-  if (!stores.ok) return err(stores.error.message);
-  for (const note of stores.value.notes) logger.warn(note);
-  const { log, probeDisk } = stores.value;
-  const formOrReturn = async (): Promise<BootstrapOutcome> => returned ?? wait(options, peers.value);
-  const identified = await identify(config, { log, self, peerKey, form: formOrReturn });
-  if (!identified.ok) return identified;
-  const { identity, stored } = identified.value;
-  peers.value?.identify(identity, log);
-  formations.write(undefined);
-  const space = isDev ? () => "enough" as const : watchDiskSpace(config, clock, stores.value.freeInLog);
-  const isShortOfSpace = (): boolean => space() !== "enough";
-  const { fsm, history } = await openState(options, { lineage: lineageOf(identity), isShortOfSpace });
-  const opened = await openNode({
-    ...raftSettings(config),
-    self: memberKey(identity.nodeId, identity.incarnation),
-    boot,
-    identity,
-    isRemoved: wasRemoved(stores.value, identity),
-    stored,
-    clock,
-    log,
-    snapshots: snapshotsAfterHistory(stores.value.snapshots, history),
-    transport: peers.value?.transport ?? createNoTransport(),
-    machine: fsm,
-    isShortOfSpace,
-    note: (message) => logger.warn(message),
-  });
-  if (!opened.ok) {
-    await close(stores.value, peers.value, history);
-    if (opened.error.kind === "damaged") return startAnew(options, opened.error.message);
-    return err(`Cannot start with the data in ${config.dataDir}: ${opened.error.message}`);
-  }
-  const node = opened.value;
-  const memberCount = node.status().core.membership.members.size;
-  if (peers.value === undefined && memberCount > 1) return err(peersNotEnabled(config, memberCount));
-  if (known !== undefined && (await isOlderCopy(options, { node, identity, peers: peers.value }))) {
-    await close(stores.value, peers.value, history);
-    return startAnew(options, ROLLED_BACK);
-  }
-  distrust = (reason) => node.distrust(reason);
-  return ok(await serve(options, { node, identity, self, peers: peers.value, fsm, history, space, probeDisk }));
+interface DataDirectory {
+  readonly boot: BootId;
+  /** Undefined: they cannot be used, and `lostMembership` says why. */
+  readonly stores: Stores | undefined;
+  readonly storedIdentity: Identity | undefined;
+  readonly lostMembership: LostMembership | undefined;
+  readonly formations: FormationStore;
+  /** Opens the stores again, after the unusable ones were moved aside. */
+  readonly reopen: () => ReturnType<typeof openStores>;
+  /** Sets the listener for a disk that loses synced data from now on. */
+  readonly onUntrusted: (listener: (reason: string) => void) => void;
 }
 
-interface OpenedNode {
-  readonly node: RaftNode;
-  readonly identity: Identity;
+interface PeerPort {
   readonly self: Member;
+  readonly peerKey: PeerKey;
+  /** Undefined: this server is configured without peers. */
   readonly peers: Peers | undefined;
+}
+
+/** A server that belongs to a cluster. */
+interface ClusterMember extends PeerPort {
+  readonly identity: Identity;
+  readonly stores: Stores;
+  readonly stored: StoredState;
+}
+
+interface State {
   readonly fsm: KonsulFsm;
   readonly history: History | undefined;
   readonly space: DiskWatch["space"];
-  readonly probeDisk: Stores["probeDisk"];
+  readonly isShortOfSpace: () => boolean;
 }
 
-async function serve(options: NodeStart, opened: OpenedNode): Promise<NodeAgent> {
+interface OpenFailure {
+  readonly message: string;
+  /** No process could recover the data from this directory. */
+  readonly needsResync: boolean;
+}
+
+/**
+ * Starts the parts of a node in this order: stores, peer port, identity, state machine, Raft node, application. An
+ * untrusted directory stays in place until the other members have admitted a new incarnation of this node.
+ */
+export async function startNode(options: NodeStart): Promise<Result<NodeAgent, string>> {
+  const directory = await openDataDirectory(options);
+  if (!directory.ok) return directory;
+  const port = openPeerPort(options, directory.value);
+  if (!port.ok) return port;
+  const member = await bootstrapJoinOrRejoin(options, directory.value, port.value);
+  if (!member.ok) return member;
+  const state = await openState(options, member.value);
+  const node = await openNode(options, directory.value, member.value, state);
+  if (node.ok) return ok(await serve(options, member.value, state, node.value));
+  const { message, needsResync } = node.error;
+  return needsResync ? startNode({ ...options, distrust: message, mayBeWhole: false }) : err(message);
+}
+
+async function openDataDirectory(options: NodeStart): Promise<Result<DataDirectory, string>> {
+  const { config, logger, isDev, foreign, distrust } = options;
+  const boot = mintBootId();
+  let untrustedListener: ((reason: string) => void) | undefined;
+  const onUntrusted = ({ message }: { readonly message: string }): void => {
+    logger.error("The disk lost or corrupted synced data", { reason: message });
+    untrustedListener?.(message);
+  };
+  const open = async (): ReturnType<typeof openStores> => openStores({ config, boot, isDev, onUntrusted, foreign });
+  const stores = distrust === undefined ? await open() : err(untrustedDataFailure(config.dataDir, distrust));
+  const lostMembership = findLostMembership(options, stores);
+  if (!lostMembership.ok) return lostMembership;
+  const storedIdentity = stores.ok ? stores.value.log.initial.identity : undefined;
+  const formations = isDev
+    ? ok(createFormationMemory())
+    : openFormationFile(config.dataDir, storedIdentity !== undefined);
+  if (!formations.ok) return formations;
+  return ok({
+    boot,
+    stores: stores.ok ? stores.value : undefined,
+    storedIdentity,
+    lostMembership: lostMembership.value,
+    formations: formations.value,
+    reopen: open,
+    onUntrusted: (listener) => {
+      untrustedListener = listener;
+    },
+  });
+}
+
+function openPeerPort(options: NodeStart, directory: DataDirectory): Result<PeerPort, string> {
+  const { config, files, server } = options;
+  const { boot, storedIdentity, lostMembership, formations } = directory;
+  const peerKey = peerKeyFor(storedIdentity);
+  // With port 0 the system chooses the port, and other members need the chosen one.
+  const self = ownMember({ ...config, port: server.port }, storedIdentity ?? lostMembership, peerKey.publicKey);
+  if (!config.raft.isEnabled) return ok({ self, peerKey, peers: undefined });
+  const peers = Peers.open({
+    ...options,
+    metrics: files.metrics,
+    tls: files.peer,
+    budget: options.budget.ports.peer,
+    boot,
+    self,
+    peerKey,
+    formerCluster: lostMembership?.clusterId ?? "",
+    formations,
+  });
+  return peers.ok ? ok({ self, peerKey, peers: peers.value }) : peers;
+}
+
+/** Returns at once if the directory has an identity. */
+async function bootstrapJoinOrRejoin(
+  options: NodeStart,
+  directory: DataDirectory,
+  { self, peerKey, peers }: PeerPort,
+): Promise<Result<ClusterMember, string>> {
+  const { lostMembership, formations } = directory;
+  const readmission = lostMembership && (await rejoin(options, lostMembership, peers?.joiner));
+  if (readmission?.kind === "stop" && directory.stores === undefined) return err(readmission.reason);
+  const stores = directory.stores === undefined ? await directory.reopen() : ok(directory.stores);
+  if (!stores.ok) return err(stores.error.message);
+  const { log, notes } = stores.value;
+  for (const note of notes) options.logger.warn(note);
+  const findCluster = async (): Promise<BootstrapOutcome> => readmission ?? waitForCluster(options, peers);
+  const identified = await identify(options.config, { log, self, peerKey, form: findCluster });
+  if (!identified.ok) return identified;
+  const { identity, stored } = identified.value;
+  peers?.identify(identity, log);
+  formations.write(undefined);
+  return ok({ self, peerKey, peers, identity, stored, stores: stores.value });
+}
+
+async function openState(options: NodeStart, { identity, stores }: ClusterMember): Promise<State> {
+  const { config, clock, memory, isDev } = options;
+  const space = isDev ? () => "enough" as const : watchDiskSpace(config, clock, stores.freeInLog);
+  const isShortOfSpace = (): boolean => space() !== "enough";
+  const watchWindowBytes = Math.min(WATCH_WINDOW.bytes, memory.limitBytes * WATCH_WINDOW_SHARE);
+  const fsm = createKonsulFsm({ watchWindow: config.limits.watchWindow, watchWindowBytes });
+  const history = await openHistory(options, fsm, { lineage: lineageOf(identity), isShortOfSpace });
+  return { fsm, history, space, isShortOfSpace };
+}
+
+async function openNode(
+  options: NodeStart,
+  directory: DataDirectory,
+  { identity, stores, stored, peers }: ClusterMember,
+  { fsm, history, isShortOfSpace }: State,
+): Promise<Result<RaftNode, OpenFailure>> {
   const { config, clock, logger } = options;
-  const { node, identity, self, peers, fsm, history, space, probeDisk } = opened;
+  const nodeOptions: RaftNodeOptions = {
+    ...raftSettings(config),
+    self: memberKey(identity.nodeId, identity.incarnation),
+    boot: directory.boot,
+    identity,
+    isRemoved: wasRemoved(stores, identity),
+    stored,
+    clock,
+    log: stores.log,
+    snapshots: snapshotsAfterHistory(stores.snapshots, history),
+    transport: peers?.transport ?? createNoTransport(),
+    machine: fsm,
+    isShortOfSpace,
+    note: (message) => logger.warn(message),
+    commandVersion: CLUSTER_VERSION_MAX,
+    random: Math.random,
+  };
+  const opened = await new Promise<Result<RaftNode, NodeRefusal>>((resolve) => openRaftNode(nodeOptions, resolve));
+  if (!opened.ok) {
+    await close(stores, peers, history);
+    const { kind, message } = opened.error;
+    if (kind === "damaged") return err({ message, needsResync: true });
+    return err({ message: `Cannot start with the data in ${config.dataDir}: ${message}`, needsResync: false });
+  }
+  const node = opened.value;
+  const memberCount = node.status().core.membership.members.size;
+  if (peers === undefined && memberCount > 1)
+    return err({ message: peersNotEnabled(config, memberCount), needsResync: false });
+  if (directory.storedIdentity !== undefined && (await isOlderCopy(options, { node, identity, peers }))) {
+    await close(stores, peers, history);
+    return err({ message: ROLLED_BACK, needsResync: true });
+  }
+  directory.onUntrusted((reason) => node.distrust(reason));
+  return ok(node);
+}
+
+async function serve(
+  options: NodeStart,
+  { identity, self, peers, stores: { probeDisk } }: ClusterMember,
+  { fsm, history, space }: State,
+  node: RaftNode,
+): Promise<NodeAgent> {
+  const { config, clock, logger } = options;
   markOnFailure(options, node);
   peers?.attach(node);
   const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers?.transport });
   const traced = await startTracing({ config, clock, logger, node, nodeId: identity.nodeId, peers });
-  const normalAgeMs = config.raft.heartbeatTimeoutMs;
-  const expectsRestore = restoresOnBootstrap(config);
-  const terms = { node, fsm, clock, limits: config.limits, memory: options.memory, expectsRestore, ...traced };
-  const applicationOf = config.acl.isEnabled
-    ? (writer: Writer): Application | undefined => applicationOfWriter(fsm.acl, writer)
-    : undefined;
-  const reserveBytes = config.limits.diskReserveBytes;
-  const roomForWatches = roomForWatchesIn(options.budget);
-  const own = {
+  const fullDisks = watchFullDisks(clock, { node, peers, space, reserveBytes: config.limits.diskReserveBytes });
+  const replica = createReplica(peers, {
     ...traced,
-    ...createReplica(
-      { ...terms, normalAgeMs, applicationOf, roomForWatches },
-      { identity, peers, space, reserveBytes },
-    ),
+    node,
+    fsm,
+    clock,
+    limits: config.limits,
+    memory: options.memory,
+    expectsRestore: restoresOnBootstrap(config),
+    normalAgeMs: config.raft.heartbeatTimeoutMs,
+    applicationOf: config.acl.isEnabled ? (writer) => applicationOfWriter(fsm.acl, writer) : undefined,
+    roomForWatches: roomForWatchesIn(options.budget),
+    lineage: lineageOf(identity),
+    disk: diskChecks(node, fullDisks, space),
+  });
+  return startApplication({
+    ...traced,
+    options,
+    node,
+    replica,
     history,
-  };
-  return startApplication({ options, node, identity, peers, forgetRecord, probeDisk, ...own });
-}
-
-async function openState(
-  options: NodeStart,
-  terms: Parameters<typeof openHistory>[2],
-): Promise<{ readonly fsm: KonsulFsm; readonly history: History | undefined }> {
-  const watchWindowBytes = Math.min(WATCH_WINDOW.bytes, options.memory.limitBytes * WATCH_WINDOW_SHARE);
-  const fsm = createKonsulFsm({ watchWindow: options.config.limits.watchWindow, watchWindowBytes });
-  return { fsm, history: await openHistory(options, fsm, terms) };
+    identity,
+    peers,
+    fullDisks,
+    probeDisk,
+    forgetRecord,
+  });
 }
 
 /** Connects the replica with the other members, so that followers can forward writes to the leader. */
-function createReplica(
-  given: Omit<ReplicaOptions, "disk">,
-  { identity, peers, space, reserveBytes }: Omit<DiskWatch, "node"> & { readonly identity: Identity },
-): { readonly replica: Replica; readonly fullDisks: FullDisks } {
-  const { node, clock } = given;
-  const fullDisks = watchFullDisks(clock, { node, peers, space, reserveBytes });
-  const options = { ...given, lineage: lineageOf(identity), disk: diskChecks(node, fullDisks, space) };
-  if (peers === undefined) return { replica: new Replica(options), fullDisks };
+function createReplica(peers: Peers | undefined, options: ReplicaOptions): Replica {
+  if (peers === undefined) return new Replica(options);
   const { transport } = peers;
   const replica = new Replica({ ...options, callMember: transport.call.bind(transport) });
   peers.serve("propose", ({ body }, answer) => replica.proposeForwarded(body, answer));
   peers.receive("neighbour", { note: (_, body) => replica.neighbours.note(fromUtf8(body)) });
-  return { replica, fullDisks };
-}
-
-/** For data that no process could recover from this directory. */
-async function startAnew(options: NodeStart, damage: string): Promise<Result<NodeAgent, string>> {
-  return startNode({ ...options, distrust: damage, mayBeWhole: false });
-}
-
-/** Opens the directory once the members have admitted this node. */
-async function openAnew(
-  returned: BootstrapOutcome | undefined,
-  open: () => ReturnType<typeof openStores>,
-): ReturnType<typeof openStores> {
-  return returned?.kind === "stop" ? err({ message: returned.reason, distrust: undefined }) : open();
+  return replica;
 }
 
 function peersNotEnabled({ dataDir }: Config, memberCount: number): string {
@@ -192,7 +276,10 @@ function peersNotEnabled({ dataDir }: Config, memberCount: number): string {
   );
 }
 
-async function wait({ config, foreign, onWaiting }: NodeStart, peers: Peers | undefined): Promise<BootstrapOutcome> {
+async function waitForCluster(
+  { config, foreign, onWaiting }: NodeStart,
+  peers: Peers | undefined,
+): Promise<BootstrapOutcome> {
   // Without a cluster, this node can check no token.
   const isOpen = peers !== undefined && !config.acl.isEnabled;
   const [setting] = joinTokenPlaceholders(config);
@@ -209,13 +296,6 @@ async function wait({ config, foreign, onWaiting }: NodeStart, peers: Peers | un
 
 function wasRemoved({ formerMember }: Stores, { incarnation }: Identity): boolean {
   return typeof formerMember === "object" && formerMember.removed === incarnation;
-}
-
-async function openNode(
-  options: Omit<RaftNodeOptions, "commandVersion" | "random">,
-): Promise<Result<RaftNode, NodeRefusal>> {
-  const own = { commandVersion: CLUSTER_VERSION_MAX, random: Math.random };
-  return new Promise((resolve) => openRaftNode({ ...options, ...own }, resolve));
 }
 
 /** Closes stores and peer port of a node that did not start. */
