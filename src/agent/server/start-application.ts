@@ -1,55 +1,32 @@
-import { BackupExposure } from "../../acl/index.ts";
-import { ReceivedEvents } from "../../api/consul/index.ts";
 import { RequestMetrics } from "../../api/http/index.ts";
-import {
-  bindKvCounters,
-  Insight,
-  type InsightOptions,
-  lastBackupAt,
-  notReady,
-  PagingSnapshots,
-  type Forwarder,
-  type ServerContext,
-} from "../../app/index.ts";
+import { Insight, type InsightOptions, lastBackupAt, notReady, type ServerContext } from "../../app/index.ts";
 import { COMMIT, EMPTY_BYTES, VERSION } from "../../base/index.ts";
-import type { FullDisks, ServerClocks } from "../../cluster/index.ts";
-import { redact } from "../../config/index.ts";
+import type { ServerClocks } from "../../cluster/index.ts";
 import type { MirroredFile } from "../../disk/index.ts";
-import type { History } from "../../history/index.ts";
-import type { Identity, RaftNode } from "../../node/index.ts";
-import { serverNodeNames, type Replica } from "../../replica/index.ts";
-import { collectEverywhere } from "../../storage/index.ts";
-import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
+import type { Replica } from "../../replica/index.ts";
+import { observeProcess, type Metrics } from "../../telemetry/index.ts";
 import { auditFileOf } from "../audit-file.ts";
-import { certificateEnds } from "../certificates.ts";
 import { lineageOf } from "../identity.ts";
-import type { NodeStart } from "../start-options.ts";
 import { StickyEvent } from "../sticky-event.ts";
 import { sweepRowCaches } from "../sweep-row-caches.ts";
-import { aclResetFile } from "./acl-reset-file.ts";
 import { agreeOnTime } from "./agreed-time.ts";
 import { awaitRestore } from "./await-restore.ts";
-import { createSpool } from "./create-spool.ts";
 import { backfillHistory, serveBackfill } from "./backfill-history.ts";
-import { backupFindings } from "./backup-findings.ts";
-import { bootstrapFindings } from "./bootstrap-findings.ts";
-import { acceptClientAgents, type ClientAgents } from "./client-agents/accept.ts";
+import { acceptClientAgents } from "./client-agents/accept.ts";
 import { composeHttp } from "./compose-app.ts";
-import { confirmErasures } from "./confirm-erasure.ts";
 import { startContinuousBackup } from "./continuous-backup.ts";
 import { markDirectory } from "./directory-marks.ts";
 import { logEventLoopStalls } from "./event-loop-stall.ts";
-import { shouldForwardWrites } from "./follower-writes.ts";
 import { reclaimDiskSpace } from "./full-disk.ts";
-import { startKeepers, type Keepers } from "./keepers.ts";
+import { startKeepers } from "./keepers.ts";
 import { keepKnownPeers } from "./known-peers.ts";
 import { startDatacenters } from "./linked-datacenters.ts";
 import { logNode } from "./log-node.ts";
-import type { Peers } from "./peers.ts";
 import { observeRaft } from "./raft-metrics.ts";
 import { recordRemoval } from "./record-removal.ts";
 import { relieveMemory } from "./relieve-memory.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
+import { rememberForClients, serverContext, type ApplicationParts } from "./server-context.ts";
 import { startServerDns } from "./server-dns.ts";
 import { keepShownIndex } from "./shown-index-file.ts";
 import { shrinkHistoryOnFullDisk } from "./shrink-history.ts";
@@ -82,20 +59,6 @@ export interface NodeAgent {
   onUntrusted(listener: (reason: string) => void): void;
   /** A client has requested a shutdown over HTTP. */
   onStopRequest(listener: () => void): void;
-}
-
-export interface ApplicationParts {
-  readonly options: NodeStart;
-  readonly node: RaftNode;
-  readonly replica: Replica;
-  /** Undefined: it is disabled. */
-  readonly history: History | undefined;
-  readonly identity: Identity;
-  readonly peers: Peers | undefined;
-  readonly fullDisks: FullDisks;
-  readonly probeDisk: (done: (steadyWriteMs: number) => void) => void;
-  readonly forgetRecord: () => void;
-  readonly tracing?: Tracing;
 }
 
 /** Starts the HTTP API, the background tasks and the metrics on an open node, then the node itself. */
@@ -259,98 +222,6 @@ function observeInsight(metrics: Metrics, parts: Parameters<typeof lastBackupAt>
   return () => {
     insight.stop();
     forget();
-  };
-}
-
-type Remembered = Pick<
-  ServerContext,
-  "machines" | "pagingSnapshots" | "events" | "ownNodeName" | "confirmErasure" | "security"
->;
-/** The parts that survive a reload of the configuration. */
-type Lasting = Remembered &
-  Pick<ServerContext, "datacenters" | "linking" | "stalls" | "problems"> &
-  Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks" | "links" | "backup">;
-
-function rememberForClients(
-  { options: { clock, config, security, isDev }, replica, peers }: ApplicationParts,
-  { keeper, findings }: ClientAgents,
-): Remembered {
-  const ownNodeName = (): string => {
-    const { core, self } = replica.status();
-    return serverNodeNames(core.membership.members).get(self) ?? config.raft.nodeName;
-  };
-  const exposure = new BackupExposure(replica.fsm.acl);
-  return {
-    machines: keeper,
-    security: async () => {
-      const own = await security();
-      const outgrown = isDev ? [] : bootstrapFindings(config.raft, replica.status().core.membership);
-      const exposed = config.acl.isEnabled ? await backupFindings(exposure, clock.wall()) : [];
-      return { ...own, findings: [...own.findings, ...findings(), ...outgrown, ...exposed] };
-    },
-    pagingSnapshots: new PagingSnapshots(clock),
-    confirmErasure: confirmErasures(replica, peers),
-    events: new ReceivedEvents(replica, ownNodeName),
-    ownNodeName,
-  };
-}
-
-function serverContext(
-  { options, replica, history, identity, peers, tracing }: ApplicationParts,
-  { registry, sessions, leases, autopilot, size, hasFullDisk, unrunChecks, refuseCheck, refuseDefinition }: Keepers,
-  lasting: Lasting,
-): ServerContext {
-  const { config, clock, logger, files, recentLines } = options;
-  return {
-    role: "server",
-    ...lasting,
-    replica,
-    ...(history === undefined ? {} : { history }),
-    registry,
-    sessions,
-    leases,
-    autopilot,
-    size,
-    unrunChecks,
-    certificateEnds: () => certificateEnds(files),
-    refuseDefinition,
-    services: { ...config.services, refuseCheck },
-    access: config.acl,
-    aclReset: aclResetFile(config.dataDir),
-    ...(peers === undefined
-      ? {}
-      : { invite: peers.invite.bind(peers), forwarder: forwarderOf(peers, options, replica) }),
-    reload: options.reloadSettings,
-    isReloadRejected: options.isReloadRejected,
-    metrics: files.metrics,
-    kvCounters: bindKvCounters(files.metrics),
-    logger,
-    ...(tracing === undefined ? {} : { tracing }),
-    clock,
-    limits: config.limits,
-    health: config.health,
-    retention: config.history,
-    hasFullDisk,
-    peerAddress: () => config.raft.advertiseAddress,
-    createSpool: () => createSpool(options),
-    debug: { settings: redact(config), recentLines, collect: collectEverywhere },
-    version: VERSION,
-    hasEtcdPort: config.etcd.port !== 0,
-    dnsPort: config.dns.port.value,
-    dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
-    zoneKey: config.dns.preferMeta === "" ? undefined : config.dns.preferMeta,
-    random: Math.random,
-    clusterId: identity.clusterId,
-    datacenter: config.datacenter.value,
-    epoch: identity.epoch,
-  };
-}
-
-function forwarderOf({ forwarding }: Peers, { config, logger }: NodeStart, replica: Replica): Forwarder {
-  return {
-    toLeader: forwarding.forward.bind(forwarding),
-    toServer: forwarding.ask.bind(forwarding),
-    forwardsWrites: shouldForwardWrites({ config, logger, status: replica.status.bind(replica) }),
   };
 }
 

@@ -1,0 +1,128 @@
+import { BackupExposure } from "../../acl/index.ts";
+import { ReceivedEvents } from "../../api/consul/index.ts";
+import { bindKvCounters, PagingSnapshots, type Forwarder, type ServerContext } from "../../app/index.ts";
+import { VERSION } from "../../base/index.ts";
+import type { FullDisks } from "../../cluster/index.ts";
+import { redact } from "../../config/index.ts";
+import type { History } from "../../history/index.ts";
+import type { Identity, RaftNode } from "../../node/index.ts";
+import { serverNodeNames, type Replica } from "../../replica/index.ts";
+import { collectEverywhere } from "../../storage/index.ts";
+import type { Tracing } from "../../telemetry/index.ts";
+import { certificateEnds } from "../certificates.ts";
+import type { NodeStart } from "../start-options.ts";
+import { aclResetFile } from "./acl-reset-file.ts";
+import { createSpool } from "./create-spool.ts";
+import { backupFindings } from "./backup-findings.ts";
+import { bootstrapFindings } from "./bootstrap-findings.ts";
+import type { ClientAgents } from "./client-agents/accept.ts";
+import { confirmErasures } from "./confirm-erasure.ts";
+import { shouldForwardWrites } from "./follower-writes.ts";
+import type { Keepers } from "./keepers.ts";
+import type { Peers } from "./peers.ts";
+
+export interface ApplicationParts {
+  readonly options: NodeStart;
+  readonly node: RaftNode;
+  readonly replica: Replica;
+  /** Undefined: it is disabled. */
+  readonly history: History | undefined;
+  readonly identity: Identity;
+  readonly peers: Peers | undefined;
+  readonly fullDisks: FullDisks;
+  readonly probeDisk: (done: (steadyWriteMs: number) => void) => void;
+  readonly forgetRecord: () => void;
+  readonly tracing?: Tracing;
+}
+
+type Remembered = Pick<
+  ServerContext,
+  "machines" | "pagingSnapshots" | "events" | "ownNodeName" | "confirmErasure" | "security"
+>;
+/** The parts that survive a reload of the configuration. */
+type Lasting = Remembered &
+  Pick<ServerContext, "datacenters" | "linking" | "stalls" | "problems"> &
+  Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks" | "links" | "backup">;
+
+export function rememberForClients(
+  { options: { clock, config, security, isDev }, replica, peers }: ApplicationParts,
+  { keeper, findings }: ClientAgents,
+): Remembered {
+  const ownNodeName = (): string => {
+    const { core, self } = replica.status();
+    return serverNodeNames(core.membership.members).get(self) ?? config.raft.nodeName;
+  };
+  const exposure = new BackupExposure(replica.fsm.acl);
+  return {
+    machines: keeper,
+    security: async () => {
+      const own = await security();
+      const outgrown = isDev ? [] : bootstrapFindings(config.raft, replica.status().core.membership);
+      const exposed = config.acl.isEnabled ? await backupFindings(exposure, clock.wall()) : [];
+      return { ...own, findings: [...own.findings, ...findings(), ...outgrown, ...exposed] };
+    },
+    pagingSnapshots: new PagingSnapshots(clock),
+    confirmErasure: confirmErasures(replica, peers),
+    events: new ReceivedEvents(replica, ownNodeName),
+    ownNodeName,
+  };
+}
+
+export function serverContext(
+  { options, replica, history, identity, peers, tracing }: ApplicationParts,
+  { registry, sessions, leases, autopilot, size, hasFullDisk, unrunChecks, refuseCheck, refuseDefinition }: Keepers,
+  lasting: Lasting,
+): ServerContext {
+  const { config, clock, logger, files, recentLines } = options;
+  return {
+    role: "server",
+    ...lasting,
+    replica,
+    ...(history === undefined ? {} : { history }),
+    registry,
+    sessions,
+    leases,
+    autopilot,
+    size,
+    unrunChecks,
+    certificateEnds: () => certificateEnds(files),
+    refuseDefinition,
+    services: { ...config.services, refuseCheck },
+    access: config.acl,
+    aclReset: aclResetFile(config.dataDir),
+    ...(peers === undefined
+      ? {}
+      : { invite: peers.invite.bind(peers), forwarder: forwarderOf(peers, options, replica) }),
+    reload: options.reloadSettings,
+    isReloadRejected: options.isReloadRejected,
+    metrics: files.metrics,
+    kvCounters: bindKvCounters(files.metrics),
+    logger,
+    ...(tracing === undefined ? {} : { tracing }),
+    clock,
+    limits: config.limits,
+    health: config.health,
+    retention: config.history,
+    hasFullDisk,
+    peerAddress: () => config.raft.advertiseAddress,
+    createSpool: () => createSpool(options),
+    debug: { settings: redact(config), recentLines, collect: collectEverywhere },
+    version: VERSION,
+    hasEtcdPort: config.etcd.port !== 0,
+    dnsPort: config.dns.port.value,
+    dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
+    zoneKey: config.dns.preferMeta === "" ? undefined : config.dns.preferMeta,
+    random: Math.random,
+    clusterId: identity.clusterId,
+    datacenter: config.datacenter.value,
+    epoch: identity.epoch,
+  };
+}
+
+function forwarderOf({ forwarding }: Peers, { config, logger }: NodeStart, replica: Replica): Forwarder {
+  return {
+    toLeader: forwarding.forward.bind(forwarding),
+    toServer: forwarding.ask.bind(forwarding),
+    forwardsWrites: shouldForwardWrites({ config, logger, status: replica.status.bind(replica) }),
+  };
+}
