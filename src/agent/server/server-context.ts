@@ -2,7 +2,7 @@ import { BackupExposure } from "../../acl/index.ts";
 import { ReceivedEvents } from "../../api/consul/index.ts";
 import { bindKvCounters, PagingSnapshots, type Forwarder, type ServerContext } from "../../app/index.ts";
 import { VERSION } from "../../base/index.ts";
-import type { FullDisks } from "../../cluster/index.ts";
+import type { FullDisks, ServerClocks, ServerLinks, Stalls } from "../../cluster/index.ts";
 import { redact } from "../../config/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
@@ -19,6 +19,7 @@ import type { ClientAgents } from "./client-agents/accept.ts";
 import { confirmErasures } from "./confirm-erasure.ts";
 import { shouldForwardWrites } from "./follower-writes.ts";
 import type { Keepers } from "./keepers.ts";
+import type { RunningDatacenters } from "./linked-datacenters.ts";
 import type { Peers } from "./peers.ts";
 
 export interface ApplicationParts {
@@ -35,43 +36,88 @@ export interface ApplicationParts {
   readonly tracing?: Tracing;
 }
 
-type Remembered = Pick<
-  ServerContext,
-  "machines" | "pagingSnapshots" | "events" | "ownNodeName" | "confirmErasure" | "security"
->;
-/** The parts that survive a reload of the configuration. */
-type Lasting = Remembered &
-  Pick<ServerContext, "datacenters" | "linking" | "stalls" | "problems"> &
-  Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks" | "links" | "backup">;
+export interface Monitors {
+  readonly clocks: ServerClocks;
+  readonly stalls: Stalls;
+  readonly problems: ServerContext["problems"];
+  readonly machines: ClientAgents;
+  readonly links: ServerLinks;
+  readonly datacenters: RunningDatacenters;
+}
 
-export function rememberForClients(
-  { options: { clock, config, security, isDev }, replica, peers }: ApplicationParts,
-  { keeper, findings }: ClientAgents,
-): Remembered {
+/** The parts that survive a reload of the configuration. */
+type LastingParts = Pick<
+  ServerContext,
+  | "machines"
+  | "pagingSnapshots"
+  | "events"
+  | "ownNodeName"
+  | "confirmErasure"
+  | "security"
+  | "datacenters"
+  | "linking"
+  | "stalls"
+  | "problems"
+  | "startedAtMs"
+  | "insight"
+  | "stopNode"
+  | "clocks"
+  | "fullDisks"
+  | "links"
+  | "backup"
+>;
+
+export function lastingParts(
+  parts: ApplicationParts,
+  { clocks, stalls, problems, machines, links, datacenters }: Monitors,
+  { insight, backup, stopNode }: Pick<ServerContext, "insight" | "backup" | "stopNode">,
+): LastingParts {
+  const { options, replica, peers, fullDisks } = parts;
+  const { clock, config } = options;
   const ownNodeName = (): string => {
     const { core, self } = replica.status();
     return serverNodeNames(core.membership.members).get(self) ?? config.raft.nodeName;
   };
-  const exposure = new BackupExposure(replica.fsm.acl);
   return {
-    machines: keeper,
-    security: async () => {
-      const own = await security();
-      const outgrown = isDev ? [] : bootstrapFindings(config.raft, replica.status().core.membership);
-      const exposed = config.acl.isEnabled ? await backupFindings(exposure, clock.wall()) : [];
-      return { ...own, findings: [...own.findings, ...findings(), ...outgrown, ...exposed] };
-    },
+    machines: machines.keeper,
+    security: serverSecurity(parts, machines),
     pagingSnapshots: new PagingSnapshots(clock),
     confirmErasure: confirmErasures(replica, peers),
     events: new ReceivedEvents(replica, ownNodeName),
     ownNodeName,
+    datacenters: datacenters.datacenters,
+    linking: datacenters.linking,
+    clocks,
+    fullDisks,
+    links,
+    stalls,
+    problems,
+    startedAtMs: clock.wall() - performance.now(),
+    insight,
+    stopNode,
+    backup,
   };
 }
 
+/** Adds the findings that only a running server has to the agent's security report. */
+function serverSecurity(
+  { options: { clock, config, security, isDev }, replica }: ApplicationParts,
+  { findings }: ClientAgents,
+): ServerContext["security"] {
+  const exposure = new BackupExposure(replica.fsm.acl);
+  return async () => {
+    const own = await security();
+    const outgrown = isDev ? [] : bootstrapFindings(config.raft, replica.status().core.membership);
+    const exposed = config.acl.isEnabled ? await backupFindings(exposure, clock.wall()) : [];
+    return { ...own, findings: [...own.findings, ...findings(), ...outgrown, ...exposed] };
+  };
+}
+
+/** The context of requests under the current configuration. */
 export function serverContext(
   { options, replica, history, identity, peers, tracing }: ApplicationParts,
   { registry, sessions, leases, autopilot, size, hasFullDisk, unrunChecks, refuseCheck, refuseDefinition }: Keepers,
-  lasting: Lasting,
+  lasting: LastingParts,
 ): ServerContext {
   const { config, clock, logger, files, recentLines } = options;
   return {

@@ -26,7 +26,7 @@ import { observeRaft } from "./raft-metrics.ts";
 import { recordRemoval } from "./record-removal.ts";
 import { relieveMemory } from "./relieve-memory.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
-import { rememberForClients, serverContext, type ApplicationParts } from "./server-context.ts";
+import { lastingParts, serverContext, type ApplicationParts, type Monitors } from "./server-context.ts";
 import { startServerDns } from "./server-dns.ts";
 import { keepShownIndex } from "./shown-index-file.ts";
 import { shrinkHistoryOnFullDisk } from "./shrink-history.ts";
@@ -61,46 +61,54 @@ export interface NodeAgent {
   onStopRequest(listener: () => void): void;
 }
 
-/** Starts the HTTP API, the background tasks and the metrics on an open node, then the node itself. */
+/** The functions that stop the parts of the application, in the order of stopping. Undefined: a part is disabled. */
+type Stops = ((() => void) | undefined)[];
+
+/** Starts the monitors, the leader's tasks and the APIs on an open node, then the node itself. */
 export function startApplication(given: ApplicationParts): NodeAgent {
   const { parts, clocks } = agreeOnTime(given);
-  const { options, node, replica, history, peers, fullDisks, forgetRecord, tracing } = parts;
+  const { options, node, replica, history, peers, fullDisks } = parts;
   const { config, clock, logger, server } = options;
   const { metrics } = options.files;
-  metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
-  const startedAtMs = clock.wall() - performance.now();
-  const process = observeProcess(metrics, clock, startedAtMs);
-  const [halt, untrusted] = [new StickyEvent<string>(), new StickyEvent<string>()];
+  const stops: Stops = [];
+  const halt = new StickyEvent<string>();
+  const untrusted = new StickyEvent<string>();
   const stopRequest = new StickyEvent<undefined>();
-  const { returns, records, storeShown } = recordInDataDirectory(parts);
-  logNode(node, logger, { halted: halt.emit, untrusted: untrusted.emit, comesBack: () => returns.isThere });
-  const machines = acceptClientAgents(parts);
-  const links = watchLinks(options, node, peers);
-  const { stop: endLinks, ...linked } = startDatacenters(options, replica);
-  const { stop: endProblems, stalls, problems } = watchProblems(parts, () => context);
-  const stops = [endProblems, machines.stop, links.stop, endLinks, ...startBackgroundTasks(parts, clocks)];
+
+  const directory = recordInDataDirectory(parts);
+  logNode(node, logger, { halted: halt.emit, untrusted: untrusted.emit, comesBack: () => directory.returns.isThere });
+  const monitors = startMonitors(parts, clocks, stops, () => context);
+  const { machines, links, stalls } = monitors;
+
   const keepers = startKeepers(options, { node, replica, metrics, fullDisks, stalls, clocks, links });
   const { hasFullDisk } = keepers;
-  const forgetRaft = observeRaft(metrics, { node, replica, config, hasFullDisk, stalls, links });
-  const requests = new RequestMetrics(metrics);
   const insight = startInsight(parts, { hasFullDisk, stalls, limits: () => context.limits });
   const backup = startBackup(parts, clocks);
-  const endInsight = observeInsight(metrics, { insight, replica, backup });
-  const stopNode = (): void => stopRequest.emit(undefined);
-  const remembered = rememberForClients(parts, machines);
-  const watched = { clocks, fullDisks, links, stalls, problems };
-  const detour = peers && startDetour(options, replica, peers, remembered.ownNodeName);
-  stops.push(relieveMemory(options, replica.fsm, remembered.pagingSnapshots), detour?.stop);
-  stops.push(sweepRowCaches(options.clock, replica.fsm.registry));
-  const lasting = { ...remembered, ...linked, ...watched, startedAtMs, insight, stopNode, backup };
+
+  const lasting = lastingParts(parts, monitors, { insight, backup, stopNode: () => stopRequest.emit(undefined) });
+  stops.push(relieveMemory(options, replica.fsm, lasting.pagingSnapshots));
+  const detour = peers && startDetour(options, replica, peers, lasting.ownNodeName);
+  stops.push(detour?.stop);
+  stops.push(sweepRowCaches(clock, replica.fsm.registry));
+  const requests = new RequestMetrics(metrics);
   const audit = auditFileOf(options);
   let context: ServerContext = serverContext(parts, keepers, lasting);
   const serve = (): void => server.serve(composeHttp(context, { config, peers, machines, detour, requests, audit }));
   serve();
   stops.push(startServerDns(options, () => context, { ...machines, detour }, halt.emit));
+
+  // The keepers and the replica stop after the APIs that use them.
+  stops.push(() => keepers.stop());
+  stops.push(observeInsight(metrics, { insight, replica, backup }));
+  stops.push(parts.forgetRecord, () => replica.stop());
+  metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
+  const processMetrics = observeProcess(metrics, clock, lasting.startedAtMs);
+  stops.push(() => processMetrics.stop());
+  stops.push(observeRaft(metrics, { node, replica, config, hasFullDisk, stalls, links }));
   node.start();
   // Without a snapshot, the next restart would replay the whole restore.
   replica.fsm.onRestored(() => clock.defer(() => void replica.takeSnapshot()));
+
   return {
     replica,
     notReady: () => notReady(context),
@@ -113,21 +121,14 @@ export function startApplication(given: ApplicationParts): NodeAgent {
       serve();
     },
     drain: machines.drain,
-    release: () => {
-      for (const stop of stops) stop?.();
-      keepers.stop();
-      for (const end of [endInsight, forgetRecord]) end();
-      replica.stop();
-      process.stop();
-      forgetRaft();
-    },
+    release: () => stops.forEach((stop) => stop?.()),
     handOver: async (deadline) => new Promise((resolve) => node.transfer(undefined, deadline, () => resolve())),
     stop: async (deadline) => {
-      await Promise.all([backup?.stop(deadline), storeShown()]);
+      await Promise.all([backup?.stop(deadline), directory.storeShown()]);
       await new Promise<void>((resolve) => node.stop(deadline, resolve));
-      const settled = [returns, ...records].map(async (one) => one?.settle());
+      const settled = [directory.returns, ...directory.records].map(async (file) => file.settle());
       await Promise.all([history?.close(deadline), audit?.close(), ...settled]);
-      await tracing?.stop(TRACING_STOP_MS);
+      await parts.tracing?.stop(TRACING_STOP_MS);
     },
     onHalt: halt.listen,
     onUntrusted: untrusted.listen,
@@ -135,8 +136,27 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   };
 }
 
-/** Returns functions that stop them. */
-function startBackgroundTasks(parts: ApplicationParts, clocks: ServerClocks): readonly ((() => void) | undefined)[] {
+/** Starts the parts that watch this server, its client agents, the other servers and the linked datacenters. */
+function startMonitors(
+  parts: ApplicationParts,
+  clocks: ServerClocks,
+  stops: Stops,
+  context: () => ServerContext,
+): Monitors {
+  const { options, node, replica, peers } = parts;
+  const { stalls, problems, stop } = watchProblems(parts, context);
+  stops.push(stop);
+  const machines = acceptClientAgents(parts);
+  stops.push(machines.stop);
+  const links = watchLinks(options, node, peers);
+  stops.push(links.stop);
+  const datacenters = startDatacenters(options, replica);
+  stops.push(datacenters.stop);
+  stops.push(...startBackgroundTasks(parts, clocks));
+  return { clocks, stalls, problems, machines, links, datacenters };
+}
+
+function startBackgroundTasks(parts: ApplicationParts, clocks: ServerClocks): Stops {
   const { options, replica, history, fullDisks } = parts;
   const { config, clock, logger, isDev } = options;
   return [
