@@ -1,55 +1,32 @@
-import { BackupExposure } from "../../acl/index.ts";
-import { ReceivedEvents } from "../../api/consul/index.ts";
 import { RequestMetrics } from "../../api/http/index.ts";
-import {
-  bindKvCounters,
-  Insight,
-  type InsightOptions,
-  lastBackupAt,
-  notReady,
-  PagingSnapshots,
-  type Forwarder,
-  type ServerContext,
-} from "../../app/index.ts";
+import { Insight, type InsightOptions, lastBackupAt, notReady, type ServerContext } from "../../app/index.ts";
 import { COMMIT, EMPTY_BYTES, VERSION } from "../../base/index.ts";
-import type { FullDisks, ServerClocks } from "../../cluster/index.ts";
-import { redact } from "../../config/index.ts";
+import type { ServerClocks } from "../../cluster/index.ts";
 import type { MirroredFile } from "../../disk/index.ts";
-import type { History } from "../../history/index.ts";
-import type { Identity, RaftNode } from "../../node/index.ts";
-import { serverNodeNames, type Replica } from "../../replica/index.ts";
-import { collectEverywhere } from "../../storage/index.ts";
-import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
+import type { Replica } from "../../replica/index.ts";
+import { observeProcess, type Metrics } from "../../telemetry/index.ts";
 import { auditFileOf } from "../audit-file.ts";
-import { certificateEnds } from "../certificates.ts";
 import { lineageOf } from "../identity.ts";
-import type { NodeStart } from "../start-options.ts";
 import { StickyEvent } from "../sticky-event.ts";
 import { sweepRowCaches } from "../sweep-row-caches.ts";
-import { aclResetFile } from "./acl-reset-file.ts";
 import { agreeOnTime } from "./agreed-time.ts";
 import { awaitRestore } from "./await-restore.ts";
-import { createSpool } from "./create-spool.ts";
 import { backfillHistory, serveBackfill } from "./backfill-history.ts";
-import { backupFindings } from "./backup-findings.ts";
-import { bootstrapFindings } from "./bootstrap-findings.ts";
-import { acceptClientAgents, type ClientAgents } from "./client-agents/accept.ts";
+import { acceptClientAgents } from "./client-agents/accept.ts";
 import { composeHttp } from "./compose-app.ts";
-import { confirmErasures } from "./confirm-erasure.ts";
 import { startContinuousBackup } from "./continuous-backup.ts";
 import { markDirectory } from "./directory-marks.ts";
 import { logEventLoopStalls } from "./event-loop-stall.ts";
-import { shouldForwardWrites } from "./follower-writes.ts";
 import { reclaimDiskSpace } from "./full-disk.ts";
-import { startKeepers, type Keepers } from "./keepers.ts";
+import { startKeepers } from "./keepers.ts";
 import { keepKnownPeers } from "./known-peers.ts";
 import { startDatacenters } from "./linked-datacenters.ts";
 import { logNode } from "./log-node.ts";
-import type { Peers } from "./peers.ts";
 import { observeRaft } from "./raft-metrics.ts";
 import { recordRemoval } from "./record-removal.ts";
 import { relieveMemory } from "./relieve-memory.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
+import { lastingParts, serverContext, type ApplicationParts, type Monitors } from "./server-context.ts";
 import { startServerDns } from "./server-dns.ts";
 import { keepShownIndex } from "./shown-index-file.ts";
 import { shrinkHistoryOnFullDisk } from "./shrink-history.ts";
@@ -84,60 +61,54 @@ export interface NodeAgent {
   onStopRequest(listener: () => void): void;
 }
 
-export interface ApplicationParts {
-  readonly options: NodeStart;
-  readonly node: RaftNode;
-  readonly replica: Replica;
-  /** Undefined: it is disabled. */
-  readonly history: History | undefined;
-  readonly identity: Identity;
-  readonly peers: Peers | undefined;
-  readonly fullDisks: FullDisks;
-  readonly probeDisk: (done: (steadyWriteMs: number) => void) => void;
-  readonly forgetRecord: () => void;
-  readonly tracing?: Tracing;
-}
+/** The functions that stop the parts of the application, in the order of stopping. Undefined: a part is disabled. */
+type Stops = ((() => void) | undefined)[];
 
-/** Starts the HTTP API, the background tasks and the metrics on an open node, then the node itself. */
+/** Starts the monitors, the leader's tasks and the APIs on an open node, then the node itself. */
 export function startApplication(given: ApplicationParts): NodeAgent {
   const { parts, clocks } = agreeOnTime(given);
-  const { options, node, replica, history, peers, fullDisks, forgetRecord, tracing } = parts;
+  const { options, node, replica, history, peers, fullDisks } = parts;
   const { config, clock, logger, server } = options;
   const { metrics } = options.files;
-  metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
-  const startedAtMs = clock.wall() - performance.now();
-  const process = observeProcess(metrics, clock, startedAtMs);
-  const [halt, untrusted] = [new StickyEvent<string>(), new StickyEvent<string>()];
+  const stops: Stops = [];
+  const halt = new StickyEvent<string>();
+  const untrusted = new StickyEvent<string>();
   const stopRequest = new StickyEvent<undefined>();
-  const { returns, records, storeShown } = recordInDataDirectory(parts);
-  logNode(node, logger, { halted: halt.emit, untrusted: untrusted.emit, comesBack: () => returns.isThere });
-  const machines = acceptClientAgents(parts);
-  const links = watchLinks(options, node, peers);
-  const { stop: endLinks, ...linked } = startDatacenters(options, replica);
-  const { stop: endProblems, stalls, problems } = watchProblems(parts, () => context);
-  const stops = [endProblems, machines.stop, links.stop, endLinks, ...startBackgroundTasks(parts, clocks)];
+
+  const directory = recordInDataDirectory(parts);
+  logNode(node, logger, { halted: halt.emit, untrusted: untrusted.emit, comesBack: () => directory.returns.isThere });
+  const monitors = startMonitors(parts, clocks, stops, () => context);
+  const { machines, links, stalls } = monitors;
+
   const keepers = startKeepers(options, { node, replica, metrics, fullDisks, stalls, clocks, links });
   const { hasFullDisk } = keepers;
-  const forgetRaft = observeRaft(metrics, { node, replica, config, hasFullDisk, stalls, links });
-  const requests = new RequestMetrics(metrics);
   const insight = startInsight(parts, { hasFullDisk, stalls, limits: () => context.limits });
   const backup = startBackup(parts, clocks);
-  const endInsight = observeInsight(metrics, { insight, replica, backup });
-  const stopNode = (): void => stopRequest.emit(undefined);
-  const remembered = rememberForClients(parts, machines);
-  const watched = { clocks, fullDisks, links, stalls, problems };
-  const detour = peers && startDetour(options, replica, peers, remembered.ownNodeName);
-  stops.push(relieveMemory(options, replica.fsm, remembered.pagingSnapshots), detour?.stop);
-  stops.push(sweepRowCaches(options.clock, replica.fsm.registry));
-  const lasting = { ...remembered, ...linked, ...watched, startedAtMs, insight, stopNode, backup };
+
+  const lasting = lastingParts(parts, monitors, { insight, backup, stopNode: () => stopRequest.emit(undefined) });
+  stops.push(relieveMemory(options, replica.fsm, lasting.pagingSnapshots));
+  const detour = peers && startDetour(options, replica, peers, lasting.ownNodeName);
+  stops.push(detour?.stop);
+  stops.push(sweepRowCaches(clock, replica.fsm.registry));
+  const requests = new RequestMetrics(metrics);
   const audit = auditFileOf(options);
   let context: ServerContext = serverContext(parts, keepers, lasting);
   const serve = (): void => server.serve(composeHttp(context, { config, peers, machines, detour, requests, audit }));
   serve();
   stops.push(startServerDns(options, () => context, { ...machines, detour }, halt.emit));
+
+  // The keepers and the replica stop after the APIs that use them.
+  stops.push(() => keepers.stop());
+  stops.push(observeInsight(metrics, { insight, replica, backup }));
+  stops.push(parts.forgetRecord, () => replica.stop());
+  metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
+  const processMetrics = observeProcess(metrics, clock, lasting.startedAtMs);
+  stops.push(() => processMetrics.stop());
+  stops.push(observeRaft(metrics, { node, replica, config, hasFullDisk, stalls, links }));
   node.start();
   // Without a snapshot, the next restart would replay the whole restore.
   replica.fsm.onRestored(() => clock.defer(() => void replica.takeSnapshot()));
+
   return {
     replica,
     notReady: () => notReady(context),
@@ -150,21 +121,14 @@ export function startApplication(given: ApplicationParts): NodeAgent {
       serve();
     },
     drain: machines.drain,
-    release: () => {
-      for (const stop of stops) stop?.();
-      keepers.stop();
-      for (const end of [endInsight, forgetRecord]) end();
-      replica.stop();
-      process.stop();
-      forgetRaft();
-    },
+    release: () => stops.forEach((stop) => stop?.()),
     handOver: async (deadline) => new Promise((resolve) => node.transfer(undefined, deadline, () => resolve())),
     stop: async (deadline) => {
-      await Promise.all([backup?.stop(deadline), storeShown()]);
+      await Promise.all([backup?.stop(deadline), directory.storeShown()]);
       await new Promise<void>((resolve) => node.stop(deadline, resolve));
-      const settled = [returns, ...records].map(async (one) => one?.settle());
+      const settled = [directory.returns, ...directory.records].map(async (file) => file.settle());
       await Promise.all([history?.close(deadline), audit?.close(), ...settled]);
-      await tracing?.stop(TRACING_STOP_MS);
+      await parts.tracing?.stop(TRACING_STOP_MS);
     },
     onHalt: halt.listen,
     onUntrusted: untrusted.listen,
@@ -172,8 +136,27 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   };
 }
 
-/** Returns functions that stop them. */
-function startBackgroundTasks(parts: ApplicationParts, clocks: ServerClocks): readonly ((() => void) | undefined)[] {
+/** Starts the parts that watch this server, its client agents, the other servers and the linked datacenters. */
+function startMonitors(
+  parts: ApplicationParts,
+  clocks: ServerClocks,
+  stops: Stops,
+  context: () => ServerContext,
+): Monitors {
+  const { options, node, replica, peers } = parts;
+  const { stalls, problems, stop } = watchProblems(parts, context);
+  stops.push(stop);
+  const machines = acceptClientAgents(parts);
+  stops.push(machines.stop);
+  const links = watchLinks(options, node, peers);
+  stops.push(links.stop);
+  const datacenters = startDatacenters(options, replica);
+  stops.push(datacenters.stop);
+  stops.push(...startBackgroundTasks(parts, clocks));
+  return { clocks, stalls, problems, machines, links, datacenters };
+}
+
+function startBackgroundTasks(parts: ApplicationParts, clocks: ServerClocks): Stops {
   const { options, replica, history, fullDisks } = parts;
   const { config, clock, logger, isDev } = options;
   return [
@@ -182,7 +165,7 @@ function startBackgroundTasks(parts: ApplicationParts, clocks: ServerClocks): re
     startHistory(parts, clocks),
     shareHistory(parts),
     awaitRestore(options, replica, parts.identity.clusterId, parts.peers),
-    detectSplitBrain(parts),
+    watchMembership(parts),
     fullDisks.stop.bind(fullDisks),
     reclaimDiskSpace(clock, replica),
     history && !isDev ? shrinkHistoryOnFullDisk({ clock, config, replica, history }) : undefined,
@@ -208,9 +191,9 @@ function startBackup(
 }
 
 /** Returns a function that stops this. */
-function detectSplitBrain({ options, replica, node, identity, peers }: ApplicationParts): (() => void) | undefined {
+function watchMembership({ options, replica, node, identity, peers }: ApplicationParts): (() => void) | undefined {
   const { fsm } = replica;
-  return peers?.detectSplitBrain(node, identity, {
+  return peers?.watchMembership(node, identity, {
     isEmpty: () => fsm.keyCount() + fsm.services.count === 0,
     // The operator may have to choose between two data directories.
     onForeign: (foreign) => {
@@ -259,98 +242,6 @@ function observeInsight(metrics: Metrics, parts: Parameters<typeof lastBackupAt>
   return () => {
     insight.stop();
     forget();
-  };
-}
-
-type Remembered = Pick<
-  ServerContext,
-  "machines" | "pagingSnapshots" | "events" | "ownNodeName" | "confirmErasure" | "security"
->;
-/** The parts that survive a reload of the configuration. */
-type Lasting = Remembered &
-  Pick<ServerContext, "datacenters" | "linking" | "stalls" | "problems"> &
-  Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks" | "links" | "backup">;
-
-function rememberForClients(
-  { options: { clock, config, security, isDev }, replica, peers }: ApplicationParts,
-  { keeper, findings }: ClientAgents,
-): Remembered {
-  const ownNodeName = (): string => {
-    const { core, self } = replica.status();
-    return serverNodeNames(core.membership.members).get(self) ?? config.raft.nodeName;
-  };
-  const exposure = new BackupExposure(replica.fsm.acl);
-  return {
-    machines: keeper,
-    security: async () => {
-      const own = await security();
-      const outgrown = isDev ? [] : bootstrapFindings(config.raft, replica.status().core.membership);
-      const exposed = config.acl.isEnabled ? await backupFindings(exposure, clock.wall()) : [];
-      return { ...own, findings: [...own.findings, ...findings(), ...outgrown, ...exposed] };
-    },
-    pagingSnapshots: new PagingSnapshots(clock),
-    confirmErasure: confirmErasures(replica, peers),
-    events: new ReceivedEvents(replica, ownNodeName),
-    ownNodeName,
-  };
-}
-
-function serverContext(
-  { options, replica, history, identity, peers, tracing }: ApplicationParts,
-  { registry, sessions, leases, autopilot, size, hasFullDisk, unrunChecks, refuseCheck, refuseDefinition }: Keepers,
-  lasting: Lasting,
-): ServerContext {
-  const { config, clock, logger, files, recentLines } = options;
-  return {
-    role: "server",
-    ...lasting,
-    replica,
-    ...(history === undefined ? {} : { history }),
-    registry,
-    sessions,
-    leases,
-    autopilot,
-    size,
-    unrunChecks,
-    certificateEnds: () => certificateEnds(files),
-    refuseDefinition,
-    services: { ...config.services, refuseCheck },
-    access: config.acl,
-    aclReset: aclResetFile(config.dataDir),
-    ...(peers === undefined
-      ? {}
-      : { invite: peers.invite.bind(peers), forwarder: forwarderOf(peers, options, replica) }),
-    reload: options.reloadSettings,
-    isReloadRejected: options.isReloadRejected,
-    metrics: files.metrics,
-    kvCounters: bindKvCounters(files.metrics),
-    logger,
-    ...(tracing === undefined ? {} : { tracing }),
-    clock,
-    limits: config.limits,
-    health: config.health,
-    retention: config.history,
-    hasFullDisk,
-    peerAddress: () => config.raft.advertiseAddress,
-    createSpool: () => createSpool(options),
-    debug: { settings: redact(config), recentLines, collect: collectEverywhere },
-    version: VERSION,
-    hasEtcdPort: config.etcd.port !== 0,
-    dnsPort: config.dns.port.value,
-    dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
-    zoneKey: config.dns.preferMeta === "" ? undefined : config.dns.preferMeta,
-    random: Math.random,
-    clusterId: identity.clusterId,
-    datacenter: config.datacenter.value,
-    epoch: identity.epoch,
-  };
-}
-
-function forwarderOf({ forwarding }: Peers, { config, logger }: NodeStart, replica: Replica): Forwarder {
-  return {
-    toLeader: forwarding.forward.bind(forwarding),
-    toServer: forwarding.ask.bind(forwarding),
-    forwardsWrites: shouldForwardWrites({ config, logger, status: replica.status.bind(replica) }),
   };
 }
 
