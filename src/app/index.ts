@@ -236,7 +236,7 @@ export {
 } from "./datacenters/remote-instances.ts";
 export { checksWithoutNode, visibleInstance } from "./visible-instance.ts";
 export { RateLimit } from "./rate-limit.ts";
-export { diskFault, notReady } from "./readiness.ts";
+export { diskFault, notReady, notServing } from "./readiness.ts";
 export {
   addressOf,
   FROM_CLIENT,

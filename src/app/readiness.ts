@@ -4,6 +4,7 @@ import type { ServerContext } from "./context.ts";
 import { isInitialTokenDue, whyNoInitialToken } from "./initial-token.ts";
 
 type DiskFacts = Pick<ServerContext, "replica" | "stalls" | "fullDisks">;
+type ServingFacts = DiskFacts & Pick<ServerContext, "health" | "access">;
 
 /** Why this server can store no write at all; undefined: it can. */
 export function diskFault({ replica, stalls, fullDisks }: DiskFacts): string | undefined {
@@ -11,8 +12,15 @@ export function diskFault({ replica, stalls, fullDisks }: DiskFacts): string | u
   return fullDisks.bytesToFree(replica.status().self) > 0 ? "the disk of this server is full" : undefined;
 }
 
-/** Undefined: ready. Else why this node should not get requests. */
-export function notReady(context: DiskFacts & Pick<ServerContext, "health" | "access">): string | undefined {
+/** Undefined: ready. Else why this node should not get requests, or cannot take the place of another server yet. */
+export function notReady(context: ServingFacts & Pick<ServerContext, "awaitsFirstVote">): string | undefined {
+  const reason = notServing(context);
+  if (reason !== undefined) return reason;
+  return context.awaitsFirstVote?.() === true ? "this server has just joined, and is not a voter yet" : undefined;
+}
+
+/** Why this node should not get requests; undefined: it can serve them. */
+export function notServing(context: ServingFacts): string | undefined {
   const { condition, core, leaderCommit } = context.replica.status();
   if (condition.kind === "untrusted" || condition.kind === "halted") return condition.reason;
   if (condition.kind !== "running") return "this node is not running";

@@ -1,5 +1,7 @@
 export { callAbsentServers } from "./absent-servers.ts";
 export { Autopilot, type AutopilotView } from "./autopilot/autopilot.ts";
+export { VOTERS_MIN } from "./autopilot/redundancy-zones.ts";
+export { VoteWait, type VoteFacts } from "./autopilot/vote-wait.ts";
 export { expectedVoters, presentSize, reducedSize, type ClusterSize } from "./autopilot/cluster-size.ts";
 export { assessHealth, type ClusterHealth, type ServerState, type ServerStats } from "./autopilot/server-health.ts";
 export type { AutopilotSettings } from "./autopilot/settings.ts";

@@ -5,7 +5,7 @@ export const AUTOPILOT = {
   cleanupDeadServers: flag({
     key: "autopilot.cleanup_dead_servers",
     default: "true",
-    help: "remove dead voters from the cluster",
+    help: "demote failed voters and remove dead servers, as far as autopilot.min_quorum allows",
   }),
   lastContactThresholdMs: duration({
     key: "autopilot.last_contact_threshold",
@@ -21,7 +21,7 @@ export const AUTOPILOT = {
   minQuorum: integer({
     key: "autopilot.min_quorum",
     default: "0",
-    help: "minimum number of voters and standbys to keep when removing dead servers; does not limit demotions",
+    help: "minimum number of voters and standbys to keep when servers fail; 0 keeps raft.bootstrap_expect voters, and at least three",
   }),
   deadServerAfterMs: duration({
     key: "autopilot.dead_server_after",

@@ -128,6 +128,14 @@ export class Cluster {
     for (const host of hosts) host.install(`${directory}/${host.isServer ? "server" : "client"}.yaml`);
   }
 
+  /** Starts a server with the present file, and without data. */
+  startEmpty(host: Host): void {
+    host.emptyDisk();
+    host.executable = this.cli;
+    this.push([host]);
+    host.start();
+  }
+
   /** Makes a new directory of files from the present one, which stays for the operator to mistake. */
   editFiles(what: string, edit: (text: string) => string): void {
     const [from, to] = [this.files[0], this.nextDirectory()];

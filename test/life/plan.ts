@@ -51,6 +51,7 @@ const DRAWS = {
       const hosts = some(random, model.servers, 2);
       model.servers = model.servers.filter((name) => !hosts.includes(name));
       model.exposed = undefined;
+      if (model.servers.length === 3 && random.chance(0.3)) return { hosts, slip: "unattended" as const };
       const slips = ["repeated", "no-address"] as const;
       return { hosts, isFirstDead: random.chance(0.3), slip: maybe(random, 0.5, random.pick(slips)) };
     },
@@ -59,9 +60,11 @@ const DRAWS = {
     weight: ({ servers, exposed }: Model) => (exposed === undefined ? (servers.length > 1 ? 4 : 0) : 30),
     draw: (random: Prng, model: Model) => {
       const host = model.exposed ?? random.pick(model.servers);
-      const by = model.exposed === undefined && random.chance(0.25) ? unused(model)[0] : host;
+      const by = model.exposed === undefined && random.chance(0.5) ? unused(model)[0] : host;
       model.exposed = undefined;
       model.servers = model.servers.map((name) => (name === host ? by : name));
+      if (by !== host && model.release !== "old" && random.chance(0.5))
+        return { host, by, slip: "unattended" as const, startsFirst: random.chance(0.5) };
       return { host, by, slip: maybe(random, 0.2, "repeated" as const) };
     },
   },

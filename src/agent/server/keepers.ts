@@ -183,7 +183,7 @@ function keepAutopilot(
     clock,
     replica,
     bootstrapExpect: config.raft.bootstrapExpect,
-    hasRedundancyZones: () => settings().hasRedundancyZones,
+    settings,
     isHealthy: (id) => autopilot.health().servers.get(id)?.isHealthy === true,
   });
   const autopilot = new Autopilot({
@@ -195,6 +195,7 @@ function keepAutopilot(
     areLinked: links.areLinked.bind(links),
     clusterAgeMs: () => replica.fsm.appliedTime,
     expectedVoters: () => size.expectedVoters(),
+    bootstrapExpect: config.raft.bootstrapExpect,
     change: replica.change.bind(replica),
     transfer: replica.transfer.bind(replica),
     hold: node.holdPromotions.bind(node),

@@ -17,6 +17,7 @@ import { backupFindings } from "./backup-findings.ts";
 import { bootstrapFindings } from "./bootstrap-findings.ts";
 import type { ClientAgents } from "./client-agents/accept.ts";
 import { confirmErasures } from "./confirm-erasure.ts";
+import type { FirstVote } from "./first-vote.ts";
 import { shouldForwardWrites } from "./follower-writes.ts";
 import type { Keepers } from "./keepers.ts";
 import type { RunningDatacenters } from "./linked-datacenters.ts";
@@ -43,6 +44,8 @@ export interface Monitors {
   readonly machines: ClientAgents;
   readonly links: ServerLinks;
   readonly datacenters: RunningDatacenters;
+  /** Undefined: this server has been ready before, or has created its cluster. */
+  readonly firstVote: FirstVote | undefined;
 }
 
 /** The parts that survive a reload of the configuration. */
@@ -65,11 +68,12 @@ type LastingParts = Pick<
   | "fullDisks"
   | "links"
   | "backup"
+  | "awaitsFirstVote"
 >;
 
 export function lastingParts(
   parts: ApplicationParts,
-  { clocks, stalls, problems, machines, links, datacenters }: Monitors,
+  { clocks, stalls, problems, machines, links, datacenters, firstVote }: Monitors,
   { insight, backup, stopNode }: Pick<ServerContext, "insight" | "backup" | "stopNode">,
 ): LastingParts {
   const { options, replica, peers, fullDisks } = parts;
@@ -80,6 +84,7 @@ export function lastingParts(
   };
   return {
     machines: machines.keeper,
+    awaitsFirstVote: firstVote?.isAwaited,
     security: serverSecurity(parts, machines),
     pagingSnapshots: new PagingSnapshots(clock),
     confirmErasure: confirmErasures(replica, peers),

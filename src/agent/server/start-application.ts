@@ -17,6 +17,7 @@ import { composeHttp } from "./compose-app.ts";
 import { startContinuousBackup } from "./continuous-backup.ts";
 import { markDirectory } from "./directory-marks.ts";
 import { logEventLoopStalls } from "./event-loop-stall.ts";
+import { awaitFirstVote } from "./first-vote.ts";
 import { reclaimDiskSpace } from "./full-disk.ts";
 import { startKeepers } from "./keepers.ts";
 import { keepKnownPeers } from "./known-peers.ts";
@@ -78,7 +79,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const directory = recordInDataDirectory(parts);
   logNode(node, logger, { halted: halt.emit, untrusted: untrusted.emit, comesBack: () => directory.returns.isThere });
   const monitors = startMonitors(parts, clocks, stops, () => context);
-  const { machines, links, stalls } = monitors;
+  const { machines, links, stalls, firstVote } = monitors;
 
   const keepers = startKeepers(options, { node, replica, metrics, fullDisks, stalls, clocks, links });
   const { hasFullDisk } = keepers;
@@ -127,7 +128,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
       await Promise.all([backup?.stop(deadline), directory.storeShown()]);
       await new Promise<void>((resolve) => node.stop(deadline, resolve));
       const settled = [directory.returns, ...directory.records].map(async (file) => file.settle());
-      await Promise.all([history?.close(deadline), audit?.close(), ...settled]);
+      await Promise.all([history?.close(deadline), audit?.close(), firstVote?.settle(), ...settled]);
       await parts.tracing?.stop(TRACING_STOP_MS);
     },
     onHalt: halt.listen,
@@ -153,7 +154,9 @@ function startMonitors(
   const datacenters = startDatacenters(options, replica);
   stops.push(datacenters.stop);
   stops.push(...startBackgroundTasks(parts, clocks));
-  return { clocks, stalls, problems, machines, links, datacenters };
+  const firstVote = awaitFirstVote(options, node, context);
+  stops.push(firstVote?.stop);
+  return { clocks, stalls, problems, machines, links, datacenters, firstVote };
 }
 
 function startBackgroundTasks(parts: ApplicationParts, clocks: ServerClocks): Stops {

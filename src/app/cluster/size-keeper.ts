@@ -1,5 +1,12 @@
 import { isObject, pause, type Clock, type MemberKey } from "../../base/index.ts";
-import { expectedVoters, presentSize, reducedSize, type ClusterSize } from "../../cluster/index.ts";
+import {
+  expectedVoters,
+  presentSize,
+  reducedSize,
+  VOTERS_MIN,
+  type AutopilotSettings,
+  type ClusterSize,
+} from "../../cluster/index.ts";
 import { CLUSTER_SIZE, commandSince, LAST_RESTORE, type Command } from "../../fsm/index.ts";
 import { LeaderLoop, type Replica } from "../../replica/index.ts";
 
@@ -7,7 +14,7 @@ export interface SizeKeeperOptions {
   readonly clock: Clock;
   readonly replica: Pick<Replica, "fsm" | "status" | "freshness" | "leadingTerm" | "clusterVersion" | "write">;
   readonly bootstrapExpect: number;
-  readonly hasRedundancyZones: () => boolean;
+  readonly settings: () => Pick<AutopilotSettings, "hasRedundancyZones" | "deadServerAfterMs">;
   /** Asked only on the leader. */
   readonly isHealthy: (id: string) => boolean;
 }
@@ -24,13 +31,15 @@ export class SizeKeeper {
   #known: ClusterSize | undefined;
   /** Reductions that are not stored yet. A write of the loop would undo them. */
   #reductionCount = 0;
+  /** When this server first saw each present voter vote. */
+  #votingSince = new Map<MemberKey, number>();
 
   constructor(options: SizeKeeperOptions) {
     this.#options = options;
     const { clock, replica } = options;
     this.leading = new LeaderLoop(
       { clock, leadingTerm: () => replica.leadingTerm(), everyMs: POLL_MS },
-      { always: () => void this.#stored(), poll: async () => this.#poll() },
+      { always: () => this.#observe(), poll: async () => this.#poll() },
     );
   }
 
@@ -49,12 +58,18 @@ export class SizeKeeper {
   ): Promise<boolean> {
     const { replica, bootstrapExpect } = this.#options;
     const { membership, isForming } = replica.status().core;
-    const step = { votersLeft: membership.voters.length - 1, wasReachable: member.isReachable, bootstrapExpect };
+    const { voters, learners, members } = membership;
+    // Autopilot may have demoted a dead voter already. Its removal must lower the size all the same.
+    const mayBeDemoted = !member.isReachable && !voters.includes(member.key) && voters.length >= VOTERS_MIN;
+    const counted = mayBeDemoted
+      ? [...voters, ...learners.filter((key) => members.get(key)?.nonVoter === false)]
+      : voters;
+    const step = { votersLeft: counted.length - 1, wasReachable: member.isReachable, bootstrapExpect };
     const size = reducedSize(this.#size(), step);
     this.#reductionCount += 1;
     try {
       await change();
-      if (isForming || !membership.voters.includes(member.key)) return true;
+      if (isForming || !counted.includes(member.key)) return true;
       return await this.#store(size);
     } finally {
       this.#reductionCount -= 1;
@@ -73,6 +88,14 @@ export class SizeKeeper {
       if ((await replica.write(this.#command(size), { forwards: true })).kind === "done") return true;
     }
     return false;
+  }
+
+  /** Followers do this too, so that a change of leader loses nothing. */
+  #observe(): void {
+    const { replica, clock } = this.#options;
+    const { voters } = replica.status().core.committedMembership;
+    this.#votingSince = new Map(voters.map((key) => [key, this.#votingSince.get(key) ?? clock.now()]));
+    this.#stored();
   }
 
   async #poll(): Promise<void> {
@@ -94,7 +117,8 @@ export class SizeKeeper {
   }
 
   #size(isHealthy: (id: string) => boolean = () => false): ClusterSize {
-    const { replica, hasRedundancyZones } = this.#options;
+    const { replica, clock, settings } = this.#options;
+    const now = clock.now();
     const { members, voters } = replica.status().core.committedMembership;
     const servers = [...members].map(([key, { id, zone, nonVoter }]) => ({
       id,
@@ -102,8 +126,9 @@ export class SizeKeeper {
       isVoter: voters.includes(key),
       isNonVoter: nonVoter,
       isHealthy: isHealthy(id),
+      votingMs: now - (this.#votingSince.get(key) ?? now),
     }));
-    return presentSize(this.#stored(), { servers, hasRedundancyZones: hasRedundancyZones() });
+    return presentSize(this.#stored(), { ...settings(), servers });
   }
 
   #stored(): ClusterSize | undefined {

@@ -23,6 +23,8 @@ export interface AutopilotOptions {
   readonly clusterAgeMs: () => number;
   /** The number of voters that the cluster should have. */
   readonly expectedVoters: () => number;
+  /** Missing: `raft.bootstrap_expect` is not set. */
+  readonly bootstrapExpect?: number;
   readonly change: (changes: readonly MembershipChange[]) => Promise<MembershipOutcome>;
   readonly transfer: (to: MemberKey) => Promise<MembershipOutcome>;
   /** Until this time, the core promotes no learners by itself. */
@@ -151,6 +153,7 @@ export class Autopilot {
       isYoung: voters < YOUNG_VOTERS || this.#options.clusterAgeMs() < YOUNG_MS,
       isForming: core.isForming,
       votersExpected: core.membership.votersExpected ?? this.#options.expectedVoters(),
+      bootstrapExpect: this.#options.bootstrapExpect ?? 0,
       leaderProblem: this.#mayTransfer(now, ledMs) ? this.#ownProblem(now) : undefined,
     });
     const { action } = this.#plan;

@@ -1,154 +1,252 @@
 import { expect, test } from "bun:test";
+import { seedsOf } from "../../../test/fuzz.ts";
 import { createPrng, type Prng } from "../../base/index.ts";
-import { expectedVoters, presentSize, reducedSize, type ClusterSize } from "./cluster-size.ts";
-import type { PlannedServer } from "./plan-types.ts";
-import { plan } from "./plan.ts";
+import { DEFAULTS, ModelCluster, type Server } from "./testing/model-cluster.ts";
 
-const RELEASES = ["1.0.0", "1.1.0", "1.2.0"];
-const SETTINGS = {
-  cleanupDeadServers: true,
-  lastContactThresholdMs: 500,
-  trailingLogsMax: 1000,
-  minQuorum: 0,
-  deadServerAfterMs: 60_000,
-  stabilizationMs: 10_000,
-  hasUpgradeMigration: true,
-};
-const FIT = {
-  isLeader: false,
-  isNonVoter: false,
-  isHealthy: true,
-  isCaughtUp: true,
-  stableMs: 1e6,
-  silentMs: 0,
-  storeMs: 1,
-  responseMs: 1,
-};
+/** Clusters begin with the second. As text, the third would sort before it. */
+const RELEASES = ["0.8.0", "0.9.0", "0.10.0"];
+const [, SAME, NEWER] = RELEASES;
+const SEEDS = seedsOf(process.env["KONSUL_LONG"] === "1" ? 10_000 : 150);
+const SEEDS_MS_MAX = 3_600_000;
 
-/** Servers whose autopilot runs the plan until nothing is left to do. */
-class Cluster {
-  servers: PlannedServer[] = [];
-  size: ClusterSize | undefined;
-  #count = 0;
-
-  constructor(
-    readonly hasRedundancyZones: boolean,
-    readonly bootstrapExpect: number,
-  ) {}
-
-  get voters() {
-    return this.servers.filter(({ isVoter }) => isVoter);
-  }
-
-  get expected() {
-    return expectedVoters(presentSize(this.size, this), this.bootstrapExpect);
-  }
-
-  add(version: string, zone = "") {
-    this.servers.push({ ...FIT, id: `s${this.#count}`, isVoter: this.#count++ === 0, version, zone });
-  }
-
-  drop({ id }: PlannedServer) {
-    this.servers = this.servers.filter((one) => one.id !== id);
-  }
-
-  kill({ id }: PlannedServer, silentMs: number) {
-    this.servers = this.servers.map((one) => (one.id === id ? { ...one, isHealthy: false, silentMs } : one));
-  }
-
-  /** As an operator does. */
-  remove(voter: PlannedServer) {
-    const step = { votersLeft: this.voters.length - 1, wasReachable: voter.isHealthy };
-    this.size = reducedSize(presentSize(this.size, this), { ...step, bootstrapExpect: this.bootstrapExpect });
-    this.drop(voter);
-  }
-
-  settle(formingUntil = 0) {
-    for (let step = 0; step < 20; step += 1) {
-      const isForming = formingUntil > this.voters.length;
-      if (!isForming) [this.size, formingUntil] = [presentSize(this.size, this), 0];
-      const { action, waiting } = plan({
-        servers: this.servers,
-        settings: { ...SETTINGS, hasRedundancyZones: this.hasRedundancyZones },
-        ledMs: 1e6,
-        isYoung: false,
-        isForming,
-        votersExpected: isForming ? formingUntil : this.expected,
-        leaderProblem: undefined,
-      });
-      if (action?.kind === "remove") this.servers = this.servers.filter(({ id }) => id !== action.id);
-      else if (action?.kind === "voters") {
-        const votes = ({ id, isVoter }) => action.promote.includes(id) || (isVoter && !action.demote.includes(id));
-        this.servers = this.servers.map((one) => ({ ...one, isVoter: votes(one) }));
-      } else return { isForming, waiting };
-    }
-    throw new Error("the plan does not converge");
-  }
-}
-
-function formed(count: number, { zones = [""], bootstrapExpect = count } = {}) {
-  const cluster = new Cluster(zones.length > 1, bootstrapExpect);
-  for (let at = 0; at < count; at += 1) cluster.add("1.1.0", zones[at % zones.length]);
-  expect(cluster.settle(count).isForming).toBe(false);
+function formed(count: number, { zones = [""], bootstrapExpect = count, ageMs = 70_000, ...settings } = {}) {
+  const cluster = new ModelCluster(count, bootstrapExpect, { hasRedundancyZones: zones.length > 1, ...settings });
+  for (let at = 0; at < count; at += 1) cluster.add(SAME, zones[at % zones.length]);
+  cluster.run(ageMs);
+  expect(cluster.founderCount).toBe(0);
   return cluster;
 }
 
-/** Loses a voter in one of the ways that leave no trace, and adds a server of any release. */
-function replaceOne(cluster: Cluster, prng: Prng) {
-  const [lost, count] = [prng.pick(cluster.voters), cluster.voters.length];
-  if (prng.chance(0.5)) cluster.drop(lost);
-  else cluster.kill(lost, 1e6);
-  cluster.settle();
-  expect([cluster.voters.length, cluster.expected]).toEqual([count - 1, count]);
-  cluster.add(prng.pick(RELEASES), lost.zone);
+/** Its settings may be unset, or those of a smaller cluster. */
+function drawCluster(prng: Prng) {
+  const count = prng.pick([3, 3, 3, 4, 5, 5, 6, 7]);
+  return formed(count, {
+    zones: prng.chance(0.2) ? Array.from({ length: count }, (_, at) => `z${at}`) : [""],
+    bootstrapExpect: prng.pick([0, 3, count]),
+    minQuorum: prng.pick([0, 0, 3, count]),
+    ageMs: prng.pick([5000, 70_000, 700_000]),
+  });
 }
 
-test("a replacement of any release restores the voters, and only an operator lowers their number (seed 9)", () => {
-  const prng = createPrng(9);
-  for (let run = 0; run < 500; run += 1) {
-    let count = prng.between(3, 7);
-    const zones = prng.chance(0.3) ? Array.from({ length: count }, (_, at) => `z${at}`) : [""];
-    const cluster = formed(count, { zones, bootstrapExpect: prng.pick([0, count]) });
-    for (let step = 0; step < 8; step += 1) {
-      if (count > 3 && prng.chance(0.2)) {
-        cluster.remove(prng.pick(cluster.voters));
-        count -= 1;
-      } else replaceOne(cluster, prng);
-      expect(cluster.settle().waiting).toEqual([]);
-      expect([run, cluster.voters.length, cluster.expected]).toEqual([run, count, count]);
+function forEachSeed(check: (prng: Prng) => void) {
+  for (const seed of SEEDS) {
+    try {
+      check(createPrng(seed));
+    } catch (cause) {
+      throw new Error(`FUZZ_SEED=${seed}: ${cause.message}`, { cause });
     }
   }
-});
+}
 
-test("a cluster forms whatever the zones and releases, and misses no voter afterwards (seed 10)", () => {
-  const prng = createPrng(10);
-  for (let run = 0; run < 500; run += 1) {
+const idsOf = (servers: readonly Server[]) => servers.map(({ id }) => id);
+const stop = (server: Server) => void (server.isRunning = false);
+const restart = (server: Server) => void (server.isRunning = true);
+
+/** What automation can do: it starts and stops servers, and waits for the probe. */
+function automationOf(cluster: ModelCluster, prng: Prng) {
+  const release = prng.pick(RELEASES);
+  const pause = () => cluster.run(prng.pick([0, 0, prng.between(0, 30_000), 120_000]));
+  const startFor = (...old: Server[]) => {
+    pause();
+    if (prng.chance(0.3)) cluster.electionAt = cluster.now + prng.between(0, 20_000);
+    const started = old.map(({ zone }) => cluster.add(release, zone));
+    for (const server of started) cluster.untilReady(server);
+    cluster.electionAt = Infinity;
+    pause();
+    return started;
+  };
+  const old = cluster.voters.map((server) => ({ server, rank: prng.float() })).toSorted((a, b) => a.rank - b.rank);
+  return { cluster, startFor, old: old.map(({ server }) => server) };
+}
+
+const HABITS: Record<string, (automation: ReturnType<typeof automationOf>) => void> = {
+  "stop a server, then start its successor": ({ old, startFor }) => {
+    for (const server of old) {
+      stop(server);
+      startFor(server);
+    }
+  },
+  "start a successor, then stop its server": ({ old, startFor }) => {
+    for (const server of old) {
+      startFor(server);
+      stop(server);
+    }
+  },
+  "wipe each server in place": ({ cluster, old, startFor }) => {
+    for (const server of old) {
+      cluster.drop(server);
+      startFor(server);
+    }
+  },
+  "start all successors, then stop the servers 30 s apart": ({ cluster, old, startFor }) => {
+    startFor(...old);
+    for (const server of old) {
+      stop(server);
+      cluster.run(30_000);
+    }
+  },
+  "a successor crashes too": ({ old: [server], startFor }) => {
+    stop(server);
+    startFor(server).forEach(stop);
+    startFor(server);
+  },
+  "a replaced server returns for a minute": ({ cluster, old: [server], startFor }) => {
+    stop(server);
+    startFor(server);
+    restart(server);
+    cluster.run(60_000);
+    stop(server);
+  },
+  "restart each server slowly": ({ cluster, old }) => {
+    for (const server of old) {
+      stop(server);
+      cluster.run(20_000);
+      restart(server);
+    }
+  },
+};
+
+test(
+  "under the habits of automation, the quorum holds, and the cluster ends with as many voters as before",
+  () => {
+    forEachSeed((prng) => {
+      const cluster = drawCluster(prng);
+      const count = cluster.voters.length;
+      const habits = [1, 2].map(() => prng.pick(Object.keys(HABITS)));
+      for (const habit of habits) {
+        HABITS[habit](automationOf(cluster, prng));
+        cluster.run(30_000);
+        const running = cluster.servers.filter(({ isRunning }) => isRunning);
+        expect([habit, idsOf(cluster.voters), cluster.expected]).toEqual([habit, idsOf(running), count]);
+        // Until cleanup, the replaced servers would count as standbys of their zones.
+        if (cluster.settings.hasRedundancyZones) cluster.settle();
+      }
+      cluster.settle();
+      expect([habits, cluster.servers.length, cluster.voters.length, cluster.expected]).toEqual([
+        habits,
+        count,
+        count,
+        count,
+      ]);
+    });
+  },
+  SEEDS_MS_MAX,
+);
+
+test(
+  "a replacement of any release restores the voters, and only an operator lowers their number",
+  () => {
+    forEachSeed((prng) => {
+      const cluster = drawCluster(prng);
+      // It would keep dead standbys after an operator has made the cluster smaller.
+      cluster.settings.minQuorum = 0;
+      let count = cluster.voters.length;
+      for (let step = 0; step < 4; step += 1) {
+        const lost = prng.pick(cluster.voters);
+        if (count > 3 && prng.chance(0.2)) {
+          cluster.remove(lost);
+          count -= 1;
+        } else {
+          if (prng.chance(0.5)) cluster.drop(lost);
+          else stop(lost);
+          cluster.settle();
+          expect(cluster.expected).toBe(count);
+          cluster.add(prng.pick(RELEASES), lost.zone);
+        }
+        cluster.settle();
+        const running = cluster.servers.filter(({ isRunning }) => isRunning);
+        expect([idsOf(cluster.voters), running.length, cluster.expected]).toEqual([idsOf(running), count, count]);
+      }
+    });
+  },
+  SEEDS_MS_MAX,
+);
+
+test("a cluster forms whatever the zones and releases, and misses no voter afterwards", () => {
+  forEachSeed((prng) => {
     const count = prng.between(2, 7);
-    const cluster = new Cluster(prng.chance(0.5), count);
+    const cluster = new ModelCluster(count, count, { hasRedundancyZones: prng.chance(0.5) });
     for (let at = 1; at <= count; at += 1) {
       cluster.add(prng.pick(RELEASES), prng.pick(["", "a", "b", "c"]));
-      expect([run, cluster.settle(count).isForming]).toEqual([run, at < count]);
-      if (at < count) expect([run, cluster.voters.length]).toEqual([run, 1]);
+      cluster.run(5000);
+      expect(cluster.founderCount > 0).toBe(at < count);
+      if (at < count) expect(cluster.voters).toHaveLength(1);
     }
-    expect([run, cluster.expected]).toEqual([run, cluster.voters.length]);
-  }
+    expect(cluster.expected).toBe(cluster.voters.length);
+  });
 });
 
-test("a server that votes before the dead one is removed does not raise the size", () => {
-  const cluster = formed(3);
-  cluster.kill(cluster.voters[2], 1000);
-  cluster.add("1.1.0");
+test.each([
+  [3, {}, 3, 3],
+  [3, { bootstrapExpect: 0 }, 3, 3],
+  [3, { minQuorum: 1 }, 3, 2],
+  [3, { minQuorum: 2 }, 3, 2],
+  [5, {}, 5, 5],
+  [5, { bootstrapExpect: 3, minQuorum: 5 }, 5, 5],
+  [5, { bootstrapExpect: 3 }, 3, 3],
+  [5, { minQuorum: 4 }, 4, 4],
+  [5, { minQuorum: 3, cleanupDeadServers: false }, 5, 5],
+])(
+  "of %d servers with %j, a minority stops: %d keep their vote, and %d stay members",
+  (count, settings, voters, members) => {
+    const cluster = formed(count, settings);
+    const away = cluster.voters.slice((count + 1) / 2);
+    away.forEach(stop);
+    cluster.run(DEFAULTS.stabilizationMs);
+    expect(cluster.voters).toHaveLength(count);
+    cluster.run(30_000);
+    expect(cluster.voters).toHaveLength(voters);
+    cluster.settle();
+    away.forEach(restart);
+    expect([cluster.servers.length, cluster.voters.length, cluster.expected]).toEqual([members, members, count]);
+  },
+);
+
+test("a single server removes its dead learner", () => {
+  const cluster = formed(1);
+  stop(cluster.add(SAME));
   cluster.settle();
-  expect(cluster.voters).toHaveLength(4);
-  cluster.kill(cluster.voters[2], 1e6);
+  expect(idsOf(cluster.servers)).toEqual(["s0"]);
+});
+
+test("a successor takes the vote of the dead server, not that of one that has just restarted", () => {
+  const cluster = formed(5);
+  stop(cluster.voters[4]);
+  cluster.run(60_000);
+  const successor = cluster.add(SAME);
+  cluster.run(8000);
+  stop(cluster.voters[3]);
+  cluster.untilReady(successor);
+  expect(idsOf(cluster.voters)).toEqual(["s0", "s1", "s2", "s3", "s5"]);
+});
+
+test("growth raises the size at once up to three voters, and beyond them after dead_server_after", () => {
+  const cluster = formed(1);
+  for (const expected of [2, 3, 3, 3]) {
+    cluster.untilReady(cluster.add(SAME));
+    expect([cluster.voters.length, cluster.expected]).toEqual([cluster.servers.length, expected]);
+  }
   cluster.settle();
-  expect([cluster.voters.length, cluster.expected]).toEqual([3, 3]);
+  expect(cluster.expected).toBe(5);
+});
+
+test.each([
+  [0, 10_000],
+  [10_000, 20_000],
+  [3_600_000, 30_000],
+])("with a stabilization time of %d ms, a standby is ready after %d ms", (stabilizationMs, waitMs) => {
+  const cluster = formed(3, { stabilizationMs });
+  const standby = cluster.add(NEWER);
+  cluster.run(waitMs);
+  expect(standby.isReady).toBe(false);
+  cluster.run(1);
+  expect(standby).toMatchObject({ isReady: true, isVoter: false });
 });
 
 test("after the removal of an unreachable voter, bootstrap_expect still holds", () => {
   for (const bootstrapExpect of [0, 3]) {
     const cluster = formed(3, { bootstrapExpect });
-    cluster.kill(cluster.voters[2], 1000);
+    stop(cluster.voters[2]);
     cluster.remove(cluster.voters[2]);
     expect(cluster.expected).toBe(Math.max(2, bootstrapExpect));
   }
@@ -164,11 +262,12 @@ test("six servers in three zones expect three voters, also after the standbys ar
 test("after a migration, one old server takes the place of a lost voter, and the others stay learners", () => {
   const cluster = formed(3);
   for (let at = 0; at < 3; at += 1) {
-    expect(cluster.voters.map(({ id }) => id)).toEqual(["s0", "s1", "s2"]);
-    cluster.add("1.2.0");
+    expect(idsOf(cluster.voters)).toEqual(["s0", "s1", "s2"]);
+    cluster.add(NEWER);
     cluster.settle();
   }
   cluster.drop(cluster.voters[2]);
-  expect(cluster.settle().waiting).toHaveLength(2);
-  expect(cluster.voters.map(({ id }) => id)).toEqual(["s0", "s3", "s4"]);
+  cluster.settle();
+  expect(cluster.waiting).toHaveLength(2);
+  expect(idsOf(cluster.voters)).toEqual(["s0", "s3", "s4"]);
 });

@@ -1,5 +1,5 @@
-import type { PlannedServer } from "./plan-types.ts";
-import { voterCountByZone } from "./redundancy-zones.ts";
+import type { PlanInput, PlannedServer } from "./plan-types.ts";
+import { voterCountByZone, VOTERS_MIN } from "./redundancy-zones.ts";
 
 /** What a cluster remembers of its size. The membership cannot tell: a lost voter leaves no trace in it. */
 export interface ClusterSize {
@@ -9,8 +9,14 @@ export interface ClusterSize {
   readonly chosen?: number;
 }
 
+interface CountedServer extends Pick<PlannedServer, "id" | "isVoter" | "isNonVoter" | "isHealthy" | "zone"> {
+  /** For how long it has been a voter. */
+  readonly votingMs: number;
+}
+
 export interface SizeFacts {
-  readonly servers: readonly Pick<PlannedServer, "id" | "isVoter" | "isNonVoter" | "isHealthy" | "zone">[];
+  readonly servers: readonly CountedServer[];
+  readonly deadServerAfterMs: number;
   readonly hasRedundancyZones: boolean;
 }
 
@@ -20,12 +26,24 @@ export function expectedVoters({ voters, chosen = Infinity }: ClusterSize, boots
 }
 
 /**
- * The size with the present servers. Only healthy voters raise it: a new server often votes before the dead one that it
- * replaces is removed.
+ * The floor: autopilot takes the vote of a failed server only above this number of voters. It is not the expected
+ * number, because no old server could then be dropped after old and new ones have run side by side for long.
  */
-export function presentSize(known: ClusterSize | undefined, { servers, hasRedundancyZones }: SizeFacts): ClusterSize {
+export function voterFloor({ settings: { minQuorum }, bootstrapExpect, votersExpected }: PlanInput): number {
+  const configured = minQuorum > 0 ? minQuorum : bootstrapExpect;
+  return Math.max(VOTERS_MIN, Math.min(configured, votersExpected));
+}
+
+/**
+ * The size with the present servers. Only healthy voters raise it, and above three only those that have voted for
+ * `dead_server_after`: a new server often votes for a while beside the one that it replaces.
+ */
+export function presentSize(known: ClusterSize | undefined, facts: SizeFacts): ClusterSize {
+  const { servers, hasRedundancyZones, deadServerAfterMs } = facts;
   const present = servers.filter(({ isVoter }) => isVoter);
-  const voters = Math.max(known?.voters ?? present.length, present.filter(({ isHealthy }) => isHealthy).length);
+  const healthy = present.filter(({ isHealthy }) => isHealthy);
+  const lasting = healthy.filter(({ votingMs }) => votingMs >= deadServerAfterMs);
+  const voters = Math.max(known?.voters ?? present.length, lasting.length, Math.min(healthy.length, VOTERS_MIN));
   const candidates = servers.filter(({ isVoter, isNonVoter }) => isVoter || !isNonVoter);
   const byZone = hasRedundancyZones ? voterCountByZone(candidates) : Infinity;
   // Only standbys show that autopilot chose the smaller size. A zone that was lost does not.

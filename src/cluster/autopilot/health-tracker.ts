@@ -111,6 +111,7 @@ export class HealthTracker {
         isLeader: key === self,
         isNonVoter: member.nonVoter,
         isHealthy: server.isHealthy,
+        isDisconnected: peer?.isConnected === false,
         isCaughtUp: peer?.isCaughtUp ?? key === self,
         stableMs: now - server.stableSince,
         silentMs: this.#silentMs(key, server.stats.lastContactMs),

@@ -8,6 +8,8 @@ export interface PlannedServer {
   /** A read replica, or demoted by an operator: never promoted. */
   readonly isNonVoter: boolean;
   readonly isHealthy: boolean;
+  /** The leader has no connection to it. A server that has just stopped is still healthy for a moment. */
+  readonly isDisconnected: boolean;
   /** A learner that keeps up with the log. */
   readonly isCaughtUp: boolean;
   /** The time since its health last changed. */
@@ -39,6 +41,8 @@ export interface PlanInput {
   readonly isForming: boolean;
   /** Below this number of voters, a server is promoted whatever its release and zone. */
   readonly votersExpected: number;
+  /** The leader's `raft.bootstrap_expect`; 0: it is not set. */
+  readonly bootstrapExpect: number;
   /** Why the leader should transfer leadership; undefined: it is healthy. */
   readonly leaderProblem: LeaderProblem | undefined;
 }

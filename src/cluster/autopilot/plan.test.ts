@@ -49,6 +49,7 @@ function planOf(servers: readonly PlannedServer[], more: Partial<PlanInput> = {}
     isYoung: false,
     isForming: false,
     votersExpected: 0,
+    bootstrapExpect: 0,
     leaderProblem: undefined,
     ...more,
   });
@@ -104,7 +105,9 @@ describe("plan(): promotion", () => {
 
 describe("plan(): dead servers", () => {
   test("are removed after the timeout, not by a newer leader, and never below the minimum", () => {
-    const servers = [leader("a"), server("b"), server("c"), dead("d")];
+    const living = [leader("a"), server("b"), server("c")];
+    expect(planOf([...living, dead("d")]).action).toMatchObject({ kind: "voters", demote: ["d"] });
+    const servers = [...living, dead("d", { isVoter: false })];
     expect(planOf(servers).action).toMatchObject({ kind: "remove", id: "d" });
     expect(planOf(servers, { ledMs: 59_000 }).action).toBeUndefined();
     expect(planOf(servers, { settings: { ...SETTINGS, minQuorum: 4 } }).action).toBeUndefined();

@@ -1,3 +1,4 @@
+import { voterFloor } from "./cluster-size.ts";
 import { nextDeadServer } from "./dead-servers.ts";
 import type { Action, Plan, PlanInput } from "./plan-types.ts";
 import { planVoters } from "./voters.ts";
@@ -19,7 +20,8 @@ function transferLeadership({ leaderProblem, servers }: PlanInput): Action | und
   return target === undefined ? undefined : { kind: "transfer", to: target.id, reason };
 }
 
-function cleanUp({ servers, settings, ledMs }: PlanInput): Action | undefined {
+function cleanUp(input: PlanInput): Action | undefined {
+  const { servers, settings, ledMs } = input;
   const { cleanupDeadServers, deadServerAfterMs, stabilizationMs, minQuorum } = settings;
   // A newer leader has had no time to hear from every server.
   if (!cleanupDeadServers || ledMs < Math.max(stabilizationMs, deadServerAfterMs)) return undefined;
@@ -29,6 +31,7 @@ function cleanUp({ servers, settings, ledMs }: PlanInput): Action | undefined {
     mayVote: isVoter || !isNonVoter,
     isDead: silentMs >= deadServerAfterMs,
   }));
-  const id = nextDeadServer(seen, minQuorum);
+  // An explicit minimum holds as it is, also below three.
+  const id = nextDeadServer(seen, minQuorum, minQuorum > 0 ? minQuorum : voterFloor(input));
   return id === undefined ? undefined : { kind: "remove", id, reason: "it was unreachable for too long" };
 }

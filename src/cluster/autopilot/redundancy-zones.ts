@@ -3,7 +3,7 @@ import type { PlannedServer, ServerPredicates } from "./plan-types.ts";
 type Placed = Pick<PlannedServer, "id" | "zone">;
 
 /** The minimum number of voters, even with fewer zones: two voters tolerate no failure. */
-const VOTERS_MIN = 3;
+export const VOTERS_MIN = 3;
 
 /**
  * Chooses the best server of each zone as voter. If a zone has no fit server, another zone provides a second voter, so

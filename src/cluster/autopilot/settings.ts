@@ -3,7 +3,7 @@ export interface AutopilotSettings {
   readonly cleanupDeadServers: boolean;
   readonly lastContactThresholdMs: number;
   readonly trailingLogsMax: number;
-  /** Dead servers are removed only if this many voters are left. It limits removals only, not the number of voters. */
+  /** Failed servers are demoted or removed only if this many voters are left. 0: `voterFloor` chooses the number. */
   readonly minQuorum: number;
   /** A server counts as dead after it was unreachable for this long. */
   readonly deadServerAfterMs: number;

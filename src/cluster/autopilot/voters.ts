@@ -1,3 +1,4 @@
+import { voterFloor } from "./cluster-size.ts";
 import type { Action, Plan, PlanInput, PlannedServer, ServerPredicates } from "./plan-types.ts";
 import { filledUp, votersByZone } from "./redundancy-zones.ts";
 import { planMigration } from "./upgrade-migration.ts";
@@ -33,13 +34,39 @@ export function planVoters(input: PlanInput): Plan {
   const migration = planMigration(input, predicates);
   const free = migration.held.length === 0 ? predicates : exceptFor(predicates, migration.held);
   const chosen = migration.wanted ?? wantedVoters(servers, settings.hasRedundancyZones, free);
-  const wanted = filledUp(chosen, ready, votersExpected);
+  const filled = filledUp(chosen, ready, votersExpected);
+  const wanted = settings.cleanupDeadServers ? withoutFailed(filled, input, predicates) : filled;
   // While a voter is missing, no release is a reason to wait.
   const held = migration.held.filter(
     ({ id }) => wanted.length >= votersExpected && !wanted.some((one) => one.id === id),
   );
-  const reason = wanted === chosen ? (migration.reason ?? reasonOf(settings.hasRedundancyZones)) : "a voter is missing";
+  let reason = migration.reason ?? reasonOf(settings.hasRedundancyZones);
+  if (filled !== chosen) reason = "a voter is missing";
+  if (filled.some((server) => !wanted.includes(server))) reason = "a voter has failed";
   return { action: changeTo(wanted, input, reason), waiting: [...held, ...unready(servers, held, wanted, neededMs)] };
+}
+
+/**
+ * A failed voter raises the quorum, and adds nothing to it. So a ready learner of any release takes its place, and it
+ * stays only if the floor needs it. A change that promotes does not wait to see whether the failure lasts, because
+ * the new server then becomes ready, and automation stops the next one.
+ */
+function withoutFailed(
+  voters: readonly PlannedServer[],
+  input: PlanInput,
+  { isReady, isFailed }: ServerPredicates,
+): readonly PlannedServer[] {
+  const isPromoting = voters.some(({ isVoter }) => !isVoter);
+  const isLost = (server: PlannedServer): boolean =>
+    isPromoting ? !server.isHealthy || server.isDisconnected : isFailed(server);
+  const lost = voters.filter((server) => server.isVoter && !server.isLeader && isLost(server));
+  if (lost.length === 0) return voters;
+  const floor = voterFloor(input);
+  const others = voters.filter((server) => !lost.includes(server));
+  const living = filledUp(others, input.servers.filter(isReady), Math.max(floor, input.votersExpected));
+  // The server that was heard last is the likeliest to return.
+  const kept = lost.toSorted((a, b) => a.silentMs - b.silentMs).slice(0, Math.max(0, floor - living.length));
+  return [...living, ...kept];
 }
 
 function isCandidate({ isVoter, isNonVoter }: PlannedServer): boolean {

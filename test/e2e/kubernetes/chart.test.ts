@@ -263,6 +263,18 @@ scenario("volumes: the loss of one and of all, and a reinstall over them", async
   await release.expectRegistered();
 });
 
+scenario("replacement: each server loses its pod and volume as soon as the last one is ready", async (release) => {
+  await release.install({ ...WITHOUT_AGENTS, readinessDelaySeconds: 0 });
+  // A younger cluster promotes at once.
+  await Bun.sleep(60_000);
+  for (const pod of ["konsul-2", "konsul-1", "konsul-0"])
+    await release.sh(`kubectl delete pvc data-${pod} --wait=false; kubectl delete pod ${pod}
+      kubectl wait --for=create pod/${pod} --timeout=5m; kubectl wait --for=condition=Ready pod/${pod} --timeout=5m`);
+  await release.konsul("cluster wait --voters 3");
+  await release.konsul("cluster wait");
+  await release.expectNoLostWrite();
+});
+
 scenario("recovery: the runbook restores the quorum from one volume, in a strict namespace", async (release) => {
   await release.restrict();
   await release.install(WITHOUT_AGENTS);

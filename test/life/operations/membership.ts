@@ -1,14 +1,13 @@
 // Adding, removing, replacing and moving servers: docs/reference/operating.md and docs/reference/recovery.md.
 import { untilHealthy, type Life } from "../claims.ts";
-import type { Cluster } from "../cluster.ts";
-import type { Host } from "../host.ts";
 import type { Arguments } from "../plan.ts";
 import { leaveWithoutAddress, repeatCommand } from "../slips.ts";
+import { replaceAll, shrinkByStopping } from "./unattended.ts";
 
 export async function grow({ cluster }: Life, { hosts, slip }: Arguments<"grow">): Promise<void> {
   for (const host of cluster.named(hosts)) {
     cluster.servers.push(host);
-    startEmpty(cluster, host);
+    cluster.startEmpty(host);
   }
   await untilHealthy(cluster);
   if (slip === undefined) cluster.updateFiles();
@@ -16,6 +15,7 @@ export async function grow({ cluster }: Life, { hosts, slip }: Arguments<"grow">
 }
 
 export async function shrink({ cluster }: Life, { hosts, isFirstDead, slip }: Arguments<"shrink">): Promise<void> {
+  if (slip === "unattended") return shrinkByStopping(cluster, cluster.named(hosts));
   cluster.updateFiles();
   for (const [at, host] of cluster.named(hosts).entries()) {
     const [id, isDead] = [await cluster.idOf(host), isFirstDead && at === 0];
@@ -33,8 +33,9 @@ export async function shrink({ cluster }: Life, { hosts, isFirstDead, slip }: Ar
 }
 
 /** A server loses its disk. It starts again on the same host, or another host takes its place. */
-export async function replace({ cluster }: Life, { host, by, slip }: Arguments<"replace">): Promise<void> {
+export async function replace({ cluster }: Life, { host, by, slip, startsFirst }: Arguments<"replace">): Promise<void> {
   const [lost, successor] = cluster.named([host, by]);
+  if (slip === "unattended") return replaceAll(cluster, { last: lost, spare: successor, startsFirst });
   if (lost !== successor) cluster.updateFiles();
   const id = await cluster.idOf(lost);
   await lost.kill();
@@ -44,14 +45,14 @@ export async function replace({ cluster }: Life, { host, by, slip }: Arguments<"
     cluster.insist(`konsul cluster leave --node ${id}`, async () => (await cluster.idOf(lost)) === undefined);
   // A late removal works too, unless the new voter loses its disk meanwhile.
   if (lost !== successor && slip === "repeated") await remove();
-  startEmpty(cluster, successor);
+  cluster.startEmpty(successor);
   if (slip === "repeated") {
     await cluster.eventually(`${by} listens`, async () =>
       (await cluster.call(successor, "GET /health/live")).status === 200 ? undefined : "it does not",
     );
     cluster.say("# slip: the same steps again");
     await successor.stop();
-    startEmpty(cluster, successor);
+    cluster.startEmpty(successor);
   }
   if (lost === successor) return;
   await remove();
@@ -70,11 +71,4 @@ export async function move({ cluster, link }: Life, { which, isLive }: Arguments
   if (!isLive) for (const host of hosts) host.start();
   if (hosts.length === cluster.servers.length) link.permitLoss();
   if (which === "all") await Promise.all(cluster.apps.map(async (app) => app.restart()));
-}
-
-function startEmpty(cluster: Cluster, host: Host): void {
-  host.emptyDisk();
-  host.executable = cluster.cli;
-  cluster.push([host]);
-  host.start();
 }

@@ -39,7 +39,7 @@ async function askedOf(change: Partial<Node>): Promise<readonly [status: number,
       hasCaughtUp: () => hasCaughtUp,
     },
   };
-  const response = ready(context, { respond });
+  const response = ready(context, { respond, origin: { kind: "client" } });
   return [response.status, Object(await response.json()).reason];
 }
 

@@ -2,6 +2,7 @@ import {
   awaitedRestore,
   findProblems,
   notReady,
+  notServing,
   readFailure,
   scrape,
   type Context,
@@ -77,14 +78,15 @@ function live({ clock }: Context, { respond }: Call): Response {
 }
 
 async function readyAsAsked(context: ServerContext, call: Call, query: Query): Promise<Response> {
-  const mustCatchUp = query.flag("consistent") && notReady(context) === undefined;
+  const mustCatchUp = query.flag("consistent") && notServing(context) === undefined;
   const failure = mustCatchUp ? await context.replica.prepareRead({ isConsistent: true }) : undefined;
   if (failure === undefined) return ready(context, call);
   return call.respond.json({ status: "not ready", reason: readFailure(failure).message }, 503);
 }
 
-export function ready(context: ServerContext, { respond }: Pick<Call, "respond">): Response {
-  const reason = notReady(context);
+export function ready(context: ServerContext, { respond, origin }: Pick<Call, "respond" | "origin">): Response {
+  // A client agent asks whether it can be served, which needs no vote.
+  const reason = origin.kind === "client-agent" ? notServing(context) : notReady(context);
   return reason === undefined ? respond.json({ status: "ready" }) : respond.json({ status: "not ready", reason }, 503);
 }
 

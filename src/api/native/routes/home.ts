@@ -19,9 +19,9 @@ export function homeRoutes(
   { hasUi, hasSwagger }: { readonly hasUi: boolean; readonly hasSwagger: boolean },
 ): void {
   const page = hasUi ? "/ui/" : hasSwagger ? "/swagger" : undefined;
-  const home: Handle = (context, { request, respond }) => {
+  const home: Handle = (context, { request, respond, origin }) => {
     // HAProxy's default health check is `OPTIONS /`.
-    if (request.method === "OPTIONS") return ready(context, { respond });
+    if (request.method === "OPTIONS") return ready(context, { respond, origin });
     return page !== undefined && isBrowser(request)
       ? redirect(page)
       : respond.json({ message: "This is a Konsul agent", health: "/health/ready", page });

@@ -1,0 +1,38 @@
+/** No setting and no election makes a server wait longer than this after it has caught up. */
+const WAIT_MS_MAX = 30_000;
+/** Autopilot needs some seconds for a promotion, also without a stabilization time. */
+const WAIT_MS_MIN = 10_000;
+
+/** What a server knows of itself. Times in ms. */
+export interface VoteFacts {
+  readonly now: number;
+  readonly term: number;
+  readonly hasCaughtUp: boolean;
+  /** It is a voter of a committed membership that is not joint. */
+  readonly votes: boolean;
+  readonly isReadReplica: boolean;
+  readonly stabilizationMs: number;
+}
+
+/**
+ * Decides how long a server that has joined without data waits for its vote before it is ready. Automation stops the
+ * next old server as soon as the new one is ready, and the quorum may then depend on that vote. A server that gets
+ * none in twice the stabilization time is a standby.
+ */
+export class VoteWait {
+  #caughtUpAt: number | undefined;
+  #term: number | undefined;
+  /** A new leader begins the stabilization time again. */
+  #termSeenAt = 0;
+
+  /** Call this often, as the times count from the first call that sees a change. */
+  isOver({ now, term, hasCaughtUp, votes, isReadReplica, stabilizationMs }: VoteFacts): boolean {
+    if (votes || isReadReplica) return true;
+    if (!hasCaughtUp) return false;
+    this.#caughtUpAt ??= now;
+    if (term !== this.#term) this.#termSeenAt = now;
+    this.#term = term;
+    const standbyAt = this.#termSeenAt + Math.max(2 * stabilizationMs, WAIT_MS_MIN);
+    return now >= Math.min(standbyAt, this.#caughtUpAt + WAIT_MS_MAX);
+  }
+}
