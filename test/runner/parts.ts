@@ -68,6 +68,7 @@ const TIMEOUTS = [
   "test/e2e/first-write.test.ts",
   "test/e2e/lock-failover.test.ts",
   "test/e2e/machines",
+  "test/e2e/neighbours",
   "test/e2e/network-faults",
   "test/e2e/sabotage",
   "test/e2e/secure/renewal.test.ts",
