@@ -243,6 +243,16 @@ test.each([
   },
 );
 
+test("a server that falls behind acknowledges a waiting write unapplied, and serves no read without it", async () => {
+  const world = createWorld();
+  await world.pass(500);
+  world.isHung = true;
+  const written = await outcomeOf(world, "write", LIMITS.requestTimeoutMs - 500);
+  expect([written, world.own.appliedIndex]).toEqual([2, 1]);
+  expect(world.replica.prepareRead({ isConsistent: false })).toEqual({ kind: "behind" });
+  expect([await outcomeOf(world, "read", 100), await outcomeOf(world, "dns", 100)]).toEqual([2, 2]);
+});
+
 test("a server that has shown nothing newer serves its own state without a leader", async () => {
   const world = createWorld();
   await fallBehind(world);
