@@ -66,6 +66,17 @@ describe("TcpTransport", () => {
     expect([indexes(b), indexes(c)]).toEqual([all, all.toReversed()]);
   });
 
+  test("a member that returns to its first address is not dialed where it was once found", async () => {
+    const [a, b] = [startPeer(), startPeer()];
+    const elsewhere = memberOf(startPeer()).address;
+    a.transport.setMembers([memberOf(b)]);
+    a.transport.findAt(b.key, elsewhere);
+    a.transport.setMembers([{ ...memberOf(b), address: elsewhere }]);
+    a.transport.setMembers([memberOf(b)]);
+    await until("a dial has ended", () => a.log.length + a.rejected.length > 0);
+    expect(a.log).toEqual([`hello ${b.key} seq 3`]);
+  });
+
   test("a stopped process is down, and gone once its port refuses", async () => {
     const [a, b] = [startPeer(), startPeer()];
     a.transport.setMembers([memberOf(a), memberOf(b)]);

@@ -143,6 +143,9 @@ class Hub implements TcpTransport {
   setMembers(members: readonly Member[]): void {
     const own = keyOf(this.#options.self());
     this.#members = new Map(members.map((member) => [keyOf(member), member] as const).filter(([key]) => key !== own));
+    for (const [key, { insteadOf }] of this.#foundAt) {
+      if (this.#members.get(key)?.address !== insteadOf) this.#foundAt.delete(key);
+    }
     for (const connection of this.#presence.all()) this.#closeImpostor(connection);
     for (const [key, dialer] of this.#dialers) {
       if (this.#members.has(key) && this.#addressOf(key) === dialer.address) continue;
@@ -167,8 +170,7 @@ class Hub implements TcpTransport {
 
   /** The member's address. An address set by `findAt` counts until the membership names a new one. */
   #addressOf(key: MemberKey): string {
-    const [known = "", found] = [this.#members.get(key)?.address, this.#foundAt.get(key)];
-    return found?.insteadOf === known ? found.address : known;
+    return this.#foundAt.get(key)?.address ?? this.#members.get(key)?.address ?? "";
   }
 
   send(messages: readonly Message[]): void {
