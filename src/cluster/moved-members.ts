@@ -16,8 +16,9 @@ export interface MovedMembersOptions {
 }
 
 /**
- * Searches the join addresses for members while there is no leader. If all members have new addresses, they must find
- * each other before a leader can update the membership. Returns a function that stops the search.
+ * Searches the join addresses and those of the membership for members, while there is no leader. If all members have new
+ * addresses, they must find each other before a leader can update the membership. Returns a function that stops the
+ * search.
  */
 export function findMovedMembers(options: MovedMembersOptions): () => void {
   const { clock, calls, identity, node, joinAddresses, onFound } = options;
@@ -26,7 +27,10 @@ export function findMovedMembers(options: MovedMembersOptions): () => void {
   const poll = async (address: string): Promise<void> => {
     const { peer, standing } = await askJoinState(calls, address);
     if (search.isOver || peer?.clusterId !== identity.clusterId) return;
-    if (node.status().core.unconnected.includes(peer.key)) onFound(peer.key, peer.address);
+    const { unconnected, membership } = node.status().core;
+    // A recorded address that works is better than an advertised one, which may be wrong.
+    const isInPlace = membership.members.get(peer.key)?.address === address;
+    if (unconnected.includes(peer.key)) onFound(peer.key, isInPlace ? address : peer.address);
     // Also ask at the address where the other node sees the leader.
     if (standing !== undefined && standing.leaderAddress !== "") leaders.add(standing.leaderAddress);
   };
@@ -35,7 +39,10 @@ export function findMovedMembers(options: MovedMembersOptions): () => void {
       await pause(clock, POLL_MS);
       const { core } = node.status();
       if (core.leader !== undefined || core.unconnected.length === 0) continue;
-      await Promise.all([...new Set([...joinAddresses(), ...leaders])].map(poll));
+      const listed = new Set([...joinAddresses(), ...leaders]);
+      // Members may have traded addresses. An abandoned address is often silent, so the round does not wait for these.
+      for (const { address } of core.membership.members.values()) if (!listed.has(address)) void poll(address);
+      await Promise.all([...listed].map(poll));
     }
   };
   void pollAgain();

@@ -22,6 +22,8 @@ export interface PeerIdentity {
   readonly address: string;
   readonly clusterId: string;
   readonly epoch: Epoch;
+  /** The key that has signed the handshake. After `ask`, nobody has compared it with the membership. */
+  readonly publicKey?: string;
 }
 
 /** Requests between nodes, each sent at most once. */
