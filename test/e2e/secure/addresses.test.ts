@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
 import { KONSUL, PATIENT } from "../agent-process.ts";
+import { ip } from "../network.ts";
 import { HOST_NEEDS, Hosts, type Host } from "./hosts.ts";
 import {
   apiOf,
@@ -40,6 +41,12 @@ async function untilTolerant(at: Host): Promise<void> {
   const isTolerant = ({ state, failure_tolerance, nodes }) =>
     state === "healthy" && failure_tolerance === 1 && servers.every((server) => isKnown(nodes, server));
   await untilJson(at, files, "/cluster/status", isTolerant);
+}
+
+async function untilCatalogFollows(): Promise<void> {
+  await untilJson(servers[0], files, "/v1/catalog/nodes", (nodes) =>
+    servers.every(({ name, address }) => nodes.some((node) => node.Node === name && node.Address === address)),
+  );
 }
 
 async function untilServicePasses(): Promise<void> {
@@ -108,9 +115,7 @@ describe.if(requires(...HOST_NEEDS))("a cluster whose network changes", () => {
     await until("it leads again", transfer, { is: ({ code }) => code === 0, everyMs: 1000 });
     leader.move(103);
     await untilTolerant(followers[0]);
-    await untilJson(leader, files, "/v1/catalog/nodes", (nodes) =>
-      servers.every(({ name, address }) => nodes.some((node) => node.Node === name && node.Address === address)),
-    );
+    await untilCatalogFollows();
   });
 
   test("keeps its client agent, also after a restart with the old join addresses", async () => {
@@ -128,6 +133,18 @@ describe.if(requires(...HOST_NEEDS))("a cluster whose network changes", () => {
     for (const server of servers) server.reload(files.server);
     client.reload(files.client);
     await untilTolerant(servers[0]);
+    await untilServicePasses();
+  });
+
+  test("follows servers that restart at each other's addresses", async () => {
+    for (const server of servers) await server.stop("SIGKILL");
+    for (const [at, server] of servers.entries()) server.move(201 + ((at + 1) % 3));
+    // Stale ARP entries would delay the test by half a minute.
+    ip("neigh", "flush", "dev", hosts.network.bridge);
+    await client.run(["ip", "neigh", "flush", "all"]);
+    for (const server of servers) server.start(files.server);
+    await untilTolerant(servers[0]);
+    await untilCatalogFollows();
     await untilServicePasses();
   });
 });
