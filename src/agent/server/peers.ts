@@ -121,8 +121,8 @@ export class Peers implements OwnCluster {
     this.#startSeq = log.initial.seq;
   }
 
-  /** From now on this node can admit others. */
-  attach(node: RaftNode): void {
+  /** From now on this node can admit others. Returns the updater of the members' records. */
+  attach(node: RaftNode): MemberRecordUpdater {
     this.#node = node;
     const { clock, logger } = this.#options;
     const note = (message: string, fields: Readonly<Record<string, string>>): void => logger.warn(message, fields);
@@ -144,6 +144,7 @@ export class Peers implements OwnCluster {
         if (kind === "untrusted") this.#confess(node);
       },
     });
+    return records;
   }
 
   /**
@@ -164,21 +165,19 @@ export class Peers implements OwnCluster {
     };
     const watched = { clock, node, identity, joinAddresses, calls: this.calls() };
     const endWatch = detectSplitBrain({ ...watched, self, onForeign, isEmpty });
-    const endSearch = !joins.isConfigured
-      ? undefined
-      : findMovedMembers({
-          ...watched,
-          onFound: (member, address) => {
-            logger.info("Found a member at a new address", { member: parseMemberKey(member).id, address });
-            this.transport.findAt(member, address);
-          },
-        });
+    const endSearch = findMovedMembers({
+      ...watched,
+      onFound: (member, address) => {
+        logger.info("Found a member at a new address", { member: parseMemberKey(member).id, address });
+        this.transport.findAt(member, address);
+      },
+    });
     const endQuestions = watchOwnRemoval(watched);
     const endCalls = callAbsentServers({ ...watched, joinAddresses: () => joins.current });
     return () => {
       endCalls();
       endWatch();
-      endSearch?.();
+      endSearch();
       endQuestions();
     };
   }
@@ -257,6 +256,6 @@ export class Peers implements OwnCluster {
   }
 }
 
-function identityOf({ id, incarnation, address, clusterId, epoch }: Introduction): PeerIdentity {
-  return { key: memberKey(id, incarnation), address, clusterId, epoch };
+function identityOf({ id, incarnation, address, clusterId, epoch, publicKey }: Introduction): PeerIdentity {
+  return { key: memberKey(id, incarnation), address, clusterId, epoch, publicKey };
 }

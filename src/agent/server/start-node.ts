@@ -227,8 +227,8 @@ async function serve(
 ): Promise<NodeAgent> {
   const { config, clock, logger } = options;
   markOnFailure(options, node);
-  peers?.attach(node);
-  const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers?.transport });
+  const records = peers?.attach(node);
+  const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers?.transport, records });
   const traced = await startTracing({ config, clock, logger, node, nodeId: identity.nodeId, peers });
   const fullDisks = watchFullDisks(clock, { node, peers, space, reserveBytes: config.limits.diskReserveBytes });
   const replica = createReplica(peers, {
