@@ -23,6 +23,7 @@ export const IN_EVERY_RUN: readonly string[] = [
   "test/e2e/join-leave-errors.test.ts",
   "test/e2e/membership.test.ts",
   "test/e2e/moving.test.ts",
+  "test/e2e/traded-addresses.test.ts",
   "test/e2e/unattended.test.ts",
   "test/integration/expecting.test.ts",
   // Promises to earlier releases

@@ -100,6 +100,7 @@ export const WANTED_MARKS = [
   "admitted to a formed cluster",
   "admission refused",
   "autopilot promoted a server",
+  "autopilot demoted a server",
   "autopilot removed a dead server",
   "cluster recovered",
   "recovered without acknowledged writes",

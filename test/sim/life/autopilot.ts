@@ -34,6 +34,7 @@ export function startAutopilot(stage: Stage, { process, node, clock, settings }:
       trace.line(scheduler.now, () => `${process.key} notes: ${message}: ${outcome}`);
       if (outcome !== "done") return;
       if (message.includes("promotes")) marks.hit("autopilot promoted a server");
+      if (message.includes("demotes")) marks.hit("autopilot demoted a server");
       if (message.includes("removes")) marks.hit("autopilot removed a dead server");
     },
   });
