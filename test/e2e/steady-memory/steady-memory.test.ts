@@ -22,6 +22,15 @@ const BOUNDED = {
   "LeaderHealth.#writes": "10 s",
   "LeaderHealth.#delays": "10 s",
   "RoundClock.#points": "512 rounds",
+  "Usage.#applications": "2,000 applications",
+  "Window.#marks": "28 for each application",
+  "Majority.value": "three for each application",
+  ...Object.fromEntries(
+    ["totals", "recent", "day", "route", "host", "accessor"].map((field) => [
+      `Tally.${field}`,
+      "one for each application",
+    ]),
+  ),
 };
 
 test("the probe finds the owner of what an array, a Map or a Set holds", () => {
