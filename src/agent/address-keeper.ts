@@ -4,7 +4,14 @@ import { repeat } from "../base/index.ts";
 import { isLoopback, setOwnAddress } from "../config/index.ts";
 import { readInBackground } from "../disk/index.ts";
 import { parseHostPort } from "../transport/index.ts";
-import { canonical, findOwnAddress, SYSTEM_NETWORK, type HostNetwork, type OwnAddress } from "./own-address.ts";
+import {
+  canonical,
+  findOwnAddress,
+  needsSharedName,
+  SYSTEM_NETWORK,
+  type HostNetwork,
+  type OwnAddress,
+} from "./own-address.ts";
 import { readKnownPeers } from "./server/known-peers.ts";
 import { logCondition } from "./server/log-condition.ts";
 import type { StartOptions } from "./start-options.ts";
@@ -82,7 +89,8 @@ export class AddressKeeper {
     if (!config.isAddressAuto || bind === undefined) return { kind: "not-yet", why: "the address is configured" };
     await joins.refresh();
     const knownPeers = await readInBackground(() => readKnownPeers(config.dataDir));
-    const search = { bind, joinAddresses: joins.current, knownPeers, isPending: false, isPatient: false };
+    const isNameShared = needsSharedName(config, joins);
+    const search = { bind, joinAddresses: joins.current, isNameShared, knownPeers, isPending: false, isPatient: false };
     const found = await findOwnAddress(search, this.#network);
     if (found.kind !== "found") return found;
     const { address, source } = found;

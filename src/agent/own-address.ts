@@ -24,6 +24,8 @@ export interface HostNetwork {
 export interface AddressSearch {
   readonly bind: HostPort;
   readonly joinAddresses: readonly string[];
+  /** A join name stands for several servers, even if it has only the address of this host so far. */
+  readonly isNameShared?: boolean;
   /** An SRV name or a command has had no result yet. */
   readonly isPending: boolean;
   /** The other members, if this server has been one. Routes to them count if no join address has one. */
@@ -55,7 +57,15 @@ export async function untilOwnAddress(
   let logged = { why: "", at: 0 };
   for (; ; await pause(clock, POLL_MS)) {
     if (isEverywhere(bind)) await joins.refresh();
-    const search = { bind, joinAddresses: joins.current, isPending: !joins.isComplete, knownPeers, isPatient: true };
+    const isNameShared = needsSharedName(config, joins);
+    const search = {
+      bind,
+      joinAddresses: joins.current,
+      isNameShared,
+      isPending: !joins.isComplete,
+      knownPeers,
+      isPatient: true,
+    };
     let found = await findOwnAddress(search, network);
     if (found.kind === "not-yet" && found.why === logged.why && clock.now() >= patientUntil) {
       const anyway = await findOwnAddress({ ...search, isPatient: false }, network);
@@ -74,12 +84,17 @@ export async function untilOwnAddress(
   }
 }
 
+/** Whether more servers are expected than the join addresses and this server, counted once each. */
+export function needsSharedName({ raft }: StartOptions["config"], joins: StartOptions["joins"]): boolean {
+  return !joins.isChanging && joins.current.length + 1 < raft.bootstrapExpect;
+}
+
 /** One attempt: the bind address, else the join address of this host, else the route to the other servers. */
 export async function findOwnAddress(search: AddressSearch, network: HostNetwork): Promise<OwnAddress> {
   const { bind, joinAddresses, knownPeers, isPatient } = search;
   if (!isEverywhere(bind)) return { kind: "found", address: withPort(bind.host, bind), source: "raft.bind_addr" };
   const joins = await resolveAll(joinAddresses, bind, network);
-  const listed = listedHosts(joins, bind, network.addresses());
+  const listed = listedHosts(joins, search, network.addresses());
   if (listed.length > 0) return onlyOf(listed, bind, "join addresses of this host");
   const failures = joins.flatMap(({ failure }) => failure ?? []);
   if (search.isPending) failures.push("the join addresses are not resolved yet");
@@ -110,7 +125,11 @@ async function resolveAll(addresses: readonly string[], bind: HostPort, network:
 }
 
 /** The hosts of the join addresses that reach this server: as written, unless a name has other hosts too. */
-function listedHosts(joins: readonly Resolved[], bind: HostPort, own: readonly string[]): readonly string[] {
+function listedHosts(
+  joins: readonly Resolved[],
+  { bind, isNameShared = false }: AddressSearch,
+  own: readonly string[],
+): readonly string[] {
   const isOwn = (ip: string): boolean => isLoopback(ip) || own.includes(ip);
   const isClusterLocal = joins.every(({ host }) => isLoopback(host));
   const matches = joins.filter(
@@ -121,7 +140,7 @@ function listedHosts(joins: readonly Resolved[], bind: HostPort, own: readonly s
   const chosen = new Map<string, string>();
   for (const { host, ips } of reachable.length > 0 ? reachable : matches) {
     const [ip = ""] = preferred(ips.filter(isOwn));
-    if (ips.every(isOwn)) chosen.set(ip, chosen.get(ip) ?? host);
+    if (ips.every(isOwn) && !isNameShared) chosen.set(ip, chosen.get(ip) ?? host);
     else if (!isLoopback(ip) && !chosen.has(ip)) chosen.set(ip, ip);
   }
   return [...chosen.values()];

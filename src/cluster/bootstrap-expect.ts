@@ -1,5 +1,6 @@
 import { format, pause } from "../base/index.ts";
 import {
+  allowsTwoGroups,
   WAITING_FOR_LIST,
   type BootstrapOptions,
   type BootstrapOutcome,
@@ -8,8 +9,9 @@ import {
 import { discoveredNodesFormat } from "./discovered-nodes.ts";
 import { formationRequestFormat, type Formation } from "./formation.ts";
 import { waitingForFormer } from "./former-cluster.ts";
+import { JoinNames, type JoinFinding } from "./join-names.ts";
 import type { JoinState } from "./join-wire.ts";
-import { ask, askJoinState, failureOf, tryDecode, withCauses, type CallResult } from "./peer-calls.ts";
+import { ask, tryDecode, withCauses, type CallResult } from "./peer-calls.ts";
 
 const ROUND_MS = 1_000;
 const SILENCE_NOTE_EVERY_MS = 10_000;
@@ -22,6 +24,8 @@ interface Pristine {
 interface Survey {
   /** As they were when the survey began. */
   readonly listed: ListedServers | undefined;
+  /** The list with the servers behind each shared name; empty: it has no such name, or needs no majority. */
+  readonly expanded: readonly string[];
   /** Unreachable servers that are no longer listed. */
   readonly vanished: readonly string[];
   readonly pristine: readonly Pristine[];
@@ -40,15 +44,17 @@ interface Survey {
  *
  * Two groups of `expect` share a node only among fewer than twice as many servers. With `listed` there may be more. Then
  * enough listed servers must respond, and every node that responds must promise, so two groups share a listed server.
+ * The same holds for the servers behind a name.
  */
 export async function bootstrapExpected(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
   const { clock, random, formations, note } = options;
   let notedAt = -Infinity;
   const everListed = new Set<string>();
+  const names = new JoinNames(options);
   for (;;) {
     if (options.refresh !== undefined) await options.refresh();
     const before = formations.read();
-    const seen = await survey(options, everListed);
+    const seen = await survey(options, names, everListed);
     if (seen.cluster !== undefined) {
       // While this node joins that cluster, it must not help to bootstrap another one.
       const { clusterId, address } = seen.cluster;
@@ -137,21 +143,25 @@ function proposedTo(options: BootstrapOptions, seen: Survey): readonly Pristine[
   // The proposer is the first voter.
   const isFirst = !self.nonVoter && fitting.every(({ answer }) => answer.isNonVoter || key < answer.key);
   if (known === undefined ? !isFirst : !known.isOwn) return undefined;
-  if (seen.listed !== undefined) return fitting;
+  if (seen.listed !== undefined || seen.expanded.length > 0) return fitting;
   return fitting.toSorted((a, b) => (a.answer.key < b.answer.key ? -1 : 1)).slice(0, expect - 1);
 }
 
 /** The listed servers that must still respond. No unlisted server replaces one, since it may be in a cluster. */
-function awaited({ expect }: BootstrapOptions, { listed, silent }: Survey): readonly string[] {
-  const addresses = new Set(listed?.addresses);
-  const missing = silent.filter((address) => addresses.has(address));
-  // Two majorities of a fixed list share a server. Those of a changing one need not.
-  const needed = Math.max(expect, Math.floor(addresses.size / 2) + 1);
-  return listed?.isChanging === true || addresses.size - missing.length < needed ? missing : [];
+function awaited({ expect }: BootstrapOptions, { listed, expanded, silent }: Survey): readonly string[] {
+  // Both lists decide, because a server that reaches nobody behind a name counts that name once.
+  return [new Set(listed?.addresses), new Set(expanded)].flatMap((addresses) => {
+    const missing = silent.filter((address) => addresses.has(address));
+    // Two majorities of a fixed list share a server. Those of a changing one need not.
+    const needed = Math.max(expect, Math.floor(addresses.size / 2) + 1);
+    return listed?.isChanging === true || addresses.size - missing.length < needed ? missing : [];
+  });
 }
 
-function isAccepted({ outcome }: CallResult): boolean {
-  return outcome.kind === "answer" && outcome.body[0] === 1;
+/** A name may lead to another server than in the survey, whose promise must not count twice. */
+function isAccepted({ outcome, peer }: CallResult, asked: Pristine | undefined): boolean {
+  const isOther = peer !== undefined && peer.key !== asked?.answer.key;
+  return outcome.kind === "answer" && outcome.body[0] === 1 && !isOther;
 }
 
 /** Asks the others for their promise. True: all have promised, so this node creates the cluster. */
@@ -166,34 +176,51 @@ async function propose(options: BootstrapOptions, others: readonly Pristine[]): 
   const body = format.encode(formationRequestFormat, { id, expect });
   const tell = async (method: string): Promise<readonly CallResult[]> =>
     Promise.all(others.map(async ({ address }) => ask(calls, address, { method, body })));
-  if ((await tell("form")).every(isAccepted)) return true;
+  if ((await tell("form")).every((result, at) => isAccepted(result, others[at]))) return true;
   formations.write(undefined);
   void tell("form-abort");
   return false;
 }
 
 /** Adds to `everListed`, and asks those too: a list that has shrunk may have dropped the members of a cluster. */
-async function survey(options: BootstrapOptions, everListed: Set<string>): Promise<Survey> {
+async function survey(options: BootstrapOptions, names: JoinNames, everListed: Set<string>): Promise<Survey> {
   const { calls, self, joinAddresses, found, formations } = options;
   const listed = options.listed?.();
   for (const address of listed?.addresses ?? []) everListed.add(address);
   const pristine = new Map<string, Pristine>();
-  const causes = new Map<string, string>();
   const former: string[] = [];
   let cluster: Survey["cluster"];
   const known = new Set([...joinAddresses(), ...everListed, formations.read()?.proposer ?? self.address]);
   const addresses = [...known].filter((address) => address !== self.address);
-  const asked = addresses.map(async (address) => ({ address, ...(await askJoinState(calls, address)) }));
-  for (const { address, outcome, standing: answer } of await Promise.all(asked)) {
-    if (answer === undefined) causes.set(address, failureOf(outcome));
-    else if (answer.standing === "member") cluster ??= { clusterId: answer.clusterId, address };
+  const findings = await names.ask(addresses);
+  const causes = new Map(findings.flatMap(({ silent }) => [...silent]));
+  for (const { address, standing: answer } of findings.flatMap(({ responses }) => responses)) {
+    if (answer.standing === "member") cluster ??= { clusterId: answer.clusterId, address };
     else if (answer.standing === "former") former.push(address);
     else if (answer.key !== `${self.id}~${self.incarnation}`) pristine.set(answer.key, { address, answer });
   }
   await Promise.all([...pristine.values()].map(async ({ address }) => found.add(await askFound(calls, address))));
   const silent = [...causes.keys()];
-  const vanished = silent.filter((address) => everListed.has(address) && listed?.addresses.includes(address) !== true);
-  return { listed, vanished, pristine: [...pristine.values()], silent, causes, former, cluster };
+  const expanded = expandedList(options, findings, listed);
+  for (const address of expanded) everListed.add(address);
+  const current = new Set([...(listed?.addresses ?? []), ...expanded]);
+  const vanished = silent.filter((address) => everListed.has(address) && !current.has(address));
+  return { listed, expanded, vanished, pristine: [...pristine.values()], silent, causes, former, cluster };
+}
+
+function expandedList(
+  { configured, expect }: BootstrapOptions,
+  findings: readonly JoinFinding[],
+  listed: ListedServers | undefined,
+): readonly string[] {
+  const sharedNames = findings.filter(({ servers }) => servers !== undefined);
+  if (sharedNames.length === 0) return [];
+  const addresses = new Set(configured?.());
+  for (const { joinAddress, servers = [] } of sharedNames) {
+    addresses.delete(joinAddress);
+    for (const address of servers) addresses.add(address);
+  }
+  return listed !== undefined || allowsTwoGroups(addresses.size, expect) ? [...addresses] : [];
 }
 
 /** The empty nodes that a peer has discovered. An older release reports none. */

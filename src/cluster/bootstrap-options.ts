@@ -2,6 +2,7 @@ import type { ClusterId, Epoch } from "../base/index.ts";
 import type { Member } from "../node/index.ts";
 import type { DiscoveredNodes } from "./discovered-nodes.ts";
 import type { FormerClusterOptions } from "./former-cluster.ts";
+import type { JoinNamesOptions } from "./join-names.ts";
 
 export const WAITING_FOR_LIST = "Waiting for the join addresses to be resolved";
 
@@ -29,7 +30,7 @@ export function allowsTwoGroups(listedCount: number, expect: number): boolean {
   return listedCount + 1 >= 2 * expect;
 }
 
-export interface BootstrapOptions extends FormerClusterOptions {
+export interface BootstrapOptions extends FormerClusterOptions, Pick<JoinNamesOptions, "resolve"> {
   readonly random: () => number;
   readonly self: Member;
   readonly isBootstrap: boolean;
@@ -39,6 +40,8 @@ export interface BootstrapOptions extends FormerClusterOptions {
   readonly formerCluster: string;
   /** An invitation adds one. */
   readonly joinAddresses: () => readonly string[];
+  /** Those of `joinAddresses` that the configuration has. They are counted with the servers behind a shared name. */
+  readonly configured?: () => readonly string[];
   /** Updates the join addresses before a round of attempts. */
   readonly refresh?: (() => Promise<void>) | undefined;
   /** `bootstrap_expect`; 0: off. */

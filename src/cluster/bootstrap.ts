@@ -2,8 +2,9 @@ import { backoffMs, format, memberKey, pause } from "../base/index.ts";
 import { bootstrapExpected } from "./bootstrap-expect.ts";
 import { WAITING_FOR_LIST, type BootstrapOptions, type BootstrapOutcome } from "./bootstrap-options.ts";
 import { findFormerCluster, formerAddresses } from "./former-cluster.ts";
+import { dialTargets, JoinNames } from "./join-names.ts";
 import { joinRequestFormat, joinResponseFormat, WAS_REMOVED, type JoinResponse } from "./join-wire.ts";
-import { ask, askJoinState, failureOf, tryDecode, withCauses } from "./peer-calls.ts";
+import { ask, tryDecode, withCauses } from "./peer-calls.ts";
 
 const ADMIT_MS_MAX = 6_000;
 const BACKOFF_MS = { min: 1_000, max: 30_000 };
@@ -46,28 +47,31 @@ async function start(options: BootstrapOptions): Promise<BootstrapOutcome | unde
  * to one.
  */
 async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
-  const { calls, clock, note, self } = options;
-  const [silent, responded] = [new Map<string, string>(), new Set<string>()];
+  const { clock, note, self } = options;
+  const names = new JoinNames(options);
+  const awaited = new Set<string>();
+  const responded = new Set<string>();
   let notedAt = -Infinity;
   for (;;) {
     if (options.refresh !== undefined) await options.refresh();
     const isPending = isListPending(options);
-    for (const address of othersOf(options)) if (!responded.has(address)) silent.set(address, "");
-    const asked = [...silent.keys()].map(async (address) => ({ address, ...(await askJoinState(calls, address)) }));
-    for (const { address, outcome, standing } of await Promise.all(asked)) {
-      silent.set(address, failureOf(outcome));
-      if (standing === undefined) continue;
+    for (const address of othersOf(options)) if (!responded.has(address)) awaited.add(address);
+    const findings = await names.ask([...awaited]);
+    for (const { address, standing } of findings.flatMap(({ responses }) => responses)) {
       if (standing.standing !== "pristine") return undefined;
       // A join address may be another name of this node.
       const isOther = standing.key !== memberKey(self.id, self.incarnation);
       if (isOther && (standing.isBootstrapping || standing.expect > 0)) {
-        const names = `${self.id} (${self.address}) and ${standing.key} (${address})`;
-        const reason = `both ${names} are configured to start a cluster: use bootstrap_expect on all, or bootstrap on one`;
+        const both = `${self.id} (${self.address}) and ${standing.key} (${address})`;
+        const reason = `both ${both} are configured to start a cluster: use bootstrap_expect on all, or bootstrap on one`;
         return { kind: "stop", reason };
       }
-      silent.delete(address);
-      responded.add(address);
     }
+    for (const { joinAddress } of findings.filter(({ silent }) => silent.size === 0)) {
+      awaited.delete(joinAddress);
+      responded.add(joinAddress);
+    }
+    const silent = new Map(findings.flatMap((finding) => [...finding.silent]));
     if (silent.size === 0 && !isPending) return { kind: "create" };
     if (clock.now() - notedAt >= SILENCE_NOTE_EVERY_MS) {
       notedAt = clock.now();
@@ -121,10 +125,20 @@ interface AdmissionAttempt {
 
 /** Asks one address after the other, following at most one hint to the leader from each. */
 async function askForAdmission(options: BootstrapOptions, addresses: readonly string[]): Promise<AdmissionAttempt> {
-  const [left, asked, failures]: [string[], Set<string>, string[]] = [[...addresses], new Set(), []];
+  const left = [...addresses];
+  const resolved = new Set<string>();
+  const asked = new Set<string>();
+  const failures: string[] = [];
   const body = format.encode(joinRequestFormat, { member: options.self, formerCluster: options.formerCluster });
   let answer: AdmissionAttempt["answer"];
   for (let address = left.shift(); address !== undefined; address = left.shift()) {
+    if (!resolved.has(address)) {
+      resolved.add(address);
+      const targets = await dialTargets(options, address, ADMIT_MS_MAX);
+      if (targets.ok) left.unshift(...targets.value);
+      else failures.push(`${address}: ${targets.error}`);
+      continue;
+    }
     if (asked.has(address)) continue;
     asked.add(address);
     const { outcome } = await ask(options.calls, address, { method: "admit", body, timeoutMs: ADMIT_MS_MAX });

@@ -19,6 +19,7 @@ export { assessQuorum, couldLead, workingVoters, type QuorumHealth, type VoterFa
 export type { Formation, FormationStore } from "./formation.ts";
 export { Callers } from "./former-cluster.ts";
 export { formingProgress } from "./forming-progress.ts";
+export { dialTargets, JoinNames, type JoinNamesOptions, type Resolution } from "./join-names.ts";
 export {
   forwardedRequestFormat,
   forwardedResponseFormat,

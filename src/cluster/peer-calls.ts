@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, format, type Epoch, type MemberKey } from "../base/index.ts";
 import { joinStateFormat, type JoinState } from "./join-wire.ts";
 
-const ASK_MS_MAX = 3_000;
+export const ASK_MS_MAX = 3_000;
 
 /** The outcome of a call. `not-sent`: it has certainly reached no node. `lost`: it may have reached one. */
 export type PeerOutcome =

@@ -297,6 +297,9 @@ function checkExpected({ raft, isAddressAuto }: Config, report: Report, arePeers
   const serverCountMin = mayBeListed ? new Set(joinAddresses).size : serverCount;
   // Consul accepts any number. The bootstrap then waits for a majority of the join addresses.
   const isTooFew = expected * 2 <= serverCountMin && !arePeersDiscovered;
+  // A join name may stand for any number of servers.
+  const isCountKnown = joinAddresses.every((one) => ipVersion(hostOf(one)) !== 0) && !arePeersDiscovered;
+  const isTooMany = isCountKnown && expected > serverCount;
   if (expected > 0 && raft.isBootstrap) {
     report("raft.bootstrap_expect", "conflicts with raft.bootstrap: set only one of them");
   }
@@ -304,7 +307,7 @@ function checkExpected({ raft, isAddressAuto }: Config, report: Report, arePeers
   if (joinAddresses.some((entry) => parseJoinSource(entry) !== undefined)) return;
   if (expected > 1 && joinAddresses.length === 0 && !arePeersDiscovered) {
     report("raft.bootstrap_expect", "needs the other servers' addresses: set raft.join_addresses (--join)");
-  } else if (expected > 0 && (isTooFew || (expected > serverCount && !arePeersDiscovered))) {
+  } else if (expected > 0 && (isTooFew || isTooMany)) {
     report(
       "raft.bootstrap_expect",
       `must be more than half of, and at most, the ${isTooFew ? serverCountMin : serverCount} servers (the join addresses and this node): current value is ${expected}. In the files of konsul init, list all servers with set-servers.sh, from konsul scripts`,

@@ -1,7 +1,11 @@
+import { isIP } from "node:net";
 import type { Joining } from "../../api/http/index.ts";
-import { pause } from "../../base/index.ts";
+import { err, messageOf, ok, pause } from "../../base/index.ts";
 import {
-  askJoinState,
+  dialTargets,
+  JoinNames,
+  type JoinNamesOptions,
+  type Resolution,
   allowsTwoGroups,
   bootstrapOrJoin,
   Callers,
@@ -13,6 +17,7 @@ import {
 } from "../../cluster/index.ts";
 import { joinTokenPlaceholders } from "../../config/index.ts";
 import type { RaftNode } from "../../node/index.ts";
+import { parseHostPort, resolveName } from "../../transport/index.ts";
 import type { JoinAddresses } from "../join-addresses.ts";
 import type { PeerPortOptions } from "../peer-port.ts";
 
@@ -37,7 +42,7 @@ interface JoinerOptions extends JoinOptions {
 export class ClusterJoiner {
   readonly found = new DiscoveredNodes();
   readonly callers: Callers;
-  readonly #options: JoinerOptions;
+  readonly #options: JoinerOptions & JoinNamesOptions;
   /** Address of a leader that has invited this node into its cluster. */
   #invitedBy: string | undefined;
   /** Addresses of members that clients have asked this node to join. */
@@ -45,7 +50,7 @@ export class ClusterJoiner {
   #formation: string | undefined;
 
   constructor(options: JoinerOptions) {
-    this.#options = options;
+    this.#options = { ...options, resolve };
     this.callers = new Callers(options.clock, options.isDev ? 0 : options.config.raft.bootstrapWaitMs);
   }
 
@@ -56,8 +61,15 @@ export class ClusterJoiner {
   /** Whether a node at a join address, or at one of these, knows a leader. */
   async knowsLeader(known: readonly string[]): Promise<boolean> {
     const addresses = [...new Set([...known, ...this.#options.joins.current])];
-    const asked = await Promise.all(addresses.map(async (address) => askJoinState(this.#options.calls, address)));
-    return asked.some(({ standing }) => standing !== undefined && standing.leaderAddress !== "");
+    const findings = await new JoinNames(this.#options).ask(addresses);
+    return findings.some(({ responses }) => responses.some(({ standing }) => standing.leaderAddress !== ""));
+  }
+
+  /** The IP addresses of those join addresses that have several. */
+  async addressesBehindNames(): Promise<readonly string[]> {
+    const { current } = this.#options.joins;
+    const resolved = await Promise.all(current.map(async (address) => dialTargets(this.#options, address)));
+    return resolved.flatMap((targets) => (targets.ok ? targets.value : [])).filter((one) => !current.includes(one));
   }
 
   /** For join requests to a node that has no cluster yet. */
@@ -69,12 +81,13 @@ export class ClusterJoiner {
       datacenter: config.datacenter.value,
       ownAddress: self.address,
       askAt: async (address) => {
-        const { outcome, standing } = await askJoinState(this.#options.calls, address);
-        if (standing === undefined)
-          return outcome.kind === "not-sent" ? outcome.reason : "it is not a node of a cluster";
+        const findings = await new JoinNames(this.#options).ask([address]);
+        const failure = findings[0]?.silent.get(address);
+        if (failure !== undefined) return failure;
         this.#named.add(address);
         // Servers that all wait form a cluster only when as many as expected have met.
-        if (standing.standing !== "member") return undefined;
+        const responses = findings.flatMap((finding) => finding.responses);
+        if (responses.every(({ standing }) => standing.standing !== "member")) return undefined;
         const end = clock.now() + JOIN_MS_MAX;
         const isMember = (): boolean => {
           const status = this.#options.node()?.status();
@@ -120,6 +133,8 @@ export class ClusterJoiner {
         ...new Set([...joins.current, ...known]),
         ...(bootstrapExpect > 0 ? this.found.addresses : []),
       ],
+      configured: () => joins.current,
+      resolve,
       expect: bootstrapExpect,
       refresh: async () => joins.refresh(),
       listed,
@@ -135,4 +150,15 @@ export class ClusterJoiner {
 /** A server without a peer port creates its own cluster. */
 export async function form(joiner: ClusterJoiner | undefined, addresses: readonly string[]): Promise<BootstrapOutcome> {
   return joiner === undefined ? { kind: "create" } : joiner.form(addresses);
+}
+
+async function resolve(address: string): Promise<Resolution> {
+  const to = parseHostPort(address);
+  if (to === undefined || isIP(to.host) > 0) return ok([address]);
+  try {
+    const ips = await resolveName(to.host);
+    return ok(ips.map((ip) => (isIP(ip) === 6 ? `[${ip}]:${to.port}` : `${ip}:${to.port}`)));
+  } catch (cause) {
+    return err(messageOf(cause));
+  }
 }

@@ -16,9 +16,9 @@ export interface UnstartedNode {
 
 /** Lets a sole voter ask its peers before it leads. If they prove its directory to be an older copy, marks it. */
 export async function isOlderCopy(options: NodeStart, { node, identity, peers }: UnstartedNode): Promise<boolean> {
-  if (peers === undefined) return false;
+  if (peers === undefined || !isSoleVoter(node.status())) return false;
   const { config, clock, logger, onWaiting, joins } = options;
-  if (isSoleVoter(node.status())) await joins.untilComplete(SOLE_VOTER_WAIT_MS);
+  await joins.untilComplete(SOLE_VOTER_WAIT_MS);
   let isLogged = false;
   const found = await checkSoleVoter({
     clock,
@@ -26,7 +26,7 @@ export async function isOlderCopy(options: NodeStart, { node, identity, peers }:
     identity,
     status: node.status(),
     joinAddresses: joins.current.filter((address) => address !== config.raft.advertiseAddress),
-    knownAddresses: readKnownPeers(config.dataDir),
+    knownAddresses: [...readKnownPeers(config.dataDir), ...(await peers.joiner.addressesBehindNames())],
     onSilent: (addresses) => {
       const silent = addresses.join(", ");
       const reason =

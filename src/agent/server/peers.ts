@@ -163,8 +163,14 @@ export class Peers implements OwnCluster {
       if (joins.isChanging && node.status().core.leader === undefined) void joins.refresh();
       return joins.current;
     };
-    const watched = { clock, node, identity, joinAddresses, calls: this.calls() };
-    const endWatch = detectSplitBrain({ ...watched, self, onForeign, isEmpty });
+    // A name may lead this server to itself. Each round of a search uses the lookup that the round before has begun.
+    let behindNames: readonly string[] = [];
+    const searchAddresses = (): readonly string[] => {
+      void this.joiner.addressesBehindNames().then((addresses) => (behindNames = addresses));
+      return [...joinAddresses(), ...behindNames];
+    };
+    const watched = { clock, node, identity, joinAddresses: searchAddresses, calls: this.calls() };
+    const endWatch = detectSplitBrain({ ...watched, joinAddresses, self, onForeign, isEmpty });
     const endSearch = findMovedMembers({
       ...watched,
       onFound: (member, address) => {
