@@ -114,7 +114,10 @@ function waitingFor(options: BootstrapOptions, seen: Survey): string {
   const unlisted = isBlocked
     ? "; more join addresses must respond, as other servers do not replace a join address that is unreachable"
     : "";
-  return `Waiting for ${expect} empty nodes to start a cluster: found ${pristine.length + 1}${nonVoters}${missing}${different}${unlisted}`;
+  // A server without the setting only asks to be admitted, so this node may not know of it.
+  const mayLackSetting = pristine.length + 1 - others.length + silent.length < expect;
+  const advice = mayLackSetting ? "; every server needs the same bootstrap_expect" : "";
+  return `Waiting for ${expect} empty nodes to start a cluster: found ${pristine.length + 1}${nonVoters}${missing}${different}${unlisted}${advice}`;
 }
 
 /** Whether this node may withdraw its promise: every address has responded, and none still proposes that formation. */
