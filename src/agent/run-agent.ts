@@ -22,6 +22,7 @@ export interface AgentOptions {
   readonly hasRejections?: () => boolean;
   /** See `StartOptions`. */
   readonly consulServices?: StartOptions["consulServices"];
+  readonly rejoinsAfterLeave?: StartOptions["rejoinsAfterLeave"];
   readonly findings: StartOptions["findings"];
   /** Also receives each line of the log. */
   readonly copyLog?: (line: string) => void;
@@ -100,6 +101,7 @@ async function runUntilStopped(config: Config, options: AgentOptions): Promise<n
     isDev: options.isDev,
     recentLines: () => recent.all(),
     ...reloads,
+    rejoinsAfterLeave: options.rejoinsAfterLeave,
     findings: options.findings,
     consulServices: options.consulServices,
   });

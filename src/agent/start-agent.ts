@@ -25,6 +25,7 @@ import { StickyEvent } from "./sticky-event.ts";
 declare function require(name: "./address-keeper.ts"): typeof import("./address-keeper.ts");
 declare function require(name: "./client/start-client.ts"): typeof import("./client/start-client.ts");
 declare function require(name: "./server/memory-guard.ts"): typeof import("./server/memory-guard.ts");
+declare function require(name: "./server/own-leave.ts"): typeof import("./server/own-leave.ts");
 declare function require(name: "./server/start-node.ts"): typeof import("./server/start-node.ts");
 
 /** How long running requests may delay the transfer of leadership. */
@@ -141,7 +142,10 @@ class RestartingAgent implements Agent {
     if (!started.ok) return started;
     this.#node = started.value;
     started.value.onHalt(this.#halt.emit);
-    started.value.onStopRequest(() => this.#stopRequest.emit(undefined));
+    started.value.onStopRequest(() => {
+      require("./server/own-leave.ts").recordLeave(this.#options, started.value.replica.status());
+      this.#stopRequest.emit(undefined);
+    });
     started.value.onUntrusted((reason) => this.#onUntrusted(reason));
     return ok(undefined);
   }

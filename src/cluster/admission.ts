@@ -18,7 +18,7 @@ export interface AdmissionOptions {
  */
 export function admit(
   options: AdmissionOptions,
-  { member, formerCluster }: JoinRequest,
+  { member, formerCluster, hasLeft = false }: JoinRequest & { readonly hasLeft?: boolean },
   done: (answer: JoinResponse) => void,
 ): void {
   const { node, identity, clock } = options;
@@ -36,6 +36,10 @@ export function admit(
   if (core.membership.members.has(memberKey(member.id, member.incarnation))) return done(admitted);
   const change = changeFor(core.membership.members, member);
   const old = change.kind === "replace" ? core.membership.members.get(change.old) : undefined;
+  if (hasLeft && old !== undefined && !isEarlierAttempt(old, member, core.membership.voters)) {
+    const reason = `it has left the cluster, and the member ${old.id} at ${old.address} has its ID or address: remove that member, or give this server another address and an empty data directory`;
+    return done({ kind: "refused", code: "in-use", reason });
+  }
   node.change({ changes: [change] }, clock.now() + ADMISSION_MS_MAX, (outcome) => {
     const answer = answerFor(outcome, admitted);
     // A node that replaces no member can only be rejected as `in-use` if it is a removed member.
@@ -44,6 +48,11 @@ export function admit(
     }
     done(answer.kind === "refused" && old !== undefined ? explainInUse(answer, old, member) : answer);
   });
+}
+
+/** A returning server that is stopped right after its admission leaves a learner behind. */
+function isEarlierAttempt(old: Member, member: Member, voters: readonly MemberKey[]): boolean {
+  return old.id === member.id && old.address === member.address && !voters.includes(memberKey(old.id, old.incarnation));
 }
 
 function changeFor(members: ReadonlyMap<MemberKey, Member>, member: Member): MembershipChange {

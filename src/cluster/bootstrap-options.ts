@@ -38,6 +38,8 @@ export interface BootstrapOptions extends FormerClusterOptions, Pick<JoinNamesOp
   readonly onlyJoins?: boolean;
   /** The cluster that this node belonged to before it lost its data. It may join no other one. Empty: none. */
   readonly formerCluster: string;
+  /** This node has left `formerCluster`, so no member is its predecessor. */
+  readonly hasLeft?: boolean;
   /** An invitation adds one. */
   readonly joinAddresses: () => readonly string[];
   /** Those of `joinAddresses` that the configuration has. They are counted with the servers behind a shared name. */

@@ -3,7 +3,7 @@ import { bootstrapExpected } from "./bootstrap-expect.ts";
 import { WAITING_FOR_LIST, type BootstrapOptions, type BootstrapOutcome } from "./bootstrap-options.ts";
 import { findFormerCluster, formerAddresses } from "./former-cluster.ts";
 import { dialTargets, JoinNames } from "./join-names.ts";
-import { joinRequestFormat, joinResponseFormat, WAS_REMOVED, type JoinResponse } from "./join-wire.ts";
+import { admitRequestFormat, joinResponseFormat, WAS_REMOVED, type JoinResponse } from "./join-wire.ts";
 import { ask, tryDecode, withCauses } from "./peer-calls.ts";
 
 const ADMIT_MS_MAX = 6_000;
@@ -129,7 +129,8 @@ async function askForAdmission(options: BootstrapOptions, addresses: readonly st
   const resolved = new Set<string>();
   const asked = new Set<string>();
   const failures: string[] = [];
-  const body = format.encode(joinRequestFormat, { member: options.self, formerCluster: options.formerCluster });
+  const { self, formerCluster, hasLeft = false } = options;
+  const body = format.encode(admitRequestFormat, { member: self, formerCluster, hasLeft });
   let answer: AdmissionAttempt["answer"];
   for (let address = left.shift(); address !== undefined; address = left.shift()) {
     if (!resolved.has(address)) {

@@ -4,7 +4,7 @@ import { admit } from "./admission.ts";
 import type { DiscoveredNodes } from "./discovered-nodes.ts";
 import { abortFormation, acceptFormation, formationRequestFormat, type FormationStore } from "./formation.ts";
 import { invitationFormat, invitationResponseFormat } from "./invitation.ts";
-import { joinRequestFormat, joinResponseFormat, joinStateFormat } from "./join-wire.ts";
+import { admitRequestFormat, joinResponseFormat, joinStateFormat } from "./join-wire.ts";
 import { handleMembershipQuery } from "./own-removal.ts";
 import type { PeerIdentity } from "./peer-calls.ts";
 import { handleClaim, type ForeignCluster } from "./split-brain.ts";
@@ -109,7 +109,7 @@ function answerAdmission(options: ClusterCallOptions, body: Uint8Array, answer: 
   if (node === undefined || identity === undefined) {
     return answer(encode(joinResponseFormat, { kind: "ask-leader", address: "" }));
   }
-  admit({ node, identity, clock: options.clock }, decode(joinRequestFormat, body), (outcome) => {
+  admit({ node, identity, clock: options.clock }, decode(admitRequestFormat, body), (outcome) => {
     if (outcome.kind === "refused") options.onRefused(outcome);
     answer(encode(joinResponseFormat, outcome));
   });

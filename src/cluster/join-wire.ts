@@ -3,7 +3,7 @@ import { memberFields } from "../node/index.ts";
 
 const { flag, record, text, u32, union, versioned, word } = format;
 
-/** A last field that releases before 0.5.0 neither write nor read. */
+/** A last field that earlier releases neither write nor read. */
 const addedFlag: format.Format<boolean> = {
   write: (out, value) => flag.write(out, value),
   read: (from) => from.remaining > 0 && flag.read(from),
@@ -36,17 +36,18 @@ export type JoinState = format.ValueOf<typeof joinStateFormat>;
 /** Not encoded: a member gets this index from the entry that admits it. */
 const notAdmitted: format.Format<LogIndex> = { write: () => undefined, read: () => 0 };
 
+const applicantFields = {
+  member: record({ ...memberFields, admitted: notAdmitted, publicKey: text() }),
+  /** The cluster that it belonged to before its data was lost; empty: none. It may join no other. */
+  formerCluster: text(),
+};
+
 /** A node that asks for admission. The leader will dial it at the address in `member`. */
-export const joinRequestFormat = versioned(
-  1,
-  "an applicant",
-  record({
-    member: record({ ...memberFields, admitted: notAdmitted, publicKey: text() }),
-    /** The cluster that it belonged to before its data was lost; empty: none. It may join no other. */
-    formerCluster: text(),
-  }),
-);
+export const joinRequestFormat = versioned(1, "an applicant", record(applicantFields));
 export type JoinRequest = format.ValueOf<typeof joinRequestFormat>;
+
+/** A join request as the node itself sends it. `hasLeft`: it has left this cluster, and must replace no member. */
+export const admitRequestFormat = versioned(1, "an applicant", record({ ...applicantFields, hasLeft: addedFlag }));
 
 /**
  * The code for a node that was admitted, and removed before it learned that. It must restart to get a new incarnation.

@@ -27,6 +27,8 @@ const JOIN_POLL_MS = 20;
 export interface JoinOptions extends Pick<PeerPortOptions, "config" | "clock" | "logger" | "self"> {
   /** The cluster that this node belonged to before its data was lost; empty: none. */
   readonly formerCluster: string;
+  /** This node has left `formerCluster` by its own request. */
+  readonly hasLeft: boolean;
   readonly formations: FormationStore;
   readonly joins: JoinAddresses;
   readonly isDev: boolean;
@@ -127,6 +129,7 @@ export class ClusterJoiner {
       isBootstrap,
       onlyJoins: joinTokenPlaceholders(config).length > 0,
       formerCluster,
+      hasLeft: this.#options.hasLeft,
       joinAddresses: () => [
         ...(this.#invitedBy === undefined ? [] : [this.#invitedBy]),
         ...this.#named,

@@ -9,6 +9,7 @@ import type { NodeStart, StartOptions } from "../start-options.ts";
 import { DIVERGED_RUNBOOK, ROLLED_BACK, ROLLED_BACK_ADVICE } from "./directory-marks.ts";
 import { form, type ClusterJoiner } from "./join-cluster.ts";
 import { readKnownPeers } from "./known-peers.ts";
+import { isReturning, moveLeftDataAside } from "./own-leave.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
 import type { Stores, StoresFailure } from "./stores.ts";
 
@@ -27,6 +28,8 @@ export interface LostMembership {
   readonly reason: string;
   /** The raft directory still exists, and must be quarantined. */
   readonly hasFolder: boolean;
+  /** The data is intact, but this server has left its cluster, and returns as a new member. */
+  readonly hasLeft?: true;
   /** Where members may be found. */
   readonly addresses: readonly string[];
 }
@@ -40,22 +43,27 @@ function foldersOf({ dataDir, raft }: Config): DataFolders {
  * for the operator, who must decide if no other member has the data or their addresses are unknown.
  */
 export function findLostMembership(
-  { config, joins }: Pick<StartOptions, "config" | "joins">,
+  options: StartOptions,
   opened: Result<Stores, StoresFailure>,
 ): Result<LostMembership | undefined, string> {
+  const { config, joins } = options;
   const { dataDir, raft } = config;
   const swapped = opened.ok
     ? (otherNodesLog(config, opened.value) ?? otherNodesFolder(config, opened.value))
     : undefined;
   if (swapped !== undefined) return err(swapped);
-  if (opened.ok && (opened.value.log.initial.identity !== undefined || opened.value.formerMember === undefined))
-    return ok(undefined);
-  if (!opened.ok && opened.error.distrust === undefined) return err(opened.error.message);
-  const message = opened.ok ? logIsGone(config) : opened.error.message;
-  const record = readMembershipRecord(storePaths({ dataDir }));
   const addresses = raft.isEnabled
     ? [...new Set([...joins.current, ...readKnownPeers(dataDir)])].filter((one) => one !== raft.advertiseAddress)
     : [];
+  const identity = opened.ok ? opened.value.log.initial.identity : undefined;
+  if (identity !== undefined && isReturning(options, identity)) {
+    const { clusterId, nodeId } = identity;
+    return ok({ clusterId, nodeId, reason: "it has left its cluster", hasFolder: true, hasLeft: true, addresses });
+  }
+  if (opened.ok && (identity !== undefined || opened.value.formerMember === undefined)) return ok(undefined);
+  if (!opened.ok && opened.error.distrust === undefined) return err(opened.error.message);
+  const message = opened.ok ? logIsGone(config) : opened.error.message;
+  const record = readMembershipRecord(storePaths({ dataDir }));
   const hasOthers = addresses.length > 0 || (raft.isEnabled && joins.isChanging);
   if (record === undefined || record === "damaged" || !hasOthers) return err(message);
   const reason = (opened.ok ? undefined : opened.error.distrust) ?? "its log is gone";
@@ -102,6 +110,7 @@ export async function rejoin(
   lost: LostMembership,
   joiner: ClusterJoiner | undefined,
 ): Promise<BootstrapOutcome> {
+  if (lost.hasLeft === true) return returnAfterLeave(options, lost, joiner);
   const { config, clock, logger, onWaiting } = options;
   const advice = lost.reason === ROLLED_BACK ? ROLLED_BACK_ADVICE : undefined;
   const reason = `this node's data cannot be used (${lost.reason}): it waits for the other members to send theirs`;
@@ -119,6 +128,22 @@ export async function rejoin(
     ? Promise.race([form(joiner, lost.addresses), untilNoLeader(joiner, clock, lost.addresses)])
     : form(joiner, lost.addresses));
   if (formed.kind === "joined" && lost.hasFolder) quarantineData(options, lost);
+  return formed;
+}
+
+/** The disk is not at fault, so this neither waits for `raft.resync_interval` nor delays a later resync. */
+async function returnAfterLeave(
+  options: NodeStart,
+  { clusterId, addresses }: LostMembership,
+  joiner: ClusterJoiner | undefined,
+): Promise<BootstrapOutcome> {
+  options.onWaiting({ code: "no_leader", reason: "this server has left its cluster, and waits to be admitted again" });
+  options.logger.info("This server has left its cluster, and joins it again", {
+    cluster_id: clusterId,
+    asks: addresses.join(", "),
+  });
+  const formed = await form(joiner, addresses);
+  if (formed.kind === "joined") moveLeftDataAside(options);
   return formed;
 }
 

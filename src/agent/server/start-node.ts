@@ -105,14 +105,16 @@ async function openDataDirectory(options: NodeStart): Promise<Result<DataDirecto
   const stores = distrust === undefined ? await open() : err(untrustedDataFailure(config.dataDir, distrust));
   const lostMembership = findLostMembership(options, stores);
   if (!lostMembership.ok) return lostMembership;
-  const storedIdentity = stores.ok ? stores.value.log.initial.identity : undefined;
+  if (stores.ok && lostMembership.value?.hasLeft === true) await close(stores.value, undefined);
+  const usable = stores.ok && lostMembership.value?.hasLeft !== true ? stores.value : undefined;
+  const storedIdentity = usable?.log.initial.identity;
   const formations = isDev
     ? ok(createFormationMemory())
     : openFormationFile(config.dataDir, storedIdentity !== undefined);
   if (!formations.ok) return formations;
   return ok({
     boot,
-    stores: stores.ok ? stores.value : undefined,
+    stores: usable,
     storedIdentity,
     lostMembership: lostMembership.value,
     formations: formations.value,
@@ -139,6 +141,7 @@ function openPeerPort(options: NodeStart, directory: DataDirectory): Result<Peer
     self,
     peerKey,
     formerCluster: lostMembership?.clusterId ?? "",
+    hasLeft: lostMembership?.hasLeft === true,
     formations,
   });
   return peers.ok ? ok({ self, peerKey, peers: peers.value }) : peers;
