@@ -98,17 +98,24 @@ export async function stopOnSignals(options: SignalOptions): Promise<number> {
       resolve(0);
     };
     const stop = (signal: string): void => {
-      if (isStopping) {
-        logger.warn("Stopping at once", { signal });
-        return resolve(1);
-      }
+      if (isStopping) return;
       isStopping = true;
       onStopping();
       logger.info("Stopping", { signal });
       void finish();
     };
-    process.on("SIGTERM", () => stop("SIGTERM"));
-    process.on("SIGINT", () => stop("SIGINT"));
+    // A leave is not the first signal: a service manager sends its own as soon as `consul leave` has returned.
+    let isSignalled = false;
+    const onSignal = (signal: string): void => {
+      if (isSignalled) {
+        logger.warn("Stopping at once", { signal });
+        return resolve(1);
+      }
+      isSignalled = true;
+      stop(signal);
+    };
+    process.on("SIGTERM", () => onSignal("SIGTERM"));
+    process.on("SIGINT", () => onSignal("SIGINT"));
     agent.onStopRequest(() => stop("leave"));
     agent.onHalt((reason) => {
       options.tell(`konsul: ${reason}`);
