@@ -64,7 +64,7 @@ export async function bootstrapExpected(options: BootstrapOptions): Promise<Boot
     }
     const rival = seen.pristine.find(({ answer }) => answer.isBootstrapping);
     if (rival !== undefined) return { kind: "stop", reason: bothToldTo(options, rival) };
-    if (isForsaken(before, formations.read(), seen)) formations.write(undefined);
+    if (isForsaken(options, before, seen)) formations.write(undefined);
     const others = proposedTo(options, seen);
     if (others !== undefined && (await propose(options, others))) {
       return { kind: "create", votersExpected: votersExpected(options, seen) };
@@ -122,12 +122,16 @@ function waitingFor(options: BootstrapOptions, seen: Survey): string {
 
 /** Whether this node may withdraw its promise: every address has responded, and none still proposes that formation. */
 function isForsaken(
+  { formations, joinAddresses }: BootstrapOptions,
   before: Formation | undefined,
-  now: Formation | undefined,
   { pristine, silent, vanished, former }: Survey,
 ): boolean {
+  const now = formations.read();
   if (now === undefined || now.isOwn || before?.id !== now.id || former.length > 0) return false;
-  if (silent.some((address) => address === now.proposer || !vanished.includes(address))) return false;
+  // A dead address behind a name must not keep a failed proposal forever. Servers that took part were discovered.
+  const known = now.isExisting === true ? silent : joinAddresses();
+  const mayBeMember = (address: string): boolean => known.includes(address) && !vanished.includes(address);
+  if (silent.some((address) => address === now.proposer || mayBeMember(address))) return false;
   return !pristine.some(({ answer }) => answer.isProposer && answer.formation === now.id);
 }
 
@@ -189,6 +193,7 @@ async function propose(options: BootstrapOptions, others: readonly Pristine[]): 
 async function survey(options: BootstrapOptions, names: JoinNames, everListed: Set<string>): Promise<Survey> {
   const { calls, self, joinAddresses, found, formations } = options;
   const listed = options.listed?.();
+  const configured = options.configured?.() ?? [];
   for (const address of listed?.addresses ?? []) everListed.add(address);
   const pristine = new Map<string, Pristine>();
   const former: string[] = [];
@@ -204,26 +209,24 @@ async function survey(options: BootstrapOptions, names: JoinNames, everListed: S
   }
   await Promise.all([...pristine.values()].map(async ({ address }) => found.add(await askFound(calls, address))));
   const silent = [...causes.keys()];
-  const expanded = expandedList(options, findings, listed);
+  const servers = withSharedNames(configured, findings);
+  const expanded = listed !== undefined || allowsTwoGroups(servers.length, options.expect) ? servers : [];
   for (const address of expanded) everListed.add(address);
   const current = new Set([...(listed?.addresses ?? []), ...expanded]);
   const vanished = silent.filter((address) => everListed.has(address) && !current.has(address));
   return { listed, expanded, vanished, pristine: [...pristine.values()], silent, causes, former, cluster };
 }
 
-function expandedList(
-  { configured, expect }: BootstrapOptions,
-  findings: readonly JoinFinding[],
-  listed: ListedServers | undefined,
-): readonly string[] {
+/** Replaces each name of several servers with their addresses. Empty: there is no such name. */
+function withSharedNames(configured: readonly string[], findings: readonly JoinFinding[]): readonly string[] {
   const sharedNames = findings.filter(({ servers }) => servers !== undefined);
   if (sharedNames.length === 0) return [];
-  const addresses = new Set(configured?.());
+  const addresses = new Set(configured);
   for (const { joinAddress, servers = [] } of sharedNames) {
     addresses.delete(joinAddress);
     for (const address of servers) addresses.add(address);
   }
-  return listed !== undefined || allowsTwoGroups(addresses.size, expect) ? [...addresses] : [];
+  return [...addresses];
 }
 
 /** The empty nodes that a peer has discovered. An older release reports none. */

@@ -93,9 +93,10 @@ export class JoinNames {
       const isMissed = address === joinAddress ? keys.size === 0 : !keys.has(address) && servers?.includes(address);
       if (isMissed === true) silent.set(address, failureOf(outcome));
     }
-    // Later calls go to the address of a response, and a name may lead to another server each time.
-    const exact = responses.filter(({ address }) => servers === undefined || address !== joinAddress);
-    return { joinAddress, servers, responses: exact, silent };
+    // Later calls go to these addresses. The name of one server outlasts its IP address, but a shared one leads anywhere.
+    const byName = responses.filter(({ address }) => address === joinAddress && servers === undefined);
+    const byIp = responses.filter(({ address }) => address !== joinAddress);
+    return { joinAddress, servers, responses: [...byName, ...byIp], silent };
   }
 }
 
