@@ -33,6 +33,7 @@ test.each([
   ["a name stays, although another does not resolve", "gone b a", {}, "a:7000"],
   ["a name with both versions stays", "both b", { bind: "[::]:7000" }, "both:7000"],
   ["a name of several hosts gives the address", "all", {}, "10.0.1.10:7000"],
+  ["so does a shared name that has only this host so far", "a", { isNameShared: true }, "10.0.1.10:7000"],
   ["a name and its address are one", "a 10.0.1.10 all", {}, "a:7000"],
   ["Debian's own host name stays", "debian b", {}, "debian:7000"],
   ["Debian's name on another port gives no loopback route", "debian:7001 b", {}, "10.0.1.10:7000"],

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { createPrng, format, type Prng } from "../../src/base/index.ts";
+import { createPrng, err, format, ok, type Prng } from "../../src/base/index.ts";
 import {
   allowsTwoGroups,
   bootstrapOrJoin,
@@ -38,6 +38,8 @@ class World {
   isBootstrap = false;
   /** Other names of the addresses. */
   readonly aliases = new Map<string, string>();
+  /** The addresses of each name; empty: it does not resolve. A dial of the name takes any of them. */
+  readonly records = new Map<string, readonly string[]>();
   lossChance: number;
   /** Pairs "from to" whose link is cut. */
   readonly cut = new Set<string>();
@@ -82,6 +84,9 @@ class World {
       self,
       isBootstrap: this.isBootstrap,
       joinAddresses: () => [...this.joinsOf(address), ...found.addresses],
+      configured: () => this.joinsOf(address),
+      resolve: async (name) =>
+        this.records.get(name)?.length === 0 ? err("unknown") : ok(this.records.get(name) ?? [name]),
       expect: this.#expect,
       listed: this.listedOf && (() => this.listedOf(address)),
       formerCluster: "",
@@ -121,12 +126,14 @@ class World {
     return {
       call: () => undefined,
       ask: (name, { method, body, timeoutMs }, done) => {
-        const to = this.aliases.get(name) ?? name;
+        const ip = this.records.get(name)?.length > 0 ? this.#prng.pick(this.records.get(name)) : name;
+        const to = this.aliases.get(ip) ?? ip;
         let isOver = false;
+        let peer;
         const finish = (outcome: Parameters<typeof done>[0]): void => {
           if (isOver || this.#lives.get(from) !== life) return;
           isOver = true;
-          done(outcome, undefined);
+          done(outcome, peer);
         };
         clock.at(clock.now() + timeoutMs, () => finish({ kind: "lost", reason: "timeout" }));
         const isLost = (a: string, b: string): boolean =>
@@ -135,6 +142,8 @@ class World {
         clock.at(clock.now() + this.#prng.between(1, 200), () => {
           const answer = this.#answer(from, to, { method, body });
           if (isLost(to, from)) return;
+          const { id, incarnation } = this.#member(to);
+          peer = { key: `${id}~${incarnation}` };
           clock.at(clock.now() + this.#prng.between(1, 200), () => finish({ kind: "answer", body: answer }));
         });
       },
@@ -397,4 +406,107 @@ test("two groups that cannot reach each other make one cluster if their lists ha
   for (const address of world.addresses) world.start(address);
   world.clock.advance(200_000);
   expect(world.creators.length).toBe(1);
+});
+
+/** All servers have these join addresses. Each also responds at an IPv6 address, which is its own in brackets. */
+function withNames(world: World, records: Record<string, readonly string[]>): World {
+  const addresses = Object.keys(records);
+  for (const name of addresses) world.records.set(name, records[name]);
+  for (const address of world.addresses) world.aliases.set(`[${address}]`, address);
+  world.joinsOf = () => addresses;
+  world.listedOf = () => (allowsTwoGroups(addresses.length, 3) ? { addresses } : undefined);
+  return world;
+}
+
+const ipv6 = (addresses: readonly string[]) => addresses.map((address) => `[${address}]`);
+const dead = (count: number) => Array.from({ length: count }, (_, at) => `dead${at}:1`);
+
+function partition(world: World, left: readonly string[], right: readonly string[]): void {
+  for (const a of left) for (const b of right) world.cut.add(`${a} ${b}`).add(`${b} ${a}`);
+}
+
+function expectOneCluster(world: World, seed = 1): void {
+  world.clock.advance(200_000);
+  const clusters = new Set(world.addresses.map((address) => world.clusterOf(address)));
+  expect([seed, world.creators.length, clusters.size, clusters.has(undefined)]).toEqual([seed, 1, 1, false]);
+}
+
+test.each([
+  ["IPv4", (all) => all],
+  ["IPv6", ipv6],
+  ["both families", (all) => [...ipv6(all), ...all]],
+  ["IPv6 for some", (all) => [...ipv6(all.slice(0, 3)), ...all]],
+  ["a dead family", (all) => [...dead(9), ...ipv6(all)]],
+  ["dead addresses", (all) => [...dead(2), ...all]],
+])("servers behind one name with %s make one cluster in any partition", (_, recordsOf) => {
+  for (const seed of seedsOf(60)) {
+    const prng = createPrng(seed);
+    const world = withNames(new World(prng, prng.pick([3, 6, 6, 7, 8]), 3, prng.pick([0, 0.1])), { name: [] });
+    const sides = Map.groupBy(world.addresses, () => prng.pick(["left", "right", "left", "right", "both"]));
+    partition(world, sides.get("left") ?? [], sides.get("right") ?? []);
+    for (const address of world.addresses) world.start(address);
+    // The name does not resolve at first, and lookups fail again later.
+    for (let step = 1; step <= 5; step += 1) {
+      world.clock.advance(20_000);
+      world.records.set("name", step % 2 === 0 ? [] : recordsOf(world.addresses));
+    }
+    world.cut.clear();
+    world.lossChance = 0;
+    expectOneCluster(world, seed);
+  }
+});
+
+test.each([false, true])("new servers behind the name of a cluster join it (bootstrap: %p)", (isBootstrap) => {
+  for (const seed of seedsOf(30)) {
+    const world = new World(createPrng(seed), isBootstrap ? 2 : 6, isBootstrap ? 0 : 3, 0);
+    world.isBootstrap = isBootstrap;
+    const old = world.addresses.slice(world.addresses.length / 2);
+    withNames(world, { name: old });
+    for (const address of old) world.start(address);
+    world.clock.advance(60_000);
+    world.records.set("name", world.addresses);
+    for (const address of world.addresses) world.start(address);
+    expectOneCluster(world, seed);
+  }
+});
+
+test("a name of one server counts once, whatever other addresses it has", () => {
+  const world = new World(createPrng(1), 3, 3, 0);
+  const records = world.addresses.map((own) => [`name-${own}`, [...dead(6), own, `second-${own}`, `[${own}]`]]);
+  for (const own of world.addresses) world.aliases.set(`second-${own}`, own);
+  withNames(world, { ...Object.fromEntries(records), unknown: [], down: dead(6) });
+  for (const address of world.addresses) world.start(address);
+  expectOneCluster(world);
+});
+
+test("many servers behind one name do not outvote the other join addresses", () => {
+  const world = new World(createPrng(1), 9, 3, 0);
+  const single = world.addresses.slice(0, 4);
+  const shared = world.addresses.slice(4);
+  withNames(world, { shared, ...Object.fromEntries(single.map((own) => [`name-${own}`, [own]])) });
+  partition(world, single, shared);
+  for (const address of world.addresses) world.start(address);
+  world.clock.advance(60_000);
+  expect(world.creators).toEqual(["h0:1"]);
+});
+
+test("three servers make no cluster when their name drops three unreachable ones", () => {
+  const world = new World(createPrng(1), 3, 3, 0);
+  withNames(world, { name: [...world.addresses, ...dead(3)] });
+  for (const address of world.addresses) world.start(address);
+  world.clock.advance(20_000);
+  world.records.set("name", world.addresses);
+  world.clock.advance(60_000);
+  expect(world.creators).toEqual([]);
+});
+
+test("a promise counts only from the server that was asked for it", () => {
+  const world = withNames(new World(createPrng(1), 2, 2, 0), { name: ["moving"] });
+  world.joinsOf = (address) => (address === "h0:1" ? ["name"] : []);
+  world.aliases.set("moving", "h1:1");
+  for (const address of world.addresses) world.start(address);
+  world.clock.advance(1);
+  world.aliases.set("moving", "h0:1");
+  world.clock.advance(1300);
+  expect(world.creators).toEqual([]);
 });
