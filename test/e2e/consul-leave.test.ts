@@ -18,11 +18,11 @@ async function startCluster(flagsOf: (at: number) => readonly string[]) {
   const start = async (at: number) => hosts.consul(at, ...flagsOf(at));
   const servers = await Promise.all(ALL.map(start));
   await hosts.untilWhole(ALL);
-  /** Like `ExecStop=consul leave`, after which the service manager sends its signal. Returns the exit code. */
+  /** Like `ExecStop=consul leave`, after which the service manager sends its signal. */
   const leave = async (at: number, signal: "SIGTERM" | "SIGKILL" = "SIGTERM") => {
     const request = async () => (await fetch(`${hosts.url(at)}/v1/agent/leave`, { method: "PUT" })).status;
     await until("the server has left", request, { equals: 200 });
-    return servers[at].end(signal);
+    await servers[at].end(signal);
   };
   const raftDirectories = (at: number) =>
     readdirSync(hosts.dataDir(at))
@@ -42,10 +42,11 @@ describe.if(requires("linux"))("under consul agent", () => {
     const stopWriters = startWriters(ALL.map(url), 2, { pauseMs: 20 });
     for (const at of [0, 1, 2, 0]) {
       await leave(at, at === 1 ? "SIGKILL" : "SIGTERM");
-      expect(servers[at].log()).not.toContain("Stopping at once");
+      const stopped = servers[at];
       servers[at] = await start(at);
       await untilLogged(servers[at], "Listening");
       expect(servers[at].log()).not.toContain(REMOVED);
+      expect(stopped.log()).not.toContain("Stopping at once");
       await untilWhole(ALL);
     }
     const report = await stopWriters();
