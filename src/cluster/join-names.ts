@@ -12,14 +12,14 @@ export interface JoinNamesOptions {
   readonly clock: Clock;
   readonly calls: Pick<PeerCalls, "ask">;
   readonly self: Member;
-  /** Missing: every address stands for itself. */
+  /** Looks up the host of an address. Without it, every address stands for itself. */
   readonly resolve?: (address: string) => Promise<Resolution>;
 }
 
 /** What was found behind one join address. */
 export interface JoinFinding {
   readonly joinAddress: string;
-  /** For a name of several servers, its addresses of one family. They count in place of the name. */
+  /** The addresses that count in place of the name, if it has several servers. */
   readonly servers: readonly string[] | undefined;
   /** One server may respond at several addresses. */
   readonly responses: readonly { readonly address: string; readonly standing: JoinState }[];

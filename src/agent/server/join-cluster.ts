@@ -36,7 +36,7 @@ export interface JoinOptions extends Pick<PeerPortOptions, "config" | "clock" | 
 
 interface JoinerOptions extends JoinOptions {
   readonly calls: PeerCalls;
-  /** Undefined: the Raft node is not open yet. */
+  /** The Raft node, once it is open. */
   readonly node: () => RaftNode | undefined;
 }
 
@@ -74,7 +74,7 @@ export class ClusterJoiner {
     return resolved.flatMap((targets) => (targets.ok ? targets.value : [])).filter((one) => !current.includes(one));
   }
 
-  /** For join requests to a node that has no cluster yet. */
+  /** Handles join requests to a node that has no cluster yet. */
   get joining(): Joining {
     const { self, config, clock } = this.#options;
     return {

@@ -37,7 +37,7 @@ const WATCH_WINDOW_SHARE = 1 / 32;
 
 interface DataDirectory {
   readonly boot: BootId;
-  /** Undefined: they cannot be used, and `lostMembership` says why. */
+  /** The open stores, unless `lostMembership` says why they cannot be used. */
   readonly stores: Stores | undefined;
   readonly storedIdentity: Identity | undefined;
   readonly lostMembership: LostMembership | undefined;
@@ -51,7 +51,7 @@ interface DataDirectory {
 interface PeerPort {
   readonly self: Member;
   readonly peerKey: PeerKey;
-  /** Undefined: this server is configured without peers. */
+  /** The open port, unless this server is configured without peers. */
   readonly peers: Peers | undefined;
 }
 
