@@ -97,6 +97,8 @@ export class BootWorld implements BootStage {
   /** Runs until `isSo` holds or the time is over. Returns whether it holds. */
   runUntil(forMs: number, isSo: () => boolean): boolean {
     const until = this.scheduler.now + forMs;
+    // A process that has just started schedules its first event from a promise callback.
+    drainMicrotasks();
     while (!isSo() && this.scheduler.now < until) this.scheduler.run(this.scheduler.now + STEP_MS, () => false);
     return isSo();
   }
