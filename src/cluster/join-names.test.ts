@@ -5,7 +5,16 @@ import { JoinNames } from "./join-names.ts";
 import { joinStateFormat } from "./join-wire.ts";
 
 const INCARNATION = "1".repeat(16);
-const EMPTY = { standing: "pristine", clusterId: "", expect: 3, formation: "", leaderAddress: "" };
+const EMPTY = {
+  standing: "pristine",
+  clusterId: "",
+  expect: 3,
+  formation: "",
+  leaderAddress: "",
+  isBootstrapping: false,
+  isProposer: false,
+  isNonVoter: false,
+};
 
 /** The server `a` at `a:1` asks one name. `responders` has the ID of the server at each live address. */
 function setUp(records, responders) {
