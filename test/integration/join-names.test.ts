@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { err, format, ok } from "../base/index.ts";
-import { createManualClock } from "../node/testing/manual-clock.ts";
-import { JoinNames } from "./join-names.ts";
-import { joinStateFormat } from "./join-wire.ts";
+import { err, format, ok } from "../../src/base/index.ts";
+import { createManualClock } from "../../src/node/testing/manual-clock.ts";
+import { JoinNames } from "../../src/cluster/join-names.ts";
+import { joinStateFormat } from "../../src/cluster/join-wire.ts";
 
 const INCARNATION = "1".repeat(16);
 const EMPTY = {
