@@ -72,12 +72,22 @@ test("only voters that last together raise the size, however long a rollout has 
 });
 
 test.each([
-  ["a demoted voter", "abcde", "abcd", "e", 4],
-  ["a demoted voter that has a successor", "abcde", "abcdf", "e", 5],
-  ["the successor of one of three", "abc", "ab", "e", 3],
-])("an operator removes a dead learner: %s", async (_, before, voters, learners, expected) => {
+  ["a demoted voter", "abcde", "abcd", 4],
+  ["a demoted voter that has a successor", "abcde", "abcdf", 5],
+  ["the successor of one of three", "abc", "ab", 3],
+])("an operator removes a dead learner: %s", async (_, before, voters, expected) => {
   const { keeper, runWith } = await keeperOf(before);
-  const [key] = (await runWith(voters, learners)).learners;
+  const [key] = (await runWith(voters, "e")).learners;
   await keeper.reduce({ key, isReachable: false }, async () => runWith(voters));
   expect(keeper.expectedVoters()).toBe(expected);
+});
+
+test("a server that has left counts again, once, as soon as it returns as a learner", async () => {
+  const { keeper, runWith } = await keeperOf("abcde");
+  const key = (await runWith("abcde")).voters[4];
+  await keeper.reduce({ key, isReachable: true }, async () => runWith("abcd"));
+  await runWith("abcd");
+  expect(keeper.expectedVoters()).toBe(4);
+  await runWith("abcd", "e", 5);
+  expect(keeper.expectedVoters()).toBe(5);
 });

@@ -1,4 +1,4 @@
-import { isObject, pause, type Clock, type MemberKey } from "../../base/index.ts";
+import { isObject, parseMemberKey, pause, type Clock, type MemberKey } from "../../base/index.ts";
 import {
   expectedVoters,
   presentSize,
@@ -64,7 +64,8 @@ export class SizeKeeper {
     const counted = mayBeDemoted
       ? [...voters, ...learners.filter((key) => members.get(key)?.nonVoter === false)]
       : voters;
-    const step = { votersLeft: counted.length - 1, wasReachable: member.isReachable, bootstrapExpect };
+    const { id } = parseMemberKey(member.key);
+    const step = { id, votersLeft: counted.length - 1, wasReachable: member.isReachable, bootstrapExpect };
     const size = reducedSize(this.#size(), step);
     this.#reductionCount += 1;
     try {
@@ -135,12 +136,15 @@ export class SizeKeeper {
     const row: unknown = JSON.parse(this.#options.replica.fsm.settings(CLUSTER_SIZE) ?? "null");
     if (!isObject(row) || row["of"] !== this.#owner()) return this.#known;
     const { voters, chosen } = row;
-    if (typeof voters === "number") this.#known = typeof chosen === "number" ? { voters, chosen } : { voters };
+    const departed = Array.isArray(row["departed"]) ? row["departed"].map(String) : [];
+    if (typeof voters === "number")
+      this.#known = typeof chosen === "number" ? { voters, chosen, departed } : { voters };
     return this.#known;
   }
 
-  #command({ voters, chosen }: ClusterSize): Extract<Command, { kind: "settings-set" }> {
-    return { kind: "settings-set", name: CLUSTER_SIZE, text: JSON.stringify({ of: this.#owner(), voters, chosen }) };
+  #command({ voters, chosen, departed = [] }: ClusterSize): Extract<Command, { kind: "settings-set" }> {
+    const row = { of: this.#owner(), voters, chosen, departed: departed.length > 0 ? departed : undefined };
+    return { kind: "settings-set", name: CLUSTER_SIZE, text: JSON.stringify(row) };
   }
 
   /** A recovery and a restore each change it, so the size that they bring along does not count. */

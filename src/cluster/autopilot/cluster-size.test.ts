@@ -56,7 +56,7 @@ function automationOf(cluster: ModelCluster, prng: Prng) {
     return started;
   };
   const old = cluster.voters.map((server) => ({ server, rank: prng.float() })).toSorted((a, b) => a.rank - b.rank);
-  return { cluster, startFor, old: old.map(({ server }) => server) };
+  return { cluster, release, startFor, old: old.map(({ server }) => server) };
 }
 
 const HABITS: Record<string, (automation: ReturnType<typeof automationOf>) => void> = {
@@ -96,6 +96,14 @@ const HABITS: Record<string, (automation: ReturnType<typeof automationOf>) => vo
     restart(server);
     cluster.run(60_000);
     stop(server);
+  },
+  "restart each server with a leave": ({ cluster, release, old }) => {
+    for (const server of old) {
+      cluster.remove(server);
+      cluster.run(2000);
+      cluster.untilReady(cluster.add(release, server.zone, server.id));
+      expect(cluster.voters).toHaveLength(old.length);
+    }
   },
   "restart each server slowly": ({ cluster, old }) => {
     for (const server of old) {
@@ -201,6 +209,15 @@ test.each([
     expect([cluster.servers.length, cluster.voters.length, cluster.expected]).toEqual([members, members, count]);
   },
 );
+
+test("a server that has left raises the size by its return only while it has no successor", () => {
+  const cluster = formed(3);
+  cluster.remove(cluster.voters[2]);
+  cluster.untilReady(cluster.add(SAME));
+  cluster.run(1000);
+  cluster.untilReady(cluster.add(SAME, "", "s2"));
+  expect([cluster.voters.length, cluster.expected]).toEqual([4, 3]);
+});
 
 test("a single server removes its dead learner", () => {
   const cluster = formed(1);

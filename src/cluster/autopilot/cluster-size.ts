@@ -7,6 +7,8 @@ export interface ClusterSize {
   readonly voters: number;
   /** The size that an operator or the zones last chose. A higher `bootstrap_expect` is out of date. */
   readonly chosen?: number;
+  /** The IDs of the servers whose leave has lowered the size, since it last grew. */
+  readonly departed?: readonly string[];
 }
 
 interface CountedServer extends Pick<PlannedServer, "id" | "isVoter" | "isNonVoter" | "isHealthy" | "zone"> {
@@ -38,16 +40,29 @@ export function voterFloor({ settings: { minQuorum }, bootstrapExpect, votersExp
  * The size with the present servers. Only healthy voters raise it, and above three only those that have voted for
  * `dead_server_after`: a new server often votes for a while beside the one that it replaces.
  */
-export function presentSize(known: ClusterSize | undefined, facts: SizeFacts): ClusterSize {
+export function presentSize(stored: ClusterSize | undefined, facts: SizeFacts): ClusterSize {
   const { servers, hasRedundancyZones, deadServerAfterMs } = facts;
+  const candidates = servers.filter(({ isVoter, isNonVoter }) => isVoter || !isNonVoter);
+  const known = stored && withReturned(stored, candidates);
   const present = servers.filter(({ isVoter }) => isVoter);
   const healthy = present.filter(({ isHealthy }) => isHealthy);
   const lasting = healthy.filter(({ votingMs }) => votingMs >= deadServerAfterMs);
   const voters = Math.max(known?.voters ?? present.length, lasting.length, Math.min(healthy.length, VOTERS_MIN));
-  const candidates = servers.filter(({ isVoter, isNonVoter }) => isVoter || !isNonVoter);
   const byZone = hasRedundancyZones ? voterCountByZone(candidates) : Infinity;
   // Only standbys show that autopilot chose the smaller size. A zone that was lost does not.
-  return candidates.length > byZone ? { voters: Math.min(voters, byZone), chosen: byZone } : { ...known, voters };
+  if (candidates.length > byZone) return { voters: Math.min(voters, byZone), chosen: byZone };
+  return voters === known?.voters ? known : { ...known, voters, departed: [] };
+}
+
+/**
+ * A server that returns after its leave counts again at once, so it is promoted whatever its release. Otherwise an
+ * upgrade that restarts each server with a leave would shrink the cluster to one voter.
+ */
+function withReturned(size: ClusterSize, candidates: readonly CountedServer[]): ClusterSize {
+  const { voters, chosen = voters, departed = [] } = size;
+  const absent = departed.filter((id) => !candidates.some((server) => server.id === id));
+  const count = departed.length - absent.length;
+  return count === 0 ? size : { voters: voters + count, chosen: chosen + count, departed: absent };
 }
 
 /**
@@ -56,10 +71,17 @@ export function presentSize(known: ClusterSize | undefined, facts: SizeFacts): C
  */
 export function reducedSize(
   size: ClusterSize,
-  step: { readonly votersLeft: number; readonly wasReachable: boolean; readonly bootstrapExpect: number },
+  step: {
+    readonly id: string;
+    readonly votersLeft: number;
+    readonly wasReachable: boolean;
+    readonly bootstrapExpect: number;
+  },
 ): ClusterSize {
   const lowered = (count: number): number => (step.votersLeft < count ? count - 1 : count);
   const voters = lowered(size.voters);
   if (!step.wasReachable) return { ...size, voters };
-  return { voters, chosen: lowered(expectedVoters(size, step.bootstrapExpect)) };
+  const { departed = [] } = size;
+  const chosen = lowered(expectedVoters(size, step.bootstrapExpect));
+  return { voters, chosen, departed: voters < size.voters ? [...departed, step.id] : departed };
 }

@@ -68,8 +68,8 @@ export class ModelCluster {
   }
 
   /** A new server has joined, and has caught up. */
-  add(version: string, zone = "") {
-    const server = new Server(`s${this.#count}`, version, zone);
+  add(version: string, zone = "", id = `s${this.#count}`) {
+    const server = new Server(id, version, zone);
     server.isVoter = this.#count++ === 0;
     this.servers.push(server);
     return server;
@@ -82,7 +82,7 @@ export class ModelCluster {
 
   /** As an operator does. */
   remove(voter: Server) {
-    const step = { votersLeft: this.voters.length - 1, wasReachable: voter.isRunning };
+    const step = { id: voter.id, votersLeft: this.voters.length - 1, wasReachable: voter.isRunning };
     this.#size = reducedSize(this.#presentSize(), { ...step, bootstrapExpect: this.bootstrapExpect });
     this.drop(voter);
   }
