@@ -1025,6 +1025,19 @@ tests:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: []
+  - name: KonsulServersMissing fires for a server that autopilot has demoted
+    interval: 1m
+    input_series:
+      - { series: 'konsul_raft_voters{job="konsul",instance="a"}', values: "3x10" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="b"}', values: "3x10" }
+      - { series: 'konsul_raft_voters{job="konsul",instance="c"}', values: "3x10" }
+      - { series: 'konsul_raft_expected_voters{job="konsul",instance="a"}', values: "5x10" }
+      - { series: 'konsul_raft_has_leader{job="konsul",instance="a"}', values: "1x10" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="KonsulServersMissing",job="konsul"}', value: 1 }
   - name: KonsulServersMissing fires although a learner is scraped
     interval: 1m
     input_series:

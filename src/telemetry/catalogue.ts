@@ -55,6 +55,7 @@ export const CATALOGUE = [
   { name: "konsul_raft_proposals_total", kind: "counter", help: "Proposals by outcome", labels: ["outcome"] },
   { name: "konsul_raft_has_leader", kind: "gauge", help: "1 if this node knows a leader" },
   { name: "konsul_raft_voters", kind: "gauge", help: "Voters in the current Raft configuration" },
+  { name: "konsul_raft_expected_voters", kind: "gauge", help: "Voters that the cluster should have" },
   { name: "konsul_raft_quorum_size", kind: "gauge", help: "Voters needed for a quorum" },
   {
     name: "konsul_raft_healthy_voters",

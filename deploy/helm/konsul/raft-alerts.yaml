@@ -37,7 +37,7 @@ groups:
       - alert: KonsulServersMissing
         # State 3 is a learner or a removed server: it stands in for no voter, and its list of voters may be old.
         expr: >-
-          max by (job) (konsul_raft_voters unless konsul_raft_state == 3)
+          max by (job) ((konsul_raft_expected_voters > konsul_raft_voters or konsul_raft_voters) unless konsul_raft_state == 3)
           - count by (job) (konsul_raft_voters > 0 unless konsul_raft_state == 3) > 0
           or max by (job) (job:konsul_servers:expected)
           - (count by (job) (konsul_raft_voters > 0) or 0 * max by (job) (job:konsul_servers:expected)) > 0

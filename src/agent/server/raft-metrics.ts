@@ -1,4 +1,4 @@
-import { isUnreachable, quorumHealth } from "../../app/index.ts";
+import { isUnreachable, quorumHealth, type SizeKeeper } from "../../app/index.ts";
 import type { ServerLinks, Stalls } from "../../cluster/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 import { parseMemberKey, type MemberKey } from "../../base/index.ts";
@@ -22,6 +22,7 @@ export interface Observed {
   readonly hasFullDisk: (member: MemberKey) => boolean;
   readonly stalls: Stalls;
   readonly links: ServerLinks;
+  readonly size: Pick<SizeKeeper, "expectedVoters">;
 }
 
 /** Counts the node's events, and reads its status before each scrape. Returns a function that stops this. */
@@ -63,6 +64,7 @@ export function observeRaft(metrics: Metrics, observed: Observed): () => void {
   return metrics.onScrape(() => {
     setCoreGauges(metrics, node);
     setPeerGauges(metrics, observed);
+    metrics.set("konsul_raft_expected_voters", observed.size.expectedVoters());
     metrics.set("konsul_kv_keys", replica.fsm.keyCount());
     metrics.set("konsul_services", replica.fsm.services.count);
     metrics.set("konsul_sessions", replica.fsm.sessions.count);

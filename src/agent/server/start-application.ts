@@ -105,7 +105,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
   const processMetrics = observeProcess(metrics, clock, lasting.startedAtMs);
   stops.push(() => processMetrics.stop());
-  stops.push(observeRaft(metrics, { node, replica, config, hasFullDisk, stalls, links }));
+  stops.push(observeRaft(metrics, { node, replica, config, hasFullDisk, stalls, links, size: keepers.size }));
   node.start();
   // Without a snapshot, the next restart would replay the whole restore.
   replica.fsm.onRestored(() => clock.defer(() => void replica.takeSnapshot()));
