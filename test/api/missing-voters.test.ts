@@ -6,6 +6,7 @@ import { untilSizeIsStored } from "./stored-size.ts";
 afterEach(stopAgents);
 
 const CLEANUP = {
+  "autopilot.min_quorum": 2,
   "autopilot.last_contact_threshold": "2s",
   "autopilot.dead_server_after": "4s",
   "autopilot.server_stabilization_time": "1s",

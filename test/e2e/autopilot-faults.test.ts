@@ -148,7 +148,7 @@ describe.if(requires("--long"))("with a partition in the middle", () => {
     nodes.pause(first);
     await nodes.until(({ leader }) => leader !== undefined && leader !== first);
     nodes.resume(first);
-    const removed = await nodes.until((state) => !state.voters.includes(dead));
+    const removed = await nodes.until((state) => !state.members.includes(dead));
     expect(removed.voters).toEqual(voters.filter((id) => id !== dead));
     // Four nodes are left, the minimum: the next dead one is not removed.
     await nodes.kill(next);

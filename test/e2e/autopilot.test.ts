@@ -42,6 +42,9 @@ test("a dead voter is seen, removed after its time, and never so that fewer than
   expect(dead.reasons.join()).toContain("not heard");
   expect((await konsul(["cluster", "autopilot", "state"], { url })).out).toContain("not heard");
   await until("three servers vote", async () => (await get(url, "/cluster/status")).voters, { equals: 3 });
+  await until("the dead server is removed", async () => (await get(url, "/cluster/status")).nodes?.length, {
+    equals: 3,
+  });
   await nodes[second]?.end("SIGKILL");
   // Three nodes are left: the next dead one is not removed.
   const end = performance.now() + 7000;
