@@ -12,7 +12,7 @@ export function diskFault({ replica, stalls, fullDisks }: DiskFacts): string | u
   return fullDisks.bytesToFree(replica.status().self) > 0 ? "the disk of this server is full" : undefined;
 }
 
-/** Undefined: ready. Else why this node should not get requests, or cannot take the place of another server yet. */
+/** Why this node should not get requests, or cannot take the place of another server yet; undefined: it is ready. */
 export function notReady(context: ServingFacts & Pick<ServerContext, "awaitsFirstVote">): string | undefined {
   const reason = notServing(context);
   if (reason !== undefined) return reason;

@@ -44,7 +44,7 @@ export interface Monitors {
   readonly machines: ClientAgents;
   readonly links: ServerLinks;
   readonly datacenters: RunningDatacenters;
-  /** Undefined: this server has been ready before, or has created its cluster. */
+  /** The wait for the first vote, if this server has joined without data and has never been ready. */
   readonly firstVote: FirstVote | undefined;
 }
 

@@ -23,7 +23,7 @@ export interface AutopilotOptions {
   readonly clusterAgeMs: () => number;
   /** The number of voters that the cluster should have. */
   readonly expectedVoters: () => number;
-  /** Missing: `raft.bootstrap_expect` is not set. */
+  /** This server's `raft.bootstrap_expect`, if it is set. */
   readonly bootstrapExpect?: number;
   readonly change: (changes: readonly MembershipChange[]) => Promise<MembershipOutcome>;
   readonly transfer: (to: MemberKey) => Promise<MembershipOutcome>;

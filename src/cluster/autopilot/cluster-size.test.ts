@@ -237,6 +237,13 @@ test("a successor takes the vote of the dead server, not that of one that has ju
   expect(idsOf(cluster.voters)).toEqual(["s0", "s1", "s2", "s3", "s5"]);
 });
 
+test("a successor takes the vote of a server that has stopped a moment ago, and still counts as healthy", () => {
+  const cluster = formed(3, { ageMs: 5000 });
+  stop(cluster.voters[2]);
+  cluster.untilReady(cluster.add(SAME));
+  expect(idsOf(cluster.voters)).toEqual(["s0", "s1", "s3"]);
+});
+
 test("growth raises the size at once up to three voters, and beyond them after dead_server_after", () => {
   const cluster = formed(1);
   for (const expected of [2, 3, 3, 3]) {

@@ -12,7 +12,7 @@ export interface ClusterSize {
 }
 
 interface CountedServer extends Pick<PlannedServer, "id" | "isVoter" | "isNonVoter" | "isHealthy" | "zone"> {
-  /** For how long it has been a voter. */
+  /** The time since the server became a voter. */
   readonly votingMs: number;
 }
 

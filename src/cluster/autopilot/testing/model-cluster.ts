@@ -75,12 +75,12 @@ export class ModelCluster {
     return server;
   }
 
-  /** As the admission of a server that has lost its disk does. */
+  /** Removes a member as the admission of its wiped host does, which keeps the size. */
   drop(server: Server) {
     this.servers = this.servers.filter((one) => one !== server);
   }
 
-  /** As an operator does. */
+  /** Removes a voter as an operator does, which lowers the size. */
   remove(voter: Server) {
     const step = { id: voter.id, votersLeft: this.voters.length - 1, wasReachable: voter.isRunning };
     this.#size = reducedSize(this.#presentSize(), { ...step, bootstrapExpect: this.bootstrapExpect });
