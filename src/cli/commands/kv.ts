@@ -161,6 +161,11 @@ export const KV_COMMANDS: readonly Command[] = [
         isRepeatable: true,
       },
       { name: "allow-empty", value: "PREFIX", help: "this one of the prefixes may have no keys", isRepeatable: true },
+      {
+        name: "cache",
+        value: "FILE",
+        help: "store the keys in this file, in clear text, and use them if the cluster is unavailable for 5 s",
+      },
     ],
     note: "A variable that is already set wins, and a warning names it if its key has another value. By default, nothing is run or printed if a prefix has no keys, two keys give one name, or a key would set a variable such as PATH or LD_PRELOAD.",
     load: async () => (await import("../kv/env.ts")).env,

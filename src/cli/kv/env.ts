@@ -1,6 +1,6 @@
 import { printable, shellWord } from "../../base/index.ts";
 import { keyPages, KonsulError } from "../../client/index.ts";
-import { Client, withCommandErrors } from "../agent-api/client.ts";
+import { Client, toCommandError } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { readInheritance, replaceByCommand } from "../processes/inheritance.ts";
@@ -8,6 +8,7 @@ import { say } from "../terminal/messages.ts";
 import { print, printResult } from "../terminal/output.ts";
 import { stdout, write } from "../terminal/standard-output.ts";
 import { toEntry, valueBytes, type Entry } from "./entry.ts";
+import { EnvCache, type KeyLists } from "./env-cache.ts";
 import { pathOf } from "./keys.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
 import { variableName } from "./variable-names.ts";
@@ -18,6 +19,11 @@ const VARIABLE_BYTES_MAX = 128 * 1024 - 1;
 const PREFIX_BYTES_MAX = 6 * 2 ** 20;
 const PREFIX_KEYS_MAX = 10_000;
 const ATTEMPTS_MAX = 20;
+
+interface Reader {
+  readonly client: Client;
+  readonly signal: AbortSignal | undefined;
+}
 
 /** What the keys of one prefix set. */
 interface Layer {
@@ -35,6 +41,8 @@ export async function env(args: ParsedArgs): Promise<number> {
   if (stray !== undefined)
     throw new UsageError(printable(`--allow-empty ${stray} names none of the prefixes: list it as a PREFIX too`));
   for (const pattern of args.all("allow")) checkGlob(pattern);
+  if (args.one("cache") === "") throw new UsageError("--cache must not be empty");
+  if (args.has("cache") && args.has("consistent")) throw new UsageError("Use either --cache or --consistent");
   if (!args.has("--"))
     return printVariables(
       args,
@@ -84,21 +92,36 @@ function withSeparatorHint({ positionals }: ParsedArgs, cause: unknown): unknown
 /** By name, without those that are already set. @throws CommandFailed */
 async function readVariables(args: ParsedArgs, prefixes: readonly string[]): Promise<ReadonlyMap<string, Entry>> {
   const client = new Client(args);
+  const file = args.one("cache");
+  const cache = file === undefined ? undefined : new EnvCache(file, client, prefixes);
+  const read = async (signal?: AbortSignal): Promise<KeyLists> =>
+    readLists({ client, signal }, prefixes, args.has("consistent"));
+  const listed = await (cache?.readThrough(read) ?? read()).catch((cause: unknown) => {
+    throw toCommandError(cause);
+  });
+  const layers = listed.map((entries, position) => layerOf(args, prefixes[position] ?? "", entries));
+  const wrongNames = layers.flatMap((layer) => layer.wrongNames);
+  if (wrongNames.length > 0) throw new CommandFailed(wrongNames.join("\n"));
+  const mayBeEmpty = args.all("allow-empty").map(withSlash);
+  const empty = prefixes.find((prefix, at) => layers[at]?.variables.size === 0 && !mayBeEmpty.includes(prefix));
+  if (empty !== undefined) {
+    if (cache?.isUsed === true) throw new CommandFailed(printable(`The cache has no keys under the prefix ${empty}`));
+    cache?.delete();
+    throw new CommandFailed(
+      printable(`There are no keys under the prefix ${empty}. ${await emptyAdvice(client, empty)}`),
+    );
+  }
+  if (cache?.isUsed === false) cache.store(listed);
+  const all = layers.flatMap(({ variables }) => [...variables]);
+  warnOfHiddenKeys(new Map(all));
+  return new Map(all.filter(([name]) => process.env[name] === undefined));
+}
+
+/** @throws KonsulError, CommandFailed, or the reason of the signal */
+async function readLists(reader: Reader, prefixes: readonly string[], isConsistent: boolean): Promise<KeyLists> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    const listed = await Array.fromAsync(withCommandErrors(listsAtOneIndex(client, prefixes, args.has("consistent"))));
-    if (listed.length < prefixes.length) continue;
-    const layers = listed.map((entries, position) => layerOf(args, prefixes[position] ?? "", entries));
-    const wrongNames = layers.flatMap((layer) => layer.wrongNames);
-    if (wrongNames.length > 0) throw new CommandFailed(wrongNames.join("\n"));
-    const mayBeEmpty = args.all("allow-empty").map(withSlash);
-    const empty = prefixes.find((prefix, at) => layers[at]?.variables.size === 0 && !mayBeEmpty.includes(prefix));
-    if (empty !== undefined)
-      throw new CommandFailed(
-        printable(`There are no keys under the prefix ${empty}. ${await emptyAdvice(client, empty)}`),
-      );
-    const all = layers.flatMap(({ variables }) => [...variables]);
-    warnOfHiddenKeys(new Map(all));
-    return new Map(all.filter(([name]) => process.env[name] === undefined));
+    const listed = await Array.fromAsync(listsAtOneIndex(reader, prefixes, isConsistent));
+    if (listed.length === prefixes.length) return listed;
   }
   throw new CommandFailed(
     "Cannot read the prefixes at one index: the cluster keeps changing, and the history lacks the earlier values. Try again, or use one prefix",
@@ -127,7 +150,7 @@ function warnOfHiddenKeys(variables: ReadonlyMap<string, Entry>): void {
 
 /** The keys of each prefix. It ends early if the state of the first list is no longer known. @throws KonsulError */
 async function* listsAtOneIndex(
-  client: Client,
+  reader: Reader,
   prefixes: readonly string[],
   isConsistent: boolean,
 ): AsyncGenerator<readonly Entry[]> {
@@ -136,9 +159,9 @@ async function* listsAtOneIndex(
     for (const prefix of prefixes) {
       const parameters = { prefix, ...(index === undefined ? { consistent: isConsistent } : { min_index: index }) };
       // The present state needs no history, which may be disabled.
-      const present = await list(client, parameters, undefined);
+      const present = await list(reader, parameters, undefined);
       index ??= present.index;
-      yield present.index === index ? present.entries : (await list(client, parameters, String(index))).entries;
+      yield present.index === index ? present.entries : (await list(reader, parameters, String(index))).entries;
     }
   } catch (cause) {
     if (!(cause instanceof KonsulError) || ![409, 410].includes(cause.status ?? 0)) throw cause;
@@ -147,14 +170,14 @@ async function* listsAtOneIndex(
 
 /** @throws KonsulError, CommandFailed */
 async function list(
-  client: Client,
+  { client, signal }: Reader,
   parameters: { readonly prefix: string },
   at: string | undefined,
 ): Promise<{ readonly entries: readonly Entry[]; readonly index: number | undefined }> {
   const entries: Entry[] = [];
   let index: number | undefined;
   let bytes = 0;
-  const query = { parameters, at, isStrict: true, shouldRetry: client.retryPolicy() };
+  const query = { parameters, at, signal, isStrict: true, shouldRetry: client.retryPolicy() };
   for await (const page of keyPages(client.transport, query)) {
     if (page.entries?.some((entry) => "erased" in entry) === true)
       throw new KonsulError("forgotten", "The history lacks a value", { status: 410 });

@@ -1,0 +1,111 @@
+import fs from "node:fs";
+import { dirname } from "node:path";
+import { decodeCheckedRecord, encodeCheckedRecord, messageOf, printable, roughDuration } from "../../base/index.ts";
+import { ConnectionError, isTlsFailure, isTransient, KonsulError } from "../../client/index.ts";
+import { CertificateRejected } from "../agent-api/client-certificate.ts";
+import type { Client } from "../agent-api/client.ts";
+import { say } from "../terminal/messages.ts";
+import { toEntry, type Entry } from "./entry.ts";
+
+const FORMAT = 1;
+const OUTAGE_MS = 5_000;
+const RETRY_MS = 250;
+
+/** The keys of each prefix. */
+export type KeyLists = readonly (readonly Entry[])[];
+
+/** The file of `kv env --cache`, with the last keys that were valid as variables. Its own failures are warnings. */
+export class EnvCache {
+  /** The keys came from the file. */
+  isUsed = false;
+  readonly #path: string;
+  /** The file serves only the read that filled it. */
+  readonly #source: string;
+
+  constructor(path: string, { addresses, transport }: Client, prefixes: readonly string[]) {
+    this.#path = path;
+    this.#source = JSON.stringify([addresses, transport.options.datacenter, prefixes]);
+  }
+
+  /** The result of `read`, or the stored keys if an outage lasts. @throws what `read` throws */
+  async readThrough(read: (signal?: AbortSignal) => Promise<KeyLists>): Promise<KeyLists> {
+    const stored = this.#attempt("use", () => this.#load());
+    const signal = stored && AbortSignal.timeout(OUTAGE_MS);
+    let why = "no keys arrived within 5 s";
+    do {
+      try {
+        return await read(signal);
+      } catch (cause) {
+        if (cause instanceof KonsulError && ["unauthenticated", "permission_denied"].includes(cause.code))
+          this.delete();
+        if (stored === undefined || (cause !== signal?.reason && !isOutage(cause))) throw cause;
+        if (cause instanceof KonsulError) why = cause.message;
+        await Bun.sleep(RETRY_MS);
+      }
+    } while (signal?.aborted === false);
+    const age = roughDuration(Date.now() - stored.readAt);
+    say.warn(printable(`Using the cached keys in ${this.#path}, which were read ${age} ago (${why})`));
+    this.isUsed = true;
+    return stored.lists;
+  }
+
+  store(lists: KeyLists): void {
+    const text = encodeCheckedRecord({ format: FORMAT, source: this.#source, readAt: Date.now(), lists });
+    const part = `${this.#path}.part-${crypto.randomUUID()}`;
+    this.#attempt("write", () => {
+      try {
+        fs.writeFileSync(part, text, { flag: "wx", mode: 0o600, flush: true });
+        fs.renameSync(part, this.#path);
+      } finally {
+        fs.rmSync(part, { force: true });
+      }
+      withOpen(dirname(this.#path), fs.fsyncSync);
+    });
+  }
+
+  delete(): void {
+    this.#attempt("delete", () => fs.rmSync(this.#path, { force: true }));
+  }
+
+  #load(): { readonly lists: KeyLists; readonly readAt: number } | undefined {
+    if (!fs.existsSync(this.#path)) return undefined;
+    const fields = withOpen(this.#path, (descriptor) => {
+      const { uid, mode } = fs.fstatSync(descriptor);
+      if (uid !== process.geteuid?.() || (mode & 0o022) !== 0) throw new Error("another user owns it or can write it");
+      return decodeCheckedRecord(fs.readFileSync(descriptor, "utf8"));
+    });
+    const lists = fields?.get("lists");
+    if (fields?.get("format") !== FORMAT || !Array.isArray(lists))
+      throw new Error("it is damaged, or its format is unknown");
+    if (fields.get("source") !== this.#source)
+      throw new Error("it is for other prefixes, agents or another datacenter");
+    return { lists: lists.map((list: unknown[]) => list.map(toEntry)), readAt: Number(fields.get("readAt")) };
+  }
+
+  #attempt<T>(verb: string, work: () => T): T | undefined {
+    try {
+      // A device, a pipe or a link must not be read, replaced or deleted.
+      if (fs.lstatSync(this.#path, { throwIfNoEntry: false })?.isFile() === false)
+        throw new Error("it is not a regular file");
+      return work();
+    } catch (cause) {
+      say.warn(printable(`Cannot ${verb} the cache ${this.#path}: ${messageOf(cause)}`));
+      return undefined;
+    }
+  }
+}
+
+/** A failed TLS handshake is a response: the cache would hide a wrong configuration or an impostor. */
+function isOutage(error: unknown): boolean {
+  if (!(error instanceof ConnectionError)) return isTransient(error);
+  return !isTlsFailure(error.cause) && !(error.cause instanceof CertificateRejected) && error.systemCode !== "EPROTO";
+}
+
+function withOpen<T>(path: string, use: (descriptor: number) => T): T {
+  const descriptor = fs.openSync(path, "r");
+  try {
+    return use(descriptor);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}
