@@ -2,6 +2,9 @@ import { choice, duration, flag, list, path, ratio } from "./kinds.ts";
 
 const HOUR_MS = 3_600_000;
 
+/** The join token of `consul agent` without `encrypt`. Everybody knows it. */
+export const PUBLIC_JOIN_TOKEN = "consul";
+
 export const IS_CLIENT = flag({
   key: "client",
   default: "false",
@@ -21,6 +24,14 @@ export const MACHINE = {
     default: "auto",
     choices: ["yes", "no", "auto"],
     help: "whether the machine leaves the cluster when its agent stops; auto: only when systemd shuts down the machine",
+  }),
+  catalogAgeMsMax: duration({
+    key: "machine.catalog_max_age",
+    default: "24h",
+    min: 0,
+    // The headers of a response cannot report a much greater age.
+    max: 21 * 24 * HOUR_MS,
+    help: "maximum age of the stored catalog that a client agent serves if it starts without a reachable server; 0: store none",
   }),
 };
 

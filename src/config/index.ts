@@ -1,3 +1,4 @@
+export { PUBLIC_JOIN_TOKEN } from "./client-agent-settings.ts";
 export { isCertificateName } from "./auto-tls-settings.ts";
 export { readBackupKeys, type BackupKeys } from "./backup-keys.ts";
 export { BUCKET_PLACEHOLDER, parseBackupUrl, type BackupLocation } from "./backup-url.ts";

@@ -21,7 +21,7 @@ export interface SystemCalls {
   rm(path: string, options: { force: true }): void;
   stat(path: string): FileStats;
   statfs(path: string): fs.StatsFs;
-  writeFile(path: string, content: string, options?: { mode: number }): void;
+  writeFile(path: string, content: string | Uint8Array, options?: { mode: number }): void;
 }
 
 export type CallName = keyof SystemCalls;

@@ -34,6 +34,7 @@ import { snapshot } from "./snapshot.ts";
 import { startup } from "./startup.ts";
 import { steady } from "./steady.ts";
 import { buildKonsul, warnOfMemoryDisk } from "./tools.ts";
+import { storedCatalog } from "./stored-catalog.ts";
 import { tracing } from "./tracing.ts";
 import { watchers } from "./watchers.ts";
 
@@ -71,6 +72,7 @@ const ALL: readonly (readonly [Bench, readonly Flag[]])[] = [
   [watchers, []],
   [sharedLists, ["rounds"]],
   [machines, ["seconds"]],
+  [storedCatalog, ["rounds"]],
   [logins, ["rounds", "seconds"]],
   [tracing, []],
   [dns, TIMED],

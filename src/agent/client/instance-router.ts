@@ -59,7 +59,7 @@ export class InstanceRouter {
     const own = await unlessMissing(here(copy()));
     if (own !== undefined) return own;
     const id = given ?? name;
-    const isListed = context.replica.fsm.registry.instance(name, id) !== undefined;
+    const isListed = request.isCacheReady && context.replica.fsm.registry.instance(name, id) !== undefined;
     if ((incoming.effect !== "heartbeat" || !isListed) && !(await this.#hasCache(request, name, id)))
       return forward(copy());
     const placed = this.#find(context, name, id);

@@ -2,6 +2,7 @@ import { MalformedBytes, type Clock, type LogIndex } from "../../base/index.ts";
 import type { KonsulFsm } from "../../fsm/index.ts";
 import type { MessageOf } from "../protocol/messages.ts";
 import { unpackRows } from "../protocol/packed-rows.ts";
+import type { StoredCatalog } from "./catalog-file.ts";
 import { RedactedChecks } from "./redacted-checks.ts";
 
 export interface RegistryCacheOptions {
@@ -20,12 +21,16 @@ export class RegistryCache {
   currentAt = -Infinity;
   /** The server has not yet said whether its history contains what the agent has seen, so its rows may lack that. */
   isUnconfirmed = false;
+  /** Rises whenever rows of a server are applied. */
+  revision = 0;
   readonly redacted = new RedactedChecks();
   readonly #options: RegistryCacheOptions;
   /** The lineage that the cache's index belongs to. */
   #lineage = "";
   /** The lineage of the current server, whose rows may not have arrived yet. */
   #nextLineage = "";
+  /** The lineage of the stored catalog, while the state machine holds that. */
+  #storedLineage: string | undefined;
   /** The parts of a full sync in progress, and the index that it will have. */
   #parts: Uint8Array[] = [];
   #partsTo: LogIndex = 0;
@@ -43,12 +48,18 @@ export class RegistryCache {
 
   /** Whether the cache is of the servers' history, so that it can be compared and waited for. */
   get isReady(): boolean {
-    return this.canServe && !this.#isOutdated;
+    return this.canServe && !this.#isOutdated && !this.isStored;
   }
 
   /** Whether the cache can serve requests. After a rollback, the old rows do until the new ones are complete. */
   get canServe(): boolean {
+    if (this.isStored) return this.#nextLineage === "" || this.#nextLineage === this.#storedLineage;
     return !this.#isUnreadable && this.index > 0 && this.#lineage === this.#nextLineage;
+  }
+
+  /** The rows come from the data directory. They are only served: in every other respect, the cache is empty. */
+  get isStored(): boolean {
+    return this.#storedLineage !== undefined;
   }
 
   /** This release cannot decode the servers' rows. */
@@ -57,7 +68,7 @@ export class RegistryCache {
   }
 
   get index(): LogIndex {
-    return this.#options.fsm.stateIndex;
+    return this.isStored ? 0 : this.#options.fsm.stateIndex;
   }
 
   /** For the next server, which sends the changes after it. */
@@ -93,6 +104,19 @@ export class RegistryCache {
     if (hasCaughtUp || this.#isUnreadable) this.currentAt = Math.max(this.currentAt, currentAt);
   }
 
+  /** Fills an empty cache with the stored catalog, until the first full sync. @throws Error */
+  takeStored({ lineage, index, parts }: StoredCatalog): void {
+    if (this.#nextLineage !== "" && this.#nextLineage !== lineage) throw new Error("it is of another cluster");
+    try {
+      this.#apply(parts, index, true);
+    } catch (cause) {
+      this.#options.fsm.takeRows({ index: 0, rows: [], isWhole: true });
+      throw cause;
+    }
+    this.#storedLineage = lineage;
+    this.#options.onFollowed(index);
+  }
+
   /** Applies a batch. False: earlier changes are missing. */
   take({ from, to, hasMore, rows }: MessageOf<"rows">): boolean {
     const { clock, fsm, onFollowed, onUnreadable } = this.#options;
@@ -106,17 +130,13 @@ export class RegistryCache {
     if (isWhole) this.#parts.push(rows);
     if (hasMore) return true;
     const parts = isWhole ? this.#parts.splice(0) : [rows];
-    if (isWhole && this.index > 0 && !this.isReady) this.#replaced = { at: clock.now(), index: this.index };
+    if (isWhole && fsm.stateIndex > 0 && !this.isReady) this.#replaced = { at: clock.now(), index: fsm.stateIndex };
+    // The server's catalog may be older than the stored one.
+    if (this.isStored) this.currentAt = -Infinity;
+    this.#storedLineage = undefined;
+    this.revision += 1;
     try {
-      for (const [at, part] of parts.entries()) {
-        const [unpacked, isFirst] = [unpackRows(part), isWhole && at === 0];
-        if (isFirst) this.redacted.clear();
-        for (const row of unpacked) this.redacted.note(row);
-        fsm.takeRows({ index: to, rows: unpacked, isWhole: isFirst });
-        // Decoding leaves several times a part's size as garbage. An allocator that retains freed memory would retain
-        // that of all parts.
-        if (parts.length > 1) Bun.gc(true);
-      }
+      this.#apply(parts, to, isWhole);
       this.#lineage = this.#nextLineage;
       // Only a full sync replaces the rows that could not be decoded.
       if (isWhole) this.#isUnreadable = false;
@@ -128,5 +148,18 @@ export class RegistryCache {
       this.#isUnreadable = true;
     }
     return true;
+  }
+
+  /** @throws MalformedBytes */
+  #apply(parts: readonly Uint8Array[], index: LogIndex, isWhole: boolean): void {
+    for (const [at, part] of parts.entries()) {
+      const [unpacked, isFirst] = [unpackRows(part), isWhole && at === 0];
+      if (isFirst) this.redacted.clear();
+      for (const row of unpacked) this.redacted.note(row);
+      this.#options.fsm.takeRows({ index, rows: unpacked, isWhole: isFirst });
+      // Decoding leaves several times a part's size as garbage. An allocator that retains freed memory would retain
+      // that of all parts.
+      if (parts.length > 1) Bun.gc(true);
+    }
   }
 }

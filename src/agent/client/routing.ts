@@ -167,11 +167,12 @@ export class RequestRouter {
     const { searchParams } = incoming.url;
     // The cache's index rises only with the catalog, so it may never reach that of another write.
     const minIndex = searchParams.get("min_index") ?? "";
-    const isBehind = /^\d+$/.test(minIndex) && Number(minIndex) > cache.index;
+    const isBehind = /^\d+$/.test(minIndex) && Number(minIndex) > context.replica.fsm.stateIndex;
     if (!cache.canServe || isBehind || FOR_SERVERS.some((name) => searchParams.has(name)))
       return this.#forward(endpoint, incoming);
-    // A client must read its own writes. If no server responds, a stale response is better than none.
-    if (cache.index < this.#writtenTo && link.server !== undefined) {
+    // A client must read its own writes, and the stored catalog is the last resort.
+    // If no server responds, a stale response is better than none.
+    if ((cache.index < this.#writtenTo || cache.isStored) && link.server !== undefined) {
       const answer = await this.#forward(endpoint, incoming).catch(() => undefined);
       if (answer !== undefined && answer.status < 500) return answer;
     }

@@ -5,7 +5,7 @@ import { withOwnFindings } from "../../api/native/index.ts";
 import type { ClientAgentParts } from "../../app/index.ts";
 import { ok, pause, VERSION, type MemberKey, type Result } from "../../base/index.ts";
 import { isLoopback, type Config } from "../../config/index.ts";
-import { commandSince, createKonsulFsm } from "../../fsm/index.ts";
+import { commandSince, createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
 import { agentNodeFields, Replica } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
 import { roomForWatchesIn } from "../agent-budget.ts";
@@ -20,6 +20,8 @@ import { StickyEvent } from "../sticky-event.ts";
 import { sweepRowCaches } from "../sweep-row-caches.ts";
 import { AclCache } from "./acl-cache.ts";
 import { AclMarker } from "./acl-marker.ts";
+import type { StoredCatalog } from "./catalog-file.ts";
+import { CatalogStore } from "./catalog-store.ts";
 import { initialClusterInfo, updateClusterInfo, type ClusterInfo } from "./cluster-info.ts";
 import { clientContext } from "./context.ts";
 import { depart, leavesCluster } from "./departure.ts";
@@ -62,6 +64,7 @@ class ClientAgent implements Agent {
   readonly #node: FollowedNode;
   readonly #replica: Replica;
   readonly #cache: RegistryCache;
+  readonly #store: CatalogStore;
   readonly #history: KnownHistory;
   readonly #time: ServerTime;
   readonly #acl: AclCache;
@@ -117,12 +120,11 @@ class ClientAgent implements Agent {
     const limited = { limits: config.limits, roomForWatches: roomForWatchesIn(options.budget) };
     this.#replica = new Replica({ node: this.#node, fsm, clock, ...limited, normalAgeMs: NORMAL_AGE_MS });
     this.#addresses = new ServerAddresses(options);
+    this.#store = this.#createStore();
     this.#link = this.#createLink(dialer);
     options.joins.onChange(() => this.#link.onNewAddresses());
     this.#services = this.#createServices(self);
-    this.#aclFile = new StateFile(options.isDev ? undefined : join(config.dataDir, "rights.json"), (why) =>
-      logger.warn("Cannot persist the cached permissions", { why }),
-    );
+    this.#aclFile = permissionsFile(options);
     this.#acl = new AclCache({
       states: [fsm, this.#services.own.fsm],
       link: this.#link,
@@ -146,8 +148,7 @@ class ClientAgent implements Agent {
     this.#process = observeProcess(files.metrics, clock, clock.wall() - performance.now());
     this.#observeCache();
     this.#serve();
-    const isSupported = (): boolean => this.#replica.clusterVersion() >= commandSince("query-set");
-    this.#lookups = new ClientLookups({ clock, settings: config.dns, link: this.#link, isSupported });
+    this.#lookups = this.#createLookups();
     this.#stopDns = this.#startDns();
     this.#stopSweeps = sweepRowCaches(clock, fsm.registry);
     if (config.raft.nodeId !== "")
@@ -190,6 +191,7 @@ class ClientAgent implements Agent {
     this.#services.stop();
     await Promise.race([this.#server.stop(false), late()]);
     await this.#server.stop(true);
+    const stored = this.#store.close();
     const isLeaving = this.#isAskedToLeave || (await leavesCluster(config.machine, logger));
     const closed = this.#services.close({ isRestarting: !isLeaving });
     if (isLeaving) this.#addresses.forget();
@@ -207,6 +209,7 @@ class ClientAgent implements Agent {
     this.#process.stop();
     // Last, so that the servers learn of the stop even if the disk hangs.
     await closed;
+    await stored;
     await this.#audit?.close();
     if (this.#cache.isReady) this.#history.store();
     for (const file of [this.#history, this.#addresses, this.#aclFile, this.#aclMarker]) await file?.settle();
@@ -237,6 +240,7 @@ class ClientAgent implements Agent {
       onMessage: (message) => this.#onMessage(message),
       onAlone: () => {
         this.#node.forgetLeader();
+        this.#store.poll("alone");
         void this.#options.joins.refresh();
       },
       onServerLost: () => this.#files.metrics.increase("konsul_server_changes_total"),
@@ -252,11 +256,44 @@ class ClientAgent implements Agent {
       link: this.#link,
       cache: this.#cache,
       history: this.#history,
-      catalog: this.#replica.fsm,
+      catalog: withoutStored(this.#replica.fsm, this.#cache),
       onProblem: (why) => this.#problems.set("machine_not_synced", why),
       onDiskProblem: (why) => this.#problems.set("machine_disk", why),
       onServiceProblems: (problems) => this.#problems.setServices(problems),
     });
+  }
+
+  #createStore(): CatalogStore {
+    return new CatalogStore({
+      ...this.#options,
+      cache: this.#cache,
+      registry: this.#replica.fsm.registry,
+      cluster: this.#cluster,
+      serve: (catalog) => this.#serveStored(catalog),
+    });
+  }
+
+  /** @throws Error that says why this catalog must not be served */
+  #serveStored(catalog: StoredCatalog): void {
+    const { access, datacenter } = catalog;
+    if (this.#isWaitingForJoin) throw new Error("this agent has left its cluster");
+    if (this.#aclMarker.exists && !access.isEnabled) throw new Error("it was stored before the cluster had ACLs");
+    if (access.isEnabled && !this.#acl.hasAnonymous) throw new Error("the stored permissions are missing");
+    this.#cache.takeStored(catalog);
+    // The settings of a server's welcome are newer.
+    if (this.#cluster.clusterId !== "") return;
+    this.#cluster.datacenter = datacenter;
+    Object.assign(this.#cluster.access, access);
+    this.#serve();
+  }
+
+  #createLookups(): ClientLookups {
+    const { clock, config } = this.#options;
+    // The stored catalog does not tell which queries and links exist, and a client would cache NXDOMAIN.
+    const isSupported = (): boolean =>
+      (this.#cache.isStored && this.#link.server === undefined) ||
+      this.#replica.clusterVersion() >= commandSince("query-set");
+    return new ClientLookups({ clock, settings: config.dns, link: this.#link, isSupported });
   }
 
   #startDns(): () => void {
@@ -329,7 +366,8 @@ class ClientAgent implements Agent {
     this.#addresses.add(address);
     this.#refusal = undefined;
     link.connectTo(address);
-    const isListed = (): boolean => this.#replica.fsm.registry.node(config.raft.nodeName)?.id === this.#id;
+    const isListed = (): boolean =>
+      !this.#cache.isStored && this.#replica.fsm.registry.node(config.raft.nodeName)?.id === this.#id;
     const isSettled = (): boolean =>
       link.server === undefined ? link.failures > failures : isListed() || (this.#refusal ?? "") !== "";
     while (!isSettled() && clock.now() < end) await pause(clock, JOIN_POLL_MS);
@@ -346,6 +384,7 @@ class ClientAgent implements Agent {
     else if (message.kind === "listed") this.#onListed(message);
     else if (message.kind === "rows") this.#onRows(message);
     if (this.#link.server !== undefined) this.#cache.confirm(this.#link.server.confirmedAt);
+    if (message.kind === "pong") this.#store.poll("pong");
     // This message follows each welcome, and has the cluster's version.
     if (message.kind === "members" && this.#options.config.dns.port.value !== 0) this.#lookups.refreshLinks();
   }
@@ -409,6 +448,26 @@ class ClientAgent implements Agent {
   #resolveAnonymous(): void {
     if (this.#cluster.access.isEnabled) void this.#acl.resolve("");
   }
+}
+
+/** The file is durable, because the stored catalog is useless without it. */
+function permissionsFile({ config, isDev, logger }: StartOptions): StateFile {
+  const warn = (why: string): void => logger.warn("Cannot persist the cached permissions", { why });
+  return new StateFile(isDev ? undefined : join(config.dataDir, "rights.json"), warn, { isDurable: true });
+}
+
+/** The catalog for the local services. In place of the stored one, which must decide nothing, they see an empty one. */
+function withoutStored(fsm: KonsulFsm, cache: RegistryCache): Pick<KonsulFsm, "registry" | "services"> {
+  let empty: KonsulFsm | undefined;
+  const current = (): KonsulFsm => (cache.isStored ? (empty ??= createKonsulFsm({ watchWindow: 1 })) : fsm);
+  return {
+    get registry() {
+      return current().registry;
+    },
+    get services() {
+      return current().services;
+    },
+  };
 }
 
 /** The address of this machine's node: by default, the one from which it reaches its server. */

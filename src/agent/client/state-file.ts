@@ -7,8 +7,8 @@ export class StateFile extends MirroredFile {
   readonly #warn: (why: string) => void;
 
   /** Without a path, nothing is stored. `warn` receives the reason why the file cannot be read or written. */
-  constructor(path: string | undefined, warn: (why: string) => void) {
-    super(path, { warn });
+  constructor(path: string | undefined, warn: (why: string) => void, { isDurable = false } = {}) {
+    super(path, { warn, isDurable });
     [this.#path, this.#warn] = [path, warn];
   }
 

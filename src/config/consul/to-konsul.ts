@@ -1,4 +1,5 @@
 import { parseDuration } from "../../base/index.ts";
+import { PUBLIC_JOIN_TOKEN } from "../client-agent-settings.ts";
 import { parseJoinSource } from "../index.ts";
 import {
   bracketed,
@@ -235,7 +236,7 @@ function execPort(settings: Settings, joins: readonly string[]): number | undefi
 
 /** All agents of one cluster share this key. */
 function joinTokens(settings: Settings): readonly string[] {
-  return [settings.text("encrypt") ?? "consul"];
+  return [settings.text("encrypt") ?? PUBLIC_JOIN_TOKEN];
 }
 
 /** A client agent. Without servers to join, it waits for `consul join`. @throws SettingsError */

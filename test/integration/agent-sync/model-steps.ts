@@ -1,4 +1,5 @@
 // The steps that model.test.ts draws. `services` has what the agent has acknowledged, with the token that it was given.
+import { expect } from "bun:test";
 import { whyNotHere } from "../../../src/app/index.ts";
 import { checkInput, instanceInput, nodeInput, registration } from "../../../src/fsm/index.ts";
 import { tokenCreation } from "./world.ts";
@@ -168,11 +169,10 @@ export function faults(world, random) {
 export function disasters(world, random, services) {
   const { cluster } = world;
   const copies = [cluster.backUp()];
-  let hasSetClock = false;
   let hasRolledBack = false;
   // By a clock that was set, the last heartbeat may seem to be in the future. The check then expires at a start.
   const onStart = () => {
-    for (const service of services.values()) service.mayBeOutdated ||= hasSetClock;
+    for (const service of services.values()) service.mayBeOutdated ||= services.hasSetClock;
     if (random.chance(0.5)) stallSoon(world, random);
   };
   // Where the log's chain cannot prove a rollback, the agent may take the catalog's maintenances.
@@ -195,7 +195,7 @@ export function disasters(world, random, services) {
     },
     "set the host's clock": () => {
       world.aheadMs = random.pick([0, 20_000, -20_000, 2 * HOUR_MS, -2 * HOUR_MS]);
-      hasSetClock = true;
+      services.hasSetClock = true;
     },
     "copy the servers' disks": () => copies.push(cluster.backUp()),
     "compact the log": () => {
@@ -210,6 +210,39 @@ export function disasters(world, random, services) {
     },
     "restore a backup": () => cluster.restore(random.pick(copies)),
   };
+}
+
+/**
+ * All servers fail, and the host reboots once or twice. The agent must serve what it served before, whatever
+ * applications do meanwhile. The servers then start, so the next steps meet an agent that still has the stored catalog.
+ */
+export async function rebootWithoutServers(world, random, services, applicationSteps) {
+  const { clock, cluster } = world;
+  const served = async () => {
+    const texts = [];
+    for (const name of SERVICES) texts.push((await world.call(`GET /v1/health/service/${name}`)).text);
+    return texts;
+  };
+  for (const server of cluster.servers) server.kill(random.chance(0.5));
+  const lostAt = clock.now();
+  await world.pass(20_000);
+  const before = await served();
+  for (let left = random.pick([1, 2]); left > 0; left -= 1) {
+    if (random.chance(0.5)) await world.reboot();
+    else {
+      world.killAgent(false);
+      world.startAgent();
+    }
+    for (const service of services.values()) service.mayBeOutdated ||= services.hasSetClock;
+    await world.pass(6_000);
+    await random.pick(Object.values(applicationSteps))();
+    expect(await served()).toEqual(before);
+    const ageMsMin = Math.floor(clock.now() - lostAt);
+    const { headers } = await world.call("GET /services/");
+    expect(Number(headers.get("x-konsul-last-contact"))).toBeGreaterThanOrEqual(ageMsMin);
+  }
+  random.pick(Object.values(atServers(world, random, services)))();
+  for (const server of cluster.servers) server.start();
 }
 
 function stall({ network }, random) {

@@ -10,6 +10,7 @@ import {
   disasters,
   faults,
   READERS,
+  rebootWithoutServers,
   RECOVERY_MS,
   SERVICES,
 } from "./model-steps.ts";
@@ -97,7 +98,8 @@ async function cacheViews(world, services) {
 
 const SEEDS = seedsOf(Number(process.env["SYNC_SEEDS"] ?? (process.env["KONSUL_LONG"] === "1" ? 40 : 6)));
 /** Rare orders: a write just after a rollback or its node's removal, a rollback of a restore, a replaced instance. */
-if (HAS_USUAL_SEEDS) SEEDS.push(40_070, 40_478, 80_145, 90_034);
+const RARE_SEEDS = [40_070, 40_478, 80_145, 90_034];
+if (HAS_USUAL_SEEDS) SEEDS.push(...RARE_SEEDS);
 
 test.each(SEEDS)("the catalog and the agent's caches converge after any faults (seed %d)", async (seed) => {
   const random = createPrng(seed);
@@ -107,6 +109,11 @@ test.each(SEEDS)("the catalog and the agent's caches converge after any faults (
   const [own, ...others] = [atAgent, atServers, faults, disasters].map((steps) => steps(world, random, services));
   const played = [];
   for (let round = 0; round < ROUNDS; round += 1) {
+    // A further draw would change the orders of the rare seeds.
+    if (round > 0 && !RARE_SEEDS.includes(seed) && random.chance(0.5)) {
+      played.push(`${world.clock.now()} reboot without servers`);
+      await rebootWithoutServers(world, random, services, own);
+    }
     world.cluster.losesOutcome = () => random.chance(0.1);
     for (let count = 0; count < STEPS; count += 1) {
       const [name, step] = random.pick(Object.entries(random.pick([own, own, ...others])));

@@ -30,6 +30,11 @@ export class World {
   log = [];
   /** How far the agent's wall clock is ahead of the servers'. It may change at any time. */
   aheadMs = 0;
+  /** The agent's join tokens, and further settings for its next start. */
+  tokens = ["secret"];
+  settings = {};
+  /** The agent starts as `consul agent` does without `retry_join`. */
+  lacksJoinAddresses = false;
   #directory = mkdtempSync(join(tmpdir(), "konsul-sync-"));
   #serviceFiles;
   #spies;
@@ -46,7 +51,7 @@ export class World {
       spyOn(Math, "random").mockImplementation(() => random.float()),
       // The disk must take no time, since the manual clock would make seconds of any real wait.
       spyOn(fs, "fsync").mockImplementation((_, done) => done()),
-      ...["appendFile", "writeFile", "open", "close", "rename", "rm"].map((name) =>
+      ...["appendFile", "readFile", "writeFile", "open", "close", "rename", "rm"].map((name) =>
         spyOn(fs, name).mockImplementation((...args) => args.at(-1)(null, fs[`${name}Sync`](...args.slice(0, -1)))),
       ),
     ];
@@ -71,8 +76,10 @@ export class World {
       "machine.leave": "no",
       "machine.services": this.#serviceFiles,
       raft,
+      ...this.settings,
     });
     const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "settings", text } }).value;
+    if (this.lacksJoinAddresses) config.raft.joinAddresses = [];
     const [clock, metrics] = [processClock(this.clock, () => this.aheadMs), new Metrics()];
     const logger = createLogger({
       level: "info",
@@ -87,7 +94,7 @@ export class World {
       isDev: false,
       recentLines: () => [],
       isReloadRejected: () => false,
-      tokens: () => ["secret"],
+      tokens: () => this.tokens,
       polls: { stop: () => undefined },
     };
     this.parts = parts;
@@ -146,7 +153,7 @@ export class World {
     const sent = new Request(`http://127.0.0.1${path}`, { method, headers, body: text });
     const response = await this.#settled(this.#app.fetch(sent));
     const content = await response.text();
-    return { status: response.status, text: content, json: () => JSON.parse(content) };
+    return { status: response.status, headers: response.headers, text: content, json: () => JSON.parse(content) };
   }
 
   async register(Name, Port, token = "admin") {
