@@ -1,8 +1,10 @@
+import { join } from "node:path";
 import { byteText, EMPTY_BYTES, utf8 } from "../../base/index.ts";
 import { ANONYMOUS, type CopiedRow, type KonsulFsm } from "../../fsm/index.ts";
 import { readAclState } from "../protocol/acl-state.ts";
+import type { StartOptions } from "../start-options.ts";
 import { FRESHER_MS, type Link } from "./link.ts";
-import type { StateFile } from "./state-file.ts";
+import { StateFile } from "./state-file.ts";
 
 const RESPONSE_MS_MAX = 2_000;
 /** The number of recently used tokens that are cached. */
@@ -205,6 +207,12 @@ export class AclCache {
       if (isOwn) fsm.takeRows({ index: fsm.stateIndex, rows: fsm.acl.rowsWithout(accessor), isWhole: false });
     }
   }
+}
+
+/** The file is durable, because the stored catalog is useless without it. */
+export function permissionsFile({ config, isDev, logger }: StartOptions): StateFile {
+  const warn = (why: string): void => logger.warn("Cannot persist the cached permissions", { why });
+  return new StateFile(isDev ? undefined : join(config.dataDir, "rights.json"), warn, { isDurable: true });
 }
 
 function nameOf({ section, key }: CopiedRow): string {

@@ -1,11 +1,8 @@
-import { isIP } from "node:net";
-import { join } from "node:path";
 import { createApp, RequestMetrics, type HttpServer } from "../../api/http/index.ts";
 import { withOwnFindings } from "../../api/native/index.ts";
 import type { ClientAgentParts } from "../../app/index.ts";
 import { ok, pause, VERSION, type MemberKey, type Result } from "../../base/index.ts";
-import { isLoopback, type Config } from "../../config/index.ts";
-import { commandSince, createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
+import { commandSince, createKonsulFsm } from "../../fsm/index.ts";
 import { agentNodeFields, Replica } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
 import { roomForWatchesIn } from "../agent-budget.ts";
@@ -18,7 +15,7 @@ import { startDns } from "../start-dns.ts";
 import type { StartOptions } from "../start-options.ts";
 import { StickyEvent } from "../sticky-event.ts";
 import { sweepRowCaches } from "../sweep-row-caches.ts";
-import { AclCache } from "./acl-cache.ts";
+import { AclCache, permissionsFile } from "./acl-cache.ts";
 import { AclMarker } from "./acl-marker.ts";
 import type { StoredCatalog } from "./catalog-file.ts";
 import { CatalogStore } from "./catalog-store.ts";
@@ -30,6 +27,7 @@ import { FollowedNode } from "./followed-node.ts";
 import { clientDialer } from "./identity.ts";
 import { KnownHistory } from "./known-history.ts";
 import { Link, NORMAL_AGE_MS } from "./link.ts";
+import { nodeAddress, serviceAddress } from "./local-addresses.ts";
 import { OwnProblems } from "./own-problems.ts";
 import { RESTART_MS_MAX } from "./reconcile.ts";
 import { RegistryCache } from "./registry-cache.ts";
@@ -38,7 +36,8 @@ import { ServerAddresses } from "./server-addresses.ts";
 import type { Dialer } from "./server-connection.ts";
 import { ServerTime } from "./server-time.ts";
 import { ServiceHost } from "./service-host.ts";
-import { StateFile } from "./state-file.ts";
+import type { StateFile } from "./state-file.ts";
+import { withoutStored } from "./without-stored.ts";
 
 /** Starts a client agent. It serves HTTP and DNS at once, and connects to a server in the background. */
 export function startClientAgent(
@@ -448,43 +447,4 @@ class ClientAgent implements Agent {
   #resolveAnonymous(): void {
     if (this.#cluster.access.isEnabled) void this.#acl.resolve("");
   }
-}
-
-/** The file is durable, because the stored catalog is useless without it. */
-function permissionsFile({ config, isDev, logger }: StartOptions): StateFile {
-  const warn = (why: string): void => logger.warn("Cannot persist the cached permissions", { why });
-  return new StateFile(isDev ? undefined : join(config.dataDir, "rights.json"), warn, { isDurable: true });
-}
-
-/** The catalog for the local services. In place of the stored one, which must decide nothing, they see an empty one. */
-function withoutStored(fsm: KonsulFsm, cache: RegistryCache): Pick<KonsulFsm, "registry" | "services"> {
-  let empty: KonsulFsm | undefined;
-  const current = (): KonsulFsm => (cache.isStored ? (empty ??= createKonsulFsm({ watchWindow: 1 })) : fsm);
-  return {
-    get registry() {
-      return current().registry;
-    },
-    get services() {
-      return current().services;
-    },
-  };
-}
-
-/** The address of this machine's node: by default, the one from which it reaches its server. */
-function nodeAddress(config: Config, localAddress: string | undefined): string {
-  if (config.httpAdvertiseAddress !== "") return config.httpAdvertiseAddress;
-  return localAddress ?? specificHost(config) ?? "127.0.0.1";
-}
-
-/**
- * The address of a native registration that has none; undefined: that of the node. An agent on its server's host may
- * connect from 127.0.0.1 whatever its own address is, and then `host` says more.
- */
-function serviceAddress(config: Config, localAddress: string | undefined): string | undefined {
-  const isVague = config.httpAdvertiseAddress === "" && localAddress !== undefined && isLoopback(localAddress);
-  return isVague ? specificHost(config) : undefined;
-}
-
-function specificHost({ hosts }: Config): string | undefined {
-  return hosts.find((host) => isIP(host) !== 0 && !["0.0.0.0", "::", "127.0.0.1", "::1"].includes(host));
 }
