@@ -21,8 +21,13 @@ export interface CatalogStoreOptions extends Pick<StartOptions, "config" | "cloc
   readonly cache: RegistryCache;
   readonly registry: Pick<RegistryQueries, "rows">;
   readonly cluster: ClusterInfo;
-  /** Has the agent serve this catalog. @throws Error that says why it must not */
-  readonly serve: (catalog: StoredCatalog) => void;
+  /** The cluster had ACLs when the agent last ran. */
+  readonly hadAcls: boolean;
+  /** Whether the anonymous token's permissions are known. */
+  readonly hasPermissions: () => boolean;
+  readonly isWaitingForJoin: () => boolean;
+  /** `cluster` has got the stored settings. */
+  readonly onClusterChange: () => void;
 }
 
 export class CatalogStore {
@@ -135,7 +140,7 @@ export class CatalogStore {
   }
 
   async #load(): Promise<void> {
-    const { cache, clock, config, logger, tokens, serve } = this.#options;
+    const { cache, clock, config, logger, tokens } = this.#options;
     const isNeeded = (): boolean => this.#isActive && cache.revision === 0;
     try {
       const file = isNeeded() ? await readIfExists(this.#paths.rows) : undefined;
@@ -150,7 +155,7 @@ export class CatalogStore {
       if (ageMs < 0) throw new Error("it is dated in the future");
       if (ageMs > config.machine.catalogAgeMsMax)
         throw new Error(`its age of ${roughDuration(ageMs)} exceeds machine.catalog_max_age`);
-      serve(catalog);
+      this.#serve(catalog);
       cache.currentAt = currentAt;
       this.#loaded = { ...catalog, confirmedAt };
       this.#written = { id: catalog.id, terms: this.#terms(token), revision: cache.revision, confirmedAt };
@@ -158,6 +163,21 @@ export class CatalogStore {
     } catch (cause) {
       logger.warn("Ignoring the stored catalog", { file: this.#paths.rows, why: messageOf(cause) });
     }
+  }
+
+  /** @throws Error that says why this catalog must not be served */
+  #serve(catalog: StoredCatalog): void {
+    const { cache, cluster, hadAcls, hasPermissions, isWaitingForJoin, onClusterChange } = this.#options;
+    const { access, datacenter } = catalog;
+    if (isWaitingForJoin()) throw new Error("this agent has left its cluster");
+    if (hadAcls && !access.isEnabled) throw new Error("it was stored before the cluster had ACLs");
+    if (access.isEnabled && !hasPermissions()) throw new Error("the stored permissions are missing");
+    cache.takeStored(catalog);
+    // The settings of a server's welcome are newer.
+    if (cluster.clusterId !== "") return;
+    cluster.datacenter = datacenter;
+    Object.assign(cluster.access, access);
+    onClusterChange();
   }
 }
 

@@ -17,7 +17,6 @@ import { StickyEvent } from "../sticky-event.ts";
 import { sweepRowCaches } from "../sweep-row-caches.ts";
 import { AclCache, permissionsFile } from "./acl-cache.ts";
 import { AclMarker } from "./acl-marker.ts";
-import type { StoredCatalog } from "./catalog-file.ts";
 import { CatalogStore } from "./catalog-store.ts";
 import { initialClusterInfo, updateClusterInfo, type ClusterInfo } from "./cluster-info.ts";
 import { clientContext } from "./context.ts";
@@ -268,22 +267,11 @@ class ClientAgent implements Agent {
       cache: this.#cache,
       registry: this.#replica.fsm.registry,
       cluster: this.#cluster,
-      serve: (catalog) => this.#serveStored(catalog),
+      hadAcls: this.#aclMarker.exists,
+      hasPermissions: () => this.#acl.hasAnonymous,
+      isWaitingForJoin: () => this.#isWaitingForJoin,
+      onClusterChange: () => this.#serve(),
     });
-  }
-
-  /** @throws Error that says why this catalog must not be served */
-  #serveStored(catalog: StoredCatalog): void {
-    const { access, datacenter } = catalog;
-    if (this.#isWaitingForJoin) throw new Error("this agent has left its cluster");
-    if (this.#aclMarker.exists && !access.isEnabled) throw new Error("it was stored before the cluster had ACLs");
-    if (access.isEnabled && !this.#acl.hasAnonymous) throw new Error("the stored permissions are missing");
-    this.#cache.takeStored(catalog);
-    // The settings of a server's welcome are newer.
-    if (this.#cluster.clusterId !== "") return;
-    this.#cluster.datacenter = datacenter;
-    Object.assign(this.#cluster.access, access);
-    this.#serve();
   }
 
   #createLookups(): ClientLookups {

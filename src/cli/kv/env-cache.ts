@@ -30,19 +30,19 @@ export class EnvCache {
   /** The result of `read`, or the stored keys if an outage lasts. @throws what `read` throws */
   async readThrough(read: (signal?: AbortSignal) => Promise<KeyLists>): Promise<KeyLists> {
     const stored = this.#attempt("use", () => this.#load());
-    const signal = stored && AbortSignal.timeout(OUTAGE_MS);
+    const signal = AbortSignal.timeout(OUTAGE_MS);
     let why = "no keys arrived within 5 s";
     do {
       try {
-        return await read(signal);
+        return await read(stored === undefined ? undefined : signal);
       } catch (cause) {
         if (cause instanceof KonsulError && ["unauthenticated", "permission_denied"].includes(cause.code))
           this.delete();
-        if (stored === undefined || (cause !== signal?.reason && !isOutage(cause))) throw cause;
+        if (stored === undefined || (cause !== signal.reason && !isOutage(cause))) throw cause;
         if (cause instanceof KonsulError) why = cause.message;
         await Bun.sleep(RETRY_MS);
       }
-    } while (signal?.aborted === false);
+    } while (!signal.aborted);
     const age = roughDuration(Date.now() - stored.readAt);
     say.warn(printable(`Using the cached keys in ${this.#path}, which were read ${age} ago (${why})`));
     this.isUsed = true;

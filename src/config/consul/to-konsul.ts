@@ -1,6 +1,5 @@
 import { parseDuration } from "../../base/index.ts";
-import { PUBLIC_JOIN_TOKEN } from "../client-agent-settings.ts";
-import { parseJoinSource } from "../index.ts";
+import { parseJoinSource, PUBLIC_JOIN_TOKEN } from "../index.ts";
 import {
   bracketed,
   clientAddress,

@@ -2,9 +2,11 @@ import fs, { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "n
 import { join } from "node:path";
 import { expect, spyOn, test } from "bun:test";
 import { decryptCatalog, encryptCatalog } from "../../../src/agent/client/catalog-file.ts";
+import { RegistryCache } from "../../../src/agent/client/registry-cache.ts";
+import { packRows } from "../../../src/agent/protocol/packed-rows.ts";
 import { createPrng } from "../../../src/base/index.ts";
 import * as disk from "../../../src/disk/index.ts";
-import { instanceInput, MANAGEMENT_POLICY, nodeInput, registration } from "../../../src/fsm/index.ts";
+import { createKonsulFsm, instanceInput, MANAGEMENT_POLICY, nodeInput, registration } from "../../../src/fsm/index.ts";
 import { tokenCreation, World } from "./world.ts";
 
 const MINUTE_MS = 60_000;
@@ -116,6 +118,27 @@ test("the stored catalog does not decide whose instance a heartbeat means", asyn
   await world.reboot(() => killServers(world));
   await run(world, 6_000);
   expect((await world.call("PUT /heartbeat/web")).status).toBe(503);
+});
+
+test("a server's catalog does not inherit the age of the stored one, and another cluster's welcome ends its use", () => {
+  const ignore = () => undefined;
+  const stored = { lineage: "a", index: 9, parts: [packRows([])] };
+  const cache = new RegistryCache({ clock: { now: () => 0 }, fsm: createKonsulFsm(), onFollowed: ignore });
+  cache.takeStored(stored);
+  cache.currentAt = 100;
+  cache.begin({ lineage: "a" });
+  expect([cache.canServe, cache.isReady, cache.index, cache.position]).toEqual([
+    true,
+    false,
+    0,
+    { lineage: "", index: 0 },
+  ]);
+  cache.begin({ lineage: "b" });
+  expect(cache.canServe).toBe(false);
+  expect(() => cache.takeStored(stored)).toThrow("another cluster");
+  cache.take({ from: 0, to: 3, hasMore: false, rows: packRows([]) });
+  cache.confirm(50);
+  expect([cache.isReady, cache.currentAt]).toEqual([true, 50]);
 });
 
 const edit = (change) => (world) => writeFileSync(pathIn(world), change(readFileSync(pathIn(world))));
