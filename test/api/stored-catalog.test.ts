@@ -32,7 +32,8 @@ test("the servers' datacenter and ACL settings apply to the stored catalog, in p
   await open.agent.again();
   await until("DNS responds", async () => open.resolve("payroll.service.north.consul"), { equals: ["10.0.2.1"] });
   expect(await open.resolve("payroll.query.consul")).toBe("ESERVFAIL");
-  await until("DNS hides the service", async () => closed.resolve("payroll.service.consul"), { equals: "ENOTFOUND" });
+  await until("the other agent responds", async () => (await closed.resolve("payroll.service.consul")) !== "ESERVFAIL");
+  expect(await closed.resolve("payroll.service.consul")).toBe("ENOTFOUND");
   for (const path of ["/services/payroll", "/v1/health/service/payroll", "/v1/catalog/service/payroll"]) {
     expect((await restarted.call(`GET ${path}`, undefined, admin)).text).toContain("10.0.2.1");
     for (const headers of [{}, { authorization: `Bearer ${crypto.randomUUID()}` }])
