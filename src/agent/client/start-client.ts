@@ -1,10 +1,7 @@
-import { isIP } from "node:net";
-import { join } from "node:path";
 import { createApp, RequestMetrics, type HttpServer } from "../../api/http/index.ts";
 import { withOwnFindings } from "../../api/native/index.ts";
 import type { ClientAgentParts } from "../../app/index.ts";
 import { ok, pause, VERSION, type MemberKey, type Result } from "../../base/index.ts";
-import { isLoopback, type Config } from "../../config/index.ts";
 import { commandSince, createKonsulFsm } from "../../fsm/index.ts";
 import { agentNodeFields, Replica } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
@@ -18,8 +15,9 @@ import { startDns } from "../start-dns.ts";
 import type { StartOptions } from "../start-options.ts";
 import { StickyEvent } from "../sticky-event.ts";
 import { sweepRowCaches } from "../sweep-row-caches.ts";
-import { AclCache } from "./acl-cache.ts";
+import { AclCache, permissionsFile } from "./acl-cache.ts";
 import { AclMarker } from "./acl-marker.ts";
+import { CatalogStore } from "./catalog-store.ts";
 import { initialClusterInfo, updateClusterInfo, type ClusterInfo } from "./cluster-info.ts";
 import { clientContext } from "./context.ts";
 import { depart, leavesCluster } from "./departure.ts";
@@ -28,6 +26,7 @@ import { FollowedNode } from "./followed-node.ts";
 import { clientDialer } from "./identity.ts";
 import { KnownHistory } from "./known-history.ts";
 import { Link, NORMAL_AGE_MS } from "./link.ts";
+import { nodeAddress, serviceAddress } from "./local-addresses.ts";
 import { OwnProblems } from "./own-problems.ts";
 import { RESTART_MS_MAX } from "./reconcile.ts";
 import { RegistryCache } from "./registry-cache.ts";
@@ -36,7 +35,8 @@ import { ServerAddresses } from "./server-addresses.ts";
 import type { Dialer } from "./server-connection.ts";
 import { ServerTime } from "./server-time.ts";
 import { ServiceHost } from "./service-host.ts";
-import { StateFile } from "./state-file.ts";
+import type { StateFile } from "./state-file.ts";
+import { withoutStored } from "./without-stored.ts";
 
 /** Starts a client agent. It serves HTTP and DNS at once, and connects to a server in the background. */
 export function startClientAgent(
@@ -62,6 +62,7 @@ class ClientAgent implements Agent {
   readonly #node: FollowedNode;
   readonly #replica: Replica;
   readonly #cache: RegistryCache;
+  readonly #store: CatalogStore;
   readonly #history: KnownHistory;
   readonly #time: ServerTime;
   readonly #acl: AclCache;
@@ -117,12 +118,11 @@ class ClientAgent implements Agent {
     const limited = { limits: config.limits, roomForWatches: roomForWatchesIn(options.budget) };
     this.#replica = new Replica({ node: this.#node, fsm, clock, ...limited, normalAgeMs: NORMAL_AGE_MS });
     this.#addresses = new ServerAddresses(options);
+    this.#store = this.#createStore();
     this.#link = this.#createLink(dialer);
     options.joins.onChange(() => this.#link.onNewAddresses());
     this.#services = this.#createServices(self);
-    this.#aclFile = new StateFile(options.isDev ? undefined : join(config.dataDir, "rights.json"), (why) =>
-      logger.warn("Cannot persist the cached permissions", { why }),
-    );
+    this.#aclFile = permissionsFile(options);
     this.#acl = new AclCache({
       states: [fsm, this.#services.own.fsm],
       link: this.#link,
@@ -146,8 +146,7 @@ class ClientAgent implements Agent {
     this.#process = observeProcess(files.metrics, clock, clock.wall() - performance.now());
     this.#observeCache();
     this.#serve();
-    const isSupported = (): boolean => this.#replica.clusterVersion() >= commandSince("query-set");
-    this.#lookups = new ClientLookups({ clock, settings: config.dns, link: this.#link, isSupported });
+    this.#lookups = this.#createLookups();
     this.#stopDns = this.#startDns();
     this.#stopSweeps = sweepRowCaches(clock, fsm.registry);
     if (config.raft.nodeId !== "")
@@ -190,6 +189,7 @@ class ClientAgent implements Agent {
     this.#services.stop();
     await Promise.race([this.#server.stop(false), late()]);
     await this.#server.stop(true);
+    const stored = this.#store.close();
     const isLeaving = this.#isAskedToLeave || (await leavesCluster(config.machine, logger));
     const closed = this.#services.close({ isRestarting: !isLeaving });
     if (isLeaving) this.#addresses.forget();
@@ -207,6 +207,7 @@ class ClientAgent implements Agent {
     this.#process.stop();
     // Last, so that the servers learn of the stop even if the disk hangs.
     await closed;
+    await stored;
     await this.#audit?.close();
     if (this.#cache.isReady) this.#history.store();
     for (const file of [this.#history, this.#addresses, this.#aclFile, this.#aclMarker]) await file?.settle();
@@ -237,6 +238,7 @@ class ClientAgent implements Agent {
       onMessage: (message) => this.#onMessage(message),
       onAlone: () => {
         this.#node.forgetLeader();
+        this.#store.poll("alone");
         void this.#options.joins.refresh();
       },
       onServerLost: () => this.#files.metrics.increase("konsul_server_changes_total"),
@@ -252,11 +254,33 @@ class ClientAgent implements Agent {
       link: this.#link,
       cache: this.#cache,
       history: this.#history,
-      catalog: this.#replica.fsm,
+      catalog: withoutStored(this.#replica.fsm, this.#cache),
       onProblem: (why) => this.#problems.set("machine_not_synced", why),
       onDiskProblem: (why) => this.#problems.set("machine_disk", why),
       onServiceProblems: (problems) => this.#problems.setServices(problems),
     });
+  }
+
+  #createStore(): CatalogStore {
+    return new CatalogStore({
+      ...this.#options,
+      cache: this.#cache,
+      registry: this.#replica.fsm.registry,
+      cluster: this.#cluster,
+      hadAcls: this.#aclMarker.exists,
+      hasPermissions: () => this.#acl.hasAnonymous,
+      isWaitingForJoin: () => this.#isWaitingForJoin,
+      onClusterChange: () => this.#serve(),
+    });
+  }
+
+  #createLookups(): ClientLookups {
+    const { clock, config } = this.#options;
+    // The stored catalog does not tell which queries and links exist, and a client would cache NXDOMAIN.
+    const isSupported = (): boolean =>
+      (this.#cache.isStored && this.#link.server === undefined) ||
+      this.#replica.clusterVersion() >= commandSince("query-set");
+    return new ClientLookups({ clock, settings: config.dns, link: this.#link, isSupported });
   }
 
   #startDns(): () => void {
@@ -329,7 +353,8 @@ class ClientAgent implements Agent {
     this.#addresses.add(address);
     this.#refusal = undefined;
     link.connectTo(address);
-    const isListed = (): boolean => this.#replica.fsm.registry.node(config.raft.nodeName)?.id === this.#id;
+    const isListed = (): boolean =>
+      !this.#cache.isStored && this.#replica.fsm.registry.node(config.raft.nodeName)?.id === this.#id;
     const isSettled = (): boolean =>
       link.server === undefined ? link.failures > failures : isListed() || (this.#refusal ?? "") !== "";
     while (!isSettled() && clock.now() < end) await pause(clock, JOIN_POLL_MS);
@@ -346,6 +371,7 @@ class ClientAgent implements Agent {
     else if (message.kind === "listed") this.#onListed(message);
     else if (message.kind === "rows") this.#onRows(message);
     if (this.#link.server !== undefined) this.#cache.confirm(this.#link.server.confirmedAt);
+    if (message.kind === "pong") this.#store.poll("pong");
     // This message follows each welcome, and has the cluster's version.
     if (message.kind === "members" && this.#options.config.dns.port.value !== 0) this.#lookups.refreshLinks();
   }
@@ -409,23 +435,4 @@ class ClientAgent implements Agent {
   #resolveAnonymous(): void {
     if (this.#cluster.access.isEnabled) void this.#acl.resolve("");
   }
-}
-
-/** The address of this machine's node: by default, the one from which it reaches its server. */
-function nodeAddress(config: Config, localAddress: string | undefined): string {
-  if (config.httpAdvertiseAddress !== "") return config.httpAdvertiseAddress;
-  return localAddress ?? specificHost(config) ?? "127.0.0.1";
-}
-
-/**
- * The address of a native registration that has none; undefined: that of the node. An agent on its server's host may
- * connect from 127.0.0.1 whatever its own address is, and then `host` says more.
- */
-function serviceAddress(config: Config, localAddress: string | undefined): string | undefined {
-  const isVague = config.httpAdvertiseAddress === "" && localAddress !== undefined && isLoopback(localAddress);
-  return isVague ? specificHost(config) : undefined;
-}
-
-function specificHost({ hosts }: Config): string | undefined {
-  return hosts.find((host) => isIP(host) !== 0 && !["0.0.0.0", "::", "127.0.0.1", "::1"].includes(host));
 }

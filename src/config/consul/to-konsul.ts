@@ -1,5 +1,5 @@
 import { parseDuration } from "../../base/index.ts";
-import { parseJoinSource } from "../index.ts";
+import { parseJoinSource, PUBLIC_JOIN_TOKEN } from "../index.ts";
 import {
   bracketed,
   clientAddress,
@@ -235,7 +235,7 @@ function execPort(settings: Settings, joins: readonly string[]): number | undefi
 
 /** All agents of one cluster share this key. */
 function joinTokens(settings: Settings): readonly string[] {
-  return [settings.text("encrypt") ?? "consul"];
+  return [settings.text("encrypt") ?? PUBLIC_JOIN_TOKEN];
 }
 
 /** A client agent. Without servers to join, it waits for `consul join`. @throws SettingsError */
