@@ -70,6 +70,24 @@ test.each([
   expect([(await site.env()).code, existsSync(site.file)]).toEqual([1, false]);
 });
 
+test("a denial deletes no file but the cache of its own read", async () => {
+  using site = await cached();
+  site.respond = failure(403, "permission_denied");
+  expect([(await site.env(["other/"])).code, existsSync(site.file)]).toEqual([1, true]);
+});
+
+test("with several addresses, a second agent is preferred to the cache, and a proxy's denial fails", async () => {
+  using site = await cached();
+  using other = await cached();
+  const both = [`--http-addr=${site.server.url.origin},${other.server.url.origin}`];
+  expect((await site.env(both)).code).toBe(0);
+  site.respond = failure(503, "no_leader");
+  other.respond = keys({ colour: "blue" });
+  expect((await site.env(both)).out).toContain("blue");
+  for (const one of [site, other]) one.respond = () => new Response("Forbidden", { status: 403 });
+  expect(await site.env(both)).toMatchObject({ code: 1, out: "" });
+});
+
 test("an untrusted certificate fails, and keeps the cache", async () => {
   const cwd = temporaryFolder();
   for (const words of ["ca create", "cert create --node n --host 127.0.0.1"])

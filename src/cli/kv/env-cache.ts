@@ -21,6 +21,8 @@ export class EnvCache {
   readonly #path: string;
   /** The file serves only the read that filled it. */
   readonly #source: string;
+  /** The file is the cache of this read. No other file is deleted. */
+  #isOwnFile = false;
 
   constructor(path: string, { addresses, transport }: Client, prefixes: readonly string[]) {
     this.#path = path;
@@ -30,6 +32,7 @@ export class EnvCache {
   /** The result of `read`, or the stored keys if an outage lasts. @throws what `read` throws */
   async readThrough(read: (signal?: AbortSignal) => Promise<KeyLists>): Promise<KeyLists> {
     const stored = this.#attempt("use", () => this.#load());
+    this.#isOwnFile = stored !== undefined;
     const signal = AbortSignal.timeout(OUTAGE_MS);
     let why = "no keys arrived within 5 s";
     do {
@@ -64,7 +67,7 @@ export class EnvCache {
   }
 
   delete(): void {
-    this.#attempt("delete", () => fs.rmSync(this.#path, { force: true }));
+    if (this.#isOwnFile) this.#attempt("delete", () => fs.rmSync(this.#path, { force: true }));
   }
 
   #load(): { readonly lists: KeyLists; readonly readAt: number } | undefined {
@@ -95,9 +98,9 @@ export class EnvCache {
   }
 }
 
-/** A failed TLS handshake is a response: the cache would hide a wrong configuration or an impostor. */
+/** A proxy's denial or a failed TLS handshake is a response: the cache would hide a wrong configuration or an impostor. */
 function isOutage(error: unknown): boolean {
-  if (!(error instanceof ConnectionError)) return isTransient(error);
+  if (!(error instanceof ConnectionError)) return isTransient(error) && error.status !== 401 && error.status !== 403;
   return !isTlsFailure(error.cause) && !(error.cause instanceof CertificateRejected) && error.systemCode !== "EPROTO";
 }
 

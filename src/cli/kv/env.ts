@@ -177,7 +177,9 @@ async function list(
   const entries: Entry[] = [];
   let index: number | undefined;
   let bytes = 0;
-  const query = { parameters, at, signal, isStrict: true, shouldRetry: client.retryPolicy() };
+  // With a cache, `readThrough` retries, because it must see each failure to tell an outage from a response.
+  const shouldRetry = signal === undefined ? client.retryPolicy() : (): boolean => false;
+  const query = { parameters, at, signal, isStrict: true, shouldRetry };
   for await (const page of keyPages(client.transport, query)) {
     if (page.entries?.some((entry) => "erased" in entry) === true)
       throw new KonsulError("forgotten", "The history lacks a value", { status: 410 });
