@@ -34,7 +34,12 @@ test("the servers' datacenter and ACL settings apply to the stored catalog, in p
   expect(await open.resolve("payroll.query.consul")).toBe("ESERVFAIL");
   await until("the other agent responds", async () => (await closed.resolve("payroll.service.consul")) !== "ESERVFAIL");
   expect(await closed.resolve("payroll.service.consul")).toBe("ENOTFOUND");
-  for (const path of ["/services/payroll", "/v1/health/service/payroll", "/v1/catalog/service/payroll"]) {
+  for (const path of [
+    "/services/payroll",
+    "/services/payroll?id=payroll",
+    "/v1/health/service/payroll",
+    "/v1/catalog/service/payroll",
+  ]) {
     expect((await restarted.call(`GET ${path}`, undefined, admin)).text).toContain("10.0.2.1");
     for (const headers of [{}, { authorization: `Bearer ${crypto.randomUUID()}` }])
       expect((await restarted.call(`GET ${path}`, undefined, headers)).text).not.toContain("10.0.2.1");

@@ -209,10 +209,12 @@ export class AclCache {
   }
 }
 
-/** The file is durable, because the stored catalog is useless without it. */
+/** The file is durable if the agent stores its catalog, which is useless without it. */
 export function permissionsFile({ config, isDev, logger }: StartOptions): StateFile {
   const warn = (why: string): void => logger.warn("Cannot persist the cached permissions", { why });
-  return new StateFile(isDev ? undefined : join(config.dataDir, "rights.json"), warn, { isDurable: true });
+  return new StateFile(isDev ? undefined : join(config.dataDir, "rights.json"), warn, {
+    isDurable: config.machine.catalogAgeMsMax > 0,
+  });
 }
 
 function nameOf({ section, key }: CopiedRow): string {

@@ -10,6 +10,7 @@ import {
 } from "../../app/index.ts";
 import { isObject } from "../../base/index.ts";
 import { SERF_HEALTH, type PlacedInstance } from "../../fsm/index.ts";
+import type { RegistryCache } from "./registry-cache.ts";
 import type { ServiceHost } from "./service-host.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -20,7 +21,7 @@ export interface InstanceRequest {
   readonly address: InstanceAddress;
   /** Its registry is the cache of the catalog. */
   readonly context: Context;
-  readonly isCacheReady: boolean;
+  readonly cache: Pick<RegistryCache, "isReady" | "isStored">;
   readonly incoming: RequestContext;
   /** Handles it in this agent, which also authorises it. @throws Failure */
   readonly here: Send;
@@ -59,7 +60,7 @@ export class InstanceRouter {
     const own = await unlessMissing(here(copy()));
     if (own !== undefined) return own;
     const id = given ?? name;
-    const isListed = request.isCacheReady && context.replica.fsm.registry.instance(name, id) !== undefined;
+    const isListed = !request.cache.isStored && context.replica.fsm.registry.instance(name, id) !== undefined;
     if ((incoming.effect !== "heartbeat" || !isListed) && !(await this.#hasCache(request, name, id)))
       return forward(copy());
     const placed = this.#find(context, name, id);
@@ -85,7 +86,7 @@ export class InstanceRouter {
 
   /** Narrows a service's list to the instance that a write with the same ID would change. @throws Failure */
   async read(request: InstanceRequest): Promise<Response> {
-    const { address, incoming, context, isCacheReady, here, forward, catchUp } = request;
+    const { address, incoming, context, cache, here, forward, catchUp } = request;
     const { name, id = name } = address.read(incoming);
     const own = instanceWithId(this.#services.own.fsm.registry, name, id);
     // Before the read, so that the list is at least as new as what is confirmed.
@@ -93,7 +94,7 @@ export class InstanceRouter {
     const copy = await copier(incoming);
     const response = await here(copy((url) => url.searchParams.delete("id")));
     if (!response.ok) return response;
-    const needsCache = hasFlag(incoming, "consistent") || (own === undefined && !isCacheReady);
+    const needsCache = hasFlag(incoming, "consistent") || (own === undefined && !cache.isReady && !cache.isStored);
     if (needsCache && own !== undefined) await catchUp();
     else if (needsCache && !(await this.#hasCache(request, name, id))) return forward(copy());
     const { registry } = context.replica.fsm;

@@ -134,7 +134,7 @@ export class RequestRouter {
     const request: InstanceRequest = {
       address: defined(endpoint.instanceAddress, "the instance address of a route"),
       context,
-      isCacheReady: this.#options.cache.isReady,
+      cache: this.#options.cache,
       incoming,
       here: async (one) => (isRead ? this.#fromCache(endpoint, context, one) : this.#locally(endpoint, context, one)),
       forward: async (one) => this.#forward(endpoint, one),
