@@ -67,7 +67,9 @@ test.each([
 ])("%s fails, and deletes the cache", async (_, respond) => {
   using site = await cached();
   site.respond = respond;
-  expect([(await site.env()).code, existsSync(site.file)]).toEqual([1, false]);
+  expect(await site.env()).toMatchObject({ code: 1, problems: expect.stringContaining("Deleting the cache") });
+  expect(existsSync(site.file)).toBe(false);
+  await expectIgnored(site, "There are no cached keys");
 });
 
 test("a denial deletes no file but the cache of its own read", async () => {

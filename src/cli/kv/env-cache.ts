@@ -1,5 +1,5 @@
 import fs from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { decodeCheckedRecord, encodeCheckedRecord, messageOf, printable, roughDuration } from "../../base/index.ts";
 import { ConnectionError, isTlsFailure, isTransient, KonsulError } from "../../client/index.ts";
 import { CertificateRejected } from "../agent-api/client-certificate.ts";
@@ -25,7 +25,7 @@ export class EnvCache {
   #isOwnFile = false;
 
   constructor(path: string, { addresses, transport }: Client, prefixes: readonly string[]) {
-    this.#path = path;
+    this.#path = resolve(path);
     this.#source = JSON.stringify([addresses, transport.options.datacenter, prefixes]);
   }
 
@@ -41,6 +41,7 @@ export class EnvCache {
       } catch (cause) {
         if (cause instanceof KonsulError && ["unauthenticated", "permission_denied"].includes(cause.code))
           this.delete();
+        if (stored === undefined && isOutage(cause)) say.warn(printable(`There are no cached keys in ${this.#path}`));
         if (stored === undefined || (cause !== signal.reason && !isOutage(cause))) throw cause;
         if (cause instanceof KonsulError) why = cause.message;
         await Bun.sleep(RETRY_MS);
@@ -67,7 +68,9 @@ export class EnvCache {
   }
 
   delete(): void {
-    if (this.#isOwnFile) this.#attempt("delete", () => fs.rmSync(this.#path, { force: true }));
+    if (!this.#isOwnFile) return;
+    say.warn(printable(`Deleting the cache ${this.#path}, because its keys are denied or gone`));
+    this.#attempt("delete", () => fs.rmSync(this.#path, { force: true }));
   }
 
   #load(): { readonly lists: KeyLists; readonly readAt: number } | undefined {
