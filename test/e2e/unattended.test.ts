@@ -47,6 +47,11 @@ test.concurrent.each(["before", "after"])(
       if (order === "after") await server.end(signal);
     }
     await expectHealthy(urls.slice(3), endWriters);
+    await until(
+      "the advice is not to restart the old servers",
+      async () => (await call(urls[3], "GET /cluster/attention")).text,
+      { is: (text) => text.includes("leave it stopped") && !text.includes("Restart it") },
+    );
   },
   600_000,
 );

@@ -24,7 +24,8 @@ export function logNode(node: RaftNode, logger: Logger, listeners: ConditionList
   const sayRemoved = (reason: string): void =>
     logger.error("This node was removed from the cluster, and will not start elections", {
       reason,
-      advice: "stop it; to rejoin, start it with an empty data directory",
+      advice:
+        "stop it; to rejoin, start it with an empty data directory, unless it has left by itself under consul agent",
     });
   if (node.status().core.role === "removed") sayRemoved("removed");
   node.observe({

@@ -106,7 +106,9 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
       since: unreachableSince(context.replica, key),
       title: `Server ${label} is unreachable`,
       text: [
-        "Restart it with its existing data directory.",
+        status.core.membership.voters.includes(key)
+          ? "Restart it with its existing data directory."
+          : "It has no vote. If it was replaced, leave it stopped: by default, autopilot removes it after ten minutes. Otherwise restart it with its existing data directory.",
         `If it is running, check its disk and the network between the servers: its address is ${status.core.membership.members.get(key)?.address}.`,
         // A removal needs a quorum.
         ...(status.core.leader === undefined || isQuorumStalled(context, status)
