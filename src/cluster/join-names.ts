@@ -87,6 +87,7 @@ export class JoinNames {
     const servers = serversAmong(ips, keys, this.#shared.get(joinAddress));
     if (servers !== undefined) this.#shared.set(joinAddress, servers);
 
+    // The name is silent if nobody responds behind it, and an IP address only if it counts as a server.
     const silent = new Map<string, string>();
     if (!resolved.ok) silent.set(joinAddress, resolved.error);
     for (const { address, outcome } of replies) {

@@ -58,7 +58,9 @@ export class CatalogStore {
   /** Writes in the background if that is due. Call this after each pong, and whenever the agent finds no server. */
   poll(occasion: keyof typeof INTERVAL_MS): void {
     const { clock } = this.#options;
-    if (!this.#isActive || !this.#noteAge()) return;
+    if (!this.#isActive) return;
+    this.#noteAge();
+    if (!this.#hasCatalogToStore()) return;
     const terms = this.#terms();
     if (terms === this.#polledTerms && clock.now() < this.#dueAt[occasion]) return;
     this.#polledTerms = terms;
@@ -83,25 +85,29 @@ export class CatalogStore {
     return JSON.stringify([token, this.#options.cluster]);
   }
 
-  /** Relates the cache's age to the wall clock. Returns whether there is a catalog to store. */
-  #noteAge(): boolean {
-    const { cache, clock, config } = this.#options;
+  /** Relates the cache's age to the wall clock. */
+  #noteAge(): void {
+    const { cache, clock } = this.#options;
     const wallOffset = clock.wall() - clock.now();
     if (!cache.isStored) this.#loaded = undefined;
-    if (this.#loaded !== undefined) {
-      // The host's clock may be corrected after a boot.
-      cache.currentAt = Math.min(cache.currentAt, this.#loaded.confirmedAt - wallOffset);
-      return true;
-    }
-    if (cache.currentAt !== this.#confirmed.now)
+    // The host's clock may be corrected after a boot.
+    if (this.#loaded !== undefined) cache.currentAt = Math.min(cache.currentAt, this.#loaded.confirmedAt - wallOffset);
+    else if (cache.currentAt !== this.#confirmed.now)
       this.#confirmed = { now: cache.currentAt, wall: Math.floor(cache.currentAt + wallOffset) };
-    return cache.isReady && clock.now() - cache.currentAt <= config.machine.catalogAgeMsMax;
+  }
+
+  #hasCatalogToStore(): boolean {
+    const { cache, clock, config } = this.#options;
+    return (
+      this.#loaded !== undefined || (cache.isReady && clock.now() - cache.currentAt <= config.machine.catalogAgeMsMax)
+    );
   }
 
   async #write(): Promise<void> {
     const { cache, tokens, logger } = this.#options;
     const [token] = tokens("agent");
-    if (token === undefined || token === PUBLIC_JOIN_TOKEN || !this.#noteAge()) return;
+    this.#noteAge();
+    if (token === undefined || token === PUBLIC_JOIN_TOKEN || !this.#hasCatalogToStore()) return;
     const { revision } = cache;
     const terms = this.#terms();
     const written = this.#written;
