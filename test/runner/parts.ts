@@ -68,13 +68,12 @@ const TIMEOUTS = [
   "test/e2e/first-write.test.ts",
   "test/e2e/lock-failover.test.ts",
   "test/e2e/machines",
-  "test/e2e/neighbours",
   "test/e2e/network-faults",
   "test/e2e/sabotage",
   "test/e2e/secure/renewal.test.ts",
 ];
-/** It has short timeouts too, but files in memory would count towards its servers' memory limit. */
-const OVERLOAD = "test/e2e/overload";
+/** They have short timeouts too, and need the whole machine. Files in memory would count towards a server's memory limit. */
+const OVERLOAD = ["test/e2e/neighbours", "test/e2e/overload"];
 /** The timers of a server add to their counts, the more the longer it waits for the CPU. */
 const ALLOCATIONS = ["test/integration/allocations.test.ts", "test/integration/many-tokens.test.ts"];
 /** Their subject is the disk, so their files are not kept in memory. */
@@ -303,7 +302,7 @@ export const PARTS: readonly Part[] = [
   },
   third("timeouts", [...IN_MEMORY, ...TEST], { processes: 2, paths: TIMEOUTS }),
   third("allocations", [...NO_FTL, ...TEST], { processes: 1, paths: ALLOCATIONS }),
-  third("overload", TEST, { processes: 1, paths: [OVERLOAD] }),
+  third("overload", TEST, { processes: 1, paths: OVERLOAD }),
   {
     name: "life",
     command: [...IN_MEMORY, bun, "test/life/main.ts", "--ci"],
@@ -324,7 +323,7 @@ export const PARTS: readonly Part[] = [
   queuedWhole("slow-integration", [...NO_FTL, ...SHARED_TEST], { paths: SLOW_INTEGRATION, except: TIMEOUTS }),
   queued("e2e", [...IN_MEMORY, ...AGENT_JIT, ...SHARED_TEST], {
     paths: ["test/e2e"],
-    except: [...TIMEOUTS, ...MAIN_CLI, OVERLOAD, DISK_FAULTS, RUNBOOKS],
+    except: [...TIMEOUTS, ...MAIN_CLI, ...OVERLOAD, DISK_FAULTS, RUNBOOKS],
   }),
   queued("disk-faults", [...AGENT_JIT, ...SHARED_TEST], { paths: [DISK_FAULTS] }),
   queued("install", TEST, { paths: ["test/install"] }),
