@@ -7,6 +7,7 @@ import type { Inside } from "./cluster.ts";
 import { consulVersion } from "./consul-cluster.ts";
 import { compare, inTurn, type Contender, type Sample } from "./contest.ts";
 import { cpuOf } from "./cpu.ts";
+import { memoryOf } from "./footprint.ts";
 import { record } from "./history.ts";
 import { choice, loadSecondsMin, options, rounds, seconds, warmUp } from "./options.ts";
 import { CONSUL_ROWS, CONSUL_SEED, ETCD_ROWS, ETCD_SEED, type Row, type Seed, type Step } from "./request-rows.ts";
@@ -19,7 +20,7 @@ import {
   type Build,
   type Target,
 } from "./request-targets.ts";
-import { announce, canUseGrpc } from "./rivals.ts";
+import { announce, BASELINE, canUseGrpc } from "./rivals.ts";
 
 const WANTED = choice(
   "REQUESTS",
@@ -76,7 +77,7 @@ interface RequestSample extends Sample {
 export const requests: Bench = {
   name: "requests",
   summary:
-    "lists, counts, large values and transactions beside etcd and Consul, or an earlier release; needs Go; REQUESTS=count,health CONSUL=FILE",
+    "lists, counts, large values and transactions beside etcd and Consul, or an earlier release; needs Go; REQUESTS=count,health CONSUL=FILE BASELINE=FILE",
   run: async () => {
     if (Bun.which("go") === null) return say("requests: SKIPPED, it needs Go");
     if (options.syncDelayMs && !SickDisk.isPossible()) throw new Error("--sync-delay needs cc and Linux 5.19");
@@ -118,16 +119,20 @@ async function measure({ rows, seed, startKonsul, startRival }: Api, peer: Build
   const syncs = new SlowSyncs();
   const own = await startKonsul({ name: "konsul", executable: KONSUL }, syncs.inside);
   const other = peer === undefined ? await startRival(syncs.inside) : await startKonsul(peer, syncs.inside);
-  const lines: Record<string, unknown> = await prepare([own, other], seed);
+  const baselines = BASELINE ? [await startKonsul({ name: "baseline", executable: BASELINE }, syncs.inside)] : [];
+  const targets = [own, other, ...baselines];
+  const lines: Record<string, unknown> = await prepare(targets, seed);
   syncs.begin();
   for (const row of rows.filter(isWanted)) {
     const { id, title, clients, aim, steps, nativeSteps = steps } = row;
     const pair = [contender(own, nativeSteps), contender(other, peer ? nativeSteps : steps, row.isCached)] as const;
+    const earlier = baselines.map((target) => contender(target, nativeSteps));
     // etcd and Consul have no code to compile.
     await pair[1].load({ clients, seconds: peer ? warmUp(3) : 1 });
-    await pair[0].load({ clients, seconds: warmUp(3) });
-    const samples = await inTurn(pair, { clients, seconds: SECONDS, rounds: rounds(3) });
+    for (const build of [...earlier, pair[0]]) await build.load({ clients, seconds: warmUp(3) });
+    const samples = await inTurn([...pair, ...earlier], { clients, seconds: SECONDS, rounds: rounds(3) });
     const { line } = compare(title, { pair, samples, aim: peer ? PEER_AIM : aim });
+    for (const build of earlier) compare(title, { pair: [pair[0], build], samples, aim: PEER_AIM });
     for (const [name, taken] of samples)
       sayErrors(
         `${name}: FAILED`,
@@ -135,18 +140,23 @@ async function measure({ rows, seed, startKonsul, startRival }: Api, peer: Build
       );
     lines[id] = options.neighbourPerSecond ? { ...line, neighbourMs: compareNeighbours(samples) } : line;
   }
+  for (const { name, pids } of targets) {
+    const peaks = pids().map((pid) => Math.round(memoryOf(pid, "VmHWM") / 2 ** 20));
+    say(`Peak memory of ${name}: ${peaks.join(", ")} MiB`);
+  }
   return lines;
 }
 
 /** Writes the data, and warms the systems up. Returns the figures of the first writes, which also pay for compiling. */
-async function prepare(targets: readonly [Target, Target], [first, ...rest]: Seed): Promise<Record<string, unknown>> {
+async function prepare(targets: readonly Target[], [first, ...rest]: Seed): Promise<Record<string, unknown>> {
   const write = ({ flags, ...target }: Target, [total, step]: Seed[number]): Contender => ({
     ...target,
     load: async () => load(target, { ...(await flags([step])), total, "in-flight": SEEDING_CLIENTS, timeout: "10m" }),
   });
   const shape = { clients: SEEDING_CLIENTS, seconds: 0 };
-  const pair = [write(targets[0], first), write(targets[1], first)] as const;
-  const samples = await inTurn(pair, { ...shape, rounds: 1 });
+  const writers = targets.map((target) => write(target, first));
+  const pair = [writers[0], writers[1]] as const;
+  const samples = await inTurn(writers, { ...shape, rounds: 1 });
   const { line } = compare(`Cold start: ${first[0]} puts`, { pair, samples, aim: COLD_AIM });
   for (const target of targets) {
     for (const one of rest) await write(target, one).load(shape);
