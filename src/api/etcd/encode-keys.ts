@@ -1,5 +1,5 @@
 // Encodes lists of keys straight from their stored rows: one buffer, and one copy of each value.
-import { assert, copyInto, EMPTY_BYTES, type ByteSpan } from "../../base/index.ts";
+import { assert, copyInto, EMPTY_BYTES, freeBuffer, PROGRESS_BYTES, type ByteSpan } from "../../base/index.ts";
 import { leaseNumber, versionOf, type KvView, type KvViews, type OutputGate } from "../../fsm/index.ts";
 import { EncodedList } from "./encoded-list.ts";
 import { KeyValue } from "./messages.ts";
@@ -17,17 +17,24 @@ const TAG = {
 } as const;
 const SIZED_IN_STEP = 500;
 const STEP_BYTES = 32 * 1024;
+/** The budget never rejects a claim that grows by only `PROGRESS_BYTES`, so a chunk is larger. */
+const CHUNK_BYTES = 2 * PROGRESS_BYTES;
+/** So many names fill about one chunk. */
+const CHUNKED_NAMES_MIN = 4000;
 
 export interface KeyListTerms {
   readonly gate: OutputGate;
   /** The list's field in its message. Missing: `kvs`. */
   readonly field?: "prev_kvs";
-  /** Claims room for the list before it is allocated. */
+  /** Claims room for the list before it is allocated. A later claim replaces an earlier one. */
   readonly reserve?: ((bytes: number) => void) | undefined;
 }
 
 /** The bytes that `encode` gives for each `KeyValue`. */
 export function* encodeKeys(views: KvViews, { gate, field, reserve }: KeyListTerms): Generator<undefined, EncodedList> {
+  const tag = TAG[field ?? "kvs"];
+  if (views.isNames === true && views.length >= CHUNKED_NAMES_MIN)
+    return yield* encodeNames(views, tag, { gate, reserve });
   let size = 0;
   let count = 0;
   for (const view of views) {
@@ -37,7 +44,6 @@ export function* encodeKeys(views: KvViews, { gate, field, reserve }: KeyListTer
   }
   reserve?.(size);
   const list = new EncodedList(size);
-  const tag = TAG[field ?? "kvs"];
   let at = list.from;
   let stepEnd = at + STEP_BYTES;
   for (const view of views) {
@@ -48,6 +54,43 @@ export function* encodeKeys(views: KvViews, { gate, field, reserve }: KeyListTer
     at = writeKeyValue(list.bytes, writeNumber(list.bytes, at, tag, encodedSizeOf(view)), view);
   }
   assert(at === list.to, "A list must not change while it is encoded");
+  return list;
+}
+
+/** Reads each row once. Without values, joining the encoded chunks costs less than a pass that only adds up sizes. */
+function* encodeNames(views: KvViews, tag: number, { gate, reserve }: KeyListTerms): Generator<undefined, EncodedList> {
+  const chunks: Uint8Array[] = [];
+  let chunk = new Uint8Array(0);
+  let at = 0;
+  let size = 0;
+  let count = 0;
+  for (const view of views) {
+    if (++count % SIZED_IN_STEP === 0) yield;
+    gate.listedKey(view.key);
+    const viewBytes = encodedSizeOf(view);
+    if (at + sizedBytes(viewBytes) > chunk.length) {
+      chunks.push(chunk.subarray(0, at));
+      size += at;
+      reserve?.(size + CHUNK_BYTES);
+      chunk = new Uint8Array(CHUNK_BYTES);
+      at = 0;
+    }
+    at = writeKeyValue(chunk, writeNumber(chunk, at, tag, viewBytes), view);
+  }
+  chunks.push(chunk.subarray(0, at));
+  reserve?.(size + at);
+  return yield* joinChunks(chunks, new EncodedList(size + at));
+}
+
+/** Frees each chunk once it is copied, so that the list is never in memory twice. */
+function* joinChunks(chunks: readonly Uint8Array[], list: EncodedList): Generator<undefined, EncodedList> {
+  let at = list.from;
+  for (const chunk of chunks) {
+    list.bytes.set(chunk, at);
+    at += chunk.length;
+    freeBuffer(chunk.buffer);
+    yield;
+  }
   return list;
 }
 

@@ -6,6 +6,8 @@ import { kvRow, KvViewReader, type KvView } from "./kv-row.ts";
 /** It can be read several times. Each view is valid only until the next one is taken. */
 export interface KvViews extends Iterable<KvView> {
   readonly length: number;
+  /** No view has a value. */
+  readonly isNames?: boolean;
 }
 
 /** The first `length` keys of a range, which must have so many. */
@@ -15,7 +17,7 @@ export function viewsIn(
   { length, isNames }: { readonly length: number; readonly isNames: boolean },
 ): KvViews {
   const entries = (): Iterator<TableEntry> => source.entries({ ...range, reusesEntry: true })[Symbol.iterator]();
-  return { length, [Symbol.iterator]: () => new ViewCursor(entries(), length, isNames) };
+  return { length, isNames, [Symbol.iterator]: () => new ViewCursor(entries(), length, isNames) };
 }
 
 class ViewCursor implements Iterator<KvView, undefined> {
