@@ -15,5 +15,6 @@ export function nodeMetaMatcher({ query }: Call): (meta: readonly (readonly [str
     const at = text.indexOf(":");
     return at === -1 ? ([text, ""] as const) : ([text.slice(0, at), text.slice(at + 1)] as const);
   });
+  if (pairs.length === 0) return () => true;
   return (meta) => pairs.every(([name, value]) => meta.some(([key, text]) => key === name && text === value));
 }
