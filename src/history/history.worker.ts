@@ -28,7 +28,7 @@ let opened: RetainedHistory | undefined;
 const handlers: Handlers = {
   open: ({ path, lineage, excluded, ...limits }) => {
     goBehindOtherThreads();
-    const { segments, note } = openFile(path, lineage);
+    const { segments, note } = openFile(path, lineage, limits.bytesMax);
     opened = new RetainedHistory(segments, limits);
     opened.exclude(excluded);
     return { until: segments.until, latestTime: opened.latestTime, note };
@@ -88,10 +88,14 @@ const DAMAGE = /^SQLITE_(CORRUPT|NOTADB|ERROR|IOERR_(READ|SHORT_READ|DATA))/;
  * Replaces the file if it is corrupt or belongs to another cluster. @throws if the file cannot be opened now, and
  * leaves it unchanged
  */
-function openFile(path: string, lineage: string): { readonly segments: Segments; readonly note?: string } {
+function openFile(
+  path: string,
+  lineage: string,
+  bytesMax: number,
+): { readonly segments: Segments; readonly note?: string } {
   let note: string;
   try {
-    const found = new Segments(path);
+    const found = new Segments(path, bytesMax);
     const owner = found.file.fact("lineage") ?? lineage;
     found.file.setFact("lineage", lineage);
     if (owner === lineage) return { segments: found };
@@ -103,7 +107,7 @@ function openFile(path: string, lineage: string): { readonly segments: Segments;
     else note = `The history was corrupt, and was reset: ${cause.message}`;
   }
   for (const end of ["", "-wal", "-shm"]) rmSync(`${path}${end}`, { force: true });
-  const empty = new Segments(path);
+  const empty = new Segments(path, bytesMax);
   empty.file.setFact("lineage", lineage);
   return { segments: empty, note };
 }
