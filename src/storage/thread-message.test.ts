@@ -1,5 +1,11 @@
 import { describe, expect, test } from "bun:test";
-import { endMessage, kept, openMessage, startMessage } from "./thread-message.ts";
+import { IN_SHARED_MEMORY, kept, openMessage, sendMessage, startMessage } from "./thread-message.ts";
+
+function endMessage(writer) {
+  let posted;
+  sendMessage({ postMessage: (message) => (posted = message) }, writer);
+  return posted;
+}
 
 describe("messages of a disk's thread", () => {
   test("an answer in the buffer of a longer question is read to its own end", () => {
@@ -17,6 +23,13 @@ describe("messages of a disk's thread", () => {
     expect(openMessage(grown).rest()).toEqual(bytes);
     expect([kept(grown), grown.detached]).toEqual([undefined, true]);
     expect(kept(new ArrayBuffer(8192))?.byteLength).toBe(8192);
+  });
+
+  test("a message stays in the shared memory if it fits", () => {
+    const shared = new SharedArrayBuffer(8192);
+    expect(endMessage(startMessage(shared).u8(7))).toBe(IN_SHARED_MEMORY);
+    expect([...openMessage(shared).rest()]).toEqual([7]);
+    expect(endMessage(startMessage(shared).raw(new Uint8Array(8192)))).toBeInstanceOf(ArrayBuffer);
   });
 
   test("a buffer that is too small for the answer is not used for it", () => {

@@ -2,8 +2,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "bun:test";
+import { createPrng } from "../../src/base/index.ts";
 import type { LogStore } from "../../src/node/index.ts";
-import { lastRecovered } from "../../src/raft/index.ts";
+import { chainAfter, lastRecovered } from "../../src/raft/index.ts";
 import { createMemoryLogStore, openLogStore } from "../../src/storage/index.ts";
 import { bootstrap, close, entriesAfter, persist, read, runLogStoreContract } from "./log-store.ts";
 
@@ -29,6 +30,25 @@ describe("LogStore", () => {
     open: async () => Promise.resolve(createMemoryLogStore()),
     isDurable: false,
   }));
+
+  test("sqlite: transactions that fit into the shared memory and larger ones are stored beside reads (seed 1)", async () => {
+    const random = createPrng(1);
+    const folder = mkdtempSync(join(tmpdir(), "konsul-log-"));
+    folders.push(folder);
+    const store = await openSqlite(folder);
+    const log = [...(await bootstrap(store))];
+    for (let ticket = 1; ticket <= 20; ticket += 1) {
+      const last = log.at(-1);
+      const data = new Uint8Array(random.pick([1, 100_000, 4_190_000, 4_200_000])).fill(ticket);
+      const entry = { ...entriesAfter(last, 1, last.term)[0], data };
+      log.push({ ...entry, chain: chainAfter(last.chain, entry) });
+      const readLast = async () => read(store, last.index, last.index + 1);
+      const writing = [readLast(), persist(store, [{ ticket, append: log.slice(-1) }]), readLast()];
+      const [before, , after] = await Promise.all(writing);
+      expect(Bun.deepEquals([...before, ...after], [last, last])).toBe(true);
+    }
+    await close(store);
+  });
 
   test("sqlite: of a large log only the newest entries are handed over at the opening, and the rest can be read", async () => {
     const folder = mkdtempSync(join(tmpdir(), "konsul-log-"));
