@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { alertsReference } from "./docs/alerts.ts";
 import { apiFields } from "./docs/api-fields.ts";
 import { apiTypes } from "./docs/api-types.ts";
-import { commandsReference, commonFlagsReference } from "./docs/cli.ts";
+import { commandIndex, commandsReference, commonFlagsReference } from "./docs/cli.ts";
 import { consulCommands } from "./docs/consul.ts";
 import { errorsReference } from "./docs/errors.ts";
 import { helmValuesReference } from "./docs/helm-values.ts";
@@ -20,7 +20,7 @@ const PART = /(<!-- made by scripts\/docs\.ts -->).*?(<!-- end -->)/gs;
 /** The generated parts of each page, in the order of their markers. */
 export const GENERATED: Readonly<Record<string, readonly (() => string)[]>> = {
   "api.md": [errorsReference, routesReference],
-  "cli.md": [commonFlagsReference, commandsReference],
+  "cli.md": [commandIndex, commonFlagsReference, commandsReference],
   "consul-compatibility.md": [consulCommands],
   "helm-values.md": [helmValuesReference],
   "metrics.md": [metricsReference, alertsReference],

@@ -1,8 +1,7 @@
-import { AGENT_FLAGS, DATACENTER_FLAG, JSON_FLAG, synopsisOf, type Command, type Flag } from "../../src/cli/command.ts";
+import { AGENT_FLAGS, DATACENTER_FLAG, JSON_FLAG, synopsisOf, WIDE_FLAG, type Command, type Flag } from "../../src/cli/command.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { STORE_FLAGS } from "../../src/cli/commands/backup.ts";
 import { FOR_ANY_DATACENTER } from "../../src/cli/commands/datacenter-flag.ts";
-import { WIDE_FLAG } from "../../src/cli/commands/wide-flag.ts";
 import { EXAMPLES } from "../../src/cli/examples.ts";
 import { anchorOf, blocks, code, plain, sentence, table } from "./markdown.ts";
 
@@ -16,8 +15,7 @@ export function commonFlagsReference(): string {
   return blocks(
     table(head, [JSON_FLAG, WIDE_FLAG, ...AGENT_FLAGS, DATACENTER_FLAG].map(cellsOf)),
     [
-      `- \`--json\`: all commands but ${namesOf((one) => !accepts(one, [JSON_FLAG]))}.`,
-      `- \`--wide\`: ${namesOf((one) => accepts(one, [WIDE_FLAG]))}.`,
+      `- \`--json\` and \`--wide\`: all commands but ${namesOf((one) => !accepts(one, [JSON_FLAG]))}.`,
       `- \`--datacenter\`: ${FOR_ANY_DATACENTER.map(code).join(", ")}.`,
       `- The others: all but ${namesOf((one) => !accepts(one, AGENT_FLAGS))}.`,
     ].join("\n"),
@@ -34,11 +32,14 @@ function namesOf(isListed: (command: Command) => boolean): string {
   return COMMANDS.filter(isListed).map(({ path }) => code(path.join(" "))).join(", ");
 }
 
-/** An index of all commands, and a section for each. */
-export function commandsReference(): string {
+export function commandIndex(): string {
   const groups = Map.groupBy(COMMANDS, ({ path }) => path[0] ?? "");
   const index = [...groups].map(([group, commands]) => [code(group), commands.map(linkTo).join(", ")]);
-  return blocks(table(["Group", "Commands"], index), ...COMMANDS.map(sectionOf));
+  return table(["Group", "Commands"], index);
+}
+
+export function commandsReference(): string {
+  return blocks(...COMMANDS.map(sectionOf));
 }
 
 function linkTo({ path }: Command): string {

@@ -116,6 +116,7 @@ export function synopsisOf({ path, positionals }: Command): string {
 }
 
 export const JSON_FLAG: Flag = { name: "json", help: "print JSON" };
+export const WIDE_FLAG: Flag = { name: "wide", help: "print all columns of a table, even on a narrow terminal" };
 
 export const DATACENTER_FLAG: Flag = {
   name: "datacenter",

@@ -26,8 +26,8 @@ describe("the command table", () => {
     for (const command of COMMANDS) expect((await placeOf(command.path)).command).toBe(command);
   });
 
-  test("gives --json to every command that prints data", () => {
-    const without = COMMANDS.filter(({ flags }) => !flags.some(({ name }) => name === "json"));
+  test.each(["json", "wide"])("gives --%s to every command that prints data", (flag) => {
+    const without = COMMANDS.filter(({ flags }) => !flags.some(({ name }) => name === flag));
     expect(without.map(({ path }) => path.join(" ")).toSorted()).toEqual(WITHOUT_JSON);
   });
 

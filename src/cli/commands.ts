@@ -1,4 +1,4 @@
-import { command, type Command } from "./command.ts";
+import { command, WIDE_FLAG, type Command } from "./command.ts";
 import { ACL_COMMANDS } from "./commands/acl.ts";
 import { BACKUP_COMMANDS } from "./commands/backup.ts";
 import { CLUSTER_COMMANDS } from "./commands/cluster.ts";
@@ -10,7 +10,6 @@ import { LOGIN_COMMANDS } from "./commands/login.ts";
 import { OPERATIONS_COMMANDS } from "./commands/operations.ts";
 import { MACHINE_COMMANDS, SERVICE_COMMANDS } from "./commands/services.ts";
 import { SESSION_COMMANDS } from "./commands/sessions.ts";
-import { withWideFlag } from "./commands/wide-flag.ts";
 
 /** All commands, in the order of the help and the reference. */
 export const COMMANDS: readonly Command[] = [
@@ -34,6 +33,10 @@ export const COMMANDS: readonly Command[] = [
 ]
   .map(withWideFlag)
   .map(withDatacenterFlag);
+
+function withWideFlag(one: Command): Command {
+  return one.flags.some(({ name }) => name === "json") ? { ...one, flags: [...one.flags, WIDE_FLAG] } : one;
+}
 
 /** The summary of each command group. */
 export const GROUPS: ReadonlyMap<string, string> = new Map([
