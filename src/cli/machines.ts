@@ -1,10 +1,9 @@
 import { Client } from "./agent-api/client.ts";
 import { toFields } from "./agent-api/json-record.ts";
-import { readServers } from "./cluster/named-servers.ts";
+import { readServers, serverName } from "./cluster/named-servers.ts";
 import type { ParsedArgs } from "./command.ts";
 import { widthOf } from "./terminal/layout.ts";
 import { printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
-import { serverName } from "./terminal/server-names.ts";
 
 const PROBLEMS: ReadonlyMap<string, string> = new Map([
   ["machine_not_synced", "not in sync with the catalog"],

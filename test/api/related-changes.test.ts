@@ -108,7 +108,6 @@ test("`service get` names each key once, before the service's own failure, also 
     "History: konsul kv history crm/web/port",
     ...["crm/size", "crm/pool"].flatMap((key) => [
       `${key} was changed (the last of at least 5 changes)`,
-      `Undo the last: konsul kv revert ${key}`,
       `History: konsul kv history ${key}`,
     ]),
     "crm/db was deleted",

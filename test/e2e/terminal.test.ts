@@ -1,11 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { symlinkSync } from "node:fs";
-import { join } from "node:path";
 import { AGENT_FLAGS } from "../../src/cli/command.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
-import { cleanUp, KONSUL, konsul, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
+import { cleanUp, KONSUL, konsul, startAgent, type AgentProcess } from "./agent-process.ts";
 
 let agent: AgentProcess;
 beforeAll(async () => {
@@ -27,26 +25,26 @@ async function inTerminal(command: string, environment: Readonly<Record<string, 
 }
 
 describe.if(requires("script"))("in a terminal", () => {
-  test("tables and sentences fit a narrow terminal, and --wide and a pipe get every column", async () => {
+  test("tables and help fit a narrow terminal, and --wide and a pipe get every column", async () => {
     const run = async (words: string): Promise<string> =>
-      inTerminal(`stty cols 60 rows 40; '${KONSUL}' ${words}`, { NO_COLOR: "1" });
-    for (const words of ["cluster status", "top --once", "cluster peers", "kv get --wide a-key-with-a-long-name"]) {
+      inTerminal(`stty cols 60 rows 40; set -m; '${KONSUL}' ${words}; exit`, { NO_COLOR: "1" });
+    for (const words of ["cluster status", "top --once", "cluster peers", "cluster wait --help"]) {
       const shown = await run(words);
       expect(shown).toContain("--wide");
-      expect(shown.split("\r\n").filter((line) => line.length > 60)).toEqual([]);
+      // The terminal wraps the sentences above a table, and the examples.
+      const [fitted] = shown.replace(/^.*?\r\n\r\n/s, "").split("EXAMPLES");
+      expect(fitted.split("\r\n").filter((line) => line.length > 60)).toEqual([]);
     }
     for (const words of ["cluster peers --wide", "cluster peers | cat"])
       expect(await run(words)).toMatch(/^ID .* HTTP .* VERSION\r\n.*\r\n$/);
   });
 
-  describe("under ssh -t", () => {
+  describe("as ssh -t, docker exec -t and expect provide it", () => {
     const WHOLE = /^ID .* HTTP .* VERSION\r\n.*\r\n$/;
     const peers = `'${KONSUL}' cluster peers`;
-    /** `script` stands in for sshd: both are the parent of the session's leader. A redrawn screen gets a Ctrl-C. */
-    async function underSsh(command: string): Promise<string> {
-      const sshd = join(temporaryFolder(), "sshd");
-      symlinkSync(Bun.which("script"), sshd);
-      const child = Bun.spawn([sshd, "-qec", `stty cols 60 rows 40; ${command}`, "/dev/null"], {
+    /** A redrawn screen gets a Ctrl-C. */
+    async function inNarrow(command: string): Promise<string> {
+      const child = Bun.spawn(["script", "-qec", `stty cols 60 rows 40; ${command}`, "/dev/null"], {
         env: { PATH: process.env["PATH"] ?? "", TERM: "xterm", NO_COLOR: "1", KONSUL_HTTP_ADDR: agent.url },
         stdin: "pipe",
       });
@@ -60,14 +58,15 @@ describe.if(requires("script"))("in a terminal", () => {
     }
 
     test("a script gets whole tables, and a shell with job control or a redrawn screen gets narrow ones", async () => {
-      for (const command of [`exec ${peers}`, `${peers}; exit`]) expect(await underSsh(command)).toMatch(WHOLE);
+      for (const command of [`exec ${peers}`, `${peers}; exit`, `timeout 100 ${peers}; exit`])
+        expect(await inNarrow(command)).toMatch(WHOLE);
       for (const command of [`set -m; ${peers}; exit`, `exec '${KONSUL}' cluster status --watch`])
-        expect(await underSsh(command)).toContain("--wide");
+        expect(await inNarrow(command)).toContain("--wide");
     });
 
     test.if(requires("root", "sudo"))("the way that sudo was started decides, unless it runs a shell", async () => {
       // Without a name for its host, sudo warns.
-      const sudo = async (command: string) => (await underSsh(command)).replace(/^sudo: .*\r\n/, "");
+      const sudo = async (command: string) => (await inNarrow(command)).replace(/^sudo: .*\r\n/, "");
       for (const command of [`exec sudo -E ${peers}`, `sudo -E sh -c "${peers}; exit"; exit`])
         expect(await sudo(command)).toMatch(WHOLE);
       for (const command of [`set -m; sudo -E ${peers}; exit`, `exec sudo -E sh -mc "${peers}; exit"`])

@@ -1,11 +1,11 @@
-import { nameSuffix, printable, serversCalled } from "../../base/index.ts";
+import { printable, serversCalled, type NamedServer } from "../../base/index.ts";
+import type { Client } from "../agent-api/client.ts";
 import { listIn, toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { instanceLabel } from "../services.ts";
 import { plural, text } from "../terminal/output.ts";
-import { namedServers } from "./named-servers.ts";
-import { backupCauses } from "./backup-causes.ts";
+import { namedServers, readServers, serverLabel } from "./named-servers.ts";
 import { backupLine } from "./backup-line.ts";
 import { brokenLinks } from "./broken-links.ts";
 import { missingVoters } from "./missing-voters.ts";
@@ -16,13 +16,15 @@ export interface Finding {
   readonly isMet: boolean;
   /** The present state, as a sentence. */
   readonly text: string;
+  /** Identifies the cause, if the text varies while the cause lasts. */
+  readonly cause?: string | undefined;
 }
 
 export interface Condition {
   readonly path: string;
   /** A status besides 200 that describes the state, instead of being an error. */
   readonly alsoJudges?: number;
-  readonly judge: (body: Fields) => Finding;
+  readonly judge: (body: Fields, client: Client) => Finding | Promise<Finding>;
 }
 
 /** The conditions of `cluster wait`. Readiness is always the first: until then, an agent may report an old state. */
@@ -84,7 +86,9 @@ function ofServers(holds: (status: Fields) => boolean): Condition {
     const sentences = [
       `${text(healthy)} of ${plural(voters, "voter")} healthy; failure tolerance ${tolerance}`,
       ...listIn(status, "nodes").flatMap((one) =>
-        one["state"] === "unreachable" ? [`${text(one["id"])} is unreachable`] : [],
+        one["state"] === "unreachable"
+          ? [`${serverLabel(namedServers(status["nodes"]), one["id"])} is unreachable`]
+          : [],
       ),
       ...brokenLinks(status),
       ...missingVoters(status).map((line) => line.trim()),
@@ -104,7 +108,7 @@ function leaderIs(idOrName: string): Condition {
     if (typeof present !== "string") return { isMet: false, text: "There is no leader" };
     return {
       isMet: present === (meant[0] ?? idOrName),
-      text: `${present}${nameSuffix(servers, present)} is the leader`,
+      text: `${serverLabel(servers, present)} is the leader`,
     };
   };
   return { path: "/cluster/status", judge };
@@ -159,23 +163,29 @@ function instancePasses(name: string, id: string): Condition {
 /** Later writes do not count, or the wait would never end on a busy cluster. */
 function backedUp(): Condition {
   let target: unknown;
-  const judge = (status: Fields): Finding => {
+  let servers: readonly NamedServer[] | undefined;
+  const judge = async (status: Fields, client: Client): Promise<Finding> => {
     const { state, index, snapshot_due: isSnapshotDue, partial } = status;
     if (partial === true) return { isMet: false, text: "The leader does not report the state of the backup" };
     if (status["read_only"] === true) throw new CommandFailed("Nothing is backed up, because backup.read_only is set");
     if (state === "off") throw new CommandFailed("Continuous backup is off: set backup.url on all servers");
     target ??= status["state_index"];
-    const causes = backupCauses(status);
-    // The age of the last upload would make each report of one cause differ.
-    if (state === "failing" && causes.length > 0)
-      return { isMet: false, text: ["Continuous backup is failing", ...causes].join(". ") };
+    const problems = Map.groupBy(listIn(status, "problems"), ({ kind }) => text(kind));
+    if (problems.size > 0) servers ??= await readServers(client);
     const isShipped = typeof index === "number" && index >= Number(target);
     const sentences = [
       state === "ok" ? `Backed up to index ${text(index)}` : backupLine(status, Date.now()),
       ...(isSnapshotDue === true ? ["A snapshot is due"] : []),
-      ...causes,
+      ...Array.from(problems.values(), (ofKind) => problemSentence(ofKind, servers ?? [])),
     ];
-    return { isMet: state === "ok" && isShipped && isSnapshotDue !== true, text: sentences.join(". ") };
+    // A message names an object of the store, which differs with each attempt.
+    const cause = problems.size > 0 ? [...problems.keys()].toSorted().join() : undefined;
+    return { isMet: state === "ok" && isShipped && isSnapshotDue !== true, text: sentences.join(". "), cause };
   };
   return { path: "/backup/status", judge };
+}
+
+function problemSentence(ofKind: readonly Fields[], servers: readonly NamedServer[]): string {
+  const labels = new Set(ofKind.map(({ server }) => serverLabel(servers, server)));
+  return printable(`On ${[...labels].toSorted().join(", ")}: ${text(ofKind[0]?.["message"])}`);
 }
