@@ -1,3 +1,5 @@
+import { shellWord } from "../../base/index.ts";
+
 /** The arguments of a `provider=` entry, by name. */
 type Arguments = Readonly<Record<string, string | undefined>>;
 
@@ -21,7 +23,7 @@ export function cloudJoinError(entry: string): string {
   const words = parts.flatMap((part) =>
     typeof part === "string" ? part : part[1] === undefined ? [] : [part[0], part[1]],
   );
-  const replacement = JSON.stringify(`exec=${words.map(shellQuoted).join(" ")}`);
+  const replacement = JSON.stringify(`exec=${words.map(shellWord).join(" ")}`);
   return `${problem}: install ${words[0]}, give it credentials for the agent's user, and replace the entry with ${replacement}`;
 }
 
@@ -31,10 +33,6 @@ function argumentsOf(entry: string): Arguments {
   return Object.fromEntries(
     Array.from(pairs, ([, name = "", quoted, bare]) => [name, quoted?.replaceAll(/\\(.)/g, "$1") ?? bare]),
   );
-}
-
-function shellQuoted(word: string): string {
-  return /^[\w./:=,@-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
 const AWS_FIELDS: Arguments = {
