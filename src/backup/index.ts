@@ -11,7 +11,6 @@ export type { Range, Timeline } from "./archive/timeline.ts";
 export { verifyTimeline } from "./archive/verify.ts";
 export { startShipper, type RunningShipper, type StartShipperOptions } from "./shipper/start-shipper.ts";
 export { BootstrapRestore } from "./bootstrap/bootstrap-restore.ts";
-export { MemoryStore } from "./store/memory-store.ts";
 export { generateKey } from "./encryption/generate-key.ts";
 export { bytesOf, chunksOf } from "./store/chunks.ts";
 export * from "./store/object-store.ts";

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
-import { entryFromJson } from "../../src/agent/offline/entry-json.ts";
+import { entryFromJson } from "../../src/agent/offline/testing/entry-from-json.ts";
 import { chainAfter } from "../../src/raft/entry.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";

@@ -8,7 +8,7 @@ import { catalogOf, restored } from "../../src/backup/archive/testing/restore.ts
 import { ModelCluster } from "../../src/backup/shipper/testing/model-cluster.ts";
 import { storeAt } from "../../src/backup/shipper/testing/model-site.ts";
 import { LATE_MS_MAX, STEP_MS } from "../../src/backup/shipper/testing/unreliable-store.ts";
-import { MemoryStore } from "../../src/backup/store/memory-store.ts";
+import { MemoryStore } from "../../src/backup/store/testing/memory-store.ts";
 import { createPrng, utf8 } from "../../src/base/index.ts";
 import { INDEX_MARGIN, PARENT_CLUSTER } from "../../src/fsm/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";

@@ -7,7 +7,7 @@ import { readCatalog, type Catalog } from "../../src/backup/archive/catalog.ts";
 import { replayFrom } from "../../src/backup/archive/replay.ts";
 import { atIndex, readerOf, restored } from "../../src/backup/archive/testing/restore.ts";
 import { verifyTimeline } from "../../src/backup/archive/verify.ts";
-import { MemoryStore } from "../../src/backup/store/memory-store.ts";
+import { MemoryStore } from "../../src/backup/store/testing/memory-store.ts";
 import { ModelCluster } from "../../src/backup/shipper/testing/model-cluster.ts";
 import { KEEP_MS } from "../../src/backup/shipper/testing/model-server.ts";
 import { storeAt } from "../../src/backup/shipper/testing/model-site.ts";

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { entryFromJson, entryToJson } from "../../src/agent/offline/entry-json.ts";
+import { entryToJson } from "../../src/agent/offline/entry-json.ts";
+import { entryFromJson } from "../../src/agent/offline/testing/entry-from-json.ts";
 import { createPrng, utf8 } from "../../src/base/index.ts";
 import { COMMAND_SINCE } from "../../src/fsm/command-versions.ts";
 import { decodeCommand, encodeCommand } from "../../src/fsm/index.ts";

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
-import { fromUtf8, isObject, messageOf, parseMemberKey, utf8 } from "../../base/index.ts";
-import { decodeCommand, encodeCommand, type Command } from "../../fsm/index.ts";
+import { fromUtf8, isObject, messageOf, parseMemberKey } from "../../base/index.ts";
+import { decodeCommand } from "../../fsm/index.ts";
 import { decodeMembership, type Entry } from "../../raft/index.ts";
 
 /** What the JSON of an entry includes. With both, it is lossless. */
@@ -39,18 +39,6 @@ export function entryToJson(entry: Entry, shown: Shown): Fields {
     // An unknown command does not stop the dump. It may hold secrets.
     return { ...fields, command: { error: messageOf(cause) }, ...(shown.hasSecrets === true && raw) };
   }
-}
-
-/** The entry that `entryToJson` was given. @throws Error if the JSON lacks a part of it */
-export function entryFromJson(json: Fields): Entry {
-  const { index, term, kind, time_ms: time, chain, bytes, data, command, encodings } = json;
-  const raw = typeof data === "string" ? Uint8Array.fromBase64(data) : bytes === 0 ? new Uint8Array(0) : undefined;
-  const content = raw ?? (isObject(encodings) ? read("command", command, encodings) : undefined);
-  if (!(content instanceof Uint8Array))
-    throw new Error(`Entry ${String(index)} is incomplete: print it with --secrets`);
-  if (kind !== "noop" && kind !== "command" && kind !== "membership" && kind !== "check")
-    throw new Error(`Entry ${String(index)} has the unknown kind ${String(kind)}`);
-  return { index: Number(index), term: Number(term), kind, time: Number(time), chain: Number(chain), data: content };
 }
 
 function ids(keys: readonly string[]): readonly string[] {
@@ -104,19 +92,8 @@ class FieldsWriter {
   }
 }
 
-function read(path: string, value: unknown, encodings: Fields): unknown {
-  const encoding = encodings[path];
-  if (encoding === "hidden") throw new Error(`${path} is hidden: print the entry with --secrets`);
-  if (encoding === "utf8") return utf8(String(value));
-  if (encoding === "base64") return Uint8Array.fromBase64(String(value));
-  if (encoding === "bigint") return BigInt(String(value));
-  const fields = mapFields(path, value, (inner, field) => read(inner, field, encodings));
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the encoder rejects what is no command
-  return encoding === "command" ? encodeCommand(fields as Command) : fields;
-}
-
 /** Maps the members of an array or an object. Any other value stays. */
-function mapFields(path: string, value: unknown, map: (path: string, field: unknown) => unknown): unknown {
+export function mapFields(path: string, value: unknown, map: (path: string, field: unknown) => unknown): unknown {
   if (Array.isArray(value)) return value.map((one: unknown, at) => map(`${path}.${at}`, one));
   if (!isObject(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, map(`${path}.${name}`, field)]));

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { MemoryStore } from "../store/memory-store.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { objectName, parseObjectName } from "./layout.ts";
 import { ArchiveWriter } from "./testing/archive-writer.ts";
 import { catalogOf } from "./testing/restore.ts";

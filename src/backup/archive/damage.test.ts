@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { EncryptingStore } from "../encryption/encrypting-store.ts";
 import { generateKey } from "../encryption/generate-key.ts";
-import { MemoryStore } from "../store/memory-store.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { ArchiveError } from "./archive-error.ts";
 import { archiveErrorOf } from "./read-object.ts";
 import { ArchiveWriter } from "./testing/archive-writer.ts";

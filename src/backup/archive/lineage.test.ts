@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { forSeeds } from "../../../test/fuzz.ts";
-import { MemoryStore } from "../store/memory-store.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { foreignObjects } from "./catalog.ts";
 import { objectName, parseObjectName, parseTimelineName, timelineName } from "./layout.ts";
 import { archiveErrorOf } from "./read-object.ts";

@@ -3,7 +3,7 @@ import { forSeeds } from "../../../test/fuzz.ts";
 import { inspectBackup } from "../../app/index.ts";
 import { utf8 } from "../../base/index.ts";
 import { encodeCommand } from "../../fsm/index.ts";
-import { MemoryStore } from "../store/memory-store.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { StoreError } from "../store/object-store.ts";
 import { putIndexMark } from "./index-marks.ts";
 import { indexMarkName } from "./layout.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { forSeeds } from "../../../test/fuzz.ts";
-import { MemoryStore } from "../store/memory-store.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { parseObjectName } from "./layout.ts";
 import { latestTimeline, timelineNamed } from "./lineage.ts";
 import { abandonRivals, rivalsOf } from "./resolve.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { MemoryStore } from "../store/memory-store.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { expiredObjects } from "./retention.ts";
 import { ArchiveWriter } from "./testing/archive-writer.ts";
 import { catalogOf, namesIn, readerOf } from "./testing/restore.ts";

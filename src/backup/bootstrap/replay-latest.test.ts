@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { EMPTY_BYTES } from "../../base/index.ts";
 import { indexMarkName } from "../archive/layout.ts";
-import { MemoryStore } from "../store/memory-store.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { findWriters, replayLatest } from "./replay-latest.ts";
 
 async function storeWith(names: readonly string[]) {

@@ -4,7 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { requires } from "../../../test/requires.ts";
-import { bytesOf, generateKey, MemoryStore } from "../index.ts";
+import { bytesOf, generateKey } from "../index.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { EncryptingStore } from "./encrypting-store.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "konsul-encryption-"));

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { forSeeds } from "../../../test/fuzz.ts";
-import { bytesOf, generateKey, MemoryStore, openStoreInWorker, StoreError } from "../index.ts";
+import { bytesOf, generateKey, openStoreInWorker, StoreError } from "../index.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { EncryptingStore } from "./encrypting-store.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "konsul-encryption-"));

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { ArchiveWriter } from "../archive/testing/archive-writer.ts";
-import { MemoryStore } from "../store/memory-store.ts";
+import { MemoryStore } from "../store/testing/memory-store.ts";
 import { inspect } from "./inspect.ts";
 import { StoreReader } from "./store-reader.ts";
 

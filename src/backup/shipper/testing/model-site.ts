@@ -1,6 +1,6 @@
 import { crc32 } from "../../../base/index.ts";
 import { bytesOf } from "../../store/chunks.ts";
-import type { MemoryStore } from "../../store/memory-store.ts";
+import type { MemoryStore } from "../../store/testing/memory-store.ts";
 import { storeError, type ObjectStore } from "../../store/object-store.ts";
 
 /** A server's backup settings, which outlive its process. */

@@ -1,6 +1,6 @@
 import { pause, type Clock, type Prng } from "../../../base/index.ts";
 import { bytesOf } from "../../store/chunks.ts";
-import { MemoryStore } from "../../store/memory-store.ts";
+import { MemoryStore } from "../../store/testing/memory-store.ts";
 import { StoreError, type ObjectStore } from "../../store/object-store.ts";
 import { inspect, type Inspector } from "../inspect.ts";
 import { storeAt, type Site } from "./model-site.ts";

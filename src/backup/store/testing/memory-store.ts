@@ -1,4 +1,4 @@
-import { bytesOf } from "./chunks.ts";
+import { bytesOf } from "../chunks.ts";
 import {
   byName,
   checkName,
@@ -7,7 +7,7 @@ import {
   type ObjectBody,
   type ObjectStore,
   type StoredObject,
-} from "./object-store.ts";
+} from "../object-store.ts";
 
 const versions = new WeakMap<Uint8Array, string>();
 let lastVersion = 0;
