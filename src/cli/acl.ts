@@ -83,7 +83,7 @@ export async function tokenList(args: ParsedArgs): Promise<number> {
   };
   return printResult(args, body, {
     text: table(Object.keys(columns), rowsOf(tokens, Object.values(columns)), {
-      optional: ["AGE", "METHOD", "IDENTITIES", "EXPIRES", "SUBJECT", "POLICIES", "ROLES"],
+      optional: ["AGE", "METHOD", "IDENTITIES", "EXPIRES", "SUBJECT"],
     }),
   });
 }

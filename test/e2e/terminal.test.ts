@@ -39,6 +39,13 @@ describe.if(requires("script"))("in a terminal", () => {
       expect(await run(words)).toMatch(/^ID .* HTTP .* VERSION\r\n.*\r\n$/);
   });
 
+  test.each([80, 120])("the history of a prefix has each change in its row at %d columns", async (columns) => {
+    const values = [1, 2].map((host) => `postgres://db-${host}.internal:5432/shop`);
+    for (const value of values) await konsul(["kv", "put", "shop/prod/db/url", value], { url: agent.url });
+    const shown = await inTerminal(`stty cols ${columns}; set -m; '${KONSUL}' kv history --prefix shop/; exit`);
+    expect(shown).toMatch(/shop\/prod\/db\/url .*db-1.* -> .*db-2/);
+  });
+
   describe("as ssh -t, docker exec -t and expect provide it", () => {
     const WHOLE = /^ID .* HTTP .* VERSION\r\n.*\r\n$/;
     const peers = `'${KONSUL}' cluster peers`;

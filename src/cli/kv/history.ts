@@ -93,7 +93,7 @@ async function changes(args: ParsedArgs, prefix: string): Promise<number> {
     printable(`To preview a revert to before the newest change: ${commandText(args, "revert", { prefix }, flags)}`),
   ];
   return printResult(args, json, {
-    text: table(["TIME", "INDEX", "KIND", "BY", "KEY", "CHANGE"], rows, { optional: ["KIND", "BY", "CHANGE", "TIME"] }),
+    text: table(["TIME", "INDEX", "KIND", "BY", "KEY", "CHANGE"], rows, { optional: ["KIND", "BY", "TIME"] }),
     note,
   });
 }
