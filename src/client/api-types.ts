@@ -1290,7 +1290,7 @@ export interface KeyChange {
   readonly diff_omitted?: number;
   /** The key has not changed since. */
   readonly is_latest: boolean;
-  /** A likely cause: its key names an affected service or is of its team, or its author also changed a key that names it. */
+  /** A likely cause: its key names an affected service or is of its team, or was edited by an author of a key that names it. */
   readonly is_suspect?: boolean;
   /** The time of the change; null: not known. */
   readonly time: string | null;

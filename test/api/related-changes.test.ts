@@ -2,6 +2,7 @@ import { afterEach, expect, test } from "bun:test";
 import { konsul } from "../cli/command.ts";
 import { createCompany } from "../company/company.ts";
 import { loadCompany, register, send } from "../company/load.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents, untilBody } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -36,7 +37,9 @@ test.each([true, false])("an outage is shown only with related changes (ACLs: %p
     const item = items.find(({ subject }) => subject.service === service);
     const { incidents } = await send({ url, token }, `GET /changes?outages&with_changes&since=1h&service=${service}`);
     for (const outage of [item, incidents[0]]) {
-      expect([...new Set(suspects(outage))]).toEqual(at === 0 ? related : []);
+      const edits = outage.before.filter(({ was }) => was !== null);
+      expect([...new Set(suspects({ before: edits }))]).toEqual(at === 0 ? related : []);
+      expect(suspects(outage).filter((key) => !service.startsWith(key.split("/")[0]))).toEqual([]);
       expect(outage.before.map(({ key }) => key)).toContain(others.at(-1));
     }
   }
@@ -63,7 +66,9 @@ test("a team's keys follow those that name the service, and `service get` gives 
 
   const { items, incidents } = (await agent.call("GET /cluster/attention")).body;
   const { before } = items.find(({ subject }) => subject.service === "shop-web");
-  expect(before.filter((one) => one.is_suspect).map(({ key }) => key)).toEqual(keys.slice(0, 2));
+  const imported = [11, 10, 9, 8, 7, 6, 5, 4, 3].map((at) => `shop/flags/${at}`);
+  const suspected = new Set(before.filter((one) => one.is_suspect).map(({ key }) => key));
+  expect([...suspected]).toEqual([...keys.slice(0, 2), ...imported]);
   expect(incidents).toMatchObject([{ cause: { name: "shop-1" }, before: [] }]);
 
   const { out, problems, code } = await konsul(["service", "get", "shop-web"], { url });
@@ -72,6 +77,31 @@ test("a team's keys follow those that name the service, and `service get` gives 
   expect((await konsul(["service", "get", "shop-web", "--json"], { url })).problems).toBe("");
   await konsul(/Undo: konsul (kv revert shop\/prod.*)/.exec(problems)[1].split(" "), { url });
   expect((await konsul(["kv", "get", "shop/prod/port"], { url })).out.trim()).toBe("80");
+});
+
+test.each([
+  ["shop/web/level", "shop/web/new", 1, 0],
+  ["shop/web/level", "shop/web/new", 2, 2],
+  ["shop/web/level", "shop/web/new", 0, 30],
+  ["shop/web/level", "shop/prod/new", 4, 3],
+  ["shop/prod/level", "shop/web/new", 1, 30],
+])("an edit of %s precedes new keys in %s: %d before it, %d after it", async (edited, prefix, earlier, later) => {
+  const token = crypto.randomUUID();
+  const { url } = await startAgent({ "acl.enabled": true, "acl.initial_management_token": token });
+  const call = async (request, body) => send({ url, token }, request, body);
+  await until("the history has times", async () => (await call("GET /cluster/times")).times.length > 0);
+  await call("PUT /register", { name: "shop-web", port: 80 });
+  const created = Array.from({ length: earlier + later }, (_, at) => `${prefix}/${at}`);
+  for (const key of [edited, ...created.toSpliced(earlier, 0, edited), "mail/port"])
+    await call(`PUT /kv/${key}`, { value: crypto.randomUUID() });
+  await Bun.sleep(3);
+  await call("PUT /health/check/service:shop-web", { status: "critical" });
+  for (const words of ["service get shop-web", "cluster status"]) {
+    const { out, problems } = await konsul(words.split(" "), { url, environment: { KONSUL_TOKEN: token } });
+    const shown = out + problems;
+    expect(shown.match(/\S+(?= was \w+ at)/g)).toEqual([edited, ...created.toReversed().slice(0, 4)]);
+    expect(shown.includes("Not shown")).toBe(created.length > 4);
+  }
 });
 
 test("`service get` names each key once, before the service's own failure, also if that joins an incident", async () => {

@@ -71,9 +71,9 @@ export async function recentChanges(
     const found = await history.changes({ ...query, ...filter });
     isTruncated ||= found.hasMore;
     const authors = new Set(changes.map(authorKey).filter((author) => author !== undefined));
-    // The edits of these authors and of the team come first, so that no import or later change of others pushes them out.
+    // Edits come first, led by those of these authors, so that no import or later change of others pushes them out.
     const rankOf = (change: RowChange): number =>
-      change.before === undefined ? 0 : Number(wanted === "team") + Number(authors.has(authorKey(change) ?? ""));
+      change.before === undefined ? 0 : 1 + Number(authors.has(authorKey(change) ?? ""));
     const candidates = [...Map.groupBy(found.changes, ({ key }) => keyText(key))]
       .flatMap(([key, ofKey]) => {
         const { by = "other", name: service = "" } = matchOf(key) ?? {};

@@ -8,6 +8,8 @@ import { Secret } from "./secret.tsx";
 
 /** The server looks this far back from the start of an outage. */
 const BEFORE_MS = 30 * 60_000;
+/** Creations after this many keys are collapsed, so that an import does not fill the page. */
+const KEYS_MAX = 5;
 
 interface RecentChangesOptions {
   readonly title: string;
@@ -21,7 +23,9 @@ interface RecentChangesOptions {
 /** Changes of keys with their diffs, in the server's order. All but the likely causes are collapsed. */
 export function RecentChanges({ title, changes, since, isTruncated }: RecentChangesOptions): JSX.Element | null {
   if (changes.length === 0) return null;
-  const shown = changes.filter(({ is_suspect: isSuspect, service }) => isSuspect ?? service !== "");
+  const suspects = changes.filter(({ is_suspect: isSuspect, service }) => isSuspect ?? service !== "");
+  const firstKeys = [...new Set(suspects.map(({ key }) => key))].slice(0, KEYS_MAX);
+  const shown = suspects.filter(({ key, was }) => was !== null || firstKeys.includes(key));
   const others = changes.filter((change) => !shown.includes(change));
   const rows = (some: readonly RecentChange[]): JSX.Element[] =>
     some.map((change) => <ChangeRow key={`${change.index} ${change.key}`} change={change} since={since} />);

@@ -91,14 +91,17 @@ function readableFields(
   );
   const isLatest = ({ key, now, index }: Pick<Change, "key" | "now" | "index">): boolean =>
     (fsm.kv.get(keyBytes(key))?.modifyIndex ?? 0) === (now === null ? 0 : index);
-  const suspects = suspectsIn(readable, alike, isLatest);
+  const suspects = suspectsIn(readable, alike);
+  // Edited keys come before new ones, so that an import does not push an edit out of a short list.
+  const edited = new Set(readable.filter(({ key, was }) => was !== null && suspects.has(key)).map(({ key }) => key));
+  const sorted = readable.toSorted((a, b) => Number(edited.has(b.key)) - Number(edited.has(a.key)));
   return {
     isTruncated: found.isTruncated && readable.length > 0,
-    changes: readable.map(({ time, by, subject, isOfTeam: _isOfTeam, ...change }, at) => ({
+    changes: sorted.map(({ time, by, subject, isOfTeam: _isOfTeam, ...change }) => ({
       ...change,
       key: caller.gate.key(change.key),
       is_latest: isLatest(change),
-      is_suspect: suspects[at],
+      is_suspect: suspects.has(change.key),
       ...authorOf(context, { time, by, subject, dating: "exact" }),
     })),
   };
@@ -106,35 +109,17 @@ function readableFields(
 
 type Change = RecentChanges["changes"][number];
 
-const CREATED_MAX = 3;
 /** A token that many teams share would otherwise bring all of their changes. */
 const OF_AUTHORS_MAX = 3;
-const OF_TEAM_MAX = 5;
 
-/** Whether each change is a likely cause: its key names an affected service or is of its team, or its author changed a key that names it. */
-function suspectsIn(
-  changes: readonly Change[],
-  alike: readonly string[],
-  isLatest: (change: Change) => boolean,
-): readonly boolean[] {
+/** The keys that name an affected service or are its team's, and a few others that the authors of the former have edited. */
+function suspectsIn(changes: readonly Change[], alike: readonly string[]): ReadonlySet<string> {
   const isNamed = ({ service, isOfTeam }: Change): boolean => service !== "" && !isOfTeam && !alike.includes(service);
-  const named = likelyCauses(changes.filter(isNamed), isLatest);
-  const authors = new Set(named.map(authorKey).filter((author) => author !== undefined));
-  const ofAuthors = changes.filter((one) => !isNamed(one) && authors.has(authorKey(one) ?? ""));
-  const further = (candidates: readonly Change[], keysMax: number): readonly Change[] => {
-    const causes = likelyCauses([...named, ...candidates], isLatest).filter((one) => !isNamed(one));
-    return [...Map.groupBy(causes, ({ key }) => key).values()].slice(0, keysMax).flat();
-  };
-  const ofTeam = changes.filter(({ isOfTeam }) => isOfTeam);
-  const suspects = new Set([...named, ...further(ofTeam, OF_TEAM_MAX), ...further(ofAuthors, OF_AUTHORS_MAX)]);
-  return changes.map((one) => suspects.has(one));
-}
-
-/** The creation of a key counts only if no existing one of these keys was changed later, and if it is no import. */
-function likelyCauses(related: readonly Change[], isLatest: (change: Change) => boolean): readonly Change[] {
-  const modifiedAt = Math.max(0, ...related.filter(({ was }) => was !== null).map(({ index }) => index));
-  const created = related.filter((one) => one.was === null && one.index >= modifiedAt && isLatest(one));
-  return related.filter((one) => one.was !== null || (created.length <= CREATED_MAX && created.includes(one)));
+  const own = new Set(changes.filter((one) => isNamed(one) || one.isOfTeam).map(({ key }) => key));
+  const edits = changes.filter((one) => one.was !== null && authorKey(one) !== undefined);
+  const authors = new Set(changes.filter(isNamed).map(authorKey));
+  const ofAuthors = new Set(edits.filter((one) => authors.has(authorKey(one))).map(({ key }) => key));
+  return new Set([...own, ...ofAuthors.difference(own).values().take(OF_AUTHORS_MAX)]);
 }
 
 /** The UI polls every second, and the past does not change, except by an erasure. */

@@ -70,7 +70,7 @@ export const KEY_CHANGE = model("KeyChange", "a change of a key that may explain
   "diff_omitted?": integer("the number of further lines"),
   is_latest: boolean("the key has not changed since"),
   "is_suspect?": boolean(
-    "a likely cause: its key names an affected service or is of its team, or its author also changed a key that names it",
+    "a likely cause: its key names an affected service or is of its team, or was edited by an author of a key that names it",
   ),
   ...AUTHOR_FIELDS,
 });
