@@ -120,7 +120,10 @@ describe("the examples of commands", () => {
   test("parse, and call their command", async () => {
     for (const [name, { lines }] of Object.entries(EXAMPLES)) {
       const called: string[] = [];
-      for (const [, call = ""] of lines.join("\n").matchAll(/(?:^|[( ])konsul ([^|>)\n]+)/gm)) {
+      for (const [, call = ""] of lines
+        .join("\n")
+        .replaceAll("\\\n", "")
+        .matchAll(/(?:^|[( ])konsul ([^|>&)\n]+)/gm)) {
         await resolveCommand(call.match(/'[^']*'|\S+/g) ?? [], async ({ path, command }, rest) => {
           expect(command, call).toBeDefined();
           parseArguments(command, rest);

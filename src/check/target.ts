@@ -29,7 +29,7 @@ export function parseTarget(kind: "http" | "tcp", text: string): Target | undefi
 /** Why a check with this target is rejected; undefined: it is allowed, as far as is known without a DNS lookup. */
 export function validateTarget(networks: AllowedNetworks, kind: "http" | "tcp", text: string): string | undefined {
   if (!networks.isAny)
-    return "needs an allowed network, but checks.allow is empty. Set checks.allow: [127.0.0.0/8], or wider networks, on every node, and send SIGHUP";
+    return "needs an allowed network, but checks.allow is empty. Add the target's network to checks.allow (--checks-allow) on every node, and send SIGHUP or restart";
   const target = parseTarget(kind, text);
   if (target === undefined) {
     const form = kind === "http" ? "http://HOST:PORT/PATH or https://…, without a user" : "HOST:PORT";

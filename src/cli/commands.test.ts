@@ -31,6 +31,16 @@ describe("the command table", () => {
     expect(without.map(({ path }) => path.join(" ")).toSorted()).toEqual(WITHOUT_JSON);
   });
 
+  test("has a short usage line for each group", async () => {
+    const groups = new Set(
+      COMMANDS.flatMap(({ path }) => path.map((_, at) => ["konsul", ...path.slice(0, at)].join(" "))),
+    );
+    for (const group of groups) {
+      const help = await helpOf(await placeOf(group.split(" ").slice(1)));
+      expect(/^USAGE (.*) \[?COMMAND]? \[OPTIONS]$/m.exec(help)?.[1]).toBe(group);
+    }
+  });
+
   test("says of each command and flag what it does, in one line that fits", () => {
     for (const { path, summary, flags, positionals } of COMMANDS) {
       // Texts of settings belong to the table of docs/reference/settings.md, where a line may wrap.
@@ -104,7 +114,7 @@ describe("the command table", () => {
       const examples = EXAMPLES[path.join(" ")].lines.map((line) => `  ${line}`).join("\n");
       expect(await helpOf(await placeOf(path))).toEndWith(`\nEXAMPLES\n\n${examples}`);
     }
-    const help = await helpOf(await placeOf(["agent"]));
+    const [help] = (await helpOf(await placeOf(["agent"]))).split("\nEXAMPLES\n");
     expect(help).toMatch(/\nDNS\n\n +--dns-host=<LIST> /);
     for (const setting of SETTINGS) expect(help.match(new RegExp(`^ +--${flagOf(setting)}[= ]`, "gm"))).toHaveLength(1);
   });

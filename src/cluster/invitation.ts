@@ -24,7 +24,8 @@ type InvitationAnswer = format.ValueOf<typeof invitationResponseFormat>;
 
 export type InviteOutcome =
   | { readonly kind: "in"; readonly nodeId: string; readonly status: "learner" | "voter" }
-  /** No node responds there, or not the expected one. */
+  | { readonly kind: "unreachable"; readonly reason: string }
+  /** Another node or program responds there. */
   | { readonly kind: "wrong-address"; readonly reason: string }
   /** The handshake failed because of the join token, certificate or protocol. */
   | { readonly kind: "turned-away"; readonly reason: string }
@@ -59,10 +60,7 @@ export async function invite(
   if (outcome.kind === "not-sent" && outcome.isTurnedAway === true) {
     return { kind: "turned-away", reason: outcome.reason };
   }
-  if (outcome.kind !== "answer") {
-    const wanted = "that node must run, and this leader must reach its peer port";
-    return { kind: "wrong-address", reason: `no response (${outcome.reason}); ${wanted}` };
-  }
+  if (outcome.kind !== "answer") return { kind: "unreachable", reason: outcome.reason };
   const answer = tryDecode(invitationResponseFormat, outcome.body);
   if (answer === undefined)
     return { kind: "wrong-address", reason: "the program at this address is not a node of this release" };

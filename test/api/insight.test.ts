@@ -34,11 +34,9 @@ test("a service that fails is in the list, with its reason, until it passes agai
     },
   ]);
   const { out } = await konsul(["cluster", "status"], { url: agent.url });
-  const [first, second, third] = out.split("\n");
-  expect([first, third, second]).toEqual([
-    "web is down.",
-    expect.stringMatching(/^healthy: 1 voter/),
+  expect(out.split("\n").slice(0, 2)).toEqual([
     expect.stringContaining("web is down: its instance is critical. alive: disk is full."),
+    expect.stringMatching(/^healthy: 1 voter/),
   ]);
   expect(body.verdict).toMatchObject({ level: "critical", title: "web is down", short: "1 down" });
   await agent.call("PUT /v1/agent/check/pass/service:web");

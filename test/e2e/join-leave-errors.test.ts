@@ -67,11 +67,11 @@ describe("konsul cluster join names the mistake", () => {
       expect([code, malformed]).toEqual([1, expect.stringContaining("address must be HOST:PORT of the peer port")]);
     }
     const [, api] = await invite(leader, ["--address", new URL(leader.url).host]);
-    expect(api).toContain("is not the node: no response (the program at this address is no peer port of Konsul");
+    expect(api).toContain("the program at this address is no peer port of Konsul");
     const nobody = await konsul(["cluster", "join", "--address", "127.0.0.1:1"], { url: leader.url });
     expect([nobody.code, nobody.problems]).toEqual([
       1,
-      expect.stringContaining("127.0.0.1:1 is not the node: no response"),
+      expect.stringContaining("Cannot reach a server at 127.0.0.1:1: Failed to connect"),
     ]);
     expect(await invite(leader, ["--address", other.address, "--id", "node-9"])).toEqual([
       1,

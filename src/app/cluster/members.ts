@@ -40,6 +40,10 @@ export async function admitMember(
     );
   }
   const outcome = await context.invite(address, id);
+  if (outcome.kind === "unreachable") {
+    const why = `Cannot reach a server at ${address}: ${outcome.reason}`;
+    throw new ApiError("bad_request", why, { fields: { field: "address" } });
+  }
   if (outcome.kind === "wrong-address") throw badRequest("address", `${address} is not the node: ${outcome.reason}`);
   if (outcome.kind === "turned-away") {
     throw new ApiError("conflict", `The node at ${address} was not admitted: ${outcome.reason}`, {

@@ -1,8 +1,10 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { ParsedArgs } from "../command.ts";
 import { stderr, stdout } from "../terminal/standard-output.ts";
-import { clusterHealth, status } from "./cluster.ts";
+import { canStop } from "./can-stop.ts";
+import { clusterHealth, leader, status } from "./cluster.ts";
 import { demote } from "./membership.ts";
+import { wait } from "./wait.ts";
 
 const printed = spyOn(stdout, "write").mockReturnValue(undefined);
 afterEach(() => printed.mockClear());
@@ -94,6 +96,57 @@ test("a demoted voter is told with the tolerance that is left", async () => {
   await server.stop(true);
   expect(told.mock.calls.map(([line]) => line)).toEqual(["Demoted c\n", "2 voters left: the failure tolerance is 0\n"]);
   told.mockRestore();
+});
+
+/** All that a command prints or throws, with an agent that responds to every request with `bodyOf(url)`. */
+async function outputOf(handle, bodyOf, flags = {}, positionals = []) {
+  using told = spyOn(stderr, "write").mockReturnValue(undefined);
+  await using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: ({ url }) => agentJson(bodyOf(url)) });
+  printed.mockClear();
+  const args = new ParsedArgs(positionals, new Map(Object.entries({ ...flags, "http-addr": [server.url.href] })));
+  const failure = await handle(args).then(() => "", String);
+  return [...printed.mock.calls, ...told.mock.calls, failure].join("");
+}
+
+test.each([
+  ["web is down", { title: "web is down: 1 of 1 critical", state: "down" }],
+  ["1 of 5 voters is missing", { title: "1 of 5 voters is missing" }],
+])("the status says only once that %s", async (title, item) => {
+  const body = { verdict: { level: "warning", title }, items: [{ title: "Another problem" }, item] };
+  const shown = await outputOf(status, () => body);
+  expect(shown.lastIndexOf(title)).toBe(0);
+});
+
+test.each(["n1", "db-1"])("the leader's name %s is printed once", async (name) => {
+  expect((await outputOf(leader, () => ({ id: "n1", name }))).split(name)).toHaveLength(2);
+});
+
+test("can-stop and wait name each server that they mention", async () => {
+  const body = {
+    status: "ready",
+    failure_tolerance: 0,
+    missing_voters: 1,
+    nodes: [1, 2, 3].map((at) => ({ id: `n${at}`, name: `db-${at}`, state: at === 2 ? "unreachable" : "follower" })),
+    waiting: [{ id: "n3", reason: "it lags" }],
+    autopilot: { servers: [{ id: "n2", healthy: false, reasons: ["silent"] }] },
+  };
+  expect(await outputOf(canStop, () => body, {}, ["n1"])).toMatch(/needs n1 \(db-1\).* n2 \(db-2\): silent/);
+  expect(await outputOf(wait, () => body, { timeout: ["0s"] })).toMatch(
+    /n2 \(db-2\) is unreachable.* n3 \(db-3\) waits/,
+  );
+});
+
+test("wait reports a backup's problem once, although its message differs at each poll", async () => {
+  let polls = 0;
+  using _ = spyOn(performance, "now").mockImplementation(() => polls * 2000);
+  const bodyOf = (url) => {
+    if (!url.endsWith("/backup/status")) return { status: "ready", peers: [{ id: "a", name: "db-1" }] };
+    polls += 1;
+    const problems = ["a", "b"].map((server) => ({ kind: "probe", server, message: `No ${server}${polls}` }));
+    return { state: "failing", problems };
+  };
+  const shown = await outputOf(wait, bodyOf, { backup: ["true"], timeout: ["6s"] });
+  expect(shown.match(/Waiting.*/g)).toEqual(["Waiting. Continuous backup is failing. On a (db-1), b: No a1"]);
 });
 
 /** With a header by which the client tells an agent from a proxy. */

@@ -9,6 +9,7 @@ import { namedServers, readServers, serverLabel } from "./named-servers.ts";
 import { backupLine } from "./backup-line.ts";
 import { brokenLinks } from "./broken-links.ts";
 import { missingVoters } from "./missing-voters.ts";
+import { voterHealth } from "./voter-health.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -81,10 +82,10 @@ function isSettled({ voters, healthy_voters: healthy, failure_tolerance: toleran
 
 function ofServers(holds: (status: Fields) => boolean): Condition {
   const judge = (status: Fields): Finding => {
-    const { state, voters, healthy_voters: healthy, failure_tolerance: tolerance } = status;
+    const { state, failure_tolerance: tolerance } = status;
     if (typeof tolerance !== "number") return { isMet: false, text: "The leader does not report the servers' health" };
     const sentences = [
-      `${text(healthy)} of ${plural(voters, "voter")} healthy; failure tolerance ${tolerance}`,
+      voterHealth(status),
       ...listIn(status, "nodes").flatMap((one) =>
         one["state"] === "unreachable"
           ? [`${serverLabel(namedServers(status["nodes"]), one["id"])} is unreachable`]

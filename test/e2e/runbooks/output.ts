@@ -5,7 +5,6 @@ const VARYING_TEXT: Readonly<Record<string, RegExp>> = {
   time: /\b(?:\d{4}-\d\d-\d\d[ T])?\d\d:\d\d:\d\d(?:\.\d+)?Z?/g,
   id: /\bnode-[\da-f]{8}\b|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/g,
   index: /(?<=index":|index |term |fencing token |--to |--keep-since )\d+/g,
-  leader: /(?<=The leader's name is )n\d/g,
   release: /(?<![\d.])\d+\.\d+\.\d+(?![\d.])/g,
   // The limit of the state follows from the machine's memory.
   limit: /(?<=^State: \d+ % of )[\d.]+ [MG]B/gm,

@@ -1,0 +1,7 @@
+import { plural, text } from "../terminal/output.ts";
+
+/** The voters of the cluster's status, as the leader sees them. */
+export function voterHealth(status: Readonly<Record<string, unknown>>): string {
+  const { voters, healthy_voters: healthy, failure_tolerance: tolerance } = status;
+  return `${text(healthy)} of ${plural(voters, "voter")} healthy; failure tolerance ${text(tolerance)}`;
+}
