@@ -1,3 +1,4 @@
+import { nameSuffix } from "../base/index.ts";
 import type { HeartbeatOutcome, ReadFailure, Replica, WriteOutcome } from "../replica/index.ts";
 import type { ApiRequest } from "./api-request.ts";
 import { ApiError } from "./errors.ts";
@@ -10,7 +11,7 @@ export class NotLeaderError extends ApiError {
 
   constructor({ id, name, address, httpAddress }: Member) {
     const fields = { leader: { id, name, address, http_address: httpAddress } };
-    super("not_leader", `This node is not the leader: ${id} is`, { fields });
+    super("not_leader", `This node is not the leader: ${id}${nameSuffix([{ id, name }], id)} is`, { fields });
     this.#address = httpAddress.includes("://") ? httpAddress : `http://${httpAddress}`;
   }
 

@@ -1,4 +1,4 @@
-import { memberKey, type Clock, type MemberKey } from "../base/index.ts";
+import { memberKey, nameSuffix, type Clock, type MemberKey } from "../base/index.ts";
 import type { ChangeOutcome, Identity, Member, MembershipChange, RaftNode } from "../node/index.ts";
 import { WAS_REMOVED, type JoinRequest, type JoinResponse } from "./join-wire.ts";
 
@@ -37,7 +37,7 @@ export function admit(
   const change = changeFor(core.membership.members, member);
   const old = change.kind === "replace" ? core.membership.members.get(change.old) : undefined;
   if (hasLeft && old !== undefined && !isEarlierAttempt(old, member, core.membership.voters)) {
-    const reason = `it has left the cluster, and the member ${old.id} at ${old.address} has its ID or address: remove that member, or give this server another address and an empty data directory`;
+    const reason = `it has left the cluster, and the member ${old.id}${nameSuffix([old], old.id)} at ${old.address} has its ID or address: remove that member, or give this server another address and an empty data directory`;
     return done({ kind: "refused", code: "in-use", reason });
   }
   node.change({ changes: [change] }, clock.now() + ADMISSION_MS_MAX, (outcome) => {
@@ -68,7 +68,7 @@ function changeFor(members: ReadonlyMap<MemberKey, Member>, member: Member): Mem
 function explainInUse(answer: Extract<JoinResponse, { kind: "refused" }>, old: Member, member: Member): JoinResponse {
   if (answer.code !== "in-use") return answer;
   const what = old.id === member.id ? `the id ${old.id}` : `the address ${old.address}`;
-  const reason = `${what} is in use by a live node, ${old.id} at ${old.address}: give this node another one, or stop that node first`;
+  const reason = `${what} is in use by a live node, ${old.id}${nameSuffix([old], old.id)} at ${old.address}: give this node another one, or stop that node first`;
   return { ...answer, reason };
 }
 

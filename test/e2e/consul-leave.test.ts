@@ -88,7 +88,7 @@ describe.if(requires("linux"))("under consul agent", () => {
     renameSync(dataDir(2), dataDir(9));
     renameSync(dataDir(8), dataDir(2));
     servers[2] = await start(2);
-    await untilLogged(servers[2], `the member ${successorId} at`);
+    await untilLogged(servers[2], `the member ${successorId} `);
 
     const remove = async (id: string) => {
       const request = async () => (await fetch(`${url(0)}/cluster/leave/${id}`, { method: "DELETE" })).status;

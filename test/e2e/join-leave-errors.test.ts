@@ -106,7 +106,7 @@ describe("konsul cluster join names the mistake", () => {
     const twin = waiting("node-1", ["--join-token=secret"]);
     expect(await invite(leader, ["--address", twin.address])).toEqual([
       1,
-      expect.stringContaining(`the id node-1 is in use by a live node, node-1 at ${first.address}`),
+      expect.stringMatching(new RegExp(`the id node-1 is in use by a live node, node-1 .*at ${first.address}`)),
     ]);
   });
 });
@@ -120,7 +120,7 @@ describe("konsul cluster leave names the mistake", () => {
       expect.stringContaining("There is no node node-9 in the cluster: its members are node-0"),
     ]);
     const last = await konsul(["cluster", "leave", "--node", "node-0"], { url: leader.url });
-    expect([last.code, last.problems]).toEqual([1, expect.stringContaining("node-0 is the last voter")]);
+    expect([last.code, last.problems]).toEqual([1, expect.stringMatching(/node-0 .*is the last voter/)]);
     const joining = async (id: string, ...flags: readonly string[]): Promise<AgentProcess> =>
       startAgent([
         `--node-id=${id}`,

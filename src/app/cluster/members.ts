@@ -67,8 +67,9 @@ export async function removeMember(context: ServerContext, { requestId }: By, id
   const [key, member] = findMember(context, idOrName);
   const { id } = member;
   const { core, self } = context.replica.status();
+  const label = serverLabel(core.membership, id);
   if (core.role === "leader" && core.membership.voters.length === 1 && core.membership.voters[0] === key) {
-    const why = `${id} is the last voter, so there is nothing that it could leave: stop it with SIGTERM`;
+    const why = `${label} is the last voter, so there is nothing that it could leave: stop it with SIGTERM`;
     throw new ApiError("conflict", why, { fields: { reason: "last-voter", node_id: id } });
   }
   if (key === self && core.role === "leader" && core.membership.voters.length > 1) {
@@ -77,7 +78,7 @@ export async function removeMember(context: ServerContext, { requestId }: By, id
     // Another node is the leader now. The client is redirected there, or the request is forwarded, as with any write.
   }
   await reduceVoters(context, key, async () =>
-    throwUnlessDone(await context.replica.change([{ kind: "remove", key }]), `${member.id} did not leave`),
+    throwUnlessDone(await context.replica.change([{ kind: "remove", key }]), `${label} did not leave`),
   );
   context.logger.info("A node was removed from the cluster", { node: id, name: member.name, request_id: requestId });
   return member;
@@ -114,7 +115,7 @@ export async function transferLeadership(
   if (target !== undefined && context.stalls.of(target) !== undefined)
     throw new ApiError(
       "conflict",
-      `Leadership was not transferred: ${to} stores or applies no writes. Check its disk`,
+      `Leadership was not transferred: ${serverLabel(core.membership, to ?? "")} stores or applies no writes. Check its disk`,
       { fields: { reason: "invalid-target" } },
     );
   throwUnlessDone(await context.replica.transfer(target), "Leadership was not transferred");

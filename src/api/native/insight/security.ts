@@ -46,7 +46,7 @@ export async function clusterFindings(context: ServerContext, call: Call): Promi
     String(a["server"]).localeCompare(String(b["server"])),
   );
   return [
-    ...Object.keys(own.settings).flatMap((setting) => difference(setting, reports)),
+    ...Object.keys(own.settings).flatMap((setting) => difference(context, setting, reports)),
     ...reports.flatMap(({ server, findings }) =>
       objectsIn(findings)
         .filter(({ code }) => code !== REPLICATED_CODE || server === own["server"])
@@ -74,15 +74,17 @@ async function otherReports(context: ServerContext, call: Call): Promise<readonl
 }
 
 /** A server that did not respond, or runs a release before 0.5.0, is left out. */
-function difference(setting: string, reports: readonly Fields[]): readonly Fields[] {
+function difference({ replica }: ServerContext, setting: string, reports: readonly Fields[]): readonly Fields[] {
   const valueOf = ({ settings }: Fields): unknown => (isObject(settings) ? settings[setting] : undefined);
   const groups = Map.groupBy(
     reports.filter((one) => valueOf(one) !== undefined),
     valueOf,
   );
   if (groups.size < 2) return [];
+  const { membership } = replica.status().core;
   const values = [...groups].map(
-    ([value, all]) => `${String(value)} on ${nameList(all.map(({ server }) => String(server)))}`,
+    ([value, all]) =>
+      `${String(value)} on ${nameList(all.map(({ server }) => serverLabel(membership, String(server))))}`,
   );
   const message = `differs between the servers, and the weakest decides: it is ${values.join("; ")}. Use the same on all`;
   return [{ code: "servers_differ", setting, message }];

@@ -5,6 +5,7 @@ import {
   notServing,
   readFailure,
   scrape,
+  serverLabel,
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
@@ -126,9 +127,12 @@ function leaderCheck({ core }: ReturnType<Context["replica"]["status"]>): Check 
     : { status: "pass", message: `${core.leader.split("~")[0] ?? ""} is the leader` };
 }
 
-function votersCheck(shortage: VoterShortage | undefined): Check {
+function votersCheck({ replica }: Context, shortage: VoterShortage | undefined): Check {
   if (shortage === undefined) return { status: "pass", message: "no voter is missing" };
-  const learners = shortage.waiting.map(({ id, reason }) => `; ${id} waits: ${reason}`).join("");
+  const { membership } = replica.status().core;
+  const learners = shortage.waiting
+    .map(({ id, reason }) => `; ${serverLabel(membership, id)} waits: ${reason}`)
+    .join("");
   return { status: shortage.isForming ? "fail" : "warn", message: `${shortageText(shortage)}${learners}` };
 }
 
@@ -159,7 +163,7 @@ async function health(context: ServerContext, call: Call): Promise<Response> {
       core.leader === undefined
         ? { status: "fail", message: "no quorum of the voters agrees on a leader" }
         : { status: "pass", message: "a quorum agrees" },
-    voters: votersCheck(shortage),
+    voters: votersCheck(context, shortage),
     replication_lag:
       lag > context.health.lagEntriesMax
         ? { status: "fail", message: `${lag} entries behind the leader` }

@@ -6,6 +6,7 @@ import {
   reduceVoters,
   rejectUnknownFields,
   removeMember,
+  serverLabel,
   throwUnlessDone,
   transferLeadership,
   write,
@@ -80,12 +81,13 @@ async function leave(context: ServerContext, call: Call): Promise<Response> {
 /** The learner must have caught up. */
 export async function promote(context: Context, call: Call): Promise<Response> {
   const [key, member] = findMember(context, idOf(call));
+  const label = serverLabel(context.replica.status().core.membership, member.id);
   const voting = { ...member, nonVoter: false };
   const changes = [
     { kind: "update", member: voting },
     { kind: "promote", key },
   ] as const;
-  throwUnlessDone(await context.replica.change(changes), `${member.id} was not promoted`);
+  throwUnlessDone(await context.replica.change(changes), `${label} was not promoted`);
   context.logger.info("A node was promoted", { node: member.id, request_id: call.respond.requestId });
   return call.respond.json({ message: "Promoted", node_id: member.id, node_name: member.name, status: "voter" });
 }
@@ -93,12 +95,13 @@ export async function promote(context: Context, call: Call): Promise<Response> {
 /** The server stays a learner until an operator promotes it. */
 export async function demote(context: ServerContext, call: Call): Promise<Response> {
   const [key, member] = findMember(context, idOf(call));
+  const label = serverLabel(context.replica.status().core.membership, member.id);
   const changes = [
     { kind: "demote", key },
     { kind: "update", member: { ...member, nonVoter: true } },
   ] as const;
   await reduceVoters(context, key, async () =>
-    throwUnlessDone(await context.replica.change(changes), `${member.id} was not demoted`),
+    throwUnlessDone(await context.replica.change(changes), `${label} was not demoted`),
   );
   context.logger.info("A node was demoted", { node: member.id, request_id: call.respond.requestId });
   return call.respond.json({ message: "Demoted", node_id: member.id, node_name: member.name, status: "learner" });

@@ -1,5 +1,5 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
-import { ApiError, notLeaderError, throwUnlessDone, type Context } from "../../../app/index.ts";
+import { ApiError, notLeaderError, serverLabel, throwUnlessDone, type Context } from "../../../app/index.ts";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, VERSION } from "../../../base/index.ts";
 import { CLUSTER_READ } from "../permissions.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
@@ -54,7 +54,10 @@ function versionStatus(context: Context): VersionStatus {
   const best = Math.max(...known);
   const behind = members
     .filter(({ commandVersion }) => commandVersion < best)
-    .map(({ id, version, commandVersion }) => `${id} (release ${version}) supports at most ${commandVersion}`);
+    .map(
+      ({ id, version, commandVersion }) =>
+        `${serverLabel(membership, id)} with release ${version} supports at most ${commandVersion}`,
+    );
   return { current: membership.clusterVersion, reachable: Math.min(...known), behind };
 }
 
