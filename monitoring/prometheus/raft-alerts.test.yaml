@@ -663,6 +663,31 @@ tests:
       - { alertname: KonsulServiceDegraded, eval_time: 2m, exp_alerts: [] }
       - { alertname: KonsulServiceDegraded, eval_time: 3m, exp_alerts: [] }
       - { alertname: KonsulServiceDegraded, eval_time: 4m, exp_alerts: [] }
+  - name: KonsulServiceInMaintenance fires
+    interval: 1m
+    input_series:
+      - { series: 'konsul_service_maintenance{job="konsul",instance="a",service_name="stuck"}', values: "1x70" }
+    alert_rule_test:
+      - { alertname: KonsulServiceInMaintenance, eval_time: 59m, exp_alerts: [] }
+      - alertname: KonsulServiceInMaintenance
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: konsul, service_name: stuck }
+            exp_annotations:
+              action: "Run konsul service get with its name for the reason and the checks. Repair the instance and end its maintenance, or silence this alert for planned work"
+              summary: "The service stuck has had an instance in maintenance for an hour"
+      - { alertname: KonsulServiceDown, eval_time: 65m, exp_alerts: [] }
+      - { alertname: KonsulServiceDegraded, eval_time: 65m, exp_alerts: [] }
+  - name: KonsulServiceInMaintenance is silent for deploys, and for an old state
+    interval: 1m
+    input_series:
+      - { series: 'konsul_service_maintenance{job="konsul",instance="a",service_name="ok"}', values: "1x30 stale 1x40" }
+      - { series: 'konsul_service_maintenance{job="konsul",instance="b",service_name="old"}', values: "1x70" }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="a"}', values: "0x70" }
+      - { series: 'konsul_replica_age_seconds{job="konsul",instance="b"}', values: "0+60x70" }
+      - { series: 'konsul_raft_quorum_size{job="konsul",instance="a"}', values: "2x70" }
+    alert_rule_test:
+      - { alertname: KonsulServiceInMaintenance, eval_time: 65m, exp_alerts: [] }
   - name: KonsulUnnamedServicesUnhealthy fires
     interval: 30s
     input_series:

@@ -218,6 +218,17 @@ groups:
         annotations:
           summary: "The service {{ $labels.service_name }} is degraded: some of its instances are critical"
           action: "Run konsul service get with its name, or open it in the web UI, for the failing checks and the changes before them"
+      - alert: KonsulServiceInMaintenance
+        # The delay outlasts a deploy. A failed rollout leaves its instance in maintenance.
+        expr: >-
+          max by (job, service_name) (konsul_service_maintenance
+          unless on (job, instance) (konsul_replica_age_seconds > 20
+          and on (job) min by (job) (konsul_replica_age_seconds and konsul_raft_quorum_size > 0) <= 20))
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The service {{ $labels.service_name }} has had an instance in maintenance for an hour"
+          action: "Run konsul service get with its name for the reason and the checks. Repair the instance and end its maintenance, or silence this alert for planned work"
       - alert: KonsulUnnamedServicesUnhealthy
         expr: >-
           max by (job) (sum by (job, instance) (konsul_services_unhealthy_unnamed)

@@ -20,9 +20,18 @@ test.each([
     clock: { wall: () => 1000 },
     access: { isEnabled: true },
     metrics: new Metrics(),
-    insight: { levels: { get: () => new Map([["shop-web", { level: "down" }]]) } },
+    insight: {
+      levels: {
+        get: () =>
+          new Map([
+            ["shop-web", { level: "down" }],
+            ["shop-db", { isInMaintenance: true }],
+          ]),
+      },
+    },
   };
   const text = await scrape(context, new Caller(context, "s"));
   expect(text.includes("shop-web")).toBe(isNamed);
+  expect(text.includes("shop-db")).toBe(isNamed);
   expect(text).toContain(`konsul_services_unhealthy_unnamed{state="down"} ${isNamed ? 0 : 1}\n`);
 });

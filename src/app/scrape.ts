@@ -31,7 +31,15 @@ export async function scrape(context: Context, caller: Caller): Promise<string> 
     named.push(...shown.map((name) => ({ labels: { service_name: name, state }, value: 1 })));
     unnamed.push({ labels: { state }, value: names.length - shown.length });
   }
-  return context.metrics.scrape({ konsul_service_unhealthy: named, konsul_services_unhealthy_unnamed: unnamed });
+  const inMaintenance = [...readings.keys()]
+    .filter((name) => readings.get(name)?.isInMaintenance === true && mayRead(name))
+    .toSorted()
+    .slice(0, NAMED_MAX);
+  return context.metrics.scrape({
+    konsul_service_unhealthy: named,
+    konsul_services_unhealthy_unnamed: unnamed,
+    konsul_service_maintenance: inMaintenance.map((name) => ({ labels: { service_name: name }, value: 1 })),
+  });
 }
 
 /** Public metrics have checked no token, and a server with an old state serves metrics. Neither fails for a name. */

@@ -214,6 +214,13 @@ export const CATALOGUE = [
     isPerScraper: true,
   },
   {
+    name: "konsul_service_maintenance",
+    kind: "gauge",
+    help: "1 for each service with an instance in maintenance and no critical one, if the scraper may read it; at most 500",
+    labels: ["service_name"],
+    isPerScraper: true,
+  },
+  {
     name: "konsul_state_limit_bytes",
     kind: "gauge",
     help: "limits.max_state_bytes: above this state size, the node rejects writes that add data",

@@ -79,6 +79,28 @@ describe.each(["instance", "node"])("after the maintenance of its %s", (subject)
   });
 });
 
+test.each(["instance", "node"])("the metrics name a service during the maintenance of one %s", async (subject) => {
+  const agent = await startAgent();
+  const samples = async () => (await agent.call("GET /metrics")).text.match(/^.*service_name=.*$/gm);
+  const named = ['konsul_service_maintenance{service_name="web"} 1'];
+  await agent.call("PUT /v1/agent/service/register", { Name: "web" });
+  await agent.call(`PUT ${MAINTENANCES[subject]}?enable=true`);
+  expect(await samples()).toEqual(named);
+  const down = ['konsul_service_unhealthy{service_name="web",state="down"} 1'];
+  for (const Status of ["critical", "warning", "passing"]) {
+    const Check = { Name: "up", ServiceID: "web", Status };
+    await agent.call("PUT /v1/catalog/register", {
+      Node: "m",
+      Address: "10.0.0.1",
+      Service: { Service: "web" },
+      Check,
+    });
+    expect(await samples()).toEqual(Status === "critical" ? down : named);
+  }
+  await agent.call(`PUT ${MAINTENANCES[subject]}?enable=false`);
+  expect(await samples()).toBeNull();
+});
+
 test("after a restore at bootstrap, an outage begins with the history", async () => {
   const { settings } = storeAt();
   const first = await startAgent(settings);

@@ -52,6 +52,7 @@ const NOT_HERE = [
   "konsul_problems",
   "konsul_machine_problems",
   "konsul_service_unhealthy",
+  "konsul_service_maintenance",
   "konsul_backup_timelines_total",
   "konsul_peer_rejected_total",
   "konsul_tls_certificate_expiry_seconds",

@@ -7,6 +7,8 @@ import { SharedScan } from "./shared-scan.ts";
 
 export interface ServiceReading {
   readonly level: ReturnType<typeof levelOf>;
+  /** An instance is in maintenance, and none is critical. The level does not show that beside a warning. */
+  readonly isInMaintenance: boolean;
   /** An instance is returning from a maintenance, so the level may change without a change of the state. */
   readonly isOfNow: boolean;
 }
@@ -57,6 +59,6 @@ export class ServiceLevels {
       if (levelOf(counts) === "hurt") break;
       yield;
     }
-    return { level: levelOf(counts), isOfNow };
+    return { level: levelOf(counts), isInMaintenance: counts.maintenance > 0 && counts.critical === 0, isOfNow };
   }
 }
