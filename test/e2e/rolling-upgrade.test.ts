@@ -202,9 +202,7 @@ describe("scripts/rolling-upgrade.sh", () => {
 
       const refused = await upgrade(back);
       expect([refused.code, done.length]).toEqual([1, 9]);
-      expect(refused.problems).toContain(
-        `nothing was changed: the upgrade was finalized, and the cluster is at version ${CLUSTER_VERSION_MAX}`,
-      );
+      expect(refused.problems).toContain(`nothing was changed: the cluster is at version ${CLUSTER_VERSION_MAX}`);
       const toOlder = await upgrade([...back, "--rollback-build", older, ...(isRaised ? [] : ["--dry-run"])]);
       expect(toOlder.code).toBe(isRaised ? 1 : 0);
       const possible = await upgrade([...back, "--rollback-build", KONSUL, "--dry-run"]);

@@ -132,7 +132,7 @@ rollback_problem() {
   for supported in $(grep -o '"max":[0-9]*' <<<"$versions" | cut -d: -f2); do [ "$supported" -le "$version" ] || known=$version; done
   [ -z "$build" ] || known=$("$build" version --json | tr -d ' \n' | sed -n 's/.*"cluster":{[^}]*"max":\([0-9]*\).*/\1/p')
   [ "$version" -gt "${known:-1}" ] || return 0
-  echo "the upgrade was finalized, and the cluster is at version $version. You can roll back only to a release that supports this version: name its executable with --rollback-build FILE"
+  echo "the cluster is at version $version. You can roll back only to a release that supports this version: name its executable with --rollback-build FILE"
 }
 
 leader() { leader_in "$(status_of "${urls[0]}")"; }
