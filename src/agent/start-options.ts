@@ -29,7 +29,7 @@ export interface StartOptions {
   /** What is less secure than it looks. Missing: the findings that follow from the configuration alone. */
   readonly findings?: ((config: Config) => readonly Finding[]) | undefined;
   readonly security: Context["security"];
-  /** As in Consul, a server that has left its cluster joins it again at the next start. */
+  /** Whether a server that has left its cluster joins it again at the next start, as in Consul. */
   readonly rejoinsAfterLeave?: boolean | undefined;
   /** Services of Consul's settings files, for a machine that is no server. */
   readonly consulServices?: (() => ConsulServices) | undefined;

@@ -27,7 +27,7 @@ export interface ApplicationParts {
   readonly options: NodeStart;
   readonly node: RaftNode;
   readonly replica: Replica;
-  /** Undefined: it is disabled. */
+  /** The record of past changes, or undefined if the history is disabled. */
   readonly history: History | undefined;
   readonly identity: Identity;
   readonly peers: Peers | undefined;
