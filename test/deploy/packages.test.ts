@@ -81,12 +81,13 @@ test.if(requires("groff"))("the upgrade script's man page renders without warnin
 });
 
 test.if(requires("dpkg-deb"))("a release candidate sorts before its release, and has Debian's metadata", () => {
-  const file = packDebian({ ...built, version: "9.9.9-rc.1" });
+  const file = packDebian({ ...built, version: "0.10.0-rc.1" });
   const field = (name: string) => run(["dpkg-deb", "--field", file, name]).trim();
-  run(["dpkg", "--compare-versions", field("Version"), "lt", "9.9.9"]);
+  run(["dpkg", "--compare-versions", field("Version"), "lt", "0.10.0"]);
+  run(["dpkg", "--compare-versions", field("Version"), "gt", "0.9.0"]);
   expect(field("Maintainer")).toMatch(/@\w+\.\w+>$/);
   run(["dpkg-deb", "--extract", file, "candidate"]);
-  expect(run(["gzip", "-dc", "candidate/usr/share/doc/konsul/changelog.gz"])).toStartWith("konsul (9.9.9~rc.1) ");
+  expect(run(["gzip", "-dc", "candidate/usr/share/doc/konsul/changelog.gz"])).toStartWith("konsul (0.10.0~rc.1) ");
   for (const program of readdirSync(join(folder, "candidate/usr/bin")))
     expect(run(["gzip", "-dc", `candidate/usr/share/man/man1/${program}.1.gz`])).toStartWith(".TH ");
 });

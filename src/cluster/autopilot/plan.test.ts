@@ -219,6 +219,11 @@ describe("plan(): a newer release", () => {
     expect(planOf(unstable).action).toBeUndefined();
   });
 
+  test("0.10.0 takes over from 0.9.0", () => {
+    const servers = [leader("o", { version: "0.9.0" }), learner("n", { version: "0.10.0" })];
+    expect(changeOf(planOf(servers).action)).toEqual([["n"], ["o"]]);
+  });
+
   test("leaves the old servers demoted: neither removed nor promoted again", () => {
     const after = [
       leader("n1", next),
