@@ -19,8 +19,8 @@ const repeat = (what: string): string => `for (let again = 0; again < ${TIMES}; 
 export const HUNDREDFOLD: readonly Patch[] = [
   {
     file: "src/api/http/dispatch.ts",
-    line: "response = context.tracing === undefined ?",
-    broken: `${repeat("const once = () => work(routed, incoming); globalThis.hooked = context.tracing === undefined ? once : undefined;")} response = context.tracing === undefined ?`,
+    line: "response = tracing === undefined ?",
+    broken: `${repeat("const once = () => this.#chooseServer(routed, incoming); globalThis.hooked = tracing === undefined ? once : undefined;")} response = tracing === undefined ?`,
   },
   {
     file: "src/replica/writes.ts",

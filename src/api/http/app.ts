@@ -2,7 +2,7 @@ import { FROM_CLIENT, isServer, type ApiRequest, type Context, type Origin } fro
 import { endpointOf, type Api, type PathRoutes, type Pipeline, type Routed, type Stage } from "./api.ts";
 import { Audit, type AuditLog } from "./audit.ts";
 import { Detour, type SendToLeader } from "./detour.ts";
-import { createDispatch } from "./dispatch.ts";
+import { Dispatcher } from "./dispatch.ts";
 import { effectOf, isAlwaysLong, mayTakeLong, type Execute } from "./endpoint.ts";
 import { guarded, type Guards } from "./guard/guard.ts";
 import type { App, Listener } from "./listener.ts";
@@ -78,7 +78,7 @@ function ofFullRequest(response: ReturnType<Stage>): Response | Promise<Response
 function withShortcuts(context: Context, table: RouteTable, options: AppOptions): Stage {
   const { requests, execute, audit, sendToLeader } = options;
   const detour = sendToLeader && new Detour(context, sendToLeader);
-  const dispatch = createDispatch(context, requests, { here: execute, detour }, new Audit(context.clock, audit));
+  const dispatch = new Dispatcher(context, requests, { here: execute, detour }, new Audit(context.clock, audit)).serve;
   const shortcuts = new Map<PathRoutes, Stage>();
   for (const { keys } of options.apis) {
     if (keys === undefined || !isServer(context)) continue;

@@ -45,96 +45,147 @@ export interface Places {
   readonly detour: Detour | undefined;
 }
 
-type Step<More extends unknown[] = []> = (routed: Routed, incoming: RequestContext, ...more: More) => ReturnType<Stage>;
+type Result = ApiResponse | Promise<ApiResponse>;
 
 /**
- * The last stage, for all APIs: identifies the caller, runs the route, and records metrics, traces, denials, operator
- * actions and the audit log.
+ * The last stage, for all APIs. A request passes the methods from `serve` to `#finish` in their order. The later ones
+ * handle waits, traces and failures, and are separate because their closures would cost every request an allocation.
  */
-export function createDispatch(context: Context, metrics: RequestMetrics, places: Places, audit: Audit): Stage {
-  const denials = new DenialLog(context);
-  const server = isServer(context) ? context : undefined;
-  const { work, recover } = stepsOf(context, places);
-  const finish = (routed: Routed, incoming: RequestContext, made: ApiResponse): ApiResponse => {
-    metrics.inFlight -= 1;
+export class Dispatcher {
+  readonly #context: Context;
+  readonly #metrics: RequestMetrics;
+  readonly #execute: Execute;
+  readonly #detour: Detour | undefined;
+  readonly #audit: Audit;
+  readonly #denials: DenialLog;
+
+  constructor(context: Context, metrics: RequestMetrics, { here, detour }: Places, audit: Audit) {
+    this.#context = context;
+    this.#metrics = metrics;
+    this.#execute = inNamedDatacenter(context, here);
+    this.#detour = detour;
+    this.#audit = audit;
+    this.#denials = new DenialLog(context);
+  }
+
+  readonly serve: Stage = (routed) => {
+    const { tracing } = this.#context;
+    const incoming = requestContextOf(this.#context, routed, this.#audit);
+    let response: Result;
+    // From here on, `#finish` must be called exactly once.
+    this.#metrics.inFlight += 1;
+    try {
+      response = tracing === undefined ? this.#chooseServer(routed, incoming) : this.#trace(tracing, routed, incoming);
+    } catch (cause) {
+      response = this.#recover(routed, incoming, cause);
+    }
+    if (response instanceof Promise) return this.#finishLater(routed, incoming, response);
+    return this.#finish(routed, incoming, response);
+  };
+
+  #chooseServer(routed: Routed, incoming: RequestContext): Result {
+    if (this.#detour?.takes(routed) === true) return this.#serveAtLeader(this.#detour, routed, incoming);
+    return this.#awaitFreshState(routed, incoming);
+  }
+
+  /** The wait is here because some routes read the state without asking `Reads` first. */
+  #awaitFreshState(routed: Routed, incoming: RequestContext): Result {
+    const { replica } = this.#context;
+    const isTooOld = replica.isOlderThanShown() && mustNotGoBack(this.#context, routed);
+    const ready = isTooOld ? untilReadable(replica, { isConsistent: false }) : undefined;
+    return ready === undefined ? this.#admit(routed, incoming) : this.#admitLater(routed, incoming, ready);
+  }
+
+  /** Rejects a request while the cluster waits for its backup, and decides under which token any other runs. */
+  #admit(routed: Routed, incoming: RequestContext): Result {
+    const { replica, access } = this.#context;
+    const { endpoint } = routed;
+    if (replica.mayAwaitRestore() && endpoint !== undefined && !isServedBeforeRestore(endpoint))
+      throw awaitedRestoreError(replica);
+    const accessor = access.isEnabled ? routed.request.headers.get(SEEN_AS) : null;
+    if (accessor === null || isJudgedByServer(this.#context, routed)) return this.#runRoute(routed, incoming);
+    return seenAs(incoming, accessor).then(async (other) => this.#runRoute(routed, other));
+  }
+
+  /** Runs the route, and asserts that it checked a permission. After a wait, a read must still have it. @throws Failure */
+  #runRoute(routed: Routed, incoming: RequestContext): Result {
+    const { endpoint, method, request } = routed;
+    if (endpoint === undefined) throw noEndpoint(routed);
+    const { caller } = incoming;
+    if (takesLinkToken(endpoint, routed.url)) caller.acceptLinkToken();
+    caller.checkLinkToken();
+    if (hasBody(method)) rejectContentEncoding(request);
+    const isLong = mayTakeLong(endpoint, routed.url);
+    const refusal = isLong ? routed.listener?.admitLong?.(request, endpoint.isStream === true) : undefined;
+    if (refusal !== undefined) throw refusal;
+    const response = this.#execute(endpoint, incoming);
+    if (!(response instanceof Promise)) return checked(incoming, response);
+    return response.then((late) => {
+      // This node may have learned of the token only now.
+      if (incoming.effect === "read") caller.checkLinkToken();
+      return checked(incoming, late);
+    });
+  }
+
+  /** Records metrics, denials, operator actions and the audit log. */
+  #finish(routed: Routed, incoming: RequestContext, made: ApiResponse): ApiResponse {
+    const context = this.#context;
+    this.#metrics.inFlight -= 1;
     const response = withinBudget(context, routed, incoming, made);
     const { status } = response;
     const { method, effect, endpoint, target } = routed;
     if (status === 401 || status === 403) {
-      if (endpoint !== undefined) denials.note(`${method} ${target.path}`, logFields(incoming, status));
+      if (endpoint !== undefined) this.#denials.note(`${method} ${target.path}`, logFields(incoming, status));
     } else if (effect !== "read" && endpoint?.isOperatorAction === true)
       context.logger.info("Operator action", logFields(incoming, status));
     recordResponse(context, routed, incoming, status);
-    if (server !== undefined) countUsage(server, routed, incoming.caller, response);
-    return audit.end(routed, incoming, response);
-  };
-  const finishLater: Step<[Promise<ApiResponse>]> = (routed, incoming, response) =>
-    response.then(
-      (late) => finish(routed, incoming, late),
-      async (cause: unknown) => finish(routed, incoming, await recover(routed, incoming, cause)),
+    if (isServer(context)) countUsage(context, routed, incoming.caller, response);
+    return this.#audit.end(routed, incoming, response);
+  }
+
+  async #serveAtLeader(detour: Detour, routed: Routed, incoming: RequestContext): Promise<ApiResponse> {
+    return detour
+      .serve(routed, incoming, () => this.#awaitFreshState(routed, incoming))
+      .catch((cause: unknown) => this.#reject(routed, incoming, cause));
+  }
+
+  #admitLater(routed: Routed, incoming: RequestContext, ready: Promise<unknown>): Result {
+    return ready.then(async () => this.#admit(routed, incoming));
+  }
+
+  #finishLater(routed: Routed, incoming: RequestContext, response: Promise<ApiResponse>): Result {
+    return response.then(
+      (late) => this.#finish(routed, incoming, late),
+      async (cause: unknown) => this.#finish(routed, incoming, await this.#recover(routed, incoming, cause)),
     );
-  /** `work` in a span, which also ends after an exception. */
-  const traced = (tracing: Tracing, routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> => {
+  }
+
+  /** Runs a request in a span, which also ends after an exception. */
+  #trace(tracing: Tracing, routed: Routed, incoming: RequestContext): Result {
     const { request, target, endpoint } = routed;
-    const failed = (cause: unknown): ReturnType<Stage> => recover(routed, incoming, cause);
+    const failed = (cause: unknown): Result => this.#recover(routed, incoming, cause);
     const span = { request, route: target.path, requestId: incoming.requestId, isPolled: endpoint?.isPolled === true };
     return traceRequest(tracing, span, () => {
       try {
-        const response = work(routed, incoming);
+        const response = this.#chooseServer(routed, incoming);
         return response instanceof Promise ? response.catch(failed) : response;
       } catch (cause) {
         return failed(cause);
       }
     });
-  };
-  return (routed) => {
-    const incoming = requestContextOf(context, routed, audit);
-    let response: ApiResponse | Promise<ApiResponse>;
-    // From here on, `finish` must be called exactly once.
-    metrics.inFlight += 1;
-    try {
-      response = context.tracing === undefined ? work(routed, incoming) : traced(context.tracing, routed, incoming);
-    } catch (cause) {
-      response = recover(routed, incoming, cause);
-    }
-    return response instanceof Promise ? finishLater(routed, incoming, response) : finish(routed, incoming, response);
-  };
-}
+  }
 
-/** `work` runs a request. If that fails, `recover` finds a response, and never fails. */
-function stepsOf(context: Context, { here, detour }: Places): { work: Step; recover: Step<[cause: unknown]> } {
-  const execute = inNamedDatacenter(context, here);
-  const workNow: Step = (routed, incoming) => {
-    const { endpoint } = routed;
-    if (context.replica.mayAwaitRestore() && endpoint !== undefined && !isServedBeforeRestore(endpoint))
-      throw awaitedRestoreError(context.replica);
-    const accessor = context.access.isEnabled ? routed.request.headers.get(SEEN_AS) : null;
-    if (accessor === null || isJudgedByServer(context, routed)) return run(execute, routed, incoming);
-    return seenAs(incoming, accessor).then(async (other) => run(execute, routed, other));
-  };
-  // Separate from `workHere`, where its closure would cost every request an allocation.
-  const workAfter: Step<[Promise<unknown>]> = (routed, incoming, ready) =>
-    ready.then(async () => workNow(routed, incoming));
-  // Some routes read the state without asking `Reads` first.
-  const workHere: Step = (routed, incoming) => {
-    const isTooOld = context.replica.isOlderThanShown() && mustNotGoBack(context, routed);
-    const ready = isTooOld ? untilReadable(context.replica, { isConsistent: false }) : undefined;
-    return ready === undefined ? workNow(routed, incoming) : workAfter(routed, incoming, ready);
-  };
-  const refuse: Step<[unknown]> = (routed, { trail, requestId: id }, cause) => {
+  /** Finds a response for a request that has failed, and never fails itself. */
+  #recover(routed: Routed, incoming: RequestContext, cause: unknown): Result {
+    const detour = this.#detour;
+    if (detour?.takesFailed(routed, incoming, cause) === true) return this.#serveAtLeader(detour, routed, incoming);
+    return this.#reject(routed, incoming, cause);
+  }
+
+  #reject(routed: Routed, { trail, requestId: id }: RequestContext, cause: unknown): Response {
     if (trail !== undefined) trail.isRejected = cause instanceof ApiError && cause.status === 503;
-    return errorResponse(context, routed, id, cause);
-  };
-  if (detour === undefined) return { work: workHere, recover: refuse };
-  const workAtLeader: Step = async (routed, incoming) =>
-    detour
-      .serve(routed, incoming, () => workHere(routed, incoming))
-      .catch((cause: unknown) => refuse(routed, incoming, cause));
-  return {
-    work: (routed, incoming) => (detour.takes(routed) ? workAtLeader : workHere)(routed, incoming),
-    recover: (routed, incoming, cause) =>
-      detour.takesFailed(routed, incoming, cause) ? workAtLeader(routed, incoming) : refuse(routed, incoming, cause),
-  };
+    return errorResponse(this.#context, routed, id, cause);
+  }
 }
 
 /** Whether it reads this datacenter's state as the leader may have shown it, and does not accept an older one. */
@@ -163,26 +214,6 @@ function requestContextOf(context: Context, routed: Routed, audit: Audit): Reque
     caller,
     trail: audit.begin(routed, caller),
   };
-}
-
-/** Runs the route, and asserts that it checked a permission. After a wait, a read must still have it. @throws Failure */
-function run(execute: Execute, routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> {
-  const { endpoint, method, request } = routed;
-  if (endpoint === undefined) throw noEndpoint(routed);
-  const { caller } = incoming;
-  if (takesLinkToken(endpoint, routed.url)) caller.acceptLinkToken();
-  caller.checkLinkToken();
-  if (hasBody(method)) rejectContentEncoding(request);
-  const isLong = mayTakeLong(endpoint, routed.url);
-  const refusal = isLong ? routed.listener?.admitLong?.(request, endpoint.isStream === true) : undefined;
-  if (refusal !== undefined) throw refusal;
-  const response = execute(endpoint, incoming);
-  if (!(response instanceof Promise)) return checked(incoming, response);
-  return response.then((late) => {
-    // This node may have learned of the token only now.
-    if (incoming.effect === "read") caller.checkLinkToken();
-    return checked(incoming, late);
-  });
 }
 
 function checked({ method, url, effect, caller }: RequestContext, response: ApiResponse): ApiResponse {
