@@ -31,7 +31,7 @@ export { agentNodeFields, hasFields } from "./node-fields.ts";
 export type { MembershipOutcome, ReadFailure, WriteOutcome, WriteRefusal } from "./outcome.ts";
 export type { ReadOptions } from "./reads.ts";
 export { expiryOutput, RegistryKeeper, type HeartbeatOutcome } from "./registry-keeper.ts";
-export { checkUpdateCommands, type CheckChange } from "./registry-writes.ts";
+export { checkUpdateCommands, isStatusSet, statusCommand, type CheckChange } from "./registry-writes.ts";
 export type { ReplicaOptions } from "./replica-options.ts";
 export { Replica } from "./replica.ts";
 export { reserveBytesOf } from "./reserve.ts";

@@ -1,4 +1,15 @@
-import type { CheckRow, Command, KonsulFsm, PlacedInstance } from "../fsm/index.ts";
+import {
+  checkInput,
+  isOwnCheck,
+  nodeInput,
+  ownCheckId,
+  registration,
+  type CheckRow,
+  type Command,
+  type FsmResult,
+  type KonsulFsm,
+  type PlacedInstance,
+} from "../fsm/index.ts";
 
 /** A new status of a check, found by a TTL expiry or a probe. */
 export interface CheckChange {
@@ -45,6 +56,43 @@ export function checkUpdateCommands(
     ...(updates.length === 0 ? [] : [{ kind: "service-status", updates } as const]),
     ...(results.length === 0 ? [] : [{ kind: "service-checked", updates: results } as const]),
   ];
+}
+
+type StatusUpdate = Extract<Command, { kind: "service-status" }>["updates"][number];
+
+/**
+ * The command that sets the status of an instance's own check. `service-status` also resets the type and the expiry of
+ * its other checks, such as a maintenance, and all releases must apply it alike. So such an instance gets another one.
+ */
+export function statusCommand({ registry }: Registry, update: StatusUpdate): Command {
+  const { status, output } = update;
+  const placed = registry.isConverted ? registry.instance(update.name, update.id) : undefined;
+  if (placed === undefined || !hasFragileCheck(placed)) return { kind: "service-status", updates: [update] };
+  const { node, id: serviceId } = placed.instance;
+  const checkId = ownCheckId(placed.instance);
+  const own = registry.checkOn(node, checkId);
+  if (own !== undefined && isOwnCheck(placed.instance, own)) {
+    const condition = update.ifIndex === undefined ? {} : { ifIndex: own.modifyIndex };
+    return { kind: "registry-report", results: [{ node, checkId, status, output, isExpiry: false, ...condition }] };
+  }
+  // Nothing is stored if an active check has that ID, or for the status that an instance has without a report.
+  if (own !== undefined || (status === "passing" && output === ""))
+    return { kind: "service-status", updates: [{ ...update, status: "passing", output: "" }] };
+  const check = checkInput(checkId, { name: "reported", serviceId, runner: "leader", status, output });
+  return registration(nodeInput(node, { kind: "derived" }), { checks: [check], skipNodeUpdate: true });
+}
+
+/** Whether `service-status` would change another check than the instance's own. */
+function hasFragileCheck({ instance, checks }: PlacedInstance): boolean {
+  return checks.some(
+    (one) => one.service !== "" && !isOwnCheck(instance, one) && (one.type !== one.definition.kind || one.isExpired),
+  );
+}
+
+/** Whether the write of a status has found its instance or check. */
+export function isStatusSet(result: FsmResult): boolean {
+  if (result.kind === "registry-registered") return true;
+  return (result.kind === "service-status-set" || result.kind === "registry-reported") && result.missing === 0;
 }
 
 /** The command that deregisters an instance, provided that it has been critical without interruption. */

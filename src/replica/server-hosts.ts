@@ -18,6 +18,7 @@ import {
   type KonsulFsm,
   type PlacedInstance,
 } from "../fsm/index.ts";
+import { statusCommand } from "./registry-writes.ts";
 
 type State = Pick<KonsulFsm, "registry" | "services">;
 
@@ -141,7 +142,7 @@ export class ServerHosts {
   #report(of: Pick<CheckRow, "service" | "instance">, status: CheckRow["status"], output: string): Command {
     const { service: name, instance: id } = of;
     const ifIndex = this.#fsm.services.get(name, id)?.modifyIndex ?? 0;
-    return { kind: "service-status", updates: [{ name, id, status, output, ifIndex }] };
+    return statusCommand(this.#fsm, { name, id, status, output, ifIndex });
   }
 }
 

@@ -8,7 +8,7 @@ import { openAgent, SOON_MISSED, stopAgents, temporaryFolder, untilBody, type Te
 afterEach(stopAgents);
 
 /** The first server is the leader, and has the registrations. */
-async function startHosts(hosts: readonly string[]) {
+async function startHosts(hosts: readonly string[], drained: readonly string[] = []) {
   const ports = freePorts(6);
   const servers: TestAgent[] = [];
   for (const [at, host] of hosts.entries())
@@ -39,6 +39,7 @@ async function startHosts(hosts: readonly string[]) {
   ])
     await lost.call("PUT /register", { name: "app", port: 80, ...fields });
   await untilPassing(other, ALL);
+  for (const id of drained) await lost.call(`PUT /services/app/maintenance?enable=true&id=${id}`);
   await lost.stop();
   return { lost, other, dns: resolverOf(`127.0.0.1:${ports[4]}`) };
 }
@@ -66,6 +67,14 @@ test("the instances on a dead leader's host fail in both APIs and DNS, and pass 
   await untilPassing(other, ["far", "native", "native-far"]);
   await lost.again();
   await untilPassing(other, ALL);
+});
+
+test("the failure of a host keeps the maintenances of its instances", async () => {
+  const { other } = await startHosts(HOSTS, ["native", "native-ttl"]);
+  const checks = await untilBody(other, "GET /v1/health/state/critical", (body) =>
+    ["service:native", "service:native-ttl"].every((id) => body?.some(({ CheckID }) => CheckID === id)),
+  );
+  expect(checks.filter(({ Type }) => Type === "maintenance")).toHaveLength(2);
 });
 
 test("an instance that renews its TTL only by registering again outlives the server on its host", async () => {

@@ -11,6 +11,7 @@ import {
   type Context,
 } from "../../../app/index.ts";
 import type { ServiceEntry } from "../../../fsm/index.ts";
+import { isStatusSet, statusCommand } from "../../../replica/index.ts";
 import { CHECK_REPORT_BODY, jsonBody } from "../bodies/request-schemas.ts";
 import { checkName, readCheckReport } from "../bodies/service-body.ts";
 import { decodeName } from "../keys/key-path.ts";
@@ -113,8 +114,8 @@ async function updateCheck(context: Context, call: Call): Promise<Response> {
     if (!isRenewed(await context.registry.heartbeat(name, id))) throw noInstance(name, id);
   }
   if (report.status === "warning") context.registry.onWarning(name, id);
-  const result = await write(context, call, { kind: "service-status", updates: [{ name, id, ...report }] });
-  if (result.kind !== "service-status-set" || result.missing > 0) throw noInstance(name, id);
+  const result = await write(context, call, statusCommand(context.replica.fsm, { name, id, ...report }));
+  if (!isStatusSet(result)) throw noInstance(name, id);
   return respond.json({ message: "Updated", id: check, status: report.status });
 }
 
