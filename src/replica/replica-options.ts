@@ -2,7 +2,7 @@ import type { Clock } from "../base/index.ts";
 import type { KonsulFsm, Writer } from "../fsm/index.ts";
 import type { RaftNode } from "../node/index.ts";
 import type { Tracing } from "../telemetry/index.ts";
-import type { CallMember } from "./forward-writes.ts";
+import type { CallMember } from "./writes/forward-writes.ts";
 
 export interface ReplicaLimits {
   readonly requestTimeoutMs: number;

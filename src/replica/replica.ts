@@ -1,18 +1,18 @@
 import type { MemberKey, Term } from "../base/index.ts";
 import { RestoreMarker, type Command, type KonsulFsm, type ResultOf } from "../fsm/index.ts";
 import type { ChangeOutcome, Member, MembershipChange, NodeStatus, SnapshotOutcome } from "../node/index.ts";
-import { FreshnessTracker, type Freshness } from "./freshness.ts";
-import { LagMonitor } from "./lag-monitor.ts";
-import type { Neighbours } from "./neighbours.ts";
+import { FreshnessTracker, type Freshness } from "./reads/freshness.ts";
+import { LagMonitor } from "./reads/lag-monitor.ts";
+import type { Neighbours } from "./isolation/neighbours.ts";
 import type { MembershipOutcome, ReadFailure, WriteOutcome, WriteRefusal } from "./outcome.ts";
-import { Reads, type ReadOptions } from "./reads.ts";
+import { Reads, type ReadOptions } from "./reads/reads.ts";
 import type { ReplicaMemory, ReplicaOptions } from "./replica-options.ts";
-import { Retractions } from "./retractions.ts";
-import { retryMembershipChange } from "./retry-membership-change.ts";
-import { SharedLists } from "./shared-lists.ts";
-import { etcdWatchesMaxOf, WatchSlots, type WatchHolder } from "./watch-slots.ts";
-import type { WriteOptions } from "./own-write.ts";
-import { Writes } from "./writes.ts";
+import { Retractions } from "./reads/retractions.ts";
+import { retryMembershipChange } from "./writes/retry-membership-change.ts";
+import { SharedLists } from "./reads/shared-lists.ts";
+import { etcdWatchesMaxOf, WatchSlots, type WatchHolder } from "./isolation/watch-slots.ts";
+import type { WriteOptions } from "./writes/own-write.ts";
+import { Writes } from "./writes/writes.ts";
 
 /**
  * The replicated state as the APIs and other modules use it: writes, reads, blocking queries and membership changes.

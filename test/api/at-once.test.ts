@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { WatchRequest, WatchResponse } from "../../src/api/etcd/messages.ts";
-import { BlockingQueries } from "../../src/replica/blocking-queries.ts";
+import { BlockingQueries } from "../../src/replica/reads/blocking-queries.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { resolverOf } from "../resolver.ts";
 import { until } from "../until.ts";

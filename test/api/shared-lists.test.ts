@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { SharedScan } from "../../src/app/insight/shared-scan.ts";
 import { PageCursor } from "../../src/fsm/table/page-cursor.ts";
-import { StepQueue } from "../../src/replica/step-queue.ts";
+import { StepQueue } from "../../src/replica/reads/step-queue.ts";
 import { until } from "../until.ts";
 import { startAgent, stopAgents, type TestAgent } from "./agent.ts";
 

@@ -23,12 +23,12 @@ export const HUNDREDFOLD: readonly Patch[] = [
     broken: `${repeat("const once = () => this.#chooseServer(routed, incoming); globalThis.hooked = tracing === undefined ? once : undefined;")} response = tracing === undefined ?`,
   },
   {
-    file: "src/replica/writes.ts",
+    file: "src/replica/writes/writes.ts",
     line: "const span = this.#spanBelow(parent);",
     broken: `const span = this.#spanBelow(parent); ${repeat("globalThis.hooked = this.#spanBelow(parent);")}`,
   },
   {
-    file: "src/replica/writes.ts",
+    file: "src/replica/writes/writes.ts",
     line: "if (span !== undefined) endProposalSpan(span, outcome, command.length);",
     broken: repeat("if (span !== undefined) endProposalSpan(span, outcome, command.length); globalThis.hooked = span;"),
   },

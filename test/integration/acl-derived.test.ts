@@ -5,7 +5,7 @@ import { createKonsulFsm } from "../../src/fsm/index.ts";
 import { login, methodSet, roleSet } from "../../src/fsm/testing/acl-commands.ts";
 import { applyNext, restoreFrom } from "../../src/fsm/testing/log.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
-import { Retractions } from "../../src/replica/retractions.ts";
+import { Retractions } from "../../src/replica/reads/retractions.ts";
 
 const TOKEN = { description: "", policies: [], expiresAt: 0 };
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { createKonsulFsm } from "../../src/fsm/index.ts";
-import { Admission } from "../../src/replica/admission.ts";
+import { Admission } from "../../src/replica/writes/admission.ts";
 
 test("a write that the leader rejects for its memory or its cluster version holds no space in the state", () => {
   const memory = { isShort: true };

@@ -5,7 +5,7 @@ import { createKonsulFsm } from "../../src/fsm/index.ts";
 import { roleSet } from "../../src/fsm/testing/acl-commands.ts";
 import { applyNext } from "../../src/fsm/testing/log.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
-import { Writes } from "../../src/replica/writes.ts";
+import { Writes } from "../../src/replica/writes/writes.ts";
 
 const WRITERS = {
   a: { by: "a" },

@@ -3,8 +3,8 @@ import { CLUSTER_VERSION_MAX, utf8 } from "../../src/base/index.ts";
 import { createKonsulFsm, decodeOuter } from "../../src/fsm/index.ts";
 import { applyNext } from "../../src/fsm/testing/log.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
-import { isLiteralKey } from "../../src/replica/literal-keys.ts";
-import { Writes } from "../../src/replica/writes.ts";
+import { isLiteralKey } from "../../src/replica/writes/literal-keys.ts";
+import { Writes } from "../../src/replica/writes/writes.ts";
 
 const put = (name: string) => ({ kind: "kv-set", key: utf8(name), value: utf8(""), flags: 0n });
 const [OLD, NEW] = [put("old\uFFFDFF"), put("new\uFFFDFF")];

@@ -3,7 +3,7 @@ import { CLUSTER_VERSION_MAX, createPrng, fromUtf8, utf8 } from "../../src/base/
 import { authorOf, createKonsulFsm, decodeEntryData, encodeCommand } from "../../src/fsm/index.ts";
 import { applyAt } from "../../src/fsm/testing/switched-restore.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
-import { Writes } from "../../src/replica/writes.ts";
+import { Writes } from "../../src/replica/writes/writes.ts";
 
 export const TIMEOUT_MS = 10_000;
 const DISK = { transactionMs: 1, bytesPerMs: 50_000 };

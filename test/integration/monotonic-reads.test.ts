@@ -11,7 +11,7 @@ import { FROM_CLIENT, untilReadable } from "../../src/app/index.ts";
 import { Budget, ByteWriter, format, utf8 } from "../../src/base/index.ts";
 import { createKonsulFsm, encodeCommand, instanceInput, nodeInput, registration } from "../../src/fsm/index.ts";
 import { TestClock } from "../../src/http2/testing/peer.ts";
-import { encodeOutcomes } from "../../src/replica/forward-wire.ts";
+import { encodeOutcomes } from "../../src/replica/writes/forward-wire.ts";
 import { Replica } from "../../src/replica/index.ts";
 import { forSeeds } from "../fuzz.ts";
 import { resolverOf } from "./dns-lookups/world.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { forSeeds } from "../fuzz.ts";
 import { fromUtf8 } from "../../src/base/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
-import { Neighbours } from "../../src/replica/neighbours.ts";
+import { Neighbours } from "../../src/replica/isolation/neighbours.ts";
 
 const APPLICATIONS = ["", "orders", "shop", "pay"];
 

@@ -9,7 +9,7 @@ import {
 } from "../../src/fsm/index.ts";
 import { checkInput, instanceInput, nodeInput, registration } from "../../src/fsm/registry/registry-input.ts";
 import { drain } from "../../src/fsm/testing/log.ts";
-import { CriticalDeregistrations } from "../../src/replica/critical-deregistrations.ts";
+import { CriticalDeregistrations } from "../../src/replica/keepers/critical-deregistrations.ts";
 
 function apply(fsm: KonsulFsm, time: number, command: Command): void {
   fsm.apply({ index: fsm.appliedIndex + 1, kind: "command", time, data: encodeCommand(command) });

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { utf8 } from "../../src/base/index.ts";
 import { createKonsulFsm } from "../../src/fsm/index.ts";
 import { applyAt } from "../../src/fsm/testing/switched-restore.ts";
-import { scanCostOf } from "../../src/replica/scan-cost.ts";
+import { scanCostOf } from "../../src/replica/isolation/scan-cost.ts";
 
 const set = (key: string, size = 1) => ({ kind: "kv-set", key: utf8(key), value: new Uint8Array(size), flags: 0n });
 

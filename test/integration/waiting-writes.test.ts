@@ -5,7 +5,7 @@ import { CLUSTER_VERSION_MAX, utf8 } from "../../src/base/index.ts";
 import { createKonsulFsm } from "../../src/fsm/index.ts";
 import { applyNext } from "../../src/fsm/testing/log.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
-import { Writes } from "../../src/replica/writes.ts";
+import { Writes } from "../../src/replica/writes/writes.ts";
 
 test("a scan is authorized before and after its wait, and counts once, so that it may still take the detour", async () => {
   const fsm = createKonsulFsm();

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { format } from "../../src/base/index.ts";
 import { encodeCommand } from "../../src/fsm/index.ts";
-import { batchFormat } from "../../src/replica/forward-wire.ts";
+import { batchFormat } from "../../src/replica/writes/forward-wire.ts";
 import { modelledServers, put, scan, TIMEOUT_MS, TREES } from "./modelled-servers.ts";
 
 const SMALL = put(1);

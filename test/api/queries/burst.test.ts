@@ -10,7 +10,7 @@ import {
   OutputGate,
   registration,
 } from "../../../src/fsm/index.ts";
-import { SharedLists } from "../../../src/replica/shared-lists.ts";
+import { SharedLists } from "../../../src/replica/reads/shared-lists.ts";
 
 const fsm = createKonsulFsm();
 const apply = (command) =>

@@ -1,7 +1,7 @@
 // Servers with the real peer connections, hub, failure detector and state machine. A shared log stands in for Raft.
 import { introduce } from "../../../src/agent/peer-port.ts";
 import { readMessage } from "../../../src/agent/protocol/messages.ts";
-import { LagMonitor } from "../../../src/replica/lag-monitor.ts";
+import { LagMonitor } from "../../../src/replica/reads/lag-monitor.ts";
 import { ClientAgentHub } from "../../../src/agent/server/client-agents/hub.ts";
 import { registrationDenial } from "../../../src/app/index.ts";
 import { ByteWriter, CLUSTER_VERSION_MAX, memberKey, pause, repeat } from "../../../src/base/index.ts";

@@ -1,0 +1,89 @@
+import {
+  isKnownStatus,
+  isMaintenance,
+  RESTORED_AT,
+  type CheckRow,
+  type Command,
+  type KonsulFsm,
+  type PlacedInstance,
+  type RegistryChange,
+} from "../../fsm/index.ts";
+import { deregisterCommand } from "./registry-writes.ts";
+
+/** A critical instance that is removed at a certain time, unless it recovers. */
+interface Removal {
+  readonly placed: PlacedInstance;
+  /** The check whose `deregister_after` sets the time; undefined: the instance's own. */
+  readonly check: CheckRow | undefined;
+  /** When to remove it, in cluster time. */
+  readonly at: number;
+}
+
+const AT_ONCE_MAX = 1000;
+
+/**
+ * Finds instances that have been critical for longer than their `deregister_after`. The state says since when an
+ * instance is critical, so a new leader continues the same count.
+ */
+export class CriticalDeregistrations {
+  readonly #fsm: Pick<KonsulFsm, "registry" | "services" | "settings">;
+  readonly #removals = new Map<string, Removal>();
+
+  constructor(fsm: Pick<KonsulFsm, "registry" | "services" | "settings">) {
+    this.#fsm = fsm;
+  }
+
+  clear(): void {
+    this.#removals.clear();
+  }
+
+  onChange({ instances, checks }: RegistryChange): void {
+    for (const { key } of instances) this.#update(key);
+    for (const { key } of checks) this.#update(key);
+  }
+
+  /** Adds a check that existed before this node became the leader. */
+  learn({ service, instance, status }: CheckRow): void {
+    if (status === "critical") this.#update(`${service}\0${instance}`);
+  }
+
+  /** The commands that deregister the instances that are due. */
+  due(time: number): readonly Command[] {
+    const over: Command[] = [];
+    for (const { placed, check, at } of this.#removals.values()) {
+      if (at <= time && over.length < AT_ONCE_MAX) over.push(deregisterCommand(this.#fsm, placed, check));
+    }
+    return over;
+  }
+
+  /** `key` belongs to an instance or to one of its checks: both begin with service and instance. */
+  #update(key: string): void {
+    const [service = "", instance = ""] = key.split("\0");
+    if (service === "") return;
+    const name = `${service}\0${instance}`;
+    const placed = this.#fsm.registry.instance(service, instance);
+    const removal = placed === undefined ? undefined : removalOf(placed, Number(this.#fsm.settings(RESTORED_AT) ?? 0));
+    if (removal === undefined) this.#removals.delete(name);
+    else this.#removals.set(name, removal);
+  }
+}
+
+/**
+ * A client agent deregisters its own instances. An instance in maintenance stays, or the operator would not find it
+ * again. Time before the last restore does not count, since an instance in a backup could not recover.
+ */
+function removalOf(placed: PlacedInstance, restoredAt: number): Removal | undefined {
+  if (placed.node.kind === "machine" || placed.checks.some(isMaintenance)) return undefined;
+  const end = (since: number, afterMs: number): number => Math.max(since, restoredAt) + afterMs;
+  const { criticalSince, deregisterAfterMs } = placed.instance;
+  const own =
+    criticalSince === undefined || deregisterAfterMs === 0 ? [] : [{ at: end(criticalSince, deregisterAfterMs) }];
+  const ofChecks = placed.checks
+    .filter(
+      ({ service, status, output, definition }) =>
+        service !== "" && status === "critical" && isKnownStatus(output) && definition.deregisterAfterMs > 0,
+    )
+    .map((check) => ({ check, at: end(check.statusAt, check.definition.deregisterAfterMs) }));
+  const [first] = [...own, ...ofChecks].toSorted((a, b) => a.at - b.at);
+  return first === undefined ? undefined : { check: undefined, ...first, placed };
+}
