@@ -66,8 +66,11 @@ export function atAgent(world, random, services) {
     }),
     "change a maintenance": withService(async (id) => {
       const isOn = random.chance(0.6);
-      if (await isDone(world.call(`PUT /v1/agent/service/maintenance/${id}?enable=${isOn}`)))
-        services.get(id).isInMaintenance = isOn;
+      const requestedAt = world.clock.now();
+      if (!(await isDone(world.call(`PUT /v1/agent/service/maintenance/${id}?enable=${isOn}`)))) return;
+      const service = services.get(id);
+      if (isOn && !service.isInMaintenance) service.maintenanceSince = requestedAt;
+      service.isInMaintenance = isOn;
     }),
     // Without waiting, so that the response may be held.
     "use a token": () => void world.call("GET /v1/agent/services", undefined, random.pick(READERS)).catch(() => {}),

@@ -34,8 +34,13 @@ async function serviceViews(world, services) {
   const checks = (await world.call("GET /v1/agent/checks")).json();
   for (const [id, service] of services) {
     if (service.mayBeOutdated) service.status = checks[`service:${id}`]?.Status;
-    if (services.mayTakeMaintenances) service.isInMaintenance = `_service_maintenance:${id}` in checks;
+    const maintenance = `_service_maintenance:${id}`;
+    if (services.mayTakeMaintenances) service.isInMaintenance = maintenance in checks;
+    // As docs/reference/machines.md says, an end that arrives after a failover may end a newer maintenance.
+    if (cluster.removedLateAt.get(maintenance) >= service.maintenanceSince)
+      service.isInMaintenance &&= maintenance in checks;
   }
+  cluster.removedLateAt.clear();
   services.mayTakeMaintenances = false;
   const { serviceProblems = [], troubles } = cluster.leader.keeper;
   const withoutToken = [...services.keys()].filter((id) => validToken(cluster, services.get(id).token) === undefined);
@@ -97,8 +102,11 @@ async function cacheViews(world, services) {
 }
 
 const SEEDS = seedsOf(Number(process.env["SYNC_SEEDS"] ?? (process.env["KONSUL_LONG"] === "1" ? 40 : 6)));
-/** Rare orders: a write just after a rollback or its node's removal, a rollback of a restore, a replaced instance. */
-const RARE_SEEDS = [40_070, 40_478, 80_145, 90_034];
+/**
+ * Rare orders: a write just after a rollback or its node's removal, a rollback of a restore, a replaced instance, and the
+ * late end of a maintenance.
+ */
+const RARE_SEEDS = [40_070, 40_478, 80_145, 90_034, 100_785];
 if (HAS_USUAL_SEEDS) SEEDS.push(...RARE_SEEDS);
 
 test.each(SEEDS)("the catalog and the agent's caches converge after any faults (seed %d)", async (seed) => {

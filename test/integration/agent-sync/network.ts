@@ -60,6 +60,8 @@ export class Network {
   listeners = new Map();
   /** Called after each write of a server has reached the agent. */
   onDelivered = () => undefined;
+  /** By host: when it last received bytes on a connection that the agent had given up. */
+  lateAt = new Map();
   #links = [];
   #stalledUntil = 0;
 
@@ -77,7 +79,7 @@ export class Network {
   async connect({ hostname, data: dialed }) {
     const accepted = this.listeners.get(hostname)?.();
     if (accepted === undefined) throw Object.assign(new Error("refused"), { code: "ECONNREFUSED" });
-    const up = new Pipe(this.clock, accepted, () => undefined);
+    const up = new Pipe(this.clock, accepted, () => dialed.isClosed && this.lateAt.set(hostname, this.clock.now()));
     const down = new Pipe(this.clock, dialed, () => this.onDelivered());
     down.heldUntil = this.#stalledUntil;
     this.#links.push({ host: hostname, up, down });

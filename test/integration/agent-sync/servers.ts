@@ -39,6 +39,8 @@ export class Cluster {
   isOverloaded = false;
   /** Why the servers deny every registration; undefined: its token decides. */
   denial;
+  /** By check ID: when it was last removed by a request on a connection that the agent had given up. */
+  removedLateAt = new Map();
   #epochs = 1;
 
   /** `isEarlier`: the servers send `listed` only when it changes, as releases up to 0.5.0 do. */
@@ -239,9 +241,12 @@ class Server {
 
   async #write(command) {
     const cluster = this.#cluster;
+    const arrivedAt = this.#clock.now();
     await pause(this.#clock, 5);
     if (!this.hasLeader) return { kind: "refused", refusal: NO_LEADER };
     if (cluster.isOverloaded) return { kind: "refused", refusal: { kind: "overloaded" } };
+    if (command.kind === "registry-deregister" && cluster.network.lateAt.get(this.host) === arrivedAt)
+      cluster.removedLateAt.set(command.checkId, this.#clock.now());
     const result = cluster.commit(command);
     if (cluster.losesOutcome() || this.isHung) return { kind: "unknown" };
     this.#follow();
