@@ -23,19 +23,20 @@ import { releaseOf } from "./screenshots/release-mark.ts";
 const TOP = join(import.meta.dir, "..");
 const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...path), "utf8");
 const filesOf = (pattern: string): string[] => [...new Bun.Glob(pattern).scanSync({ cwd: TOP, dot: true })];
+const wordsIn = (paths: readonly string[]): number => paths.flatMap((path) => read(path).trim().split(/\s+/)).length;
 const OTHER_PAGES = ["docs/internals/adr/*.md", ".github/*.md", "{src,test,deploy,monitoring}/**/*.md"];
 
 /** The pages of the guide, in the order of reading. */
 const GUIDE = [
   "quick-start.md",
   "concepts.md",
+  "clustering.md",
   "keys.md",
   "applications.md",
   "discovery.md",
   "locks.md",
   "teams.md",
   "production.md",
-  "clustering.md",
   "first-month.md",
   "rolling-upgrades.md",
 ];
@@ -216,28 +217,24 @@ describe("required content:", () => {
       .trim() ?? "";
   const DIAGRAM = /```text\n[^`]*[─│]/;
   const EXAMPLE = /```sh run=/;
+  const OPERATIONS = ["status", "leader", "peers", "join", "leave", "transfer", "snapshot"];
 
   /** For each page its sections, with what each must contain. */
   const REQUIRED: Record<string, Record<string, (string | RegExp)[]>> = {
     "README.md": {
-      "Install, run and test": [
-        "scripts/konsul agent",
-        "scripts/test",
-        "npm install -g --prefix ~/.local .",
-        "docker-compose -f docker-compose-cluster.yml up",
-      ],
-      Features: ["](docs/page.png)", "`/swagger`"],
-      "Quick start": [EXAMPLE],
-      "High Availability": ["Raft", DIAGRAM, EXAMPLE, "--bootstrap-expect 3", "](docs/clustering.md)"],
+      "Quick start": [EXAMPLE, "`dist/konsul`", "npm install -g --prefix ~/.local .", "`/swagger`"],
+      Features: ["](docs/page.png)"],
+      "High Availability": ["Raft", DIAGRAM, EXAMPLE, "--bootstrap-expect 3", "curl -L", "docker-compose -f docker-compose-cluster.yml up", "](docs/clustering.md)"],
+      Production: [EXAMPLE, "konsul init"],
       "Performance and limits": [/\d\/s/, "Failover", "](docs/reference/limits.md)"],
-      "Compared with Consul and etcd": ["Not supported"],
+      "Coming from Consul or etcd": ["consul kv get", "etcdctl", "gaps"],
       Documentation: ["](docs/index.md)", "](docs/reference/README.md)"],
     },
     "docs/clustering.md": {
       "Overview and concepts": ["Raft", DIAGRAM],
       Configuration: [],
       "Deployment patterns": ["### Three servers", "### Five servers", EXAMPLE],
-      "Cluster operations": [/join/i, /leave/i, /upgrade/i],
+      "Cluster operations": [/upgrade/i, ...OPERATIONS.flatMap((name) => [`\nkonsul cluster ${name}`, new RegExp(`\ncurl .*/cluster/${name}`)])],
       "Monitoring and alerting": [],
       Troubleshooting: [],
       "Performance tuning": [],
@@ -261,9 +258,10 @@ describe("required content:", () => {
   });
 
   test("the README is short, and says on its first screen how to install, run and test", () => {
-    const lines = read("README.md").trimEnd().split("\n");
-    expect(lines.length).toBeLessThanOrEqual(150);
-    expect(lines.slice(0, 20).join("\n")).toContain(section("README.md", "Install, run and test"));
+    const page = read("README.md");
+    const firstScreen = page.split("\n").slice(0, 20).join("\n");
+    expect(wordsIn(["README.md"])).toBeLessThanOrEqual(1150);
+    for (const command of ["scripts/konsul agent", "curl -X PUT", "scripts/test"]) expect(firstScreen).toContain(command);
   });
 
   test("the production setup is short, and takes its steps in order", () => {
@@ -307,9 +305,9 @@ describe("required content:", () => {
     expect(missingIn("reference/README.md", links)).toEqual([]);
   });
 
-  test("the README leaves the lists of pages to the two indexes", () => {
+  test("the README lists the pages of the guide, and leaves the others to the index of the reference", () => {
     const links = section("README.md", "Documentation").match(/(?<=\]\(docs\/)[^)]+/g);
-    expect(links).toEqual(["index.md", "reference/README.md"]);
+    expect(links).toEqual(["index.md", ...GUIDE, "reference/README.md"]);
   });
 });
 

@@ -8,7 +8,7 @@ const TOP = join(import.meta.dir, "..");
 
 /**
  * What any release has printed or shipped. Never remove an entry. A page that is no part of the guide keeps its name and
- * headings in docs/reference, where docs/index.md sends the reader.
+ * headings in docs/reference.
  */
 const RELEASED = [
   "cli.md",

@@ -21,7 +21,7 @@ function readmeCluster() {
   const portOf = (port) => free[["888", "860", "700"].indexOf(port.slice(0, 3)) * 3 + Number(port[3]) - 1];
   const flagsOf = (n) =>
     command
-      .replaceAll("$n", String(n))
+      .replaceAll("$1", String(n))
       .replaceAll(/\b(?:888|860|700)\d\b/g, portOf)
       .replace("./", `${folder}/`)
       .split(/ +/);

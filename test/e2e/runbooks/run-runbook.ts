@@ -227,10 +227,10 @@ export class Runbook {
   ): { readonly child: Bun.Subprocess; readonly output: () => string } {
     const file = join(this.#machines.folder, `output-${this.#groups.length}`);
     const variables = this.#machines.variablesFile(on);
-    // The next step on this machine gets the variables of this one, as in one terminal.
+    // The next step on this machine gets the variables and functions of this one, as in one terminal.
     const exported = this.#machines.environmentFile(on);
     // Clients read the second file at any time, so it is replaced at once.
-    const keep = `declare -px | grep -vE '^declare -x (KONSUL_HOST|PATH)=' > ${variables}; env -0 > ${exported}.$$; mv ${exported}.$$ ${exported}`;
+    const keep = `declare -px | grep -vE '^declare -x (KONSUL_HOST|PATH)=' > ${variables}; declare -f >> ${variables}; env -0 > ${exported}.$$; mv ${exported}.$$ ${exported}`;
     const script = `set -euo pipefail\n. ${variables}\ntrap "${keep.replaceAll('"', '\\"')}" EXIT\n${command}\n`;
     const child = Bun.spawn(["bash", "-c", script], {
       cwd: this.#machines.folder,
