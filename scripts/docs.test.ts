@@ -329,9 +329,13 @@ describe("the guide", () => {
   });
 
   test("stays short enough to be read in full", () => {
-    const words = GUIDE.flatMap((name) => read("docs", name).split(/\s+/));
-    expect(words.length, "Move a rare case to docs/reference").toBeLessThanOrEqual(15_000);
+    expect(wordsIn(filesOf("docs/*.md")), "Move a rare case to docs/reference").toBeLessThanOrEqual(12_000);
   });
+});
+
+test("the reference does not grow", () => {
+  const advice = "Move what gives the user nothing to decide to docs/internals";
+  expect(wordsIn(filesOf("docs/reference/*.md")), advice).toBeLessThanOrEqual(100_919);
 });
 
 describe("commands in pages", () => {

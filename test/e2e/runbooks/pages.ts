@@ -16,7 +16,7 @@ export interface Block {
 const TAG = /([\w-]+)(?:=(?:"([^"]*)"|(\S+)))?/g;
 
 /** Other pages continue with their clusters. */
-const FIRST_PAGES = ["production.md", "teams.md", "reference/continuous-backup.md"];
+const FIRST_PAGES = ["production.md", "teams.md", "discovery.md", "reference/continuous-backup.md"];
 /** Replaces a server that other pages address. */
 const LAST_PAGE = "first-month.md";
 

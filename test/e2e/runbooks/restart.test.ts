@@ -23,12 +23,12 @@ const RESTART = `cd /etc/konsul
   until curl -so /dev/null http://127.0.0.1:8080/ || ! kill -0 $!; do sleep 0.1; done`;
 
 /** Without the pauses, which are for callers and for applications that start or fail slowly. */
-const DEPLOY = testedBlock("discovery.md", "deploy")
+const DEPLOY = testedBlock("reference/deploys.md", "deploy")
   .replaceAll(/sleep \d+/g, "true")
   .replace("--retry 30", "--retry 0")
   .replace("8888/health/live", "8080/");
 
-const WATCH = testedBlock("discovery.md", "restart").replace(
+const WATCH = testedBlock("reference/deploys.md", "restart").replace(
   "deploy.sh systemctl restart web",
   "/etc/konsul/deploy.sh bash /etc/konsul/restart.sh",
 );
