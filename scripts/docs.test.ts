@@ -224,7 +224,15 @@ describe("required content:", () => {
     "README.md": {
       "Quick start": [EXAMPLE, "`dist/konsul`", "npm install -g --prefix ~/.local .", "`/swagger`"],
       Features: ["](docs/page.png)"],
-      "High Availability": ["Raft", DIAGRAM, EXAMPLE, "--bootstrap-expect 3", "curl -L", "docker-compose -f docker-compose-cluster.yml up", "](docs/clustering.md)"],
+      "High Availability": [
+        "Raft",
+        DIAGRAM,
+        EXAMPLE,
+        "--bootstrap-expect 3",
+        "curl -L",
+        "docker-compose -f docker-compose-cluster.yml up",
+        "](docs/clustering.md)",
+      ],
       Production: [EXAMPLE, "konsul init"],
       "Performance and limits": [/\d\/s/, "Failover", "](docs/reference/limits.md)"],
       "Coming from Consul or etcd": ["consul kv get", "etcdctl", "gaps"],
@@ -234,7 +242,10 @@ describe("required content:", () => {
       "Overview and concepts": ["Raft", DIAGRAM],
       Configuration: [],
       "Deployment patterns": ["### Three servers", "### Five servers", EXAMPLE],
-      "Cluster operations": [/upgrade/i, ...OPERATIONS.flatMap((name) => [`\nkonsul cluster ${name}`, new RegExp(`\ncurl .*/cluster/${name}`)])],
+      "Cluster operations": [
+        /upgrade/i,
+        ...OPERATIONS.flatMap((name) => [`\nkonsul cluster ${name}`, new RegExp(`\ncurl .*/cluster/${name}`)]),
+      ],
       "Monitoring and alerting": [],
       Troubleshooting: [],
       "Performance tuning": [],
@@ -261,7 +272,8 @@ describe("required content:", () => {
     const page = read("README.md");
     const firstScreen = page.split("\n").slice(0, 20).join("\n");
     expect(wordsIn(["README.md"])).toBeLessThanOrEqual(1150);
-    for (const command of ["scripts/konsul agent", "curl -X PUT", "scripts/test"]) expect(firstScreen).toContain(command);
+    for (const command of ["scripts/konsul agent", "curl -X PUT", "scripts/test"])
+      expect(firstScreen).toContain(command);
   });
 
   test("the production setup is short, and takes its steps in order", () => {

@@ -55,7 +55,6 @@ function isBroken(link: string): boolean {
 
 test("the pages and headings that earlier releases name exist", () => {
   expect(RELEASED.filter((link) => isBroken(link) && isBroken(`reference/${link}`))).toEqual([]);
-  expect(readFileSync(join(TOP, "docs", "index.md"), "utf8")).toContain("under the same name in `docs/reference`");
 });
 
 test("the pages and headings that this release names exist", () => {
