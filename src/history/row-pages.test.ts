@@ -14,7 +14,7 @@ function resultOf(steps) {
 
 test("cached pages equal separate searches while changes arrive, and scan old changes at most twice (seed 3)", () => {
   const prng = createPrng(3);
-  const segments = new Segments(":memory:");
+  const segments = new Segments(":memory:", Infinity);
   const change = (count) => {
     const [writer, index] = [new BatchWriter(), segments.until + 1];
     writer.entry({ index, time: index, dating: "exact", by: "" });

@@ -16,7 +16,7 @@ const LIMITS = { keptMs: 1e9, bytesMax: 4 * 1024 * 1024 };
 const HOUR_MS = 3_600_000;
 
 function open(path = ":memory:") {
-  const history = new RetainedHistory(new Segments(path), LIMITS);
+  const history = new RetainedHistory(new Segments(path, LIMITS.bytesMax), LIMITS);
   const replace = (key, size, time = 1) => {
     const index = history.segments.until + 1;
     const writer = new BatchWriter();

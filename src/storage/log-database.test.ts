@@ -20,8 +20,8 @@ test("the WAL that a killed process left counts towards the next checkpoint", ()
   first.close();
 
   const next = new LogDatabase(join(killed, "raft.db"), head);
-  expect(next.walBytes).toBeGreaterThanOrEqual(20 * 2048);
-  expect([next.checkpoint(), next.walBytes]).toEqual([true, 0]);
+  expect(next.walPages).toBeGreaterThanOrEqual(20);
+  expect([next.checkpoint(), next.walPages]).toEqual([true, 0]);
   next.close();
 });
 

@@ -138,8 +138,7 @@ test("all changes around an outage are listed with their diffs, also those that 
   expect(outage.before.map(({ index }) => index)).toEqual(before.map(({ index }) => index));
   expect(outage.during).toMatchObject([{ diff: ["-timeout: 50ms", "+timeout: 5s"] }]);
   const { changes } = await get("/changes?service=pay&since=1h");
-  const keys = changes.map(({ key }) => key);
-  expect([keys.length, keys[0], keys.includes("config/pay/later")]).toEqual([8, "config/pay/app.yaml", true]);
+  expect([changes.length, changes[0].key]).toEqual([8, "config/pay/later"]);
   for (const query of ["service=", "service=pay&prefix=a", "with_changes&since=1h"])
     expect([query, (await get(`/changes?${query}`)).error]).toEqual([query, "bad_request"]);
 });

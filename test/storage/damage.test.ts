@@ -26,7 +26,7 @@ interface Moment {
 /** Copies of one folder at several moments, as a killed process leaves them. */
 function makeMoments(seed: number): readonly Moment[] {
   const paths = makeDataDir("damage");
-  const log = new DrivenLog(paths, seed);
+  const log = new DrivenLog(paths, seed, seed === 2);
   const moments: Moment[] = [];
   for (let step = 0; step < 60; step++) {
     log.step();

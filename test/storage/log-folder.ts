@@ -6,10 +6,13 @@ import { ByteReader, ByteWriter } from "../../src/base/index.ts";
 import type { Persist } from "../../src/raft/index.ts";
 import { storePaths, type StorePaths } from "../../src/storage/index.ts";
 import { skipEntry } from "../../src/storage/entry-codec.ts";
+import { EMPTY_HEAD } from "../../src/storage/head-record.ts";
+import { createLogDatabase } from "../../src/storage/log-database.ts";
 import { inspectLog, type Inspection } from "../../src/storage/log-inspection.ts";
 import { openLogFiles, type OpenedLog } from "../../src/storage/log-opening.ts";
 import { readOperations, writeOperations, type LogOperation } from "../../src/storage/persist-codec.ts";
 import { SELECT_RUNS } from "../../src/storage/run-table.ts";
+import { Witness } from "../../src/storage/witness.ts";
 import { BOOT, bootstrapModel, IDENTITY, nextStep, type LogModel } from "./log-model.ts";
 
 /** The three files of a log as bytes; undefined: missing. */
@@ -75,10 +78,11 @@ export class DrivenLog {
   readonly #opened: OpenedLog;
   #model: LogModel;
 
-  constructor(paths: StorePaths, seed: number) {
+  constructor(paths: StorePaths, seed: number, hasSmallPages = false) {
     this.paths = paths;
     this.#seed = seed;
     const options = { snapshots: [], acceptLoss: false, synchronous: "FULL", tailBytesMax: Infinity } as const;
+    if (hasSmallPages) createWithSmallPages(paths);
     const opened = openLogFiles({ dataDir: paths.dataDir, boot: BOOT, ...options });
     if (opened.kind !== "opened") throw new Error(opened.kind);
     this.#opened = opened;
@@ -110,4 +114,14 @@ export class DrivenLog {
     this.#opened.witness.close();
     this.#opened.lock.release();
   }
+}
+
+/** An upgraded server keeps the pages of 2 KiB that releases before 0.10.0 gave a log. */
+function createWithSmallPages(paths: StorePaths): void {
+  mkdirSync(paths.folder, { recursive: true });
+  Witness.create(paths.witness);
+  createLogDatabase(paths.database, EMPTY_HEAD);
+  const database = new Database(paths.database);
+  database.run("PRAGMA journal_mode = DELETE; PRAGMA page_size = 2048; VACUUM; PRAGMA journal_mode = WAL");
+  database.close(true);
 }

@@ -18,7 +18,7 @@ function makeUnsynced(seed: number, isReused: boolean): readonly Unsynced[] {
   const all: Unsynced[] = [];
   for (let steps = 3; steps < 43; steps += 4) {
     const paths = makeDataDir("torn");
-    const log = new DrivenLog(paths, seed + steps);
+    const log = new DrivenLog(paths, seed + steps, steps % 8 === 3);
     for (let step = 0; step < (isReused ? 45 : 0); step++) log.step();
     if (isReused) log.checkpoint();
     for (let step = 0; step < steps; step++) log.step();
