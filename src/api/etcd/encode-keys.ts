@@ -17,10 +17,10 @@ const TAG = {
 } as const;
 const SIZED_IN_STEP = 500;
 const STEP_BYTES = 32 * 1024;
-/** The budget never rejects a claim that grows by only `PROGRESS_BYTES`, so a chunk is larger. */
+/** A stream never rejects a claim that grows by only `PROGRESS_BYTES`, so a chunk is larger. */
 const CHUNK_BYTES = 2 * PROGRESS_BYTES;
-/** So many names fill about one chunk. */
-const CHUNKED_NAMES_MIN = 4000;
+/** Fewer names would not fill a chunk. More are sized first, because the chunks briefly double a list's memory. */
+const CHUNKED_NAMES = { min: 4000, max: 100_000 };
 
 export interface KeyListTerms {
   readonly gate: OutputGate;
@@ -33,7 +33,7 @@ export interface KeyListTerms {
 /** The bytes that `encode` gives for each `KeyValue`. */
 export function* encodeKeys(views: KvViews, { gate, field, reserve }: KeyListTerms): Generator<undefined, EncodedList> {
   const tag = TAG[field ?? "kvs"];
-  if (views.isNames === true && views.length >= CHUNKED_NAMES_MIN)
+  if (views.isNames === true && views.length >= CHUNKED_NAMES.min && views.length <= CHUNKED_NAMES.max)
     return yield* encodeNames(views, tag, { gate, reserve });
   let size = 0;
   let count = 0;
@@ -82,7 +82,7 @@ function* encodeNames(views: KvViews, tag: number, { gate, reserve }: KeyListTer
   return yield* joinChunks(chunks, new EncodedList(size + at));
 }
 
-/** Frees each chunk once it is copied, so that the list is never in memory twice. */
+/** Frees each chunk once it is copied, without waiting for the garbage collector. */
 function* joinChunks(chunks: readonly Uint8Array[], list: EncodedList): Generator<undefined, EncodedList> {
   let at = list.from;
   for (const chunk of chunks) {
