@@ -104,6 +104,20 @@ test.each([
   }
 });
 
+test("the same token's edits for another service do not hide a new key", async () => {
+  const token = crypto.randomUUID();
+  const { url } = await startAgent({ "acl.enabled": true, "acl.initial_management_token": token });
+  const call = async (request, body) => send({ url, token }, request, body);
+  await until("the history has times", async () => (await call("GET /cluster/times")).times.length > 0);
+  for (const name of ["shop", "mail"]) await call("PUT /register", { name, port: 80 });
+  const edited = ["shop/a", "shop/b", "mail/a", "mail/b", "mail/c"];
+  for (const key of [...edited, "shop/new", ...edited]) await call(`PUT /kv/${key}`, { value: crypto.randomUUID() });
+  await Bun.sleep(3);
+  await call("PUT /health/check/service:shop", { status: "critical" });
+  const { out } = await konsul(["cluster", "status"], { url, environment: { KONSUL_TOKEN: token } });
+  expect(out.match(/\S+(?= was \w+ at)/g).slice(0, 3)).toEqual(["shop/b", "shop/a", "shop/new"]);
+});
+
 test("`service get` names each key once, before the service's own failure, also if that joins an incident", async () => {
   const agent = await startAgent();
   const { url } = agent;

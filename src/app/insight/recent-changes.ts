@@ -98,6 +98,8 @@ export async function recentChanges(
       changes.push({ key, service, isOfTeam: wanted === "team", index, time, by, subject, ...described });
       listed.set(key, count + 1);
     }
+    // The API promises this group newest first, so its rank only selects.
+    if (wanted === "name") changes.sort((a, b) => b.index - a.index);
   }
   return { changes, isTruncated };
 }

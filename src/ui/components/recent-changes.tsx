@@ -8,8 +8,8 @@ import { Secret } from "./secret.tsx";
 
 /** The server looks this far back from the start of an outage. */
 const BEFORE_MS = 30 * 60_000;
-/** Creations after this many keys are collapsed, so that an import does not fill the page. */
-const KEYS_MAX = 5;
+/** Further new keys are collapsed, so that an import does not fill the page. */
+const CREATIONS_MAX = 5;
 
 interface RecentChangesOptions {
   readonly title: string;
@@ -20,12 +20,13 @@ interface RecentChangesOptions {
   readonly isTruncated?: boolean;
 }
 
-/** Changes of keys with their diffs, in the server's order. All but the likely causes are collapsed. */
+/** Changes of keys with their diffs, edits first. All but the likely causes are collapsed. */
 export function RecentChanges({ title, changes, since, isTruncated }: RecentChangesOptions): JSX.Element | null {
   if (changes.length === 0) return null;
   const suspects = changes.filter(({ is_suspect: isSuspect, service }) => isSuspect ?? service !== "");
-  const firstKeys = [...new Set(suspects.map(({ key }) => key))].slice(0, KEYS_MAX);
-  const shown = suspects.filter(({ key, was }) => was !== null || firstKeys.includes(key));
+  const edits = suspects.filter(({ was }) => was !== null);
+  const creations = suspects.filter(({ key }) => !edits.some((edit) => edit.key === key));
+  const shown = [...edits, ...creations.slice(0, CREATIONS_MAX)];
   const others = changes.filter((change) => !shown.includes(change));
   const rows = (some: readonly RecentChange[]): JSX.Element[] =>
     some.map((change) => <ChangeRow key={`${change.index} ${change.key}`} change={change} since={since} />);

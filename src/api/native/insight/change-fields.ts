@@ -92,12 +92,9 @@ function readableFields(
   const isLatest = ({ key, now, index }: Pick<Change, "key" | "now" | "index">): boolean =>
     (fsm.kv.get(keyBytes(key))?.modifyIndex ?? 0) === (now === null ? 0 : index);
   const suspects = suspectsIn(readable, alike);
-  // Edited keys come before new ones, so that an import does not push an edit out of a short list.
-  const edited = new Set(readable.filter(({ key, was }) => was !== null && suspects.has(key)).map(({ key }) => key));
-  const sorted = readable.toSorted((a, b) => Number(edited.has(b.key)) - Number(edited.has(a.key)));
   return {
     isTruncated: found.isTruncated && readable.length > 0,
-    changes: sorted.map(({ time, by, subject, isOfTeam: _isOfTeam, ...change }) => ({
+    changes: readable.map(({ time, by, subject, isOfTeam: _isOfTeam, ...change }) => ({
       ...change,
       key: caller.gate.key(change.key),
       is_latest: isLatest(change),
