@@ -84,7 +84,10 @@ describe.if(requires("script"))("in a terminal", () => {
   test("states have colours unless they are switched off", async () => {
     const status = `'${KONSUL}' cluster status`;
     const shown = await inTerminal(status);
-    expect(shown).toContain("\u001B[32mhealthy\u001B[0m: 1 of 1 voter healthy; failure tolerance 0");
+    expect(shown).toContain("\u001B[32mhealthy\u001B[0m: 1 voter, quorum 1");
+    expect(await inTerminal(`stty cols 80; set -m; ${status}; exit`)).toContain(
+      "1 of 1 voter healthy; failure tolerance 0",
+    );
     expect(shown).toContain("\u001B[1mNAME");
     expect(shown).not.toContain("led by");
     for (const plain of [

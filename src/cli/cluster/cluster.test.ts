@@ -121,7 +121,7 @@ test.each(["n1", "db-1"])("the leader's name %s is printed once", async (name) =
   expect((await outputOf(leader, () => ({ id: "n1", name }))).split(name)).toHaveLength(2);
 });
 
-test("can-stop and wait name each server that they mention", async () => {
+test("can-stop and wait name the servers that cause a problem", async () => {
   const body = {
     status: "ready",
     failure_tolerance: 0,
@@ -130,7 +130,7 @@ test("can-stop and wait name each server that they mention", async () => {
     waiting: [{ id: "n3", reason: "it lags" }],
     autopilot: { servers: [{ id: "n2", healthy: false, reasons: ["silent"] }] },
   };
-  expect(await outputOf(canStop, () => body, {}, ["n1"])).toMatch(/needs n1 \(db-1\).* n2 \(db-2\): silent/);
+  expect(await outputOf(canStop, () => body, {}, ["n1"])).toMatch(/needs n1:.* n2 \(db-2\): silent/);
   expect(await outputOf(wait, () => body, { timeout: ["0s"] })).toMatch(
     /n2 \(db-2\) is unreachable.* n3 \(db-3\) waits/,
   );

@@ -198,7 +198,9 @@ export class Runbook {
     const { place, tags, isHidden } = step;
     const screen = this.#shownSteps.has(step) ? new Screen() : undefined;
     if (screen !== undefined) this.#screens.push(screen);
-    const { child, output: readFiles } = this.#spawn(command, on, await screen?.open());
+    // With job control, the CLI takes a command as typed by a person.
+    const script = tags.has("typed") ? `set -m\n${command}` : command;
+    const { child, output: readFiles } = this.#spawn(script, on, await screen?.open());
     const isTooLong = await Promise.race([child.exited.then(() => false), Bun.sleep(STEP_MS_MAX).then(() => true)]);
     const output = (await screen?.read()) ?? readFiles();
     if (isHidden !== true) this.#last = { step, output };
