@@ -132,7 +132,12 @@ async function measure({ rows, seed, startKonsul, startRival }: Api, peer: Build
     for (const build of [...earlier, pair[0]]) await build.load({ clients, seconds: warmUp(3) });
     const samples = await inTurn([...pair, ...earlier], { clients, seconds: SECONDS, rounds: rounds(3) });
     const { line } = compare(title, { pair, samples, aim: peer ? PEER_AIM : aim });
-    for (const build of earlier) compare(title, { pair: [pair[0], build], samples, aim: PEER_AIM });
+    for (const build of earlier)
+      lines[`${id} baseline`] = compare("  beside the baseline", {
+        pair: [pair[0], build],
+        samples,
+        aim: PEER_AIM,
+      }).line;
     for (const [name, taken] of samples)
       sayErrors(
         `${name}: FAILED`,
