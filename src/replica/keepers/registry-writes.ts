@@ -76,6 +76,7 @@ export function statusCommand({ registry }: Registry, update: StatusUpdate): Com
     return { kind: "registry-report", results: [{ node, checkId, status, output, isExpiry: false, ...condition }] };
   }
   // Nothing is stored if an active check has that ID, or for the status that an instance has without a report.
+  // A passing update changes nothing then, and its result still says whether the instance exists.
   if (own !== undefined || (status === "passing" && output === ""))
     return { kind: "service-status", updates: [{ ...update, status: "passing", output: "" }] };
   const check = checkInput(checkId, { name: "reported", serviceId, runner: "leader", status, output });
