@@ -60,7 +60,7 @@ describe("an empty node without join addresses", () => {
     const wrongId = await konsul(["cluster", "join", ...at(peer[1]), "--id", "node-7"], { url });
     expect([wrongId.code, wrongId.problems]).toEqual([1, expect.stringContaining("node-1 responds there")]);
     const nobody = await konsul(["cluster", "join", ...at(peer[2])], { url });
-    expect([nobody.code, nobody.problems]).toEqual([1, expect.stringContaining("no response")]);
+    expect([nobody.code, nobody.problems]).toEqual([1, expect.stringContaining("Cannot reach a server at")]);
     expect((await konsul(["cluster", "join", "--address", "nonsense"], { url })).problems).toContain("HOST:PORT");
     expect((await konsul(["cluster", "join"], { url })).code).toBe(2);
     const joined = await konsul(["cluster", "join", ...at(peer[1]), "--json"], { url });
