@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { chromium, type Browser, type Page } from "playwright-core";
 import { EXECUTABLE, hasBrowser } from "../test/ui/browser.ts";
 import { versionOf } from "./executable.ts";
-import { fill, fillAccess, fillIncident } from "./screenshots/fill.ts";
+import { fill, fillAccess, fillForReadme, fillIncident } from "./screenshots/fill.ts";
 import { fillLogins } from "./screenshots/logins.ts";
 import { startNodes, type Nodes } from "./screenshots/nodes.ts";
 import { withRelease } from "./screenshots/release-mark.ts";
@@ -90,7 +90,7 @@ interface Scene {
 const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
   much: async () => {
     const nodes = await startNodes(3);
-    await fill(nodes.url);
+    await (isForReadme ? fillForReadme : fill)(nodes.url);
     return { nodes, views: FILLED };
   },
   /** The same with ACLs, as the operator and as the payments team. */

@@ -21,8 +21,7 @@ const FAILURES = [
  * Loads the whole company and takes locks. Two teams then change a key each, and three services fail, one of them
  * because of its key. Returns the secret of the payments team; it is empty without a management token.
  */
-export async function fill(url: string, token?: string): Promise<string> {
-  const company = createCompany();
+export async function fill(url: string, token?: string, company = createCompany()): Promise<string> {
   const admin = { url, token };
   const tokens = await loadCompany(admin, company);
   for (const [name, key] of [
@@ -42,6 +41,15 @@ export async function fill(url: string, token?: string): Promise<string> {
       await register(admin, instance, result);
   }
   return tokens.payments ?? "";
+}
+
+/** Omits the other keys of the failing services, whose import would be listed among the changes before the failures. */
+export async function fillForReadme(url: string): Promise<void> {
+  const company = createCompany();
+  const isKept = ({ key }: { readonly key: string }): boolean =>
+    key === POOL_SIZE || !/^(?:payments\/api|search\/indexer|shop\/image-resizer)/.test(key);
+  const teams = company.teams.map((team) => Object.assign({}, team, { keys: team.keys.filter(isKept) }));
+  await fill(url, undefined, { ...company, teams });
 }
 
 /** Three client agents: app-01 is killed, app-03 is in maintenance, and unrelated services fail before that. */
