@@ -43,12 +43,15 @@ export async function fill(url: string, token?: string, company = createCompany(
   return tokens.payments ?? "";
 }
 
-/** Omits the other keys of the failing services, whose import would be listed among the changes before the failures. */
+/** Moves the other keys out of the teams' prefixes, or their import would be listed before each failure. */
 export async function fillForReadme(url: string): Promise<void> {
   const company = createCompany();
-  const isKept = ({ key }: { readonly key: string }): boolean =>
-    key === POOL_SIZE || !/^(?:payments\/api|search\/indexer|shop\/image-resizer)/.test(key);
-  const teams = company.teams.map((team) => Object.assign({}, team, { keys: team.keys.filter(isKept) }));
+  const teams = company.teams.map((team, teamAt) => {
+    const keys = team.keys.map((one, at) =>
+      one.key === POOL_SIZE ? one : Object.assign({}, one, { key: `data/${teamAt}/${at}` }),
+    );
+    return Object.assign({}, team, { keys });
+  });
   await fill(url, undefined, { ...company, teams });
 }
 
