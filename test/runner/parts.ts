@@ -46,6 +46,8 @@ export interface Part {
 }
 
 const bun = process.execPath;
+/** Starts a program of `node_modules/.bin`, whose first line asks for Node.js, also on a machine without that. */
+const TOOL = [bun, "--bun", "run"];
 const EVERY: readonly Level[] = ["check", "standard", "all"];
 const STANDARD: readonly Level[] = ["standard", "all"];
 
@@ -196,7 +198,7 @@ const SHORT_TEST = [...SHORT_LIVED, ...SHARED_TEST];
 
 /** Keeps its results in `.cache`, and checks again only what has changed since, and what depends on that. */
 function types(project: string, name: string): readonly string[] {
-  return ["tsc", "-p", project, "--incremental", "--tsBuildInfoFile", `.cache/${name}.tsbuildinfo`];
+  return [...TOOL, "tsc", "-p", project, "--incremental", "--tsBuildInfoFile", `.cache/${name}.tsbuildinfo`];
 }
 
 function standard(name: string, command: readonly string[], tests: TestFiles): Part {
@@ -227,7 +229,7 @@ function queuedWhole(name: string, command: readonly string[], tests: Omit<TestF
  */
 export const PARTS: readonly Part[] = [
   { name: "build", command: [bun, "scripts/build.ts"], levels: STANDARD, counts: "check" },
-  { name: "format", command: ["oxfmt", "--check", "src", "test", "scripts"], levels: EVERY, counts: "check" },
+  { name: "format", command: [...TOOL, "oxfmt", "--check", "src", "test", "scripts"], levels: EVERY, counts: "check" },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: EVERY, counts: "check" },
   {
     name: "suite",
@@ -264,7 +266,7 @@ export const PARTS: readonly Part[] = [
   // It takes a quarter as much CPU time as the whole standard level.
   {
     name: "lint",
-    command: ["oxlint", "--type-aware", "src", "test", "scripts"],
+    command: [...TOOL, "oxlint", "--type-aware", "src", "test", "scripts"],
     levels: ["check", "all"],
     counts: "check",
     stage: "second",

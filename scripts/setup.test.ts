@@ -1,0 +1,20 @@
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "bun:test";
+
+test("the lock file has the version that Bun 1.3 reads, so that the setup can begin with that release", () => {
+  expect(readFileSync(join(import.meta.dir, "..", "bun.lock"), "utf8")).toContain('"lockfileVersion": 1,');
+});
+
+test("on another system than Linux, scripts/test stops with one line, before any setup", () => {
+  const directory = mkdtempSync(join(tmpdir(), "konsul-macos-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  // A copy, which cannot start the tests again.
+  copyFileSync(join(import.meta.dir, "test"), join(directory, "test"));
+  writeFileSync(join(directory, "uname"), "#!/bin/sh\necho Darwin\n", { mode: 0o755 });
+  const env = { PATH: `${directory}:${process.env["PATH"]}` };
+  const { stdout, stderr, exitCode } = Bun.spawnSync(["bash", join(directory, "test")], { env });
+  expect(String(stdout) + String(stderr)).toMatch(/^The tests need Linux\b.*\n$/);
+  expect(exitCode).toBe(1);
+});
