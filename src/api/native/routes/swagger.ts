@@ -8,16 +8,26 @@ import type { Router } from "../router.ts";
 /** Loaded at first use, to save memory and start time. */
 declare function require(name: "../describe-api.ts"): typeof import("../describe-api.ts");
 
+/** Less white space than Swagger UI's own, so that the first screen lists the main groups. */
+const STYLE = `.swagger-ui .info { margin: 16px 0 0 }
+.swagger-ui .info p { margin: 8px 0 }
+.swagger-ui .scheme-container { margin: 0 0 8px; padding: 8px 0 }
+.swagger-ui .opblock-tag { font-size: 18px; margin: 0; padding: 6px 20px 6px 10px }`;
+
 const PAGE = `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>Konsul API</title>
-<link rel="stylesheet" href="/swagger/ui.css"></head>
+<link rel="stylesheet" href="/swagger/ui.css"><style>${STYLE}</style></head>
 <body><div id="ui"></div><script src="/swagger/ui.js"></script><script src="/swagger/start.js"></script></body></html>`;
 
-/** The page hides the operations on the key `txn`. The document keeps them, as generated clients may call them. */
+/**
+ * The page hides the operations on the key `txn`. The document keeps them, as generated clients may call them.
+ * The groups start closed, as a table of contents: Swagger UI renders only the rows in view, so a browser's search
+ * finds no others.
+ */
 const START = `fetch("/swagger/json").then((response) => response.json()).then((spec) => {
   spec.paths["/kv/txn"] = { post: spec.paths["/kv/txn"].post };
   spec.externalDocs = { url: location.origin + "/swagger/json", description: "OpenAPI document" };
-  SwaggerUIBundle({ spec, dom_id: "#ui", validatorUrl: null });
+  SwaggerUIBundle({ spec, dom_id: "#ui", validatorUrl: null, docExpansion: "none" });
 });`;
 
 /** The page may load files from this server only. */
