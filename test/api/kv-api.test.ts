@@ -525,3 +525,11 @@ describe("lists of keys", () => {
     expect(found).toMatchObject({ by_name: 1, by_value: 1, searched: 4, total: 4, truncated: false });
   });
 });
+
+test.each(["/kv/web/?recurse", "/kv/?recurse=true", "/kv?key=web/&recurse"])(
+  "the error for GET %s names the route that reads a prefix",
+  async (path) => {
+    const { body } = await expectError("bad_request", 400, call("GET", path));
+    expect(body["message"]).toContain("GET /kv/?prefix=PREFIX");
+  },
+);

@@ -14,8 +14,12 @@ export class Query {
   readonly #parameters: URLSearchParams | undefined;
   readonly #url: RequestUrl;
 
-  /** `known`: any other parameter is rejected. Undefined: all are accepted. @throws ApiError */
-  constructor(url: RequestUrl, known?: readonly string[]) {
+  /**
+   * @param known any other parameter is rejected. Undefined: all are accepted
+   * @param alternatives what to send instead of a rejected parameter, by its name
+   * @throws ApiError
+   */
+  constructor(url: RequestUrl, known?: readonly string[], alternatives?: ReadonlyMap<string, string>) {
     this.#url = url;
     if (url.search === "") return;
     this.#parameters = url.searchParams;
@@ -23,8 +27,9 @@ export class Query {
     for (const name of this.#parameters.keys()) {
       // The pipeline has handled `dc`.
       if (!known.includes(name) && name !== "dc") {
+        const advice = alternatives?.get(name) ?? `it takes ${known.join(", ") || "none"}`;
         // The CLI recognizes an older server by these words.
-        throw badRequest(name, `is no parameter of this route; it takes ${known.join(", ") || "none"}`);
+        throw badRequest(name, `is no parameter of this route; ${advice}`);
       }
     }
   }

@@ -34,6 +34,8 @@ export interface RouteOptions extends RouteTraits {
   readonly name?: string;
   /** Any other parameter is rejected, unless the route takes `any`. */
   readonly query?: readonly QueryParameter[] | "any";
+  /** By the name of a parameter that the route rejects: what to send instead. */
+  readonly alternatives?: ReadonlyMap<string, string>;
   readonly body?: RequestBody;
   /** By status. A string describes an error. `describeRoute` adds the errors that any route can return. */
   readonly responses: { readonly 200: ResponseBody } & Readonly<Record<number, ResponseBody | string>>;

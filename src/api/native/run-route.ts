@@ -83,5 +83,5 @@ function demand({ needs }: Pick<Route<Context>, "needs">, call: Call): undefined
 }
 
 function handle<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
-  return route.handle(context, call, new Query(call.url, route.parameters));
+  return route.handle(context, call, new Query(call.url, route.parameters, route.alternatives));
 }

@@ -60,6 +60,8 @@ import { LOCK, lockCommand, putLocked } from "./locks.ts";
 const KEYS_DELETED_MAX = 100_000;
 const TTL_MS = { min: 1000, max: 366 * 86_400_000 };
 const VERSIONS = { default: 20, max: 1000 };
+/** Consul reads a prefix with `?recurse`. */
+const READ_ALTERNATIVES = new Map([["recurse", "to read the keys under a prefix, use GET /kv/?prefix=PREFIX"]]);
 
 type KeyOf = (call: Call) => NamedKey;
 type HandleKey = (context: ServerContext, call: KvCall, query: Query) => Response | Promise<Response>;
@@ -103,6 +105,7 @@ export function keyRoutes(router: Router): void {
         MAX_AGE,
         ...READ,
       ],
+      alternatives: READ_ALTERNATIVES,
       responses: {
         200: anyOf([KEY_PAGE, KEY_NAME_PAGE, KEY_TREE_LEVEL, KEY_PREVIEW_PAGE, KEY_SEARCH, KEY_SIZES], "a page"),
         ...HISTORY_FAILURES,
@@ -184,6 +187,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
       summary: "Reads a key",
       name,
       query: [...own, ...KEY_READ_PARAMETERS],
+      alternatives: READ_ALTERNATIVES,
       responses: { 200: KEY_READ, 404: "the key does not exist", ...HISTORY_FAILURES },
     })
     .put(path, withKey(putKey), {
