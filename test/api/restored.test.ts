@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect, spyOn, test } from "bun:test";
+import * as stamps from "../../src/fsm/restore/restore-stamp.ts";
 import { startAgent, startCluster, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
@@ -51,4 +52,19 @@ test("a follower restores a large backup for clients that follow no redirect: br
   const archive = await (await fetch(`${url}/v1/snapshot`)).bytes();
   const restored = await fetch(`${url}/v1/snapshot`, { method: "PUT", body: archive, redirect: "manual" });
   expect([restored.status, await restored.text()]).toEqual([200, ""]);
+});
+
+test("a restore whose index another has overtaken responds with 409, and changes nothing", async () => {
+  const agent = await startAgent();
+  await agent.call("PUT /kv/a", "1");
+  const backup = await (await fetch(`${agent.url}/snapshot`)).bytes();
+  expect((await agent.call("PUT /snapshot", backup)).status).toBe(200);
+  const seen = (await agent.call("PUT /kv/a", "2")).body.modify_index;
+  // A server that has not applied the first restore chooses its index from the state before it.
+  const stale = spyOn(stamps, "restoreStamp").mockReturnValueOnce(seen);
+  const { status, body } = await agent.call("PUT /snapshot", backup);
+  stale.mockRestore();
+  expect([status, body.error]).toEqual([409, "conflict"]);
+  expect((await agent.call("GET /kv/a")).body).toMatchObject({ value: "2", modify_index: seen });
+  expect((await agent.call("PUT /snapshot", backup)).status).toBe(200);
 });

@@ -58,6 +58,8 @@ export class Process implements Running {
   readonly durable: Machine["log"]["image"];
   /** Faults that watch the messages which arrive here. */
   readonly onReceive = new Set<(message: Message) => void>();
+  /** How often this process has begun to load a snapshot. */
+  installCount = 0;
   readonly #world: Stage;
   readonly #random: Prng;
   readonly #konsul: KonsulMachine | undefined;
@@ -445,6 +447,7 @@ export class Process implements Running {
       freeze: () => machine.freeze(),
       restoreStart: () => {
         this.#isInstalling = this.#node !== undefined;
+        this.installCount += 1;
         machine.restoreStart();
       },
       restorePart: (bytes) => machine.restorePart(bytes),

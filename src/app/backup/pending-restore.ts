@@ -1,11 +1,12 @@
 import { randomInt } from "node:crypto";
 import type { LogIndex } from "../../base/index.ts";
-import { INDEX_MARGIN } from "../../fsm/index.ts";
+import { restoreStamp } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { Context } from "../context.ts";
 import { ApiError } from "../errors.ts";
 import { hasInitialToken, type InitialToken } from "../initial-token.ts";
 import { resultOf, unexpectedResult } from "../write.ts";
+import { confirmStamp } from "./confirm-stamp.ts";
 
 type PendingReplica = Pick<Replica, "pendingRestore" | "mayAwaitRestore">;
 
@@ -37,15 +38,17 @@ function tokenAdvice(access: InitialToken): string {
  * Ends the wait for a backup with an empty store. It is a restore without rows, so that it takes the place of one that
  * is under way, which would otherwise overwrite the first writes. @throws ApiError
  */
-export async function skipRestore({ replica, logger }: Pick<Context, "replica" | "logger">): Promise<LogIndex> {
+export async function skipRestore(context: Pick<Context, "replica" | "clock" | "logger">): Promise<LogIndex> {
+  const { replica, logger } = context;
   const id = crypto.randomUUID();
   const confirm = (): void => {
     if (replica.pendingRestore() === undefined)
       throw new ApiError("conflict", "The cluster does not wait for a backup. Nothing was changed");
   };
   const options = { forwards: true, confirm };
-  const stamp = replica.fsm.stateIndex + INDEX_MARGIN + randomInt(INDEX_MARGIN / 2);
+  const stamp = restoreStamp(replica.fsm.stateIndex, randomInt);
   resultOf(await replica.write({ kind: "restore-stage", id, stamp }, options));
+  await confirmStamp(context, stamp, { id, parts: 0 });
   const result = resultOf(await replica.write({ kind: "restore-finish", id, count: 0 }, options));
   if (result.kind === "restore-refused")
     throw new ApiError("conflict", "A restore has just begun. Nothing was changed");

@@ -2,11 +2,11 @@ import { randomInt } from "node:crypto";
 import { pause, type Clock } from "../../base/index.ts";
 import {
   commandSince,
-  INDEX_MARGIN,
   LAST_RESTORE,
   parentClusterRow,
   RESTORE_CLAIMS_MAX,
   RESTORE_MACHINES_MAX,
+  restoreStamp,
   type BackupRows,
   type RestoreCommand,
   type RestoreResult,
@@ -15,13 +15,11 @@ import {
 import { reserveBytesOf, type Replica, type WriteOutcome } from "../../replica/index.ts";
 import { ApiError } from "../errors.ts";
 import { BackupDamaged, type BackupHeader } from "./backup-format.ts";
+import { ASK_AGAIN_MS, confirmStamp, PATIENCE_MS } from "./confirm-stamp.ts";
 import { readBackup } from "./read-backup.ts";
 
-/** A new leader is there long before this, if there is a quorum. */
-const PATIENCE_MS = 60_000;
 /** Until the first part is written, nothing is lost by giving up. */
 const PATIENCE_AT_FIRST_MS = 5000;
-const ASK_AGAIN_MS = 100;
 /** Other writes are rejected meanwhile. */
 const MEMORY_PATIENCE_MS = 10_000;
 const NO_ROOM =
@@ -68,14 +66,13 @@ export class RestoreByRows {
   async run(body: AsyncIterable<Uint8Array>, rows: BackupRows): Promise<RestoreResult> {
     const id = this.#id;
     let header: BackupHeader | undefined;
+    let stamp = 0;
     let stagedAt = 0;
     for await (const part of readBackup(body)) {
       if (part.kind === "header") {
         ({ header } = part);
-        // Random, so that two clusters which are made from one backup do not give one index to different writes.
-        const lift = INDEX_MARGIN + randomInt(INDEX_MARGIN / 2);
         const { replica, indexMin = 0 } = this.#context;
-        const stamp = Math.max(replica.fsm.stateIndex, header.stateIndex, indexMin) + lift;
+        stamp = restoreStamp(Math.max(replica.fsm.stateIndex, header.stateIndex, indexMin), randomInt);
         const isVersioned = replica.clusterVersion() >= commandSince("restore-stage-versioned");
         const kind = isVersioned ? "restore-stage-versioned" : "restore-stage";
         await this.#write({ kind, id, stamp }, () => this.#progress() === 0);
@@ -94,7 +91,9 @@ export class RestoreByRows {
         if (!isSameCluster) await this.#add([{ kind: "restore-rows", ...parentClusterRow(header.clusterId) }]);
         // After a disk was rolled back, the cluster does not know all holders and machines of its own backup.
         const isOwn = isSameCluster && header.isForked !== true && index < stagedAt;
-        return this.#write(await this.#prepareEnd(rows, isOwn), () => this.#isRestored());
+        const end = await this.#prepareEnd(rows, isOwn);
+        await confirmStamp(this.#context, stamp, { id, parts: this.#count });
+        return this.#write(end, () => this.#isRestored());
       }
     }
     throw new BackupDamaged("it is cut short");

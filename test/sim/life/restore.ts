@@ -1,7 +1,8 @@
 import {
   BackupRows,
-  INDEX_MARGIN,
+  isStampOvertaken,
   readState,
+  restoreStamp,
   encodeCommand,
   type Command,
   type KonsulFsm,
@@ -26,7 +27,9 @@ export function restoreBackup(world: World, afterMs: number): Fate {
     if (leader?.fsm === undefined) return "no target";
     const id = world.mint();
     world.backups.set(id, rows);
-    send(leader, restoreCommands(batches, { id, stamp: leader.fsm.stateIndex + INDEX_MARGIN }));
+    // Without the random part, two restores from one state get the same stamp, which is the worst case.
+    const stamp = restoreStamp(leader.fsm.stateIndex, () => 0);
+    send(leader, stamp, restoreCommands(batches, { id, stamp }));
     return "executed";
   });
 }
@@ -50,11 +53,12 @@ export function restoreCommands(
 }
 
 /** One command after the other. After a failure the staged rows stay behind. */
-function send(leader: Process, [command, ...rest]: readonly Command[]): void {
+function send(leader: Process, stamp: number, [command, ...rest]: readonly Command[]): void {
   if (command === undefined) return;
+  if (command.kind === "restore-finish" && isStampOvertaken(stamp, leader.fsm?.stateIndex ?? Infinity)) return;
   leader.enter(() => {
     leader.node?.propose(encodeCommand(command), leader.host.clock.now() + REQUEST_MS_MAX, ({ kind }) => {
-      if (kind === "applied") send(leader, rest);
+      if (kind === "applied") send(leader, stamp, rest);
     });
   });
 }

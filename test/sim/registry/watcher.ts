@@ -15,13 +15,15 @@ export class Watcher extends Tenant {
       const index = fsm.appliedIndex + (isAhead ? random.between(1, 4) : 0);
       const isPrefix = random.chance(0.5);
       // During an install the index is 0. The read waits for its end, and earlier changes do not count.
-      const isRestoring = process.isInstalling;
+      const { isInstalling, installCount } = process;
       // A restarted node asks for a read point first. Changes that it applies meanwhile wake no watcher.
       const isCatchingUp = !replica.hasCaughtUp();
       // A node that still lags when the time is over asks for a read point, too.
       const isOverAt = this.now + WAIT_MS;
       const scope = isPrefix ? { prefix: utf8("sim/") } : { key: this.#key };
       const failure = await replica.prepareRead({ isConsistent: false, blocking: { scope, index, waitMs: WAIT_MS } });
+      // An install during the wait wakes the watcher, which may then wait for a read point.
+      const isRestoring = isInstalling || process.installCount !== installCount;
       if (failure !== undefined || index === 0 || isRestoring || isCatchingUp || process.isPaused) return;
       const changedAt = process.changedAt(this.#key, index);
       // With an index that is ahead of this node, the read asks for a read point first, too.
