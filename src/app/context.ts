@@ -180,8 +180,8 @@ export interface ServerContext extends Context {
     readonly view: () => AutopilotView;
     readonly settings: () => AutopilotSettings;
   };
-  /** Whether this server has joined without data, and still waits for its vote. Missing: it started with data. */
-  readonly awaitsFirstVote?: (() => boolean) | undefined;
+  /** Whether this server has not been ready since its start, and waits for its vote. */
+  readonly awaitsFirstVote: () => boolean;
   readonly size: Pick<SizeKeeper, "expectedVoters" | "reduce" | "acceptance">;
   /** Missing: it is turned off. */
   readonly history?: History;

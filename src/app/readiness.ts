@@ -16,7 +16,7 @@ export function diskFault({ replica, stalls, fullDisks }: DiskFacts): string | u
 export function notReady(context: ServingFacts & Pick<ServerContext, "awaitsFirstVote">): string | undefined {
   const reason = notServing(context);
   if (reason !== undefined) return reason;
-  return context.awaitsFirstVote?.() === true ? "this server has just joined, and is not a voter yet" : undefined;
+  return context.awaitsFirstVote() ? "this server is not a voter yet" : undefined;
 }
 
 /** Why this node should not get requests; undefined: it can serve them. */

@@ -68,7 +68,8 @@ function changeFor(members: ReadonlyMap<MemberKey, Member>, member: Member): Mem
 function explainInUse(answer: Extract<JoinResponse, { kind: "refused" }>, old: Member, member: Member): JoinResponse {
   if (answer.code !== "in-use") return answer;
   const what = old.id === member.id ? `the id ${old.id}` : `the address ${old.address}`;
-  const reason = `${what} is in use by a live node, ${old.id}${nameSuffix([old], old.id)} at ${old.address}: give this node another one, or stop that node first`;
+  const ifMoved = old.id === member.id ? "" : ". If that node has moved, remove the dead member whose address it has";
+  const reason = `${what} is in use by a live node, ${old.id}${nameSuffix([old], old.id)} at ${old.address}: give this node another one${ifMoved}`;
   return { ...answer, reason };
 }
 

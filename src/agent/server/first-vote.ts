@@ -17,22 +17,22 @@ export interface FirstVote {
 }
 
 /**
- * Makes a server that joins without data wait for its vote until it has been ready once. A marker file carries the
- * wait over a restart. Call this before the node starts, while its log is still empty.
+ * Makes a server wait for its vote until it has been ready once since its start: it may be new, or have been demoted
+ * while it was stopped. A marker file carries a new server's wait over a restart. Call this before the node starts,
+ * while its log is still as it was stored.
  */
 export function awaitFirstVote(
   { config, clock, logger, isDev }: Pick<StartOptions, "config" | "clock" | "logger" | "isDev">,
   node: Pick<RaftNode, "status">,
   context: () => ServerContext,
-): FirstVote | undefined {
+): FirstVote {
   const path = isDev ? undefined : join(config.dataDir, "new-server");
-  const isMarked = path !== undefined && pathExists(path);
-  if (node.status().core.lastIndex > 0 && !isMarked) return undefined;
-
+  const { core, self } = node.status();
+  const isNew = core.lastIndex === 0 || (path !== undefined && pathExists(path));
   const warn = (reason: string): void => logger.warn("Cannot record whether this server has been ready", { reason });
-  const marker = new MirroredFile(path, { warn, isDurable: true });
+  const marker = new MirroredFile(isNew ? path : undefined, { warn, isDurable: true });
   marker.set(MARKER_TEXT);
-  const wait = new VoteWait();
+  const wait = new VoteWait(isNew || core.membership.voters.includes(self));
   let hasBeenReady = false;
   const isAwaited = (): boolean => {
     if (hasBeenReady) return false;
@@ -48,15 +48,18 @@ export function awaitFirstVote(
   return { isAwaited, stop, settle: async () => marker.settle() };
 }
 
-function voteFacts({ replica, clock, autopilot }: ServerContext): VoteFacts {
+function voteFacts({ replica, clock, autopilot, size }: ServerContext): VoteFacts {
   const { core, self } = replica.status();
   const { voters, outgoing, members } = core.committedMembership;
+  // The old voters of a joint membership still decide the quorum.
+  const lasting = outgoing.length === 0 ? voters : voters.filter((key) => outgoing.includes(key));
   return {
     now: clock.now(),
     term: core.term,
     hasCaughtUp: replica.hasCaughtUp(),
-    votes: voters.includes(self) && outgoing.length === 0,
+    votes: lasting.includes(self) && core.membership.voters.includes(self),
     isReadReplica: members.get(self)?.nonVoter === true,
+    isVoterMissing: lasting.length < size.expectedVoters(),
     stabilizationMs: autopilot.settings().stabilizationMs,
   };
 }

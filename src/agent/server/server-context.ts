@@ -44,8 +44,7 @@ export interface Monitors {
   readonly machines: ClientAgents;
   readonly links: ServerLinks;
   readonly datacenters: RunningDatacenters;
-  /** The wait for the first vote, if this server has joined without data and has never been ready. */
-  readonly firstVote: FirstVote | undefined;
+  readonly firstVote: FirstVote;
 }
 
 /** The parts that survive a reload of the configuration. */
@@ -84,7 +83,7 @@ export function lastingParts(
   };
   return {
     machines: machines.keeper,
-    awaitsFirstVote: firstVote?.isAwaited,
+    awaitsFirstVote: firstVote.isAwaited,
     security: serverSecurity(parts, machines),
     pagingSnapshots: new PagingSnapshots(clock),
     confirmErasure: confirmErasures(replica, peers),

@@ -128,7 +128,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
       await Promise.all([backup?.stop(deadline), directory.storeShown()]);
       await new Promise<void>((resolve) => node.stop(deadline, resolve));
       const settled = [directory.returns, ...directory.records].map(async (file) => file.settle());
-      await Promise.all([history?.close(deadline), audit?.close(), firstVote?.settle(), ...settled]);
+      await Promise.all([history?.close(deadline), audit?.close(), firstVote.settle(), ...settled]);
       await parts.tracing?.stop(TRACING_STOP_MS);
     },
     onHalt: halt.listen,
@@ -155,7 +155,7 @@ function startMonitors(
   stops.push(datacenters.stop);
   stops.push(...startBackgroundTasks(parts, clocks));
   const firstVote = awaitFirstVote(options, node, context);
-  stops.push(firstVote?.stop);
+  stops.push(firstVote.stop);
   return { clocks, stalls, problems, machines, links, datacenters, firstVote };
 }
 

@@ -8,27 +8,36 @@ export interface VoteFacts {
   readonly now: number;
   readonly term: number;
   readonly hasCaughtUp: boolean;
-  /** It is a voter of a committed membership that is not joint. */
+  /** It is a voter, and no pending change of the membership promotes or demotes it. */
   readonly votes: boolean;
   readonly isReadReplica: boolean;
+  readonly isVoterMissing: boolean;
   readonly stabilizationMs: number;
 }
 
 /**
- * Decides how long a server that has joined without data waits for its vote before it is ready. Automation stops the
- * next old server as soon as the new one is ready, and the quorum may then depend on that vote. A server that gets
- * none in twice the stabilization time is a standby.
+ * Decides how long a server that has just started waits for its vote before it is ready. Automation stops the next
+ * server as soon as this one is ready, and the quorum may then depend on that vote. A server that gets none in twice
+ * the stabilization time is a standby.
  */
 export class VoteWait {
+  #expectsVote: boolean;
   #caughtUpAt: number | undefined;
   #term: number | undefined;
   /** A new leader begins the stabilization time again. */
   #termSeenAt = 0;
 
+  /** `expectsVote`: the server is new, or was a voter at its stop. Any other waits only if it finds a voter missing. */
+  constructor(expectsVote: boolean) {
+    this.#expectsVote = expectsVote;
+  }
+
   /** Call this often, as the times count from the first call that sees a change. */
-  isOver({ now, term, hasCaughtUp, votes, isReadReplica, stabilizationMs }: VoteFacts): boolean {
+  isOver({ now, term, hasCaughtUp, votes, isReadReplica, isVoterMissing, stabilizationMs }: VoteFacts): boolean {
     if (votes || isReadReplica) return true;
     if (!hasCaughtUp) return false;
+    this.#expectsVote ||= isVoterMissing;
+    if (!this.#expectsVote) return true;
     this.#caughtUpAt ??= now;
     if (term !== this.#term) this.#termSeenAt = now;
     this.#term = term;

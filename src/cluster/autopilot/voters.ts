@@ -13,7 +13,7 @@ export function planVoters(input: PlanInput): Plan {
   const { servers, settings, isYoung, isForming, votersExpected } = input;
   const neededMs = isYoung || isForming ? 0 : settings.stabilizationMs;
   const predicates: ServerPredicates = {
-    isReady: (server) => isCandidate(server) && server.isHealthy && server.isCaughtUp && server.stableMs >= neededMs,
+    isReady: (server) => canVote(server) && server.stableMs >= neededMs,
     isFailed: ({ isVoter, isHealthy, stableMs }) =>
       isVoter && !isHealthy && stableMs >= Math.max(FAILED_MS_MIN, settings.stabilizationMs),
   };
@@ -66,7 +66,15 @@ function withoutFailed(
   const living = filledUp(others, input.servers.filter(isReady), Math.max(floor, input.votersExpected));
   // The server that was heard last is the likeliest to return.
   const kept = lost.toSorted((a, b) => a.silentMs - b.silentMs).slice(0, Math.max(0, floor - living.length));
-  return [...living, ...kept];
+  // A learner that pauses now and then never becomes stable, but it is better than a failed voter.
+  const failed = kept.filter(isFailed).toReversed();
+  const working = filledUp(living, input.servers.filter(canVote), living.length + failed.length);
+  const replaced = failed.slice(0, working.length - living.length);
+  return [...working, ...kept.filter((server) => !replaced.includes(server))];
+}
+
+function canVote(server: PlannedServer): boolean {
+  return isCandidate(server) && server.isHealthy && server.isCaughtUp;
 }
 
 function isCandidate({ isVoter, isNonVoter }: PlannedServer): boolean {

@@ -1,46 +1,12 @@
 import { expect, test } from "bun:test";
-import { seedsOf } from "../../../test/fuzz.ts";
-import { createPrng, type Prng } from "../../base/index.ts";
-import { DEFAULTS, ModelCluster, type Server } from "./testing/model-cluster.ts";
+import type { Prng } from "../../../src/base/index.ts";
+import { drawCluster, drawPauses, forEachSeed, formed, RELEASES, SEEDS_MS_MAX } from "./draw.ts";
+import { DEFAULTS, ModelCluster, type Server } from "./model-cluster.ts";
 
-/** Clusters begin with the second. As text, the third would sort before it. */
-const RELEASES = ["0.8.0", "0.9.0", "0.10.0"];
 const [, SAME, NEWER] = RELEASES;
-const SEEDS = seedsOf(process.env["KONSUL_LONG"] === "1" ? 10_000 : 150);
-const SEEDS_MS_MAX = 3_600_000;
-
-function formed(count: number, { zones = [""], bootstrapExpect = count, ageMs = 70_000, ...settings } = {}) {
-  const cluster = new ModelCluster(count, bootstrapExpect, { hasRedundancyZones: zones.length > 1, ...settings });
-  for (let at = 0; at < count; at += 1) cluster.add(SAME, zones[at % zones.length]);
-  cluster.run(ageMs);
-  expect(cluster.founderCount).toBe(0);
-  return cluster;
-}
-
-/** Its settings may be unset, or those of a smaller cluster. */
-function drawCluster(prng: Prng) {
-  const count = prng.pick([3, 3, 3, 4, 5, 5, 6, 7]);
-  return formed(count, {
-    zones: prng.chance(0.2) ? Array.from({ length: count }, (_, at) => `z${at}`) : [""],
-    bootstrapExpect: prng.pick([0, 3, count]),
-    minQuorum: prng.pick([0, 0, 3, count]),
-    ageMs: prng.pick([5000, 70_000, 700_000]),
-  });
-}
-
-function forEachSeed(check: (prng: Prng) => void) {
-  for (const seed of SEEDS) {
-    try {
-      check(createPrng(seed));
-    } catch (cause) {
-      throw new Error(`FUZZ_SEED=${seed}: ${cause.message}`, { cause });
-    }
-  }
-}
 
 const idsOf = (servers: readonly Server[]) => servers.map(({ id }) => id);
 const stop = (server: Server) => void (server.isRunning = false);
-const restart = (server: Server) => void (server.isRunning = true);
 
 /** What automation can do: it starts and stops servers, and waits for the probe. */
 function automationOf(cluster: ModelCluster, prng: Prng) {
@@ -50,6 +16,7 @@ function automationOf(cluster: ModelCluster, prng: Prng) {
     pause();
     if (prng.chance(0.3)) cluster.electionAt = cluster.now + prng.between(0, 20_000);
     const started = old.map(({ zone }) => cluster.add(release, zone));
+    for (const server of started) if (prng.chance(0.3)) drawPauses(cluster, server, prng);
     for (const server of started) cluster.untilReady(server);
     cluster.electionAt = Infinity;
     pause();
@@ -93,7 +60,7 @@ const HABITS: Record<string, (automation: ReturnType<typeof automationOf>) => vo
   "a replaced server returns for a minute": ({ cluster, old: [server], startFor }) => {
     stop(server);
     startFor(server);
-    restart(server);
+    cluster.restart(server);
     cluster.run(60_000);
     stop(server);
   },
@@ -109,15 +76,15 @@ const HABITS: Record<string, (automation: ReturnType<typeof automationOf>) => vo
     for (const server of old) {
       stop(server);
       cluster.run(20_000);
-      restart(server);
+      cluster.restart(server);
     }
   },
 };
 
 test(
   "under the habits of automation, the quorum holds, and the cluster ends with as many voters as before",
-  () => {
-    forEachSeed((prng) => {
+  async () => {
+    await forEachSeed((prng) => {
       const cluster = drawCluster(prng);
       const count = cluster.voters.length;
       const habits = [1, 2].map(() => prng.pick(Object.keys(HABITS)));
@@ -143,8 +110,8 @@ test(
 
 test(
   "a replacement of any release restores the voters, and only an operator lowers their number",
-  () => {
-    forEachSeed((prng) => {
+  async () => {
+    await forEachSeed((prng) => {
       const cluster = drawCluster(prng);
       // It would keep dead standbys after an operator has made the cluster smaller.
       cluster.settings.minQuorum = 0;
@@ -170,8 +137,8 @@ test(
   SEEDS_MS_MAX,
 );
 
-test("a cluster forms whatever the zones and releases, and misses no voter afterwards", () => {
-  forEachSeed((prng) => {
+test("a cluster forms whatever the zones and releases, and misses no voter afterwards", async () => {
+  await forEachSeed((prng) => {
     const count = prng.between(2, 7);
     const cluster = new ModelCluster(count, count, { hasRedundancyZones: prng.chance(0.5) });
     for (let at = 1; at <= count; at += 1) {
@@ -205,7 +172,7 @@ test.each([
     cluster.run(30_000);
     expect(cluster.voters).toHaveLength(voters);
     cluster.settle();
-    away.forEach(restart);
+    for (const server of away) cluster.restart(server);
     expect([cluster.servers.length, cluster.voters.length, cluster.expected]).toEqual([members, members, count]);
   },
 );
@@ -241,6 +208,19 @@ test("a successor takes the vote of a server that has stopped a moment ago, and 
   const cluster = formed(3, { ageMs: 5000 });
   stop(cluster.voters[2]);
   cluster.untilReady(cluster.add(SAME));
+  expect(idsOf(cluster.voters)).toEqual(["s0", "s1", "s3"]);
+});
+
+test("a learner that keeps pausing takes the place of a failed voter, but gets no vote beside healthy ones", () => {
+  const cluster = formed(3);
+  const learner = cluster.add(SAME);
+  for (let from = cluster.now + 4000; from < cluster.now + 90_000; from += 6000)
+    learner.pauses.push({ from, to: from + 1500 });
+  cluster.run(30_000);
+  stop(cluster.voters[2]);
+  cluster.run(DEFAULTS.stabilizationMs);
+  expect(idsOf(cluster.voters)).toEqual(["s0", "s1", "s2"]);
+  cluster.run(3000);
   expect(idsOf(cluster.voters)).toEqual(["s0", "s1", "s3"]);
 });
 

@@ -1,7 +1,7 @@
-// Servers on a clock, without processes or Raft. They run autopilot's real plan, size and wait for the first vote.
-import { expectedVoters, presentSize, reducedSize, type ClusterSize } from "../cluster-size.ts";
-import { plan } from "../plan.ts";
-import { VoteWait } from "../vote-wait.ts";
+// Servers on a clock, without processes or Raft. They run autopilot's real plan and size, and the real readiness probe.
+import { expectedVoters, presentSize, reducedSize, type ClusterSize } from "../../../src/cluster/index.ts";
+import { plan } from "../../../src/cluster/autopilot/plan.ts";
+import { startProbe } from "./signals.ts";
 
 export const DEFAULTS = {
   cleanupDeadServers: true,
@@ -13,20 +13,25 @@ export const DEFAULTS = {
   hasRedundancyZones: false,
   hasUpgradeMigration: true,
 };
-const POLL_MS = 500;
+export const POLL_MS = 500;
 const ELECTION_MS = 2000;
 const YOUNG_MS = 60_000;
 
 export class Server {
   isVoter = false;
-  /** The result of `/health/ready`. */
+  /** Its own log lags while it is stopped or paused. */
+  isVoterByOwnLog = false;
+  /** Whether `/health/ready` has passed since its start. */
   isReady = false;
+  probe = () => false;
+  caughtUpAt: number | undefined;
+  /** The times in which its process is frozen, with its connections open. */
+  pauses: { from: number; to: number }[] = [];
   isRunning = true;
   isHealthy = false;
   heardAt = -Infinity;
   stableSince = 0;
   votingSince = 0;
-  readonly wait = new VoteWait();
 
   constructor(
     readonly id: string,
@@ -44,9 +49,9 @@ export class ModelCluster {
   waiting: readonly unknown[] = [];
   /** The time of a change of leader that no failure causes. */
   electionAt = Infinity;
+  term = 0;
   #size: ClusterSize | undefined;
   #leader: Server | undefined;
-  #term = 0;
   #ledSince = 0;
   #count = 0;
 
@@ -63,6 +68,15 @@ export class ModelCluster {
     return this.servers.filter(({ isVoter }) => isVoter);
   }
 
+  /** Undefined during an election. */
+  get leader() {
+    return this.now >= this.#ledSince ? this.#leader : undefined;
+  }
+
+  works({ isRunning, pauses }: Server) {
+    return isRunning && !pauses.some(({ from, to }) => from < this.now && this.now < to);
+  }
+
   get expected() {
     return expectedVoters(this.#presentSize(), this.bootstrapExpect);
   }
@@ -72,7 +86,13 @@ export class ModelCluster {
     const server = new Server(id, version, zone);
     server.isVoter = this.#count++ === 0;
     this.servers.push(server);
+    this.#start(server, { isEmpty: true, listsAsVoter: false });
     return server;
+  }
+
+  /** A server has started with its data, and has caught up. */
+  restart(server: Server) {
+    this.#start(server, { isEmpty: false, listsAsVoter: server.isVoterByOwnLog });
   }
 
   /** Removes a member as the admission of its wiped host does, which keeps the size. */
@@ -99,8 +119,12 @@ export class ModelCluster {
   }
 
   untilReady(server: Server) {
-    for (const deadline = this.now + 30_000 + POLL_MS; !server.isReady; this.#poll(POLL_MS))
-      if (this.now >= deadline) throw new Error(`${server.id} is not ready after 30 s`);
+    while (!server.isReady) this.#poll(POLL_MS);
+  }
+
+  #start(server: Server, log: Parameters<typeof startProbe>[2]) {
+    Object.assign(server, { isRunning: true, isReady: false, caughtUpAt: undefined });
+    server.probe = startProbe(this, server, log);
   }
 
   #poll(afterMs: number) {
@@ -109,21 +133,32 @@ export class ModelCluster {
     const living = voters.filter(({ isRunning }) => isRunning);
     if (2 * living.length <= voters.length)
       throw new Error(`no quorum: ${living.length} of ${voters.length} voters run`);
-    if (!living.includes(this.#leader) || now >= this.electionAt) {
+    const working = living.filter((server) => this.works(server));
+    if (2 * working.length <= voters.length) this.#leader = undefined;
+    else if (!working.includes(this.#leader) || now >= this.electionAt) {
       if (now >= this.electionAt) this.electionAt = Infinity;
-      this.#term += 1;
-      this.#leader = living[this.#term % living.length];
+      this.term += 1;
+      this.#leader = working[this.term % working.length];
       this.#ledSince = now + ELECTION_MS;
     }
     for (const server of this.servers) {
-      if (server.isRunning) server.heardAt = now;
+      if (this.works(server)) server.heardAt = now;
       const isHealthy = now - server.heardAt <= settings.lastContactThresholdMs;
       if (isHealthy !== server.isHealthy) server.stableSince = now;
       server.isHealthy = isHealthy;
     }
-    if (now >= this.#ledSince) this.#lead();
-    const facts = { now, term: this.#term, hasCaughtUp: true, isReadReplica: false, ...settings };
-    for (const server of this.servers) server.isReady ||= server.wait.isOver({ ...facts, votes: server.isVoter });
+    if (this.leader === undefined) return;
+    this.#lead();
+    for (const server of this.servers) if (server.heardAt === now) this.#follow(server);
+  }
+
+  #follow(server: Server) {
+    server.isVoterByOwnLog = server.isVoter;
+    if (server.isReady || this.founderCount > 0) return;
+    server.caughtUpAt ??= this.now;
+    server.isReady = server.probe();
+    if (!server.isReady && this.now >= server.caughtUpAt + 30_000)
+      throw new Error(`${server.id} is not ready 30 s after it has caught up`);
   }
 
   #lead() {

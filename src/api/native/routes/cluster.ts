@@ -120,7 +120,7 @@ export async function clusterStatus(context: ServerContext, call: Call): Promise
 }
 
 /** Only the leader reports `healthy`: another server uses its local view only if it cannot reach the leader. */
-function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
+export function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
   const status = context.replica.status();
   const { core } = status;
   const voters = core.membership.voters.length;
