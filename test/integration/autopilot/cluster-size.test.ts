@@ -16,7 +16,7 @@ function automationOf(cluster: ModelCluster, prng: Prng) {
     pause();
     if (prng.chance(0.3)) cluster.electionAt = cluster.now + prng.between(0, 20_000);
     const started = old.map(({ zone }) => cluster.add(release, zone));
-    for (const server of started) if (prng.chance(0.3)) drawPauses(cluster, server, prng);
+    for (const server of started) if (prng.chance(0.5)) drawPauses(cluster, server, prng);
     for (const server of started) cluster.untilReady(server);
     cluster.electionAt = Infinity;
     pause();

@@ -42,7 +42,7 @@ export async function forEachSeed(check: (prng: Prng) => unknown) {
 /** A host that has just booted stalls a few times, and each stall begins the stabilization time again. */
 export function drawPauses(cluster: ModelCluster, server: Server, prng: Prng) {
   let from = cluster.now;
-  for (let count = prng.between(1, 3); count > 0; count -= 1) {
+  for (let count = prng.between(2, 4); count > 0; count -= 1) {
     from += prng.between(1000, 9000);
     server.pauses.push({ from, to: from + prng.between(1200, 2000) });
   }
