@@ -39,17 +39,17 @@ async function falseSignals(cluster: ModelCluster, hasRestartedTwice: boolean): 
   const areAllUp = servers.every((one) => cluster.works(one));
   const { health, wait, canStop } = await askLeader(cluster);
   const ready = hasRestartedTwice ? "ready, after a second restart" : "ready";
-  const signals: [name: string, isGreen: boolean, isTrue: boolean][] = [
-    [ready, areAllUp && servers.every(({ isReady }) => isReady), survives(tolerated)],
-    ["cluster health", health, areAllUp && survives(1)],
-    ["cluster wait", wait(), survives(tolerated)],
-    ["cluster wait --voters", wait("voters", servers.length), survives(tolerated)],
-    ...[1, 2, 3].map((n) => ["cluster wait --failure-tolerance", wait("failure-tolerance", n), survives(n)]),
-    ...servers.map((one) => ["cluster can-stop", canStop(one), survives(working.includes(one) ? 1 : 0)]),
+  const signals: [name: string, isGreen: () => boolean, isTrue: boolean][] = [
+    [ready, () => areAllUp && servers.every(({ isReady }) => isReady), survives(tolerated)],
+    ["cluster health", () => health, areAllUp && survives(1)],
+    ["cluster wait", wait, survives(tolerated)],
+    ["cluster wait --voters", () => wait("voters", servers.length), survives(tolerated)],
+    ...[1, 2, 3].map((n) => ["cluster wait --failure-tolerance", () => wait("failure-tolerance", n), survives(n)]),
+    ...servers.map((one) => ["cluster can-stop", () => canStop(one), survives(working.includes(one) ? 1 : 0)]),
   ];
   const excused = Object.values(EXCEPTIONS).filter(({ applies }) => applies(cluster));
   return signals
-    .filter(([name, isGreen, isTrue]) => isGreen && !isTrue && !excused.some((one) => one.signals.test(name)))
+    .filter(([name, isGreen, isTrue]) => !isTrue && isGreen() && !excused.some((one) => one.signals.test(name)))
     .map(([name]) => name);
 }
 

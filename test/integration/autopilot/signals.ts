@@ -26,6 +26,8 @@ export function startProbe(cluster, server, log: { isEmpty: boolean; listsAsVote
 /** The commands, when they ask the leader. */
 export async function askLeader(cluster) {
   const context = contextOf(cluster, cluster.leader);
+  const now = context.replica.status();
+  context.replica.status = () => now;
   const status = withShortage(ownStatus(context), await voterShortage(context, {}));
   return {
     health: passesHealthCheck(status),
