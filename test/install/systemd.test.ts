@@ -1,10 +1,12 @@
-// The Debian package in a machine of its own: a container in which systemd is the first process.
+// The Debian package and the archive, each in a machine of its own: a container in which systemd is the first process.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { appendFileSync, chmodSync } from "node:fs";
 import { join } from "node:path";
 import { versionOf } from "../../scripts/executable.ts";
-import { packDebian } from "../../scripts/packages.ts";
+import { packArchive, packDebian } from "../../scripts/packages.ts";
 import { cleanUp, KONSUL, temporaryFolder } from "../e2e/agent-process.ts";
 import { importBaseImage, engineStarted, startDockerEngine, DOCKER_NEEDS } from "../e2e/compose/docker-engine.ts";
+import { testedBlock } from "../e2e/runbooks/pages.ts";
 import { requires, unmet } from "../requires.ts";
 import { until } from "../until.ts";
 
@@ -38,16 +40,39 @@ async function passes(name, check) {
   });
 }
 
+let built;
 let debianPackage;
 
 /** Starts a machine that has the package's file. */
-async function boot(name, network) {
-  const own = [`--name=${name}`, `--hostname=${name}`, ...network];
+async function boot(name, flags) {
+  const own = [`--name=${name}`, `--hostname=${name}`, ...flags];
   await engine.run(["docker", "run", "--detach", ...own, ...MACHINE, IMAGE, "sh", "-c", BOOT]);
   await engine.run(["docker", "cp", debianPackage, `${name}:/opt/konsul.deb`]);
+  await untilBooted(name);
+}
+
+async function reboot(name) {
+  await on(name, "systemd-run --on-active=1 --timer-property=AccuracySec=1ms systemctl poweroff");
+  await engine.run(["docker", "wait", name]);
+  await engine.run(["docker", "start", name]);
+  await untilBooted(name);
+}
+
+async function untilBooted(name) {
   await until(`systemd has started on ${name}`, async () => on(name, "systemctl is-system-running || true"), {
     is: (said) => ["running", "degraded"].includes(said),
   });
+}
+
+async function installArchive(name, archive) {
+  await engine.run(["docker", "cp", archive, `${name}:/opt/konsul.tar.gz`]);
+  await on(name, `cd /opt; tar -xzf konsul.tar.gz; cd konsul-*/\n${testedBlock("production.md", "archive")}`);
+  expect(await on(name, "konsul health --ready > /dev/null; systemctl is-enabled konsul")).toBe("enabled");
+}
+
+/** What push.sh does on a host. */
+async function push(name, file, action) {
+  await on(name, `install -o konsul -m 600 /root/prod/${file} /etc/konsul/konsul.yaml; systemctl ${action} konsul`);
 }
 
 afterAll(async () => engine?.stop());
@@ -57,7 +82,7 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     await importBaseImage(engine, IMAGE, ["systemd-sysv", "adduser", "curl", "procps", "dbus"]);
     const debian = ARCHITECTURES[process.arch];
     const [folder, version] = [temporaryFolder(), versionOf(ROOT)];
-    const built = { root: ROOT, folder, executable: KONSUL, version, name: "", os: "linux", cpu: "", debian };
+    built = { root: ROOT, folder, executable: KONSUL, version, name: "linux", os: "linux", cpu: "", debian };
     debianPackage = join(folder, packDebian(built));
     await boot("machine", ["--network=none"]);
   }, 1_200_000);
@@ -70,6 +95,7 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     const checks = "KONSUL_CHECKS_SCRIPTS=true\\nKONSUL_CHECKS_ALLOW=127.0.0.0/8\\n";
     await inside(`install -d /etc/konsul; printf '${checks}' > /etc/konsul/environment`);
     await install();
+    await inside("test ! -e /mnt/backup");
     await inside("konsul health --ready; konsul kv put first key; systemctl reload konsul; systemctl restart konsul");
     expect(await inside("konsul kv get first")).toBe("key");
     expect(await state("show --property=NRestarts,ActiveState")).toBe("NRestarts=0\nActiveState=active");
@@ -109,9 +135,11 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     await inside("sed -i /PORT/d /etc/konsul/environment; systemctl restart konsul");
   });
 
-  test("an upgrade restarts the agent, and leaves one alone that its owner has stopped or disabled", async () => {
+  test("an upgrade restarts the agent, and leaves alone what its owner has changed, stopped or disabled", async () => {
     const pid = await state("show --property=MainPID");
+    await inside("chown konsul /etc/konsul/services; chmod 700 /etc/konsul/services");
     await install();
+    expect(await inside("stat -c '%U %a' /etc/konsul/services")).toBe("konsul 700");
     expect(await state("show --property=MainPID")).not.toBe(pid);
     await inside("systemctl stop konsul");
     await install();
@@ -180,12 +208,7 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
       expect(await state("show --property=NRestarts,ActiveState", `role-${name}`)).toBe(
         "NRestarts=0\nActiveState=active",
       );
-    await inside("systemd-run --on-active=1 --timer-property=AccuracySec=1ms systemctl poweroff");
-    await engine.run(["docker", "wait", "machine"]);
-    await engine.run(["docker", "start", "machine"]);
-    await until("systemd has started", async () =>
-      ["running", "degraded"].includes(await state("is-system-running", "")),
-    );
+    await reboot("machine");
     await inside("systemctl stop konsul");
     await inside("systemctl start role-server");
     const log = await inside("journalctl --unit='role-*' --unit=dbus --lines=60");
@@ -193,36 +216,84 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     await inside("systemctl stop role-server; rm -r /etc/systemd/system/role-*");
   });
 
-  test("the files of konsul init make a cluster, with the unit as it is", async () => {
+  describe("the guide, with the archive on the servers and the package on the application hosts", () => {
     const [serverCount, clientCount] = unmet("--long").length === 0 ? [3, 2] : [1, 1];
     const names = Array.from({ length: serverCount + clientCount }, (_, at) => `host-${at}`);
-    const addresses = names.map((_, at) => `10.252.0.${10 + at}`);
-    const out = join(temporaryFolder(), "prod");
-    await engine.run([KONSUL, "init", `--servers=${addresses.slice(0, serverCount).join()}`, `--out=${out}`]);
-    await engine.run(["docker", "network", "create", "--subnet=10.252.0.0/24", "cluster"]);
-    await using _ = {
-      [Symbol.asyncDispose]: async () => {
-        await engine.run(["docker", "rm", "--force", ...names]);
-        await engine.run(["docker", "network", "rm", "cluster"]);
-      },
-    };
-    for (const [at, name] of names.entries()) {
-      await boot(name, ["--network=cluster", `--ip=${addresses[at]}`]);
-      await engine.run(["docker", "cp", out, `${name}:/root/prod`]);
-      const file = `/root/prod/${at < serverCount ? "server" : "client"}.yaml`;
-      await on(name, `dpkg --install /opt/konsul.deb; install -o konsul -m 600 ${file} /etc/konsul/konsul.yaml`);
-      await on(name, "systemctl restart --no-block konsul");
-    }
-    const admin = async (script) => on(names.at(-1), `. /root/prod/admin.env; ${script}`);
-    await admin(`konsul cluster wait --voters ${serverCount} --machines ${clientCount} --timeout 120s`);
-    await admin("konsul kv put a b --http-addr http://127.0.0.1:8888 --timeout 60s");
-    expect(await admin("konsul kv get a --consistent --timeout 60s")).toBe("b");
-    expect(JSON.parse(await admin("konsul cluster status --json || true")).security).toEqual([]);
-    for (const name of names)
-      await until(`the unit is active on ${name}`, async () => on(name, "systemctl show -P ActiveState konsul"), {
-        equals: "active",
-      });
-    expect(await on(names.at(-1), "cat /var/lib/konsul/audit.log")).toContain('"keys":["a"]');
+    const servers = names.slice(0, serverCount);
+    const client = names.at(-1);
+    const admin = async (script, name = servers[0]) => on(name, `cd /root; . prod/admin.env; ${script}`);
+
+    beforeAll(async () => {
+      const addresses = names.map((_, at) => `10.252.0.${10 + at}`);
+      const [out, store] = [join(temporaryFolder(), "prod"), temporaryFolder()];
+      chmodSync(store, 0o755);
+      await engine.run([KONSUL, "init", `--servers=${addresses.slice(0, serverCount).join()}`, `--out=${out}`]);
+      appendFileSync(join(out, "client.yaml"), "machine: { services: [/etc/konsul/services] }\n");
+      await engine.run(["docker", "network", "create", "--subnet=10.252.0.0/24", "cluster"]);
+      const archive = join(built.folder, packArchive(built));
+      for (const [at, name] of names.entries()) {
+        const isServer = at < serverCount;
+        const mounts = [`--volume=${out}:/root/prod`, ...(isServer ? [`--volume=${store}:/mnt/backup`] : [])];
+        await boot(name, ["--network=cluster", `--ip=${addresses[at]}`, ...mounts]);
+        if (isServer) await installArchive(name, archive);
+        else await on(name, "dpkg --install /opt/konsul.deb");
+        await push(name, isServer ? "server.yaml" : "client.yaml", "restart --no-block");
+      }
+      await admin(`konsul cluster wait --voters ${serverCount} --machines ${clientCount} --timeout 120s`);
+    }, 600_000);
+    afterAll(async () => {
+      await engine.run(["docker", "rm", "--force", ...names]);
+      await engine.run(["docker", "network", "rm", "cluster"]);
+    });
+
+    test("the files of konsul init make a cluster, with the unit as it is", async () => {
+      await admin("konsul kv put a b --http-addr http://127.0.0.1:8888 --timeout 60s", client);
+      expect(await admin("konsul kv get a --consistent --timeout 60s", client)).toBe("b");
+      expect(JSON.parse(await admin("konsul cluster status --json || true", client)).security).toEqual([]);
+      for (const name of names)
+        await until(`the unit is active on ${name}`, async () => on(name, "systemctl show -P ActiveState konsul"), {
+          equals: "active",
+        });
+      expect(await on(client, "cat /var/lib/konsul/audit.log")).toContain('"keys":["a"]');
+    });
+
+    test("both installations have the directory for services, and the agent reads it", async () => {
+      for (const name of names) await on(name, "runuser -u konsul ls /etc/konsul/services");
+      const service = '{ name: declared, port: 80, token: "$KONSUL_TOKEN" }';
+      await admin(`cat > /etc/konsul/services/declared.yaml << END\n${service}\nEND`, client);
+      await admin("konsul cluster wait --service declared --timeout 120s");
+    });
+
+    test("the backup to a directory needs no change of the unit, whose root stays read-only", async () => {
+      // The containers have no SSH. The first server is the admin host, and the test restarts each server.
+      const [before, after] = testedBlock("first-month.md", "backup").split(/^sh roll\.sh .*$/m);
+      await admin(`ssh() { sh -c "$2"; }\n${before}`);
+      for (const name of servers) await push(name, "server.yaml", "restart");
+      await admin(after);
+      const mounts = "cat /proc/$(systemctl show -P MainPID konsul)/mounts";
+      expect(await on(servers[0], mounts)).toMatch(/^\S+ \/ \S+ ro,/m);
+    });
+
+    test("an application starts with its cached keys after a reboot without servers", async () => {
+      await admin(
+        `konsul acl policy set shop --rule kv:prefix:shop/:read,list
+        konsul kv put shop/default/db/host localhost; konsul kv put shop/prod/db/host db-1.internal
+        mkdir /etc/shop /opt/shop; konsul acl token create --policy shop > /etc/shop/token
+        printf '#!/bin/sh\\necho $DB_HOST > /run/shop; exec sleep infinity\\n' > /opt/shop/server; chmod 755 /opt/shop/server
+        cat > /etc/systemd/system/shop.service << 'END'\n${testedBlock("applications.md", "shop.service")}\nEND
+        systemctl enable --now shop`,
+        client,
+      );
+      const hasItsKeys = async () =>
+        until("the application has its keys", async () => on(client, "cat /run/shop || true"), {
+          equals: "db-1.internal",
+        });
+      await hasItsKeys();
+      for (const name of servers) await engine.run(["docker", "kill", name]);
+      // A reboot empties /run.
+      await reboot(client);
+      await hasItsKeys();
+    });
   });
 
   test("a purge leaves the data alone, and nothing else", async () => {
