@@ -289,6 +289,13 @@ export const PARTS: readonly Part[] = [
     stage: "second",
   },
   {
+    name: "libraries",
+    command: [bun, "test/e2e/languages/projects.ts"],
+    levels: ["all"],
+    counts: "check",
+    stage: "second",
+  },
+  {
     name: "simulator",
     command: [...KEEP_MEMORY, bun, "test/sim/main.ts", "--ci"],
     levels: ["all"],

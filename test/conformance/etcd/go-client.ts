@@ -4,7 +4,7 @@ import { basename, join, resolve } from "node:path";
 
 const CACHE = join(import.meta.dir, "../../../.cache/go");
 /** Without debug information, which takes time to compile. */
-const FLAGS = ["-buildvcs=false", "-gcflags=all=-dwarf=false", "-ldflags=-w"];
+export const GO_FLAGS = ["-buildvcs=false", "-gcflags=all=-dwarf=false", "-ldflags=-w"];
 
 /** Builds the Go module in a directory, relative to this file, unless its sources are unchanged. It needs Go's module proxy once. */
 export async function buildGo(directory: string, program = "."): Promise<string> {
@@ -15,7 +15,7 @@ export async function buildGo(directory: string, program = "."): Promise<string>
   mkdirSync(CACHE, { recursive: true });
   // Another test file may build it at the same time.
   const own = `${executable}.${crypto.randomUUID()}`;
-  const build = Bun.spawn(["go", "build", ...FLAGS, "-o", own, program], { cwd, stderr: "pipe" });
+  const build = Bun.spawn(["go", "build", ...GO_FLAGS, "-o", own, program], { cwd, stderr: "pipe" });
   const [errors, code] = await Promise.all([build.stderr.text(), build.exited]);
   if (code !== 0) throw new Error(`Cannot build ${directory}:\n${errors}`);
   renameSync(own, executable);

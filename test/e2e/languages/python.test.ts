@@ -1,0 +1,15 @@
+import { afterAll, test } from "bun:test";
+import { requires } from "../../requires.ts";
+import { cleanUp } from "../agent-process.ts";
+import { PYTHON, requirementsOf } from "./projects.ts";
+import { runProgram } from "./scenario.ts";
+
+afterAll(cleanUp);
+
+test.if(requires(...(await requirementsOf(PYTHON))))(
+  "the Python program of the manual follows its key, registers, finds a service and elects a leader",
+  async () => {
+    await runProgram(PYTHON);
+  },
+  900_000,
+);
