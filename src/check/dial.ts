@@ -7,8 +7,8 @@ export class NotAllowed extends Error {
   override readonly name = "NotAllowed";
 }
 
-/** All addresses of a name. */
-export type Resolve = (host: string) => Promise<readonly string[]>;
+/** All addresses of a name, for a check with this timeout. */
+export type Resolve = (host: string, timeoutMs?: number) => Promise<readonly string[]>;
 
 export interface DialOptions {
   readonly resolve: Resolve;
@@ -28,7 +28,7 @@ export async function dial<T>(
   attempt: (address: string, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const endsAt = performance.now() + timeoutMs;
-  const addresses = isIP(host) === 0 ? await resolve(host) : [host];
+  const addresses = isIP(host) === 0 ? await resolve(host, timeoutMs) : [host];
   const allowed = addresses.filter((address) => networks.allows(address));
   if (allowed.length === 0) throw new NotAllowed(`${host} is ${addresses.join(", ")}: in no network of checks.allow`);
   let failure: unknown;
@@ -46,9 +46,9 @@ export async function dial<T>(
   throw failure;
 }
 
-export async function resolveForCheck(host: string): Promise<readonly string[]> {
+export async function resolveForCheck(host: string, timeoutMs?: number): Promise<readonly string[]> {
   try {
-    return await resolveName(host);
+    return await resolveName(host, timeoutMs);
   } catch (cause) {
     throw new Error("this name has no address", { cause });
   }

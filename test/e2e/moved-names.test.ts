@@ -1,0 +1,107 @@
+// Agents with their own resolver settings and hosts file, and a DNS server that gives a TTL of 600 s as Docker's does.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, describe, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
+import { until } from "../until.ts";
+import { cleanUp, startAgent, stopAtCleanUp, temporaryFolder } from "./agent-process.ts";
+import { freePorts } from "./free-ports.ts";
+
+afterEach(cleanUp);
+
+const DNS_ADDRESS = `127.53.${process.pid % 256}.${1 + ((process.pid >> 8) % 250)}`;
+const WAITS = { isReadyAwaited: true };
+
+async function serveNames(hosts = "") {
+  const dns = { names: new Map<string, string>(), isSilent: false, inside: [] };
+  const server = await Bun.udpSocket({
+    hostname: DNS_ADDRESS,
+    port: 53,
+    socket: {
+      data: (socket, query, port, from) => {
+        if (dns.isSilent) return;
+        const question = query.subarray(12, query.indexOf(0, 12) + 5);
+        const address = dns.names.get(question.toString("latin1", 1, 1 + question[0]).toLowerCase());
+        const hasRecord = address !== undefined && question.at(-3) === 1;
+        const head = [query[0], query[1], 0x81, address === undefined ? 0x83 : 0x80, 0, 1, 0, hasRecord ? 1 : 0];
+        const record = hasRecord ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 2, 0x58, 0, 4, ...address.split(".").map(Number)] : [];
+        socket.send(Buffer.from([...head, 0, 0, 0, 0, ...question, ...record]), port, from);
+      },
+    },
+  });
+  stopAtCleanUp(() => server.close());
+  const folder = temporaryFolder();
+  const files = {
+    "resolv.conf": `nameserver ${DNS_ADDRESS}\n`,
+    hosts,
+    "host.conf": "",
+    "nsswitch.conf": "hosts: files dns\n",
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const script =
+    'for file in "$0"/*; do to=/etc/${file##*/}; [ ! -e $to ] || mount --bind $file $to || exit; done; exec "$@"';
+  dns.inside = ["unshare", "--mount", "sh", "-c", script, folder];
+  return dns;
+}
+
+/** An agent that checks these names, at a port on which only 127.0.0.2 listens. */
+async function startChecks(inside, names: readonly string[]) {
+  let connections = 0;
+  const socket = { open: () => void (connections += 1), data: () => undefined };
+  const listener = Bun.listen({ hostname: "127.0.0.2", port: 0, socket });
+  stopAtCleanUp(() => listener.stop(true));
+  const { url } = await startAgent(["--dev", "--checks-allow=127.0.0.0/8"], {}, { ...WAITS, inside });
+  for (const Name of names) {
+    const body = JSON.stringify({ Name, TCP: `${Name}:${listener.port}`, Interval: "1s", Timeout: "1s" });
+    expect((await fetch(`${url}/v1/agent/check/register`, { method: "PUT", body })).status).toBe(200);
+  }
+  const states = async () => {
+    const checks = await (await fetch(`${url}/v1/agent/checks`)).json();
+    return names.map((name) => (checks[name].Output === "" ? "not run" : checks[name].Status));
+  };
+  return { states, connections: () => connections };
+}
+
+describe.if(requires("permission to mount"))("whatever the TTL", () => {
+  test("a check follows its name, passes while DNS is silent, and fails when the name is gone", async () => {
+    const dns = await serveNames();
+    dns.names.set("web", "127.0.0.3").set("db", "127.0.0.2").set("gone", "127.0.0.2").set("kept", "127.0.0.2");
+    const { states, connections } = await startChecks(dns.inside, ["web", "db", "gone", "kept"]);
+    await until("the checks have run", states, { equals: ["critical", "passing", "passing", "passing"] });
+    dns.names.set("web", "127.0.0.2").set("db", "127.0.0.3").delete("gone");
+    const moved = ["passing", "critical", "critical", "passing"];
+    await until("the checks follow", states, { equals: moved });
+    dns.isSilent = true;
+    const before = connections();
+    await until("the checks go on", async () => {
+      expect(await states()).toEqual(moved);
+      return connections() > before + 5;
+    });
+  });
+
+  test("hosts that share an alias in the hosts file keep their own addresses, and the alias has all", async () => {
+    const { inside } = await serveNames("127.0.0.3 app-1 app # not app-2\n127.0.0.2 app-2 APP # not app-1\n");
+    const { states } = await startChecks(inside, ["app-1", "app-2", "app"]);
+    await until("the checks have run", states, { is: (all) => !all.includes("not run") });
+    expect(await states()).toEqual(["critical", "passing", "passing"]);
+  });
+
+  test("a client agent finds its only server at another address", async () => {
+    const { names, inside } = await serveNames();
+    const [port] = freePorts(1);
+    const folder = temporaryFolder();
+    const startServer = async (address: string) => {
+      names.set("konsul-1", address);
+      const peer = [`--raft-bind-addr=${address}:${port}`, `--raft-advertise-addr=konsul-1:${port}`];
+      return startAgent(["--bootstrap", `--data-dir=${folder}/server`, ...peer], {}, { ...WAITS, inside });
+    };
+    const server = await startServer("127.0.0.2");
+    const flags = ["--client", "--node-name=app", `--data-dir=${folder}/client`, `--join=konsul-1:${port}`];
+    const client = await startAgent(flags, {}, { ...WAITS, inside });
+    const write = async () => (await fetch(`${client.url}/kv/a`, { method: "PUT", body: "1" })).ok;
+    await until("the client agent writes", write);
+    await server.end("SIGKILL");
+    await startServer("127.0.0.3");
+    await until("the client agent writes again", write);
+  });
+});
