@@ -5,7 +5,7 @@ import type { Config } from "../config/index.ts";
 import { Metrics, type Logger } from "../telemetry/index.ts";
 import { AutoTls, type AutoTlsOptions } from "./auto-tls.ts";
 import { TlsFiles, type TlsFilesOptions, type TlsMaterial } from "./tls-files.ts";
-import { trustEnd, VERIFY_CLIENTS } from "../transport/index.ts";
+import { trustEnds, VERIFY_CLIENTS, type TrustEnd } from "../transport/index.ts";
 
 export interface CertificateOptions {
   readonly config: Config;
@@ -96,18 +96,17 @@ export function stopCertificates({ http, peer, etcd, auto }: CertificateFiles): 
 
 export function certificateEnds({ http, peer, etcd }: CertificateFiles): ReturnType<ServerContext["certificateEnds"]> {
   return Object.entries({ http, peer, etcd }).flatMap(([use, files]) => {
-    if (files?.isAutomatic !== true) return files === undefined ? [] : { use, ...files.end };
-    // Its own certificate is renewed. An operator's CA is not.
+    if (files === undefined) return [];
     const { current } = files;
-    if (current.ca === "") return [];
-    const end = CA_ENDS.get(current) ?? trustEnd({ cert: "", ca: current.ca });
-    CA_ENDS.set(current, end);
-    return { use, ...end };
+    // An automatic certificate is renewed. An operator's CA is not.
+    const ends = ENDS.get(current) ?? trustEnds(files.isAutomatic ? { cert: "", ca: current.ca } : current);
+    ENDS.set(current, ends);
+    return { use, ends };
   });
 }
 
 /** The table of problems asks twice a second, which is too often to parse certificates. */
-const CA_ENDS = new WeakMap<TlsFiles["current"], TlsFiles["end"]>();
+const ENDS = new WeakMap<TlsMaterial, readonly TrustEnd[]>();
 
 /** The TLS options of the HTTP listener. */
 export function httpTls({ config }: CertificateOptions, files: TlsFiles | undefined): Pick<ListenOptions, "tls"> {

@@ -25,6 +25,14 @@ import type { ProblemWatch } from "./insight/problems/problem-watch.ts";
 import type { KvCounters } from "./keys/kv-counters.ts";
 import type { PagingSnapshots } from "./keys/paging-snapshots.ts";
 
+interface CertificateEnd {
+  readonly subject: string;
+  /** By the wall clock. */
+  readonly at: number;
+  /** The whole lifetime of the port's own certificate. Undefined for a CA. */
+  readonly ownLifetimeMs?: number | undefined;
+}
+
 /** Dials an address and admits the node that responds there. */
 export type Invite = (address: string, id: string | undefined) => Promise<InviteOutcome>;
 
@@ -162,8 +170,8 @@ export interface ServerContext extends Context {
   readonly clocks: Pick<ServerClocks, "isDisputed" | "deviations">;
   /** Registered checks that this server should run, but its configuration forbids. */
   readonly unrunChecks: () => { readonly count: number; readonly reason: string };
-  /** For each port with TLS: the certificate in its chain that expires first, and when (wall clock, ms). */
-  readonly certificateEnds: () => readonly { readonly use: string; readonly subject: string; readonly at: number }[];
+  /** For each port with TLS: the certificates that it relies on, in the order in which they expire. */
+  readonly certificateEnds: () => readonly { readonly use: string; readonly ends: readonly CertificateEnd[] }[];
   /** The client agents. Only the leader knows their states. */
   readonly machines: Pick<
     MachineKeeper,

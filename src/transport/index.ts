@@ -9,6 +9,12 @@ export { parseHostPort, type HostPort } from "./host-port.ts";
 export { resolveName, resolveService } from "./resolve.ts";
 export { createTcpTransport } from "./tcp-transport.ts";
 export type { AgentEvents, SelfIntroduction, TcpTransport, TcpTransportOptions } from "./transport-options.ts";
-export { certificateProblems, trustEnd, type CertificateUse, type TrustEnd } from "./certificate-chain.ts";
+export {
+  certificateProblems,
+  reachesAuthority,
+  trustEnds,
+  type CertificateUse,
+  type TrustEnd,
+} from "./certificate-chain.ts";
 export { checkTlsFiles, type OwnCertificate, type PeerTls } from "./peer-tls.ts";
 export { VERIFY_CLIENTS } from "./verify-clients.ts";

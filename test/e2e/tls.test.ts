@@ -223,9 +223,6 @@ describe("mutual TLS between peers", () => {
     const seconds = Number(/konsul_tls_certificate_expiry_seconds\{use="peer"\} ([\d.e+]+)/.exec(metrics)?.[1]);
     expect(seconds).toBeGreaterThan(6 * 86_400);
     expect(seconds).toBeLessThan(8 * 86_400);
-    const { items } = await (await fetch(`http://127.0.0.1:${one.http[0]}/cluster/attention`)).json();
-    const title = expect.stringMatching(/^The certificate .* of the peer port expires at /);
-    expect(items).toContainEqual(expect.objectContaining({ kind: "certificate_ends", level: "warning", title }));
     start(one, 1, authority.peerFlags("node-1"));
     await until("two servers vote", () => votersOf(one.http[1]), { equals: 2 });
   }, 300_000);

@@ -21,14 +21,20 @@ export async function make(
     days = 1,
     uses = [],
     keys: given,
-  }: { readonly days?: number; readonly uses?: readonly string[]; readonly keys?: CryptoKeyPair } = {},
+    beginsInDays = -1 / 1440,
+  }: {
+    readonly days?: number;
+    readonly uses?: readonly string[];
+    readonly keys?: CryptoKeyPair;
+    readonly beginsInDays?: number;
+  } = {},
 ): Promise<Made> {
   const keys = given ?? (await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]));
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: "01",
     subject: `CN=${name}`,
     issuer: issuer === undefined ? `CN=${name}` : issuer.certificate.subject,
-    notBefore: new Date(Date.now() - 60_000),
+    notBefore: new Date(Date.now() + beginsInDays * 86_400_000),
     notAfter: new Date(Date.now() + days * 86_400_000),
     signingAlgorithm: ALGORITHM,
     publicKey: keys.publicKey,

@@ -8,6 +8,7 @@ import { REJECTED_RELOAD } from "./rejected-reload.ts";
 const START_MS = 5000;
 /** As early as the alert `KonsulCertificateExpiry`. */
 const CERTIFICATE_DAYS_MIN = 14;
+const SHORT_LIFETIME_MS = 30 * DAY_MS;
 const TOKENS_NAMED_MAX = 5;
 const CLOCK = { level: "warning", command: "timedatectl", health: ["clocks", "warn"] } as const;
 const CLOCK_ADVICE = "Synchronise the clocks of all servers with a time service such as chrony.";
@@ -63,9 +64,11 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   {
     kind: "certificate_ends",
     *find({ certificateEnds, clock }, status) {
-      for (const { use, subject, at } of certificateEnds()) {
+      for (const { use, ends } of certificateEnds()) {
+        const due = ends.find((end) => end.at - clock.wall() <= noticeMs(end.ownLifetimeMs));
+        if (due === undefined) continue;
+        const { subject, at } = due;
         const leftMs = at - clock.wall();
-        if (leftMs > CERTIFICATE_DAYS_MIN * DAY_MS) continue;
         const stage = leftMs <= 0 ? "expired" : "expires";
         yield {
           level: leftMs < DAY_MS ? "critical" : "warning",
@@ -137,6 +140,11 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
     },
   },
 ];
+
+/** How long before its end a certificate is reported. A tool renews a short-lived one, and some tools do that late. */
+function noticeMs(lifetimeMs = Infinity): number {
+  return lifetimeMs < SHORT_LIFETIME_MS ? lifetimeMs / 20 : CERTIFICATE_DAYS_MIN * DAY_MS;
+}
 
 function deviationText(
   status: Status,
