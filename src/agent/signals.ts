@@ -37,8 +37,8 @@ export interface ReloadOptions {
 }
 
 /**
- * Reloads the configuration on SIGHUP. It is installed first, so that the signal cannot kill a node that waits for its
- * peers.
+ * Reloads the configuration on SIGHUP, and only logs SIGUSR1 and SIGUSR2. It is installed first, so that these signals
+ * cannot kill a node that waits for its peers.
  */
 export function reloadOnSignal({
   config,
@@ -72,6 +72,9 @@ export function reloadOnSignal({
   const reloads = new SerialTask(applySettings);
   const reload = async (): Promise<string | undefined> => around(async () => (await reloads.run()) ?? afterReload?.());
   process.on("SIGHUP", () => void reload());
+  // Consul's runbooks and logrotate send these. Child processes would inherit SIG_IGN, but not a handler.
+  for (const signal of ["SIGUSR1", "SIGUSR2"] as const)
+    process.on(signal, () => logger.info("The signal has no effect. The metrics are at /metrics", { signal }));
   return {
     reloadSettings: reload,
     isReloadRejected: () => isRejected !== undefined && (isRejected || hasRejections?.() === true),
