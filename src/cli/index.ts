@@ -27,7 +27,7 @@ export {
   UsageError,
   valueOrFail,
 } from "./errors.ts";
-export { readBytes, readText } from "./input.ts";
+export { readBytes, readText, spoolToTempFile } from "./input.ts";
 export { checkKeyArgument } from "./key-argument.ts";
 export { isNativeLine, readEntry, SEMAPHORE_FLAGS, type Entry } from "./kv/entry.ts";
 export { jsonObjects } from "./kv/json-values.ts";

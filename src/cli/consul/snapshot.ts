@@ -1,3 +1,4 @@
+import { statSync } from "node:fs";
 import { extname } from "node:path";
 import type { ArchiveSummary } from "../../api/consul/index.ts";
 import { messageOf } from "../../base/index.ts";
@@ -5,6 +6,7 @@ import {
   CommandFailed,
   isStandardOutput,
   replaceFile,
+  spoolToTempFile,
   UsageError,
   writeVerified,
   type ConsulClient,
@@ -29,14 +31,7 @@ export const SNAPSHOT_COMMANDS: readonly Command[] = [
     name: "snapshot restore",
     summary: "Restores a snapshot, replacing the whole state",
     usage: "FILE",
-    run: async (client, args) => {
-      const [file = ""] = args.positionals;
-      const body = openBlob(file);
-      await check(file);
-      const leftOut = (await client.done("snapshot", { body })).get("x-konsul-left-out");
-      out("Restored snapshot");
-      if (leftOut !== null) printError(`Left out: ${leftOut}`);
-    },
+    run: restore,
   }),
   {
     name: "snapshot inspect",
@@ -59,6 +54,27 @@ async function save(client: ConsulClient, args: Args): Promise<void> {
   await writeVerified(file, partsOf(response), { check, name: replaceFile });
   const say = isStandardOutput(file) ? printError : out;
   say(`Saved and verified snapshot to index ${response.headers.get("x-consul-index") ?? "0"}`);
+}
+
+async function restore(client: ConsulClient, args: Args): Promise<void> {
+  const [given = ""] = args.positionals;
+  openBlob(given);
+  // The snapshot is read twice, which a pipe does not allow.
+  const copy = statSync(given).isFile() ? undefined : await spoolToTempFile(given);
+  try {
+    const file = copy?.file ?? given;
+    await check(file);
+    const headers = await client.done("snapshot", { body: openBlob(file) });
+    out("Restored snapshot");
+    const leftOut = headers.get("x-konsul-left-out");
+    if (leftOut !== null) printError(`Left out: ${leftOut}`);
+    if (headers.has("x-konsul-token-revoked"))
+      printError(
+        "Your token is not in this snapshot, so the restore has revoked it: use a token from the snapshot, or run consul acl bootstrap",
+      );
+  } finally {
+    copy?.remove();
+  }
 }
 
 async function* partsOf({ body }: Response): AsyncGenerator<Uint8Array> {

@@ -57,8 +57,13 @@ async function restoreArchive(call: Call): Promise<Reply> {
   });
   try {
     const counts = leftOutCounts((await operatorAction(restore(call.context, call, backup))).leftOut);
+    const isRevoked = !call.caller.isOff && call.caller.identity === undefined;
     // Consul's response has no body.
-    return counts === "" ? EMPTY : { ...EMPTY, headers: { "X-Konsul-Left-Out": counts } };
+    const headers = {
+      ...(counts === "" ? {} : { "X-Konsul-Left-Out": counts }),
+      ...(isRevoked ? { "X-Konsul-Token-Revoked": "true" } : {}),
+    };
+    return { ...EMPTY, headers };
   } catch (cause) {
     throw damage === "" ? cause : serverError(`failed to read snapshot file: ${damage}`);
   }

@@ -38,6 +38,7 @@ const OF_RESPONSE = [
   "x-konsul-last-old-event",
   "x-konsul-left-out",
   "x-konsul-modify-index",
+  "x-konsul-token-revoked",
 ];
 
 /** The types that a browser does not run. */
