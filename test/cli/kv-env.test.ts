@@ -251,3 +251,17 @@ test("at a follower and a client agent, a team gets its keys or a denial, and li
     expect(await as(useless, "service list")).toMatchObject({ code: 1, out: "" });
   }
 });
+
+test("a held key is skipped only if its name gives no variable", async () => {
+  const session = (await agent.call("PUT /v1/session/create", "{}")).body.ID;
+  for (const key of ["locks/order:42", "leader"]) await agent.call(`PUT /v1/kv/held/${key}?acquire=${session}`, "me");
+  expect(await env(["held/"])).toMatchObject({ code: 0, out: "export LEADER='me'\n" });
+  // Several prefixes are read at an earlier index if the cluster changes meanwhile.
+  const { at } = (await agent.call("GET /kv/?prefix=held/&at=0")).body;
+  await agent.call(`PUT /v1/kv/held/locks/order:42?release=${session}`, "me");
+  expect((await agent.call(`GET /kv/?prefix=held/locks/&at=${at}`)).body.entries).toMatchObject([{ session }]);
+  expect(await env(["held/"])).toMatchObject({ code: 1, problems: expect.stringContaining("gives no variable name") });
+  await agent.call(`PUT /v1/kv/reserved/path?acquire=${session}`, "me");
+  await agent.call(`PUT /v1/kv/reserved/ld_preload?acquire=${session}`, "me");
+  expect((await env(["reserved/"])).problems).toContain("would set LD_PRELOAD");
+});

@@ -37,9 +37,14 @@ const RESERVED: readonly (readonly [actor: string, names: string])[] = [
 
 const PATTERNS = RESERVED.map(([actor, names]) => [actor, new RegExp(`^(${names.replaceAll(/\s+/g, "|")})$`)] as const);
 
+/** Whether a key's name below its prefix has the form of a variable, even of a reserved one. */
+export function givesVariable(path: string): boolean {
+  return /^[a-z_/.-][\w/.-]*$/i.test(path) && !path.endsWith("/");
+}
+
 /** The variable for a key's name below its prefix: `db/host` is `DB_HOST`. The error completes a sentence about the key. */
 export function variableName(path: string, isAllowed: (name: string) => boolean = () => false): Result<string, string> {
-  if (!/^[a-z_/.-][\w/.-]*$/i.test(path) || path.endsWith("/"))
+  if (!givesVariable(path))
     return err("gives no variable name: use ASCII letters, digits and _ - . /, with no digit first and no / last");
   const name = path.toUpperCase().replaceAll(/[/.-]/g, "_");
   const actor = PATTERNS.find(([, pattern]) => pattern.test(name))?.[0];
