@@ -32,7 +32,10 @@ export function validateTarget(networks: AllowedNetworks, kind: "http" | "tcp", 
     return "needs an allowed network, but checks.allow is empty. Add the target's network to checks.allow (--checks-allow) on every node, and send SIGHUP or restart";
   const target = parseTarget(kind, text);
   if (target === undefined) {
-    const form = kind === "http" ? "http://HOST:PORT/PATH or https://…, without a user" : "HOST:PORT";
+    const form =
+      kind === "http"
+        ? "http://HOST:PORT/PATH or https://…, without a user: send credentials in the Authorization header"
+        : "HOST:PORT";
     return `must be ${form}`;
   }
   const isRefused = isIP(target.host) !== 0 && !networks.allows(target.host);

@@ -15,6 +15,13 @@ import { quoted } from "./refusals.ts";
 
 type Stored = Readonly<Record<string, unknown>>;
 
+/** Consul's Go client always sends these, empty unless they are set. */
+const UNSUPPORTED = new Set(
+  ["OIDCClientAssertion", "OIDCClientUsePKCE", "OIDCPostLogoutRedirectURIs", "OIDCLogoutURL"].map((name) =>
+    foldName(name),
+  ),
+);
+
 interface Reading {
   readonly type: AuthMethodType;
   readonly casing: Casing;
@@ -37,7 +44,7 @@ export function readConfig(given: unknown, reading: Reading): string {
     if (field?.types.includes(type) !== true) {
       written[key] = value;
       // Clients that share one structure between the types send the others' fields empty.
-      if (field !== undefined && isEmpty(value)) continue;
+      if ((field !== undefined || UNSUPPORTED.has(foldName(key))) && isEmpty(value)) continue;
       const names = CONFIG_FIELDS.filter(({ types }) => types.includes(type)).map((one) => nameOf(one, casing));
       throw badRequest(key.slice(0, 64), `is no configuration field of type ${type}; it takes ${names.join(", ")}`);
     }

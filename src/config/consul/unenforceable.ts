@@ -18,6 +18,10 @@ const fromSeconds =
   (least: number) =>
   (value: Plain): boolean =>
     (parseDuration(typeof value === "string" ? value : "") ?? 0) >= least * 1000;
+const offOrFromSeconds =
+  (least: number) =>
+  (value: Plain): boolean =>
+    isOff(value) || fromSeconds(least)(value);
 
 const REMOVE = "remove it";
 const PROXY = "enforce it in a proxy in front of the API, and remove it here";
@@ -39,11 +43,11 @@ export const UNENFORCEABLE: Readonly<Record<string, Restriction>> = {
     isMet: isEmpty,
     instead: "enable ACLs (acl.enabled) or block the paths in a proxy, and remove it",
   },
-  "http_config.idle_timeout": { isMet: isOff, instead: PROXY },
+  "http_config.idle_timeout": { isMet: offOrFromSeconds(120), instead: PROXY },
   "http_config.max_header_bytes": { isMet: from(16_384), instead: PROXY },
-  "http_config.read_header_timeout": { isMet: isOff, instead: PROXY },
-  "http_config.read_timeout": { isMet: isOff, instead: PROXY },
-  "http_config.write_timeout": { isMet: isOff, instead: PROXY },
+  "http_config.read_header_timeout": { isMet: offOrFromSeconds(10), instead: PROXY },
+  "http_config.read_timeout": { isMet: offOrFromSeconds(900), instead: PROXY },
+  "http_config.write_timeout": { isMet: offOrFromSeconds(900), instead: PROXY },
   "limits.http_max_conns_per_client": { isMet: from(200), instead: "limit the connections in a firewall" },
   "limits.https_handshake_timeout": { isMet: fromSeconds(5), instead: PROXY },
   "limits.request_limits.mode": {

@@ -27,6 +27,8 @@ test("an invalid method is rejected with the name of the field", async () => {
     [{}, {}, "JWKSURL or OIDCDiscoveryURL or JWTValidationPubKeys must be set"],
     [{ ...STATIC, jwks_url: "http://127.0.0.1:1" }, { casing: "native" }, "jwks_url or oidc_discovery_url or"],
     [{ ...STATIC, BoundAudience: "x" }, {}, "BoundAudience is no configuration field of type jwt"],
+    [{ ...STATIC, BoundAudience: "" }, {}, "BoundAudience is no configuration field of type jwt"],
+    [{ ...STATIC, OIDCClientUsePKCE: true }, {}, "OIDCClientUsePKCE is no configuration field of type jwt"],
     [{ ...STATIC, Host: "x" }, {}, "Host is no configuration field of type jwt"],
     [{ ...STATIC, BoundIssuer: "a", bound_issuer: "b" }, {}, "BoundIssuer is given twice"],
     [{ ...STATIC, BoundIssuer: 1 }, {}, "BoundIssuer must be a string"],
@@ -77,6 +79,17 @@ test("an invalid method is rejected with the name of the field", async () => {
   for (const [config, more, wanted] of cases)
     expect(await outcomeOf(server.putMethod(config, more))).toStartWith(`bad_request: ${wanted}`);
   expect(server.acl.authMethods()).toEqual([]);
+});
+
+test("the empty fields that Consul's Go client always sends are accepted", async () => {
+  const empty = {
+    OIDCClientAssertion: null,
+    OIDCClientUsePKCE: null,
+    OIDCPostLogoutRedirectURIs: null,
+    OIDCLogoutURL: "",
+  };
+  const row = await createServer().putMethod({ ...STATIC, ...empty }, {});
+  expect(visibleConfig(row, { mayWrite: true, casing: "consul" })).toMatchObject(STATIC);
 });
 
 test("a configuration that is read in either casing and sent back stays the same, secrets too", async () => {

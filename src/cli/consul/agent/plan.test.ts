@@ -165,6 +165,15 @@ describe("roles and defaults of Consul", () => {
     expect(() => limits(2 ** 20, 2 ** 22)).toThrow(/limits\.txn_max_req_len .*(2097152|2 ?MiB)/);
   });
 
+  test("Consul's default HTTP timeouts restrict nothing, and shorter ones are rejected", () => {
+    const defaults = { read_timeout: 900, write_timeout: 900, read_header_timeout: 10, idle_timeout: 120 };
+    for (const [name, seconds] of Object.entries(defaults)) {
+      const start = (value) => () => plan("-dev", `http_config { ${name} = ${value} }`);
+      for (const value of [`"${seconds}s"`, '"1h"', 0]) expect(start(value)).not.toThrow();
+      expect(start(`"${seconds - 1}s"`)).toThrow(name);
+    }
+  });
+
   test("an empty string, list or block counts as unset", () => {
     const empty = [
       "node_meta = {}",
