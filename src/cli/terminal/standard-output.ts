@@ -22,7 +22,9 @@ export class OutputChannel {
   get isTerminal(): boolean {
     // Only the stream knows for sure, but files, pipes and the null device can be ruled out without it.
     const target = fstatSync(this.#descriptor);
-    return target.isCharacterDevice() && target.rdev !== statSync("/dev/null").rdev && this.#open().isTTY;
+    if (!target.isCharacterDevice()) return false;
+    // Windows has no such file.
+    return target.rdev !== statSync("/dev/null", { throwIfNoEntry: false })?.rdev && this.#open().isTTY;
   }
 
   /** The present width of a terminal. Undefined: this is no terminal, or it does not know its width. */
