@@ -8,7 +8,9 @@ import { printResult } from "./terminal/output.ts";
 export async function validate(args: ParsedArgs): Promise<number> {
   const [name = ""] = args.positionals;
   const file = { name, text: readText(name) };
-  const result = loadConfig({ flags: new Map(), environment: {}, file, isFileOnly: true });
+  const envFile = args.one("env-file");
+  const environment = envFile === undefined ? {} : variablesIn(readText(envFile));
+  const result = loadConfig({ flags: new Map(), environment, file, isFileOnly: true });
   const { mistakes, warnings } = result.ok
     ? await checkFiles(name, result.value)
     : { mistakes: result.error, warnings: [] };
@@ -21,6 +23,19 @@ export async function validate(args: ParsedArgs): Promise<number> {
   if (!args.has("json")) for (const { source, message } of mistakes) say.error(`${source}: ${message}`);
   for (const { setting, message } of warnings) say.info(`${name}: warning: ${setting} ${message}`);
   return valid ? 0 : 1;
+}
+
+/** Reads an `EnvironmentFile` of systemd, in which `#` and `;` begin a comment only at the start of a line. */
+function variablesIn(text: string): Readonly<Record<string, string>> {
+  const assignments = text
+    .replaceAll(/\\\n/g, "")
+    .matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm);
+  return Object.fromEntries(
+    Array.from(assignments, ([, name = "", double, single, plain = ""]) => [
+      name,
+      single ?? double?.replaceAll(/\\(["\\`$])/g, "$1") ?? plain.trim().replaceAll(/\\(.)/g, "$1"),
+    ]),
+  );
 }
 
 async function checkFiles(

@@ -66,7 +66,7 @@ export const LOCAL_COMMANDS: readonly Command[] = [
   }),
   command("scripts", "Write the shell scripts that the runbooks use", {
     flags: [{ name: "out", value: "DIR", help: "directory for the scripts (default: the current one)" }, JSON_FLAG],
-    note: "push.sh installs a configuration file on hosts, roll.sh does so with a rolling restart, set-servers.sh changes the servers in the files of konsul init, and konsul-rolling-upgrade upgrades the servers. No file is overwritten.",
+    note: "push.sh validates and installs a configuration file on hosts, roll.sh does so with a rolling restart, set-servers.sh changes the servers in the files of konsul init, and konsul-rolling-upgrade upgrades the servers. No file is overwritten.",
     load: async () => (await import("../scripts/scripts.ts")).writeScripts,
   }),
   command("tls rotate", "Create the files of konsul init anew, with a new CA and new join tokens", {
@@ -121,7 +121,10 @@ export const LOCAL_COMMANDS: readonly Command[] = [
     "Report all errors and insecure settings in a configuration file and the files that it names",
     {
       positionals: [{ name: "FILE", help: "configuration file in YAML or JSON" }],
-      flags: [JSON_FLAG],
+      flags: [
+        { name: "env-file", value: "FILE", help: "the agent's environment variables, such as /etc/konsul/environment" },
+        JSON_FLAG,
+      ],
       load: async () => (await import("../config.ts")).validate,
     },
   ),

@@ -1,0 +1,87 @@
+// push.sh with the real executable. The host is a directory, and systemctl records its arguments.
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
+import { make } from "../../src/transport/testing/make-certificate.ts";
+import { cleanUp, KONSUL, temporaryFolder } from "../e2e/agent-process.ts";
+import { konsul } from "./command.ts";
+
+const cwd = temporaryFolder();
+const read = (name) => (existsSync(join(cwd, name)) ? readFileSync(join(cwd, name), "utf8") : undefined);
+const write = (name, text) => writeFileSync(join(cwd, name), text, { mode: 0o755 });
+let [server, client] = ["", ""];
+
+beforeAll(async () => {
+  await konsul(["scripts"], { cwd });
+  await konsul(["init", "--servers=10.0.1.10", "--out=prod"], { cwd });
+  [server, client] = [read("prod/server.yaml"), read("prod/client.yaml")];
+  for (const name of ["bin", "old"]) mkdirSync(join(cwd, name));
+  symlinkSync(KONSUL, join(cwd, "bin/konsul"));
+  write("bin/ssh", `#!/bin/sh\nexec sh -c "$(printf %s "$2" | sed 's|/etc/konsul/|host/|g')"\n`);
+  write("bin/install", '#!/bin/sh\ncat "$5" >"$6"\n');
+  write("bin/systemctl", '#!/bin/sh\necho "$*" >host/action\n');
+  write("old/konsul", `#!/bin/sh\ncase "$*" in *--help) exit ;; *--env-file*) exit 2 ;; esac\nexec "${KONSUL}" "$@"\n`);
+});
+beforeEach(() => {
+  rmSync(join(cwd, "host"), { recursive: true, force: true });
+  mkdirSync(join(cwd, "host"));
+});
+afterAll(cleanUp);
+
+/** Returns "installed", or the messages of a push that has changed nothing. */
+function push(text, variables = {}, script = ["push.sh", "file", "restart", "a"]) {
+  const before = read("host/konsul.yaml");
+  rmSync(join(cwd, "host/action"), { force: true });
+  write("file", text);
+  const env = { PATH: `${cwd}/bin:${process.env["PATH"]}`, ...variables };
+  const { exitCode, stderr } = Bun.spawnSync(["sh", ...script], { cwd, env });
+  const staged = readdirSync(join(cwd, "host")).filter((name) => name.startsWith("konsul.yaml."));
+  const outcome = [exitCode, read("host/konsul.yaml"), read("host/action"), staged];
+  expect(outcome).toEqual(exitCode === 0 ? [0, text, "restart konsul\n", []] : [1, before, undefined, []]);
+  return exitCode === 0 ? `installed${String(stderr)}` : String(stderr);
+}
+
+test("an invalid file changes nothing, unless the checks are skipped", () => {
+  const typo = `${server}log_levle: warn\n`;
+  expect(push(typo)).toMatch(/log_levle.*a was not changed.*SKIP_CHECKS=1/s);
+  expect(push(server)).toBe("installed");
+  expect(push(typo)).toContain("log_levle");
+  expect(push(`${client}log_levle: warn\n`, {}, ["roll.sh", "file", "a"])).toContain("SKIP_CHECKS=1");
+  expect(push(typo, { SKIP_CHECKS: "1" })).toBe("installed");
+  expect(push(server)).toBe("installed");
+});
+
+test("a client agent gets no server's file, however its role is written", () => {
+  const raft = "raft: { join_addresses: [a:7000] }";
+  for (const installed of [client, '{"client":true}', "\uFEFFclient:  'Yes' # a\r\n", "{ port: 1, client: on }"]) {
+    write("host/konsul.yaml", installed);
+    for (const text of [server, `# client: true\nclient: false\n${raft}`])
+      expect(push(text)).toMatch(/it has a client agent.*SKIP_CHECKS=1/);
+  }
+  expect(push(`client: yes\n${raft}`)).toBe("installed");
+  expect(push(server, { SKIP_CHECKS: "1" })).toBe("installed");
+});
+
+test("the host's environment completes a file, and a warning is no obstacle", async () => {
+  const incomplete = "tls: { enabled: true }\n";
+  expect(push(incomplete)).toContain("tls");
+  const { cert, key } = await make("a", undefined);
+  write("a b#.pem", cert);
+  write("key", key);
+  write(
+    "host/environment",
+    `KONSUL_TLS_CERT_FILE = a b#.pem \nKONSUL_TLS_KEY_FILE='key'\nKONSUL_PORT="1"\n# KONSUL_PORT=a\n`,
+  );
+  expect(push(incomplete)).toBe("installed");
+  write("host/environment", "KONSUL_CLIENT=true\n");
+  expect(push(client)).toBe("installed");
+  expect(push(client.replace("client: true\n", ""))).toBe("installed");
+  expect(push(server)).toContain("applies only to servers");
+});
+
+test("a host whose release cannot validate with its environment checks the file alone", () => {
+  const old = { PATH: `${cwd}/old:${cwd}/bin:${process.env["PATH"]}` };
+  write("host/environment", "KONSUL_PORT=1\n");
+  expect(push(server, old)).toBe("installed");
+  expect(push("log_levle: warn\n", old)).toContain("log_levle");
+});
