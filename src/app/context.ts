@@ -27,7 +27,7 @@ import type { PagingSnapshots } from "./keys/paging-snapshots.ts";
 
 interface CertificateEnd {
   readonly subject: string;
-  /** By the wall clock. */
+  /** When it expires, by the wall clock. */
   readonly at: number;
   /** The whole lifetime of the port's own certificate. Undefined for a CA. */
   readonly ownLifetimeMs?: number | undefined;

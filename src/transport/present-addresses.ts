@@ -21,7 +21,7 @@ interface Correction {
  */
 export class PresentAddresses {
   readonly #lookUp: SystemLookup;
-  /** In the order of the queue. */
+  /** The lookups that run or wait, oldest first. */
   readonly #pending = new Map<string, Pending>();
   readonly #corrections = new Map<string, Correction>();
   #last = Promise.resolve();
