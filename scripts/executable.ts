@@ -32,7 +32,6 @@ export function executable(options: ExecutableOptions): string[] {
     ...ORDER_FILES.map((file) => `--bytecode-order=${join(import.meta.dir, "..", file)}`),
     "--format=esm",
     "--compile-jit-policy=8",
-    "--compile-exec-argv=--use-system-ca",
     "--define",
     'process.env.NODE_ENV="production"',
     "--define",

@@ -18,6 +18,7 @@ export { settingsBySection } from "./sections.ts";
 export { datacenterProblem, SETTINGS } from "./settings.ts";
 export type { Sources } from "./sources.ts";
 export { suggestion } from "./suggestion.ts";
+export { fetchWithSystemCas } from "./system-cas.ts";
 export {
   decodeText,
   readErrorReason,

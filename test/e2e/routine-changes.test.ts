@@ -139,15 +139,23 @@ test.if(requires("permission to mount"))(
     for (const bundle of ["ca-bundle.crt", "ca-certificates.crt"]) {
       const folder = temporaryFolder();
       writeFileSync(join(folder, bundle), company.cert);
+      const inside = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/ssl/certs && exec "$@"', folder];
       const isTrusted = async (...flags) => {
-        const inside = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/ssl/certs && exec "$@"', folder];
-        const command = [...inside, KONSUL, "health", `--http-addr=https://127.0.0.1:${server.port}`, ...flags];
+        const command = [...inside, KONSUL, "health", `--http-addr=${server.url.origin}`, ...flags];
         const child = Bun.spawn(command, { env: { PATH: process.env["PATH"] }, stdout: "ignore", stderr: "pipe" });
         return !(await child.stderr.text()).includes("not trusted");
       };
       const file = join(temporaryFolder(), "other.pem");
       writeFileSync(file, other.cert);
       expect([await isTrusted(), await isTrusted(`--ca-cert=${file}`)]).toEqual([true, false]);
+
+      const { url } = await startAgent(["--dev", "--checks-allow=127.0.0.0/8"], {}, { isReadyAwaited: true, inside });
+      const body = JSON.stringify({ Name: "api", HTTP: server.url.href, Interval: "1s" });
+      await fetch(`${url}/v1/agent/check/register`, { method: "PUT", body });
+      const check = async () => (await (await fetch(`${url}/v1/agent/checks`)).json()).api;
+      expect(await until("the check has run", check, { is: ({ Output }) => Output !== "" })).toMatchObject({
+        Status: "passing",
+      });
     }
   },
 );

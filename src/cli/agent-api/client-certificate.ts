@@ -1,4 +1,5 @@
 // An agent that rejects a client certificate only closes the connection, and the runtime reports nothing more.
+import { fetchWithSystemCas } from "../../config/index.ts";
 
 /** The certificate that a command presents. */
 export interface ClientCertificate {
@@ -34,14 +35,14 @@ export async function fetchAs(
   url: string,
   init: BunFetchRequestInit,
 ): Promise<Response> {
-  if (certificate === undefined || !url.startsWith("https:")) return fetch(url, init);
+  if (certificate === undefined || !url.startsWith("https:")) return fetchWithSystemCas(url, init);
   const subject = `the client certificate in ${certificate.source}`;
   const { origin } = new URL(url);
   const problem = await validityProblem(certificate.pem);
   if (problem !== undefined && REJECTED.test(await probe(origin, init)))
     throw new CertificateRejected(`The request was not sent: ${origin} rejects ${subject}, which ${problem}`, false);
   try {
-    return await fetch(url, init);
+    return await fetchWithSystemCas(url, init);
   } catch (cause) {
     if (codeOf(cause) === NOT_OPENED && (await isOtherKey(certificate.pem, init.tls?.key)))
       throw new CertificateRejected(
@@ -86,7 +87,7 @@ async function isOtherKey(pem: string, key: unknown): Promise<boolean> {
 async function probe(origin: string, init: BunFetchRequestInit): Promise<string> {
   const harmless = { method: "GET", headers: {}, body: null, keepalive: false, redirect: "manual" } as const;
   try {
-    const response = await fetch(`${origin}/health/live`, { ...init, ...harmless });
+    const response = await fetchWithSystemCas(`${origin}/health/live`, { ...init, ...harmless });
     await response.body?.cancel();
     return "";
   } catch (cause) {

@@ -1,6 +1,6 @@
 import { AwsV4Signer } from "aws4fetch";
 import { ANY_ANCHOR, backoffMs, err, formatDuration, messageOf, ok, type Result } from "../../../base/index.ts";
-import { readCertificates, type Config, type S3Credentials } from "../../../config/index.ts";
+import { fetchWithSystemCas, readCertificates, type Config, type S3Credentials } from "../../../config/index.ts";
 import { abortable, joined } from "../chunks.ts";
 import { Deadline } from "../deadline.ts";
 import { storeError, type StoreOperation } from "../object-store.ts";
@@ -91,7 +91,7 @@ export class S3Client {
     using deadline = new Deadline(this.#timing.timeoutMs + (body?.length ?? 0) / UPLOAD_BYTES_PER_MS, signal);
     let response: S3Response;
     try {
-      const head = await fetch(url, {
+      const head = await fetchWithSystemCas(url, {
         method: request.method,
         headers: await this.#signedHeaders(url, request, sent),
         body: body ?? null,
