@@ -25,6 +25,9 @@ async function pairOf(issuer, anchors, { chain = [], ...more } = {}) {
 }
 const below = async (issuer) => pairOf(issuer, [], { chain: [issuer] });
 
+const ended = await make("gap", root, [], { beginsInDays: -2, days: -1 });
+const resumed = await make("gap", root, [], { ...LONG, beginsInDays: 1, keys: ended.keys });
+
 const FIRST = await pairOf(root, [root]);
 const PAIRS = [
   FIRST,
@@ -40,6 +43,7 @@ const PAIRS = [
   await below(await make("early", root, [], { ...LONG, beginsInDays: 1 })),
   await below(await make("for servers", root, [], { ...LONG, uses: [SERVER_AUTH] })),
   await below(await make("no CA", root, NAMES, LONG)),
+  await pairOf(ended, [], { chain: [ended, resumed] }),
 ];
 const CA_FILES = [[root], [next], [root, next], [middle], [next, middle]];
 const textOf = (authorities) => authorities.map(({ cert }) => cert).join("\n");
@@ -107,6 +111,11 @@ test("an agent whose CA file never had its issuer starts and renews, and so does
   expect(await openPort({ ...FIRST, ca: root.cert }, { use: "http" }).change(PAIRS[5])).toEqual([5, false]);
 });
 
-test("the removal of the agent's own CA is reported, also as the first change", async () => {
+test("the removal of the agent's own CA is reported, whether it had that at its start or later", async () => {
   expect(await openPort({ ...FIRST, ca: root.cert }).change({ ca: next.cert })).toEqual([0, true]);
+  const { change } = openPort({ ...FIRST, ca: next.cert });
+  expect([await change({ ca: root.cert }), await change({ ca: next.cert })]).toEqual([
+    [0, false],
+    [0, true],
+  ]);
 });
