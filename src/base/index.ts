@@ -26,6 +26,7 @@ export * from "./plain.ts";
 export * from "./point-in-time.ts";
 export * from "./prng.ts";
 export * as format from "./record.ts";
+export * from "./change-signal.ts";
 export * from "./repeat.ts";
 export * from "./request-body.ts";
 export * from "./retained.ts";
