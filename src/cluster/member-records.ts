@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, format, memberKey, type Clock, type MemberKey } from "../base/index.ts";
+import { EMPTY_BYTES, format, memberKey, repeat, type Clock, type MemberKey } from "../base/index.ts";
 import type { Member, RaftNode } from "../node/index.ts";
 import { findAddressTrade } from "./address-trade.ts";
 import { joinRequestFormat } from "./join-wire.ts";
@@ -123,9 +123,7 @@ export interface OwnRecordOptions {
  * follower tells the leader, which changes the membership. Returns a function that stops this.
  */
 export function keepOwnRecord({ node, clock, self, calls, records }: OwnRecordOptions): () => void {
-  let isOver = false;
-  const poll = (): void => {
-    if (isOver) return;
+  return repeat(clock, POLL_MS, () => {
     const { core } = node.status();
     const known = core.membership.members.get(memberKey(self.id, self.incarnation));
     if (known !== undefined && !isSameRecord(known, self)) {
@@ -136,10 +134,5 @@ export function keepOwnRecord({ node, clock, self, calls, records }: OwnRecordOp
         calls?.call(core.leader, { method: "record", body, timeoutMs: POLL_MS }, () => undefined);
       }
     }
-    clock.at(clock.now() + POLL_MS, poll);
-  };
-  clock.at(clock.now() + POLL_MS, poll);
-  return () => {
-    isOver = true;
-  };
+  });
 }
