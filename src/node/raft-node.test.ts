@@ -171,6 +171,27 @@ test("a sole leader whose disk does not answer lets nobody wait past the deadlin
   expect(outcomes.map(({ kind }) => kind)).toEqual(["unknown", "refused"]);
 });
 
+test.each([
+  ["a read", (node, deadline, done) => node.readPoint(deadline, done)],
+  ["a wait for an index", (node, deadline, done) => node.waitApplied(99, deadline, done)],
+  [
+    "a change of the membership",
+    (node, deadline, done) => node.change({ changes: [{ kind: "remove", key: LEARNER_KEY }] }, deadline, done),
+  ],
+])("%s that is the only caller of an idle node ends at its deadline", (what, call) => {
+  const { node, clock, disk } = startNode({ initial: foundedLog([LEARNER]) });
+  // A read waits only while the term's first entry is not committed, and a change is accepted only after that.
+  if (what === "a read") node.observe({ onObservation: ({ role }) => void (disk.isStalled ||= role === "leader") });
+  clock.advance(5050);
+  disk.isStalled = true;
+  const outcomes = [];
+  call(node, clock.now() + 2000, (outcome) => void outcomes.push(outcome));
+  clock.advance(1999);
+  expect(outcomes).toEqual([]);
+  clock.advance(101);
+  expect(outcomes).toHaveLength(1);
+});
+
 /**
  * A log of five committed entries, of which only the last stays in memory, and a broken snapshot of the first three.
  */

@@ -1,12 +1,13 @@
 import {
+  ChangeSignal,
   err,
   ok,
+  repeat,
   type BootId,
   type LogIndex,
   type MemberKey,
   type Result,
   type Term,
-  type Timer,
 } from "../base/index.ts";
 import { createCore, type MembershipChange, type RaftEvent } from "../raft/index.ts";
 import { appliedLogOf } from "./applied-log.ts";
@@ -72,7 +73,9 @@ class Node implements RaftNode {
    */
   #canStep = false;
   #leaderCommit: LogIndex = 0;
-  #expireTimer: Timer | undefined;
+  /** Reports each caller that begins to wait. */
+  readonly #callers = new ChangeSignal();
+  #stopExpiring: (() => void) | undefined;
   /** What the next start would know to be committed if this process changed nothing. */
   readonly #commitAtStart: LogIndex;
 
@@ -128,7 +131,10 @@ class Node implements RaftNode {
     );
     transport.setMembers([...turn.core.status().membership.members.values()]);
     turn.taker.start();
-    this.#expireLater();
+    this.#stopExpiring = repeat(clock, EXPIRE_EVERY_MS, () => this.#expire(), {
+      changes: this.#callers,
+      isIdle: () => turn.proposals.isEmpty && turn.reads.isEmpty && turn.operations.isEmpty,
+    });
     turn.submit({ kind: "tick", now: clock.now() });
   }
 
@@ -136,12 +142,14 @@ class Node implements RaftNode {
     const refusal = this.#refusal();
     if (refusal !== undefined) return this.#options.clock.defer(() => done({ kind: "refused", refusal }));
     this.#turn.proposals.add(command, deadline, done, trace);
+    this.#callers.notify();
     this.#turn.schedule();
   }
 
   readPoint(deadline: number, done: (outcome: ReadOutcome) => void): void {
     if (this.#condition.kind !== "running") return this.#options.clock.defer(() => done(this.#refusedRead()));
     this.#turn.reads.add(deadline, done);
+    this.#callers.notify();
     this.#turn.schedule();
   }
 
@@ -150,6 +158,7 @@ class Node implements RaftNode {
     const isOver = this.#condition.kind !== "running" || this.#turn.reads.isCutOff;
     if (isApplied || isOver) return this.#options.clock.defer(() => done(isApplied));
     this.#turn.reads.addApplyWaiter({ index, deadline, done });
+    this.#callers.notify();
   }
 
   expireReads(dueBy = Infinity): void {
@@ -280,20 +289,17 @@ class Node implements RaftNode {
     if (refusal !== undefined) return this.#options.clock.defer(() => done({ kind: "refused", refusal }));
     const request = this.#turn.nextRequest();
     this.#turn.operations.add(request, deadline, done);
+    this.#callers.notify();
     this.#turn.submit(event(request));
   }
 
-  #expireLater(): void {
-    const { clock } = this.#options;
+  #expire(): void {
     const turn = this.#turn;
-    this.#expireTimer = clock.at(clock.now() + EXPIRE_EVERY_MS, () => {
-      const now = clock.now();
-      if (turn.core.isForming) turn.proposals.refuseLate(now, { kind: "forming" });
-      turn.proposals.expire(now, turn.givenUpTerm());
-      turn.operations.expire(now);
-      this.expireReads(now);
-      this.#expireLater();
-    });
+    const now = this.#options.clock.now();
+    if (turn.core.isForming) turn.proposals.refuseLate(now, { kind: "forming" });
+    turn.proposals.expire(now, turn.givenUpTerm());
+    turn.operations.expire(now);
+    this.expireReads(now);
   }
 
   #setCondition(condition: NodeCondition): void {
@@ -324,7 +330,7 @@ class Node implements RaftNode {
     const isNews = this.#canStep && turn.disk.isIdle && commit > this.#commitAtStart;
     // The connections that end now are events, too: a step would set the timer again, and keep all of this alive.
     this.#canStep = false;
-    this.#expireTimer?.cancel();
+    this.#stopExpiring?.();
     turn.wakeup.cancel();
     turn.gathering.cancel();
     turn.proposals.failAll("this node stopped", { kind: "stopping" });
