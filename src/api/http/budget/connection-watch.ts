@@ -4,6 +4,8 @@ import { isAt, kernelSockets, type KernelSockets } from "./kernel-sockets.ts";
 import { WatchedConnection, type WatchedListener } from "./watched-connection.ts";
 
 const REST_MS = 250;
+/** The rest after a round in which no connection was new, or waited for its caller. */
+const QUIET_REST_MS = 1000;
 /** While connections arrive at the limit, descriptors may run out between two rounds. */
 const CROWDED_REST_MS = 10;
 /** With many connections, the rest is this multiple of a round's work. */
@@ -35,6 +37,7 @@ class ConnectionWatch {
   /** By descriptor. */
   readonly #known = new Map<number, Known>();
   #isCrowded = false;
+  #isQuiet = false;
   #restMs = REST_MS;
   #stop: (() => void) | undefined;
 
@@ -63,6 +66,8 @@ class ConnectionWatch {
   async #round(): Promise<void> {
     const clock = this.#clock;
     this.#isCrowded = false;
+    // Near a limit, the claims of ended requests and connections must be released soon.
+    this.#isQuiet = Object.values(this.#budget).every(({ pool, limit }) => pool.used < limit / 2);
     let workMs = -clock.now();
     for (const _ of this.#turns()) {
       workMs += clock.now();
@@ -72,7 +77,7 @@ class ConnectionWatch {
     workMs += clock.now();
     const restMs = this.#isCrowded
       ? Math.max(CROWDED_REST_MS, REST_FACTOR.crowded * workMs)
-      : Math.max(REST_MS, REST_FACTOR.calm * workMs);
+      : Math.max(this.#isQuiet ? QUIET_REST_MS : REST_MS, REST_FACTOR.calm * workMs);
     this.#restMs = Math.min(restMs, REST_MS_MAX);
   }
 
@@ -86,7 +91,8 @@ class ConnectionWatch {
       const fd = fds[at] ?? -1;
       if (kernel.idOf(fd) !== this.#known.get(fd)?.id) this.#forget(fd);
     });
-    yield* inTurns(kernel.descriptorsEnd(), (fd) => this.#examine(kernel, fd));
+    const listed = kernel.listDescriptors();
+    yield* inTurns(listed?.length ?? kernel.descriptorsEnd(), (at) => this.#examine(kernel, listed?.[at] ?? at));
   }
 
   #examine(kernel: KernelSockets, fd: number): void {
@@ -100,6 +106,7 @@ class ConnectionWatch {
       this.#known.set(fd, known);
     }
     known.own?.connection.examine();
+    if (known.own?.connection.waitsForCaller === true) this.#isQuiet = false;
   }
 
   #adopt(kernel: KernelSockets, fd: number, id: number): Known["own"] {
@@ -110,6 +117,7 @@ class ConnectionWatch {
       if (!isAt(local, listener.at)) continue;
       const { pool, limit } = this.#budget.connections;
       this.#isCrowded ||= pool.used >= limit;
+      this.#isQuiet = false;
       return { connection: new WatchedConnection({ kernel, fd, id, from }, listener), listener };
     }
     return undefined;

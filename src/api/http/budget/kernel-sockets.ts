@@ -1,7 +1,7 @@
 // The runtime's HTTP server neither reports its connections nor lets one be closed. Linux does both, by descriptor.
 // ADR 10 has the assumptions.
 import { dlopen, FFIType, ptr as pointerOf } from "bun:ffi";
-import { openSync, readdirSync, readSync } from "node:fs";
+import { openSync, readdirSync, readSync, statSync } from "node:fs";
 import { err, messageOf, ok, type Result } from "../../../base/index.ts";
 
 const [SOL_SOCKET, SO_LINGER, SO_COOKIE, SOL_TCP, TCP_INFO] = [1, 13, 57, 6, 11];
@@ -16,9 +16,10 @@ const DROP_SYN = Uint32Array.of(0x30, 13, 0x0100_0045, 0x02, 0x06, 0, 0x06, 0xff
 const INFO = { acked: 120, received: 128, unsent: 144, size: 148 };
 /**
  * The runtime starts with a table of this many descriptors, of which an idle agent uses about 20. Examining them all
- * would keep the optimizing compiler resident. A larger table takes too long to list in one turn.
+ * would keep the optimizing compiler resident. More descriptors take too long to list in one turn.
  */
-const LISTED_TABLE_SIZE_MAX = 1024;
+const LISTED_COUNT_MAX = 1024;
+const DESCRIPTORS = "/proc/self/fd";
 
 export interface Address {
   readonly address: string;
@@ -83,14 +84,19 @@ export class KernelSockets {
 
   /** All descriptors are below this number. */
   descriptorsEnd(): number {
-    const text = this.#out.toString("latin1", 0, readSync(this.#status, this.#out, 0, this.#out.length, 0));
-    const tableSize = Number(/^FDSize:\s*(\d+)/m.exec(text)?.[1] ?? 0);
-    if (tableSize > LISTED_TABLE_SIZE_MAX) return tableSize;
+    const listed = this.listDescriptors();
+    return listed === undefined ? this.#tableSize() : Math.max(...listed) + 1;
+  }
+
+  /** The open descriptors, or undefined if there may be too many to list. */
+  listDescriptors(): readonly number[] | undefined {
     try {
-      return Math.max(...readdirSync("/proc/self/fd").map(Number)) + 1;
+      // Since Linux 6.2, the directory's size is the number of descriptors. Before, it is 0.
+      const countMax = statSync(DESCRIPTORS).size || this.#tableSize();
+      return countMax > LISTED_COUNT_MAX ? undefined : readdirSync(DESCRIPTORS).map(Number);
     } catch {
       // No descriptor is left for the listing.
-      return tableSize;
+      return undefined;
     }
   }
 
@@ -175,6 +181,11 @@ export class KernelSockets {
   closeListener({ fd, id }: ListeningSocket): void {
     // The runtime will close the descriptor, so it must stay taken.
     if (this.idOf(fd) === id) this.#libc.dup3(this.#status, fd, O_CLOEXEC);
+  }
+
+  #tableSize(): number {
+    const text = this.#out.toString("latin1", 0, readSync(this.#status, this.#out, 0, this.#out.length, 0));
+    return Number(/^FDSize:\s*(\d+)/m.exec(text)?.[1] ?? 0);
   }
 
   #attach(fd: number, option: number, instructions: Uint32Array): void {

@@ -64,6 +64,10 @@ export class WatchedConnection implements Holder {
     return this.#socket.from.address;
   }
 
+  get waitsForCaller(): boolean {
+    return this.#state !== "idle" && this.#state !== "agent";
+  }
+
   examine(): void {
     const traffic = this.#socket.kernel.trafficOf(this.#socket.fd);
     if (traffic === undefined || this.#isShutDown) return;
