@@ -46,6 +46,7 @@ export class ActiveChecks {
     this.#runner = new CheckRunner({
       fsm: replica.fsm,
       clock,
+      changes: replica.changes,
       leadingTerm: replica.leadingTerm.bind(replica),
       servers: () => serversOf(node),
       ownNode,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { Clock } from "../base/index.ts";
+import { ChangeSignal, type Clock } from "../base/index.ts";
 import {
   checkDefinition,
   checkInput,
@@ -43,6 +43,7 @@ class World {
     this.runner = new CheckRunner({
       fsm: this.fsm,
       clock,
+      changes: new ChangeSignal(),
       leadingTerm: () => (this.isLeading ? this.term : undefined),
       servers: () => ({
         leader: this.isInContact ? (this.isLeading ? "n1" : this.otherLeader) : undefined,

@@ -1,4 +1,4 @@
-import { repeat, type Clock, type Term } from "../base/index.ts";
+import { repeat, SLEEP_MS_MAX, type ChangeSignal, type Clock, type Term } from "../base/index.ts";
 import {
   checkKeyText,
   endedMaintenance,
@@ -29,6 +29,8 @@ import { StatusThresholds } from "./status-thresholds.ts";
 export interface CheckRunnerOptions {
   readonly fsm: Pick<KonsulFsm, "services" | "registry" | "sessions" | "appliedIndex">;
   readonly clock: Clock;
+  /** See `Replica.changes`. */
+  readonly changes: ChangeSignal;
   /** Undefined: this server is not the leader. */
   readonly leadingTerm: () => Term | undefined;
   readonly servers: () => Servers;
@@ -106,7 +108,12 @@ export class CheckRunner {
     this.#schedule = new Schedule(options.clock.now());
     this.#batches = new CheckBatches(options.fsm.registry, LEARNED_MAX);
     this.#stopListening = options.fsm.registry.onChange((change) => this.#onChange(change));
-    this.#endSweeps = repeat(options.clock, SWEEP_MS, () => this.sweep());
+    this.#endSweeps = repeat(options.clock, SWEEP_MS, () => this.sweep(), {
+      changes: options.changes,
+      // A run schedules its check again when it ends.
+      isIdle: () => this.#limit.isUnused && this.#batches.isOver,
+      until: () => this.#schedule.emptyUntil(SLEEP_MS_MAX),
+    });
   }
 
   get unrun(): UnrunChecks {

@@ -20,6 +20,11 @@ export class ConcurrencyLimit {
     this.#max = Math.min(AT_ONCE_MAX, filesMax * SHARE_OF_FILES);
   }
 
+  /** Whether no check is running. */
+  get isUnused(): boolean {
+    return this.#all === 0;
+  }
+
   /** Whether a check may run now. If so, call `release` when it ends. `hasTimedOut`: its last run timed out. */
   take(hasTimedOut: boolean): boolean {
     if (this.#all >= this.#max || (hasTimedOut && this.#timedOut >= this.#max * SHARE_OF_TIMED_OUT)) return false;

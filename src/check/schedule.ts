@@ -27,6 +27,14 @@ export class Schedule<Item> {
     return due;
   }
 
+  /** The time up to which `take` returns nothing. It searches no further than `withinMs`. */
+  emptyUntil(withinMs: number): number {
+    const end = this.#next + tickOf(withinMs);
+    let tick = this.#next;
+    while (tick < end && !this.#ticks.has(tick)) tick += 1;
+    return (tick - 1) * TICK_MS;
+  }
+
   clear(): void {
     this.#ticks.clear();
   }

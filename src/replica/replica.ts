@@ -1,4 +1,4 @@
-import type { MemberKey, Term } from "../base/index.ts";
+import { ChangeSignal, type MemberKey, type Term } from "../base/index.ts";
 import { RestoreMarker, type Command, type KonsulFsm, type ResultOf } from "../fsm/index.ts";
 import type { ChangeOutcome, Member, MembershipChange, NodeStatus, SnapshotOutcome } from "../node/index.ts";
 import { FreshnessTracker, type Freshness } from "./reads/freshness.ts";
@@ -25,6 +25,8 @@ export class Replica {
   readonly retractions: Retractions;
   /** Whether callers should use another server. */
   readonly lag: LagMonitor;
+  /** Reports applied entries, an installed snapshot, and each change of role, leader or membership. */
+  readonly changes = new ChangeSignal();
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
   /** Of the watches of etcd's API. */
@@ -50,6 +52,8 @@ export class Replica {
       onCondition: () => this.#reads.endIfRefused(),
       onObservation: ({ kind }) => void (kind === "role" && this.#reads.endIfRefused()),
     });
+    const notify = (): void => this.changes.notify();
+    options.node.observe({ onApplied: notify, onObservation: notify });
   }
 
   /** Number of reads that wait, for a change or for this node to catch up. */

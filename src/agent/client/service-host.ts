@@ -83,6 +83,7 @@ export class ServiceHost {
     this.#keeper = new RegistryKeeper({
       fsm: own.fsm,
       clock,
+      changes: own.changes,
       leadingTerm: own.leadingTerm.bind(own),
       confirm: async () => Promise.resolve(undefined),
       write: own.writeWithoutDisk.bind(own),

@@ -71,6 +71,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
   const leading = {
     fsm: replica.fsm,
     clock: options.clock,
+    changes: replica.changes,
     leadingTerm: replica.leadingTerm.bind(replica),
     clusterVersion: replica.clusterVersion.bind(replica),
     confirm: async () => replica.prepareRead({ isConsistent: true }),

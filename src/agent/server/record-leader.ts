@@ -23,7 +23,7 @@ export function recordLeader(clock: Clock, replica: Replica): LeaderLoop {
     if (own !== undefined && own !== noted) await replica.write({ kind: "settings-set", name: LEADER, text: own });
   };
   return new LeaderLoop(
-    { clock, leadingTerm: replica.leadingTerm.bind(replica), everyMs: POLL_MS },
-    { begin: () => (own = undefined), poll },
+    { clock, changes: replica.changes, leadingTerm: replica.leadingTerm.bind(replica), everyMs: POLL_MS },
+    { begin: () => (own = undefined), poll, isIdle: () => own !== undefined && own === replica.fsm.settings(LEADER) },
   );
 }

@@ -12,7 +12,10 @@ import { LeaderLoop, type Replica } from "../../replica/index.ts";
 
 export interface SizeKeeperOptions {
   readonly clock: Clock;
-  readonly replica: Pick<Replica, "fsm" | "status" | "freshness" | "leadingTerm" | "clusterVersion" | "write">;
+  readonly replica: Pick<
+    Replica,
+    "fsm" | "changes" | "status" | "freshness" | "leadingTerm" | "clusterVersion" | "write"
+  >;
   readonly bootstrapExpect: number;
   readonly settings: () => Pick<AutopilotSettings, "hasRedundancyZones" | "deadServerAfterMs">;
   /** Asked only on the leader. */
@@ -38,7 +41,7 @@ export class SizeKeeper {
     this.#options = options;
     const { clock, replica } = options;
     this.leading = new LeaderLoop(
-      { clock, leadingTerm: () => replica.leadingTerm(), everyMs: POLL_MS },
+      { clock, changes: replica.changes, leadingTerm: () => replica.leadingTerm(), everyMs: POLL_MS },
       { always: () => this.#observe(), poll: async () => this.#poll() },
     );
   }

@@ -21,7 +21,7 @@ export class AwakeClock {
     return this.#base + Math.min(this.#clock.now() - this.#lastTick, TICK_MS_MAX);
   }
 
-  /** Call this at least every 250 ms: any longer time between two calls does not count. */
+  /** Call this at least every 250 ms while anything is timed: any longer time between two calls does not count. */
   tick(): void {
     this.#base = this.now();
     this.#lastTick = this.#clock.now();

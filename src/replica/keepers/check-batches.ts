@@ -16,6 +16,10 @@ export class CheckBatches {
     this.#countMax = countMax;
   }
 
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
   /** Begins again with the first check. */
   start(): void {
     this.#last = undefined;

@@ -33,6 +33,10 @@ export class CriticalDeregistrations {
     this.#fsm = fsm;
   }
 
+  get isEmpty(): boolean {
+    return this.#removals.size === 0;
+  }
+
   clear(): void {
     this.#removals.clear();
   }

@@ -1,4 +1,4 @@
-import { repeat, type Clock, type Term } from "../../base/index.ts";
+import { repeat, type ChangeSignal, type Clock, type Term } from "../../base/index.ts";
 
 export interface LeaderLoopOptions {
   readonly clock: Clock;
@@ -6,6 +6,8 @@ export interface LeaderLoopOptions {
   readonly leadingTerm: () => Term | undefined;
   /** The time between the end of one poll and the next. */
   readonly everyMs: number;
+  /** With `Replica.changes`, the loop sleeps between changes on a follower, and on a leader whose work is idle. */
+  readonly changes?: ChangeSignal;
 }
 
 /** Periodic work that only the leader does. Its in-memory state is valid for one term. */
@@ -23,6 +25,8 @@ export interface LeaderWork {
    * was paused.
    */
   readonly always?: (lateMs: number) => void;
+  /** Whether the leader's polls would do nothing until the next change. Missing: the leader never sleeps. */
+  readonly isIdle?: () => boolean;
 }
 
 /** Runs periodic work while this node is the leader. */
@@ -35,7 +39,9 @@ export class LeaderLoop {
   constructor(options: LeaderLoopOptions, work: LeaderWork) {
     this.#options = options;
     this.#work = work;
-    this.stop = repeat(options.clock, options.everyMs, (lateMs) => this.poll(lateMs));
+    const { clock, everyMs, changes } = options;
+    const isIdle = (): boolean => this.#term === undefined || work.isIdle?.() === true;
+    this.stop = repeat(clock, everyMs, (lateMs) => this.poll(lateMs), changes && { changes, isIdle });
   }
 
   /**

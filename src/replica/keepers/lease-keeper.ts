@@ -1,4 +1,4 @@
-import type { Clock, Term } from "../../base/index.ts";
+import type { ChangeSignal, Clock, Term } from "../../base/index.ts";
 import type { Command } from "../../fsm/index.ts";
 import { AwakeClock } from "./awake-clock.ts";
 import { LeaderLoop } from "./leader-loop.ts";
@@ -27,6 +27,8 @@ export interface LeaseKeeperOptions {
   /** The keys that are deleted with it; missing: they do not count. */
   readonly keyCountOf?: (id: string) => number;
   readonly clock: Clock;
+  /** See `Replica.changes`. */
+  readonly changes: ChangeSignal;
   /** The term in which this node leads; undefined: it does not lead. */
   readonly leadingTerm: () => Term | undefined;
   /** Asks a quorum. Undefined: this node still led after the call began. */
@@ -64,7 +66,8 @@ export class LeaseKeeper {
     this.#leases = new Leases(this.#awake);
     options.rows.onChange((id, row) => this.#onChange(id, row));
     const begin = (): void => this.#leases.begin();
-    this.leading = new LeaderLoop({ ...options, everyMs: SWEEP_MS }, { begin, poll: () => this.#expire() });
+    const isIdle = (): boolean => this.#leases.isIdle;
+    this.leading = new LeaderLoop({ ...options, everyMs: SWEEP_MS }, { begin, poll: () => this.#expire(), isIdle });
   }
 
   /**

@@ -15,7 +15,7 @@ function world() {
       awake.tick();
     }
   };
-  return { leases: new Leases<string>(awake), pass };
+  return { leases: new Leases<string>(awake), pass, stall: (ms: number) => (now += ms) };
 }
 
 describe("a lease", () => {
@@ -45,6 +45,28 @@ describe("a lease", () => {
     expect(leases.expired(9)).toEqual([]);
     pass(1000);
     expect(leases.expired(9).map(([key]) => key)).toEqual(["learned"]);
+  });
+
+  test("that is not open causes no further search, and expires once it is set as an open one", () => {
+    const { leases, pass } = world();
+    const examined = [];
+    const isOpen = (of) => (examined.push(of), of !== "closed");
+    leases.set("a", 1000, "closed");
+    pass(1000);
+    for (let search = 0; search < 3; search += 1) expect(leases.expired(9, isOpen)).toEqual([]);
+    expect(examined).toEqual(["closed"]);
+    leases.set("a", 1000, "open");
+    expect(leases.expired(9, isOpen)).toEqual([["a", "open"]]);
+  });
+
+  test("that is new does not make a long turn of the event loop count for the others", () => {
+    const { leases, stall } = world();
+    leases.set("old", 1000, "");
+    for (let at = 0; at < 10; at += 1) {
+      stall(200);
+      leases.set(`new ${at}`, 1000, "");
+    }
+    expect(leases.expired(9)).toEqual([]);
   });
 
   test("gets its full TTL in each term, also if an earlier renewal arrives late", () => {

@@ -34,6 +34,11 @@ export class Leases<T> {
     return this.#leases.size;
   }
 
+  /** Whether no lease can expire, so that the awake clock needs no ticks. */
+  get isIdle(): boolean {
+    return this.#leases.size === 0 || this.#noneExpiresBefore === Infinity;
+  }
+
   /** Call this when a term begins: another leader may have received renewals in between. */
   begin(): void {
     // A write of the previous term that finishes later adds to the old set.
@@ -44,6 +49,7 @@ export class Leases<T> {
   /** Drops all leases. Existing ones get their full TTL when they are loaded again. */
   clear(): void {
     this.#leases.clear();
+    this.#awake.tick();
     this.#beganAt = this.#awake.now();
   }
 
@@ -54,6 +60,8 @@ export class Leases<T> {
 
   /** Adds a new lease, or updates a known one without renewing it. */
   set(key: string, ttlMs: number, of: T): void {
+    // The keeper may have slept, and the awake clock would stand still until its next poll.
+    if (this.isIdle) this.#awake.tick();
     this.#put(key, { ttlMs, of, at: this.#leases.get(key)?.at ?? this.#awake.now() });
   }
 
@@ -86,16 +94,19 @@ export class Leases<T> {
     for (const [key, { of }] of this.#leases) yield [key, of];
   }
 
-  /** At most `max` expired leases whose expiry is not being written yet. */
+  /**
+   * At most `max` expired leases whose expiry is not being written yet. `isOpen` must depend on its argument alone: a
+   * lease that is not open causes no further search until it is set again.
+   */
   expired(max: number, isOpen: (of: T) => boolean = () => true): readonly (readonly [key: string, of: T])[] {
     const now = this.#awake.now();
     const expired: (readonly [string, T])[] = [];
     if (now < this.#noneExpiresBefore) return expired;
     let first = Infinity;
     for (const [key, { ttlMs, of, at }] of this.#leases) {
-      if (ttlMs === 0) continue;
+      if (ttlMs === 0 || !isOpen(of)) continue;
       first = Math.min(first, at + ttlMs);
-      if (now >= at + ttlMs && !this.#ending.has(key) && isOpen(of)) expired.push([key, of]);
+      if (now >= at + ttlMs && !this.#ending.has(key)) expired.push([key, of]);
       if (expired.length === max) break;
     }
     this.#noneExpiresBefore = expired.length === max ? 0 : first;

@@ -7,10 +7,14 @@ interface Options {
 }
 
 /** On the leader: writes the one-time state migrations that the current cluster version allows. */
-export async function migrateState({ fsm, clusterVersion, write }: Options): Promise<void> {
+export async function migrateState(options: Options): Promise<void> {
+  for (const command of dueMigrations(options)) await options.write(command);
+}
+
+export function dueMigrations({ fsm, clusterVersion }: Options): readonly Command[] {
   const missing = [
     ...(fsm.registry.isConverted ? [] : (["registry-convert"] as const)),
     ...(fsm.acl.isIndexKept ? [] : (["acl-index-keep"] as const)),
   ];
-  for (const kind of missing) if (clusterVersion() >= commandSince(kind)) await write({ kind });
+  return missing.filter((kind) => clusterVersion() >= commandSince(kind)).map((kind) => ({ kind }));
 }

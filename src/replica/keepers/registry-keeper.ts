@@ -1,4 +1,4 @@
-import type { Clock, Term } from "../../base/index.ts";
+import type { ChangeSignal, Clock, Term } from "../../base/index.ts";
 import {
   checkKeyText,
   ownCheckId,
@@ -14,7 +14,7 @@ import { ClusterTime } from "./cluster-time.ts";
 import { CriticalDeregistrations } from "./critical-deregistrations.ts";
 import { LeaderLoop } from "./leader-loop.ts";
 import { Leases } from "./leases.ts";
-import { migrateState } from "./migrate-state.ts";
+import { dueMigrations, migrateState } from "./migrate-state.ts";
 import type { ReadFailure, WriteOutcome } from "../outcome.ts";
 import { checkUpdateCommands, isStatusSet, statusCommand } from "./registry-writes.ts";
 import type { WriteOptions } from "../writes/own-write.ts";
@@ -22,6 +22,8 @@ import type { WriteOptions } from "../writes/own-write.ts";
 export interface RegistryOptions {
   readonly fsm: KonsulFsm;
   readonly clock: Clock;
+  /** See `Replica.changes`. */
+  readonly changes: ChangeSignal;
   /** Undefined: this node is not the leader. */
   readonly leadingTerm: () => Term | undefined;
   /**
@@ -80,7 +82,7 @@ export class RegistryKeeper {
 
   constructor(options: RegistryOptions) {
     this.#options = options;
-    const { fsm, clock, leadingTerm } = options;
+    const { fsm, clock, changes, leadingTerm } = options;
     this.#awake = new AwakeClock(clock);
     this.#time = new ClusterTime(fsm, this.#awake);
     this.#leases = new Leases(this.#awake);
@@ -88,7 +90,7 @@ export class RegistryKeeper {
     this.#batches = new CheckBatches(fsm.registry, LEARNED_MAX);
     fsm.registry.onChange((change) => this.#onChange(change));
     this.leading = new LeaderLoop(
-      { clock, leadingTerm, everyMs: POLL_MS },
+      { clock, changes, leadingTerm, everyMs: POLL_MS },
       {
         begin: () => {
           this.#leases.begin();
@@ -97,6 +99,7 @@ export class RegistryKeeper {
         end: () => this.#batches.end(),
         poll: async () => this.#poll(),
         always: () => this.#awake.tick(),
+        isIdle: () => this.#isIdle(),
       },
     );
   }
@@ -181,6 +184,12 @@ export class RegistryKeeper {
     await this.#expire();
     // Concurrently, so that they share disk transactions. The next poll waits for all of them.
     await Promise.all(this.#removals.due(time).map(async (command) => write(command)));
+  }
+
+  /** An expired TTL check keeps the polls going too, since the age of its output is measured by the awake clock. */
+  #isIdle(): boolean {
+    const isTiming = this.#leases.size > 0 || !this.#removals.isEmpty;
+    return !isTiming && this.#batches.isOver && dueMigrations(this.#options).length === 0;
   }
 
   #onChange(change: RegistryChange): void {

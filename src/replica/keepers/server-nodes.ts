@@ -4,6 +4,7 @@ import {
   parseMemberKey,
   repeat,
   uuidOf,
+  type ChangeSignal,
   type Clock,
   type MemberKey,
   type Term,
@@ -34,11 +35,13 @@ import { ServerHosts } from "./server-hosts.ts";
 export interface ServerNodesOptions {
   readonly fsm: Pick<KonsulFsm, "registry" | "services" | "onRestored">;
   readonly clock: Clock;
+  /** See `Replica.changes`. */
+  readonly changes: ChangeSignal;
   /** Undefined: this node is not the leader. */
   readonly leadingTerm: () => Term | undefined;
   readonly status: () => NodeStatus;
   readonly write: (command: Command, terms: WriteOptions) => Promise<WriteOutcome>;
-  /** The setting `node_meta`, which Consul's API shows. */
+  /** The setting `node_meta`, which Consul's API shows. A reload does not change it. */
   readonly meta: () => Readonly<Record<string, string>>;
   /** The setting `node_ip`. */
   readonly ip: string | undefined;
@@ -91,10 +94,12 @@ export class ServerNodes {
   #firstPolls = FIRST_POLLS;
   /** Whether the registry may still have a node of this server under a former name. */
   #hasOldNames = true;
+  /** Whether this server's node was as it should be, when it was last compared. */
+  #isRegistered = false;
 
   constructor(options: ServerNodesOptions) {
     this.#options = options;
-    const { clock, leadingTerm, fsm } = options;
+    const { clock, changes, leadingTerm, fsm, status } = options;
     this.#hosts = new ServerHosts(fsm);
     // A backup has no servers. Lock holders lose their sessions in a restore, and create new ones at once.
     fsm.onRestored(() => clock.defer(() => void this.#register()));
@@ -105,13 +110,14 @@ export class ServerNodes {
         await this.#register();
         await this.#assistOlderLeader();
       },
+      { changes, isIdle: () => this.#isRegistered && status().core.membership.clusterVersion >= HOSTS_SINCE },
     );
     const judge = async (): Promise<void> => this.#judge();
     const begin = (): void => {
       this.#leadingSince = clock.now();
       this.#hosts.reset();
     };
-    this.#leading = new LeaderLoop({ clock, leadingTerm, everyMs: POLL_MS }, { begin, poll: judge });
+    this.#leading = new LeaderLoop({ clock, changes, leadingTerm, everyMs: POLL_MS }, { begin, poll: judge });
   }
 
   /** The name of this server's node. */
@@ -141,6 +147,7 @@ export class ServerNodes {
     const wanted = this.#registrationOf(member, this.ownName);
     const from = this.#formerName(wanted.node);
     if (from !== undefined) await write({ kind: "registry-rename", from, to: wanted.node.name }, { forwards: true });
+    this.#isRegistered = from === undefined && this.#isThere(wanted);
     if (this.#isThere(wanted)) this.#firstPolls = 0;
     else await write(wanted, { forwards: true });
   }

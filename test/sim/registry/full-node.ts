@@ -37,6 +37,7 @@ export function createFullNode(
   const keeper = {
     fsm,
     clock,
+    changes: replica.changes,
     leadingTerm: () => replica.leadingTerm(),
     confirm: async () => replica.prepareRead({ isConsistent: true }),
     write: replica.write.bind(replica),
