@@ -3,6 +3,7 @@ import { say, type Bench } from "./bench.ts";
 import { compare, inTurn, warm } from "./contest.ts";
 import { record } from "./history.ts";
 import { rounds, seconds } from "./options.ts";
+import { BASELINE } from "./rivals.ts";
 import { konsulSystem, seed, startKonsul } from "./systems.ts";
 import { missingTools } from "./tools.ts";
 
@@ -16,15 +17,18 @@ const FIGURES: readonly Figure[] = [
 /** Each release has three nodes on this machine, with its default settings. */
 export const againstReleases: Bench = {
   name: "releases",
-  summary: "writes and linearizable reads beside the earlier releases, which are built from the history",
+  summary:
+    "writes and linearizable reads beside the earlier releases, which are built from the history, or beside BASELINE",
   run: async () => {
     const { buildReleased, hasReleasedSource, RELEASES } = await import("../e2e/released-build.ts");
-    if (!hasReleasedSource) return say("releases: SKIPPED, this clone has no history of them");
+    if (BASELINE === undefined && !hasReleasedSource)
+      return say("releases: SKIPPED, this clone has no history of them");
     if (missingTools(["wrk"]).length > 0) return say("releases: SKIPPED, there is no wrk");
     const all = [{ name: "konsul", running: await startKonsul(3) }];
     const line: Record<string, unknown> = { rounds: rounds(), seconds: seconds() };
     try {
-      for (const release of RELEASES) {
+      if (BASELINE !== undefined) all.push({ name: "baseline", running: await startKonsul(3, [], [BASELINE]) });
+      for (const release of BASELINE === undefined ? RELEASES : []) {
         all.push({ name: release.version, running: await startKonsul(3, [], [buildReleased(release)]) });
       }
       for (const { running } of all) await seed(konsulSystem, running);

@@ -47,7 +47,7 @@ export const idle: Bench = {
  * The kernel also maps cached pages next to those in use, so a file that was just written, or that other processes
  * run, adds up to 6 MiB to the resident set. This copy is read from the disk, as after a boot.
  */
-function uncachedCopy(executable: string): string {
+export function uncachedCopy(executable: string): string {
   const copy = join(temporaryFolder(), "konsul");
   run("dd", `if=${executable}`, `of=${copy}`, "bs=1M", "conv=fsync");
   run("dd", `if=${copy}`, "iflag=nocache", "count=0");
@@ -69,7 +69,7 @@ async function startPair(label: string, original: string): Promise<Processes> {
   };
 }
 
-function memoryOf(pid: number) {
+export function memoryOf(pid: number) {
   const text = readFileSync(`/proc/${pid}/smaps_rollup`, "utf8");
   const megabytes = (field: string) => Math.round(Number(new RegExp(`^${field}: +(\\d+)`, "m").exec(text)?.[1]) / 1024);
   return { residentMb: megabytes("Rss"), anonymousMb: megabytes("Anonymous") };

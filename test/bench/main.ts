@@ -29,6 +29,7 @@ import { revert } from "./revert.ts";
 import { prototype } from "./prototype.ts";
 import { security } from "./security.ts";
 import { sharedLists } from "./shared-lists.ts";
+import { rest } from "./rest.ts";
 import { restore } from "./restore.ts";
 import { snapshot } from "./snapshot.ts";
 import { startup } from "./startup.ts";
@@ -36,6 +37,7 @@ import { steady } from "./steady.ts";
 import { buildKonsul, warnOfMemoryDisk } from "./tools.ts";
 import { storedCatalog } from "./stored-catalog.ts";
 import { tracing } from "./tracing.ts";
+import { ttl } from "./ttl.ts";
 import { watchers } from "./watchers.ts";
 
 const TIMED: readonly Flag[] = ["rounds", "seconds", "warm-up"];
@@ -45,6 +47,8 @@ const RIVAL: readonly Flag[] = ["open", ...TIMED];
 const ALL: readonly (readonly [Bench, readonly Flag[]])[] = [
   [startup, []],
   [idle, ["open"]],
+  [rest, ["seconds", "warm-up"]],
+  [ttl, ["rounds"]],
   [failover, ["open"]],
   [againstEtcd, RIVAL],
   [againstReleases, TIMED],

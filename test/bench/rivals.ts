@@ -49,7 +49,7 @@ export function canUseGrpc(bench: string): boolean {
   return isUsable;
 }
 
-function etcdVersion(): string | undefined {
+export function etcdVersion(): string | undefined {
   const executable = ETCD ?? Bun.which("etcd");
   return executable === null ? undefined : Bun.spawnSync([executable, "--version"]).stdout.toString().split("\n")[0];
 }
