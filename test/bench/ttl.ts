@@ -10,7 +10,7 @@ import { sent } from "./systems.ts";
 const TTL_MS = 1000;
 /** Long enough for a keeper without a TTL to fall asleep. */
 const CALM_MS = 500;
-const POLL_MS = 5;
+const POLL_MS = 10;
 
 /** How long after its TTL something expires, if it is the only thing that has one. */
 export const ttl: Bench = {
@@ -53,22 +53,24 @@ async function delaysOf(expire: () => Promise<number>): Promise<readonly number[
 }
 
 async function expireSession(url: string): Promise<number> {
+  const began = performance.now();
   const { id } = await sent(`${url}/sessions`, { ttl: `${TTL_MS}ms` }, {});
-  return msUntil(async () => (await fetch(`${url}/sessions/${id}`)).status === 404);
+  return msUntil(began, async () => (await fetch(`${url}/sessions/${id}`)).status === 404);
 }
 
 async function expireCheck(url: string): Promise<number> {
   const check = { Name: "timed", TTL: `${TTL_MS}ms`, Status: "passing" };
+  const began = performance.now();
   await fetch(`${url}/v1/agent/check/register`, { method: "PUT", body: JSON.stringify(check) });
   const tookMs = await msUntil(
+    began,
     async () => (await sent(`${url}/v1/agent/checks`, undefined, {}, "GET")).timed.Status === "critical",
   );
   await fetch(`${url}/v1/agent/check/deregister/timed`, { method: "PUT" });
   return tookMs;
 }
 
-async function msUntil(hasExpired: () => Promise<boolean>): Promise<number> {
-  const began = performance.now();
+async function msUntil(began: number, hasExpired: () => Promise<boolean>): Promise<number> {
   for (const deadline = began + 30 * TTL_MS; performance.now() < deadline; await Bun.sleep(POLL_MS))
     if (await hasExpired()) return performance.now() - began;
   throw new Error("A TTL did not expire");
