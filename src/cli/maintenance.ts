@@ -54,7 +54,7 @@ type Instance = Readonly<Record<"path" | "name" | "id", string>>;
  */
 async function findInstance(client: Client, { path, name, id }: Instance): Promise<Fields | undefined> {
   const one = `${path}?id=${encodeURIComponent(id)}`;
-  let response = await client.request("GET", one);
+  let response: ApiResponse = await client.request("GET", one);
   // A follower may not have applied a recent registration yet.
   if (response.status === 404) response = await client.request("GET", `${one}&consistent`);
   const isEarlierRelease = isUnknownParameter(response);
@@ -97,7 +97,7 @@ export async function machineMaintenance(args: ParsedArgs): Promise<number> {
   const machine = await client.json("GET", `/machines/${encodeURIComponent(args.positionals[0] ?? "")}`);
   const { name: node, last_instance_of: services } = machine;
   if (typeof node !== "string") throw new UsageError("NAME must be the name or address of a machine");
-  const isFiltered = machine.services_filtered;
+  const isFiltered = machine.services_filtered === true;
   // An instance that was registered through a server is on the node of its address, which the count makes apparent.
   const count = plural(listIn(machine, "instances").length, "service instance");
   // Servers before 0.4.0 do not report the services. An empty list that was filtered proves nothing.

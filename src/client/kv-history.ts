@@ -12,7 +12,11 @@ export async function readHistory(transport: Transport, key: string, options: Hi
   checkOptions(options, ["limit", "stale", "signal"]);
   const { limit, stale, signal } = options;
   const parameters = { key, versions: true, limit: checkInteger("limit", limit, 1), consistent: stale !== true };
-  const { versions, more, complete } = await transport.json<KeyVersions>({
+  const {
+    versions,
+    more,
+    complete = false,
+  } = await transport.json<KeyVersions>({
     path: withQuery("/kv", parameters),
     signal,
   });
@@ -34,10 +38,12 @@ export async function revert(
     const parameters = { ...scope, revert: to, dry_run: dryRun, from, limit: isKey ? undefined : REVERT_KEYS };
     const path = withQuery(isKey ? "/kv" : "/kv/", parameters);
     const part: KeyReverted | PrefixReverted = await transport.json({ method: "PUT", path, retry, signal });
-    [created, changed, deleted] = [created + part.created, changed + part.changed, deleted + part.deleted];
+    created += part.created ?? 0;
+    changed += part.changed ?? 0;
+    deleted += part.deleted ?? 0;
     if ("skipped" in part) skipped.push(...part.skipped);
     [to, from] = [String(part.to), "next" in part ? part.next : undefined];
-    if (from === undefined) return { to: part.to, created, changed, deleted, skipped };
+    if (from === undefined) return { to: part.to ?? 0, created, changed, deleted, skipped };
   }
 }
 

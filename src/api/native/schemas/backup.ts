@@ -5,6 +5,7 @@ import {
   boolean,
   choice,
   integer,
+  later,
   map,
   MESSAGE,
   model,
@@ -28,11 +29,17 @@ const NAME_LIST = {
 };
 
 const OUTCOME_FIELDS = {
-  left_out: map(
-    object("what is not restored of one kind", { count: integer("how many"), names: array(STRING, "the first names") }),
-    "what is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`",
+  left_out: later(
+    "0.4.0",
+    map(
+      object("what is not restored of one kind", {
+        count: integer("how many"),
+        names: array(STRING, "the first names"),
+      }),
+      "what is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`",
+    ),
   ),
-  token_stays: boolean("the token of this request is still valid after the restore"),
+  token_stays: later("0.3.0", boolean("the token of this request is still valid after the restore")),
   "lost_queries?": object(
     "prepared queries that the restore deletes; the name of a template ends in `*`; missing: there are no queries",
     NAME_LIST,
@@ -42,6 +49,7 @@ const OUTCOME_FIELDS = {
 
 const STATE_COUNTS = model("StateCounts", "the size of the state", {
   ...COUNTS,
+  policies: later("0.3.0", COUNTS.policies),
   sessions: integer("the number of sessions"),
 });
 
