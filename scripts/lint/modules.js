@@ -86,6 +86,11 @@ const PACKAGES = { base: [], raft: [], fsm: [], client: [] };
 const IS_TEST = /\.test\.ts$|[\\/]testing[\\/]/;
 const TEST_HARNESS = /[\\/]test[\\/](?:until|requires|fuzz)\.ts$/;
 
+/** The handlers and builders of responses share the generated types with the client, and nothing else of it. */
+function isResponseTypes(from, target) {
+  return (from === "api/native" || from === "app") && /[\\/]src[\\/]client[\\/]api-types\.ts$/.test(target);
+}
+
 function moduleOf(path) {
   const inside = /[\\/]src[\\/](.+)$/.exec(path)?.[1];
   if (inside === undefined) return "outside";
@@ -149,6 +154,7 @@ const layering = {
       const target = resolve(dirname(context.filename), specifier);
       const to = moduleOf(target);
       if (to === from || (IS_TEST.test(context.filename) && TEST_HARNESS.test(target))) return;
+      if (isResponseTypes(from, target)) return;
       if (!allowed.includes(to)) {
         const list = allowed.join(", ") || "nothing";
         context.report({ node, message: `module '${from}' may not import '${to}' (allowed: ${list})` });

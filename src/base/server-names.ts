@@ -15,9 +15,15 @@ export function serversCalled<Server extends NamedServer>(
   return servers.filter(({ name }) => name !== "" && name.toLowerCase() === idOrName.toLowerCase());
 }
 
-/** Such as ` (db-1)`, to follow an ID in a message. Empty if the name adds nothing, or does not select this server. */
-export function nameSuffix(servers: readonly NamedServer[], id: string): string {
+/** The name of the server with this ID. It is the ID if the name is unknown, or does not select that server. */
+export function serverName(servers: readonly NamedServer[], id: string): string {
   const name = servers.find((one) => one.id === id)?.name ?? id;
   const [meant, other] = serversCalled(servers, name);
-  return name !== id && meant?.id === id && other === undefined ? ` (${name})` : "";
+  return meant?.id === id && other === undefined ? name : id;
+}
+
+/** Such as ` (db-1)`, to follow an ID in a message. Empty if the name adds nothing. */
+export function nameSuffix(servers: readonly NamedServer[], id: string): string {
+  const name = serverName(servers, id);
+  return name === id ? "" : ` (${name})`;
 }

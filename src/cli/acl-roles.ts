@@ -25,7 +25,7 @@ export async function roleSet(args: ParsedArgs): Promise<number> {
 export async function roleList(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", listPath(ROLES, args, { policy: "policy" }));
   const roles = Array.isArray(body["roles"]) ? body["roles"].map(toFields) : [];
-  const shown = roles.map((role) => ({ ...role, identities: identityTexts(role) }));
+  const shown: typeof roles = roles.map((role) => ({ ...role, identities: identityTexts(role) }));
   const rows = rowsOf(shown, ["name", "policies", "identities", "description"]);
   return printResult(args, body, {
     text: table(["NAME", "POLICIES", "IDENTITIES", "DESCRIPTION"], rows, { optional: ["DESCRIPTION"] }),

@@ -1,6 +1,7 @@
+import { serverName } from "../base/index.ts";
 import { Client } from "./agent-api/client.ts";
 import { toFields } from "./agent-api/json-record.ts";
-import { readServers, serverName } from "./cluster/named-servers.ts";
+import { readServers } from "./cluster/named-servers.ts";
 import type { ParsedArgs } from "./command.ts";
 import { widthOf } from "./terminal/layout.ts";
 import { printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
@@ -16,7 +17,7 @@ const PROBLEMS: ReadonlyMap<string, string> = new Map([
 export async function list(args: ParsedArgs): Promise<number> {
   const client = new Client(args);
   const body = await client.json("GET", "/machines");
-  const columns = ["name", "state", "since", "address", "instances", "server", "version"];
+  const columns = ["name", "state", "since", "address", "instances", "server", "version"] as const;
   const head = ["NAME", "STATE", "SINCE", "ADDRESS", "INSTANCES", "SERVER", "VERSION"];
   const servers = widthOf() === undefined ? [] : await readServers(client);
   const rows = rowsOf(body["machines"], columns).map((row) =>

@@ -41,10 +41,10 @@ export async function list(args: ParsedArgs): Promise<number> {
 export async function get(args: ParsedArgs): Promise<number> {
   const [name = ""] = args.positionals;
   const client = new Client(args);
-  const path = `/services/${encodeURIComponent(name)}`;
+  const path = `/services/${encodeURIComponent(name)}` as const;
   const response = await client.request("GET", `${path}${filters(args)}`);
   const isExplained = !args.has("json") && (response.status < 300 || response.status === 404);
-  const asked = isExplained ? tryAttention(client) : Promise.resolve({});
+  const asked = isExplained ? tryAttention(client) : undefined;
   if (response.status >= 300) {
     noteRegistrationProblems(await asked, name);
     throw failure(response);
@@ -56,7 +56,7 @@ export async function get(args: ParsedArgs): Promise<number> {
   const attention = await asked;
   noteRegistrationProblems(attention, name);
   const isFailing = instances.some((one) => toFields(one)["status"] !== "passing");
-  const detailPath = `${path}${filters(args, { detail: "true" })}`;
+  const detailPath = `${path}${filters(args, { detail: "true" })}` as const;
   const changes = isFailing && nodes !== undefined ? await changesBeforeFailure(client, args, name, detailPath) : [];
   const head = ["ID", "ADDRESS", "PORT", "STATUS", "TTL", "TAGS", "WHY", ...(nodes === undefined ? [] : ["NODE"])];
   const shown = table(

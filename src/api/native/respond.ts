@@ -2,6 +2,13 @@ import type { ApiError } from "../../app/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import { CommonHeaders, sizedResponse } from "../http/index.ts";
 
+declare const BODY: unique symbol;
+
+/** A response with this JSON body. Only the compiler sees the field. */
+export interface Json<Body> extends Response {
+  readonly [BODY]?: Body;
+}
+
 const NO_MORE: Readonly<Record<string, string>> = {};
 
 const HEADERS_OF_TYPE = new Map<string, CommonHeaders>();
@@ -24,7 +31,8 @@ export class Responder {
     this.requestId = requestId;
   }
 
-  json(body: unknown, status = 200, headers: Readonly<Record<string, string>> = NO_MORE): Response {
+  /** The handler's return type decides which body it takes. */
+  json<Body>(body: NoInfer<Body>, status = 200, headers: Readonly<Record<string, string>> = NO_MORE): Json<Body> {
     return this.bytes(JSON.stringify(body), { status, type: "application/json", headers });
   }
 

@@ -1,5 +1,5 @@
 import { canForward, type ServerContext } from "../../app/index.ts";
-import { isObject } from "../../base/index.ts";
+import type { AutopilotState, ClusterHealth } from "../../client/api-types.ts";
 import { formingProgress } from "../../cluster/index.ts";
 import { serverView } from "./leader-view.ts";
 import type { Call } from "./route.ts";
@@ -14,7 +14,10 @@ export interface VoterShortage {
   readonly waiting: readonly { readonly id: string; readonly reason: string }[];
 }
 
-type Fields = Readonly<Record<string, unknown>>;
+/** The fields of a response that depend on missing voters. */
+type ShortageFields = Partial<
+  Pick<ClusterHealth, "state" | "forming" | "missing_voters" | "waiting"> & Pick<AutopilotState, "healthy">
+>;
 
 /**
  * Undefined: no voter is missing. Every server judges this itself, as the leader may run an earlier release, or have
@@ -39,18 +42,19 @@ export function shortageText({ isForming, expected, present }: VoterShortage): s
 }
 
 /** A view of the cluster, the leader's or this server's, with the voters that it lacks. */
-export function withShortage(view: Fields, shortage: VoterShortage | undefined): Fields {
-  if (shortage === undefined) return { forming: false, missing_voters: 0, waiting: [], ...view };
+export function withShortage<View extends ShortageFields>(view: View, shortage: VoterShortage | undefined): View {
+  const complete: ShortageFields = { forming: false, missing_voters: 0, waiting: [] };
+  if (shortage === undefined) return { ...complete, ...view };
   const { isForming, expected, present, waiting } = shortage;
   const { state, healthy } = view;
-  return {
-    ...view,
+  const short: ShortageFields = {
     ...(state === undefined ? {} : { state: isForming || state === "unavailable" ? "unavailable" : "degraded" }),
     ...(healthy === true ? { healthy: false } : {}),
     forming: isForming,
     missing_voters: expected - present,
     waiting,
   };
+  return { ...view, ...short };
 }
 
 async function waitingLearners(context: ServerContext, call: Call): Promise<VoterShortage["waiting"]> {
@@ -62,15 +66,12 @@ async function waitingLearners(context: ServerContext, call: Call): Promise<Vote
     .map(([, { id }]) => ({ id, reason: reasons.get(id) ?? unknown }));
 }
 
-function ownReasons({ autopilot }: ServerContext): ReadonlyMap<unknown, string> {
+function ownReasons({ autopilot }: ServerContext): ReadonlyMap<string, string> {
   return new Map(autopilot.view().waiting.map(({ id, reason }) => [id, reason]));
 }
 
-async function reasonsOfLeader(context: ServerContext, call: Call): Promise<ReadonlyMap<unknown, string>> {
+async function reasonsOfLeader(context: ServerContext, call: Call): Promise<ReadonlyMap<string, string>> {
   const path = "/cluster/autopilot/state";
-  const state = canForward(context, call) ? await serverView(context, call, { path }) : undefined;
-  const servers: readonly unknown[] = Array.isArray(state?.["servers"]) ? state["servers"] : [];
-  return new Map(
-    servers.filter(isObject).flatMap(({ id, waits_for: reason }) => (typeof reason === "string" ? [[id, reason]] : [])),
-  );
+  const state = canForward(context, call) ? await serverView<AutopilotState>(context, call, { path }) : undefined;
+  return new Map(state?.servers.flatMap(({ id, waits_for: reason }) => (reason === null ? [] : [[id, reason]])));
 }

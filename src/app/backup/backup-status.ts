@@ -1,6 +1,4 @@
-import { isObject } from "../../base/index.ts";
-
-type Fields = Readonly<Record<string, unknown>>;
+import type { BackupStatus as BackupFields } from "../../client/api-types.ts";
 
 export const BACKUP_PROBLEM_KINDS = [
   "probe",
@@ -52,7 +50,7 @@ export interface ContinuousBackup {
 }
 
 /** The JSON form. `server` is the ID of the server whose status this is. Without a status, backups are off. */
-export function backupStatusFields(status: BackupStatus | undefined, server: string): Fields {
+export function backupStatusFields(status: BackupStatus | undefined, server: string): BackupFields {
   return {
     state: status?.state ?? "off",
     url: status?.url ?? null,
@@ -81,25 +79,22 @@ export function backupStatusFields(status: BackupStatus | undefined, server: str
  * The state of the cluster's backup, from the JSON forms of its leader and of the followers that respond. It is `ok`
  * only if each of them has read the leader's timeline, and only up to the index that all have found.
  */
-export function provenByAll(leader: Fields, followers: readonly Fields[]): Fields {
+export function provenByAll(leader: BackupFields, followers: readonly BackupFields[]): Partial<BackupFields> {
   const { state, proven_timeline: timeline } = leader;
   // Servers of release 0.5.0 prove nothing.
   if (state !== "ok" || timeline === undefined) return {};
-  const readers = followers.filter(
-    (follower) => follower["proven_timeline"] !== undefined && follower["state"] !== "off",
-  );
-  const waiting = readers.filter((follower) => follower["proven_timeline"] !== timeline);
-  const kindsOf = ({ problems }: Fields): readonly unknown[] =>
-    Array.isArray(problems) ? problems.filter(isObject).map(({ kind }) => kind) : [];
+  const readers = followers.filter((one) => one.proven_timeline !== undefined && one.state !== "off");
+  const waiting = readers.filter((one) => one.proven_timeline !== timeline);
   const isFailing =
-    readers.some((one) => kindsOf(one).includes("configuration")) || waiting.some((one) => kindsOf(one).length > 0);
+    readers.some(({ problems }) => problems.some(({ kind }) => kind === "configuration")) ||
+    waiting.some(({ problems }) => problems.length > 0);
   if (isFailing) return { state: "failing", proven_at: null };
   if (waiting.length > 0) return { state: "starting", waiting_for: "followers", proven_at: null };
-  const index = Math.min(Number(leader["index"]), ...readers.map((one) => Number(one["proven_index"])));
+  const index = Math.min(leader.index ?? 0, ...readers.map((one) => one.proven_index ?? 0));
   return {
     index,
     proven_index: index,
-    proven_at: [leader, ...readers].map((one) => String(one["proven_at"])).toSorted()[0],
+    proven_at: [leader, ...readers].flatMap((one) => one.proven_at ?? []).toSorted()[0] ?? null,
   };
 }
 

@@ -1,5 +1,6 @@
 import { CLUSTER_ADMIN } from "../../acl/index.ts";
 import { pause, type MemberKey } from "../../base/index.ts";
+import type { MemberRemoved } from "../../client/api-types.ts";
 import { isServer, type Context, type ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
 import { forwardToLeader } from "../forward/at-leader.ts";
@@ -10,14 +11,8 @@ import { refuseIfQuorumAtRisk } from "./members.ts";
 
 const RETRY_MS = 100;
 
-interface Left {
-  readonly message: string;
-  readonly node_id: string;
-  readonly node_name: string;
-}
-
 /** This node leaves the cluster, then stops. Its data directory belongs to no cluster any more. @throws ApiError */
-export async function leaveCluster(context: Context, incoming: RequestContext): Promise<Left> {
+export async function leaveCluster(context: Context, incoming: RequestContext): Promise<MemberRemoved> {
   if (!isServer(context)) {
     context.stopNode();
     const name = context.ownNodeName();

@@ -1,4 +1,5 @@
 import { pause, type MemberKey } from "../../base/index.ts";
+import type { MemberJoined } from "../../client/api-types.ts";
 import { couldLead, workingVoters } from "../../cluster/index.ts";
 import { NEW_LEADER_CONTACT_MS, type MembershipOutcome, type WriteOutcome } from "../../replica/index.ts";
 import type { Context, ServerContext } from "../context.ts";
@@ -25,7 +26,7 @@ export async function admitMember(
   context: ServerContext,
   { caller }: Pick<By, "caller">,
   { address, id }: { readonly address: unknown; readonly id?: unknown },
-): Promise<{ readonly nodeId: string; readonly status: string }> {
+): Promise<MemberJoined> {
   const port = typeof address === "string" ? Number(ADDRESS.exec(address)?.[1]) : NaN;
   if (typeof address !== "string" || !(port > 0 && port <= PORT_MAX)) {
     throw badRequest("address", "must be HOST:PORT of the peer port of the node that is to join");
@@ -56,7 +57,7 @@ export async function admitMember(
       fields: { node_id: outcome.nodeId },
     });
   }
-  return outcome;
+  return { node_id: outcome.nodeId, address, status: outcome.status };
 }
 
 /**

@@ -75,11 +75,15 @@ export function forwardedErrorOf(response: ForwardedResponse): ApiError {
   return new ApiError(code, String(message), { status: response.status, fields });
 }
 
-/** Undefined: the body is not a JSON object. */
-export function forwardedJsonOf({ body }: ForwardedResponse): Readonly<Record<string, unknown>> | undefined {
+/** Another server's JSON is trusted to match the schema of its route. Undefined: the body is not a JSON object. */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters
+export function forwardedJsonOf<Body = Readonly<Record<string, unknown>>>({
+  body,
+}: Pick<ForwardedResponse, "body">): Body | undefined {
   try {
     const found: unknown = JSON.parse(new TextDecoder().decode(body));
-    return isObject(found) ? found : undefined;
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion
+    return isObject(found) ? (found as Body) : undefined;
   } catch {
     return undefined;
   }

@@ -1,4 +1,5 @@
 import { addInSteps, parseMemberKey, repeat, type Clock, type LogIndex } from "../../base/index.ts";
+import type { BackupStatus, Datacenter, SecurityReport } from "../../client/api-types.ts";
 import { diskCall } from "../../disk/index.ts";
 import { registryScope, SERVERS } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
@@ -60,11 +61,11 @@ export class Insight {
   /** The response of `/cluster/servers`. */
   readonly serversView: CachedView<Readonly<Record<string, unknown>>>;
   /** What the other servers report about their security settings. */
-  readonly securityView: CachedView<Readonly<Record<string, unknown>>>;
+  readonly securityView: CachedView<readonly (Partial<SecurityReport> & { readonly server: string })[]>;
   /** What the other servers report about continuous backup, with their IDs. */
-  readonly backupViews: CachedView<readonly (readonly [string, Readonly<Record<string, unknown>>])[]>;
+  readonly backupViews: CachedView<readonly (readonly [string, BackupStatus])[]>;
   /** What the other servers report about links, with their names. */
-  readonly datacenterViews: Insight["backupViews"];
+  readonly datacenterViews: CachedView<readonly (readonly [string, Datacenter])[]>;
   /** The number of services that did not pass at the last count. */
   failingServices = 0;
   /** Since when servers have been lagging, as the leader sees it, by ID. */

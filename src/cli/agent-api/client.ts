@@ -29,8 +29,14 @@ const RETRIED: ReadonlySet<string> = new Set(["no_leader", "overloaded", "shutti
 /** A longer wait is explained. Most elections are over before. */
 const SILENT_MS = 900;
 
-export type ApiResponse = Pick<Reply, "status" | "headers" | "bytes">;
 type Body = Readonly<Record<string, unknown>>;
+
+declare const SUCCESS: unique symbol;
+
+/** `Success` is the JSON body if the request has succeeded. Only the compiler sees that field. */
+export type ApiResponse<Success = unknown> = Pick<Reply, "status" | "headers" | "bytes"> & {
+  readonly [SUCCESS]?: Success;
+};
 
 interface LoginInUse {
   readonly address: string;
@@ -93,14 +99,22 @@ export class Client {
   }
 
   /** The response of the first agent that is reachable, whatever its status. */
-  async attempt(method: string, path: string, body?: unknown): Promise<ApiResponse> {
+  async attempt<M extends string, P extends string>(
+    method: M,
+    path: P,
+    body?: unknown,
+  ): Promise<ApiResponse<ResponseOf<M, P>>> {
     let left = this.#connection.addresses.length;
     const shouldRetry = (error: KonsulError): boolean => isOfOneAgent(error) && (left -= 1) > 0;
     return this.#send({ method, path, body: encoded(body), shouldRetry });
   }
 
   /** Like `attempt`, but retries while the cluster has no leader, until the timeout. */
-  async request(method: string, path: string, body?: unknown): Promise<ApiResponse> {
+  async request<M extends string, P extends string>(
+    method: M,
+    path: P,
+    body?: unknown,
+  ): Promise<ApiResponse<ResponseOf<M, P>>> {
     return this.#send({ method, path, body: encoded(body), shouldRetry: this.retryPolicy() });
   }
 
@@ -112,6 +126,12 @@ export class Client {
   /** The successful response of `request`. */
   async json<M extends string, P extends string>(method: M, path: P, body?: unknown): Promise<ResponseOf<M, P>> {
     return asDeclared(bodyOf(await this.request(method, path, body)));
+  }
+
+  /** One attempt to read what only adds to a command's output. Undefined: it failed, or took longer than `attemptMs`. */
+  async tryGet<P extends string>(path: P, attemptMs: number): Promise<ResponseOf<"GET", P> | undefined> {
+    const reply = await this.transport.request({ path, attemptMs, shouldRetry: () => false }).catch(() => undefined);
+    return reply?.status === 200 ? jsonOf(reply) : undefined;
   }
 
   /** The successful response of `write`. */
@@ -227,6 +247,11 @@ export async function* withCommandErrors<Item>(items: AsyncIterable<Item>): Asyn
   }
 }
 
+/** The body of a response whose status the caller has checked. */
+export function jsonOf<Success>({ bytes }: ApiResponse<Success>): Success {
+  return asDeclared(toRecord(bytes));
+}
+
 export function failure(response: ApiResponse): CommandFailed {
   return toCommandError(errorOf(response));
 }
@@ -263,9 +288,8 @@ export async function getFromLeader<P extends string>(args: ParsedArgs, path: P)
   const seen = await client.json("GET", path);
   if (toFields(seen)["partial"] !== true) return seen;
   const found = await client.attempt("GET", "/cluster/leader");
-  const address = toRecord(found.bytes)["http_address"];
-  if (found.status !== 200 || typeof address !== "string") return seen;
-  return new Client(args.with("http-addr", address)).json("GET", path);
+  if (found.status !== 200) return seen;
+  return new Client(args.with("http-addr", jsonOf(found).http_address)).json("GET", path);
 }
 
 /** A client agent accepts changes to its services even while the cluster cannot. The user must know that. */

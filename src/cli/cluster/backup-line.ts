@@ -1,11 +1,10 @@
 import { printable, roughDuration } from "../../base/index.ts";
+import type { BackupStatus } from "../../client/index.ts";
 import { paint } from "../terminal/colours.ts";
 import { text } from "../terminal/output.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
-
-/** How far continuous backup has come, from a `BackupStatus`. Its problems are not part of the line. */
-export function backupLine(status: Fields, nowMs: number): string {
+/** How far continuous backup has come. Its problems are not part of the line. */
+export function backupLine(status: BackupStatus, nowMs: number): string {
   const {
     state,
     index,
@@ -15,7 +14,7 @@ export function backupLine(status: Fields, nowMs: number): string {
     proven_at: provenAt,
     partial,
   } = status;
-  if (state === "off" && status["read_only"] === true)
+  if (state === "off" && status.read_only === true)
     return paint("yellow", "Nothing is backed up, because backup.read_only is set");
   if (state === "off") return "Continuous backup is off";
   if (partial === true) return paint("yellow", "The state of continuous backup is unknown without the leader");

@@ -9,6 +9,10 @@ import { wait } from "./wait.ts";
 const printed = spyOn(stdout, "write").mockReturnValue(undefined);
 afterEach(() => printed.mockClear());
 
+/** The fields that the status and the list of problems of every release have. */
+const STATUS = { leader: null, nodes: [], stats: {} };
+const ATTENTION = { cluster: "dc1", now: "2026-01-01T00:00:00.000Z" };
+
 /** An agent that names itself as the leader, and says this of the cluster. */
 async function healthOf(
   known: Readonly<Record<string, unknown>>,
@@ -20,7 +24,7 @@ async function healthOf(
     fetch: ({ url }) => {
       const { pathname, host } = new URL(url);
       asked.push(pathname);
-      return agentJson(pathname === "/cluster/leader" ? { http_address: host } : known);
+      return agentJson(pathname === "/cluster/leader" ? { http_address: host } : { ...STATUS, ...known });
     },
   });
   const flags = new Map([["http-addr", [server.url.href]]]);
@@ -48,6 +52,7 @@ test("the leader's own address is needed only if the agent cannot pass the quest
 test("cluster status guesses no lag of a node that is unreachable", async () => {
   const node = {
     id: "a",
+    name: "a",
     state: "unreachable",
     voter: true,
     address: "x",
@@ -55,21 +60,28 @@ test("cluster status guesses no lag of a node that is unreachable", async () => 
     version: "1",
     zone: null,
   };
-  const body = { state: "degraded", nodes: [{ ...node, last_contact_ms: null, lag_entries: 1_049_901 }] };
-  const server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => agentJson(body) });
+  const body = { ...STATUS, state: "degraded", nodes: [{ ...node, last_contact_ms: null, lag_entries: 1_049_901 }] };
+  const server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: ({ url }) => agentJson(body, { status: url.endsWith("/status") ? 200 : 404 }),
+  });
   await status(new ParsedArgs([], new Map([["http-addr", [server.url.href]]])));
   await server.stop(true);
-  expect(printed.mock.calls.join("")).toMatch(/a .*unreachable.* -\n$/);
+  expect(printed.mock.calls.join("")).toMatch(/a .*unreachable.* - +a\n$/);
 });
 
 test("cluster status is one headline, the problems with their remedies, and the table", async () => {
   const since = "2026-01-01T00:00:00.000Z";
   const known = {
+    ...ATTENTION,
     verdict: { level: "critical", title: "At risk", text: "Any wording, since {since}.", since },
-    items: [{ title: "Server c is gone", text: "Or run konsul cluster leave c.", command: "start it", since }],
+    items: [
+      { subject: {}, title: "Server c is gone", text: "Or run konsul cluster leave c.", command: "start it", since },
+    ],
     maintenance: ["m1"],
   };
-  const body = { state: "degraded", voters: 3, quorum: 2, healthy_voters: 2, failure_tolerance: 0, nodes: [] };
+  const body = { ...STATUS, state: "degraded", voters: 3, quorum: 2, healthy_voters: 2, failure_tolerance: 0 };
   await using server = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
@@ -112,7 +124,11 @@ test.each([
   ["web is down", { title: "web is down: 1 of 1 critical", state: "down" }],
   ["1 of 5 voters is missing", { title: "1 of 5 voters is missing" }],
 ])("the status says only once that %s", async (title, item) => {
-  const body = { verdict: { level: "warning", title }, items: [{ title: "Another problem" }, item] };
+  const items = [
+    { subject: {}, title: "Another problem" },
+    { subject: {}, ...item },
+  ];
+  const body = { ...STATUS, ...ATTENTION, verdict: { level: "warning", title }, items };
   const shown = await outputOf(status, () => body);
   expect(shown.lastIndexOf(title)).toBe(0);
 });
@@ -126,7 +142,12 @@ test("can-stop and wait name the servers that cause a problem", async () => {
     status: "ready",
     failure_tolerance: 0,
     missing_voters: 1,
-    nodes: [1, 2, 3].map((at) => ({ id: `n${at}`, name: `db-${at}`, state: at === 2 ? "unreachable" : "follower" })),
+    nodes: [1, 2, 3].map((at) => ({
+      id: `n${at}`,
+      name: `db-${at}`,
+      voter: true,
+      state: at === 2 ? "unreachable" : "follower",
+    })),
     waiting: [{ id: "n3", reason: "it lags" }],
     autopilot: { servers: [{ id: "n2", healthy: false, reasons: ["silent"] }] },
   };

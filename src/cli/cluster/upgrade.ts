@@ -1,18 +1,19 @@
 import { Client } from "../agent-api/client.ts";
-import { toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { printResult, table, text } from "../terminal/output.ts";
 
 export async function upgradeStatus(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", "/cluster/upgrade");
   const { cluster_version: current, next_version: next, members, behind } = body;
-  const rows = (Array.isArray(members) ? members : []).map((one: unknown) => {
-    const { id, name, version, voter, cluster_versions: range } = toFields(one);
-    const { min, max } = toFields(range);
-    return [text(id), text(version), voter === true ? "voter" : "learner", `${text(min)} to ${text(max)}`, text(name)];
-  });
+  const rows = members.map(({ id, name, version, voter, cluster_versions: { min, max } }) => [
+    id,
+    version,
+    voter ? "voter" : "learner",
+    `${min} to ${max}`,
+    text(name),
+  ]);
   const first = `cluster version ${text(current)}${next === null ? "" : `, can be raised to ${text(next)}`}`;
-  const note = (Array.isArray(behind) ? behind : []).map(String);
+  const note = [...behind];
   if (next !== null)
     note.push("When you are sure, run konsul cluster upgrade finalize. You cannot downgrade after that");
   return printResult(args, body, {
@@ -24,6 +25,6 @@ export async function upgradeStatus(args: ParsedArgs): Promise<number> {
 export async function finalize(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("POST", "/cluster/upgrade/finalize");
   return printResult(args, body, {
-    note: `${text(body["message"])}: cluster version ${text(body["cluster_version"])}`,
+    note: `${body.message}: cluster version ${body.cluster_version}`,
   });
 }

@@ -1,6 +1,14 @@
 import { printable, serversCalled, type NamedServer } from "../../base/index.ts";
-import type { Client } from "../agent-api/client.ts";
-import { listIn, toFields } from "../agent-api/json-record.ts";
+import type {
+  BackupStatus,
+  ClusterStatus,
+  ErrorResponse,
+  MachineList,
+  Readiness,
+  Service,
+} from "../../client/index.ts";
+import { jsonOf, type ApiResponse, type Client } from "../agent-api/client.ts";
+import type { ResponseOf } from "../agent-api/response-of.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { instanceLabel } from "../services.ts";
@@ -11,7 +19,8 @@ import { brokenLinks } from "./broken-links.ts";
 import { missingVoters } from "./missing-voters.ts";
 import { voterHealth } from "./voter-health.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
+/** The body of a condition that also judges an error response. */
+type OrError<Body> = Partial<Body & Pick<ErrorResponse, "message">>;
 
 export interface Finding {
   readonly isMet: boolean;
@@ -25,7 +34,10 @@ export interface Condition {
   readonly path: string;
   /** A status besides 200 that describes the state, instead of being an error. */
   readonly alsoJudges?: number;
-  readonly judge: (body: Fields, client: Client) => Finding | Promise<Finding>;
+  readonly judge: (
+    response: Pick<ApiResponse, "status" | "headers" | "bytes">,
+    client: Client,
+  ) => Finding | Promise<Finding>;
 }
 
 /** The conditions of `cluster wait`. Readiness is always the first: until then, an agent may report an old state. */
@@ -37,8 +49,8 @@ export function conditionsOf(args: ParsedArgs): readonly Condition[] {
   const id = args.one("id");
   if (id !== undefined && args.all("service").length !== 1) throw new UsageError("--id needs exactly one --service");
   const named = [
-    ...(voters === undefined ? [] : [ofServers((status) => status["voters"] === voters && isSettled(status))]),
-    ...(tolerance === undefined ? [] : [ofServers((status) => Number(status["failure_tolerance"]) >= tolerance)]),
+    ...(voters === undefined ? [] : [ofServers((status) => status.voters === voters && isSettled(status))]),
+    ...(tolerance === undefined ? [] : [ofServers((status) => (status.failure_tolerance ?? 0) >= tolerance)]),
     ...args.all("leader").map(leaderIs),
     ...(machines === undefined ? [] : [machinesConnected(machines)]),
     ...args.all("machine").map(machineConnected),
@@ -53,6 +65,14 @@ export function conditionsOf(args: ParsedArgs): readonly Condition[] {
   return [READY, ...(named.length > 0 || args.has("ready") ? named : [HEALTHY])];
 }
 
+/** A condition on the response of this route. */
+function ofRoute<Path extends string>(
+  path: Path,
+  judge: (body: ResponseOf<"GET", Path>, client: Client) => Finding | Promise<Finding>,
+): Condition {
+  return { path, judge: (response, client) => judge(jsonOf(response), client) };
+}
+
 function countOf(args: ParsedArgs, flag: string): number | undefined {
   const given = args.one(flag);
   const min = flag === "failure-tolerance" ? 0 : 1;
@@ -62,92 +82,89 @@ function countOf(args: ParsedArgs, flag: string): number | undefined {
 }
 
 export const READY: Condition = {
-  path: "/health/ready",
-  alsoJudges: 503,
-  judge: ({ status, reason, message }) =>
+  ...ofRoute("/health/ready", ({ status, reason, message }: OrError<Readiness>) =>
     status === "ready"
       ? { isMet: true, text: "The agent is ready" }
-      : { isMet: false, text: `The agent is not ready: ${printable(text(reason ?? message ?? "it gives no reason"))}` },
+      : { isMet: false, text: `The agent is not ready: ${printable(reason ?? message ?? "it gives no reason")}` },
+  ),
+  alsoJudges: 503,
 };
 
 /** An agent of release 0.5.0 or earlier ignores the parameter. */
 export const CAUGHT_UP: Condition = { ...READY, path: `${READY.path}?consistent` };
 
-const HEALTHY = ofServers((status) => status["state"] === "healthy" && isSettled(status));
+const HEALTHY = ofServers((status) => status.state === "healthy" && isSettled(status));
 
 /** During a membership change the old voters count too, so the tolerance is lower than the voters suggest. */
-function isSettled({ voters, healthy_voters: healthy, failure_tolerance: tolerance }: Fields): boolean {
-  return healthy === voters && Number(tolerance) >= Math.floor((Number(voters) - 1) / 2);
+function isSettled({ voters, healthy_voters: healthy, failure_tolerance: tolerance }: ClusterStatus): boolean {
+  return healthy === voters && (tolerance ?? 0) >= Math.floor((voters - 1) / 2);
 }
 
-function ofServers(holds: (status: Fields) => boolean): Condition {
-  const judge = (status: Fields): Finding => {
+function ofServers(holds: (status: ClusterStatus) => boolean): Condition {
+  const judge = (status: ClusterStatus): Finding => {
     const { state, failure_tolerance: tolerance } = status;
-    if (typeof tolerance !== "number") return { isMet: false, text: "The leader does not report the servers' health" };
+    if (tolerance === null) return { isMet: false, text: "The leader does not report the servers' health" };
+    const servers = namedServers(status.nodes);
+    const unreachable = status.nodes.filter((one) => one.state === "unreachable");
     const sentences = [
       voterHealth(status),
-      ...listIn(status, "nodes").flatMap((one) =>
-        one["state"] === "unreachable"
-          ? [`${serverLabel(namedServers(status["nodes"]), one["id"])} is unreachable`]
-          : [],
-      ),
+      ...unreachable.map(({ id }) => `${serverLabel(servers, id)} is unreachable`),
       ...brokenLinks(status),
-      ...missingVoters(status).map((line) => line.trim()),
-      ...(status["clocks_disagree"] === true ? ["The servers' clocks disagree"] : []),
+      ...missingVoters(status, servers).map((line) => line.trim()),
+      ...(status.clocks_disagree === true ? ["The servers' clocks disagree"] : []),
     ];
     return { isMet: state !== "unavailable" && holds(status), text: sentences.join(". ") };
   };
-  return { path: "/cluster/status", judge };
+  return ofRoute("/cluster/status", judge);
 }
 
 function leaderIs(idOrName: string): Condition {
-  const judge = ({ leader, nodes }: Fields): Finding => {
-    const [servers, present] = [namedServers(nodes), toFields(leader)["id"]];
+  const judge = ({ leader, nodes }: ClusterStatus): Finding => {
+    const servers = namedServers(nodes);
+    const present = leader?.id;
     const meant = serversCalled(servers, idOrName).map(({ id }) => id);
     if (meant.length > 1)
       throw new UsageError(`Several servers are named ${idOrName}: use one of the IDs ${meant.join(", ")}`);
-    if (typeof present !== "string") return { isMet: false, text: "There is no leader" };
+    if (present === undefined) return { isMet: false, text: "There is no leader" };
     return {
       isMet: present === (meant[0] ?? idOrName),
       text: `${serverLabel(servers, present)} is the leader`,
     };
   };
-  return { path: "/cluster/status", judge };
+  return ofRoute("/cluster/status", judge);
 }
 
-function connectedIn(body: Fields): readonly unknown[] {
-  return listIn(body, "machines").flatMap(({ name, state }) => (state === "here" ? [name] : []));
+function connectedIn({ machines }: MachineList): readonly string[] {
+  return machines.flatMap(({ name, state }) => (state === "here" ? [name] : []));
 }
 
 function machinesConnected(count: number): Condition {
-  const judge = (body: Fields): Finding => {
+  const judge = (body: MachineList): Finding => {
     const { length } = connectedIn(body);
     return { isMet: length >= count, text: `${plural(length, "client agent is", "client agents are")} connected` };
   };
-  return { path: "/machines", judge };
+  return ofRoute("/machines", judge);
 }
 
 function machineConnected(name: string): Condition {
-  const judge = (body: Fields): Finding => {
+  const judge = (body: MachineList): Finding => {
     const isMet = connectedIn(body).includes(name);
     return { isMet, text: `The client agent ${name} is ${isMet ? "" : "not "}connected` };
   };
-  return { path: "/machines", judge };
+  return ofRoute("/machines", judge);
 }
 
 function servicePasses(name: string, count: number): Condition {
-  const judge = (body: Fields): Finding => {
-    const { length } = listIn(body, "instances");
+  const judge = ({ instances: { length } = [] }: OrError<Service>): Finding => {
     return { isMet: length >= count, text: `${name} has ${plural(length, "passing instance")}` };
   };
-  return { path: `/services/${encodeURIComponent(name)}?passing`, alsoJudges: 404, judge };
+  return { ...ofRoute(`/services/${encodeURIComponent(name)}?passing`, judge), alsoJudges: 404 };
 }
 
 function instancePasses(name: string, id: string): Condition {
-  const judge = (body: Fields): Finding => {
-    const [found] = listIn(body, "instances");
+  const judge = ({ instances: [found] = [], message }: OrError<Service>): Finding => {
     if (found === undefined)
-      return { isMet: false, text: printable(text(body["message"] ?? `The servers do not have ${id} of ${name} yet`)) };
+      return { isMet: false, text: printable(message ?? `The servers do not have ${id} of ${name} yet`) };
     const { status, confirmed, machine: node } = found;
     const subject = `The ${instanceLabel({ name, id, node })}`;
     return status === "passing" && confirmed === false
@@ -155,38 +172,37 @@ function instancePasses(name: string, id: string): Condition {
       : { isMet: status === "passing", text: `${subject} is ${text(status)}` };
   };
   return {
-    path: `/services/${encodeURIComponent(name)}?id=${encodeURIComponent(id)}&consistent`,
+    ...ofRoute(`/services/${encodeURIComponent(name)}?id=${encodeURIComponent(id)}&consistent`, judge),
     alsoJudges: 404,
-    judge,
   };
 }
 
 /** Later writes do not count, or the wait would never end on a busy cluster. */
 function backedUp(): Condition {
-  let target: unknown;
+  let target: number | undefined;
   let servers: readonly NamedServer[] | undefined;
-  const judge = async (status: Fields, client: Client): Promise<Finding> => {
+  const judge = async (status: BackupStatus, client: Client): Promise<Finding> => {
     const { state, index, snapshot_due: isSnapshotDue, partial } = status;
     if (partial === true) return { isMet: false, text: "The leader does not report the state of the backup" };
-    if (status["read_only"] === true) throw new CommandFailed("Nothing is backed up, because backup.read_only is set");
+    if (status.read_only === true) throw new CommandFailed("Nothing is backed up, because backup.read_only is set");
     if (state === "off") throw new CommandFailed("Continuous backup is off: set backup.url on all servers");
-    target ??= status["state_index"];
-    const problems = Map.groupBy(listIn(status, "problems"), ({ kind }) => text(kind));
+    target ??= status.state_index;
+    const problems = Map.groupBy(status.problems, ({ kind }) => kind);
     if (problems.size > 0) servers ??= await readServers(client);
     const isShipped = typeof index === "number" && index >= Number(target);
     const sentences = [
       state === "ok" ? `Backed up to index ${text(index)}` : backupLine(status, Date.now()),
-      ...(isSnapshotDue === true ? ["A snapshot is due"] : []),
+      ...(isSnapshotDue ? ["A snapshot is due"] : []),
       ...Array.from(problems.values(), (ofKind) => problemSentence(ofKind, servers ?? [])),
     ];
     // A message names an object of the store, which differs with each attempt.
     const cause = problems.size > 0 ? [...problems.keys()].toSorted().join() : undefined;
-    return { isMet: state === "ok" && isShipped && isSnapshotDue !== true, text: sentences.join(". "), cause };
+    return { isMet: state === "ok" && isShipped && !isSnapshotDue, text: sentences.join(". "), cause };
   };
-  return { path: "/backup/status", judge };
+  return ofRoute("/backup/status", judge);
 }
 
-function problemSentence(ofKind: readonly Fields[], servers: readonly NamedServer[]): string {
+function problemSentence(ofKind: BackupStatus["problems"], servers: readonly NamedServer[]): string {
   const labels = new Set(ofKind.map(({ server }) => serverLabel(servers, server)));
-  return printable(`On ${[...labels].toSorted().join(", ")}: ${text(ofKind[0]?.["message"])}`);
+  return printable(`On ${[...labels].toSorted().join(", ")}: ${text(ofKind[0]?.message)}`);
 }

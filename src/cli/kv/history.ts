@@ -123,7 +123,10 @@ export function sideOf(listed: unknown): Side {
 }
 
 /** All pages compare the two indexes of the first. @throws CommandFailed */
-export async function* differencePages(client: Client, parameters: Record<string, string>): AsyncGenerator<Fields> {
+export async function* differencePages(
+  client: Client,
+  parameters: Record<string, string>,
+): AsyncGenerator<Readonly<KeyDifferences>> {
   const query = new URLSearchParams({ differences: "true", limit: "1000", ...parameters });
   for (;;) {
     const page = asDeclared<Readonly<KeyDifferences>>(await client.json("GET", `/changes?${query.toString()}`));

@@ -1,6 +1,15 @@
 import { printable } from "../../base/index.ts";
-import { Client, failure, isUnknownParameter, type ApiResponse } from "../agent-api/client.ts";
-import { listIn, toFields, toRecord } from "../agent-api/json-record.ts";
+import {
+  asDeclared,
+  type BriefKeyDifferences,
+  type KeyReverted,
+  type KeyVersion,
+  type KeyVersions,
+  type PrefixReverted,
+  type RevertUndo,
+} from "../../client/index.ts";
+import { Client, failure, isUnknownParameter, jsonOf, type ApiResponse } from "../agent-api/client.ts";
+import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
@@ -13,7 +22,10 @@ import { pathOf, scopeOf } from "./keys.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
 import { timeFlag, type TimeFlag } from "./time-flag.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
+/** What `--json` prints of a revert: the fields of the API's response, summed over all pages. */
+type Summary = Pick<PrefixReverted, "message" | "reverted" | "left" | "to" | "undo">;
+
+type Counts = Pick<PrefixReverted, "created" | "changed" | "deleted" | "skipped" | "undo">;
 
 /** Keys of one request, which stays well below the timeout. */
 const PAGE = "2000";
@@ -47,8 +59,8 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
     change.skipped.push({ key, reason: "changed" });
     return change.report(client, { key, ...fieldsOf(change) });
   }
-  const bodyOf = (response: ApiResponse): Fields => {
-    if (response.status < 300) return toRecord(response.bytes);
+  const bodyOf = (response: ApiResponse): Readonly<KeyReverted> => {
+    if (response.status < 300) return asDeclared(jsonOf(response));
     if (isUnknownParameter(response)) throw new CommandFailed("--dry-run of a key needs servers of 0.4.0 or later");
     const hint = key.endsWith("/") && response.status === 404 ? `.${prefixHint(args, key)}` : "";
     throw new CommandFailed(`${failure(response).message}${hint}`);
@@ -57,25 +69,25 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
     client.request("PUT", pathOf(key, { ...parameters, dry_run: "true" }));
   if (shouldPrompt(args)) {
     const response = await preview();
-    const plan = isUnknownParameter(response) ? {} : bodyOf(response);
-    if (plan["deleted"] === 1) {
+    const plan = isUnknownParameter(response) ? undefined : bodyOf(response);
+    if (plan?.deleted === 1) {
       await showPlan(args, async () => printKeyPlan(client, key, plan));
       await confirmOrCancel(`${printable(key)} did not exist then. Delete it?`);
     }
-    if (typeof plan["to"] === "number") parameters = { ...parameters, revert: String(plan["to"]) };
+    if (plan?.to !== undefined) parameters = { ...parameters, revert: String(plan.to) };
   }
   const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, parameters)));
   if (change.isDryRun) await showPlan(args, async () => printKeyPlan(client, key, body));
   change.undo.covers({ key });
-  if ("deleted" in body) add(change, body);
+  if (body.deleted !== undefined) add(change, body);
   else {
     [change.keyCount, change.hasCounts] = [1, false];
-    change.undo.wrote(Number(body["modify_index"]));
+    change.undo.wrote(Number(body.modify_index));
   }
-  const isGone = body["deleted"] === 1 || body["message"] === "Deleted";
+  const isGone = body.deleted === 1 || body.message === "Deleted";
   return change.report(client, body, [
     ...(isGone ? [`${printable(key)} did not exist then, so it ${change.isDryRun ? "would be" : "is"} deleted`] : []),
-    ...(typeof body["ttl"] === "string" ? [`Its TTL of ${body["ttl"]} starts again`] : []),
+    ...(body.ttl === undefined ? [] : [`Its TTL of ${body.ttl} starts again`]),
   ]);
 }
 
@@ -90,7 +102,7 @@ async function showPlan(args: ParsedArgs, printPlan: () => Promise<void>): Promi
 }
 
 /** It reads only the key, as the token may have no permission on any prefix. @throws CommandFailed */
-async function printKeyPlan(client: Client, key: string, { to }: Fields): Promise<void> {
+async function printKeyPlan(client: Client, key: string, { to }: KeyReverted): Promise<void> {
   const read = async (parameters: Record<string, string>): Promise<Side> => {
     const response = await client.request("GET", pathOf(key, parameters));
     if (response.status >= 300 && response.status !== 404) throw failure(response);
@@ -103,8 +115,8 @@ async function printKeyPlan(client: Client, key: string, { to }: Fields): Promis
 async function printPrefixPlan(client: Client, prefix: string, to: string, plan: BulkChange): Promise<void> {
   const skipped = new Set(plan.skipped.map(({ key }) => key));
   for await (const page of differencePages(client, { prefix, since: to }))
-    for (const { key, before, after } of listIn(page, "differences"))
-      if (!skipped.has(String(key))) printKeyDiff(String(key), sideOf(after), sideOf(before));
+    for (const { key, before, after } of page.differences)
+      if (!skipped.has(key)) printKeyDiff(key, sideOf(after), sideOf(before));
 }
 
 /** The parameters of a key's revert. Undefined: the key changed after `until`. @throws CommandFailed */
@@ -116,7 +128,7 @@ async function revertParameters(
 ): Promise<Record<string, string> | undefined> {
   if (to !== undefined && until === undefined) return { revert: to.parameter() };
   const body = await newestVersions(client, key, to === undefined);
-  const versions = listIn(body, "versions");
+  const { versions } = body;
   const [newest] = versions;
   const previous = previousIn(versions);
   if (to === undefined && previous === -1) {
@@ -124,48 +136,51 @@ async function revertParameters(
     const same = versions.length > 1 ? `: its last ${versions.length} versions are identical` : "";
     throw new CommandFailed(`No earlier version of ${printable(key)} is known${lossOf(body)}${same}${hint}`);
   }
-  const index = Number(newest?.["modify_index"]);
-  const revertTo = to?.parameter() ?? String(Number(versions[previous - 1]?.["modify_index"]) - 1);
+  const revertTo = to?.parameter() ?? String(Number(versions[previous - 1]?.modify_index) - 1);
   if (newest === undefined) return { revert: revertTo };
+  const index = newest.modify_index;
   // A version whose time is not even bounded may be of any time.
-  const timeMs = Date.parse(String(newest["time"] ?? newest["before"]));
+  const timeMs = Date.parse(newest.time ?? newest.before ?? "");
   if (until?.includes({ index, timeMs }) === false) return undefined;
-  return { revert: revertTo, cas: String(newest["kind"] === "delete" ? 0 : index) };
+  return { revert: revertTo, cas: String(newest.kind === "delete" ? 0 : index) };
 }
 
 /** Newest first. `wantsOther`: up to one that differs from the newest and is not locked, if the API lists that many. */
-async function newestVersions(client: Client, key: string, wantsOther: boolean): Promise<Fields> {
-  let body: Fields = {};
-  for (const limit of VERSION_LIMITS) {
-    body = await client.json("GET", pathOf(key, { versions: "true", limit, consistent: "true" }));
-    const versions = listIn(body, "versions");
-    const previous = versions[previousIn(versions)];
-    if (!wantsOther || body["more"] === false || (previous !== undefined && !("session" in previous))) break;
-  }
-  return body;
+async function newestVersions(
+  client: Client,
+  key: string,
+  wantsOther: boolean,
+  [limit, ...higher] = VERSION_LIMITS,
+): Promise<Readonly<KeyVersions>> {
+  const body = asDeclared<KeyVersions>(
+    await client.json("GET", pathOf(key, { versions: "true", limit, consistent: "true" })),
+  );
+  const previous = body.versions[previousIn(body.versions)];
+  const isEnough = !wantsOther || !body.more || (previous !== undefined && previous.session === undefined);
+  return isEnough || higher.length === 0 ? body : newestVersions(client, key, wantsOther, higher);
 }
 
 /**
  * The position of the last version that differs from the newest; -1: there is none. A version under a lock cannot be
  * restored after its release, so the same value from before that lock stands in for it.
  */
-function previousIn(versions: readonly Fields[]): number {
+function previousIn(versions: readonly KeyVersion[]): number {
   const other = versions.findIndex((version) => !isSameVersion(version, versions[0]));
-  const isSame = (version: Fields | undefined): boolean =>
+  const isSame = (version: KeyVersion | undefined): boolean =>
     version !== undefined && isSameVersion(version, versions[other]);
-  const end = versions.findIndex((version, at) => at >= other && !(isSame(version) && "session" in version));
+  const end = versions.findIndex((version, at) => at >= other && !(isSame(version) && version.session !== undefined));
   return other !== -1 && isSame(versions[end]) ? end : other;
 }
 
 /** A deletion has none of these fields. */
-function isSameVersion(one: Fields, other: Fields | undefined): boolean {
-  return ["value", "value_base64", "erased", "flags", "ttl"].every((field) => one[field] === other?.[field]);
+function isSameVersion(one: KeyVersion, other: KeyVersion | undefined): boolean {
+  return (["value", "value_base64", "erased", "flags", "ttl"] as const).every((field) => one[field] === other?.[field]);
 }
 
 async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
   const [client, { prefix }] = [new Client(args), range];
-  const pass = async (change: BulkChange, { to, total }: { to: string; total?: number }): Promise<Fields> => {
-    let fields: Fields = {};
+  const pass = async (change: BulkChange, { to, total }: { to: string; total?: number }): Promise<Partial<Summary>> => {
+    let fields: Partial<Summary> = {};
     change.undo.covers({ prefix });
     await change.run(async () => void (fields = await revertPages(client, change, range, to)), total);
     return fields;
@@ -174,7 +189,7 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
   if (args.has("dry-run") || shouldPrompt(args)) {
     const plan = new BulkChange(args, "revert", true);
     const fields = await pass(plan, start);
-    start = { to: String(fields["to"]), total: plan.keyCount };
+    start = { to: String(fields.to), total: plan.keyCount };
     const notes = prefix.endsWith("/") ? [] : ((await surveyIfAllowed(client, prefix))?.notes ?? []);
     if (args.has("dry-run") ? plan.keyCount > 0 : plan.counts.deleted > 0)
       await showPlan(args, async () => printPrefixPlan(client, prefix, start.to, plan));
@@ -186,67 +201,65 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
   return change.report(client, await pass(change, start));
 }
 
-/** Returns the fields of the API's response, summed over all pages. @throws CommandFailed */
-async function revertPages(client: Client, change: BulkChange, range: Range, start: string): Promise<Fields> {
-  let [to, from]: [unknown, string | undefined] = [start, undefined];
-  let undo: Fields | undefined;
+/** @throws CommandFailed */
+async function revertPages(client: Client, change: BulkChange, range: Range, start: string): Promise<Summary> {
+  let to: number | undefined;
+  let from: string | undefined;
+  let undo: RevertUndo | undefined;
   do {
     change.stopIfInterrupted();
-    const parameters = { prefix: range.prefix, revert: String(to), until: range.until?.parameter(), limit: PAGE, from };
+    const point = String(to ?? start);
+    const parameters = { prefix: range.prefix, revert: point, until: range.until?.parameter(), limit: PAGE, from };
     const path = pathOf(undefined, { ...parameters, dry_run: change.isDryRun ? "true" : undefined });
     const response = await client.request("PUT", path);
-    if (isUnknownParameter(response)) return revertAtOldServer(client, change, range, String(to));
-    const page = toRecord(response.bytes);
+    if (isUnknownParameter(response)) return revertAtOldServer(client, change, range, point);
+    const page = asDeclared<Partial<PrefixReverted>>(jsonOf(response));
     // An error has counts, too, if the page was partly written.
-    if ("reverted" in page) add(change, page);
+    if (page.reverted !== undefined) add(change, page);
     if (response.status >= 300) throw failure(response);
-    if ("undo" in page) {
-      const written = toFields(page["undo"]);
-      undo = {
-        to: written["to"],
-        ...undo,
-        until: written["until"],
-        writes: Number(undo?.["writes"] ?? 0) + Number(written["writes"]),
-      };
-    }
-    [to, from] = [page["to"], typeof page["next"] === "string" ? page["next"] : undefined];
+    if (page.undo !== undefined)
+      undo = { to: (undo ?? page.undo).to, until: page.undo.until, writes: (undo?.writes ?? 0) + page.undo.writes };
+    ({ to, next: from } = page);
   } while (from !== undefined);
-  return { ...fieldsOf(change), to, undo };
+  return { ...fieldsOf(change), ...(to !== undefined && { to }), ...(undo && { undo }) };
 }
 
-function fieldsOf({ keyCount, skipped }: BulkChange): Fields {
+function fieldsOf({ keyCount, skipped }: BulkChange): Summary {
   return { message: "Reverted", reverted: keyCount, left: skipped.map(({ key }) => key) };
 }
 
-function add(change: BulkChange, body: Fields): void {
+function add(change: BulkChange, { skipped = [], undo, ...counts }: Counts): void {
   for (const effect of ["created", "changed", "deleted"] as const) {
-    change.counts[effect] += Number(body[effect]);
-    change.keyCount += Number(body[effect]);
+    change.counts[effect] += counts[effect] ?? 0;
+    change.keyCount += counts[effect] ?? 0;
   }
-  for (const { key, reason } of listIn(body, "skipped"))
-    change.skipped.push({ key: String(key), reason: String(reason) });
-  const { to, until, writes } = toFields(body["undo"]);
-  if (typeof to === "number" && typeof until === "number") change.undo.wrote(until, to, Number(writes));
+  for (const { key, reason } of skipped) change.skipped.push({ key, reason });
+  if (undo !== undefined) change.undo.wrote(undo.until, undo.to, undo.writes);
 }
 
 /** A server of 0.3.0 has no dry run, no pages and no counts. Its differences are an upper limit of what it reverts. */
-async function revertAtOldServer(client: Client, change: BulkChange, range: Range, since: string): Promise<Fields> {
+async function revertAtOldServer(client: Client, change: BulkChange, range: Range, since: string): Promise<Summary> {
   let [to, before] = [0, 0];
   for await (const page of differencePages(client, { prefix: range.prefix, since, brief: "true" })) {
-    [to, before] = [Number(page["since"]), Number(page["until"])];
+    [to, before] = [page.since, page.until];
     // It takes a time before its history for an empty store, and would delete every key.
     if (to === 0 && !range.to.isIndex) throw new CommandFailed("The history begins after --to: nothing was changed");
     if (!change.isDryRun) break;
-    for (const { was, now } of listIn(page, "differences"))
-      add(change, { created: now === null, deleted: was === null, changed: was !== null && now !== null });
+    for (const { was, now } of asDeclared<BriefKeyDifferences>(page).differences)
+      add(change, {
+        created: Number(now === null),
+        deleted: Number(was === null),
+        changed: Number(was !== null && now !== null),
+      });
   }
   if (change.isDryRun) return { ...fieldsOf(change), to };
   const parameters = { prefix: range.prefix, revert: String(to), until: range.until?.parameter() };
   const response = await client.request("PUT", pathOf(undefined, parameters));
   if (response.status >= 300) throw failure(response);
-  const { reverted, left } = toRecord(response.bytes);
-  [change.keyCount, change.hasCounts] = [Number(reverted), false];
-  for (const key of Array.isArray(left) ? left : []) change.skipped.push({ key: String(key), reason: "left" });
+  const { reverted, left } = asDeclared<PrefixReverted>(jsonOf(response));
+  change.keyCount = reverted;
+  change.hasCounts = false;
+  for (const key of left) change.skipped.push({ key, reason: "left" });
   if (change.keyCount > 0) change.undo.wrote(Number(response.headers.get("x-konsul-index")), before);
   return { ...fieldsOf(change), to };
 }

@@ -62,8 +62,17 @@ export function plural(count: unknown, one: string, many = `${one}s`): string {
   return `${text(count)} ${count === 1 ? one : many}`;
 }
 
+/** A field of the rows of a list. Any name, if the list has no type. */
+type ColumnOf<List> = List extends readonly (infer Row)[]
+  ? unknown extends Row
+    ? string
+    : keyof Row & string
+  : unknown extends List
+    ? string
+    : never;
+
 /** The rows of a table: these fields of each object of a list. */
-export function rowsOf(value: unknown, columns: readonly string[]): string[][] {
+export function rowsOf<List>(value: List, columns: readonly ColumnOf<NoInfer<List>>[]): string[][] {
   if (!Array.isArray(value)) return [];
   return value.map((item: unknown) => {
     const fields = new Map<string, unknown>(typeof item === "object" && item !== null ? Object.entries(item) : []);

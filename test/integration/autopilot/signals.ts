@@ -34,7 +34,9 @@ export async function askLeader(cluster) {
     canStop: (server) => judgeStop(status, server.id).canStop,
     wait: (flag?: string, value?: number) => {
       const args = new ParsedArgs([], new Map(flag === undefined ? [] : [[flag, [String(value)]]]));
-      return conditionsOf(args).at(-1).judge(status).isMet;
+      return conditionsOf(args)
+        .at(-1)
+        .judge({ bytes: Buffer.from(JSON.stringify(status)) }).isMet;
     },
   };
 }
@@ -74,7 +76,7 @@ function healthOf({ id, isHealthy }) {
 
 function statusOf(cluster, server) {
   const { servers, leader, now, term } = cluster;
-  const members = new Map(servers.map((one) => [one.id, one]));
+  const members = new Map(servers.map((one) => [one.id, { id: one.id, name: one.id, address: "", httpAddress: "" }]));
   const membership = { voters: cluster.voters.map(({ id }) => id), outgoing: [], members };
   const core = {
     role: server === leader ? "leader" : "follower",

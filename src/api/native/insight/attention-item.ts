@@ -1,4 +1,10 @@
-import type { ServiceLevel } from "../../../app/index.ts";
+import type { Attention } from "../../../client/api-types.ts";
+
+/** The part of `/cluster/attention` that comes from the leader, and to which the server that responds adds. */
+export type AttentionView = Omit<Attention, "cluster" | "server" | "now" | "lineage" | "open" | "limited" | "changed">;
+
+/** An item as the response lists it. */
+export type ListedItem = Attention["items"][number];
 
 /** A problem that needs an operator's attention. */
 export interface AttentionItem {
@@ -12,7 +18,7 @@ export interface AttentionItem {
   /** A helpful command to run on a server. */
   readonly command: string | null;
   /** The state of a failing service. */
-  readonly state?: ServiceLevel;
+  readonly state?: NonNullable<ListedItem["state"]>;
   /** Incidents already report all of it. */
   readonly in_incident?: boolean;
   /** The failing check's output is the last result of a node that has been unreachable since then, in Unix ms. */

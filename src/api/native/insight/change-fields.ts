@@ -9,14 +9,13 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { keyBytes, type LogIndex } from "../../../base/index.ts";
+import type { Incident, KeyChange } from "../../../client/api-types.ts";
 import { SERVERS } from "../../../fsm/index.ts";
 import type { History } from "../../../history/index.ts";
 import { authorOf } from "../past/versions.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
-
 export interface ChangeFields {
-  readonly changes: readonly Fields[];
+  readonly changes: readonly KeyChange[];
   readonly isTruncated: boolean;
 }
 
@@ -69,6 +68,11 @@ export async function changesBefore(
   return found && readableFields(context, caller, found, suspects);
 }
 
+/** The result of `changesBefore` as fields of an incident or an item. */
+export function beforeFields(before: ChangeFields | undefined): Pick<Incident, "before" | "changes_truncated"> {
+  return before === undefined ? {} : { before: before.changes, changes_truncated: before.isTruncated };
+}
+
 /** The changes of keys in a range of indexes. Undefined: this server does not know them. */
 export async function changesIn(
   context: ServerContext,
@@ -94,7 +98,7 @@ function readableFields(
   const suspects = suspectsIn(readable, alike);
   return {
     isTruncated: found.isTruncated && readable.length > 0,
-    changes: readable.map(({ time, by, subject, isOfTeam: _isOfTeam, ...change }) => ({
+    changes: readable.map(({ time, by, subject, isOfTeam: _isOfTeam, ...change }): KeyChange => ({
       ...change,
       key: caller.gate.key(change.key),
       is_latest: isLatest(change),

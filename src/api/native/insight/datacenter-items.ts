@@ -1,21 +1,19 @@
 import { ConsulAccess, otherName, type Caller, type ServerContext } from "../../../app/index.ts";
+import type { Datacenter } from "../../../client/api-types.ts";
 import type { QueryRow } from "../../../fsm/index.ts";
-import { nameList } from "./attention-item.ts";
-import type { DatacenterView } from "./datacenter-view.ts";
+import { nameList, type AttentionView, type ListedItem } from "./attention-item.ts";
 import { queryList } from "./query-names.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
-
 /** Adds the links, and a problem for each that fails. The overall status is about this cluster, so it stays. */
-export function withDatacenterItems(view: Fields, datacenters: readonly DatacenterView[]): Fields {
+export function withDatacenterItems(view: AttentionView, datacenters: readonly Datacenter[]): AttentionView {
   if (datacenters.length === 0) return view;
   const failing = datacenters.filter(({ state }) => state === "down" || state === "degraded");
-  const unverified = datacenters.filter((one) => one.unverified_tokens);
+  const unverified = datacenters.filter((one) => one.unverified_tokens === true);
   return { ...withItems(view, [...failing.map(itemOf), ...unverified.map(unverifiedItemOf)]), datacenters };
 }
 
 /** Adds a problem for the prepared queries whose failover skips a name without a link. The overall status stays. */
-export function withFailoverItem(context: ServerContext, caller: Caller, view: Fields): Fields {
+export function withFailoverItem(context: ServerContext, caller: Caller, view: AttentionView): AttentionView {
   const { queries, datacenters } = context.replica.fsm;
   const isUnlinked = (target: string): boolean => {
     const name = otherName(context, target);
@@ -29,7 +27,7 @@ export function withFailoverItem(context: ServerContext, caller: Caller, view: F
   const permissions = new ConsulAccess(context, caller).permissions({ resource: "query", level: "read", name: "" });
   const shown = found.filter(({ name }) => permissions.allows({ resource: "query", level: "read", name }));
   const targets = shown.length === 0 ? "" : `: ${nameList([...new Set(shown.flatMap(unlinkedOf))])}`;
-  const item = {
+  const item: ListedItem = {
     kind: "query_target_unlinked",
     level: "warning",
     subject: {},
@@ -42,12 +40,11 @@ export function withFailoverItem(context: ServerContext, caller: Caller, view: F
   return withItems(view, [item]);
 }
 
-function withItems(view: Fields, items: readonly Fields[]): Fields {
-  const others: readonly unknown[] = Array.isArray(view["items"]) ? view["items"] : [];
-  return { ...view, items: [...others, ...items] };
+function withItems(view: AttentionView, items: readonly ListedItem[]): AttentionView {
+  return { ...view, items: [...view.items, ...items] };
 }
 
-function itemOf({ name, state, error, failing_servers: servers }: DatacenterView): Fields {
+function itemOf({ name, state, error, failing_servers: servers }: Datacenter): ListedItem {
   const where = servers.length === 0 ? " in one direction" : ` on ${nameList(servers)}`;
   return {
     kind: `datacenter_${state}`,
@@ -61,7 +58,7 @@ function itemOf({ name, state, error, failing_servers: servers }: DatacenterView
   };
 }
 
-function unverifiedItemOf(view: DatacenterView): Fields {
+function unverifiedItemOf(view: Datacenter): ListedItem {
   return {
     ...itemOf(view),
     kind: "datacenter_unverified_tokens",

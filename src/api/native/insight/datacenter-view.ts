@@ -1,5 +1,5 @@
 import { askServer, canForward, forwardedJsonOf, isUnreachable, type ServerContext } from "../../../app/index.ts";
-import { isObject } from "../../../base/index.ts";
+import type { Datacenter, DatacenterList } from "../../../client/api-types.ts";
 import type { Call } from "../route.ts";
 
 export const DATACENTERS_PATH = "/datacenters";
@@ -7,29 +7,10 @@ export const DATACENTERS_PATH = "/datacenters";
 export const DATACENTERS_CACHE_MS = 2000;
 const TIMEOUT_MS = 500;
 
-export interface DatacenterView {
-  readonly name: string;
-  readonly state: "up" | "degraded" | "down" | "connecting" | "invited";
-  readonly stale: boolean;
-  readonly unverified_tokens: boolean;
-  readonly round_trip_ms: number | null;
-  readonly error: string;
-  readonly failing_servers: readonly string[];
-  readonly addresses: readonly string[];
-  readonly failed_addresses: readonly string[];
-  readonly authorities: readonly string[];
-  readonly invitation_expires_at: string | null;
-}
-
-type Seen = readonly [server: string, view: Readonly<Partial<Record<keyof DatacenterView, unknown>>>];
+type Seen = readonly [server: string, view: Datacenter];
 
 /** As this server sees them. */
-export function ownDatacenterViews({
-  replica,
-  linking,
-  ownNodeName,
-  access,
-}: ServerContext): readonly DatacenterView[] {
+export function ownDatacenterViews({ replica, linking, ownNodeName, access }: ServerContext): readonly Datacenter[] {
   return replica.fsm.datacenters.list().map(([name, { link, invitation }]) => {
     const report = link && linking().report(name);
     return {
@@ -56,7 +37,7 @@ export async function datacenterViews(
   context: ServerContext,
   call: Call,
   ageMsMax = 0,
-): Promise<readonly DatacenterView[]> {
+): Promise<readonly Datacenter[]> {
   const hasLinks = context.replica.fsm.datacenters.list().some(([, { link }]) => link !== undefined);
   const others =
     hasLinks && canForward(context, call)
@@ -68,7 +49,7 @@ export async function datacenterViews(
 }
 
 /** Polls show only the way there. Of the way back, this side knows whether its token still exists. */
-function withOwnToken({ replica: { fsm } }: ServerContext, view: DatacenterView): DatacenterView {
+function withOwnToken({ replica: { fsm } }: ServerContext, view: Datacenter): Datacenter {
   const { name, state } = view;
   const link = fsm.datacenters.get(name)?.link;
   if (state !== "up" || link === undefined || fsm.acl.token(link.accessor) !== undefined) return view;
@@ -77,18 +58,17 @@ function withOwnToken({ replica: { fsm } }: ServerContext, view: DatacenterView)
   return { ...view, state: "degraded", error };
 }
 
-function merged(own: DatacenterView, seen: readonly Seen[]): DatacenterView {
+function merged(own: Datacenter, seen: readonly Seen[]): Datacenter {
   if (own.state === "invited") return own;
   const down = seen.filter(([, { state }]) => state === "down");
   const up = seen.find(([, { state }]) => state === "up")?.[1];
-  const [error, roundTripMs] = [down[0]?.[1].error, up?.round_trip_ms];
   const ofFailing = up === undefined ? "down" : "degraded";
   return {
     ...own,
     state: down.length > 0 ? ofFailing : up === undefined ? "connecting" : "up",
     unverified_tokens: seen.some(([, view]) => view.unverified_tokens === true),
-    round_trip_ms: typeof roundTripMs === "number" ? roundTripMs : null,
-    error: typeof error === "string" ? error : "",
+    round_trip_ms: up?.round_trip_ms ?? null,
+    error: down[0]?.[1].error ?? "",
     failing_servers: down.map(([server]) => server).toSorted(),
   };
 }
@@ -101,8 +81,8 @@ async function otherViews(context: ServerContext, call: Call): Promise<readonly 
   );
   const views = others.map(async ([server, { name }]) => {
     const response = await askServer(context, call, { server, path: `${DATACENTERS_PATH}?own`, timeoutMs: TIMEOUT_MS });
-    const list = response?.status === 200 ? forwardedJsonOf(response)?.["datacenters"] : undefined;
-    return Array.isArray(list) ? list.filter(isObject).map((view): Seen => [name, view]) : [];
+    const list = response?.status === 200 ? forwardedJsonOf<DatacenterList>(response) : undefined;
+    return list?.datacenters.map((view): Seen => [name, view]) ?? [];
   });
   return (await Promise.all(views)).flat();
 }

@@ -1,3 +1,4 @@
+import type { AffectedService, Incident as IncidentFields } from "../../../client/api-types.ts";
 import type { PlacedInstance, RegistryQueries } from "../../../fsm/index.ts";
 import {
   type Caller,
@@ -9,9 +10,9 @@ import {
   type Incident,
   conditionSince,
 } from "../../../app/index.ts";
-import { changesBefore, suspectsOf } from "./change-fields.ts";
+import { beforeFields, changesBefore, suspectsOf } from "./change-fields.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
+type CauseFields = Partial<IncidentFields["cause"]>;
 
 /** A current incident with its cause, its services, and the changes of keys before it. */
 export async function incidentFields(
@@ -19,7 +20,7 @@ export async function incidentFields(
   caller: Caller,
   { states }: HealthReport,
   incident: Incident,
-): Promise<Fields> {
+): Promise<IncidentFields> {
   const { since, failures, names } = incident;
   const { cause } = causeOf(incident);
   const { registry } = context.replica.fsm;
@@ -28,7 +29,7 @@ export async function incidentFields(
     caller.may({ resource: "service", capability: "read", scope: { exact } });
   const dependency = found !== undefined && isReadable(found.instance.service) ? found : undefined;
   const affected = new Set(failures.map(({ service }) => service));
-  const servicesIn = (wanted: string): readonly Fields[] =>
+  const servicesIn = (wanted: string): readonly AffectedService[] =>
     states
       .filter(({ name, level }) => level === wanted && affected.has(name))
       .map(({ name, counts: { passing }, instances }) => ({ name, passing, instances }));
@@ -44,8 +45,7 @@ export async function incidentFields(
     down: servicesIn("down"),
     hurt: servicesIn("hurt"),
     all: names.size,
-    before: before?.changes,
-    changes_truncated: before?.isTruncated,
+    ...beforeFields(before),
   };
 }
 
@@ -53,7 +53,7 @@ export function iso(ms: number | undefined): string | null {
   return ms === undefined ? null : new Date(ms).toISOString();
 }
 
-function dependencyFields({ replica: { fsm } }: ServerContext, placed: PlacedInstance): Fields {
+function dependencyFields({ replica: { fsm } }: ServerContext, placed: PlacedInstance): CauseFields {
   const { instance, node, checks, status } = placed;
   const since = conditionSince(placed);
   return {
@@ -66,7 +66,7 @@ function dependencyFields({ replica: { fsm } }: ServerContext, placed: PlacedIns
   };
 }
 
-function nodeFields(registry: RegistryQueries, { kind, name }: Cause): Fields {
+function nodeFields(registry: RegistryQueries, { kind, name }: Cause): CauseFields {
   const node = kind === "machine" ? registry.node(name) : registry.nodesAt(name)[0];
   return node === undefined ? {} : { machine: node.name, address: node.address };
 }

@@ -10,11 +10,13 @@ import {
   type RequestContext,
   type ServerContext,
 } from "../../../app/index.ts";
-import { isObject, parseMemberKey } from "../../../base/index.ts";
+import { parseMemberKey } from "../../../base/index.ts";
+import type { Attention, ClusterStatus, Finding, Health, SecurityReport } from "../../../client/api-types.ts";
 import type { Call } from "../route.ts";
-import { nameList } from "./attention-item.ts";
+import { nameList, type AttentionView, type ListedItem } from "./attention-item.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
+/** What a server has said of its security. One that did not respond has only its ID. */
+type Report = Partial<SecurityReport> & { readonly server: string };
 
 export const SECURITY_PATH = "/security";
 const TIMEOUT_MS = 500;
@@ -37,35 +39,31 @@ export async function ownSecurity({ security, role, access }: Context): ReturnTy
  * The findings of all reachable servers, and their differences. The server that got the request collects them: a leader
  * that waited for a slow server would itself seem unresponsive. The caller must have `cluster:read`.
  */
-export async function clusterFindings(context: ServerContext, call: Call): Promise<readonly Fields[]> {
-  const own: Report = { server: parseMemberKey(context.replica.status().self).id, ...(await ownSecurity(context)) };
+export async function clusterFindings(context: ServerContext, call: Call): Promise<readonly Finding[]> {
+  const own = { server: parseMemberKey(context.replica.status().self).id, ...(await ownSecurity(context)) };
   const others = canForward(context, call)
-    ? await context.insight.securityView.get(CACHE_MS, async () => ({ reports: await otherReports(context, call) }))
-    : {};
-  const reports = [own, ...objectsIn(others["reports"])].toSorted((a, b) =>
-    String(a["server"]).localeCompare(String(b["server"])),
-  );
+    ? await context.insight.securityView.get(CACHE_MS, async () => otherReports(context, call))
+    : [];
+  const reports = [own, ...others].toSorted((a, b) => a.server.localeCompare(b.server));
   return [
     ...Object.keys(own.settings).flatMap((setting) => difference(context, setting, reports)),
-    ...reports.flatMap(({ server, findings }) =>
-      objectsIn(findings)
-        .filter(({ code }) => code !== REPLICATED_CODE || server === own["server"])
+    ...reports.flatMap(({ server, findings = [] }) =>
+      findings
+        .filter(({ code }) => code !== REPLICATED_CODE || server === own.server)
         .map((one) => Object.assign({ server }, one)),
     ),
   ];
 }
 
-type Report = Awaited<ReturnType<Context["security"]>> & Fields;
-
-async function otherReports(context: ServerContext, call: Call): Promise<readonly Fields[]> {
+async function otherReports(context: ServerContext, call: Call): Promise<readonly Report[]> {
   const status = context.replica.status();
   const others = [...status.core.membership.members].filter(
     ([key]) => key !== status.self && !isUnreachable(context, status, key),
   );
   const { isEnabled, isAllowedByDefault } = context.access;
-  const reports = others.map(async ([key, { id: server }]) => {
+  const reports = others.map(async ([key, { id: server }]): Promise<Report> => {
     const response = await askServer(context, call, { server: key, path: SECURITY_PATH, timeoutMs: TIMEOUT_MS });
-    if (response?.status === 200) return { ...forwardedJsonOf(response), server };
+    if (response?.status === 200) return { ...forwardedJsonOf<SecurityReport>(response), server };
     // A server that rejects what this one allows without a token has stricter ACLs.
     if (response?.status !== 401 || (isEnabled && !isAllowedByDefault)) return { server };
     return { server, settings: isEnabled ? { "acl.default_policy": "deny" } : { "acl.enabled": "true" } };
@@ -74,8 +72,8 @@ async function otherReports(context: ServerContext, call: Call): Promise<readonl
 }
 
 /** A server that did not respond, or runs a release before 0.5.0, is left out. */
-function difference({ replica }: ServerContext, setting: string, reports: readonly Fields[]): readonly Fields[] {
-  const valueOf = ({ settings }: Fields): unknown => (isObject(settings) ? settings[setting] : undefined);
+function difference({ replica }: ServerContext, setting: string, reports: readonly Report[]): readonly Finding[] {
+  const valueOf = ({ settings }: Report): string | undefined => settings?.[setting];
   const groups = Map.groupBy(
     reports.filter((one) => valueOf(one) !== undefined),
     valueOf,
@@ -83,30 +81,33 @@ function difference({ replica }: ServerContext, setting: string, reports: readon
   if (groups.size < 2) return [];
   const { membership } = replica.status().core;
   const values = [...groups].map(
-    ([value, all]) =>
-      `${String(value)} on ${nameList(all.map(({ server }) => serverLabel(membership, String(server))))}`,
+    ([value, all]) => `${String(value)} on ${nameList(all.map(({ server }) => serverLabel(membership, server)))}`,
   );
   const message = `differs between the servers, and the weakest decides: it is ${values.join("; ")}. Use the same on all`;
   return [{ code: "servers_differ", setting, message }];
 }
 
 /** The attention list with these findings, instead of those that the leader has listed. */
-export function withSecurityItems(context: ServerContext, view: Fields, findings: readonly Fields[]): Fields {
+export function withSecurityItems(
+  context: ServerContext,
+  view: AttentionView,
+  findings: readonly Finding[],
+): AttentionView {
   const { membership } = context.replica.status().core;
   const items = findings.map((one) => itemOf(one, (id) => serverLabel(membership, id)));
-  return { ...view, items: [...objectsIn(view["items"]).filter(({ kind }) => kind !== KIND), ...items] };
+  return { ...view, items: [...view.items.filter(({ kind }) => kind !== KIND), ...items] };
 }
 
-function itemOf({ server, machine, setting, message }: Fields, labelOf: (id: string) => string): Fields {
+function itemOf({ server, machine, setting, message }: Finding, labelOf: (id: string) => string): ListedItem {
   const agent = typeof server === "string" ? labelOf(server) : machine;
   return {
     kind: KIND,
     level: "warning",
-    subject: { server, machine },
+    subject: { ...(server !== undefined && { server }), ...(machine !== undefined && { machine }) },
     since: null,
     ends: null,
     title: typeof agent === "string" ? `Insecure configuration on ${agent}` : "The servers' security settings differ",
-    text: `${String(setting)} ${String(message)}.`,
+    text: `${setting} ${message}.`,
     command: null,
   };
 }
@@ -126,30 +127,29 @@ export async function withOwnFindings(
     Object.assign({ machine: context.ownNodeName() }, one),
   );
   if (own.length === 0) return response;
-  return withFields(response, ({ open, security, items }) => {
-    // With ACLs, the attention list names the resources that the token may read.
-    if (Array.isArray(open) && !open.includes("cluster")) return {};
-    return isStatus
-      ? { security: [...objectsIn(security), ...own] }
-      : { items: [...objectsIn(items), ...own.map((one) => itemOf(one, String))] };
-  });
+  if (isStatus)
+    return withFields<ClusterStatus>(response, ({ security = [] }) => ({ security: [...security, ...own] }));
+  // With ACLs, the attention list names the resources that the token may read.
+  return withFields<Attention>(response, ({ open, items }) =>
+    open?.includes("cluster") === false ? {} : { items: [...items, ...own.map((one) => itemOf(one, String))] },
+  );
 }
 
-function rejectedReloadFields({ status, checks }: Fields): Fields {
-  if (!isObject(checks)) return {};
-  const check = { status: "warn", message: `This client agent has rejected a reload. ${REJECTED_RELOAD.text}` };
+/** A response of 503 may be an error, which has no checks. */
+function rejectedReloadFields({ status, checks }: Partial<Health>): Partial<Health> {
+  if (status === undefined || checks === undefined) return {};
+  const check = {
+    status: "warn",
+    message: `This client agent has rejected a reload. ${REJECTED_RELOAD.text}`,
+  } as const;
   return { status: status === "healthy" ? "degraded" : status, checks: { ...checks, [REJECTED_RELOAD.check]: check } };
 }
 
-async function withFields(response: Response, changesOf: (view: Fields) => Fields): Promise<Response> {
-  const text = await response.text();
-  const view: unknown = text === "" ? undefined : JSON.parse(text);
+async function withFields<Body>(response: Response, changesOf: (view: Body) => Partial<Body>): Promise<Response> {
+  const bytes = await response.bytes();
+  const view = forwardedJsonOf<Body>({ body: bytes });
   const headers = new Headers(response.headers);
   headers.delete("content-length");
-  const body = isObject(view) ? JSON.stringify({ ...view, ...changesOf(view) }) : text;
+  const body = view === undefined ? bytes : JSON.stringify({ ...view, ...changesOf(view) });
   return new Response(body, { status: response.status, headers });
-}
-
-function objectsIn(list: unknown): readonly Fields[] {
-  return Array.isArray(list) ? list.filter(isObject) : [];
 }

@@ -18,7 +18,7 @@ const SERVICES_MAX = 100;
 export function serviceItems(fsm: KonsulFsm, { states, incidents }: HealthReport): readonly AttentionItem[] {
   const grouped = new Set(incidents.flatMap(({ failures }) => failures));
   const failing = states
-    .filter(({ level }) => level !== "maintenance")
+    .filter((state): state is typeof state & { level: AttentionItem["state"] } => state.level !== "maintenance")
     .map((state) => {
       const own = state.failures.filter((failure) => !grouped.has(failure));
       return { state, own, first: (own.length > 0 ? own : state.failures).toSorted(currentFirst)[0] };

@@ -1,27 +1,28 @@
 import { FORMING_ADVICE } from "../../../app/index.ts";
-import { isObject } from "../../../base/index.ts";
 import { shortageText, type VoterShortage } from "../voter-shortage.ts";
-import type { AttentionItem } from "./attention-item.ts";
+import type { AttentionItem, AttentionView } from "./attention-item.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
+type Verdict = AttentionView["verdict"];
 
 /** Adds the missing voters to the overall status and to the list of problems. */
-export function withShortageItem(view: Fields, shortage: VoterShortage, labelOf: (id: string) => string): Fields {
+export function withShortageItem(
+  view: AttentionView,
+  shortage: VoterShortage,
+  labelOf: (id: string) => string,
+): AttentionView {
   const item = shortageItem(shortage, labelOf);
-  const listed: readonly unknown[] = Array.isArray(view["items"]) ? view["items"] : [];
   // The leader may have listed it, too.
-  const others = listed.filter(isObject).filter(({ kind }) => kind !== item.kind);
+  const others = view.items.filter(({ kind }) => kind !== item.kind);
   const items = [{ ...item, since: null, ends: null }, ...others].toSorted(
-    (a, b) => Number(a["level"] === "warning") - Number(b["level"] === "warning"),
+    (a, b) => Number(a.level === "warning") - Number(b.level === "warning"),
   );
-  return { ...view, verdict: verdictWith(view["verdict"], shortage), items };
+  return { ...view, verdict: verdictWith(view.verdict, shortage), items };
 }
 
-function verdictWith(verdict: unknown, shortage: VoterShortage): unknown {
-  if (!isObject(verdict)) return verdict;
+function verdictWith(verdict: Verdict, shortage: VoterShortage): Verdict {
   if (!shortage.isForming) {
-    const missing = { level: "warning", title: shortageText(shortage), short: "Voters missing" };
-    return verdict["level"] === "ok" ? { ...verdict, ...missing } : verdict;
+    const missing: Partial<Verdict> = { level: "warning", title: shortageText(shortage), short: "Voters missing" };
+    return verdict.level === "ok" ? { ...verdict, ...missing } : verdict;
   }
   const title = "The cluster is forming and rejects writes";
   return {
@@ -34,7 +35,7 @@ function verdictWith(verdict: unknown, shortage: VoterShortage): unknown {
   };
 }
 
-function shortageItem(shortage: VoterShortage, labelOf: (id: string) => string): AttentionItem {
+function shortageItem(shortage: VoterShortage, labelOf: (id: string) => string): Omit<AttentionItem, "stale_since"> {
   const { isForming, present, waiting } = shortage;
   const learners = waiting.map(({ id, reason }) => `${labelOf(id)} waits: ${reason}. `).join("");
   const common = { subject: {}, since: undefined };

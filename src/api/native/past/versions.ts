@@ -12,6 +12,7 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { keyText } from "../../../base/index.ts";
+import type { KeyChange } from "../../../client/api-types.ts";
 import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
 import type { DatedEntry } from "../../../history/index.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
@@ -83,7 +84,10 @@ export async function versionsOf(
 }
 
 /** The time and the author of a change. */
-export function authorOf({ replica }: Context, change: Omit<DatedEntry, "index">): KeyFields {
+export function authorOf(
+  { replica }: Context,
+  change: Omit<DatedEntry, "index">,
+): Pick<KeyChange, "time" | "before" | "by" | "by_name" | "by_subject"> {
   const { by, subject } = change;
   if (by === "") return { ...timeFields(change), by: null };
   const name = replica.fsm.acl.token(by)?.description ?? "";
@@ -96,7 +100,7 @@ export function authorOf({ replica }: Context, change: Omit<DatedEntry, "index">
 }
 
 /** A time that is not known is null. `before` is then its upper bound, if there is one. */
-export function timeFields({ time, dating }: Pick<DatedEntry, "time" | "dating">): KeyFields {
+export function timeFields({ time, dating }: Pick<DatedEntry, "time" | "dating">): Pick<KeyChange, "time" | "before"> {
   const iso = new Date(time).toISOString();
   return dating === "exact" ? { time: iso } : { time: null, before: dating === "before" ? iso : null };
 }

@@ -1,11 +1,13 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { ApiError, AUTOPILOT_BODY, autopilotFields, changeAutopilot, type ServerContext } from "../../../app/index.ts";
+import type { AutopilotState, AutopilotStored, ClusterHealth, ServerHealth } from "../../../client/api-types.ts";
 import { parameter } from "../../http/index.ts";
 import { readFields } from "../bodies/body.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
 import { bestView } from "../leader-view.ts";
 import { CLUSTER_READ, STATUS_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
+import type { Json } from "../respond.ts";
 import { WRITE_FAILURES, type Call, type Handle } from "../route.ts";
 import type { Router } from "../router.ts";
 import { AUTOPILOT_CONFIGURATION, AUTOPILOT_STATE, AUTOPILOT_STORED, CLUSTER_HEALTH } from "../schemas/cluster.ts";
@@ -46,12 +48,12 @@ export function autopilotRoutes(router: Router): void {
     });
 }
 
-function withMissingVoters(view: (context: ServerContext) => Readonly<Record<string, unknown>>): Handle {
+function withMissingVoters(view: (context: ServerContext) => ClusterHealth | AutopilotState): Handle {
   return async (context, call) =>
     call.respond.json(withShortage(await bestView(context, call, view), await voterShortage(context, call)));
 }
 
-function clusterHealth(context: ServerContext): Readonly<Record<string, unknown>> {
+function clusterHealth(context: ServerContext): ClusterHealth {
   const health = context.autopilot.health();
   const isLeading = context.replica.status().core.role === "leader";
   const state = health.leader === "" ? "unavailable" : health.isHealthy ? "healthy" : "degraded";
@@ -63,7 +65,7 @@ function clusterHealth(context: ServerContext): Readonly<Record<string, unknown>
 }
 
 /** Autopilot's view of the servers, and which conditions it waits for. */
-function autopilotState(context: ServerContext): Readonly<Record<string, unknown>> {
+function autopilotState(context: ServerContext): AutopilotState {
   const { health, servers, waiting, lastAction } = context.autopilot.view();
   const isLeading = context.replica.status().core.role === "leader";
   const placed = new Map(servers.map(({ id, zone, version }) => [id, { zone: zone === "" ? null : zone, version }]));
@@ -76,11 +78,11 @@ function autopilotState(context: ServerContext): Readonly<Record<string, unknown
     leader: health.leader === "" ? null : health.leader,
     voters: health.voters,
     servers: isLeading
-      ? serversOf(health).map((server) => ({
+      ? serversOf(health).map((server): AutopilotState["servers"][number] => ({
           ...server,
-          name: names.get(String(server["id"])),
-          ...placed.get(String(server["id"])),
-          waits_for: reasons.get(String(server["id"])) ?? null,
+          name: names.get(server.id) ?? server.id,
+          ...placed.get(server.id),
+          waits_for: reasons.get(server.id) ?? null,
         }))
       : [],
     last_action: lastAction === "" ? null : lastAction,
@@ -91,7 +93,7 @@ function getAutopilot(context: ServerContext, { respond }: Call): Response {
   return respond.json(autopilotFields(context.autopilot.settings()));
 }
 
-async function putAutopilot(context: ServerContext, call: Call, query: Query): Promise<Response> {
+async function putAutopilot(context: ServerContext, call: Call, query: Query): Promise<Json<AutopilotStored>> {
   const body = await readFields(call.request, AUTOPILOT_BODY, 8192);
   const result = await changeAutopilot(context, call, { body, index: query.index("cas") });
   if (result.kind === "settings-stale") {
@@ -101,10 +103,8 @@ async function putAutopilot(context: ServerContext, call: Call, query: Query): P
   return call.respond.json({ message: "Stored", modify_index: result.modifyIndex });
 }
 
-export function serversOf({
-  servers,
-}: ReturnType<ServerContext["autopilot"]["health"]>): readonly Readonly<Record<string, unknown>>[] {
-  return [...servers.values()].map(({ id, state, isHealthy, stableSince, reasons, stats }) => ({
+export function serversOf({ servers }: ReturnType<ServerContext["autopilot"]["health"]>): readonly ServerHealth[] {
+  return [...servers.values()].map(({ id, state, isHealthy, stableSince, reasons, stats }): ServerHealth => ({
     id,
     state,
     healthy: isHealthy,

@@ -11,6 +11,13 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { parseMemberKey, pause, type MemberKey } from "../../../base/index.ts";
+import type {
+  ClusterStatus,
+  CurrentLeader,
+  PeerList,
+  RaftConfiguration,
+  SnapshotTaken,
+} from "../../../client/api-types.ts";
 import { distrustedIds, needsRecovery } from "../../../cluster/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
@@ -20,6 +27,7 @@ import { clusterFindings } from "../insight/security.ts";
 import { leaderView, withLeaderView } from "../leader-view.ts";
 import { CLUSTER_READ, STATUS_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
+import type { Json } from "../respond.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { CLUSTER_STATUS, CURRENT_LEADER, PEER_LIST, RAFT_CONFIGURATION, SNAPSHOT_TAKEN } from "../schemas/cluster.ts";
@@ -69,13 +77,14 @@ export function clusterRoutes(router: Router): void {
 
 type Status = ReturnType<Replica["status"]>;
 type Member = NonNullable<ReturnType<Replica["leader"]>>;
+type NodeFields = ClusterStatus["nodes"][number];
 
-function nameFields(member: Member): Readonly<Record<string, unknown>> {
+function nameFields(member: Member): Omit<CurrentLeader, "term"> {
   const { id, name, address, httpAddress } = member;
   return { id, name, address, http_address: httpAddress };
 }
 
-function stateOf(context: ServerContext, status: Status, key: MemberKey): string {
+function stateOf(context: ServerContext, status: Status, key: MemberKey): NodeFields["state"] {
   const { core, self } = status;
   if (key === core.leader) return "leader";
   if (key === self) return core.role === "pre-candidate" ? "candidate" : core.role;
@@ -83,10 +92,10 @@ function stateOf(context: ServerContext, status: Status, key: MemberKey): string
   return core.membership.voters.includes(key) ? "follower" : "learner";
 }
 
-function nodeFields(context: ServerContext): Readonly<Record<string, unknown>>[] {
+function nodeFields(context: ServerContext): readonly NodeFields[] {
   const status = context.replica.status();
   const { core, now, self } = status;
-  return [...core.membership.members].map(([key, member]) => {
+  return [...core.membership.members].map(([key, member]): NodeFields => {
     const peer = core.peers.find((one) => one.key === key);
     const match = key === self ? core.durableIndex : peer?.match;
     return {
@@ -106,21 +115,21 @@ function nodeFields(context: ServerContext): Readonly<Record<string, unknown>>[]
 }
 
 /** The leader's view of the cluster, with the statistics of the local log. */
-export async function clusterStatus(context: ServerContext, call: Call): Promise<Response> {
+export async function clusterStatus(context: ServerContext, call: Call): Promise<Json<ClusterStatus>> {
   const [remote, security, backup, datacenters] = await Promise.all([
-    leaderView(context, call),
+    leaderView<ClusterStatus>(context, call),
     clusterFindings(context, call),
     backupView(context, call, BACKUP_CACHE_MS),
     datacenterViews(context, call, DATACENTERS_CACHE_MS),
   ]);
   const own = ownStatus(context);
-  const view = remote === undefined ? own : { ...remote, stats: own["stats"] };
-  const whole = { ...view, security, backup, ...(datacenters.length > 0 && { datacenters }) };
+  const view: ClusterStatus = remote === undefined ? own : { ...remote, stats: own.stats };
+  const whole: ClusterStatus = { ...view, security, backup, ...(datacenters.length > 0 && { datacenters }) };
   return call.respond.json(withShortage(whole, await voterShortage(context, call)));
 }
 
 /** Only the leader reports `healthy`: another server uses its local view only if it cannot reach the leader. */
-export function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
+export function ownStatus(context: ServerContext): ClusterStatus {
   const status = context.replica.status();
   const { core } = status;
   const voters = core.membership.voters.length;
@@ -168,12 +177,12 @@ export function ownStatus(context: ServerContext): Readonly<Record<string, unkno
   };
 }
 
-function autopilotOf(context: ServerContext): Readonly<Record<string, unknown>> {
+function autopilotOf(context: ServerContext): ClusterStatus["autopilot"] {
   const health = context.autopilot.health();
   return { healthy: health.isHealthy, servers: serversOf(health) };
 }
 
-function clusterLeader(context: Context, { respond }: Call): Response {
+function clusterLeader(context: Context, { respond }: Call): Json<CurrentLeader> {
   refuseIfUntrusted(context.replica);
   const leader = context.replica.leader();
   if (leader === undefined) throw new ApiError("no_leader", "There is no leader", { status: 404 });
@@ -183,7 +192,7 @@ function clusterLeader(context: Context, { respond }: Call): Response {
   return respond.json({ ...nameFields(leader), term: context.replica.status().core.term });
 }
 
-function clusterPeers(context: ServerContext): Readonly<Record<string, unknown>> {
+function clusterPeers(context: ServerContext): PeerList {
   const peers = nodeFields(context).map(({ id, name, address, http_address, voter, state, zone, version }) => ({
     id,
     name,
@@ -201,7 +210,7 @@ function ids(keys: readonly string[]): string[] {
   return keys.map((key) => parseMemberKey(key).id);
 }
 
-function clusterConfig(context: Context, { respond }: Call): Response {
+function clusterConfig(context: Context, { respond }: Call): Json<RaftConfiguration> {
   const { core } = context.replica.status();
   const { voters, outgoing, learners, clusterVersion } = core.membership;
   return respond.json({
@@ -217,7 +226,7 @@ function clusterConfig(context: Context, { respond }: Call): Response {
 const BUSY_MS = 50;
 
 /** Takes a snapshot on the leader, or with `local` on this node, for example to free space on its disk. */
-export async function takeSnapshot(context: Context, { respond }: Call, query: Query): Promise<Response> {
+export async function takeSnapshot(context: Context, { respond }: Call, query: Query): Promise<Json<SnapshotTaken>> {
   const isLocal = query.flag("local");
   if (!isLocal && context.replica.status().core.role !== "leader") throw notLeaderError(context);
   const { clock, limits, replica } = context;

@@ -28,6 +28,7 @@ async function askedOf(change: Partial<Node>): Promise<readonly [status: number,
   const context = {
     health: { lagEntriesMax: 100, lagMsMax: 5_000, lastContactMsMax: 2_000 },
     access: { isEnabled: false },
+    awaitsFirstVote: () => false,
     fullDisks: { bytesToFree: () => change.bytesToFree ?? 0 },
     stalls: { isOwnDiskStalled: false },
     replica: {

@@ -12,10 +12,12 @@ import {
   type ServerContext,
   type HealthReport,
 } from "../../../app/index.ts";
-import { isObject, parseMemberKey } from "../../../base/index.ts";
+import { parseMemberKey } from "../../../base/index.ts";
+import type { Attention, ServerOverview } from "../../../client/api-types.ts";
 import { registryScope, type AclNeed } from "../../../fsm/index.ts";
 import { serverNodeNames } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
+import type { AttentionView, ListedItem } from "../insight/attention-item.ts";
 import { withBackupItems } from "../insight/backup-items.ts";
 import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
 import { withDatacenterItems, withFailoverItem } from "../insight/datacenter-items.ts";
@@ -33,10 +35,11 @@ import { leaderView, serverView } from "../leader-view.ts";
 import { ageMsMaxOf, MAX_AGE } from "../lists.ts";
 import type { Query } from "../query.ts";
 import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ, STATUS_READ } from "../permissions.ts";
+import type { Json } from "../respond.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { ATTENTION, BACKUP_LIST, INDEX_TIMES, SECURITY_REPORT, SERVER_OVERVIEW } from "../schemas/insight.ts";
-import { changesBefore, suspectsOf } from "../insight/change-fields.ts";
+import { beforeFields, changesBefore, suspectsOf } from "../insight/change-fields.ts";
 import { maintenanceItems, serviceItems } from "../insight/service-items.ts";
 import { servicesByState } from "../insight/services-verdict.ts";
 import { ReadableNames } from "../readable.ts";
@@ -84,12 +87,12 @@ type Fields = Readonly<Record<string, unknown>>;
 const EXPLAINED_MAX = 10;
 
 /** Comes from the leader, which alone hears from all members. The indexes and the time are this server's own. */
-async function attention(context: ServerContext, call: Call): Promise<Response> {
+async function attention(context: ServerContext, call: Call): Promise<Json<Attention>> {
   call.caller.requireTokenOrAnonymousRules();
   const seesCluster = CLUSTER_READ().every((need) => call.caller.may(need));
   const seesStatus = STATUS_READ(call).every((need) => call.caller.may(need));
   const [remote, findings, backup, datacenters] = await Promise.all([
-    leaderView(context, call),
+    leaderView<AttentionView>(context, call),
     seesStatus ? clusterFindings(context, call) : [],
     seesCluster ? backupView(context, call, BACKUP_CACHE_MS) : undefined,
     seesCluster ? datacenterViews(context, call, DATACENTERS_CACHE_MS) : [],
@@ -137,7 +140,7 @@ function limitedFor(caller: Caller): readonly string[] {
   });
 }
 
-async function ownView(context: ServerContext, call: Call): Promise<Fields> {
+async function ownView(context: ServerContext, call: Call): Promise<AttentionView> {
   const { caller } = call;
   const mayRead = ([need]: readonly AclNeed[]): boolean => need !== undefined && caller.may(need);
   const [seesCluster, seesServices] = [mayRead(STATUS_READ(call)), mayRead(onEveryService("service")())];
@@ -160,7 +163,8 @@ async function ownView(context: ServerContext, call: Call): Promise<Fields> {
       .slice(0, EXPLAINED_MAX)
       .map((item) => [item, { service: item.subject.service ?? "", output: item.text, from: item.since ?? 0 }]),
   );
-  const itemFields = async (item: (typeof items)[number]): Promise<Fields> => {
+  const itemFields = async (item: (typeof items)[number]): Promise<ListedItem> => {
+    const { stale_since: staleSince, ...fields } = item;
     const failure = explained.get(item);
     const suspects =
       failure &&
@@ -171,18 +175,24 @@ async function ownView(context: ServerContext, call: Call): Promise<Fields> {
       );
     const before = suspects && (await changesBefore(context, caller, { since: item.since, ...suspects }));
     return {
-      ...item,
+      ...fields,
       since: iso(item.since),
-      stale_since: item.stale_since === undefined ? undefined : iso(item.stale_since),
+      ...(staleSince !== undefined && { stale_since: iso(staleSince) }),
       ends: null,
-      before: before?.changes,
-      changes_truncated: before?.isTruncated,
+      ...beforeFields(before),
     };
   };
+  const { down, hurt, unavailable, warning, maintenance } = servicesByState(report);
   return {
     // Without a time of its own, `since` is that of the leader's election.
     verdict: { names: [], ...verdict, since: iso(since ?? (seesCluster ? leadingSince(context) : undefined)) },
-    counts: Object.fromEntries(Object.entries(servicesByState(report)).map(([state, { length }]) => [state, length])),
+    counts: {
+      down: down.length,
+      hurt: hurt.length,
+      unavailable: unavailable.length,
+      warning: warning.length,
+      maintenance: maintenance.length,
+    },
     maintenance: report.maintenance.map(({ name }) => name),
     items: await Promise.all(items.map(itemFields)),
     incidents: await Promise.all(report.incidents.map(async (one) => incidentFields(context, caller, report, one))),
@@ -204,7 +214,8 @@ async function readableReport(
 
 async function servers(context: ServerContext, call: Call, query: Query): Promise<Response> {
   if (query.flag("own")) return call.respond.json(await serverFields(context, call, true));
-  const load = async (): Promise<Fields> => (await leaderView(context, call)) ?? serverFields(context, call, false);
+  const load = async (): Promise<Fields> =>
+    (await leaderView<Fields>(context, call)) ?? serverFields(context, call, false);
   const ageMsMax = Math.min(ageMsMaxOf(query) ?? 0, CLUSTER_REFRESH_MS);
   return call.respond.json(await context.insight.serversView.get(ageMsMax, load));
 }
@@ -277,11 +288,10 @@ async function freeBytesOfOthers(context: ServerContext, call: Call): Promise<Re
     ([key]) => key !== self && !isUnreachable(context, status, key),
   );
   const found = reachable.map(async ([key, { id }]) => {
-    const seen = await serverView(context, call, { server: key, path: "/cluster/servers?own" });
-    const rows: readonly unknown[] = Array.isArray(seen?.["servers"]) ? seen["servers"] : [];
-    return [id, rows.find((row) => isObject(row) && row["id"] === id)] as const;
+    const seen = await serverView<ServerOverview>(context, call, { server: key, path: "/cluster/servers?own" });
+    return [id, seen?.servers.find((row) => row.id === id)?.disk_free_bytes] as const;
   });
-  return new Map((await Promise.all(found)).map(([id, row]) => [id, isObject(row) ? row["disk_free_bytes"] : null]));
+  return new Map(await Promise.all(found));
 }
 
 async function listBackups(context: ServerContext, { respond }: Call): Promise<Response> {
