@@ -14,6 +14,7 @@ export * from "./duration.ts";
 export * from "./exact-json.ts";
 export * from "./hcl.ts";
 export * from "./ids.ts";
+export * from "./in-time.ts";
 export * from "./is-object.ts";
 export * from "./json-text.ts";
 export * from "./key-text.ts";

@@ -1,5 +1,5 @@
-import { inTime, LookupCache, type AgentLookup, type Found, type Lookup, type Lookups } from "../../api/dns/index.ts";
-import { EMPTY_BYTES, format, MalformedBytes, type Clock } from "../../base/index.ts";
+import { LookupCache, type AgentLookup, type Found, type Lookup, type Lookups } from "../../api/dns/index.ts";
+import { EMPTY_BYTES, format, inTime, MalformedBytes, type Clock } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import { CHANGE_WAIT_MS, foundFormat, lookupFormat, resultDigest } from "../protocol/dns-lookup.ts";
 import type { Link } from "./link.ts";

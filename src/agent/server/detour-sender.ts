@@ -1,7 +1,6 @@
-import { inTime } from "../../api/dns/index.ts";
 import type { DetourOutcome, DetourRequest } from "../../api/http/index.ts";
 import { addressOf, AUDIT_HEADER } from "../../app/index.ts";
-import { EMPTY_BYTES, SERVED_BY_HEADER } from "../../base/index.ts";
+import { EMPTY_BYTES, inTime, SERVED_BY_HEADER } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import type { CallOutcome } from "../../transport/index.ts";
 import { LeaderConnection, type Channel, type LeaderConnectionOptions } from "../leader-connection.ts";

@@ -1,5 +1,4 @@
 import {
-  inTime,
   LookupCache,
   RemoteCatalog,
   type AgentLookup,
@@ -18,7 +17,7 @@ import {
   type QueryContext,
   type ServerContext,
 } from "../../app/index.ts";
-import { format, messageOf, whenDue, type LogIndex } from "../../base/index.ts";
+import { format, inTime, messageOf, whenDue, type LogIndex } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import { registryScope, type KonsulFsm } from "../../fsm/index.ts";
 import { CHANGE_WAIT_MS, foundFormat, lookupFormat, resultDigest } from "../protocol/dns-lookup.ts";

@@ -1,6 +1,5 @@
 import { join } from "node:path";
-import { inTime } from "../../api/dns/index.ts";
-import { decodeCheckedRecord, encodeCheckedRecord, messageOf } from "../../base/index.ts";
+import { decodeCheckedRecord, encodeCheckedRecord, inTime, messageOf } from "../../base/index.ts";
 import { MirroredFile, readAtStart } from "../../disk/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { StartOptions } from "../start-options.ts";

@@ -1,7 +1,6 @@
 export { answerForFollower, type DnsDetour } from "./detour.ts";
 export { startDnsServer, type DnsServer } from "./dns-server.ts";
 export { foundInstances } from "./found-endpoints.ts";
-export { inTime } from "./in-time.ts";
 export { LookupCache } from "./lookup-cache.ts";
 export type { AgentLookup, Found, Lookup, Lookups } from "./lookups.ts";
 export { isProtocol, queryName } from "./readings.ts";

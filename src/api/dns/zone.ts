@@ -1,11 +1,10 @@
-import type { Clock } from "../../base/index.ts";
+import { inTime, type Clock } from "../../base/index.ts";
 import { OutputGate, SERVERS, type PlacedInstance, type RegistryQueries } from "../../fsm/index.ts";
 import { addressText, labelAddress, nodeHost, reversedAddress } from "./addresses.ts";
 import { addressData, found, plain, type Answer } from "./answer.ts";
 import { DottedNames } from "./dotted-names.ts";
 import { Endpoints, type Endpoint } from "./endpoints.ts";
 import { endpointsOf, hostIn } from "./found-endpoints.ts";
-import { inTime } from "./in-time.ts";
 import type { Found, FoundInstances, Lookups } from "./lookups.ts";
 import { datacenterLabels, domainOf, splitPath, type NamePath } from "./name-path.ts";
 import { lower, nameOf, textOf } from "./names.ts";

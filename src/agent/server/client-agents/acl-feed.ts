@@ -1,5 +1,4 @@
-import { inTime } from "../../../api/dns/index.ts";
-import { EMPTY_BYTES, fromUtf8, whenDue, type Clock, type Timer } from "../../../base/index.ts";
+import { EMPTY_BYTES, fromUtf8, inTime, whenDue, type Clock, type Timer } from "../../../base/index.ts";
 import type { AclNotice } from "../../../fsm/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import type { StreamMessage } from "../../protocol/messages.ts";

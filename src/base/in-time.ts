@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/index.ts";
+import type { Clock } from "./clock.ts";
 
 /** The result of `work`, or `late` if there is none by `endsAt`. */
 export async function inTime<T>(clock: Pick<Clock, "at">, endsAt: number, work: Promise<T>, late: T): Promise<T> {
