@@ -1,4 +1,4 @@
-import { backoffMs, err, messageOf, type Clock, type Result, type Timer } from "../base/index.ts";
+import { backoffMs, err, inTime, messageOf, type Clock, type Result, type Timer } from "../base/index.ts";
 import { parseJoinSource, withoutArguments, type Config, type JoinSource } from "../config/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { Lookup } from "./join-lookup.ts";
@@ -65,7 +65,8 @@ export class JoinAddresses {
   async refresh(): Promise<void> {
     this.#followSetting();
     const running = this.#sources.flatMap((source) => source.refresh() ?? []);
-    if (running.length > 0) await within(this.#options.clock, ROUND_WAIT_MS, Promise.all(running));
+    const { clock } = this.#options;
+    if (running.length > 0) await inTime(clock, clock.now() + ROUND_WAIT_MS, Promise.all(running), undefined);
   }
 
   /** Waits until `isComplete`, but no longer than this. */
@@ -73,7 +74,8 @@ export class JoinAddresses {
     if (this.isComplete) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     const forget = this.onChange(() => (this.isComplete ? resolve() : undefined));
-    await within(this.#options.clock, waitMs, promise);
+    const { clock } = this.#options;
+    await inTime(clock, clock.now() + waitMs, promise, undefined);
     forget();
   }
 
@@ -158,7 +160,9 @@ class ResolvedSource {
     const abort = new AbortController();
     this.#abort = abort;
     const lookup = lookUp(source, { port: config.raft.joinExecPort, signal: abort.signal });
-    const found = await within(clock, LOOKUP_MS_MAX, lookup).catch((cause: unknown) => err(messageOf(cause)));
+    const found = await inTime(clock, clock.now() + LOOKUP_MS_MAX, lookup, undefined).catch((cause: unknown) =>
+      err(messageOf(cause)),
+    );
     abort.abort();
     return found ?? err(`it has not finished within ${LOOKUP_MS_MAX / 1000} s`);
   }
@@ -194,11 +198,4 @@ async function loadAndLookUp(source: JoinSource, lookup: Lookup): Promise<Found>
   const { lookUp } = await import("./join-lookup.ts");
   lookup.signal.throwIfAborted();
   return lookUp(source, lookup);
-}
-
-/** Undefined: the work has not ended in time. */
-async function within<T>(clock: Clock, waitMs: number, work: Promise<T>): Promise<T | undefined> {
-  const late = Promise.withResolvers<undefined>();
-  const timer = clock.at(clock.now() + waitMs, () => late.resolve(undefined));
-  return Promise.race([work, late.promise]).finally(() => timer.cancel());
 }

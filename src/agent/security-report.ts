@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Context } from "../app/index.ts";
-import { pause } from "../base/index.ts";
+import { inTime } from "../base/index.ts";
 import { securityFindings, type Config, type Finding } from "../config/index.ts";
 import { readAuthority } from "../pki/index.ts";
 import type { StartOptions } from "./start-options.ts";
@@ -42,7 +42,7 @@ export function startSecurityReport({
   let last = { at: clock.now(), done: Promise.resolve() };
   return async () => {
     if (clock.now() - last.at >= CACHE_MS)
-      last = { at: clock.now(), done: Promise.race([reads.run(), pause(clock, READ_MS_MAX)]) };
+      last = { at: clock.now(), done: inTime(clock, clock.now() + READ_MS_MAX, reads.run(), undefined) };
     await last.done;
     return { settings: { ...settings, ...credentialsOf(config) }, findings };
   };

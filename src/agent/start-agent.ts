@@ -1,5 +1,5 @@
 import { STARTING, type HttpServer } from "../api/http/index.ts";
-import { err, ok, pause, type Result } from "../base/index.ts";
+import { err, inTime, ok, type Result } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
 import { availableMemoryBytes, setOwnAddress } from "../config/index.ts";
 import { FilePolls } from "../disk/index.ts";
@@ -158,17 +158,18 @@ class RestartingAgent implements Agent {
     this.memory.stop();
     stopCertificates(this.#files);
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
-    const late = async (): Promise<void> => pause(clock, deadline - clock.now());
+    const byDeadline = async (phase: Promise<unknown> | undefined): Promise<unknown> =>
+      inTime(clock, deadline, Promise.resolve(phase), undefined);
     // While the node still works, so that its followers have a leader for the writes that they forward or redirect.
     const handedOver =
       deadline > clock.now() ? this.#node?.handOver(Math.min(deadline, clock.now() + HAND_OVER_MS)) : undefined;
-    await Promise.race([Promise.all([handedOver, this.#server.drain?.(handedOver)]), late()]);
-    await Promise.race([this.#node?.drain(), late()]);
+    await byDeadline(Promise.all([handedOver, this.#server.drain?.(handedOver)]));
+    await byDeadline(this.#node?.drain());
     this.#node?.release();
     const requestsEnded = this.#server.stop(false);
     // This node accepts no writes any more, so let another node lead even if some clients do not end their requests.
     const slow = clock.at(clock.now() + TRANSFER_MS, () => void this.#node?.handOver(deadline));
-    await Promise.race([requestsEnded, late()]);
+    await byDeadline(requestsEnded);
     slow.cancel();
     await this.#server.stop(true);
     await this.#node?.stop(deadline);

@@ -1,6 +1,6 @@
 // A join address may be a name with several IP addresses. They may be those of one server, of which some are dead, or
 // those of several servers. Only the identities in the responses tell these cases apart.
-import { err, memberKey, ok, type Clock, type MemberKey, type Result } from "../base/index.ts";
+import { err, inTime, memberKey, ok, type Clock, type MemberKey, type Result } from "../base/index.ts";
 import type { Member } from "../node/index.ts";
 import type { JoinState } from "./join-wire.ts";
 import { ASK_MS_MAX, askJoinState, failureOf, type PeerCalls } from "./peer-calls.ts";
@@ -45,9 +45,7 @@ async function resolveInTime(
   timeoutMs: number,
 ): Promise<Resolution> {
   if (resolve === undefined) return ok([address]);
-  const late = Promise.withResolvers<Resolution>();
-  const timer = clock.at(clock.now() + timeoutMs, () => late.resolve(err("DNS does not respond")));
-  return Promise.race([resolve(address), late.promise]).finally(() => timer.cancel());
+  return inTime(clock, clock.now() + timeoutMs, resolve(address), err("DNS does not respond"));
 }
 
 type Reply = Awaited<ReturnType<typeof askJoinState>>;

@@ -1,4 +1,4 @@
-import { messageOf, repeat, SteadyTime, type Clock, type LogIndex } from "../base/index.ts";
+import { inTime, messageOf, repeat, SteadyTime, type Clock, type LogIndex } from "../base/index.ts";
 import { KEYS_TABLE, RestoreMarker, type Erasure, type KonsulFsm } from "../fsm/index.ts";
 import type { ChangeCount } from "./change-counts.ts";
 import type { CurrentTime } from "./entry-dater.ts";
@@ -237,13 +237,7 @@ export class History {
   async close(deadline?: number): Promise<void> {
     for (const stop of this.#stops) stop();
     const written = this.#flushed().then(async () => this.#thread.call("close", undefined).catch(() => undefined));
-    if (deadline === undefined) await written;
-    else {
-      const late = Promise.withResolvers<undefined>();
-      const timer = this.#options.clock.at(deadline, () => late.resolve(undefined));
-      await Promise.race([written, late.promise]);
-      timer.cancel();
-    }
+    await (deadline === undefined ? written : inTime(this.#options.clock, deadline, written, undefined));
     this.#thread.end();
   }
 

@@ -1,7 +1,14 @@
 // Keeps the catalog in the data directory, for a start without servers. `catalog.bin` has the rows. While they do not
 // change, only `catalog.json` is written, with the time of their last confirmation. No request waits for either file.
 import { join } from "node:path";
-import { decodeCheckedRecord, encodeCheckedRecord, messageOf, roughDuration, type Timer } from "../../base/index.ts";
+import {
+  decodeCheckedRecord,
+  encodeCheckedRecord,
+  inTime,
+  messageOf,
+  roughDuration,
+  type Timer,
+} from "../../base/index.ts";
 import { PUBLIC_JOIN_TOKEN } from "../../config/index.ts";
 import { diskCall, SerialTask, writeAtomically } from "../../disk/index.ts";
 import type { RegistryQueries } from "../../fsm/index.ts";
@@ -74,10 +81,7 @@ export class CatalogStore {
     if (!this.#isActive) return;
     this.#isActive = false;
     this.#loadTimer?.cancel();
-    const late = Promise.withResolvers<void>();
-    const timer = clock.at(clock.now() + STOP_MS_MAX, late.resolve);
-    await Promise.race([this.#writes.run(), late.promise]);
-    timer.cancel();
+    await inTime(clock, clock.now() + STOP_MS_MAX, this.#writes.run(), undefined);
   }
 
   /** What decides who can read the stored catalog. A change of it is written at once. */

@@ -1,7 +1,7 @@
 import { createApp, RequestMetrics, type HttpServer } from "../../api/http/index.ts";
 import { withOwnFindings } from "../../api/native/index.ts";
 import type { ClientAgentParts } from "../../app/index.ts";
-import { ok, pause, VERSION, type MemberKey, type Result } from "../../base/index.ts";
+import { inTime, ok, pause, VERSION, type MemberKey, type Result } from "../../base/index.ts";
 import { commandSince, createKonsulFsm } from "../../fsm/index.ts";
 import { agentNodeFields, Replica } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
@@ -181,13 +181,14 @@ class ClientAgent implements Agent {
     stopCertificates(this.#files);
     this.#options.polls.stop();
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
-    const late = async (): Promise<void> => pause(clock, deadline - clock.now());
-    await Promise.race([this.#server.drain?.(), late()]);
+    const byDeadline = async (phase: Promise<unknown> | undefined): Promise<unknown> =>
+      inTime(clock, deadline, Promise.resolve(phase), undefined);
+    await byDeadline(this.#server.drain?.());
     this.#stopDns();
     this.#stopSweeps();
     this.#replica.stop();
     this.#services.stop();
-    await Promise.race([this.#server.stop(false), late()]);
+    await byDeadline(this.#server.stop(false));
     await this.#server.stop(true);
     const stored = this.#store.close();
     const isLeaving = this.#isAskedToLeave || (await leavesCluster(config.machine, logger));

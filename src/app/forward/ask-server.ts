@@ -1,4 +1,4 @@
-import type { MemberKey } from "../../base/index.ts";
+import { inTime, type MemberKey } from "../../base/index.ts";
 import type { ForwardedResponse } from "../../cluster/index.ts";
 import type { Context } from "../context.ts";
 import { toForwarded, type Forwardable } from "./messages.ts";
@@ -23,9 +23,7 @@ export async function askServer(
   const { forwarder, clock } = context;
   const request = toForwarded(incoming, { method: "GET", path });
   const sent = server === undefined ? forwarder?.toLeader(request) : forwarder?.toServer(server, request);
-  const late = Promise.withResolvers<undefined>();
-  const timer = timeoutMs === undefined ? undefined : clock.at(clock.now() + timeoutMs, () => late.resolve(undefined));
-  const outcome = await Promise.race([sent, late.promise]);
-  timer?.cancel();
+  if (sent === undefined) return undefined;
+  const outcome = await (timeoutMs === undefined ? sent : inTime(clock, clock.now() + timeoutMs, sent, undefined));
   return outcome?.kind === "answer" ? outcome.answer : undefined;
 }
