@@ -1,75 +1,17 @@
-import { hasAgentBody } from "./agent-body.ts";
-import { AgentList, PROBE, type Fetch } from "./agent-list.ts";
-import { hasAgentHeaders, isJson, isOfAgent } from "./agent-response.ts";
-import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
-import {
-  ForeignResponseError,
-  isOfClientAgent,
-  isTransient,
-  isTransientStatus,
-  KonsulError,
-  OutcomeUnknownError,
-  type ForeignResponse,
-} from "./errors.ts";
-import { bodyOf, errorOf, excerptOf, withQuery, type Reply } from "./reply.ts";
+import { AgentList } from "./agent-list.ts";
+import { Attempts, type AgentRequest, type Prepared, type TransportOptions } from "./attempt.ts";
+import { ConnectionError } from "./connection-error.ts";
+import { ForeignResponseError, isOfClientAgent, isTransient, KonsulError, OutcomeUnknownError } from "./errors.ts";
+import { bodyOf, errorOf, type Reply } from "./reply.ts";
 import { isResultOfWrite, mayBeApplied, mayPassSoon, type Retry } from "./retry.ts";
 import { backoffMs, Scope, sleep } from "./scope.ts";
-import { secretOf, type Credentials, type TokenSource } from "./token.ts";
 
-const REDIRECTS_MAX = 3;
+export type { AgentRequest, TransportOptions };
+
 const BACKOFF_MS_MAX = 400;
 /** The agent retains a write's result for its retry time and this margin. No retry begins in the last half of that. */
 const RESULT_MARGIN_MS = 60_000;
 const RESULT_MS_MAX = 3_600_000;
-
-export interface TransportOptions {
-  readonly addresses: readonly string[];
-  readonly token: TokenSource | undefined;
-  /** A linked datacenter, to which the agents forward all requests. */
-  readonly datacenter?: string | undefined;
-  /** Replaces `token`. */
-  readonly credentials?: Credentials | undefined;
-  /** How long a request is retried. */
-  readonly timeoutMs: number;
-  /** The time limit of one attempt. */
-  readonly attemptMs: number;
-  readonly fetch: Fetch;
-  /** Aborts all requests. */
-  readonly signal?: AbortSignal;
-}
-
-export interface AgentRequest {
-  /** Default: GET. */
-  readonly method?: string;
-  /** With the query. */
-  readonly path: string;
-  /** Text is JSON. Bytes are a value. */
-  readonly body?: string | Uint8Array | Blob | undefined;
-  /** Default: `always` for GET, else `if-not-applied`. */
-  readonly retry?: Retry;
-  readonly signal?: AbortSignal | undefined;
-  /** Override the transport's options. */
-  readonly timeoutMs?: number;
-  readonly attemptMs?: number;
-  /** Credentials of this request alone: a token, or without one, its body. */
-  readonly own?: { readonly secret?: string };
-  /** Is called before each retry, and can veto it. */
-  readonly shouldRetry?: ((error: KonsulError) => boolean) | undefined;
-}
-
-interface Prepared extends AgentRequest {
-  readonly retry: Retry;
-  /** The request ID of a write, and its idempotency key. */
-  readonly id: string | undefined;
-  /** How long the agent is asked to retain the result of that key; missing: its default. */
-  resultMs?: number;
-  /** That of the last attempt. */
-  secret?: string | undefined;
-  /** An attempt may have applied the write. Its idempotency key is known only under the same token. */
-  isUnknown?: true;
-  /** A 404 ends a watch's key or a lock, so it takes more than its body to believe it. */
-  readonly doubtsNotFound?: true;
-}
 
 /** A failed attempt, with its response if there was one. */
 interface Failure {
@@ -77,26 +19,21 @@ interface Failure {
   readonly reply?: Reply;
 }
 
-interface Opened {
-  readonly address: string;
-  readonly url: string;
-  readonly response: Response;
-}
-
-/** Sends requests to the agents: failover, redirects to the leader, time limits and retries. */
+/** Sends requests to the agents, and decides which failed attempts are repeated. */
 export class Transport {
   readonly options: TransportOptions;
   readonly #agents: AgentList;
-  #hasReached = false;
+  readonly #attempts: Attempts;
 
   constructor(options: TransportOptions) {
     this.options = options;
     this.#agents = new AgentList(options.addresses, options.fetch);
+    this.#attempts = new Attempts(options, this.#agents);
   }
 
   /** Whether a request has ever succeeded. From then on, a response that is not an agent's means an outage. */
   get hasReached(): boolean {
-    return this.#hasReached;
+    return this.#attempts.hasReached;
   }
 
   /** The body of a successful response, after retries. @throws KonsulError, or the reason of the signal */
@@ -127,29 +64,31 @@ export class Transport {
     // By the wall clock, which also runs while the machine is suspended.
     const lastRetryAt = Date.now() + resultMs - RESULT_MARGIN_MS / 2;
     const scope = new Scope(request.signal, this.options.signal);
-    let unknown: Failure | undefined;
+    let firstUnknownFailure: Failure | undefined;
     try {
       for (let attempts = 1; ; attempts += 1) {
-        const failure = await this.#attempt(request).then(toFailure, (error: unknown): Failure => {
+        const failure = await this.#attempts.send(request).then(toFailure, (error: unknown): Failure => {
           if (error instanceof KonsulError) return { error };
-          if (unknown === undefined) throw error;
-          return unknown;
+          if (firstUnknownFailure === undefined) throw error;
+          return firstUnknownFailure;
         });
         if (!("error" in failure)) return failure;
         const { error, reply } = failure;
         if (isResultOfWrite(error)) return settle(failure);
-        if (request.retry !== "always" && mayBeApplied(error))
-          [unknown, request.isUnknown] = [unknown ?? failure, true];
+        if (request.retry !== "always" && mayBeApplied(error)) {
+          firstUnknownFailure ??= failure;
+          request.isUnknown = true;
+        }
         const leftMs = deadline - performance.now();
         // An agent that hangs can use up the whole timeout. Another one still gets its turn.
         const isInTime = leftMs > 0 || (attempts === 1 && this.#isOfOneAgent(error));
         // After a failover, the client agent that keeps the instance may be back at another address.
         if (isOfClientAgent(error)) this.#agents.skip(reply?.url);
         if (!isInTime || scope.signal.aborted || !this.#mayRetry(request, error, attempts))
-          return settle(unknown ?? failure);
+          return settle(firstUnknownFailure ?? failure);
         const askedMs = error.status === 429 ? Number(reply?.headers.get("retry-after")) * 1000 || 0 : 0;
         await sleep(Math.min(leftMs, askedMs + backoffMs(attempts, BACKOFF_MS_MAX)), scope.signal);
-        if (unknown !== undefined && Date.now() > lastRetryAt) return settle(unknown);
+        if (firstUnknownFailure !== undefined && Date.now() > lastRetryAt) return settle(firstUnknownFailure);
       }
     } finally {
       scope.close();
@@ -158,7 +97,7 @@ export class Transport {
 
   /** One attempt, for callers with their own retry loop. After a failure, the next one goes to another agent. */
   async attempt(request: AgentRequest): Promise<Reply> {
-    return this.#attempt({ ...prepare(request), doubtsNotFound: true });
+    return this.#attempts.send({ ...prepare(request), doubtsNotFound: true });
   }
 
   /**
@@ -171,7 +110,7 @@ export class Transport {
     let mayRetry = request.shouldRetry !== undefined;
     for (let attempts = 1; ; attempts += 1) {
       try {
-        for await (const part of this.#streamOnce(request, silenceMs)) {
+        for await (const part of this.#attempts.stream(request, silenceMs)) {
           mayRetry = false;
           yield part;
         }
@@ -185,36 +124,9 @@ export class Transport {
     }
   }
 
-  async *#streamOnce(request: Prepared, silenceMs: number): AsyncGenerator<Uint8Array> {
-    const scope = new Scope(request.signal, this.options.signal);
-    try {
-      let opened = await this.#open(request, scope);
-      if (!opened.response.ok) {
-        const reply = await this.#read(request, opened, scope);
-        if (!(await this.#hasNewToken(request, reply.status, scope))) throw errorOf(reply);
-        opened = await this.#open(request, scope);
-      }
-      const { ok, status, body } = opened.response;
-      if (!ok || body === null) throw errorOf(await this.#read(request, opened, scope));
-      if (!isOfAgent(opened.response, request.path)) throw this.#foreign(opened.address, { url: opened.url, status });
-      try {
-        for await (const part of body) {
-          scope.limit(Infinity);
-          yield part;
-          scope.limit(silenceMs);
-        }
-      } catch (cause) {
-        throw this.#failed(request, { address: opened.address, url: opened.url, cause, hasBegun: true }, scope);
-      }
-    } finally {
-      scope.abort();
-    }
-  }
-
   /** The current token. @throws KonsulError, or the reason of the signal */
   async secret(signal: AbortSignal | undefined): Promise<string | undefined> {
-    const { credentials, token, attemptMs } = this.options;
-    return credentials === undefined ? secretOf(token, signal, attemptMs) : credentials.secret(signal);
+    return this.#attempts.secret(signal);
   }
 
   /** Leaves the current agent: it responds, but too slowly. */
@@ -234,106 +146,6 @@ export class Transport {
       error instanceof ConnectionError ? error.failure.probed === undefined : error instanceof ForeignResponseError;
     return isOfAddress && this.options.addresses.length > 1;
   }
-
-  async #attempt(request: Prepared): Promise<Reply> {
-    const scope = new Scope(request.signal, this.options.signal);
-    try {
-      const reply = await this.#read(request, await this.#open(request, scope), scope);
-      if (!(await this.#hasNewToken(request, reply.status, scope))) return reply;
-      return await this.#read(request, await this.#open(request, scope), scope);
-    } finally {
-      scope.close();
-    }
-  }
-
-  /** Whether an agent has denied a request that may be repeated, and its token has been replaced. */
-  async #hasNewToken({ own, secret, isUnknown }: Prepared, status: number, scope: Scope): Promise<boolean> {
-    if ((status !== 401 && status !== 403) || own !== undefined) return false;
-    if (status === 401) this.options.credentials?.onUnknown(secret);
-    // A login has its own time limit.
-    return isUnknown !== true && (await this.secret(scope.limit(Infinity).signal)) !== secret;
-  }
-
-  /** Follows redirects itself, so that the token goes along. */
-  async #open(request: Prepared, scope: Scope): Promise<Opened> {
-    const { fetch, attemptMs, datacenter } = this.options;
-    if (request.own !== undefined) request.secret = request.own.secret;
-    else if (request.isUnknown !== true) request.secret = await this.secret(scope.signal);
-    const token = request.secret;
-    const isPublic = token === undefined && request.own === undefined;
-    scope.signal.throwIfAborted();
-    const address = await this.#agents.choose(scope.signal, attemptMs);
-    scope.limit(request.attemptMs ?? attemptMs);
-    const init = { ...initOf(request, token), signal: scope.signal };
-    // The probe asks for the agent itself.
-    const path = withQuery(request.path, { dc: request.path === PROBE ? undefined : datacenter });
-    for (let [url, redirects] = [`${address}${path}`, 0]; ; redirects += 1) {
-      let response: Response;
-      try {
-        response = await fetch(url, init);
-      } catch (cause) {
-        throw this.#failed(request, { address, url, cause, ...(redirects > 0 && { redirectedBy: address }) }, scope);
-      }
-      const { ok, status, headers } = response;
-      const target = status === 307 && redirects < REDIRECTS_MAX ? headers.get("location") : null;
-      const location = isPublic || target === null || mayGetToken(target, url, headers) ? target : null;
-      // The page of a proxy has status 200, too. Only the body tells whose an error or other JSON is.
-      if (location === null && (!ok || isJson(headers) || hasAgentHeaders(response))) {
-        this.#hasReached ||= ok && hasAgentHeaders(response);
-        return { address, url, response };
-      }
-      void response.body?.cancel().catch(() => {});
-      if (location === null || !URL.canParse(location, url)) throw this.#foreign(address, { url, status });
-      url = new URL(location, url).href;
-    }
-  }
-
-  async #read(request: Prepared, opened: Opened, scope: Scope): Promise<Reply> {
-    const { address, url, response } = opened;
-    const { ok, status, headers } = response;
-    let bytes: Uint8Array;
-    try {
-      bytes = new Uint8Array(await response.arrayBuffer());
-      // A response that ends with its connection has no other sign of being complete.
-      if (ok && isJson(headers) && !endsLikeJson(bytes)) throw new Error("the response is truncated");
-    } catch (cause) {
-      throw this.#failed(request, { address, url, cause, hasBegun: true }, scope);
-    }
-    if (!isOfAgent(response, request.path, bytes)) {
-      const isDoubted = status === 404 && request.doubtsNotFound === true;
-      if (isDoubted || !hasAgentBody(ok, request.path, bytes))
-        throw this.#foreign(address, { url, status, text: excerptOf(bytes) });
-    }
-    this.#hasReached ||= ok && hasAgentBody(ok, request.path, bytes);
-    if (isTransientStatus(status) && status !== 429) this.#agents.skip(address);
-    if (this.options.datacenter === undefined) this.#agents.noteAge(headers);
-    return { url, status, headers, bytes };
-  }
-
-  #foreign(address: string, response: ForeignResponse): KonsulError {
-    this.#agents.skip(address);
-    return new ForeignResponseError(response, this.#hasReached || this.options.addresses.length > 1);
-  }
-
-  /** What a request throws whose connection failed or was aborted. */
-  #failed(
-    { retry, id }: Prepared,
-    { address, cause, ...failure }: ConnectionFailure & { readonly address: string },
-    { signal, exceededMs }: Scope,
-  ): unknown {
-    const isCancelled = signal.aborted && exceededMs === undefined;
-    if (isCancelled && retry === "always") return signal.reason;
-    if (!isCancelled) this.#agents.skip(address);
-    const why: unknown = signal.aborted ? signal.reason : cause;
-    return new ConnectionError({ ...failure, cause: why, requestId: id, timeoutMs: exceededMs });
-  }
-}
-
-function endsLikeJson(bytes: Uint8Array): boolean {
-  const isString = bytes[0] === 0x22;
-  return (isString ? /."\s*$/ : /(?:[}\]]|^(?:null|true|false))\s*$/).test(
-    new TextDecoder().decode(bytes.subarray(-8)),
-  );
 }
 
 function retryOf({ method = "GET", retry }: AgentRequest): Retry {
@@ -343,40 +155,6 @@ function retryOf({ method = "GET", retry }: AgentRequest): Retry {
 function prepare(request: AgentRequest): Prepared {
   const retry = retryOf(request);
   return { ...request, retry, id: retry === "always" ? undefined : crypto.randomUUID() };
-}
-
-function initOf(
-  { method = "GET", body, retry, id, resultMs, isUnknown }: Prepared,
-  token: string | undefined,
-): RequestInit {
-  const headers = new Headers();
-  if (token !== undefined) headers.set("X-Konsul-Token", token);
-  // The leader's own address may be out of reach, as behind a load balancer, or be another agent's on this host.
-  if (method !== "GET") headers.set("X-Konsul-Forward", "true");
-  if (id !== undefined) headers.set("X-Request-Id", id);
-  if (id !== undefined && retry === "with-key") headers.set("Idempotency-Key", id);
-  // An attempt without a response may wait in a paused server, so the result of its retry is retained for the hour.
-  if (retry === "with-key" && resultMs !== undefined && isUnknown !== true)
-    headers.set("Idempotency-TTL", String(Math.ceil(resultMs / 1000)));
-  if (typeof body === "string") headers.set("Content-Type", "application/json");
-  if (body instanceof Uint8Array) headers.set("Content-Type", "application/octet-stream");
-  return {
-    method,
-    headers,
-    redirect: "manual",
-    // Bun silently resends a request whose reused connection breaks, and reports only the last failure. That would
-    // hide that a write may have been applied, so writes get their own connection there.
-    ...(retry === "always" ? {} : { keepalive: false }),
-    ...(body === undefined ? {} : { body: body instanceof Uint8Array ? new Uint8Array(body) : body }),
-  };
-}
-
-/** Only an agent may send the token to another host, unlike a proxy with a login page, and never from HTTPS to HTTP. */
-function mayGetToken(location: string, url: string, headers: Headers): boolean {
-  if (!URL.canParse(location, url)) return false;
-  const [from, to] = [new URL(url), new URL(location, url)];
-  if (from.protocol === "https:" && to.protocol !== "https:") return false;
-  return to.hostname === from.hostname || headers.has("x-konsul-index");
 }
 
 function toFailure(reply: Reply): Reply | Failure {
