@@ -1,3 +1,4 @@
+// oxlint-disable no-restricted-globals -- the pure modules, which may not wait, do not call this
 import type { Clock } from "./clock.ts";
 
 /** The result of `work`, or `late` if there is none by `endsAt`. */
