@@ -47,60 +47,82 @@ export interface Monitors {
   readonly firstVote: FirstVote;
 }
 
-/** The parts that survive a reload of the configuration. */
-type LastingParts = Pick<
-  ServerContext,
-  | "machines"
-  | "pagingSnapshots"
-  | "events"
-  | "ownNodeName"
-  | "confirmErasure"
-  | "security"
-  | "datacenters"
-  | "linking"
-  | "stalls"
-  | "problems"
-  | "startedAtMs"
-  | "insight"
-  | "stopNode"
-  | "clocks"
-  | "fullDisks"
-  | "links"
-  | "backup"
-  | "awaitsFirstVote"
->;
-
-export function lastingParts(
+/** The context of requests. A reload replaces only what `configured` returns. */
+export function serverContext(
   parts: ApplicationParts,
-  { clocks, stalls, problems, machines, links, datacenters, firstVote }: Monitors,
-  { insight, backup, stopNode }: Pick<ServerContext, "insight" | "backup" | "stopNode">,
-): LastingParts {
-  const { options, replica, peers, fullDisks } = parts;
-  const { clock, config } = options;
+  keepers: Keepers,
+  { machines, datacenters, firstVote, ...monitors }: Monitors,
+  others: Pick<ServerContext, "insight" | "backup" | "stopNode">,
+): ServerContext {
+  const { options, replica, history, identity, peers, fullDisks, tracing } = parts;
+  const { config, clock, logger, files } = options;
+  const { registry, sessions, leases, autopilot, size, hasFullDisk, unrunChecks, refuseDefinition } = keepers;
   const ownNodeName = (): string => {
     const { core, self } = replica.status();
     return serverNodeNames(core.membership.members).get(self) ?? config.raft.nodeName;
   };
   return {
+    role: "server",
+    ...monitors,
+    ...others,
+    ...configured(parts, keepers),
+    replica,
+    ...(history === undefined ? {} : { history }),
+    registry,
+    sessions,
+    leases,
+    autopilot,
+    size,
+    unrunChecks,
+    refuseDefinition,
+    hasFullDisk,
+    fullDisks,
     machines: machines.keeper,
     awaitsFirstVote: firstVote.isAwaited,
+    datacenters: datacenters.datacenters,
+    linking: datacenters.linking,
     security: serverSecurity(parts, machines),
     pagingSnapshots: new PagingSnapshots(clock),
     confirmErasure: confirmErasures(replica, peers),
     events: new ReceivedEvents(replica, ownNodeName),
     ownNodeName,
-    datacenters: datacenters.datacenters,
-    linking: datacenters.linking,
-    clocks,
-    fullDisks,
-    links,
-    stalls,
-    problems,
+    certificateEnds: () => certificateEnds(files),
+    aclReset: aclResetFile(config.dataDir),
+    ...(peers === undefined ? {} : { invite: peers.invite.bind(peers) }),
+    reload: options.reloadSettings,
+    isReloadRejected: options.isReloadRejected,
+    metrics: files.metrics,
+    kvCounters: bindKvCounters(files.metrics),
+    logger,
+    ...(tracing === undefined ? {} : { tracing }),
+    clock,
     startedAtMs: clock.wall() - performance.now(),
-    insight,
-    stopNode,
-    backup,
+    peerAddress: () => config.raft.advertiseAddress,
+    createSpool: () => createSpool(options),
+    version: VERSION,
+    random: Math.random,
+    clusterId: identity.clusterId,
+    epoch: identity.epoch,
   };
+}
+
+/** The part of the context that follows from the present settings. */
+export function configured({ options, replica, peers }: ApplicationParts, { refuseCheck }: Keepers) {
+  const { config, recentLines } = options;
+  return {
+    services: { ...config.services, refuseCheck },
+    access: config.acl,
+    ...(peers === undefined ? {} : { forwarder: forwarderOf(peers, options, replica) }),
+    limits: config.limits,
+    health: config.health,
+    retention: config.history,
+    debug: { settings: redact(config), recentLines, collect: collectEverywhere },
+    hasEtcdPort: config.etcd.port !== 0,
+    dnsPort: config.dns.port.value,
+    dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
+    zoneKey: config.dns.preferMeta === "" ? undefined : config.dns.preferMeta,
+    datacenter: config.datacenter.value,
+  } satisfies Partial<ServerContext>;
 }
 
 /** Adds the findings that only a running server has to the agent's security report. */
@@ -114,58 +136,6 @@ function serverSecurity(
     const outgrown = isDev ? [] : bootstrapFindings(config.raft, replica.status().core.membership);
     const exposed = config.acl.isEnabled ? await backupFindings(exposure, clock.wall()) : [];
     return { ...own, findings: [...own.findings, ...findings(), ...outgrown, ...exposed] };
-  };
-}
-
-/** The context of requests under the current configuration. */
-export function serverContext(
-  { options, replica, history, identity, peers, tracing }: ApplicationParts,
-  { registry, sessions, leases, autopilot, size, hasFullDisk, unrunChecks, refuseCheck, refuseDefinition }: Keepers,
-  lasting: LastingParts,
-): ServerContext {
-  const { config, clock, logger, files, recentLines } = options;
-  return {
-    role: "server",
-    ...lasting,
-    replica,
-    ...(history === undefined ? {} : { history }),
-    registry,
-    sessions,
-    leases,
-    autopilot,
-    size,
-    unrunChecks,
-    certificateEnds: () => certificateEnds(files),
-    refuseDefinition,
-    services: { ...config.services, refuseCheck },
-    access: config.acl,
-    aclReset: aclResetFile(config.dataDir),
-    ...(peers === undefined
-      ? {}
-      : { invite: peers.invite.bind(peers), forwarder: forwarderOf(peers, options, replica) }),
-    reload: options.reloadSettings,
-    isReloadRejected: options.isReloadRejected,
-    metrics: files.metrics,
-    kvCounters: bindKvCounters(files.metrics),
-    logger,
-    ...(tracing === undefined ? {} : { tracing }),
-    clock,
-    limits: config.limits,
-    health: config.health,
-    retention: config.history,
-    hasFullDisk,
-    peerAddress: () => config.raft.advertiseAddress,
-    createSpool: () => createSpool(options),
-    debug: { settings: redact(config), recentLines, collect: collectEverywhere },
-    version: VERSION,
-    hasEtcdPort: config.etcd.port !== 0,
-    dnsPort: config.dns.port.value,
-    dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
-    zoneKey: config.dns.preferMeta === "" ? undefined : config.dns.preferMeta,
-    random: Math.random,
-    clusterId: identity.clusterId,
-    datacenter: config.datacenter.value,
-    epoch: identity.epoch,
   };
 }
 

@@ -27,7 +27,7 @@ import { observeRaft } from "./raft-metrics.ts";
 import { recordRemoval } from "./record-removal.ts";
 import { relieveMemory } from "./relieve-memory.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
-import { lastingParts, serverContext, type ApplicationParts, type Monitors } from "./server-context.ts";
+import { configured, serverContext, type ApplicationParts, type Monitors } from "./server-context.ts";
 import { startServerDns } from "./server-dns.ts";
 import { keepShownIndex } from "./shown-index-file.ts";
 import { shrinkHistoryOnFullDisk } from "./shrink-history.ts";
@@ -86,14 +86,17 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const insight = startInsight(parts, { hasFullDisk, stalls, limits: () => context.limits });
   const backup = startBackup(parts, clocks);
 
-  const lasting = lastingParts(parts, monitors, { insight, backup, stopNode: () => stopRequest.emit(undefined) });
-  stops.push(relieveMemory(options, replica.fsm, lasting.pagingSnapshots));
-  const detour = peers && startDetour(options, replica, peers, lasting.ownNodeName);
+  let context: ServerContext = serverContext(parts, keepers, monitors, {
+    insight,
+    backup,
+    stopNode: () => stopRequest.emit(undefined),
+  });
+  stops.push(relieveMemory(options, replica.fsm, context.pagingSnapshots));
+  const detour = peers && startDetour(options, replica, peers, context.ownNodeName);
   stops.push(detour?.stop);
   stops.push(sweepRowCaches(clock, replica.fsm.registry));
   const requests = new RequestMetrics(metrics);
   const audit = auditFileOf(options);
-  let context: ServerContext = serverContext(parts, keepers, lasting);
   const serve = (): void => server.serve(composeHttp(context, { config, peers, machines, detour, requests, audit }));
   serve();
   stops.push(startServerDns(options, () => context, { ...machines, detour }, halt.emit));
@@ -103,7 +106,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   stops.push(observeInsight(metrics, { insight, replica, backup }));
   stops.push(parts.forgetRecord, () => replica.stop());
   metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
-  const processMetrics = observeProcess(metrics, clock, lasting.startedAtMs);
+  const processMetrics = observeProcess(metrics, clock, context.startedAtMs);
   stops.push(() => processMetrics.stop());
   stops.push(observeRaft(metrics, { node, replica, config, hasFullDisk, stalls, links, size: keepers.size }));
   node.start();
@@ -118,7 +121,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
       backup?.reload();
       // The history retries by itself.
       history?.finishErasures().catch(() => undefined);
-      context = serverContext(parts, keepers, lasting);
+      context = { ...context, ...configured(parts, keepers) };
       serve();
     },
     drain: machines.drain,
