@@ -1,0 +1,64 @@
+import type { StartOptions } from "../start-options.ts";
+import { AclCache, permissionsFile } from "./acl-cache.ts";
+import { NORMAL_AGE_MS, type Link } from "./link.ts";
+import type { Catalog } from "./open-catalog.ts";
+import type { OwnProblems } from "./own-problems.ts";
+import { RequestRouter } from "./routing.ts";
+import { ServiceHost, type ServiceHostOptions } from "./service-host.ts";
+import type { StateFile } from "./state-file.ts";
+import { withoutStored } from "./without-stored.ts";
+
+/** The agent's own services, and what decides where and whether a request is served. */
+export interface Hosting {
+  readonly services: ServiceHost;
+  readonly aclFile: StateFile;
+  readonly acl: AclCache;
+  readonly router: RequestRouter;
+}
+
+export function hostServices(
+  options: StartOptions,
+  { cluster, history, cache, node, replica }: Catalog,
+  {
+    self,
+    link,
+    metrics,
+    problems,
+  }: Pick<ServiceHostOptions, "self" | "metrics"> & { readonly link: Link; readonly problems: OwnProblems },
+): Hosting {
+  const { clock } = options;
+  const services = new ServiceHost({
+    options,
+    metrics,
+    self,
+    link,
+    cache,
+    history,
+    catalog: withoutStored(replica.fsm, cache),
+    onProblem: (why) => problems.set("machine_not_synced", why),
+    onDiskProblem: (why) => problems.set("machine_disk", why),
+    onServiceProblems: (found) => problems.setServices(found),
+  });
+  const aclFile = permissionsFile(options);
+  const acl = new AclCache({
+    states: [replica.fsm, services.own.fsm],
+    link,
+    catalog: cache,
+    // The cache's time is that much behind the clock.
+    graceEnd: () => clock.now() + Math.max(0, cluster.access.staleMsMax - NORMAL_AGE_MS),
+    file: aclFile,
+  });
+  const leader = (): typeof node.leaderAddress => node.leaderAddress;
+  const clusterVersion = replica.clusterVersion.bind(replica);
+  const router = new RequestRouter({
+    clock,
+    link,
+    leader,
+    cache,
+    acl,
+    access: cluster.access,
+    services,
+    clusterVersion,
+  });
+  return { services, aclFile, acl, router };
+}
