@@ -152,6 +152,16 @@ function ofConsul({ registrations, token }: ConsulServices, node: string): reado
   });
 }
 
+/** A definition whose command has been applied. */
+interface Applied {
+  readonly found: Found;
+  readonly result: FsmResult;
+  /** The ID of the service that it defines. Undefined for a check. */
+  readonly id: string | undefined;
+}
+
+type OnMistake = (why: string, culprits: readonly Found[]) => void;
+
 /**
  * Applies the commands to an empty state machine to get their rows. `isPartial`: those of an invalid file are missing.
  * @throws SettingsError for a duplicate ID or a check without its service, unless `onMistake` takes that
@@ -160,7 +170,7 @@ function declaredBy(
   all: readonly Found[],
   { node, present = [] }: DeclaringOptions,
   isPartial: boolean,
-  onMistake = (why: string, _culprits: readonly Found[]): void => {
+  onMistake: OnMistake = (why) => {
     throw new SettingsError(why);
   },
 ): Declared {
@@ -173,41 +183,58 @@ function declaredBy(
   // The services that stay must hold their IDs: another one with the same native ID would take their place.
   for (const row of isPartial ? othersThanNative(present, all) : [])
     apply(registration(nodeInput(node), { service: instanceInput(row.service, { id: row.id }) }));
-  const known = new Map<string, Found[]>();
-  // The key of a conflict is its list in `known`, so it also covers the later definitions of that ID.
-  const mistakes = new Map<readonly Found[], string>();
+  // A check may come before its service.
+  const applied = all
+    .toSorted((a, b) => Number(isCheck(a)) - Number(isCheck(b)))
+    .map((found): Applied => {
+      const { command } = found;
+      const result = apply(command);
+      const isConsuls = command.kind === "registry-register";
+      const service = isConsuls ? command.service : fsm.registry.instance(command.name, command.id)?.instance;
+      return { found, result, id: service?.id };
+    });
+  reportMistakes(applied, isPartial, onMistake);
+  return { rows: rowsOf(applied, rowsOn(fsm.registry, node)), ...tokensOf(applied) };
+}
+
+function reportMistakes(applied: readonly Applied[], isPartial: boolean, onMistake: OnMistake): void {
+  for (const [id, same] of Map.groupBy(applied, (one) => one.id)) {
+    const twins = same.map(({ found }) => found);
+    const at = twins.findIndex(({ command }) => !isDeepStrictEqual(command, twins[0]?.command));
+    if (id !== undefined && at > 0)
+      onMistake(`${twins[at]?.at}: ${twins[at - 1]?.at} has the same id: give each an id of its own`, twins);
+  }
+  for (const { found, result } of isPartial ? [] : applied)
+    if (result.kind === "registry-no-service")
+      onMistake(`${found.at}: no file has the service ${JSON.stringify(result.serviceId)}`, [found]);
+}
+
+function rowsOf(applied: readonly Applied[], { instances, checks }: NodeRows): NodeRows {
+  const lastById = new Map(applied.map(({ id, found }) => [id, found]));
+  const rows = instances
+    .filter(({ id }) => lastById.has(id))
+    .map((row) => ({
+      ...row,
+      address: lastById.get(row.id)?.isHere === true ? "" : row.address,
+      origin: "file" as const,
+    }));
+  return { instances: rows, checks };
+}
+
+function tokensOf(applied: readonly Applied[]): Pick<Declared, "tokens" | "checkTokens"> {
+  const declared = new Set(applied.map(({ id }) => id));
   const tokens = new Map<string, string>();
   const checkTokens = new Map<string, string>();
-  // A check may come before its service.
-  for (const found of all.toSorted((a, b) => Number(isCheck(a)) - Number(isCheck(b)))) {
-    const { at, command, token } = found;
-    const result = apply(command);
-    if (result.kind === "registry-no-service" && !isPartial)
-      mistakes.set([found], `${at}: no file has the service ${JSON.stringify(result.serviceId)}`);
-    const isConsuls = command.kind === "registry-register";
-    const service = isConsuls ? command.service : fsm.registry.instance(command.name, command.id)?.instance;
-    const twins = known.get(service?.id ?? "") ?? [];
-    const twin = twins.at(-1);
-    if (twin !== undefined && !mistakes.has(twins) && !isDeepStrictEqual(twin.command, command))
-      mistakes.set(twins, `${at}: ${twin.at} has the same id: give each an id of its own`);
-    twins.push(found);
-    if (service !== undefined) known.set(service.id, twins);
+  for (const { found, id: serviceId } of applied) {
+    const { command, token } = found;
     if (token === undefined) continue;
-    const check = isConsuls && service === undefined ? command.checks[0] : undefined;
-    const id = service?.id ?? check?.serviceId ?? "";
+    const check = command.kind === "registry-register" && serviceId === undefined ? command.checks[0] : undefined;
+    const id = serviceId ?? check?.serviceId ?? "";
     // A check that is declared by itself does not replace the token of its service.
-    if (check === undefined || id === "" || (known.has(id) && !tokens.has(id))) tokens.set(id, token);
+    if (check === undefined || id === "" || (declared.has(id) && !tokens.has(id))) tokens.set(id, token);
     if (check?.serviceId === "") checkTokens.set(check.id, token);
   }
-  for (const [culprits, why] of mistakes) onMistake(why, culprits);
-  const { instances, checks } = rowsOn(fsm.registry, node);
-  const rows = instances
-    .filter(({ id }) => known.has(id))
-    .map((row) => {
-      const address = known.get(row.id)?.at(-1)?.isHere === true ? "" : row.address;
-      return { ...row, address, origin: "file" as const };
-    });
-  return { rows: { instances: rows, checks }, tokens, checkTokens };
+  return { tokens, checkTokens };
 }
 
 /** The rows from files that none of these native definitions has made. A native ID that was taken became `ID@SERVICE`. */
