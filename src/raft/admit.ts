@@ -1,9 +1,9 @@
 import { isSameEpoch, unreachable } from "../base/index.ts";
-import { becomeFollower } from "./follower.ts";
+import { becomeFollower } from "./election/follower.ts";
 import type { Message, Replaced } from "./message.ts";
 import { peerOf, tellIfRemoved } from "./peers.ts";
 import { publishRole } from "./role.ts";
-import { tellIfDistrusted } from "./rollback.ts";
+import { tellIfDistrusted } from "./faults/rollback.ts";
 import type { State } from "./state.ts";
 
 /**

@@ -2,10 +2,10 @@ import type { BootId, ClusterId, Epoch, LogIndex, MemberKey, Term } from "../bas
 import type { Effects, HardState, Role } from "./effects.ts";
 import type { Entry, EntryId } from "./entry.ts";
 import type { RaftEvent } from "./event.ts";
-import type { Membership } from "./membership.ts";
-import type { PairSeq } from "./pair-seq.ts";
-import type { RecoveredLog } from "./recovered-log.ts";
-import type { SnapshotMeta } from "./snapshot-meta.ts";
+import type { Membership } from "./membership/membership.ts";
+import type { PairSeq } from "./faults/pair-seq.ts";
+import type { RecoveredLog } from "./log/recovered-log.ts";
+import type { SnapshotMeta } from "./snapshot/snapshot-meta.ts";
 
 /** All times in ms. lease ≤ heartbeat ≤ election; none below 300 in production. */
 export interface RaftTiming {

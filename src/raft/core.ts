@@ -1,32 +1,32 @@
 import { unreachable, type LogIndex, type MemberKey, type Term } from "../base/index.ts";
 import type { CoreOptions, CoreStatus, RaftCore } from "./core-types.ts";
 import type { Effects } from "./effects.ts";
-import { onOwnVoteDurable, startTimers, waitForSlowVoters } from "./election.ts";
+import { onOwnVoteDurable, startTimers, waitForSlowVoters } from "./election/election.ts";
 import type { Entry, EntryId } from "./entry.ts";
 import type { RaftEvent } from "./event.ts";
-import { onLeaderGone } from "./failover.ts";
+import { onLeaderGone } from "./election/failover.ts";
 import { retire } from "./admit.ts";
-import { becomeFollower } from "./follower.ts";
-import { isForming } from "./forming.ts";
+import { becomeFollower } from "./election/follower.ts";
+import { isForming } from "./membership/forming.ts";
 import { Invariants } from "./invariants.ts";
-import { advanceTime, clusterTimeAt } from "./leader.ts";
-import { onEntriesLoaded, orderLoad } from "./load.ts";
-import type { MembershipPoint } from "./membership-history.ts";
-import { onChange } from "./membership-leader.ts";
+import { advanceTime, clusterTimeAt } from "./election/leader.ts";
+import { onEntriesLoaded, orderLoad } from "./log/load.ts";
+import type { MembershipPoint } from "./membership/membership-history.ts";
+import { onChange } from "./membership/membership-leader.ts";
 import { onDuplicatePair, onHello, onPeerDown } from "./peers.ts";
-import { onApplied, onPropose } from "./propose.ts";
-import type { PairSeq } from "./pair-seq.ts";
-import { onCancelRead, onRead } from "./read-index.ts";
+import { onApplied, onPropose } from "./replication/propose.ts";
+import type { PairSeq } from "./faults/pair-seq.ts";
+import { onCancelRead, onRead } from "./replication/read-index.ts";
 import { onReceive } from "./receive.ts";
 import { isSoleVoter, shownRole } from "./role.ts";
-import { memberSeqs, onConfession } from "./rollback.ts";
+import { memberSeqs, onConfession } from "./faults/rollback.ts";
 import { settleLeader } from "./settle.ts";
-import { onSnapshotInstalled, onSnapshotReceived } from "./snapshot-follower.ts";
-import { onSnapshotSent, onSnapshotTaken } from "./snapshot-leader.ts";
+import { onSnapshotInstalled, onSnapshotReceived } from "./snapshot/snapshot-follower.ts";
+import { onSnapshotSent, onSnapshotTaken } from "./snapshot/snapshot-leader.ts";
 import { createState, type State } from "./state.ts";
 import { statusOf } from "./status.ts";
 import { nextWake, onTick } from "./timers.ts";
-import { handOver, leaveWithGoodbye, onTransfer } from "./transfer.ts";
+import { handOver, leaveWithGoodbye, onTransfer } from "./election/transfer.ts";
 
 /** Creates the core for one process start, from the content of the disk. */
 export function createCore(options: CoreOptions): RaftCore {

@@ -1,9 +1,9 @@
 import type { LogIndex, MemberKey, Term } from "../base/index.ts";
 import type { Entry, EntryId } from "./entry.ts";
 import type { RequestId } from "./event.ts";
-import type { Membership } from "./membership.ts";
+import type { Membership } from "./membership/membership.ts";
 import type { Message } from "./message.ts";
-import type { SnapshotMeta } from "./snapshot-meta.ts";
+import type { SnapshotMeta } from "./snapshot/snapshot-meta.ts";
 
 /** (term, vote) as ONE record. The vote names the pair. */
 export interface HardState {

@@ -1,8 +1,8 @@
 import type { BootId, LogIndex, MemberKey, Term } from "../base/index.ts";
 import type { Entry } from "./entry.ts";
-import type { MembershipChange } from "./membership.ts";
+import type { MembershipChange } from "./membership/membership.ts";
 import type { Message } from "./message.ts";
-import type { SnapshotMeta } from "./snapshot-meta.ts";
+import type { SnapshotMeta } from "./snapshot/snapshot-meta.ts";
 
 /** A number by which the driver recognises its own request; each is answered exactly once. */
 export type RequestId = number;

@@ -1,7 +1,7 @@
 import { assert, type LogIndex } from "../base/index.ts";
 import type { HardState } from "./effects.ts";
-import { assertMembership } from "./membership-change.ts";
-import type { Membership } from "./membership.ts";
+import { assertMembership } from "./membership/membership-change.ts";
+import type { Membership } from "./membership/membership.ts";
 import type { State } from "./state.ts";
 
 /** Cheap checks after each step. They stay on in production. */

@@ -2,10 +2,10 @@ import type { LogIndex, MemberKey, Term } from "../base/index.ts";
 import type { Effects, HardState, Observation, Outgoing, Persist, RequestOutcome } from "./effects.ts";
 import type { Entry } from "./entry.ts";
 import type { RequestId } from "./event.ts";
-import type { Durability } from "./durability.ts";
+import type { Durability } from "./log/durability.ts";
 import type { EntryPoint } from "./entry.ts";
 import type { Message } from "./message.ts";
-import type { SnapshotMeta } from "./snapshot-meta.ts";
+import type { SnapshotMeta } from "./snapshot/snapshot-meta.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 type Accepted = Effects["accepted"][number];

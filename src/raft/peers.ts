@@ -1,8 +1,8 @@
 import type { BootId, MemberKey } from "../base/index.ts";
 import type { RaftEvent } from "./event.ts";
-import { becomeFollower } from "./follower.ts";
-import { dropReadsOfFormerProcess } from "./read-index.ts";
-import { judgeProcess } from "./rollback.ts";
+import { becomeFollower } from "./election/follower.ts";
+import { dropReadsOfFormerProcess } from "./replication/read-index.ts";
+import { judgeProcess } from "./faults/rollback.ts";
 import { send } from "./send.ts";
 import type { Peer, State } from "./state.ts";
 

@@ -1,15 +1,15 @@
 import { unreachable } from "../base/index.ts";
 import { isAdmitted, onReplaced } from "./admit.ts";
-import { onAppend } from "./append-follower.ts";
-import { onAppendReply, onSnapshotReply } from "./append-reply.ts";
-import { onPreVoteReply, onTimeoutNow, onVoteReply } from "./election.ts";
-import { onLeaderGone } from "./failover.ts";
-import { becomeFollower } from "./follower.ts";
+import { onAppend } from "./replication/append-follower.ts";
+import { onAppendReply, onSnapshotReply } from "./replication/append-reply.ts";
+import { onPreVoteReply, onTimeoutNow, onVoteReply } from "./election/election.ts";
+import { onLeaderGone } from "./election/failover.ts";
+import { becomeFollower } from "./election/follower.ts";
 import type { Message } from "./message.ts";
-import { onReadIndex, onReadIndexReply } from "./read-index.ts";
+import { onReadIndex, onReadIndexReply } from "./replication/read-index.ts";
 import { send } from "./send.ts";
 import type { State } from "./state.ts";
-import { onPreVote, onVote } from "./voter.ts";
+import { onPreVote, onVote } from "./election/voter.ts";
 
 /** Handles a message: checks its sender, then its term, and then passes it to the mechanism for its kind. */
 export function onReceive(s: State, message: Message): void {

@@ -1,5 +1,5 @@
 import type { Role } from "./effects.ts";
-import type { Membership } from "./membership.ts";
+import type { Membership } from "./membership/membership.ts";
 import type { State } from "./state.ts";
 
 /** Whether this pair is a voter of either half. */

@@ -1,10 +1,10 @@
-import { advanceCommit } from "./commit.ts";
-import { settleMembership, tellRemoved } from "./membership-leader.ts";
-import { confirmReads } from "./read-index.ts";
-import { replicate } from "./replicate.ts";
-import { logSeqs } from "./rollback.ts";
+import { advanceCommit } from "./replication/commit.ts";
+import { settleMembership, tellRemoved } from "./membership/membership-leader.ts";
+import { confirmReads } from "./replication/read-index.ts";
+import { replicate } from "./replication/replicate.ts";
+import { logSeqs } from "./faults/rollback.ts";
 import type { State } from "./state.ts";
-import { advanceTransfer } from "./transfer.ts";
+import { advanceTransfer } from "./election/transfer.ts";
 
 /**
  * The leader's work at the end of each step, whatever the event was. Events only update the state, and this function

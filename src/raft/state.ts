@@ -1,19 +1,19 @@
 import { assert, type BootId, type LogIndex, type MemberKey } from "../base/index.ts";
-import { Announcements } from "./announcements.ts";
+import { Announcements } from "./log/announcements.ts";
 import type { CoreOptions } from "./core-types.ts";
-import { Durability } from "./durability.ts";
+import { Durability } from "./log/durability.ts";
 import type { HardState, Role } from "./effects.ts";
 import type { RequestId } from "./event.ts";
-import { Log } from "./log.ts";
-import { EMPTY_MEMBERSHIP } from "./membership.ts";
-import { decodeMembership } from "./membership-codec.ts";
-import { MembershipHistory, type MembershipPoint } from "./membership-history.ts";
+import { Log } from "./log/log.ts";
+import { EMPTY_MEMBERSHIP } from "./membership/membership.ts";
+import { decodeMembership } from "./membership/membership-codec.ts";
+import { MembershipHistory, type MembershipPoint } from "./membership/membership-history.ts";
 import { Out } from "./out.ts";
-import { decodeCheck, type PairSeq } from "./pair-seq.ts";
-import type { Progress } from "./progress.ts";
-import { ownEntries } from "./recovered-log.ts";
-import type { RoundClock } from "./round-clock.ts";
-import type { SnapshotMeta } from "./snapshot-meta.ts";
+import { decodeCheck, type PairSeq } from "./faults/pair-seq.ts";
+import type { Progress } from "./replication/progress.ts";
+import { ownEntries } from "./log/recovered-log.ts";
+import type { RoundClock } from "./replication/round-clock.ts";
+import type { SnapshotMeta } from "./snapshot/snapshot-meta.ts";
 
 /** A read that waits on the leader for a voter quorum of `round`. */
 export interface PendingRead {

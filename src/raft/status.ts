@@ -1,7 +1,7 @@
 import type { MemberKey } from "../base/index.ts";
 import type { CoreStatus, PeerStatus } from "./core-types.ts";
-import { currentAt } from "./follower.ts";
-import { isForming } from "./forming.ts";
+import { currentAt } from "./election/follower.ts";
+import { isForming } from "./membership/forming.ts";
 import { shownRole } from "./role.ts";
 import type { State } from "./state.ts";
 

@@ -1,13 +1,13 @@
 import type { MemberKey } from "../base/index.ts";
-import { watchDisk } from "./disk-watch.ts";
-import { isElectable, startPreVote } from "./election.ts";
-import { tryFastFailover } from "./failover.ts";
-import { becomeFollower, restartElectionTimer, setLeader } from "./follower.ts";
-import { nextTimeStep } from "./leader.ts";
-import { hasQuorum } from "./quorum.ts";
-import { nextResend, resendReads } from "./read-index.ts";
+import { watchDisk } from "./faults/disk-watch.ts";
+import { isElectable, startPreVote } from "./election/election.ts";
+import { tryFastFailover } from "./election/failover.ts";
+import { becomeFollower, restartElectionTimer, setLeader } from "./election/follower.ts";
+import { nextTimeStep } from "./election/leader.ts";
+import { hasQuorum } from "./membership/quorum.ts";
+import { nextResend, resendReads } from "./replication/read-index.ts";
 import type { Leading, State } from "./state.ts";
-import { failTransferRequest, repeatTimeoutNow } from "./transfer.ts";
+import { failTransferRequest, repeatTimeoutNow } from "./election/transfer.ts";
 
 /** Everything that happens because time passed. */
 export function onTick(s: State): void {

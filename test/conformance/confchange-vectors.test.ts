@@ -10,7 +10,7 @@ import {
   type RoleError,
   type Roles,
   type RoleStep,
-} from "../../src/raft/role-change.ts";
+} from "../../src/raft/election/role-change.ts";
 import { requires } from "../requires.ts";
 import { parseDatadriven, type DatadrivenCase } from "./datadriven.ts";
 import { findOutside, outsideData } from "./outside-vectors.ts";

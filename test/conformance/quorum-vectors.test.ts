@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
-import { bothVotes, majorityCommitted, majorityVote, type VoteResult } from "../../src/raft/quorum.ts";
+import { bothVotes, majorityCommitted, majorityVote, type VoteResult } from "../../src/raft/membership/quorum.ts";
 import { requires } from "../requires.ts";
 import { parseDatadriven, type DatadrivenCase } from "./datadriven.ts";
 import { findOutside, outsideData } from "./outside-vectors.ts";

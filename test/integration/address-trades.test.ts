@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { format } from "../../src/base/index.ts";
 import { findMovedMembers, joinRequestFormat, keepOwnRecord, MemberRecordUpdater } from "../../src/cluster/index.ts";
 import { TestClock } from "../../src/http2/testing/peer.ts";
-import { applyChanges } from "../../src/raft/membership-change.ts";
+import { applyChanges } from "../../src/raft/membership/membership-change.ts";
 import { CLUSTER_ID, keyOf, memberOf, membershipOf } from "../../src/raft/testing/fixtures.ts";
 import { forSeeds } from "../fuzz.ts";
 

@@ -21,7 +21,7 @@ export const FAULT_TESTS: Readonly<Record<string, readonly Proof[]>> = {
   ],
   "A minority loses its disks": [
     ["test/e2e/forming.test.ts", "a node whose disk was lost comes back empty"],
-    ["src/raft/forming.test.ts", "no write is accepted until the expected voters are committed"],
+    ["src/raft/membership/forming.test.ts", "no write is accepted until the expected voters are committed"],
   ],
   "All servers lose their disks, with continuous backup": [
     ["test/e2e/backup/disaster.test.ts", "under load, the data comes back"],

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { createCore } from "../core.ts";
 import { Cluster, lonelyNode } from "../testing/cluster.ts";
-import { encodeMembership } from "../membership-codec.ts";
+import { encodeMembership } from "../membership/membership-codec.ts";
 import {
   bootOf,
   bootstrappedDisk,

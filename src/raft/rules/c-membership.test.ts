@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { memberKey, type MemberKey } from "../../base/index.ts";
 import type { RequestOutcome } from "../effects.ts";
-import { encodeMembership } from "../membership-codec.ts";
-import type { MembershipChange } from "../membership.ts";
+import { encodeMembership } from "../membership/membership-codec.ts";
+import type { MembershipChange } from "../membership/membership.ts";
 import { Cluster, lonelyNode, type TestNode } from "../testing/cluster.ts";
 import {
   bootOf,

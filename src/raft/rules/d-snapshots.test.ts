@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { encodeMembership } from "../membership-codec.ts";
-import type { SnapshotMeta } from "../snapshot-meta.ts";
+import { encodeMembership } from "../membership/membership-codec.ts";
+import type { SnapshotMeta } from "../snapshot/snapshot-meta.ts";
 import { Cluster, lonelyNode, TestNode } from "../testing/cluster.ts";
 import { emptyDisk, entryAfter, keyOf, LIMITS, memberOf, membershipOf, optionsFor } from "../testing/fixtures.ts";
 import { append, appendReply, diskWith, lastOfKind, leaderOf, metaAt, ofKind } from "../testing/messages.ts";

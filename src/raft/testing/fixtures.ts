@@ -2,9 +2,9 @@ import { memberKey, type LogIndex, type MemberKey } from "../../base/index.ts";
 import type { CoreOptions, RaftLimits, RaftTiming } from "../core-types.ts";
 import type { HardState, Persist } from "../effects.ts";
 import { chainAfter, chainStart, type Entry } from "../entry.ts";
-import { encodeMembership } from "../membership-codec.ts";
-import { EMPTY_MEMBERSHIP, type Member, type Membership } from "../membership.ts";
-import type { SnapshotMeta } from "../snapshot-meta.ts";
+import { encodeMembership } from "../membership/membership-codec.ts";
+import { EMPTY_MEMBERSHIP, type Member, type Membership } from "../membership/membership.ts";
+import type { SnapshotMeta } from "../snapshot/snapshot-meta.ts";
 
 export const CLUSTER_ID = "0123456789abcdef0123456789abcdef";
 export const EPOCH = { counter: 1, random: "00000000" };

@@ -2,8 +2,8 @@ import type { MemberKey } from "../../base/index.ts";
 import type { CoreOptions } from "../core-types.ts";
 import type { Entry } from "../entry.ts";
 import type { Append, AppendReply, Message, PreVote, Vote } from "../message.ts";
-import type { Membership } from "../membership.ts";
-import type { SnapshotMeta } from "../snapshot-meta.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { SnapshotMeta } from "../snapshot/snapshot-meta.ts";
 import { lonelyNode, type TestNode } from "./cluster.ts";
 import { bootstrappedDisk, CLUSTER_ID, entryAfter, EPOCH, membershipOf, type Disk } from "./fixtures.ts";
 
