@@ -12,8 +12,8 @@ import {
   type HostNetwork,
   type OwnAddress,
 } from "./own-address.ts";
-import { readKnownPeers } from "./server/known-peers.ts";
-import { logCondition } from "./server/log-condition.ts";
+import { readKnownPeers } from "./server/membership/known-peers.ts";
+import { logCondition } from "./server/monitoring/log-condition.ts";
 import type { StartOptions } from "./start-options.ts";
 import type { TlsFiles } from "./tls-files.ts";
 

@@ -2,7 +2,7 @@ import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Config } from "../config/index.ts";
 import { diskCall } from "../disk/index.ts";
-import { readKnownPeers } from "./server/known-peers.ts";
+import { readKnownPeers } from "./server/membership/known-peers.ts";
 import type { StartOptions } from "./start-options.ts";
 
 const MEMBER = "member.json";

@@ -3,7 +3,7 @@ import { networkInterfaces } from "node:os";
 import { err, messageOf, ok, pause, type Result } from "../base/index.ts";
 import { isLoopback } from "../config/index.ts";
 import { parseHostPort, resolveName, type HostPort } from "../transport/index.ts";
-import { readKnownPeers } from "./server/known-peers.ts";
+import { readKnownPeers } from "./server/membership/known-peers.ts";
 import type { StartOptions } from "./start-options.ts";
 
 const POLL_MS = 1_000;

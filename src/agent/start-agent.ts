@@ -13,9 +13,9 @@ import { tokensFor } from "./join-tokens.ts";
 import { listen } from "./listen.ts";
 import type { Agent } from "./running-agent.ts";
 import { startSecurityReport } from "./security-report.ts";
-import { ROLLED_BACK } from "./server/directory-marks.ts";
-import { readKnownPeers } from "./server/known-peers.ts";
-import { logMemory } from "./server/log-memory.ts";
+import { ROLLED_BACK } from "./server/membership/directory-marks.ts";
+import { readKnownPeers } from "./server/membership/known-peers.ts";
+import { logMemory } from "./server/monitoring/log-memory.ts";
 import type { MemoryGuard } from "./server/memory-guard.ts";
 import type { NodeAgent } from "./server/start-application.ts";
 import type { StartOptions } from "./start-options.ts";
@@ -25,7 +25,7 @@ import { StickyEvent } from "./sticky-event.ts";
 declare function require(name: "./address-keeper.ts"): typeof import("./address-keeper.ts");
 declare function require(name: "./client/start-client.ts"): typeof import("./client/start-client.ts");
 declare function require(name: "./server/memory-guard.ts"): typeof import("./server/memory-guard.ts");
-declare function require(name: "./server/own-leave.ts"): typeof import("./server/own-leave.ts");
+declare function require(name: "./server/membership/own-leave.ts"): typeof import("./server/membership/own-leave.ts");
 declare function require(name: "./server/start-node.ts"): typeof import("./server/start-node.ts");
 
 /** How long running requests may delay the transfer of leadership. */
@@ -143,7 +143,7 @@ class RestartingAgent implements Agent {
     this.#node = started.value;
     started.value.onHalt(this.#halt.emit);
     started.value.onStopRequest(() => {
-      require("./server/own-leave.ts").recordLeave(this.#options, started.value.replica.status());
+      require("./server/membership/own-leave.ts").recordLeave(this.#options, started.value.replica.status());
       this.#stopRequest.emit(undefined);
     });
     started.value.onUntrusted((reason) => this.#onUntrusted(reason));

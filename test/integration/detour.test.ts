@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { followerOriginOf, MISDIRECTED, OTHER_ACL_MODE } from "../../src/agent/protocol/follower-origin.ts";
 import { messageFormat, readMessage } from "../../src/agent/protocol/messages.ts";
-import { DetourSender } from "../../src/agent/server/detour-sender.ts";
+import { DetourSender } from "../../src/agent/server/forwarding/detour-sender.ts";
 import { Detour } from "../../src/api/http/detour.ts";
 import { FROM_CLIENT, readFailure, writeFailure } from "../../src/app/index.ts";
 import { ByteWriter, EMPTY_BYTES, format, SERVED_BY_HEADER } from "../../src/base/index.ts";

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "bun:test";
-import { awaitFirstVote } from "../../src/agent/server/first-vote.ts";
+import { awaitFirstVote } from "../../src/agent/server/membership/first-vote.ts";
 import { ready } from "../../src/api/native/routes/health.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
 

@@ -2,9 +2,9 @@
 // are scripted. Each entry gives the service "web" a new address, which stands for its index.
 import { expect, test } from "bun:test";
 import { messageFormat, readMessage } from "../../src/agent/protocol/messages.ts";
-import { DetourReceiver } from "../../src/agent/server/detour-receiver.ts";
-import { DetourSender } from "../../src/agent/server/detour-sender.ts";
-import { FollowerZones } from "../../src/agent/server/follower-zones.ts";
+import { DetourReceiver } from "../../src/agent/server/forwarding/detour-receiver.ts";
+import { DetourSender } from "../../src/agent/server/forwarding/detour-sender.ts";
+import { FollowerZones } from "../../src/agent/server/forwarding/follower-zones.ts";
 import { detourOf, hasCatalog } from "../../src/agent/start-dns.ts";
 import { Detour } from "../../src/api/http/detour.ts";
 import { FROM_CLIENT, untilReadable } from "../../src/app/index.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { MirroredFile } from "../../src/disk/index.ts";
 import { TestClock } from "../../src/http2/testing/peer.ts";
 import { LagMonitor } from "../../src/replica/reads/lag-monitor.ts";
-import { keepShownIndex } from "../../src/agent/server/shown-index-file.ts";
+import { keepShownIndex } from "../../src/agent/server/forwarding/shown-index-file.ts";
 
 /** A data directory, and a function that starts a server at index 5 in it. */
 function directory() {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { FollowedNode } from "../../src/agent/client/followed-node.ts";
 import { keepLeases } from "../../src/agent/server/keepers.ts";
-import { recordLeader } from "../../src/agent/server/record-leader.ts";
+import { recordLeader } from "../../src/agent/server/history/record-leader.ts";
 import { SizeKeeper } from "../../src/app/cluster/size-keeper.ts";
 import { CLUSTER_VERSION_MAX, createPrng, memberKey, utf8, uuidOf } from "../../src/base/index.ts";
 import { CheckRunner } from "../../src/check/index.ts";

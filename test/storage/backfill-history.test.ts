@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
-import { backfillHistory, serveBackfill } from "../../src/agent/server/backfill-history.ts";
+import { backfillHistory, serveBackfill } from "../../src/agent/server/history/backfill-history.ts";
 import { ByteReader, format, fromUtf8, utf8 } from "../../src/base/index.ts";
 import { BatchWriter, readBatch } from "../../src/history/batch.ts";
 import { findBatches } from "../../src/history/scan.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Database } from "bun:sqlite";
 import { afterAll, describe, expect, test } from "bun:test";
-import { openHistory } from "../../src/agent/server/open-history.ts";
+import { openHistory } from "../../src/agent/server/history/open-history.ts";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { checkKnown, keyAt } from "../../src/app/index.ts";
 import { createPrng, EMPTY_BYTES, fromUtf8, utf8 } from "../../src/base/index.ts";

@@ -4,7 +4,7 @@ import type { Config } from "../../config/index.ts";
 import { apisOf, etcdApiOf, forOwnHosts, guardsOf } from "../compose-http.ts";
 import type { ClientAgents } from "./client-agents/accept.ts";
 import type { Peers } from "./peers.ts";
-import type { DetourEnds } from "./start-detour.ts";
+import type { DetourEnds } from "./forwarding/start-detour.ts";
 
 export interface HttpParts {
   readonly config: Config;

@@ -24,8 +24,8 @@ import {
 } from "../../replica/index.ts";
 import type { Logger, Metrics } from "../../telemetry/index.ts";
 import { ActiveChecks } from "../active-checks.ts";
-import { keepInitialToken } from "./initial-token.ts";
-import { recordLeader } from "./record-leader.ts";
+import { keepInitialToken } from "./acl/initial-token.ts";
+import { recordLeader } from "./history/record-leader.ts";
 
 export interface KeeperOptions {
   readonly clock: Clock;

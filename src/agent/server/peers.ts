@@ -28,8 +28,8 @@ import type { Identity, LogStore, RaftNode } from "../../node/index.ts";
 import type { TracedEntry } from "../../telemetry/index.ts";
 import type { Introduction, TcpTransport } from "../../transport/index.ts";
 import { createPeerPort, listenForPeers, type OwnCluster, type PeerPortOptions } from "../peer-port.ts";
-import { Forwarding } from "./forwarding.ts";
-import { ClusterJoiner, type JoinOptions } from "./join-cluster.ts";
+import { Forwarding } from "./forwarding/forwarding.ts";
+import { ClusterJoiner, type JoinOptions } from "./membership/join-cluster.ts";
 
 const CONFESSION_MS_MAX = 1000;
 const TRACE_TIMEOUT_MS = 5000;

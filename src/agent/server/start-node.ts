@@ -20,16 +20,16 @@ import { roomForWatchesIn } from "../agent-budget.ts";
 import { identify, lineageOf, mintBootId, peerKeyFor, restoresOnBootstrap } from "../identity.ts";
 import { ownMember, raftSettings } from "../node-settings.ts";
 import type { NodeStart } from "../start-options.ts";
-import { markOnFailure, ROLLED_BACK } from "./directory-marks.ts";
-import { createFormationMemory, openFormationFile } from "./formation-file.ts";
+import { markOnFailure, ROLLED_BACK } from "./membership/directory-marks.ts";
+import { createFormationMemory, openFormationFile } from "./membership/formation-file.ts";
 import { diskChecks, watchDiskSpace, watchFullDisks, type DiskWatch } from "./full-disk.ts";
-import { form } from "./join-cluster.ts";
-import { findLostMembership, rejoin, type LostMembership } from "./lost-membership.ts";
-import { isOlderCopy } from "./older-copy.ts";
-import { openHistory, snapshotsAfterHistory } from "./open-history.ts";
+import { form } from "./membership/join-cluster.ts";
+import { findLostMembership, rejoin, type LostMembership } from "./membership/lost-membership.ts";
+import { isOlderCopy } from "./membership/older-copy.ts";
+import { openHistory, snapshotsAfterHistory } from "./history/open-history.ts";
 import { Peers } from "./peers.ts";
 import { startApplication, type NodeAgent } from "./start-application.ts";
-import { startTracing } from "./start-tracing.ts";
+import { startTracing } from "./monitoring/start-tracing.ts";
 import { openStores, untrustedDataFailure, type Stores } from "./stores.ts";
 
 /** The share of the memory that the watch window may use. It matters below 2 GiB. */

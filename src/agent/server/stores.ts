@@ -13,8 +13,8 @@ import {
   type OpenFailure,
 } from "../../storage/index.ts";
 import { restoresOnBootstrap } from "../identity.ts";
-import { beganWithRestore, isBlankCluster, moveLogAside } from "./blank-cluster.ts";
-import { DIVERGED_ADVICE, ROLLED_BACK } from "./directory-marks.ts";
+import { beganWithRestore, isBlankCluster, moveLogAside } from "./membership/blank-cluster.ts";
+import { DIVERGED_ADVICE, ROLLED_BACK } from "./membership/directory-marks.ts";
 
 const SECOND_CLUSTER = "This node bootstrapped a second cluster: move its data directory away, and start it again";
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { createPrng } from "../../../src/base/index.ts";
-import { openFormationFile } from "../../../src/agent/server/formation-file.ts";
+import { openFormationFile } from "../../../src/agent/server/membership/formation-file.ts";
 import { SEED } from "../../fuzz.ts";
 import { cleanUp, launchAgent, temporaryFolder } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";

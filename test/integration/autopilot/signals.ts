@@ -1,5 +1,5 @@
 // What the product's probes and commands would say of a model cluster. This file only translates the model's state.
-import { awaitFirstVote } from "../../../src/agent/server/first-vote.ts";
+import { awaitFirstVote } from "../../../src/agent/server/membership/first-vote.ts";
 import { ownStatus } from "../../../src/api/native/routes/cluster.ts";
 import { voterShortage, withShortage } from "../../../src/api/native/voter-shortage.ts";
 import { notReady } from "../../../src/app/index.ts";

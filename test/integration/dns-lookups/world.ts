@@ -1,7 +1,7 @@
 // A server and a client agent from DNS packets on, with a scripted datacenter "east" and a clock in the test's hand.
 import { decode, encode } from "dns-packet";
 import { ClientLookups } from "../../../src/agent/client/dns-lookups.ts";
-import { ServerLookups } from "../../../src/agent/server/dns-lookups.ts";
+import { ServerLookups } from "../../../src/agent/server/dns/dns-lookups.ts";
 import { DnsResponder } from "../../../src/api/dns/responder.ts";
 import { Budget } from "../../../src/base/index.ts";
 import {
