@@ -9,8 +9,8 @@ export {
   valuesOf,
   withoutSecrets,
   type Setting,
-} from "./acl-removed.ts";
-export { describePolicy, UNSCOPED_TEMPLATES } from "./acl-replace.ts";
+} from "./acl/acl-removed.ts";
+export { describePolicy, UNSCOPED_TEMPLATES } from "./acl/acl-replace.ts";
 export { toRecord } from "./agent-api/json-record.ts";
 export { hostOf, isOfThisMachine } from "./agent-api/one-agent.ts";
 export { bypassProxyForLoopback } from "./agent-api/proxy.ts";

@@ -21,14 +21,14 @@ export const METHOD_COMMANDS: readonly Command[] = [
       { name: "description", value: "TEXT", help: "purpose of the auth method" },
       { name: "file", value: "FILE", help: "the whole method, as auth-method get --json prints it" },
     ],
-    load: async () => (await import("../acl-methods.ts")).methodSet,
+    load: async () => (await import("../acl/acl-methods.ts")).methodSet,
   }),
   agentCommand("acl auth-method list", "List auth methods", {
-    load: async () => (await import("../acl-methods.ts")).methodList,
+    load: async () => (await import("../acl/acl-methods.ts")).methodList,
   }),
   agentCommand("acl auth-method get", "Show an auth method, without its secrets", {
     positionals: [METHOD],
-    load: async () => (await import("../acl-methods.ts")).methodGet,
+    load: async () => (await import("../acl/acl-methods.ts")).methodGet,
   }),
   agentCommand(
     "acl auth-method dry-run",
@@ -40,32 +40,32 @@ export const METHOD_COMMANDS: readonly Command[] = [
         { name: "claims", value: "FILE", help: "claims in JSON or YAML, instead of a JWT" },
       ],
       note: "The exit code is 1 if the login would fail.",
-      load: async () => (await import("../acl-methods.ts")).dryRun,
+      load: async () => (await import("../acl/acl-methods.ts")).dryRun,
     },
   ),
   agentCommand("acl auth-method delete", "Delete an auth method with its binding rules, and revoke its tokens", {
     positionals: [METHOD],
-    load: async () => (await import("../acl-methods.ts")).methodDelete,
+    load: async () => (await import("../acl/acl-methods.ts")).methodDelete,
   }),
   agentCommand("acl binding-rule create", "Create a binding rule and print its ID", {
     flags: [{ name: "method", value: "NAME", help: "its auth method" }, ...RULE_FLAGS],
-    load: async () => (await import("../acl-methods.ts")).ruleCreate,
+    load: async () => (await import("../acl/acl-methods.ts")).ruleCreate,
   }),
   agentCommand("acl binding-rule list", "List binding rules", {
     flags: [{ name: "method", value: "NAME", help: "only rules of this auth method" }],
-    load: async () => (await import("../acl-methods.ts")).ruleList,
+    load: async () => (await import("../acl/acl-methods.ts")).ruleList,
   }),
   agentCommand("acl binding-rule get", "Show a binding rule", {
     positionals: [RULE],
-    load: async () => (await import("../acl-methods.ts")).ruleGet,
+    load: async () => (await import("../acl/acl-methods.ts")).ruleGet,
   }),
   agentCommand("acl binding-rule update", "Change the given fields of a binding rule, for later logins", {
     positionals: [RULE],
     flags: RULE_FLAGS,
-    load: async () => (await import("../acl-methods.ts")).ruleUpdate,
+    load: async () => (await import("../acl/acl-methods.ts")).ruleUpdate,
   }),
   agentCommand("acl binding-rule delete", "Delete a binding rule; tokens of earlier logins stay", {
     positionals: [RULE],
-    load: async () => (await import("../acl-methods.ts")).ruleDelete,
+    load: async () => (await import("../acl/acl-methods.ts")).ruleDelete,
   }),
 ];

@@ -1,15 +1,15 @@
 // Auth methods, their binding rules, and the dry run of a login.
-import { foldName, isObject, printable } from "../base/index.ts";
+import { foldName, isObject, printable } from "../../base/index.ts";
 import { identityTexts } from "./acl-grants.ts";
 import { documentOfFlag, fieldsOfFlags, listPath, pathOfNamed } from "./acl-input.ts";
 import { describeMethod, describeRule, replacing } from "./acl-replace.ts";
-import { Client } from "./agent-api/client.ts";
-import { toFields } from "./agent-api/json-record.ts";
-import type { ParsedArgs } from "./command.ts";
-import { UsageError } from "./errors.ts";
-import { readText } from "./input.ts";
-import { say } from "./terminal/messages.ts";
-import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
+import { Client } from "../agent-api/client.ts";
+import { toFields } from "../agent-api/json-record.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import { readText } from "../input.ts";
+import { say } from "../terminal/messages.ts";
+import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "../terminal/output.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -47,7 +47,7 @@ async function withBooleans(config: unknown): Promise<unknown> {
     ([, value]) => typeof value === "string" && /^(?:true|false)$/i.test(value),
   );
   if (written.length === 0) return config;
-  const { CONFIG_FIELDS } = await import("../app/index.ts");
+  const { CONFIG_FIELDS } = await import("../../app/index.ts");
   const flags = new Set(CONFIG_FIELDS.filter(({ kind }) => kind === "flag").map(({ name }) => foldName(name)));
   const booleans = written.filter(([name]) => flags.has(foldName(name)));
   return { ...config, ...Object.fromEntries(booleans.map(([name, value]) => [name, /true/i.test(String(value))])) };

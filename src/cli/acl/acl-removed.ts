@@ -1,8 +1,8 @@
 // What a command has removed from an ACL object, and the command that restores it. Both CLIs print it.
-import { foldName, isObject, printable, shellWord } from "../base/index.ts";
-import { toFields } from "./agent-api/json-record.ts";
-import { say } from "./terminal/messages.ts";
-import { text } from "./terminal/output.ts";
+import { foldName, isObject, printable, shellWord } from "../../base/index.ts";
+import { toFields } from "../agent-api/json-record.ts";
+import { say } from "../terminal/messages.ts";
+import { text } from "../terminal/output.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -77,7 +77,7 @@ export function connectionSettings(
 
 /** An auth method's configuration without its secrets, which a write without them keeps. */
 export async function withoutSecrets(config: unknown): Promise<{ readonly config: Fields; readonly caveat?: string }> {
-  const { CONFIG_FIELDS } = await import("../app/index.ts");
+  const { CONFIG_FIELDS } = await import("../../app/index.ts");
   const secrets = new Set(CONFIG_FIELDS.filter(({ isSecret }) => isSecret).map(({ name }) => foldName(name)));
   const entries = Object.entries(toFields(config));
   const hidden = entries.filter(([name, value]) => secrets.has(foldName(name)) && value !== "" && value !== null);

@@ -1,11 +1,11 @@
-import { printable } from "../base/index.ts";
+import { printable } from "../../base/index.ts";
 import { identityFields, identityTexts } from "./acl-grants.ts";
 import { documentOfFlag, fieldsOfFlags, listPath, pathOfNamed } from "./acl-input.ts";
 import { describeRole, replacing } from "./acl-replace.ts";
-import { Client } from "./agent-api/client.ts";
-import { toFields } from "./agent-api/json-record.ts";
-import type { ParsedArgs } from "./command.ts";
-import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
+import { Client } from "../agent-api/client.ts";
+import { toFields } from "../agent-api/json-record.ts";
+import type { ParsedArgs } from "../command.ts";
+import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "../terminal/output.ts";
 
 const ROLES = "/acl/roles";
 const TEMPLATES = "/acl/templated-policies";

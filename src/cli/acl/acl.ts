@@ -1,15 +1,15 @@
-import { formatDuration } from "../base/index.ts";
+import { formatDuration } from "../../base/index.ts";
 import { identityFields, identityTexts } from "./acl-grants.ts";
 import { listPath, nameOfInput, readDocument } from "./acl-input.ts";
 import { describePolicy, describeToken, replacing } from "./acl-replace.ts";
-import { Client, failure } from "./agent-api/client.ts";
-import { toFields, toRecord } from "./agent-api/json-record.ts";
-import { NoResponse } from "./agent-api/unreachable.ts";
-import type { ParsedArgs } from "./command.ts";
-import { deleteListed } from "./delete-listed.ts";
-import { CommandFailed, UsageError } from "./errors.ts";
-import { say } from "./terminal/messages.ts";
-import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
+import { Client, failure } from "../agent-api/client.ts";
+import { toFields, toRecord } from "../agent-api/json-record.ts";
+import { NoResponse } from "../agent-api/unreachable.ts";
+import type { ParsedArgs } from "../command.ts";
+import { deleteListed } from "../delete-listed.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { say } from "../terminal/messages.ts";
+import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "../terminal/output.ts";
 
 type Body = Readonly<Record<string, unknown>>;
 

@@ -10,11 +10,11 @@ import {
   type Replacement,
   type Setting,
 } from "./acl-removed.ts";
-import { Client } from "./agent-api/client.ts";
-import { listIn, toRecord } from "./agent-api/json-record.ts";
-import { AGENT_FLAGS, type ParsedArgs } from "./command.ts";
-import { CommandFailed } from "./errors.ts";
-import { text } from "./terminal/output.ts";
+import { Client } from "../agent-api/client.ts";
+import { listIn, toRecord } from "../agent-api/json-record.ts";
+import { AGENT_FLAGS, type ParsedArgs } from "../command.ts";
+import { CommandFailed } from "../errors.ts";
+import { text } from "../terminal/output.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 

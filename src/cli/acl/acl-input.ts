@@ -1,8 +1,8 @@
-import { isObject } from "../base/index.ts";
-import { looksLikeHcl, looksLikeJson, parseYaml } from "../config/index.ts";
-import type { ParsedArgs } from "./command.ts";
-import { CommandFailed, UsageError } from "./errors.ts";
-import { parseJson, readText } from "./input.ts";
+import { isObject } from "../../base/index.ts";
+import { looksLikeHcl, looksLikeJson, parseYaml } from "../../config/index.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { parseJson, readText } from "../input.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 

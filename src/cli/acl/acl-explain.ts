@@ -1,8 +1,8 @@
-import { Client } from "./agent-api/client.ts";
-import { toFields } from "./agent-api/json-record.ts";
-import type { ParsedArgs } from "./command.ts";
-import { printable } from "../base/index.ts";
-import { printResult, text } from "./terminal/output.ts";
+import { Client } from "../agent-api/client.ts";
+import { toFields } from "../agent-api/json-record.ts";
+import type { ParsedArgs } from "../command.ts";
+import { printable } from "../../base/index.ts";
+import { printResult, text } from "../terminal/output.ts";
 
 /** Exits with 1 if the permission is denied, so that a script can test for it. */
 export async function explain(args: ParsedArgs): Promise<number> {

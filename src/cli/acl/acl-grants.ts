@@ -1,8 +1,8 @@
 // The flags that give a token or a role its identities and templated policies, and how they are shown.
-import { toFields } from "./agent-api/json-record.ts";
-import type { ParsedArgs } from "./command.ts";
-import { UsageError } from "./errors.ts";
-import { text } from "./terminal/output.ts";
+import { toFields } from "../agent-api/json-record.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import { text } from "../terminal/output.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
