@@ -84,13 +84,13 @@ const DISK_FAULTS = "test/e2e/disk-faults";
 const RUNBOOKS = "test/e2e/runbooks";
 /** The standard level's share of `test/api`: a test of each main job, and those that enumerate the routes. */
 const MAIN_API = [
-  "test/api/acl.test.ts",
+  "test/api/acl/acl.test.ts",
   "test/api/checks.test.ts",
-  "test/api/consul-keys.test.ts",
-  "test/api/consul-registry.test.ts",
+  "test/api/consul/consul-keys.test.ts",
+  "test/api/consul/consul-registry.test.ts",
   "test/api/dns.test.ts",
-  "test/api/etcd-api.test.ts",
-  "test/api/history.test.ts",
+  "test/api/etcd/etcd-api.test.ts",
+  "test/api/history/history.test.ts",
   "test/api/kv-api.test.ts",
   "test/api/locks.test.ts",
   "test/api/openapi-file.test.ts",
