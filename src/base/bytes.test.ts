@@ -1,15 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import {
-  ByteReader,
-  ByteWriter,
-  compareBytes,
-  copyBytes,
-  copyInto,
-  fromUtf8,
-  isSameBytes,
-  MalformedBytes,
-  utf8,
-} from "./bytes.ts";
+import { ByteReader } from "./byte-reader.ts";
+import { ByteWriter } from "./byte-writer.ts";
+import { compareBytes, copyBytes, copyInto, fromUtf8, isSameBytes, MalformedBytes, utf8 } from "./bytes.ts";
 
 describe("ByteWriter and ByteReader", () => {
   test("every kind of value comes back as it was written", () => {

@@ -6,6 +6,8 @@ export * from "./batches.ts";
 export * from "./budget.ts";
 export * from "./budget-share.ts";
 export * from "./build-info.ts";
+export * from "./byte-reader.ts";
+export * from "./byte-writer.ts";
 export * from "./bytes.ts";
 export * from "./checked-record.ts";
 export * from "./clock.ts";
