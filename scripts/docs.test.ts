@@ -24,7 +24,7 @@ const TOP = join(import.meta.dir, "..");
 const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...path), "utf8");
 const filesOf = (pattern: string): string[] => [...new Bun.Glob(pattern).scanSync({ cwd: TOP, dot: true })];
 const wordsIn = (paths: readonly string[]): number => paths.flatMap((path) => read(path).trim().split(/\s+/)).length;
-const OTHER_PAGES = ["docs/internals/adr/*.md", ".github/*.md", "{src,test,deploy,monitoring}/**/*.md"];
+const OTHER_PAGES = ["docs/internals/adr/*.md", ".github/*.md", "{src,test,scripts,deploy,monitoring}/**/*.md"];
 
 /** The pages of the guide, in the order of reading. */
 const GUIDE = [
@@ -294,7 +294,7 @@ describe("required content:", () => {
       "config/consul/findings",
       "api/native/insight/security",
       "agent/server/client-agents/certifier",
-      "agent/server/bootstrap-findings",
+      "agent/server/membership/bootstrap-findings",
     ];
     const text = sources.map((name) => read(`src/${name}.ts`)).join("");
     const codes = [...text.matchAll(/(?:code: |withoutEffect\(\s*)"(\w+)"/g)].map(([, code]) => code);

@@ -17,7 +17,7 @@ export const ORDER_FILES = [
   "scripts/order/server.txt",
 ] as const;
 
-/** The build command; `docs/internals/architecture.md` says why each part is there. */
+/** The build command; `scripts/README.md` says why each part is there. */
 export function executable(options: ExecutableOptions): string[] {
   const { root, outfile, version, commit, target } = options;
   const workers = [...new Bun.Glob("src/**/*.worker.ts").scanSync({ cwd: root })].toSorted((a, b) => (a < b ? -1 : 1));

@@ -10,7 +10,7 @@ test("every source file that a page names exists", () => {
   const files = filesOf("{src,test,scripts}/**/*").map((path) => `/${path}`);
   // An ADR describes the code of its time.
   const missing = [
-    ...filesOf("{src,test}/**/README.md"),
+    ...filesOf("{src,test,scripts}/**/README.md"),
     ...filesOf("docs/*.md"),
     ...filesOf("docs/{reference,internals}/*.md"),
   ].flatMap((page) => {

@@ -20,12 +20,19 @@ const FIRST_PAGES = ["production.md", "teams.md", "discovery.md", "reference/con
 /** Replaces a server that other pages address. */
 const LAST_PAGE = "first-month.md";
 
+/** These pages continue with the cluster of another page, and so follow it. */
+const FOLLOWS: Record<string, string> = { "autopilot.md": "operating.md", "etcd-compatibility.md": "etcd.md" };
+
 /** The pages of the guide and of the reference, as paths below docs/, in the order of their names. */
 export function manualPages(): readonly string[] {
   return ["", "reference"]
     .flatMap((directory) => readdirSync(join(TOP, "docs", directory)).map((name) => join(directory, name)))
     .filter((path) => path.endsWith(".md"))
-    .toSorted((a, b) => (basename(a) < basename(b) ? -1 : 1));
+    .toSorted((a, b) => (placeOf(basename(a)) < placeOf(basename(b)) ? -1 : 1));
+}
+
+function placeOf(name: string): string {
+  return (FOLLOWS[name] ?? "") + name;
 }
 
 /** All fenced blocks of the README, the guide and the reference, in order. */
