@@ -15,7 +15,7 @@ const EXCEPTIONS = {
     "agent/client/identity",
     "agent/data-directory",
     "agent/member-directory",
-    "agent/server/own-leave",
+    "agent/server/membership/own-leave",
     ...["blank-cluster", "formation-file", "lost-membership", "open-history"].map((name) => `agent/server/${name}`),
     ...["files", "folder-mark", "member-record", "quarantine"].map((name) => `storage/${name}`),
   ],
