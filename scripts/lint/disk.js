@@ -15,8 +15,10 @@ const EXCEPTIONS = {
     "agent/client/identity",
     "agent/data-directory",
     "agent/member-directory",
-    "agent/server/membership/own-leave",
-    ...["blank-cluster", "formation-file", "lost-membership", "open-history"].map((name) => `agent/server/${name}`),
+    "agent/server/history/open-history",
+    ...["blank-cluster", "formation-file", "lost-membership", "own-leave"].map(
+      (name) => `agent/server/membership/${name}`,
+    ),
     ...["files", "folder-mark", "member-record", "quarantine"].map((name) => `storage/${name}`),
   ],
   "/proc, /sys, /dev, and files in the executable": [
