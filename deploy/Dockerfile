@@ -12,15 +12,18 @@ COPY package.json bun.lock ./
 COPY scripts/setup scripts/setup
 RUN scripts/setup
 COPY . .
-RUN node_modules/.bin/bun scripts/build.ts dist/konsul
+RUN node_modules/.bin/bun scripts/build.ts dist/konsul \
+  && node_modules/.bin/bun scripts/third-party-licences.ts > dist/THIRD-PARTY-LICENCES.txt
 
 FROM ${BASE_IMAGE}
 RUN groupadd --system --gid 10001 konsul \
   && useradd --system --uid 10001 --gid konsul --home-dir /data --shell /usr/sbin/nologin konsul \
   && mkdir -p /data && chown konsul:konsul /data && chmod 700 /data
 COPY --from=build /konsul/dist/konsul /usr/local/bin/konsul
+COPY --from=build /konsul/LICENSE /konsul/dist/THIRD-PARTY-LICENCES.txt /usr/share/doc/konsul/
 # PID 1 must reap the processes that script checks leave behind, or zombies would fill the container.
 COPY --from=build /usr/bin/tini-static /usr/local/bin/tini
+COPY --from=build /usr/share/doc/tini/copyright /usr/share/doc/tini/
 # An executable compiled by Bun reads these two variables, which would change how it runs.
 ENV BUN_OPTIONS= BUN_BE_BUN=
 ENV KONSUL_DATA_DIR=/data KONSUL_LOG_FORMAT=json

@@ -6,6 +6,7 @@ import { COMMANDS } from "../src/cli/commands.ts";
 import { completionScript } from "../src/cli/completion.ts";
 import { manPage, upgradeManPage } from "./man-page.ts";
 import { openApiDocument } from "./openapi.ts";
+import { LICENCES_FILE, thirdPartyLicences } from "./third-party-licences.ts";
 
 /** An executable for one target, and where its packages go. */
 export interface Built {
@@ -84,6 +85,7 @@ function extras(root: string, version: string): readonly Extra[] {
       debian: `usr/share/${path}`,
       content: `${completionScript(shell, COMMANDS)}\n`,
     })),
+    { archive: LICENCES_FILE, debian: `usr/share/doc/konsul/${LICENCES_FILE}`, content: thirdPartyLicences(root) },
     { archive: "openapi.json", debian: "usr/share/konsul/openapi.json", content: openApiDocument(version) },
     ...copied("usr/share/konsul", ["monitoring/prometheus/raft-alerts.yaml", "monitoring/grafana/*.json"]),
     ...copied("usr/share/doc/konsul", ["README.md", "CHANGELOG.md", "docs/**/*"]),
@@ -118,6 +120,7 @@ export function packNpm({ root, folder, executable, version, name, os, cpu, libc
     (into) => {
       put(executable, join(into, "package", command), 0o755);
       put(join(root, "LICENSE"), join(into, "package", "LICENSE"));
+      write(join(into, "package", LICENCES_FILE), thirdPartyLicences(root));
       write(join(into, "package", "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
     },
     (from) => ["tar", "-C", from, "--owner=0", "--group=0", "-czf", join(folder, file), "package"],

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { commitOf, executable, versionOf } from "./executable.ts";
 import { packClient } from "./pack-client.ts";
 import { packArchive, packDebian, packNpm, type Built } from "./packages.ts";
+import { LICENCES_FILE, thirdPartyLicences } from "./third-party-licences.ts";
 
 interface Target {
   /** As in the file's name. */
@@ -90,6 +91,10 @@ function note(made: string): void {
 }
 
 if (hasClient) note(packClient(root, folder));
+if (targets.length > 0) {
+  writeFileSync(join(folder, LICENCES_FILE), thirdPartyLicences(root));
+  note(LICENCES_FILE);
+}
 for (const target of targets) {
   const { name, os } = target;
   const file = `konsul-${version}-${name}${os === "win32" ? ".exe" : ""}`;

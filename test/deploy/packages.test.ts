@@ -6,7 +6,7 @@ import { COMMANDS } from "../../src/cli/commands.ts";
 import { EXAMPLES } from "../../src/cli/examples.ts";
 import { requires } from "../requires.ts";
 import { manPage, upgradeManPage } from "../../scripts/man-page.ts";
-import { packArchive, packDebian } from "../../scripts/packages.ts";
+import { packArchive, packDebian, packNpm } from "../../scripts/packages.ts";
 
 const root = join(import.meta.dir, "..", "..");
 const folder = mkdtempSync(join(tmpdir(), "konsul-packages-"));
@@ -52,6 +52,10 @@ test("the archive has what the manual lists", () => {
   for (const path of [...documentedPaths(3), "monitoring/grafana/raft-dashboard.json", "docs/index.md"])
     expect(statSync(join(top, path)).mode & 0o004).toBe(0o004);
   expectWorkingTools(join(top, "konsul-rolling-upgrade"), join(top, "completion/konsul.bash"));
+});
+
+test("the npm package has the licences of what it contains", () => {
+  expect(run(["tar", "-xzOf", packNpm(built), "package/THIRD-PARTY-LICENCES.txt"])).toContain("\nelysia ");
 });
 
 test.if(requires("dpkg-deb"))("the Debian package has what the manual lists", () => {
