@@ -11,7 +11,13 @@ const LOCK_PORT = 26_969;
 export const CALM = ["--heartbeat-timeout=3s", "--election-timeout=3s", "--leader-lease-timeout=3s"];
 
 /** The test files that use recorded addresses. No two use the same ones, so they can run at the same time. */
-const LOCK_HOSTS = { released: "127.0.26.1", folders: "127.0.26.2", secure: "127.0.26.3", behind: "127.0.26.4" };
+const LOCK_HOSTS = {
+  released: "127.0.26.1",
+  folders: "127.0.26.2",
+  secure: "127.0.26.3",
+  behind: "127.0.26.4",
+  unattended: "127.0.26.5",
+};
 
 /** The addresses exist once on a machine, so another run of that file waits until the answer is stopped. */
 export async function holdAddresses(file: keyof typeof LOCK_HOSTS) {
