@@ -241,7 +241,7 @@ function add(change: BulkChange, { skipped = [], undo, ...counts }: Counts): voi
 async function revertAtOldServer(client: Client, change: BulkChange, range: Range, since: string): Promise<Summary> {
   let [to, before] = [0, 0];
   for await (const page of differencePages(client, { prefix: range.prefix, since, brief: "true" })) {
-    [to, before] = [page.since, page.until];
+    ({ since: to, until: before } = page);
     // It takes a time before its history for an empty store, and would delete every key.
     if (to === 0 && !range.to.isIndex) throw new CommandFailed("The history begins after --to: nothing was changed");
     if (!change.isDryRun) break;
