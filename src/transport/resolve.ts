@@ -10,6 +10,16 @@ const HOSTS = "/etc/hosts";
 /** The longest wait for the system's lookup, from the start of `resolveName`. */
 const SYSTEM_MS_MAX = 500;
 
+export interface ResolveOptions {
+  /** The caller's own timeout. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Whether a name that the system no longer knows loses its cached addresses. A fallback resolver says the same during
+   * an outage of DNS, so this is only for callers that cannot verify whom they reach.
+   */
+  readonly failsIfGone?: boolean;
+}
+
 const present = new PresentAddresses(askSystem);
 
 /**
@@ -18,7 +28,10 @@ const present = new PresentAddresses(askSystem);
  * So the system's lookup corrects it, within a quarter of the caller's `timeoutMs`. The system alone resolves names
  * that DNS does not know, such as those of mDNS. @throws Error
  */
-export async function resolveName(host: string, timeoutMs = Infinity): Promise<readonly string[]> {
+export async function resolveName(
+  host: string,
+  { timeoutMs = Infinity, failsIfGone = false }: ResolveOptions = {},
+): Promise<readonly string[]> {
   const endsAt = performance.now() + Math.min(SYSTEM_MS_MAX, timeoutMs / 4);
   followSettings();
   const found = await Bun.dns.lookup(host).catch((cause: unknown) => {
@@ -30,8 +43,9 @@ export async function resolveName(host: string, timeoutMs = Infinity): Promise<r
   // A slow response came from no cache, and localhost never moves.
   if (waitMs <= 0 || host === "localhost") return cached;
   const addresses = await present.of(host, cached, waitMs);
-  if (addresses.length === 0) throw new Error(`${host} no longer has an address`);
-  return addresses;
+  if (addresses.length > 0) return addresses;
+  if (failsIfGone) throw new Error(`${host} no longer has an address`);
+  return cached;
 }
 
 async function askSystem(host: string, cached: readonly string[]): Promise<readonly string[] | undefined> {

@@ -90,8 +90,9 @@ describe.if(requires("permission to mount"))("whatever the TTL", () => {
     const { names, inside } = await serveNames();
     const [port] = freePorts(1);
     const folder = temporaryFolder();
-    const startServer = async (address: string) => {
-      names.set("konsul-1", address);
+    const startServer = async (address: string, { isNamed = true } = {}) => {
+      if (isNamed) names.set("konsul-1", address);
+      else names.delete("konsul-1");
       const peer = [`--raft-bind-addr=${address}:${port}`, `--raft-advertise-addr=konsul-1:${port}`];
       return startAgent(["--bootstrap", `--data-dir=${folder}/server`, ...peer], {}, { ...WAITS, inside });
     };
@@ -101,6 +102,10 @@ describe.if(requires("permission to mount"))("whatever the TTL", () => {
     const write = async () => (await fetch(`${client.url}/kv/a`, { method: "PUT", body: "1" })).ok;
     await until("the client agent writes", write);
     await server.end("SIGKILL");
+    // During an outage, a fallback resolver says that the name does not exist.
+    const returned = await startServer("127.0.0.2", { isNamed: false });
+    await until("the client agent keeps the last address", write);
+    await returned.end("SIGKILL");
     await startServer("127.0.0.3");
     await until("the client agent writes again", write);
   });
