@@ -25,7 +25,7 @@ export interface CertificateFiles {
 }
 
 /** A port with TLS. `key` is the section of its settings. */
-export interface TlsPort extends Pick<TlsFilesOptions, "use" | "uses" | "paths"> {
+export interface TlsPort extends Pick<TlsFilesOptions, "use" | "uses" | "paths" | "requiredName"> {
   readonly key: string;
 }
 
@@ -34,7 +34,8 @@ export function tlsPorts(config: Config): readonly TlsPort[] {
   const http: TlsPort = { key: "tls", use: "http", paths: tls, uses: ["serverAuth"] };
   // Servers dial and accept. A client agent only dials.
   const uses = isClient ? (["clientAuth"] as const) : (["serverAuth", "clientAuth"] as const);
-  const peer: TlsPort = { key: "raft.tls", use: "peer", paths: raft.tls, uses };
+  const requiredName = (): string => (isClient || !raft.tls.isNameChecked ? "" : raft.tls.peerName);
+  const peer: TlsPort = { key: "raft.tls", use: "peer", paths: raft.tls, uses, requiredName };
   return [
     ...(tls.isEnabled ? [http] : []),
     ...(etcd.clientAuth === "inherit" ? [] : [etcdPort(config)]),

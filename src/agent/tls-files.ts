@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { err, messageOf, ok, repeat, type Clock, type Result } from "../base/index.ts";
 import { readCertificates, readPrivateKey, type TlsPaths } from "../config/index.ts";
@@ -23,6 +24,8 @@ export interface TlsFilesOptions {
   readonly use: "peer" | "http" | "etcd";
   /** The extended key usages that peers require. */
   readonly uses: readonly CertificateUse[];
+  /** The name that peers require in the certificate. Empty or missing if there is none. */
+  readonly requiredName?: () => string;
   readonly paths: TlsPaths;
   /** Further CAs, and the certificate for a port without `cert_file`. */
   readonly automatic?: (() => TlsMaterial) | undefined;
@@ -56,7 +59,7 @@ export class TlsFiles {
     this.#options = options;
     this.#current = material;
     this.#end = end;
-    this.#hasPassed = this.#peerProblem(material) === "";
+    this.#hasPassed = !this.isAutomatic && this.#peerProblem(material) === "";
     this.#warn();
     options.metrics.onScrape(() => {
       const seconds = (this.#end.at - options.clock.wall()) / 1000;
@@ -154,10 +157,13 @@ export class TlsFiles {
 
   /** Why a peer with the same CA file would reject the certificate. Empty if it would not. */
   #peerProblem(material: TlsMaterial): string {
-    const { clock, uses, paths } = this.#options;
+    const { clock, uses, paths, requiredName } = this.#options;
     const demands = { now: clock.wall(), uses };
     const [problem] = certificateProblems(material, demands);
     if (problem !== undefined) return `${paths.certFile}: ${problem}`;
+    const name = requiredName?.() ?? "";
+    if (name !== "" && new X509Certificate(material.cert).checkHost(name, { subject: "never" }) === undefined)
+      return `${paths.certFile}: it lacks the name ${name}, which raft.tls.peer_name requires`;
     if (reachesAuthority(material, demands)) return "";
     return `${paths.certFile}: no valid chain leads to a CA of this agent: append the intermediate CAs to this file, or add its CA to the CA file`;
   }

@@ -19,8 +19,8 @@ const [root, next, stranger] = await Promise.all(
 const middle = await make("middle", root, [], LONG);
 
 /** `anchors` lists the CAs against which the pair works. */
-async function pairOf(issuer, anchors, { chain = [], ...more } = {}) {
-  const { cert, key } = await make("node", issuer, NAMES, { ...LONG, ...more });
+async function pairOf(issuer, anchors, { chain = [], names = NAMES, ...more } = {}) {
+  const { cert, key } = await make("node", issuer, names, { ...LONG, ...more });
   return { cert: [cert, ...chain.map((one) => one.cert)].join("\n"), key, anchors };
 }
 const below = async (issuer) => pairOf(issuer, [], { chain: [issuer] });
@@ -44,6 +44,7 @@ const PAIRS = [
   await below(await make("for servers", root, [], { ...LONG, uses: [SERVER_AUTH] })),
   await below(await make("no CA", root, NAMES, LONG)),
   await pairOf(ended, [], { chain: [ended, resumed] }),
+  await pairOf(root, [], { names: [{ type: "dns", value: "another" }] }),
 ];
 const CA_FILES = [[root], [next], [root, next], [middle], [next, middle]];
 const textOf = (authorities) => authorities.map(({ cert }) => cert).join("\n");
@@ -57,6 +58,7 @@ function openPort(first, { use = "peer", wall = Date.now } = {}) {
   const { value: files } = TlsFiles.open({
     use,
     uses: ["serverAuth", "clientAuth"],
+    requiredName: () => "node",
     paths: { caFile: join(folder, "ca"), certFile: join(folder, "cert"), keyFile: join(folder, "key") },
     clock: { now: () => 0, at: () => ({ cancel: () => undefined }), wall },
     logger: createLogger({ level: "error", format: "text", now: Date.now, write: () => undefined }),
