@@ -72,16 +72,27 @@ test("the host's environment completes a file, and a warning is no obstacle", as
     "host/environment",
     `KONSUL_TLS_CERT_FILE = a b#.pem \nKONSUL_TLS_KEY_FILE='key'\nKONSUL_PORT="1"\n# KONSUL_PORT=a\n`,
   );
-  expect(push(incomplete)).toBe("installed");
+  expect(push(incomplete)).toMatch(/^installedpush.sh: a: warning: tls.key_file/);
   write("host/environment", "KONSUL_CLIENT=true\n");
   expect(push(client)).toBe("installed");
   expect(push(client.replace("client: true\n", ""))).toBe("installed");
-  expect(push(server)).toContain("applies only to servers");
+  expect(push(server)).toContain("it has a client agent");
+});
+
+test("a warning is shown, and a value that only begins like a role is none", () => {
+  expect(push("acl: { enabled: true, initial_management_token_file: /missing }\n")).toMatch(
+    /^installedpush.sh: a: warning: .*missing/,
+  );
+  write("host/konsul.yaml", client);
+  expect(push(`${server}node_meta: { client: online-shop }\n`)).toContain("it has a client agent");
 });
 
 test("a host whose release cannot validate with its environment checks the file alone", () => {
   const old = { PATH: `${cwd}/old:${cwd}/bin:${process.env["PATH"]}` };
   write("host/environment", "KONSUL_PORT=1\n");
   expect(push(server, old)).toBe("installed");
-  expect(push("log_levle: warn\n", old)).toContain("log_levle");
+  expect(push("log_levle: warn\n", old)).toMatch(/log_levle.*was not changed/s);
+  const incomplete = "raft: { bootstrap_expect: 3 }\n";
+  write("host/konsul.yaml", incomplete);
+  expect(push(`${incomplete}log_level: warn\n`, old)).toMatch(/^installed.*gets the file anyway/s);
 });

@@ -8,8 +8,10 @@ file=$1 action=$2
 shift 2
 [ -f "$file" ] && [ -s "$file" ] || { echo "push.sh: $file is missing, empty or not a file" >&2 && exit 2; }
 
-client='^([^#]*[^#[:alnum:]_.-])?(KONSUL_)?client[[:punct:]]?[[:space:]]*[:=][[:space:]]*[[:punct:]]?(true|yes|on)'
-role=server
+client='^([^#]*[^#[:alnum:]_.-])?(KONSUL_)?client[[:punct:]]?[[:space:]]*[:=][[:space:]]*[[:punct:]]?(true|yes|on)([^[:alnum:]_-]|$)'
+# A file without a role is a server's, unless the host's environment makes it a client agent's.
+role=none
+! LC_ALL=C grep -Eq '^[^#]*(ca_key|bootstrap)' "$file" || role=server
 ! LC_ALL=C grep -Eiq "$client" "$file" || role=client
 
 # This runs on each host. The role is checked first, so that a server's secrets are never stored on an application host.
@@ -19,14 +21,26 @@ set -e
 reject() { echo "push.sh: $host was not changed: $1. To install the file anyway, set SKIP_CHECKS=1" >&2 && exit 1; }
 is_client() { LC_ALL=C grep -Eiqs "$client" "$1"; }
 validate() {
-  # Releases up to 0.10.0 lack the flag.
-  if [ -f /etc/konsul/environment ] && konsul config validate --help | grep -q -e --env-file; then
-    set -- --env-file /etc/konsul/environment
+  outcome=reject
+  if grep -qs '^[[:space:]]*KONSUL_' /etc/konsul/environment; then
+    if konsul config validate --help | grep -q -e --env-file; then
+      set -- --env-file /etc/konsul/environment
+    elif ! konsul config validate /etc/konsul/konsul.yaml >/dev/null 2>&1 </dev/null; then
+      # Releases up to 0.10.0 lack the flag, and this host's file is not valid without its environment.
+      outcome=warn
+    fi
   fi
-  said=$(konsul config validate "$@" - 2>&1) || { printf '%s\n' "$said" >&2 && reject 'konsul config validate failed there'; }
+  if said=$(konsul config validate "$@" - 2>&1); then
+    printf '%s\n' "$said" | sed -n "s/^-: warning:/push.sh: $host: warning:/p" >&2
+    return
+  fi
+  printf '%s\n' "$said" >&2
+  [ $outcome = warn ] || reject 'konsul config validate failed there'
+  echo "push.sh: $host gets the file anyway, because its release cannot validate it with /etc/konsul/environment" >&2
 }
-if [ "$skip" != 1 ] && [ "$role" = server ] && is_client /etc/konsul/konsul.yaml && ! is_client /etc/konsul/environment; then
-  reject 'it has a client agent, and the file is for a server'
+if [ "$skip" != 1 ] && [ "$role" != client ]; then
+  if is_client /etc/konsul/environment; then [ "$role" = none ]; else ! is_client /etc/konsul/konsul.yaml; fi ||
+    reject 'it has a client agent, and the file is for a server'
 fi
 trap 'rm -f /etc/konsul/konsul.yaml.$$' EXIT
 trap 'exit 1' HUP INT PIPE TERM
