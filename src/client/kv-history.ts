@@ -38,12 +38,13 @@ export async function revert(
     const parameters = { ...scope, revert: to, dry_run: dryRun, from, limit: isKey ? undefined : REVERT_KEYS };
     const path = withQuery(isKey ? "/kv" : "/kv/", parameters);
     const part: KeyReverted | PrefixReverted = await transport.json({ method: "PUT", path, retry, signal });
-    created += part.created ?? 0;
-    changed += part.changed ?? 0;
-    deleted += part.deleted ?? 0;
+    // A server before 0.4.0 does not count, and 0 would say that nothing has changed.
+    created += part.created ?? NaN;
+    changed += part.changed ?? NaN;
+    deleted += part.deleted ?? NaN;
     if ("skipped" in part) skipped.push(...part.skipped);
     [to, from] = [String(part.to), "next" in part ? part.next : undefined];
-    if (from === undefined) return { to: part.to ?? 0, created, changed, deleted, skipped };
+    if (from === undefined) return { to: part.to ?? NaN, created, changed, deleted, skipped };
   }
 }
 

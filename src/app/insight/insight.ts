@@ -1,5 +1,5 @@
 import { addInSteps, parseMemberKey, repeat, type Clock, type LogIndex } from "../../base/index.ts";
-import type { BackupStatus, Datacenter, SecurityReport } from "../../client/api-types.ts";
+import type { BackupStatus, Datacenter, SecurityReport, ServerOverview } from "../../client/api-types.ts";
 import { diskCall } from "../../disk/index.ts";
 import { registryScope, SERVERS } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
@@ -59,7 +59,7 @@ export class Insight {
   /** The index of the last change of any key that this server has seen. */
   keysChangedAt: LogIndex;
   /** The response of `/cluster/servers`. */
-  readonly serversView: CachedView<Readonly<Record<string, unknown>>>;
+  readonly serversView: CachedView<ServerOverview>;
   /** What the other servers report about their security settings. */
   readonly securityView: CachedView<readonly (Partial<SecurityReport> & { readonly server: string })[]>;
   /** What the other servers report about continuous backup, with their IDs. */

@@ -81,8 +81,6 @@ export function insightRoutes(router: Router): void {
     });
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
 /** This many of the worst services outside of incidents get the changes before their failure. */
 const EXPLAINED_MAX = 10;
 
@@ -212,20 +210,20 @@ async function readableReport(
   return { ...report, maintenance: report.maintenance.filter(({ services }) => seesCluster || services.length > 0) };
 }
 
-async function servers(context: ServerContext, call: Call, query: Query): Promise<Response> {
+async function servers(context: ServerContext, call: Call, query: Query): Promise<Json<ServerOverview>> {
   if (query.flag("own")) return call.respond.json(await serverFields(context, call, true));
-  const load = async (): Promise<Fields> =>
-    (await leaderView<Fields>(context, call)) ?? serverFields(context, call, false);
+  const load = async (): Promise<ServerOverview> =>
+    (await leaderView<ServerOverview>(context, call)) ?? serverFields(context, call, false);
   const ageMsMax = Math.min(ageMsMaxOf(query) ?? 0, CLUSTER_REFRESH_MS);
   return call.respond.json(await context.insight.serversView.get(ageMsMax, load));
 }
 
-async function serverFields(context: ServerContext, call: Call, isOwn: boolean): Promise<Fields> {
+async function serverFields(context: ServerContext, call: Call, isOwn: boolean): Promise<ServerOverview> {
   const { replica, insight, limits } = context;
   const status = replica.status();
   const { core, self } = status;
   const { voters, members, clusterVersion } = core.membership;
-  const free = isOwn ? new Map<string, unknown>() : await freeBytesOfOthers(context, call);
+  const free = isOwn ? undefined : await freeBytesOfOthers(context, call);
   const past = await context.history?.state();
   const names = serverNodeNames(members);
   const reachable = new Set([...members.keys()].filter((key) => !isUnreachable(context, status, key)));
@@ -236,7 +234,7 @@ async function serverFields(context: ServerContext, call: Call, isOwn: boolean):
       return { id, node, isReachable: reachable.has(key), behindSince: insight.behindSince.get(id) };
     }),
   );
-  const rows = [...members].map(([key, member]) => {
+  const rows = [...members].map(([key, member]): ServerOverview["servers"][number] => {
     const peer = core.peers.find((one) => one.key === key);
     const match = key === self ? core.durableIndex : peer?.match;
     const isVoter = voters.includes(key);
@@ -252,14 +250,14 @@ async function serverFields(context: ServerContext, call: Call, isOwn: boolean):
       state: key === core.leader ? "leader" : isReachable ? (isVoter ? "follower" : "learner") : "unreachable",
       lag_entries: match === undefined ? null : Math.max(0, core.lastIndex - match),
       stalled: context.stalls.of(key) ?? null,
-      disk_free_bytes: (key === self ? insight.space?.freeBytes : free.get(member.id)) ?? null,
+      disk_free_bytes: (key === self ? insight.space?.freeBytes : free?.get(member.id)) ?? null,
       day: days.get(member.id) ?? [],
     };
   });
   return {
     servers: rows,
     elections: (await elections(context)).map(({ at, server }) => ({
-      time: iso(at),
+      time: new Date(at).toISOString(),
       title: `${serverLabel(core.membership, server)} became the leader`,
       text: "",
     })),
@@ -280,7 +278,10 @@ async function serverFields(context: ServerContext, call: Call, isOwn: boolean):
 }
 
 /** By server ID. Each server knows only its own disk, so the leader asks those that it can reach. */
-async function freeBytesOfOthers(context: ServerContext, call: Call): Promise<ReadonlyMap<string, unknown>> {
+async function freeBytesOfOthers(
+  context: ServerContext,
+  call: Call,
+): Promise<ReadonlyMap<string, number | null | undefined>> {
   const status = context.replica.status();
   const { core, self } = status;
   if (core.role !== "leader") return new Map();
