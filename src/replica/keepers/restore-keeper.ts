@@ -27,7 +27,11 @@ export class RestoreKeeper {
     const begin = (): void => {
       this.#last = undefined;
     };
-    this.leading = new LeaderLoop({ ...options, everyMs: EVERY_MS }, { begin, poll: async () => this.#sweep() });
+    const { clock, leadingTerm } = options;
+    this.leading = new LeaderLoop(
+      { clock, leadingTerm, everyMs: EVERY_MS },
+      { begin, poll: async () => this.#sweep() },
+    );
   }
 
   async #sweep(): Promise<void> {

@@ -37,7 +37,8 @@ export class TokenKeeper {
   constructor(options: TokenKeeperOptions) {
     this.#options = options;
     const work = { begin: () => this.#missingSince.clear(), poll: async () => this.#poll() };
-    this.leading = new LeaderLoop({ ...options, everyMs: EVERY_MS }, work);
+    const { clock, leadingTerm } = options;
+    this.leading = new LeaderLoop({ clock, leadingTerm, everyMs: EVERY_MS }, work);
   }
 
   async #poll(): Promise<void> {
