@@ -9,11 +9,12 @@ export async function validate(args: ParsedArgs): Promise<number> {
   const [name = ""] = args.positionals;
   const file = { name, text: readText(name) };
   const envFile = args.one("env-file");
-  const environment = envFile === undefined ? {} : variablesIn(readText(envFile));
-  const result = loadConfig({ flags: new Map(), environment, file, isFileOnly: true });
-  const { mistakes, warnings } = result.ok
+  const envText = envFile === undefined ? "" : readText(envFile);
+  const result = loadConfig({ flags: new Map(), environment: variablesIn(envText), file, isFileOnly: true });
+  const { mistakes, warnings: ofFiles } = result.ok
     ? await checkFiles(name, result.value)
     : { mistakes: result.error, warnings: [] };
+  const warnings = [...ofFiles, ...ignoredVariables(envText)];
   const valid = mistakes.length === 0;
   printResult(
     args,
@@ -35,6 +36,18 @@ function variablesIn(text: string): Readonly<Record<string, string>> {
       name,
       single ?? double?.replaceAll(/\\(["\\`$])/g, "$1") ?? plain.trim().replaceAll(/\\(.)/g, "$1"),
     ]),
+  );
+}
+
+/** The lines in the syntax of a shell or of YAML, which systemd ignores. */
+function ignoredVariables(text: string): readonly Finding[] {
+  return Array.from(
+    text.matchAll(/^[ \t]*(?:export[ \t]+(KONSUL_\w+)|(KONSUL_\w+)[ \t]*:)/gm),
+    ([, exported, other]) => ({
+      code: "ignored_variable",
+      setting: exported ?? other ?? "",
+      message: "is ignored by systemd: write NAME=VALUE in the environment file, without export",
+    }),
   );
 }
 

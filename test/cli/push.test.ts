@@ -73,6 +73,8 @@ test("the host's environment completes a file, and a warning is no obstacle", as
     `KONSUL_TLS_CERT_FILE = a b#.pem \nKONSUL_TLS_KEY_FILE='key'\nKONSUL_PORT="1"\n# KONSUL_PORT=a\n`,
   );
   expect(push(incomplete)).toMatch(/^installedpush.sh: a: warning: tls.key_file/);
+  write("host/environment", "KONSUL_PORT=1\nexport KONSUL_ZONE=a\nKONSUL_HOST: b\n");
+  expect(push(server)).toMatch(/^installed.*KONSUL_ZONE is ignored.*KONSUL_HOST is ignored/s);
   write("host/environment", "KONSUL_CLIENT=true\n");
   expect(push(client)).toBe("installed");
   expect(push(client.replace("client: true\n", ""))).toBe("installed");

@@ -22,7 +22,7 @@ reject() { echo "push.sh: $host was not changed: $1. To install the file anyway,
 is_client() { LC_ALL=C grep -Eiqs "$client" "$1"; }
 validate() {
   outcome=reject
-  if grep -qs '^[[:space:]]*KONSUL_' /etc/konsul/environment; then
+  if grep -qs '^[^#]*KONSUL_' /etc/konsul/environment; then
     if konsul config validate --help | grep -q -e --env-file; then
       set -- --env-file /etc/konsul/environment
     elif ! konsul config validate /etc/konsul/konsul.yaml >/dev/null 2>&1 </dev/null; then
