@@ -347,7 +347,7 @@ describe("the guide", () => {
 
 test("the reference does not grow", () => {
   const advice = "Move what gives the user nothing to decide to docs/internals";
-  expect(wordsIn(filesOf("docs/reference/*.md")), advice).toBeLessThanOrEqual(106_000);
+  expect(wordsIn(filesOf("docs/reference/*.md")), advice).toBeLessThanOrEqual(105_000);
 });
 
 describe("commands in pages", () => {

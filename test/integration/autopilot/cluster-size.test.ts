@@ -18,6 +18,8 @@ function automationOf(cluster: ModelCluster, prng: Prng) {
     const started = old.map(({ zone }) => cluster.add(release, zone));
     for (const server of started) if (prng.chance(0.5)) drawPauses(cluster, server, prng);
     for (const server of started) cluster.untilReady(server);
+    // A voter that pauses during the next replacement is a second failure, which the guarantee excludes.
+    for (const server of started) if (server.isVoter) server.pauses = [];
     cluster.electionAt = Infinity;
     pause();
     return started;
