@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import { pause, type Clock } from "../../base/index.ts";
+import { inTime, pause, type Clock } from "../../base/index.ts";
 import {
   commandSince,
   LAST_RESTORE,
@@ -20,6 +20,8 @@ import { readBackup } from "./read-backup.ts";
 
 /** Until the first part is written, nothing is lost by giving up. */
 const PATIENCE_AT_FIRST_MS = 5000;
+/** The longest wait for the leader's state before the stamp is chosen. `confirmStamp` guards a server that lags more. */
+const CATCH_UP_MS = 2000;
 /** Other writes are rejected meanwhile. */
 const MEMORY_PATIENCE_MS = 10_000;
 const NO_ROOM =
@@ -71,7 +73,10 @@ export class RestoreByRows {
     for await (const part of readBackup(body)) {
       if (part.kind === "header") {
         ({ header } = part);
-        const { replica, indexMin = 0 } = this.#context;
+        const { replica, clock, indexMin = 0 } = this.#context;
+        // The stamp must be above that of a restore which another server has just acknowledged.
+        const readPoint = Promise.resolve(replica.prepareRead({ isConsistent: true }));
+        await inTime(clock, clock.now() + CATCH_UP_MS, readPoint, undefined);
         stamp = restoreStamp(Math.max(replica.fsm.stateIndex, header.stateIndex, indexMin), randomInt);
         const isVersioned = replica.clusterVersion() >= commandSince("restore-stage-versioned");
         const kind = isVersioned ? "restore-stage-versioned" : "restore-stage";

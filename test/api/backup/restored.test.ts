@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { afterAll, expect, spyOn, test } from "bun:test";
+import { afterAll, expect, onTestFinished, spyOn, test } from "bun:test";
 import * as stamps from "../../../src/fsm/restore/restore-stamp.ts";
-import { startAgent, startCluster, stopAgents } from "../agent.ts";
+import { ignoreStalls, startAgent, startCluster, stopAgents } from "../agent.ts";
+import { delayFollowers } from "../late-followers.ts";
 
 afterAll(stopAgents);
 
@@ -67,4 +68,20 @@ test("a restore whose index another has overtaken responds with 409, and changes
   expect([status, body.error]).toEqual([409, "conflict"]);
   expect((await agent.call("GET /kv/a")).body).toMatchObject({ value: "2", modify_index: seen });
   expect((await agent.call("PUT /snapshot", backup)).status).toBe(200);
+});
+
+test("restores that follow each other succeed at followers that apply late, and each raises the index", async () => {
+  ignoreStalls();
+  onTestFinished(delayFollowers());
+  const { leader, followers } = await startCluster();
+  await leader.call("PUT /kv/a", "1");
+  const archive = await (await fetch(`${leader.url}/v1/snapshot`)).bytes();
+  let seen = 0;
+  for (const server of [leader, followers[0], leader, followers[1]]) {
+    const { status, text } = await server.call("PUT /v1/snapshot", archive);
+    expect([status, text]).toEqual([200, ""]);
+    const index = (await leader.call("GET /kv/a")).body.modify_index;
+    expect(index).toBeGreaterThan(seen);
+    seen = index;
+  }
 });
