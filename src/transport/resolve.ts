@@ -14,7 +14,7 @@ export interface ResolveOptions {
   /** The caller's own timeout. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Whether a name that the system no longer knows loses its cached addresses. A fallback resolver says the same during
+   * Whether a name that the system no longer knows loses its cached addresses. A forwarder may say the same during
    * an outage of DNS, so this is only for callers that cannot verify whom they reach.
    */
   readonly failsIfGone?: boolean;
@@ -55,7 +55,8 @@ async function askSystem(host: string, cached: readonly string[]): Promise<reado
     const missing = cached.filter((address) => !addresses.includes(address));
     return missing.length === 0 ? addresses : [...addresses, ...listedInHosts(host, missing)];
   } catch (cause) {
-    return codeOf(cause) === "ENOTFOUND" ? [] : undefined;
+    // With several name servers, the denial may be that of a public fallback, while the internal one restarts.
+    return codeOf(cause) === "ENOTFOUND" && getServers().length <= 1 ? [] : undefined;
   }
 }
 

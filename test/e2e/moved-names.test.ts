@@ -9,13 +9,14 @@ import { freePorts } from "./free-ports.ts";
 
 afterEach(cleanUp);
 
-const DNS_ADDRESS = `127.53.${process.pid % 256}.${1 + ((process.pid >> 8) % 250)}`;
+const HOST_PART = `${process.pid % 256}.${1 + ((process.pid >> 8) % 250)}`;
+const [DNS_ADDRESS, FALLBACK_ADDRESS] = [`127.53.${HOST_PART}`, `127.54.${HOST_PART}`];
 const WAITS = { isReadyAwaited: true };
 
-async function serveNames(hosts = "") {
-  const dns = { names: new Map<string, string>(), isSilent: false, inside: [] };
+async function startNameServer(hostname: string) {
+  const dns = { names: new Map<string, string>(), isSilent: false, inside: [], stop: () => server.close() };
   const server = await Bun.udpSocket({
-    hostname: DNS_ADDRESS,
+    hostname,
     port: 53,
     socket: {
       data: (socket, query, port, from) => {
@@ -29,10 +30,15 @@ async function serveNames(hosts = "") {
       },
     },
   });
-  stopAtCleanUp(() => server.close());
+  stopAtCleanUp(dns.stop);
+  return dns;
+}
+
+async function serveNames(hosts = "", moreSettings = "") {
+  const dns = await startNameServer(DNS_ADDRESS);
   const folder = temporaryFolder();
   const files = {
-    "resolv.conf": `nameserver ${DNS_ADDRESS}\n`,
+    "resolv.conf": `nameserver ${DNS_ADDRESS}\n${moreSettings}`,
     hosts,
     "host.conf": "",
     "nsswitch.conf": "hosts: files dns\n",
@@ -75,6 +81,22 @@ describe.if(requires("permission to mount"))("whatever the TTL", () => {
     const before = connections();
     await until("the checks go on", async () => {
       expect(await states()).toEqual(moved);
+      return connections() > before + 5;
+    });
+  });
+
+  test("a check keeps its last address while the name server is down, and a fallback denies the name", async () => {
+    await startNameServer(FALLBACK_ADDRESS);
+    const dns = await serveNames("", `nameserver ${FALLBACK_ADDRESS}\n`);
+    dns.names.set("web", "127.0.0.3").set("kept", "127.0.0.2");
+    const { states, connections } = await startChecks(dns.inside, ["web", "kept"]);
+    await until("the checks have run", states, { equals: ["critical", "passing"] });
+    dns.names.set("web", "127.0.0.2");
+    await until("the check follows", states, { equals: ["passing", "passing"] });
+    dns.stop();
+    const before = connections();
+    await until("the checks go on", async () => {
+      expect(await states()).toEqual(["passing", "passing"]);
       return connections() > before + 5;
     });
   });
