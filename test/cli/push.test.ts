@@ -17,7 +17,10 @@ beforeAll(async () => {
   [server, client] = [read("prod/server.yaml"), read("prod/client.yaml")];
   for (const name of ["bin", "old"]) mkdirSync(join(cwd, name));
   symlinkSync(KONSUL, join(cwd, "bin/konsul"));
-  write("bin/ssh", `#!/bin/sh\nexec sh -c "$(printf %s "$2" | sed 's|/etc/konsul/|host/|g')"\n`);
+  write(
+    "bin/ssh",
+    `#!/bin/sh\nexec sh -c "$(printf %s "$2" | sed 's|/etc/konsul/|host/|g; s|/etc/systemd/system/|host/|g')"\n`,
+  );
   write("bin/install", '#!/bin/sh\ncat "$5" >"$6"\n');
   write("bin/systemctl", '#!/bin/sh\necho "$*" >host/action\n');
   write("old/konsul", `#!/bin/sh\ncase "$*" in *--help) exit ;; *--env-file*) exit 2 ;; esac\nexec "${KONSUL}" "$@"\n`);
@@ -97,4 +100,33 @@ test("a host whose release cannot validate with its environment checks the file 
   const incomplete = "raft: { bootstrap_expect: 3 }\n";
   write("host/konsul.yaml", incomplete);
   expect(push(`${incomplete}log_level: warn\n`, old)).toMatch(/^installed.*gets the file anyway/s);
+  expect(push(`${incomplete}log_levle: warn\n`, old)).toMatch(/log_levle.*was not changed/s);
+});
+
+test.each([
+  "Environment=KONSUL_RAFT_JOIN_ADDRESSES=a:7000,b:7000",
+  "EnvironmentFile=/run/peers",
+  "ExecStart=konsul agent --config /etc/konsul/konsul.yaml --join a:7000,b:7000",
+])("a file that a drop-in with %s completes is rejected only for a new error", (line) => {
+  const incomplete = "raft: { bootstrap_expect: 3 }\n";
+  write("host/konsul.yaml", incomplete);
+  mkdirSync(join(cwd, "host/konsul.service.d"));
+  write("host/konsul.service.d/override.conf", `[Service]\n# ${line}\nLimitNOFILE=100000\n`);
+  expect(push(incomplete)).toContain("was not changed");
+  write("host/konsul.service.d/override.conf", `[Service]\n${line}\n`);
+  expect(push(`log_level: warn\n${incomplete}`)).toMatch(/^installed.*gets the file anyway/s);
+  expect(push(`log_levle: warn\n${incomplete}`)).toMatch(/log_levle.*was not changed/s);
+});
+
+test("a service file that the agent already skips is no obstacle", () => {
+  const withServices = `${client}machine: { services: [${cwd}/host/web.yaml] }\n`;
+  write("host/web.yaml", "name: web\nprot: 80\n");
+  write("host/konsul.yaml", client);
+  expect(push(withServices)).toMatch(/prot.*was not changed/s);
+  write("host/konsul.yaml", withServices);
+  for (const invalid of ["name: web\nprot: 80\n", "name: [web\n port: 80\n"]) {
+    write("host/web.yaml", invalid);
+    expect(push(`log_level: warn\n${withServices}`)).toMatch(/^installed.*web.yaml.*gets the file anyway/s);
+  }
+  expect(push(`log_levle: warn\n${withServices}`)).toMatch(/log_levle.*was not changed/s);
 });

@@ -20,23 +20,26 @@ remote=$(
 set -e
 reject() { echo "push.sh: $host was not changed: $1. To install the file anyway, set SKIP_CHECKS=1" >&2 && exit 1; }
 is_client() { LC_ALL=C grep -Eiqs "$client" "$1"; }
+errors() { sed -n 's/ (line [0-9]*)$//; /^konsul: /p'; }
 validate() {
-  outcome=reject
+  # An error that matches this pattern is accepted if the present file has it too. The agent skips invalid service files.
+  tolerated='^konsul: -: machine.services: .*/'
+  # Any error may be false if the agent has settings that the validation cannot see.
+  if grep -Eqs '^[[:space:]]*(Environment=.*KONSUL_|EnvironmentFile=|ExecStart=)' /etc/systemd/system/konsul.service.d/*.conf; then
+    tolerated=.
+  fi
   if grep -qs '^[^#]*KONSUL_' /etc/konsul/environment; then
-    if konsul config validate --help | grep -q -e --env-file; then
-      set -- --env-file /etc/konsul/environment
-    elif ! konsul config validate /etc/konsul/konsul.yaml >/dev/null 2>&1 </dev/null; then
-      # Releases up to 0.10.0 lack the flag, and this host's file is not valid without its environment.
-      outcome=warn
-    fi
+    # Releases up to 0.10.0 lack the flag.
+    if konsul config validate --help | grep -q -e --env-file; then set -- --env-file /etc/konsul/environment; else tolerated=.; fi
   fi
   if said=$(konsul config validate "$@" - 2>&1); then
     printf '%s\n' "$said" | sed -n "s/^-: warning:/push.sh: $host: warning:/p" >&2
     return
   fi
   printf '%s\n' "$said" >&2
-  [ $outcome = warn ] || reject 'konsul config validate failed there'
-  echo "push.sh: $host gets the file anyway, because its release cannot validate it with /etc/konsul/environment" >&2
+  known=$(konsul config validate "$@" - 2>&1 </etc/konsul/konsul.yaml | errors | grep "$tolerated") &&
+    ! printf '%s\n' "$said" | errors | grep -qvxF "$known" || reject 'konsul config validate failed there'
+  echo "push.sh: $host gets the file anyway, because its present file has the same errors" >&2
 }
 if [ "$skip" != 1 ] && [ "$role" != client ]; then
   if is_client /etc/konsul/environment; then [ "$role" = none ]; else ! is_client /etc/konsul/konsul.yaml; fi ||
