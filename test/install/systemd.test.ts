@@ -1,6 +1,6 @@
 // The Debian package and the archive, each in a machine of its own: a container in which systemd is the first process.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { appendFileSync, chmodSync } from "node:fs";
+import { appendFileSync, chmodSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { versionOf } from "../../scripts/executable.ts";
 import { packArchive, packDebian } from "../../scripts/packages.ts";
@@ -13,6 +13,7 @@ import { until } from "../until.ts";
 const ROOT = join(import.meta.dir, "..", "..");
 const IMAGE = "konsul-test-systemd:latest";
 const ARCHITECTURES = { x64: "amd64", arm64: "arm64" };
+const HAS_FUSE = existsSync("/dev/fuse");
 
 const needs = [...DOCKER_NEEDS, "dpkg-deb"];
 const engine = unmet(...needs).length === 0 ? await startDockerEngine() : undefined;
@@ -84,7 +85,7 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     const [folder, version] = [temporaryFolder(), versionOf(ROOT)];
     built = { root: ROOT, folder, executable: KONSUL, version, name: "linux", os: "linux", cpu: "", debian };
     debianPackage = join(folder, packDebian(built));
-    await boot("machine", ["--network=none"]);
+    await boot("machine", ["--network=none", ...(HAS_FUSE ? ["--device=/dev/fuse"] : [])]);
   }, 1_200_000);
   afterAll(async () => {
     await engine.run(["docker", "rm", "--force", "machine"]);
@@ -125,6 +126,21 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     await inside(`echo ReadWritePaths=/srv/backup >> /etc/systemd/system/konsul.service.d/backup.conf
       systemctl daemon-reload; systemctl restart konsul; konsul cluster wait --backup
       rm -r /etc/systemd/system/konsul.service.d; systemctl daemon-reload; systemctl restart konsul; rm -r /srv/backup`);
+  });
+
+  // Nobody serves these file systems, so a call hangs while their descriptor is open, and fails afterwards.
+  test.if(requires(["/dev/fuse", HAS_FUSE])).each([
+    ["is disconnected", ",allow_other", "exec 7<&-"],
+    ["is private to another user", "", ""],
+    ["hangs", ",allow_other", ""],
+  ])("its agent reloads and restarts beside a mount at /mnt/backup that %s", async (_, options, afterMount) => {
+    const value = await inside(`mkdir /mnt/backup; systemctl restart konsul
+      trap 'exec 7<&-; umount -l /mnt/backup; rmdir /mnt/backup' EXIT
+      exec 7<>/dev/fuse
+      mount -i -t fuse -o fd=7,rootmode=40000,user_id=1000,group_id=1000${options} sick /mnt/backup
+      ${afterMount}
+      systemctl reload konsul; systemctl restart konsul; konsul kv get first`);
+    expect(value).toBe("key");
   });
 
   test("a start is done at an address of its own, too, and a wrong setting ends it for good", async () => {
