@@ -19,7 +19,7 @@ beforeAll(async () => {
   symlinkSync(KONSUL, join(cwd, "bin/konsul"));
   write(
     "bin/ssh",
-    `#!/bin/sh\nexec sh -c "$(printf %s "$2" | sed 's|/etc/konsul/|host/|g; s|/etc/systemd/system/|host/|g')"\n`,
+    `#!/bin/sh\nexec sh -c "$(printf %s "$2" | sed 's|/etc/konsul/|host/|g; s|/etc/systemd/system/|host/|g; s|/var/lib/konsul/|host/|g')"\n`,
   );
   write("bin/install", '#!/bin/sh\ncat "$5" >"$6"\n');
   write("bin/systemctl", '#!/bin/sh\necho "$*" >host/action\n');
@@ -103,30 +103,52 @@ test("a host whose release cannot validate with its environment checks the file 
   expect(push(`${incomplete}log_levle: warn\n`, old)).toMatch(/log_levle.*was not changed/s);
 });
 
-test.each([
-  "Environment=KONSUL_RAFT_JOIN_ADDRESSES=a:7000,b:7000",
-  "EnvironmentFile=/run/peers",
-  "ExecStart=konsul agent --config /etc/konsul/konsul.yaml --join a:7000,b:7000",
-])("a file that a drop-in with %s completes is rejected only for a new error", (line) => {
-  const incomplete = "raft: { bootstrap_expect: 3 }\n";
-  write("host/konsul.yaml", incomplete);
-  mkdirSync(join(cwd, "host/konsul.service.d"));
-  write("host/konsul.service.d/override.conf", `[Service]\n# ${line}\nLimitNOFILE=100000\n`);
-  expect(push(incomplete)).toContain("was not changed");
+function writeDropIn(line) {
+  mkdirSync(join(cwd, "host/konsul.service.d"), { recursive: true });
   write("host/konsul.service.d/override.conf", `[Service]\n${line}\n`);
-  expect(push(`log_level: warn\n${incomplete}`)).toMatch(/^installed.*gets the file anyway/s);
-  expect(push(`log_levle: warn\n${incomplete}`)).toMatch(/log_levle.*was not changed/s);
+}
+
+test.each([
+  ["raft: { bootstrap_expect: 3 }", "ExecStart=konsul agent --config konsul.yaml --join a:7000,b:7000"],
+  ["host: 0.0.0.0", "Environment=KONSUL_ACL_ENABLED=true"],
+  ["tls: { enabled: true }", "EnvironmentFile=/run/certificates"],
+  ["backup: { url: s3://bucket/a }", "Environment=KONSUL_BACKUP_KEY_FILE=%d/key"],
+  ["raft: { bootstrap: true, bind_addr: '10.0.1.10:7000' }", "EnvironmentFile=/run/join-token"],
+])("a drop-in may complete the file %j, unless the present file needs none", (incomplete, line) => {
+  writeDropIn(`# ${line}`);
+  expect(push(incomplete)).toContain("was not changed");
+  writeDropIn(line);
+  expect(push(incomplete)).toMatch(/^installed.*gets the file anyway/s);
+  expect(push(`log_level: warn\n${incomplete}`)).toMatch(/^installed/);
+  write("host/konsul.yaml", server);
+  expect(push(incomplete)).toContain("was not changed");
 });
 
-test("a service file that the agent already skips is no obstacle", () => {
+test.each(["log_levle: warn", "port: none", "a: [b\n c: d", "tls: { enabled: true, cert_file: /a, key_file: /b }"])(
+  "no drop-in excuses %j, even if the present file has it too",
+  (invalid) => {
+    writeDropIn("EnvironmentFile=/etc/aws.env");
+    write("host/konsul.yaml", invalid);
+    expect(push(invalid)).toContain("was not changed");
+  },
+);
+
+test("an invalid service file, which the agent skips, is no obstacle", () => {
   const withServices = `${client}machine: { services: [${cwd}/host/web.yaml] }\n`;
-  write("host/web.yaml", "name: web\nprot: 80\n");
-  write("host/konsul.yaml", client);
-  expect(push(withServices)).toMatch(/prot.*was not changed/s);
-  write("host/konsul.yaml", withServices);
   for (const invalid of ["name: web\nprot: 80\n", "name: [web\n port: 80\n"]) {
     write("host/web.yaml", invalid);
-    expect(push(`log_level: warn\n${withServices}`)).toMatch(/^installed.*web.yaml.*gets the file anyway/s);
+    expect(push(withServices)).toMatch(/^installed.*web.yaml.*gets the file anyway/s);
   }
   expect(push(`log_levle: warn\n${withServices}`)).toMatch(/log_levle.*was not changed/s);
+  for (const value of ["{ path: /etc/services }", "[{ http: 'http://a/' }]", "[[/a]]"])
+    expect(push(`${client}machine: { services: ${value} }\n`)).toContain("was not changed");
+});
+
+test("a server that got a client agent's file gets its own back, unless a client agent has run there", () => {
+  write("host/has-peer-port", "");
+  write("host/konsul.yaml", client);
+  expect(push(server)).toBe("installed");
+  write("host/konsul.yaml", client);
+  write("host/machine.json", "{}");
+  expect(push(server)).toContain("it has a client agent");
 });

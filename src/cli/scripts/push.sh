@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs FILE as the configuration of each host over SSH, and runs systemctl ACTION there. Stops at the first failure.
-# A host stays unchanged if its konsul finds FILE invalid, or if FILE would turn its client agent into a server.
+# A host stays unchanged if its konsul finds that FILE cannot start the agent, or if FILE would turn its client agent into a server.
 # SKIP_CHECKS=1 skips both checks, for a deliberate change of role or a file of the next release.
 set -eu
 [ $# -ge 3 ] || { echo 'Usage: sh push.sh FILE ACTION HOST...' >&2 && exit 2; }
@@ -20,30 +20,32 @@ remote=$(
 set -e
 reject() { echo "push.sh: $host was not changed: $1. To install the file anyway, set SKIP_CHECKS=1" >&2 && exit 1; }
 is_client() { LC_ALL=C grep -Eiqs "$client" "$1"; }
-errors() { sed -n 's/ (line [0-9]*)$//; /^konsul: /p'; }
+# A server that got client.yaml by mistake must get its own file back.
+was_only_server() { [ -e /var/lib/konsul/has-peer-port ] && [ ! -e /var/lib/konsul/machine.json ]; }
 validate() {
-  # An error that matches this pattern is accepted if the present file has it too. The agent skips invalid service files.
-  tolerated='^konsul: -: machine.services: .*/'
-  # Any error may be false if the agent has settings that the validation cannot see.
-  if grep -Eqs '^[[:space:]]*(Environment=.*KONSUL_|EnvironmentFile=|ExecStart=)' /etc/systemd/system/konsul.service.d/*.conf; then
-    tolerated=.
-  fi
+  # The validation misses the settings of drop-ins, and up to release 0.10.0 also those of the environment file.
+  misses_settings=false
+  ! grep -Eqs '^[[:space:]]*(Environment=.*KONSUL_|EnvironmentFile=|ExecStart=)' /etc/systemd/system/konsul.service.d/*.conf ||
+    misses_settings=true
   if grep -qs '^[^#]*KONSUL_' /etc/konsul/environment; then
-    # Releases up to 0.10.0 lack the flag.
-    if konsul config validate --help | grep -q -e --env-file; then set -- --env-file /etc/konsul/environment; else tolerated=.; fi
+    if konsul config validate --help | grep -q -e --env-file; then set -- --env-file /etc/konsul/environment; else misses_settings=true; fi
   fi
   if said=$(konsul config validate "$@" - 2>&1); then
     printf '%s\n' "$said" | sed -n "s/^-: warning:/push.sh: $host: warning:/p" >&2
     return
   fi
   printf '%s\n' "$said" >&2
-  known=$(konsul config validate "$@" - 2>&1 </etc/konsul/konsul.yaml | errors | grep "$tolerated") &&
-    ! printf '%s\n' "$said" | errors | grep -qvxF "$known" || reject 'konsul config validate failed there'
-  echo "push.sh: $host gets the file anyway, because its present file has the same errors" >&2
+  harmless='^konsul: -: machine.services: .*/' why='its agent skips invalid service files'
+  if $misses_settings && ! konsul config validate "$@" /etc/konsul/konsul.yaml >/dev/null 2>&1 </dev/null; then
+    harmless="$harmless|: (needs|is missing|set)[ :]|the join addresses" why='its unit may complete it. The validation was incomplete'
+  fi
+  errors=$(printf '%s\n' "$said" | sed -n '/^konsul: /p')
+  if printf '%s\n' "$errors" | grep -Eqv "$harmless"; then reject 'konsul config validate failed there'; fi
+  echo "push.sh: $host gets the file anyway, because $why" >&2
 }
-if [ "$skip" != 1 ] && [ "$role" != client ]; then
+if [ "$skip" != 1 ] && [ "$role" != client ] && ! was_only_server; then
   if is_client /etc/konsul/environment; then [ "$role" = none ]; else ! is_client /etc/konsul/konsul.yaml; fi ||
-    reject 'it has a client agent, and the file is for a server'
+    reject 'it has a client agent, and the file lacks "client: true"'
 fi
 trap 'rm -f /etc/konsul/konsul.yaml.$$' EXIT
 trap 'exit 1' HUP INT PIPE TERM
