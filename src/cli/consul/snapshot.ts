@@ -70,7 +70,7 @@ async function restore(client: ConsulClient, args: Args): Promise<void> {
     if (leftOut !== null) printError(`Left out: ${leftOut}`);
     if (headers.has("x-konsul-token-revoked"))
       printError(
-        "Your token is not in this snapshot, so the restore has revoked it: use a token from the snapshot, or run consul acl bootstrap",
+        "Your token is not in this snapshot, so the restore has revoked it: use a token from the snapshot. If it has none, run consul acl bootstrap",
       );
   } finally {
     copy?.remove();
