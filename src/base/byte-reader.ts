@@ -9,7 +9,7 @@ const SHARED = { bytesMin: 2048, restBytesMax: 1024 };
 /** Each joined character allocates an object. */
 const JOINED_CHARACTERS_MAX = 4;
 
-/** Undefined: it is not all ASCII. */
+/** Returns the text of the bytes, or undefined if they are not all ASCII. */
 function asciiText(bytes: Uint8Array, from: number, to: number): string | undefined {
   for (let at = from; at < to; at += 1) if ((bytes[at] ?? 0) > 0x7f) return undefined;
   if (to - from > JOINED_CHARACTERS_MAX) return anyBuffer.toString.call(bytes, "latin1", from, to);
@@ -100,7 +100,7 @@ export class ByteReader {
     return copyBytes(this.#bytes, at, at + size);
   }
 
-  /** As `bytes`, without a copy: it is valid as long as the input. */
+  /** Reads like `bytes`, but returns a view that is valid only as long as the input. */
   bytesInPlace(): Uint8Array {
     const from = this.skip(this.u32());
     return this.#bytes.subarray(from, this.#at);
