@@ -1,7 +1,7 @@
 // Builds the executable for every target, and its packages: bun scripts/release.ts [TARGET…]
 // For each target: the plain executable, an archive, an npm package; for Linux with glibc a Debian package, too.
 // The target `client` is the npm package of the TypeScript client.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { commitOf, executable, versionOf } from "./executable.ts";
 import { packClient } from "./pack-client.ts";
@@ -92,6 +92,8 @@ function note(made: string): void {
 
 if (hasClient) note(packClient(root, folder));
 if (targets.length > 0) {
+  copyFileSync(join(root, "LICENSE"), join(folder, "LICENSE"));
+  note("LICENSE");
   writeFileSync(join(folder, LICENCES_FILE), thirdPartyLicences(root));
   note(LICENCES_FILE);
 }
