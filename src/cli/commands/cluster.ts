@@ -85,7 +85,7 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
   }),
   agentCommand(
     "cluster health",
-    "List servers that are unreachable or out of disk space; exit with 0 if there is a leader, all voters are healthy, and no missing voter is unreachable",
+    "List servers that are unreachable or out of disk space; exit with 1 if there is no leader, a voter is unhealthy, the clocks disagree, or a degraded cluster has an unreachable server",
     {
       load: async () => (await import("../cluster/cluster.ts")).clusterHealth,
     },
