@@ -128,6 +128,19 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
       rm -r /etc/systemd/system/konsul.service.d; systemctl daemon-reload; systemctl restart konsul; rm -r /srv/backup`);
   });
 
+  test("a drop-in has the variables of its own directories to itself", async () => {
+    const seen = await inside(`dropIns=/etc/systemd/system/konsul.service.d; mkdir $dropIns
+      trap 'rm -r $dropIns; systemctl daemon-reload; systemctl restart konsul' EXIT
+      printf '%s\\n' '[Service]' RuntimeDirectory=own CacheDirectory=own LogsDirectory=own > $dropIns/own.conf
+      systemctl daemon-reload; systemctl restart konsul
+      runuser -u konsul cat /proc/$(systemctl show -P MainPID konsul)/environ | tr '\\0' '\\n' | grep /own | sort`);
+    expect(seen.split("\n")).toEqual([
+      "CACHE_DIRECTORY=/var/cache/own",
+      "LOGS_DIRECTORY=/var/log/own",
+      "RUNTIME_DIRECTORY=/run/own",
+    ]);
+  });
+
   // Nobody serves these file systems, so a call hangs while their descriptor is open, and fails afterwards.
   test.if(requires(["/dev/fuse", HAS_FUSE])).each([
     ["is disconnected", ",allow_other", "exec 7<&-"],
