@@ -14,7 +14,7 @@ export interface ResolveOptions {
   /** The caller's own timeout. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Whether a name that the only name server denies loses its cached addresses. A forwarder may say the same during
+   * Whether a name that the only name server denies loses its cached addresses. A forwarder may also deny it during
    * an outage of DNS, so this is only for callers that cannot verify whom they reach.
    */
   readonly failsIfGone?: boolean;

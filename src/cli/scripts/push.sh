@@ -37,6 +37,7 @@ validate() {
   printf '%s\n' "$said" >&2
   harmless='^konsul: -: machine.services: .*/' why='its agent skips invalid service files'
   if $misses_settings && ! konsul config validate "$@" /etc/konsul/konsul.yaml >/dev/null 2>&1 </dev/null; then
+    # These words mark the errors for a missing setting.
     harmless="$harmless|: (needs|is missing|set)[ :]|the join addresses" why='its unit may complete it. The validation was incomplete'
   fi
   errors=$(printf '%s\n' "$said" | sed -n '/^konsul: /p')
