@@ -16,9 +16,13 @@ const BATCH = 50;
 const REQUESTS_PER_LOGIN = 500;
 const TIMED_ROUNDS = 15;
 const VALUE = "v".repeat(100);
+const countsObjects = process.env["BUN_JSC_useGC"] === "0";
+/** A stall of the machine looks like a pause of the writes, and would add a snapshot of all tokens to the count. */
+const NO_SNAPSHOTS = { KONSUL_RAFT_SNAPSHOT_LOG_BYTES: "1024GiB", KONSUL_RAFT_SNAPSHOT_THRESHOLD: "1000000000" };
 
 const writes = spyOn(Replica.prototype, "write");
-const app = await openApp(join(import.meta.dir, "../.."), { ...WITH_ACLS, KONSUL_DNS_PORT: "0" });
+const settings = { ...WITH_ACLS, ...(countsObjects && NO_SNAPSHOTS), KONSUL_DNS_PORT: "0" };
+const app = await openApp(join(import.meta.dir, "../.."), settings);
 const [replica] = writes.mock.contexts;
 writes.mockRestore();
 const roleOf = (at: number): string => `role-${at % roleCount}`;
@@ -81,7 +85,7 @@ async function costBy(measure: () => number): Promise<number> {
 
 // The first use of a token resolves it.
 await costBy(() => 0);
-if (process.env["BUN_JSC_useGC"] === "0") say(JSON.stringify({ objects: await costBy(objectCount) }));
+if (countsObjects) say(JSON.stringify({ objects: await costBy(objectCount) }));
 else {
   const rounds = [];
   const cpuMicros = (): number => process.cpuUsage().user + process.cpuUsage().system;
