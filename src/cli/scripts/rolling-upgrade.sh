@@ -70,7 +70,7 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-[ ${#ids[@]} -gt 0 ] || [ -n "${KONSUL_HTTP_ADDR:-}" ] || usage_error "--node is missing, and KONSUL_HTTP_ADDR is not set"
+[ ${#ids[@]} -gt 0 ] || [ -n "${KONSUL_HTTP_ADDR:-}" ] || usage_error "--node is missing, and KONSUL_HTTP_ADDR is not set. Is admin.env loaded?"
 if $is_rollback; then
   [ -n "$rollback" ] || usage_error "--rollback needs --rollback-cmd"
   command=$rollback
@@ -193,7 +193,7 @@ run_for() { sh -c "$(command_for "$@")"; }
 
 # Wait out a brief election or a late heartbeat.
 reason=$(wait_until_healthy $((timeout < 10 ? timeout : 10)))
-[ -z "$reason" ] || stop "nothing was changed: $reason. The cluster must be healthy before an upgrade"
+[ -z "$reason" ] || stop "nothing was changed: $reason. The cluster must be healthy before an upgrade or a rollback"
 first=$(leader)
 [ -n "$first" ] || stop "nothing was changed: ${ids[0]} has lost its leader. Run this again after the election"
 order=()
