@@ -3,6 +3,7 @@ import { ANY_ANCHOR, isObject } from "../../base/index.ts";
 import { AllowedNetworks, reasonOf, resolveForCheck, type Resolve } from "../../check/index.ts";
 import type { ApiError } from "../errors.ts";
 import { explained } from "./explanation.ts";
+import { firstToAccept } from "./first-to-accept.ts";
 import { reasonIn, type ProviderReason } from "./provider-reason.ts";
 import { providerUnavailable } from "./refusals.ts";
 
@@ -16,12 +17,18 @@ export interface ProviderResponse extends Response {
 /** Tests replace the network. */
 export interface Outbound {
   readonly resolve: Resolve;
+  readonly firstToAccept: typeof firstToAccept;
   readonly send: (url: URL, init: BunFetchRequestInit) => Promise<Response>;
   readonly timeoutMs: number;
 }
 
 const RESPONSE_BYTES_MAX = 1024 * 1024;
-const NETWORK: Outbound = { resolve: resolveForCheck, send: async (url, init) => fetch(url, init), timeoutMs: 10_000 };
+const NETWORK: Outbound = {
+  resolve: resolveForCheck,
+  firstToAccept,
+  send: async (url, init) => fetch(url, init),
+  timeoutMs: 10_000,
+};
 /** Everything but link-local and metadata addresses. */
 const ALLOWED = new AllowedNetworks([
   { address: "0.0.0.0", bits: 0 },
@@ -77,7 +84,11 @@ export function failureAt(url: string | URL, why: string, response?: ProviderRes
   return explained(failure, { providerReasons: response === undefined ? [] : [response.reason()] });
 }
 
-async function send(url: URL, init: BunFetchRequestInit, outbound: Outbound): Promise<Response> {
+async function send(
+  url: URL,
+  init: BunFetchRequestInit & { readonly signal: AbortSignal },
+  outbound: Outbound,
+): Promise<Response> {
   if (!/^https?:$/.test(url.protocol)) throw new Error("it is not an HTTP URL");
   const isTls = url.protocol === "https:";
   const addresses = await addressesOf(url, outbound.resolve);
@@ -88,13 +99,18 @@ async function send(url: URL, init: BunFetchRequestInit, outbound: Outbound): Pr
   // If the name has another address by now, that host has no certificate for it.
   if (isTls) return outbound.send(url, { ...init, headers, ...(isLoopback(url) && { proxy: false }) });
   headers.set("host", url.host);
+  // A silent address would use up the whole timeout.
+  const port = Number(url.port || 80);
+  const first = addresses.length > 1 ? [await outbound.firstToAccept(addresses, port, init.signal)] : [];
   let failure: unknown;
-  for (const address of addresses) {
+  for (const address of new Set([...first, ...addresses])) {
     const pinned = new URL(url);
     pinned.hostname = isIP(address) === 6 ? `[${address}]` : address;
     try {
       return await outbound.send(pinned, { ...init, headers, proxy: false });
     } catch (cause) {
+      // Only a read is safe to repeat.
+      if ((init.method ?? "GET") !== "GET") throw cause;
       failure = cause;
     }
   }

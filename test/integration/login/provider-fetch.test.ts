@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { firstToAccept } from "../../../src/app/login/first-to-accept.ts";
 import { providerFetch } from "../../../src/app/login/provider-fetch.ts";
 import { serveLocally, startJwtProvider, stopJwtProviders } from "../../jwt-provider.ts";
 import { createServer, outcomeOf } from "./server.ts";
@@ -6,13 +7,17 @@ import { createServer, outcomeOf } from "./server.ts";
 afterEach(stopJwtProviders);
 
 /** Neither resolves nor connects. */
-function fakeNetwork(names, respond = async () => Response.json({})) {
+function fakeNetwork(names, respond = async () => Response.json({}), acceptingAt = 0) {
   const sent: string[] = [];
   const send = async (url, init) => {
     sent.push(`${url} ${init.headers.get("host")}`);
     return respond(url);
   };
-  return { sent, fetch: providerFetch("", { resolve: async (host) => names[host], send, timeoutMs: 60_000 }) };
+  const choose = async (addresses) => addresses[acceptingAt];
+  return {
+    sent,
+    fetch: providerFetch("", { resolve: async (host) => names[host], firstToAccept: choose, send, timeoutMs: 60_000 }),
+  };
 }
 
 test("no request goes to a metadata address, however it is written or resolved", async () => {
@@ -32,6 +37,18 @@ test("plain HTTP goes to the addresses that were checked, in turn", async () => 
   });
   expect((await fetch("http://localhost:4646/jwks")).status).toBe(200);
   expect(sent).toEqual(["http://[::1]:4646/jwks localhost:4646", "http://127.0.0.1:4646/jwks localhost:4646"]);
+});
+
+test("a POST goes only to the address that accepted a connection, even if it fails there", async () => {
+  const closing = async () => Promise.reject(new Error("closed"));
+  const { sent, fetch } = fakeNetwork({ "a.test": ["10.0.0.1", "10.0.0.2", "10.0.0.3"] }, closing, 1);
+  expect(await outcomeOf(fetch("http://a.test/token", { method: "POST", body: "code" }))).toEndWith("closed");
+  expect(sent).toEqual(["http://10.0.0.2/token a.test"]);
+});
+
+test("if no address accepts a connection, the reason is named", async () => {
+  const failed = firstToAccept(["127.0.0.1", "127.0.0.1"], 1, new AbortController().signal);
+  expect(await failed.catch(({ code }) => code)).toBe("ECONNREFUSED");
 });
 
 test("a name lookup, a response or a body that never ends is given up", async () => {
