@@ -1,6 +1,7 @@
 import { redirectAdvice, type ConnectionError } from "../../client/index.ts";
 import { Unreachable } from "../errors.ts";
 import { CertificateRejected } from "./client-certificate.ts";
+import { proxyAdvice } from "./proxy.ts";
 
 /** Explains the runtime's error codes. Its own messages name functions that users do not know. */
 const REASONS: ReadonlyMap<string, string> = new Map([
@@ -28,7 +29,7 @@ export class NoResponse extends Unreachable {
 
 /** Explains why a request got no response, and names a remedy. */
 export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionError, method: string): NoResponse {
-  const { probed, timeoutMs, cause } = failure;
+  const { url, probed, timeoutMs, cause } = failure;
   if (cause instanceof CertificateRejected) {
     const outcome = mayHaveArrived && method !== "GET" ? ". If the cause is another, the write may have happened" : "";
     return new NoResponse(`${cause.message}${outcome}`, mayHaveArrived);
@@ -37,10 +38,9 @@ export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionEr
     mayHaveArrived || timeoutMs !== undefined
       ? interruptedMessage(failure, mayHaveArrived && method !== "GET")
       : connectFailedMessage(failure, systemCode);
-  return new NoResponse(
-    probed === undefined ? `${why}${redirectAdvice(failure)}` : `None of ${probed.join(", ")} is reachable. ${why}`,
-    mayHaveArrived,
-  );
+  const message =
+    probed === undefined ? `${why}${redirectAdvice(failure)}` : `None of ${probed.join(", ")} is reachable. ${why}`;
+  return new NoResponse(`${message}${proxyAdvice(probed ?? [url])}`, mayHaveArrived);
 }
 
 function interruptedMessage({ url, timeoutMs, hasBegun }: ConnectionError["failure"], isUnknown: boolean): string {

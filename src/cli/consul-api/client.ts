@@ -2,7 +2,7 @@ import { isObject, parseExact } from "../../base/index.ts";
 import { isTransientStatus } from "../../client/index.ts";
 import { warnIfPending } from "../agent-api/client.ts";
 import { fetchAs } from "../agent-api/client-certificate.ts";
-import { bypassProxyForLoopback } from "../agent-api/proxy.ts";
+import { bypassProxyForLoopback, proxyAdvice } from "../agent-api/proxy.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import { DEFAULT_ADDRESS, targetOf, type Target, type TargetFlags } from "./target.ts";
@@ -150,7 +150,9 @@ export class ConsulClient {
       const hint = this.base.endsWith(DEFAULT_ADDRESS)
         ? ". If you started it with konsul agent: CONSUL_HTTP_ADDR=http://127.0.0.1:8888"
         : "";
-      throw new Unreachable(`Cannot reach the agent at ${this.base}: ${shortReason(cause)}${hint}`);
+      throw new Unreachable(
+        `Cannot reach the agent at ${this.base}: ${shortReason(cause)}${hint}${proxyAdvice([this.#origin])}`,
+      );
     }
   }
 }

@@ -2,6 +2,7 @@ import type { GrpcClient } from "../../api/etcd/index.ts";
 import { ANY_ANCHOR, isObject } from "../../base/index.ts";
 import { readCertificates, readPrivateKey } from "../../config/index.ts";
 import { fetchAs } from "../agent-api/client-certificate.ts";
+import { proxyAdvice } from "../agent-api/proxy.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
 import { CommandFailed, Unreachable, UsageError, valueOrFail } from "../errors.ts";
 
@@ -113,7 +114,9 @@ export class EtcdConnection {
       const text = await response.text();
       return { ok: response.ok, body: parsed(text) ?? `status ${response.status}, ${text.trim().slice(0, SHOWN)}` };
     } catch (cause) {
-      throw new Unreachable(`Cannot reach etcd at ${this.address}: ${withRemedy(shortReason(cause))}`);
+      // gRPC never uses a proxy.
+      const advice = this.#grpc === undefined ? proxyAdvice([this.address]) : "";
+      throw new Unreachable(`Cannot reach etcd at ${this.address}: ${withRemedy(shortReason(cause))}${advice}`);
     }
   }
 
