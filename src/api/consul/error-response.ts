@@ -53,7 +53,9 @@ const CONSUL_ERRORS: Partial<Record<ErrorCode, (error: ApiError, refused: Reject
   outcome_unknown: ({ message }) => serverError(`leadership lost while committing log: ${message}`),
   unauthenticated: (_, { context }) =>
     new ConsulError(403, context?.replica.fsm.acl.tokenCount === 0 ? NO_TOKENS : "ACL not found"),
-  permission_denied: () => new ConsulError(403, "Permission denied"),
+  // Without a context, the ACLs have denied nothing: a guard's message says which host or origin is not accepted.
+  permission_denied: ({ message }, { context }) =>
+    new ConsulError(403, context === undefined ? `Permission denied: ${message}` : "Permission denied"),
   rate_limited: ({ headers }) => new ConsulError(429, "Your IP is issuing too many requests", headers),
   overloaded: ({ message, headers }) => new ConsulError(429, message, headers),
   not_found: (_, { pathname }) => new ConsulError(404, `404 page not found${PEERING.test(pathname) ? NO_PEERING : ""}`),
