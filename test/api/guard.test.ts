@@ -76,3 +76,40 @@ test("a page that may not use the API has no effect with requests that browsers 
   expect(await (await fetch(`${url}/sessions`)).json()).toEqual({ sessions: [] });
   expect(await Promise.all(["https://a.example", url].map(from))).toEqual([200, 200]);
 });
+
+test("of all headers, only the web UI's exempts from the check of the origin, and no preflight allows it", async () => {
+  const { url } = await startAgent({ "http.cors_origins": ["https://a.example"] });
+  const statusWith = async (name, value = "true") => {
+    const headers = { Origin: "https://proxy.example", [name]: value };
+    return (await fetch(`${url}/sessions`, { method: "POST", headers, body: '{"ttl": "1h"}' })).status;
+  };
+  const asking = { Origin: "https://a.example", "Access-Control-Request-Method": "POST" };
+  const preflight = await fetch(`${url}/sessions`, { method: "OPTIONS", headers: asking });
+  const allowed = preflight.headers.get("access-control-allow-headers").split(", ");
+  for (const name of allowed) expect([name, await statusWith(name)]).toEqual([name, 403]);
+  expect(await statusWith("Content-Type", "application/json")).toBe(403);
+  expect(await statusWith("X-Konsul-UI")).toBe(200);
+});
+
+test("Consul's API names the cause of a guard's rejection, and the web UI's header passes no unknown host", async () => {
+  const { url } = await startAgent();
+  const headers = { Host: "consul.example", "X-Konsul-UI": "true" };
+  const host = await fetch(`${url}/v1/kv/a`, { headers });
+  expect(host.status).toBe(403);
+  expect(await host.text()).toStartWith("Permission denied: This agent does not accept the host name consul.example");
+  const origin = await fetch(`${url}/v1/query`, { method: "POST", headers: { Origin: "https://a.example" } });
+  expect(await origin.text()).toStartWith("Permission denied: Pages of this origin may not use the API");
+});
+
+test("a proxy's Basic password is no token, and hides none", async () => {
+  const { call } = await startAgent({ "acl.enabled": true });
+  const { secret } = (await call("POST /acl/bootstrap")).body;
+  const basic = { Authorization: `Basic ${btoa(`ada:${secret}`)}` };
+  for (const request of ["PUT /kv/a", "PUT /v1/kv/a"])
+    expect((await call(request, "1", { ...basic, "X-Konsul-Token": secret })).status).toBe(200);
+  const anonymous = await call("PUT /kv/a", "1");
+  expect(await call("PUT /kv/a", "1", basic)).toMatchObject({ status: 401, body: { message: anonymous.body.message } });
+  expect((await call("PUT /v1/kv/a", "1", basic)).text).toStartWith("Permission denied: anonymous token lacks");
+  const fromUi = await call("PUT /kv/a", "1", { ...basic, "X-Konsul-UI": "true" });
+  expect(fromUi).toMatchObject({ status: 403, body: { error: "unauthenticated" } });
+});

@@ -170,6 +170,20 @@ describe.if(requires(BROWSER))("ACLs in the browser", () => {
     await page.getByRole("button", { name: "View as build" }).waitFor();
   });
 
+  test("a preview that fails does not count as a change, which would repeat it at once", async () => {
+    const page = await openTab();
+    await page.route("**/acl/preview", async (route) => route.fulfill({ status: 502 }));
+    await page.goto(`${node.url}/ui/access`);
+    await page.getByLabel("Token").fill(root);
+    await page.keyboard.press("Enter");
+    await page.getByLabel("Token name").fill("build");
+    await Promise.all([page.waitForResponse("**/acl/preview"), page.getByLabel("Prefix").fill("config/")]);
+    // After a change, the tab would accept no cached list from before it.
+    const list = page.waitForRequest(/max_age=/);
+    await page.getByRole("link", { name: "Services" }).click();
+    expect((await list).url()).toContain("max_age=5000ms");
+  });
+
   test("a list follows the permissions of its token", async () => {
     const admin = { "x-konsul-token": root };
     for (const key of ["grow/a", "more/b"]) await node.call(`PUT /kv/${key}`, "1", admin);

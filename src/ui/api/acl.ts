@@ -90,6 +90,7 @@ type Preview = ReturnType<typeof PREVIEW>;
 export async function previewRules(rules: string, signal: AbortSignal): Promise<Preview> {
   return requestJson("/acl/preview", PREVIEW, {
     method: "POST",
+    isRead: true,
     json: { rules: JSON.parse(rules) as unknown },
     signal,
   });

@@ -88,5 +88,10 @@ export async function dryRunLogin(
   given: { readonly bearer_token: string } | { readonly claims: unknown },
 ): Promise<DryRunResult> {
   const json = { auth_method: method, ...given };
-  return requestJson("/acl/login/dry-run", DRY_RUN, { method: "POST", json, timeoutMs: PROVIDER_TIMEOUT_MS });
+  return requestJson("/acl/login/dry-run", DRY_RUN, {
+    method: "POST",
+    isRead: true,
+    json,
+    timeoutMs: PROVIDER_TIMEOUT_MS,
+  });
 }

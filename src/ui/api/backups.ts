@@ -34,7 +34,7 @@ export type CheckedBackup = ReturnType<typeof CHECKED>;
 
 /** Validates the backup on the server without restoring it. @throws RequestError if it is damaged */
 export async function checkBackup(file: File): Promise<CheckedBackup> {
-  return requestJson("/snapshot?check", CHECKED, { method: "PUT", body: file, timeoutMs: TIMEOUT_MS });
+  return requestJson("/snapshot?check", CHECKED, { method: "PUT", isRead: true, body: file, timeoutMs: TIMEOUT_MS });
 }
 
 export async function restoreBackup(file: File): Promise<void> {

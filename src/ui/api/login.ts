@@ -19,7 +19,7 @@ export interface OidcLogin {
 /** The provider's page at which the user logs in. */
 export async function readAuthUrl({ method, nonce }: OidcLogin, redirectUri: string): Promise<string> {
   const json = { auth_method: method, client_nonce: nonce, redirect_uri: redirectUri };
-  const options = { method: "POST", json, timeoutMs: PROVIDER_TIMEOUT_MS } as const;
+  const options = { method: "POST", isRead: true, json, timeoutMs: PROVIDER_TIMEOUT_MS } as const;
   return (await requestJson("/acl/oidc/auth-url", object({ auth_url: text }), options)).auth_url;
 }
 

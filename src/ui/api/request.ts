@@ -1,6 +1,7 @@
 import { recordOwnChange } from "../state/own-changes.ts";
 import { impersonation, token } from "../state/token.ts";
 import { object, or, text, DecodeError, type Decoder } from "./decode.ts";
+import { notePasswordDemand, tokenHeader } from "./token-header.ts";
 
 /** An error response, or with the code `unreachable`, no response. */
 export class RequestError extends Error {
@@ -21,13 +22,15 @@ export class RequestError extends Error {
   }
 }
 
-export interface RequestOptions {
-  readonly method?: "GET" | "PUT" | "POST" | "DELETE";
-  readonly body?: BodyInit;
-  readonly json?: unknown;
-  readonly signal?: AbortSignal;
-  readonly timeoutMs?: number;
-}
+/**
+ * Only a read takes a `signal`, as the loaders of views do. Each write makes the views reload, so a loader whose request
+ * counted as a write would repeat it without a pause while it fails.
+ */
+export type RequestOptions = { readonly body?: BodyInit; readonly json?: unknown; readonly timeoutMs?: number } & (
+  | { readonly method?: "GET"; readonly isRead?: never; readonly signal?: AbortSignal }
+  | { readonly method: "PUT" | "POST"; readonly isRead: true; readonly signal?: AbortSignal }
+  | { readonly method: "PUT" | "POST" | "DELETE"; readonly isRead?: never; readonly signal?: never }
+);
 
 const TIMEOUT_MS = 15_000;
 const FAILURE = object({ error: or(text, "internal"), message: or(text, "The server gave no reason") });
@@ -41,25 +44,14 @@ export function stateIndexOf(signal: AbortSignal): number {
 
 /** Sends a request with this tab's token to the agent that served the UI. @throws RequestError */
 export async function send(path: string, options: RequestOptions = {}): Promise<Response> {
-  const { method = "GET", json, signal, timeoutMs = TIMEOUT_MS } = options;
-  const body = json === undefined ? options.body : JSON.stringify(json);
+  const { method = "GET", signal, timeoutMs = TIMEOUT_MS } = options;
+  const isRead = method === "GET" || options.isRead === true;
   const timeout = AbortSignal.timeout(timeoutMs);
-  const pending = fetch(path, {
-    method,
-    headers: {
-      ...(token.value === "" ? {} : { Authorization: `Bearer ${token.value}` }),
-      ...(impersonation.value === undefined ? {} : { "X-Konsul-As": impersonation.value.accessor }),
-      ...(json === undefined ? {} : { "Content-Type": "application/json" }),
-    },
-    ...(body === undefined ? {} : { body }),
-    signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
-    cache: "no-store",
-  });
-  if (method !== "GET") pending.finally(recordOwnChange).catch(() => undefined);
+  const pending = fetchWithToken(path, options, signal === undefined ? timeout : AbortSignal.any([signal, timeout]));
+  if (!isRead) pending.finally(recordOwnChange).catch(() => undefined);
   const response = await pending.catch((cause: unknown) => {
     signal?.throwIfAborted();
-    const message =
-      method === "GET" ? "The agent is not responding" : "No response: the change may or may not have been applied";
+    const message = isRead ? "The agent is not responding" : "No response: the change may or may not have been applied";
     throw new RequestError(
       "unreachable",
       `${message}${cause instanceof Error && cause.name === "TimeoutError" ? ` (timeout after ${timeoutMs / 1000} s)` : ""}`,
@@ -82,6 +74,25 @@ export async function requestJson<T>(path: string, decode: Decoder<T>, options: 
   } catch (cause) {
     throw cause instanceof DecodeError ? new DecodeError(`${path}: ${cause.message}`) : cause;
   }
+}
+
+async function fetchWithToken(path: string, options: RequestOptions, signal: AbortSignal): Promise<Response> {
+  const { method = "GET", json } = options;
+  const body = json === undefined ? (options.body ?? null) : JSON.stringify(json);
+  const secret = token.value;
+  const headers = {
+    // The agent accepts a POST with this header even if a proxy has changed `Host`.
+    "X-Konsul-UI": "true",
+    ...(impersonation.value === undefined ? {} : { "X-Konsul-As": impersonation.value.accessor }),
+    ...(json === undefined ? {} : { "Content-Type": "application/json" }),
+  };
+  const fetchWith = async (credentials: Readonly<Record<string, string>>): Promise<Response> =>
+    fetch(path, { method, headers: { ...headers, ...credentials }, body, signal, cache: "no-store" });
+  const credentials = await tokenHeader(secret);
+  const response = await fetchWith(credentials);
+  // A request that a proxy has rejected never reached the agent, so even a write can be repeated.
+  const hasDisplacedPassword = notePasswordDemand(response) && "Authorization" in credentials;
+  return hasDisplacedPassword ? fetchWith(await tokenHeader(secret)) : response;
 }
 
 async function errorOf(response: Response): Promise<RequestError> {
@@ -110,7 +121,7 @@ export function errorMessage(cause: unknown): string {
   return cause instanceof Error ? cause.message : String(cause);
 }
 
-/** A request without a token gets 401 where one with a token gets 403. */
+/** The agent responds to the UI with 403. A proxy, or an agent of an earlier release, may respond with 401. */
 export function isDenial(error: unknown): boolean {
   return error instanceof RequestError && (error.status === 401 || error.status === 403);
 }

@@ -36,7 +36,7 @@ export function LoginState({ own }: { readonly own: Token }): JSX.Element {
       if (method !== null) await deleteOwnToken();
       storeToken("");
     } catch (cause) {
-      const isGone = cause instanceof RequestError && cause.status === 401;
+      const isGone = cause instanceof RequestError && cause.code === "unauthenticated";
       if (isGone) storeToken("");
       else setError(errorMessage(cause));
     }

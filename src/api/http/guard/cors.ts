@@ -1,4 +1,5 @@
 import type { ApiRequest } from "../../../app/index.ts";
+import { isFromWebUi } from "./web-ui.ts";
 
 /** Which pages of other origins may use the API, as browsers ask it. */
 export class Cors {
@@ -33,11 +34,12 @@ export class Cors {
 
   /**
    * Whether the request comes from a page that may not use the API. Browsers send a POST without a preflight request.
-   * They hide the response from the page, but the write has happened by then.
+   * They hide the response from the page, but the write has happened by then. The web UI is recognized by its header,
+   * because a proxy may change `Host`.
    */
   isFromStranger(request: ApiRequest): boolean {
     const origin = request.method === "POST" ? request.headers.get("origin") : null;
-    if (origin === null || this.#isNamed(origin)) return false;
+    if (origin === null || this.#isNamed(origin) || isFromWebUi(request)) return false;
     return !URL.canParse(origin) || new URL(origin).host !== request.headers.get("host");
   }
 

@@ -7,6 +7,7 @@ import { requestId } from "../request-id.ts";
 import { INVALID_URL } from "../request-url.ts";
 import type { BlockingRequestLimit } from "./blocking-request-limit.ts";
 import type { Cors } from "./cors.ts";
+import { without401ForWebUi } from "./web-ui.ts";
 
 export interface Guards {
   readonly cors: Cors;
@@ -25,10 +26,11 @@ const TOO_MANY_WAITING =
  */
 export function guarded(next: Stage, guards: Guards): Stage {
   const { cors, limit, waiting } = guards;
+  const serve = without401ForWebUi(next);
   const sameOrigin: Stage = (routed) =>
     cors.isFromStranger(routed.request)
       ? reject(routed, new ApiError("permission_denied", CROSS_ORIGIN))
-      : next(routed);
+      : serve(routed);
   const limited = limit.isOff && waiting.isOff ? sameOrigin : withLimits(sameOrigin, guards);
   // Another promise would delay every write.
   if (cors.isOff) return limited;
