@@ -48,7 +48,7 @@ export async function dial<T>(
 
 export async function resolveForCheck(host: string, timeoutMs?: number): Promise<readonly string[]> {
   try {
-    return await resolveName(host, { timeoutMs, failsIfGone: true });
+    return await resolveName(host, timeoutMs);
   } catch (cause) {
     throw new Error("this name has no address", { cause });
   }

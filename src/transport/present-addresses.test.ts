@@ -1,9 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { PresentAddresses } from "./present-addresses.ts";
 
 const FOREVER = 1e9;
 
-test("the system corrects cached addresses, and ends only a name that it has known", async () => {
+test("the system corrects cached addresses, and its failure ends none of them", async () => {
   let system;
   const present = new PresentAddresses(async () => system);
   const after = async (response, cached = ["old"]) => {
@@ -11,12 +11,21 @@ test("the system corrects cached addresses, and ends only a name that it has kno
     return present.of("web", cached, FOREVER);
   };
   expect(await after(undefined)).toEqual(["old"]);
-  expect(await after([])).toEqual(["old"]);
   expect(await after(["new"])).toEqual(["new"]);
   // A failure brings no old address back, and hides no newer one.
   expect(await after(undefined)).toEqual(["new"]);
   expect(await after(undefined, ["newer"])).toEqual(["newer"]);
-  expect(await after([])).toEqual([]);
+});
+
+test("a name without cached addresses waits for the system, and outlasts its failure only briefly", async () => {
+  let system = ["a"];
+  const present = new PresentAddresses(async () => Bun.sleep(1).then(() => system));
+  expect(await present.of("web", [], 0)).toEqual(["a"]);
+  system = undefined;
+  expect(await present.of("web", [], FOREVER)).toEqual(["a"]);
+  using later = spyOn(performance, "now");
+  later.mockReturnValue(1e12);
+  expect(await present.of("web", [], FOREVER)).toEqual([]);
 });
 
 test("one lookup runs at a time, a name is queued once, and a late result serves the next caller", async () => {

@@ -1,6 +1,7 @@
 import { getServers, setServers } from "node:dns";
 import { lookup, resolveSrv } from "node:dns/promises";
 import { existsSync, readFileSync } from "node:fs";
+import { isIP } from "node:net";
 import type { HostPort } from "./host-port.ts";
 import { codeOf } from "./peer-tls.ts";
 import { PresentAddresses } from "./present-addresses.ts";
@@ -9,16 +10,8 @@ const SETTINGS = "/etc/resolv.conf";
 const HOSTS = "/etc/hosts";
 /** The longest wait for the system's lookup, from the start of `resolveName`. */
 const SYSTEM_MS_MAX = 500;
-
-export interface ResolveOptions {
-  /** The caller's own timeout. */
-  readonly timeoutMs?: number | undefined;
-  /**
-   * Whether a name that the only name server denies loses its cached addresses. A forwarder may also deny it during
-   * an outage of DNS, so this is only for callers that cannot verify whom they reach.
-   */
-  readonly failsIfGone?: boolean;
-}
+/** The runtime takes these responses as final, where the system asks the next name server. */
+const NEXT_SERVER_CODES = new Set(["DNS_ESERVFAIL", "DNS_EREFUSED", "DNS_ENOTIMP"]);
 
 const present = new PresentAddresses(askSystem);
 
@@ -26,26 +19,31 @@ const present = new PresentAddresses(askSystem);
  * All addresses of a name, by the hosts file and DNS. The runtime's resolver is asked first, as it takes no thread and
  * so names may hang. But it caches a response for its TTL, and merges the lines of the hosts file that share an alias.
  * So the system's lookup corrects it, within a quarter of the caller's `timeoutMs`. The system alone resolves names
- * that DNS does not know, such as those of mDNS. @throws Error
+ * that DNS does not know, such as those of mDNS, and names for which the runtime gets an error. @throws Error
  */
-export async function resolveName(
-  host: string,
-  { timeoutMs = Infinity, failsIfGone = false }: ResolveOptions = {},
-): Promise<readonly string[]> {
+export async function resolveName(host: string, timeoutMs = Infinity): Promise<readonly string[]> {
   const endsAt = performance.now() + Math.min(SYSTEM_MS_MAX, timeoutMs / 4);
   followSettings();
-  const found = await Bun.dns.lookup(host).catch((cause: unknown) => {
-    if (codeOf(cause) !== "DNS_ENOTFOUND") throw cause;
-  });
-  if (found === undefined) return addressesIn(await lookup(host, { all: true }));
-  const cached = addressesIn(found);
+  let cached: readonly string[];
+  try {
+    cached = addressesIn(await Bun.dns.lookup(host));
+  } catch (cause) {
+    return resolveAfterFailure(host, cause, endsAt - performance.now());
+  }
   const waitMs = endsAt - performance.now();
   // A slow response came from no cache, and localhost never moves.
-  if (waitMs <= 0 || host === "localhost") return cached;
-  const addresses = await present.of(host, cached, waitMs);
-  if (addresses.length > 0) return addresses;
-  if (failsIfGone) throw new Error(`${host} no longer has an address`);
-  return cached;
+  return waitMs <= 0 || host === "localhost" ? cached : present.of(host, cached, waitMs);
+}
+
+/** Asks the system for a name that the runtime could not resolve. @throws Error */
+async function resolveAfterFailure(host: string, cause: unknown, waitMs: number): Promise<readonly string[]> {
+  const code = codeOf(cause);
+  if (code === "DNS_ENOTFOUND") return addressesIn(await lookup(host, { all: true }));
+  // A slow failure would block the queue of all names, which is worth it only if another name server may respond.
+  const isWorthAsking = waitMs > 0 || (NEXT_SERVER_CODES.has(code) && getServers().length > 1);
+  const addresses = isWorthAsking ? await present.of(host, [], waitMs) : [];
+  if (addresses.length === 0) throw cause;
+  return addresses;
 }
 
 async function askSystem(host: string, cached: readonly string[]): Promise<readonly string[] | undefined> {
@@ -54,9 +52,9 @@ async function askSystem(host: string, cached: readonly string[]): Promise<reado
     // Without `multi on` in /etc/host.conf, the C library stops at a name's first line in the hosts file.
     const missing = cached.filter((address) => !addresses.includes(address));
     return missing.length === 0 ? addresses : [...addresses, ...listedInHosts(host, missing)];
-  } catch (cause) {
-    // With several name servers, the denial may be that of a public fallback, while the internal one restarts.
-    return codeOf(cause) === "ENOTFOUND" && getServers().length <= 1 ? [] : undefined;
+  } catch {
+    // "Not found" proves nothing: during an outage, it is the result of a later source or a fallback name server.
+    return undefined;
   }
 }
 
@@ -85,9 +83,10 @@ function followSettings(): void {
 }
 
 function serversNow(): readonly string[] {
-  const lines = settingsIn(SETTINGS).matchAll(/^\s*nameserver\s+(\S+)/gm);
-  // The runtime would drop the zone of a link-local address.
-  return [...new Set(Array.from(lines, ([, address = ""]) => address))].filter((address) => !address.includes("%"));
+  const lines = settingsIn(SETTINGS).matchAll(/^\s*nameserver[ \t]+(\S+)/gm);
+  const servers = new Set(Array.from(lines, ([, address = ""]) => address));
+  // The system skips an invalid line too. The runtime would drop the zone of a link-local address.
+  return [...servers].filter((address) => isIP(address) > 0 && !address.includes("%"));
 }
 
 function settingsIn(file: string): string {

@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { startNameServer } from "../name-server.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, startAgent, stopAtCleanUp, temporaryFolder } from "./agent-process.ts";
@@ -13,41 +14,26 @@ const HOST_PART = `${process.pid % 256}.${1 + ((process.pid >> 8) % 250)}`;
 const [DNS_ADDRESS, FALLBACK_ADDRESS] = [`127.53.${HOST_PART}`, `127.54.${HOST_PART}`];
 const WAITS = { isReadyAwaited: true };
 
-async function startNameServer(hostname: string) {
-  const dns = { names: new Map<string, string>(), isSilent: false, inside: [], stop: () => server.close() };
-  const server = await Bun.udpSocket({
-    hostname,
-    port: 53,
-    socket: {
-      data: (socket, query, port, from) => {
-        if (dns.isSilent) return;
-        const question = query.subarray(12, query.indexOf(0, 12) + 5);
-        const address = dns.names.get(question.toString("latin1", 1, 1 + question[0]).toLowerCase());
-        const hasRecord = address !== undefined && question.at(-3) === 1;
-        const head = [query[0], query[1], 0x81, address === undefined ? 0x83 : 0x80, 0, 1, 0, hasRecord ? 1 : 0];
-        const record = hasRecord ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 2, 0x58, 0, 4, ...address.split(".").map(Number)] : [];
-        socket.send(Buffer.from([...head, 0, 0, 0, 0, ...question, ...record]), port, from);
-      },
-    },
-  });
-  stopAtCleanUp(dns.stop);
+async function ownNameServer(hostname: string, names?: Map<string, string>) {
+  const dns = await startNameServer(hostname, names);
+  stopAtCleanUp(() => dns.fail("stopped"));
   return dns;
 }
 
 async function serveNames(hosts = "", moreSettings = "") {
-  const dns = await startNameServer(DNS_ADDRESS);
+  const dns = await ownNameServer(DNS_ADDRESS);
   const folder = temporaryFolder();
   const files = {
     "resolv.conf": `nameserver ${DNS_ADDRESS}\n${moreSettings}`,
     hosts,
     "host.conf": "",
-    "nsswitch.conf": "hosts: files dns\n",
+    // As on RHEL, a source after DNS turns an outage into "not found". `files` does so where the other is missing.
+    "nsswitch.conf": "hosts: files dns myhostname files\n",
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const script =
     'for file in "$0"/*; do to=/etc/${file##*/}; [ ! -e $to ] || mount --bind $file $to || exit; done; exec "$@"';
-  dns.inside = ["unshare", "--mount", "sh", "-c", script, folder];
-  return dns;
+  return { ...dns, inside: ["unshare", "--mount", "sh", "-c", script, folder] };
 }
 
 /** An agent that checks these names, at a port on which only 127.0.0.2 listens. */
@@ -69,31 +55,42 @@ async function startChecks(inside, names: readonly string[]) {
 }
 
 describe.if(requires("permission to mount"))("whatever the TTL", () => {
-  test("a check follows its name, passes while DNS is silent, and fails when the name is gone", async () => {
+  test("a check follows its name, and keeps its address when the name is deleted and however DNS fails", async () => {
     const dns = await serveNames();
     dns.names.set("web", "127.0.0.3").set("db", "127.0.0.2").set("gone", "127.0.0.2").set("kept", "127.0.0.2");
     const { states, connections } = await startChecks(dns.inside, ["web", "db", "gone", "kept"]);
     await until("the checks have run", states, { equals: ["critical", "passing", "passing", "passing"] });
     dns.names.set("web", "127.0.0.2").set("db", "127.0.0.3").delete("gone");
-    const moved = ["passing", "critical", "critical", "passing"];
+    const moved = ["passing", "critical", "passing", "passing"];
     await until("the checks follow", states, { equals: moved });
-    dns.isSilent = true;
-    const before = connections();
-    await until("the checks go on", async () => {
-      expect(await states()).toEqual(moved);
-      return connections() > before + 5;
-    });
+    for (const failure of ["SERVFAIL", "silent", "stopped"] as const) {
+      dns.fail(failure);
+      const before = connections();
+      await until("the checks go on", async () => {
+        expect(await states()).toEqual(moved);
+        return connections() > before + 5;
+      });
+    }
+  });
+
+  test("a check passes although the first name server fails, and resolv.conf has an invalid line", async () => {
+    const dns = await serveNames("", `nameserver localhost\nnameserver ${FALLBACK_ADDRESS}\n`);
+    dns.fail("SERVFAIL");
+    await ownNameServer(FALLBACK_ADDRESS, new Map([["web", "127.0.0.2"]]));
+    const { states } = await startChecks(dns.inside, ["web", "missing"]);
+    await until("the checks have run", states, { is: (all) => !all.includes("not run") });
+    expect(await states()).toEqual(["passing", "critical"]);
   });
 
   test("a check keeps its last address while the name server is down, and a fallback denies the name", async () => {
-    await startNameServer(FALLBACK_ADDRESS);
+    await ownNameServer(FALLBACK_ADDRESS);
     const dns = await serveNames("", `nameserver ${FALLBACK_ADDRESS}\n`);
     dns.names.set("web", "127.0.0.3").set("kept", "127.0.0.2");
     const { states, connections } = await startChecks(dns.inside, ["web", "kept"]);
     await until("the checks have run", states, { equals: ["critical", "passing"] });
     dns.names.set("web", "127.0.0.2");
     await until("the check follows", states, { equals: ["passing", "passing"] });
-    dns.stop();
+    dns.fail("stopped");
     const before = connections();
     await until("the checks go on", async () => {
       expect(await states()).toEqual(["passing", "passing"]);

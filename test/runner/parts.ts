@@ -123,6 +123,7 @@ const SYSTEM = [
   "test/conformance/confchange-vectors.test.ts",
   "test/conformance/quorum-vectors.test.ts",
   "test/integration/hanging-names.test.ts",
+  "test/integration/networks",
   "test/linearizability/outside-histories.test.ts",
   "test/requires.test.ts",
   "test/soak/judges.test.ts",

@@ -1,0 +1,49 @@
+// Konsul resolves a name as the host's other programs do, and keeps an address through an outage until its TTL ends.
+import { describe, expect, test } from "bun:test";
+import { FAILURES } from "../../name-server.ts";
+import { requires } from "../../requires.ts";
+import { runOnOwnHost } from "./own-host.ts";
+
+/** The second is RHEL's. */
+const SOURCES = ["files dns", "files dns myhostname", "dns files"];
+const SERVERS = [
+  ["works"],
+  ...FAILURES.flatMap((failure) => [[failure], [failure, "works"], ["works", failure], [failure, failure]]),
+];
+const INVALID_LINES = [
+  "nameserver",
+  "nameserver localhost",
+  "nameserver 127.0.53.8nameserver 127.0.53.9",
+  "nameserver 127.0.53",
+  "nameserver 127.0.53.256",
+  "nameserver fe80::1%nothing",
+  "search",
+  "options ndots:x bogus",
+  "sortlist x",
+  "<<<<<<< HEAD",
+];
+
+async function expectAsSystem(sources: string, states: readonly string[], firstLine = "") {
+  const servers = states.map((_, at) => `nameserver 127.0.53.${at + 1}\n`).join("");
+  const files = {
+    "resolv.conf": `${firstLine}\n${servers}options timeout:1 attempts:1\n`,
+    "nsswitch.conf": `hosts: ${sources}\n`,
+    hosts: "127.0.1.3 listed.test\n",
+  };
+  const { cached, konsul, system } = await runOnOwnHost("names-child.ts", files, states);
+  expect({ cached, konsul }).toEqual({ cached: ["127.0.1.1", "127.0.1.1"], konsul: system });
+  return system;
+}
+
+describe.if(requires("permission to mount", "network namespaces", "getent"))("names", () => {
+  test.concurrent.each(SOURCES.flatMap((sources) => SERVERS.map((states) => [sources, states.join(", ")])))(
+    "with the sources %s and name servers: %s",
+    async (sources, states) => {
+      await expectAsSystem(sources, states.split(", "));
+    },
+  );
+
+  test.concurrent.each(INVALID_LINES)("with the line %p in resolv.conf", async (line) => {
+    expect(await expectAsSystem("files dns", ["works"], line)).toEqual(["127.0.1.2", "127.0.1.3", ""]);
+  });
+});
