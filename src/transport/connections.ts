@@ -45,16 +45,24 @@ export class Connections {
     const address = `${to.host}:${to.port}`;
     const tls = this.#tlsFor(address);
     let isReached = true;
+    let hasResponded = false;
     const handshake = new DialerHandshake(this.#handshakeOptions(purpose, key));
     const connection = this.#connect(handshake, address, {
       ...events,
+      // The handshake alone is not enough: a server without a cluster completes it, and then drops a client agent.
+      onFrame: (ready, frame) => {
+        if (!hasResponded) onOutcome(true);
+        hasResponded = true;
+        events.onFrame(ready, frame);
+      },
       onClosed: (closed) => {
+        if (!hasResponded) onOutcome(false);
         if (isReached && closed.peer === undefined) this.#onUnanswered(address, tls !== undefined);
         if (isReached && !closed.hasSocket) onFailure(unansweredDial(to));
         events.onClosed(closed);
       },
     });
-    dial(to, connection, {
+    const onOutcome = dial(to, connection, {
       tls: tls && { ...tls, ...target.own },
       onFailure: (failure) => {
         isReached = false;

@@ -1,11 +1,18 @@
 import { messageOf } from "../base/index.ts";
 import { isIP } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Socket, SocketHandler, TCPSocketListener } from "bun";
+import { AddressOrder } from "./address-order.ts";
 import type { Connection } from "./connection.ts";
 import type { HostPort } from "./host-port.ts";
 import { codeOf, judgeCertificate, tlsOptions, type PeerTls } from "./peer-tls.ts";
 import { resolveName } from "./resolve.ts";
 import { VERIFY_CLIENTS } from "./verify-clients.ts";
+
+/** How long a dial waits for one address of a name before it also tries the next. */
+const NEXT_ADDRESS_MS = 250;
+
+const order = new AddressOrder();
 
 const handlers: SocketHandler<Connection> = {
   open: (socket) => socket.data.onOpen(socket),
@@ -51,18 +58,37 @@ function withTls({ isAutomatic = false }: PeerTls, side: "dialer" | "listener"):
 /** `isRefused`: no process listens at the address. Other failures say nothing about the process there. */
 export type DialFailure = { readonly isRefused: boolean; readonly message: string };
 
-/** Dials; the connection gets its events. */
-export function dial(
-  to: HostPort,
-  connection: Connection,
-  { tls, onFailure }: { readonly tls: PeerTls | undefined; readonly onFailure: (failure: DialFailure) => void },
-): void {
-  connectTo(to, connection, tls).catch((cause: unknown) => {
+type OnOutcome = (hasResponded: boolean) => void;
+
+/** One dial, which may connect to several addresses at a time. */
+interface Race {
+  readonly to: HostPort;
+  readonly connection: Connection;
+  readonly tls: PeerTls | undefined;
+  /** The address that has accepted first. */
+  winner: string | undefined;
+}
+
+export interface DialOptions {
+  readonly tls: PeerTls | undefined;
+  readonly onFailure: (failure: DialFailure) => void;
+}
+
+/**
+ * Dials; the connection gets its events. The caller tells the returned function whether an agent has responded on the
+ * connection, which orders the addresses of later dials.
+ */
+export function dial(to: HostPort, connection: Connection, { tls, onFailure }: DialOptions): OnOutcome {
+  const race: Race = { to, connection, tls, winner: undefined };
+  connectTo(race).catch((cause: unknown) => {
     const isRefused = codeOf(cause) === "ECONNREFUSED";
     // The runtime has this code for a missing route too.
     const refusal = `Failed to connect to TCP port ${to.port}: nothing listens there, a firewall rejects it, or there is no route`;
     onFailure({ isRefused, message: isRefused ? refusal : messageOf(cause) });
   });
+  return (hasResponded) => {
+    if (race.winner !== undefined) order.note(race.winner, to.port, hasResponded);
+  };
 }
 
 /** A dial that was given up before it had a TCP connection. */
@@ -71,27 +97,44 @@ export function unansweredDial({ host, port }: HostPort): DialFailure {
   return { isRefused: false, message: `no response on TCP port ${port}: a firewall drops the packets, ${down}` };
 }
 
-/** Tries the addresses of the host in turn. */
-async function connectTo(to: HostPort, connection: Connection, tls: PeerTls | undefined): Promise<void> {
-  let failure: unknown = new Error(`${to.host} has no address`);
-  for (const hostname of await addressesOf(to.host)) {
-    if (connection.isClosed) return;
-    try {
-      await Bun.connect({
-        hostname,
-        port: to.port,
-        data: connection,
-        // Judged in the handshake: the library alone would insist on the dialed host.
-        ...(tls === undefined ? {} : { tls: { ...tlsOptions(tls), serverName: to.host, rejectUnauthorized: false } }),
-        // The promise rejects as well as calling this.
-        socket: { ...(tls === undefined ? handlers : withTls(tls, "dialer")), connectError: () => undefined },
-      });
-      return;
-    } catch (cause) {
-      failure = cause;
-    }
+/**
+ * Tries the addresses of the host in turn, and starts the next one early if one is slow (as in RFC 8305). The first
+ * that accepts gets the connection. @throws a refusal only if every address has refused
+ */
+async function connectTo(race: Race): Promise<void> {
+  const { to, connection } = race;
+  const attempts: Promise<unknown>[] = [];
+  for (const address of order.sort(await addressesOf(to.host), to.port)) {
+    if (connection.isClosed || race.winner !== undefined) return;
+    const attempt = connectAt(address, race).catch((cause: unknown) => cause);
+    attempts.push(attempt);
+    await Promise.race([attempt, sleep(NEXT_ADDRESS_MS, undefined, { ref: false })]);
+    if (race.winner === undefined) order.note(address, to.port, false);
   }
-  throw failure;
+  const failures = await Promise.all(attempts);
+  if (connection.isClosed || race.winner !== undefined) return;
+  throw failures.find((cause) => codeOf(cause) !== "ECONNREFUSED") ?? failures[0];
+}
+
+async function connectAt(address: string, race: Race): Promise<void> {
+  const { to, connection, tls } = race;
+  const own = tls === undefined ? handlers : withTls(tls, "dialer");
+  // A socket that comes second is closed at once, and the connection must not hear of it.
+  const isWinner = (): boolean => race.winner === address;
+  const socket: SocketHandler<Connection> = {
+    ...own,
+    open: (opened) => {
+      race.winner ??= address;
+      return isWinner() ? own.open?.(opened) : opened.terminate();
+    },
+    handshake: (...event) => (isWinner() ? own.handshake?.(...event) : undefined),
+    close: () => (isWinner() ? connection.onClose() : undefined),
+    // The promise rejects as well as calling this.
+    connectError: () => undefined,
+  };
+  // Judged in the handshake: the library alone would insist on the dialed host.
+  const secured = tls && { tls: { ...tlsOptions(tls), serverName: to.host, rejectUnauthorized: false } };
+  await Bun.connect({ hostname: address, port: to.port, data: connection, socket, ...secured });
 }
 
 /** Resolves the name for each connection, because `Bun.connect` would keep an old address for half a minute. */

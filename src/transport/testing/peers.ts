@@ -4,7 +4,7 @@ import type { OutgoingSnapshot, TransportReceiver } from "../../node/index.ts";
 import { EMPTY_MEMBERSHIP, type Member, type Message, type SnapshotMeta } from "../../raft/index.ts";
 import { mintPeerKey, type PeerKey } from "../peer-key.ts";
 import { createTcpTransport } from "../tcp-transport.ts";
-import type { TcpTransport } from "../transport-options.ts";
+import type { TcpTransport, TcpTransportOptions } from "../transport-options.ts";
 
 export const clock: Clock = {
   now: () => performance.now(),
@@ -30,6 +30,7 @@ export interface Peer {
   readonly gone: string[];
   /** For a peer that was not started at once. */
   readonly start: () => void;
+  readonly options: TcpTransportOptions;
 }
 
 const open: TcpTransport[] = [];
@@ -58,7 +59,7 @@ export function startPeer(
   const rejected: string[] = [];
   const said: string[] = [];
   const gone: string[] = [];
-  const transport = createTcpTransport({
+  const transportOptions: TcpTransportOptions = {
     clock,
     random: () => 0.5,
     bind: { host: "127.0.0.1", port: options.port ?? 0 },
@@ -85,7 +86,8 @@ export function startPeer(
     debug: () => undefined,
     onRejected: (reason) => void rejected.push(reason),
     snapshots: { sendsMax: 1, bytesPerSecond: options.bytesPerSecond ?? Infinity },
-  });
+  };
+  const transport = createTcpTransport(transportOptions);
   const receiver: TransportReceiver = {
     onMessage: (received) => void messages.push(received),
     onHello: (hello) => void log.push(`hello ${hello.key} seq ${hello.seq}`),
@@ -104,7 +106,7 @@ export function startPeer(
   const start = (): void => transport.start(receiver);
   if (options.isStartedLater !== true) start();
   open.push(transport);
-  return { key, transport, log, messages, rejected, said, boot, gone, start };
+  return { key, transport, log, messages, rejected, said, boot, gone, start, options: transportOptions };
 }
 
 export function memberOf(peer: Peer): Member {
