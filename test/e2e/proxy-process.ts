@@ -20,7 +20,7 @@ async function start(command: readonly string[], configuration: string, port: nu
   const folder = temporaryFolder();
   const file = join(folder, "proxy.conf");
   const log = Bun.file(join(folder, "proxy.log"));
-  writeFileSync(file, configuration);
+  writeFileSync(file, `${configuration}\n`);
   const child = tracked(Bun.spawn([...command, file], { stderr: log }));
   const connect = async () => Bun.connect({ hostname: "127.0.0.1", port, socket: { data: () => undefined } });
   const socket = await until(`${command[0]} listens`, async () => {
