@@ -180,7 +180,7 @@ describe.if(requires(BROWSER))("ACLs in the browser", () => {
     await Promise.all([page.waitForResponse("**/acl/preview"), page.getByLabel("Prefix").fill("config/")]);
     // After a change, the tab would accept no cached list from before it.
     const list = page.waitForRequest(/max_age=/);
-    await page.getByRole("link", { name: "Services" }).click();
+    await page.getByRole("link", { name: "Services", exact: true }).click();
     expect((await list).url()).toContain("max_age=5000ms");
   });
 
