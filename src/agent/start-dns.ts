@@ -1,18 +1,12 @@
 import { DnsAccess } from "../acl/index.ts";
-import {
-  startDnsServer,
-  type DnsDetour,
-  type DnsPermissions,
-  type DnsServer,
-  type Lookups,
-  type ZoneOptions,
-} from "../api/dns/index.ts";
-import { format, messageOf, type Clock, type PortBudget } from "../base/index.ts";
+import { DnsServer, type DnsDetour, type DnsPermissions, type Lookups, type ZoneOptions } from "../api/dns/index.ts";
+import { format, type Clock, type PortBudget } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import { OutputGate } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
 import type { ClusterInfo } from "./client/cluster-info.ts";
+import { listenForDns } from "./dns-addresses.ts";
 import { dnsDetourFormat, type ZoneSettings } from "./protocol/dns-detour.ts";
 import { aclModeOf } from "./protocol/follower-origin.ts";
 
@@ -35,46 +29,25 @@ export interface DnsParts {
   readonly hasPermissions?: () => boolean;
 }
 
-/**
- * Starts the DNS server. Returns a function that stops it. If another process uses the port, the node works without
- * DNS. But if the settings name the port, `failed` is called.
- */
+/** Starts the DNS server. Returns a function that stops it. `listenForDns` says when `failed` is called. */
 export function startDns(parts: DnsParts, failed: (reason: string) => void): () => void {
-  const { config, logger } = parts;
+  const { config, clock, logger } = parts;
   const hosts = config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts;
   const { port, recursors, answersPerAddress } = config.dns;
   if (port.value === 0) return () => undefined;
-  let server: DnsServer | undefined;
-  let isStopped = false;
-  const begin = async (): Promise<void> => {
-    try {
-      const settings = zoneSettingsOf(parts);
-      const running = await startDnsServer({
-        ...parts,
-        ...readOptions(parts),
-        registry: parts.replica.fsm.registry,
-        hosts,
-        port: port.value,
-        ...zoneOptionsOf(settings),
-        datacenter: () => parts.cluster?.datacenter ?? config.datacenter.value,
-        recursors,
-        answersPerAddress,
-        detour: detourOf(parts, settings),
-      });
-      if (isStopped) return running.stop();
-      server = running;
-      logger.info("DNS server listening", { address: `${hosts.join(",")}:${port.value}` });
-    } catch (cause) {
-      const why = `Cannot listen for DNS on port ${port.value}: ${messageOf(cause)}`;
-      if (port.isWritten) failed(`${why}. Stop the program that uses it, or set another dns.port`);
-      else logger.warn(`${why}. This node goes on without DNS; dns.port sets another port`);
-    }
-  };
-  void begin();
-  return () => {
-    isStopped = true;
-    server?.stop();
-  };
+  const settings = zoneSettingsOf(parts);
+  const server = new DnsServer({
+    ...parts,
+    ...readOptions(parts),
+    registry: parts.replica.fsm.registry,
+    port: port.value,
+    ...zoneOptionsOf(settings),
+    datacenter: () => parts.cluster?.datacenter ?? config.datacenter.value,
+    recursors,
+    answersPerAddress,
+    detour: detourOf(parts, settings),
+  });
+  return listenForDns(server, { hosts, port, clock, logger, failed });
 }
 
 function zoneSettingsOf(parts: DnsParts): ZoneSettings {

@@ -1,5 +1,5 @@
 export { answerForFollower, type DnsDetour } from "./detour.ts";
-export { startDnsServer, type DnsServer } from "./dns-server.ts";
+export { DnsServer } from "./dns-server.ts";
 export { foundInstances } from "./found-endpoints.ts";
 export { LookupCache } from "./lookup-cache.ts";
 export type { AgentLookup, Found, Lookup, Lookups } from "./lookups.ts";
