@@ -12,6 +12,8 @@ const CROWDED_REST_MS = 10;
 const REST_FACTOR = { calm: 50, crowded: 4 };
 /** A round's time includes pauses of the process, and no limit or deadline acts during the rest. */
 const REST_MS_MAX = 5000;
+/** Without probes, a NAT or firewall may forget the connection of a blocking query, and drop its response. */
+const KEEP_ALIVE_SECONDS = 30;
 
 interface Known {
   readonly id: number;
@@ -118,6 +120,7 @@ class ConnectionWatch {
       const { pool, limit } = this.#budget.connections;
       this.#isCrowded ||= pool.used >= limit;
       this.#isQuiet = false;
+      kernel.keepAlive(fd, KEEP_ALIVE_SECONDS);
       return { connection: new WatchedConnection({ kernel, fd, id, from }, listener), listener };
     }
     return undefined;

@@ -5,6 +5,7 @@ import { openSync, readdirSync, readSync, statSync } from "node:fs";
 import { err, messageOf, ok, type Result } from "../../../base/index.ts";
 
 const [SOL_SOCKET, SO_LINGER, SO_COOKIE, SOL_TCP, TCP_INFO] = [1, 13, 57, 6, 11];
+const [SO_KEEPALIVE, TCP_KEEPIDLE, TCP_KEEPINTVL] = [9, 4, 5];
 const [AF_INET, AF_INET6, SHUT_RDWR, TCP_LISTEN] = [2, 10, 2, 10];
 /** `MSG_DONTWAIT | MSG_NOSIGNAL` */
 const AT_ONCE = 0x40 | 0x4000;
@@ -120,6 +121,14 @@ export class KernelSockets {
     if (family === AF_INET) return { address: out.subarray(4, 8).join("."), port };
     if (family !== AF_INET6) return undefined;
     return { address: canonicalAddress(out.toString("hex", 8, 24).replaceAll(/.{4}(?!$)/g, "$&:")), port };
+  }
+
+  /** Makes the kernel send a TCP keep-alive probe whenever the connection has been idle for this time. */
+  keepAlive(fd: number, idleSeconds: number): void {
+    this.#libc.setsockopt(fd, SOL_TCP, TCP_KEEPIDLE, Int32Array.of(idleSeconds), 4);
+    // The second probe follows after this interval, 75 s by default, even if the first one was acknowledged.
+    this.#libc.setsockopt(fd, SOL_TCP, TCP_KEEPINTVL, Int32Array.of(idleSeconds), 4);
+    this.#libc.setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, Int32Array.of(1), 4);
   }
 
   hasUnread(fd: number): boolean {
