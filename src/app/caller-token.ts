@@ -22,13 +22,20 @@ export interface CallerContext {
   readonly replica: Replica & { readonly fsm: KonsulFsm };
   readonly clock: Clock;
   readonly access: AclOptions;
+  /** The address at which the other servers reach this one. Missing on a client agent. */
+  readonly peerAddress?: () => string;
 }
 
 /** A token with this permission can give itself every other one. */
 export const MANAGEMENT: AclNeed = { resource: "acl", capability: "admin", scope: { exact: "" } };
 
+/** Stands for the configured token while the cluster has not created it. */
+const CONFIGURED: AclIdentity = { accessor: "initial-management-token", policies: [MANAGEMENT_POLICY], expiresAt: 0 };
+
 /** The token of one request: who it is by this node's own state, and whether that state is recent enough to tell. */
 export class CallerToken {
+  /** The request only reads about the cluster, for which the configured token counts while the cluster forms. */
+  readsCluster = false;
   /** Undefined: the request has no token, or none is needed. */
   #secretHash: string | undefined;
   readonly #context: CallerContext;
@@ -38,6 +45,8 @@ export class CallerToken {
   #foundAt = -1;
   /** This node does not know the present permissions, and no leader could tell it. */
   #unheard: ApiError | undefined;
+  /** The cluster was still forming after this node had asked the leader. A replayed log may only look so. */
+  #isForming = false;
 
   constructor(context: CallerContext, secretHash: string | undefined) {
     this.#context = context;
@@ -56,7 +65,7 @@ export class CallerToken {
       this.#foundIn = acl;
       this.#foundAt = acl.version;
     }
-    return this.#found ?? this.#beforeRestore();
+    return this.#found ?? this.#beforeCreation();
   }
 
   /** Becomes the token with this hash, if this node knows it. Returns whether it does. */
@@ -133,12 +142,19 @@ export class CallerToken {
     return alone("stale", "The state of this node is older than acl.max_stale");
   }
 
-  /** A cluster that waits for its backup has no tokens. The configured one lets an operator end the wait. */
-  #beforeRestore(): AclIdentity | undefined {
-    const { replica, access } = this.#context;
-    if (replica.pendingRestore() === undefined || this.#secretHash !== configuredTokenHash(access)) return undefined;
-    if (isPlaceholder(access.initialManagementToken)) return undefined;
-    return { accessor: "initial-management-token", policies: [MANAGEMENT_POLICY], expiresAt: 0 };
+  /**
+   * A cluster has no tokens while it forms, or waits for its backup. The configured one lets an operator see why, or end
+   * the wait.
+   */
+  #beforeCreation(): AclIdentity | undefined {
+    const isWaiting =
+      this.#context.replica.pendingRestore() !== undefined || (this.#isForming && this.#isFirstTokenDue());
+    return isWaiting && this.#isConfigured() ? CONFIGURED : undefined;
+  }
+
+  #isConfigured(): boolean {
+    const { access } = this.#context;
+    return this.#secretHash === configuredTokenHash(access) && !isPlaceholder(access.initialManagementToken);
   }
 
   /** Undefined: the token can be judged now. After its start, this node has outdated permissions. */
@@ -156,14 +172,29 @@ export class CallerToken {
   }
 
   async #catchUp(): Promise<undefined> {
-    const failure = await this.#context.replica.prepareRead({ isConsistent: true });
-    if (failure?.kind === "no-leader") {
-      this.#unheard = alone("no_leader", "No cluster leader");
-      return;
-    }
-    if (failure !== undefined) throw readFailure(failure);
-    if (this.#isFirstTokenDue()) await untilInitialToken(this.#context);
+    const { replica } = this.#context;
+    const mayPrecedeCreation = this.readsCluster && this.#isFirstTokenDue() && this.#isConfigured();
+    if (mayPrecedeCreation) rejectIfUnreached(this.#context);
+    const failure = await replica.prepareRead({ isConsistent: true });
+    if (failure !== undefined && failure.kind !== "no-leader") throw readFailure(failure);
+    this.#isForming = mayPrecedeCreation && replica.status().core.membership.votersExpected !== undefined;
+    if (failure !== undefined) this.#unheard = alone("no_leader", "No cluster leader");
+    else if (!this.#isForming && this.#isFirstTokenDue()) await untilInitialToken(this.#context);
   }
+}
+
+/**
+ * A server that the leader has never reached knows nothing about the cluster, and would wait in vain. It responds like
+ * one that has not joined, so that the client asks the next server. @throws ApiError
+ */
+function rejectIfUnreached({ replica, peerAddress }: CallerContext): void {
+  const { leader, membership } = replica.status().core;
+  if (peerAddress === undefined || leader !== undefined || membership.members.size > 0) return;
+  const formation = `The leader has not reached this server at ${peerAddress()}: set raft.advertise_addr, or open the port`;
+  throw new ApiError("no_leader", "Nothing was done, because the leader has not reached this node: use another one", {
+    headers: { "Retry-After": "1" },
+    fields: { formation },
+  });
 }
 
 /** 503 and not 403: the client may retry. */

@@ -114,3 +114,53 @@ test.each([
   else apply(change);
   expect(() => caller.confirm()).toThrow(message);
 });
+
+/** A follower whose log so far is that of a forming cluster, with "s" as its configured token. */
+function formingFollower(onCatchUp: (bootstrapWithAnotherToken: () => void) => unknown = () => undefined) {
+  const fsm = createKonsulFsm();
+  const membership = { members: new Map([["a", {}]]), votersExpected: 3 };
+  const bootstrap = (): void => {
+    const token = { accessor: "a", secretHash: hashSecret("another"), resetIndex: 0 };
+    fsm.apply({ kind: "command", index: 1, time: 0, data: encodeCommand({ kind: "acl-bootstrap", ...token }) });
+  };
+  const context = {
+    replica: {
+      fsm,
+      status: () => ({ core: { role: "follower", membership } }),
+      leadingTerm: () => undefined,
+      pendingRestore: () => undefined,
+      hasCaughtUp: () => false,
+      isOlderThan: () => false,
+      prepareRead: async () => Promise.resolve(onCatchUp(bootstrap)),
+    },
+    clock: { wall: () => 0 },
+    access: { isEnabled: true, initialManagementToken: "s", initialManagementTokenHash: "" },
+  };
+  const caller = new Caller(context, "s");
+  caller.acceptConfiguredToken();
+  const read = async () => caller.demand([{ resource: "cluster", capability: "read", scope: { exact: "" } }]);
+  return { caller, membership, bootstrap, read };
+}
+
+test("the configured token reads about a forming cluster without a leader, until the cluster has tokens", async () => {
+  const { caller, bootstrap, read } = formingFollower(() => ({ kind: "no-leader" }));
+  await read();
+  bootstrap();
+  expect(() => caller.confirm()).toThrow("The token is not known");
+});
+
+test("a log that is being replayed does not revive the configured token", async () => {
+  expect(
+    await formingFollower((bootstrap) => bootstrap())
+      .read()
+      .catch(String),
+  ).toContain("The token is not known");
+  expect(
+    await formingFollower(() => ({ kind: "timeout" }))
+      .read()
+      .catch(String),
+  ).toContain("did not catch up");
+  const { membership, read } = formingFollower(() => ({ kind: "no-leader" }));
+  delete membership.votersExpected;
+  expect(await read().catch(String)).toContain("No cluster leader");
+});

@@ -129,6 +129,11 @@ export class Caller {
     this.#takesLinkToken = true;
   }
 
+  /** Lets the configured token count while the cluster forms. The request must only read about the cluster. */
+  acceptConfiguredToken(): void {
+    this.#token.readsCluster = true;
+  }
+
   /** Every decision includes this check. @throws ApiError for a link token that is not accepted */
   checkLinkToken(): void {
     if (!this.#takesLinkToken && isLinkAccessor(this.accessor))

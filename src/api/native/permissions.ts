@@ -21,6 +21,8 @@ export const SESSION_READ = clusterWidePermission("session", "read");
 export const SESSION_WRITE = clusterWidePermission("session", "write");
 /** Any valid token, or none. */
 export const ANY_TOKEN = (): readonly AclNeed[] => [];
+/** Like `ANY_TOKEN`, for a report about the cluster that omits what the token may not read. */
+export const FILTERED_STATUS_READ = (): readonly AclNeed[] => [];
 
 /** On the service that the path names. */
 export function onNamed(resource: "service" | "health", capability: Capability): (call: Call) => readonly AclNeed[] {
@@ -94,4 +96,9 @@ export function isOperatorAction(needs: RequiredPermission): boolean {
 /** Reports about the cluster show the view of the server that is called. Its changes find the leader by themselves. */
 export function isAboutCluster(needs: RequiredPermission): boolean {
   return needs === CLUSTER_READ || needs === STATUS_READ || needs === CLUSTER_ADMIN;
+}
+
+/** Whether a route with these permissions only reads about the cluster. */
+export function readsCluster(needs: RequiredPermission): boolean {
+  return needs === CLUSTER_READ || needs === STATUS_READ || needs === FILTERED_STATUS_READ;
 }

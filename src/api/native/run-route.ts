@@ -13,6 +13,7 @@ import {
   type RequestContext,
 } from "../../app/index.ts";
 import { bodyOf } from "../http/index.ts";
+import { readsCluster } from "./permissions.ts";
 import { Query } from "./query.ts";
 import { Responder } from "./respond.ts";
 import type { Call, Route } from "./route.ts";
@@ -75,6 +76,7 @@ function demand({ needs }: Pick<Route<Context>, "needs">, call: Call): undefined
     return undefined;
   }
   if (typeof needs !== "function") return caller.demandSome(needs.checkedByHandler);
+  if (readsCluster(needs)) caller.acceptConfiguredToken();
   const needed = needs(call);
   // A read that any token may make is filtered, or is about the token.
   if (needed.length === 0 && call.effect === "read" && hasView(call.request, "complete"))

@@ -34,7 +34,15 @@ import { restrictedVerdictOf, verdictOf } from "../insight/verdict.ts";
 import { leaderView, serverView } from "../leader-view.ts";
 import { ageMsMaxOf, MAX_AGE } from "../lists.ts";
 import type { Query } from "../query.ts";
-import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ, STATUS_READ } from "../permissions.ts";
+import {
+  ACL_ADMIN,
+  ANY_TOKEN,
+  CLUSTER_READ,
+  FILTERED_STATUS_READ,
+  onEveryService,
+  SESSION_READ,
+  STATUS_READ,
+} from "../permissions.ts";
 import type { Json } from "../respond.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
@@ -51,7 +59,7 @@ const CLUSTER_REFRESH_MS = 2000;
 export function insightRoutes(router: Router): void {
   router
     .get("/cluster/attention", attention, {
-      needs: ANY_TOKEN,
+      needs: FILTERED_STATUS_READ,
       summary: "Reports the overall status and the current problems, as far as the token may read them",
       query: "any",
       responses: { 200: ATTENTION },
