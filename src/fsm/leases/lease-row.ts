@@ -1,4 +1,4 @@
-import { format } from "../../base/index.ts";
+import { format, type ByteReader } from "../../base/index.ts";
 import type { AclSubject } from "../authored.ts";
 import type { StoredRowFormat } from "../state/row-format.ts";
 
@@ -11,7 +11,8 @@ const owner = record({
   firstKey: optional(bytes()),
 });
 
-const head = record({ ttlMs: u53, kind: oneOf(["granted", "of-key", "owned"]), endsAt: u53 });
+const leaseKind = oneOf(["granted", "of-key", "owned"]);
+const head = record({ ttlMs: u53, kind: leaseKind, endsAt: u53 });
 
 export interface LeaseRow {
   readonly ttlMs: number;
@@ -37,6 +38,12 @@ export const leaseRowFormat: StoredRowFormat<LeaseRow> = {
     return kind === "owned" ? { ...row, owner: owner.read(from) } : row;
   },
 };
+
+/** Whether a client was granted this stored lease, which is the opposite of `isOfKey`. It does not decode the row. */
+export function isGrantedLease(row: ByteReader): boolean {
+  u53.read(row);
+  return leaseKind.read(row) !== "of-key";
+}
 
 /** A token as the owner of a lease. All logins of a subject are one owner. No accessor or auth method has a space. */
 export function leaseOwnerOf(accessor: string, subject: AclSubject | undefined): string {

@@ -1,5 +1,6 @@
 import { EMPTY_BYTES, fromUtf8, isValidUtf8, keyText, utf8, uuidOf } from "../../base/index.ts";
 import { kvRow, type KvRow } from "../kv/kv-row.ts";
+import { isGrantedLease } from "../leases/lease-row.ts";
 import { SESSION_LIMITS } from "../limits.ts";
 import type { Moment } from "../moment.ts";
 import type { SessionTables } from "../sessions/session-apply.ts";
@@ -103,9 +104,10 @@ export class KeptLocks {
   #stageLeases(): void {
     const { leases, keys, restore } = this.#state;
     const { index, time } = this.#stamp;
-    for (const [name, lease] of leases.table.range({})) {
+    // This runs within one entry, and there may be millions of keys with a TTL, so their leases are not decoded.
+    for (const [name, lease] of leases.table.range({ reusesEntry: true }, isGrantedLease)) {
       const id = fromUtf8(name);
-      if (lease.isOfKey || leases.keyCountOf(id) === 0) continue;
+      if (leases.keyCountOf(id) === 0) continue;
       restore.state.leases.set(name, { ...lease, endsAt: time + lease.ttlMs });
       for (const key of leases.keysOf(id)) {
         const { value = EMPTY_BYTES, flags = 0n, createIndex: created = index, version } = keys.get(key) ?? {};
