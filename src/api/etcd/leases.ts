@@ -1,5 +1,5 @@
 import { keyText } from "../../base/index.ts";
-import { leaseNumber, type AclNeed } from "../../fsm/index.ts";
+import { leaseNumber, type AclNeed, type LeaseEntry } from "../../fsm/index.ts";
 import { atLeader } from "./at-leader.ts";
 import type { Call } from "./call.ts";
 import { CODE, EtcdError } from "./errors.ts";
@@ -18,6 +18,9 @@ import * as M from "./messages.ts";
 
 /** etcd's bounds, in seconds. A shorter TTL is raised. */
 const TTL = { min: 2, max: 9_000_000_000 };
+
+/** The leases that a list reads in one step. */
+const LEASES_OF_STEP = 100;
 
 const DELETE_ALL: AclNeed = { resource: "kv", capability: "delete", scope: { prefix: "" } };
 
@@ -114,7 +117,19 @@ export async function timeToLive(
 export async function listLeases(call: Call): Promise<GivenOf<typeof M.LeaseLeasesResponse>> {
   await READ_LEASES(call.caller, call.context);
   await call.readable(true);
-  // The lease of a key with a TTL is internal.
-  const own = call.context.replica.fsm.leases.list().filter(({ row }) => !row.isOfKey && mayList(call.caller, row));
-  return { header: call.header(), leases: own.map(({ id }) => ({ ID: leaseNumber(id) })) };
+  const { fsm, lists } = call.context.replica;
+  const header = call.header();
+  return { header, leases: await lists.run(listInSteps(call, fsm.leases.list())) };
+}
+
+function* listInSteps(call: Call, all: Iterable<LeaseEntry>): Generator<undefined, readonly { readonly ID: bigint }[]> {
+  const listed: { readonly ID: bigint }[] = [];
+  let readCount = 0;
+  for (const { id, row } of all) {
+    // The lease of a key with a TTL is internal.
+    if (!row.isOfKey && mayList(call.caller, row)) listed.push({ ID: leaseNumber(id) });
+    readCount += 1;
+    if (readCount % LEASES_OF_STEP === 0) yield;
+  }
+  return listed;
 }

@@ -10,6 +10,11 @@ import type { LeaseCommand, LeaseResult } from "./lease-command.ts";
 import { leaseOwnerOf, type LeaseRow } from "./lease-row.ts";
 import type { Moment } from "../moment.ts";
 
+export interface LeaseEntry {
+  readonly id: string;
+  readonly row: LeaseRow;
+}
+
 /** An undefined row means that the lease ended. */
 export type LeaseListener = (id: string, row: LeaseRow | undefined) => void;
 
@@ -17,9 +22,10 @@ export type LeaseListener = (id: string, row: LeaseRow | undefined) => void;
 export interface LeaseQueries {
   readonly count: number;
   get(id: string): LeaseRow | undefined;
-  list(): readonly { readonly id: string; readonly row: LeaseRow }[];
-  /** All of this moment, for reads that take several turns of the event loop. */
-  moment(): Iterable<{ readonly id: string; readonly row: LeaseRow }>;
+  /** The leases of this moment, read on demand, so a read may take several turns of the event loop. */
+  list(): IteratorObject<LeaseEntry>;
+  /** The same as `list`. */
+  moment(): Iterable<LeaseEntry>;
   /** The keys that hang on it, in byte order. */
   keysOf(id: string): readonly Uint8Array[];
   /** How many keys hang on it. */
@@ -54,11 +60,11 @@ export class LeaseTable implements LeaseQueries {
     return this.table.get(utf8(id));
   }
 
-  list(): readonly { readonly id: string; readonly row: LeaseRow }[] {
-    return Array.from(this.table.range({}), ([key, row]) => ({ id: fromUtf8(key), row }));
+  moment(): Iterable<LeaseEntry> {
+    return this.list();
   }
 
-  moment(): Iterable<{ readonly id: string; readonly row: LeaseRow }> {
+  list(): IteratorObject<LeaseEntry> {
     return this.table
       .moment()
       .range({})

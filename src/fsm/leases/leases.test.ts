@@ -75,7 +75,12 @@ describe("a key with a lease", () => {
     for (const write of [txn, put]) {
       applyNext(fsm, write);
       applyNext(fsm, { kind: "kv-delete", key });
-      expect(fsm.leases.list().map(({ id }) => id)).toEqual(["7"]);
+      expect(
+        fsm.leases
+          .list()
+          .toArray()
+          .map(({ id }) => id),
+      ).toEqual(["7"]);
     }
   });
 
@@ -83,7 +88,13 @@ describe("a key with a lease", () => {
     const fsm = createKonsulFsm();
     applyNext(fsm, put);
     applyNext(fsm, { ...put, id: "m" });
-    expect([fsm.leases.list().map(({ id }) => id), keysOf(fsm, "m")]).toEqual([["m"], ["k"]]);
+    expect([
+      fsm.leases
+        .list()
+        .toArray()
+        .map(({ id }) => id),
+      keysOf(fsm, "m"),
+    ]).toEqual([["m"], ["k"]]);
     applyNext(fsm, { kind: "kv-set", key, value: utf8("w"), flags: 0n });
     expect(fsm.leases.count).toBe(0);
     applyNext(fsm, { kind: "lease-revoke", ids: ["m"] });
@@ -112,5 +123,10 @@ test("a moment of the leases is not changed by later entries", () => {
   applyNext(fsm, { kind: "lease-revoke", ids: ["1"] });
   applyNext(fsm, { kind: "lease-grant", id: "3", ttlMs: 5000 });
   expect(Array.from(moment, ({ id }) => id)).toEqual(["1", "2"]);
-  expect(fsm.leases.list().map(({ id }) => id)).toEqual(["2", "3"]);
+  expect(
+    fsm.leases
+      .list()
+      .toArray()
+      .map(({ id }) => id),
+  ).toEqual(["2", "3"]);
 });

@@ -36,7 +36,12 @@ test("leases come back with their keys, wherever in the restore a server install
     restoreFrom(second, first);
     for (const fsm of [first, second]) {
       for (const command of commands.slice(split)) applyNext(fsm, command);
-      expect(fsm.leases.list().map(({ id, row }) => [id, row.ttlMs])).toEqual(["a", "b", "c"].map((id) => [id, 5000]));
+      expect(
+        fsm.leases
+          .list()
+          .toArray()
+          .map(({ id, row }) => [id, row.ttlMs]),
+      ).toEqual(["a", "b", "c"].map((id) => [id, 5000]));
       applyNext(fsm, { kind: "lease-revoke", ids: ["a", "old"] });
       applyNext(fsm, { kind: "kv-delete", key: utf8("b") });
       expect([keysOf(fsm), fsm.leases.count, fsm.stagedBytes()]).toEqual([["c", "plain"], 1, 0]);

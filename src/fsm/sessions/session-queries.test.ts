@@ -34,7 +34,12 @@ test("a moment shows the sessions and their keys of then, whatever changes later
   lock(fsm, "b", "k3");
   applyNext(fsm, { kind: "session-destroy", id: "a" });
   lock(fsm, "b", "k4");
-  expect(fsm.sessions.list().map(({ id }) => id)).toEqual(["b"]);
+  expect(
+    fsm.sessions
+      .list()
+      .toArray()
+      .map(({ id }) => id),
+  ).toEqual(["b"]);
   expect(fsm.sessions.keysOf("b").map(fromUtf8)).toEqual(["k3", "k4"]);
   expect(Array.from(moment.list(), ({ id }) => id)).toEqual(["a", "b"]);
   expect([keys("a"), keys("b")]).toEqual([["k1", "k2"], []]);

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, fromUtf8, utf8 } from "../../base/index.ts";
+import { fromUtf8, utf8 } from "../../base/index.ts";
 import { HELD_KEYS_MAX } from "../limits.ts";
 import type { SessionTables } from "./session-apply.ts";
 import type { SessionPlaces } from "./session-places.ts";
@@ -22,7 +22,8 @@ export type SessionListener = (id: string, row: SessionRow | undefined) => void;
 /** Reads of the sessions at the applied index. Rows are shared: never write to them. */
 export interface SessionQueries {
   get(id: string): SessionRow | undefined;
-  list(): readonly SessionEntry[];
+  /** The sessions of this moment, read on demand. */
+  list(): IteratorObject<SessionEntry>;
   /** For reads that take several turns of the event loop. */
   moment(): SessionMoment;
   /** The sessions that stand on a node. */
@@ -46,7 +47,11 @@ export function createSessionQueries(
 ): SessionQueries {
   return {
     get: (id) => sessions.get(utf8(id)),
-    list: () => Array.from(sessions.range({ from: EMPTY_BYTES }), ([key, row]) => ({ id: fromUtf8(key), row })),
+    list: () =>
+      sessions
+        .moment()
+        .range({})
+        .map(([key, row]) => ({ id: fromUtf8(key), row })),
     moment: () => {
       const [rows, held] = [sessions.moment(), holders.moment()];
       return {

@@ -78,10 +78,18 @@ const REGISTRY: Questions<RegistryQueries, "onChange" | "moment"> = {
 };
 
 const SESSIONS: Questions<SessionQueries, "onChange" | "moment"> = {
-  get: (sessions) => sessions.list().map(({ id }) => sessions.get(id)),
-  list: (sessions) => sessions.list(),
+  get: (sessions) =>
+    sessions
+      .list()
+      .toArray()
+      .map(({ id }) => sessions.get(id)),
+  list: (sessions) => sessions.list().toArray(),
   on: (sessions) => ["n1", "n2"].map((node) => sessions.on(node)),
-  keysOf: (sessions) => sessions.list().map(({ id }) => sessions.keysOf(id)),
+  keysOf: (sessions) =>
+    sessions
+      .list()
+      .toArray()
+      .map(({ id }) => sessions.keysOf(id)),
   count: (sessions) => sessions.count,
 };
 
@@ -127,9 +135,17 @@ const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version" | "revoked
 
 const LEASES: Questions<LeaseQueries, "onChange"> = {
   count: (leases) => leases.count,
-  list: (leases) => leases.list(),
-  get: (leases) => leases.list().map(({ id }) => leases.get(id)),
-  keysOf: (leases) => leases.list().map(({ id }) => leases.keysOf(id)),
+  list: (leases) => leases.list().toArray(),
+  get: (leases) =>
+    leases
+      .list()
+      .toArray()
+      .map(({ id }) => leases.get(id)),
+  keysOf: (leases) =>
+    leases
+      .list()
+      .toArray()
+      .map(({ id }) => leases.keysOf(id)),
 };
 
 type Commands =

@@ -1,4 +1,4 @@
-import type { ChangeSignal, Clock, Term } from "../../base/index.ts";
+import { runSlowly, type ChangeSignal, type Clock, type Steps, type Term } from "../../base/index.ts";
 import type { Command } from "../../fsm/index.ts";
 import { AwakeClock } from "./awake-clock.ts";
 import { LeaderLoop } from "./leader-loop.ts";
@@ -14,7 +14,8 @@ interface Timed {
 export interface TimedRows {
   readonly count: number;
   get(id: string): Timed | undefined;
-  list(): readonly { readonly id: string; readonly row: Timed }[];
+  /** The rows of this moment, read on demand. Later changes do not show. */
+  list(): Iterable<{ readonly id: string; readonly row: Timed }>;
   onChange(listener: (id: string, row: Timed | undefined) => void): unknown;
 }
 
@@ -49,15 +50,27 @@ interface Round {
   readonly confirmed: Promise<ReadFailure | undefined>;
 }
 
+/** A load of all rows that is in progress. */
+interface Load {
+  /** The rows that were deleted since the load began. Its list still has them. */
+  readonly deleted: Set<string>;
+}
+
 const SWEEP_MS = 200;
 /** Commands that one sweep writes, so that mass expiry does not delay other writes. */
 const COMMANDS_MAX = 100;
 
-/** Expires sessions or leases that are not renewed in time, while this node is the leader. */
+/**
+ * Expires sessions or leases that are not renewed in time, while this node is the leader.
+ *
+ * A new leader loads the rows in steps, because it would lose its leadership in a long pause. A row that a client asks
+ * for is loaded at once. Each TTL counts from the start of the term or from the restore, whenever its row is loaded.
+ */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   readonly #awake: AwakeClock;
   readonly #leases: Leases<void>;
+  #load: Load | undefined;
   readonly leading: LeaderLoop;
 
   constructor(options: LeaseKeeperOptions) {
@@ -65,9 +78,12 @@ export class LeaseKeeper {
     this.#awake = new AwakeClock(options.clock);
     this.#leases = new Leases(this.#awake);
     options.rows.onChange((id, row) => this.#onChange(id, row));
-    const begin = (): void => this.#leases.begin();
-    const isIdle = (): boolean => this.#leases.isIdle;
-    this.leading = new LeaderLoop({ ...options, everyMs: SWEEP_MS }, { begin, poll: () => this.#expire(), isIdle });
+    const restart = (): void => this.restart();
+    const isIdle = (): boolean => this.#load === undefined && this.#leases.isIdle;
+    this.leading = new LeaderLoop(
+      { ...options, everyMs: SWEEP_MS },
+      { begin: restart, end: restart, poll: () => this.#expire(), isIdle },
+    );
   }
 
   /**
@@ -112,22 +128,28 @@ export class LeaseKeeper {
     return { kind: "renewed", ttlMs: row.ttlMs };
   }
 
-  /** All rows were replaced by those of a backup: each begins with its full TTL. */
+  /** Drops all timers, because the leader has changed or a backup has replaced the rows. Each row gets its full TTL. */
   restart(): void {
+    this.#load = undefined;
     this.#leases.begin();
   }
 
   /** How long it lasts at least, if nobody renews it. Only the leader knows. Undefined: it is not there. */
   leftMs(id: string): number | undefined {
     const row = this.#options.rows.get(id);
-    return row && (this.#leases.leftMs(id) ?? row.ttlMs);
+    if (row === undefined) return undefined;
+    // The TTLs of a term begin at its first sweep.
+    const term = this.#options.leadingTerm();
+    if (term === undefined || term !== this.leading.term) return row.ttlMs;
+    this.#leases.learn(id, row.ttlMs);
+    return this.#leases.leftMs(id);
   }
 
   #expire(): undefined {
     const { rows, toEnd, endedMax, write } = this.#options;
     this.#awake.tick();
     // The sizes differ at the first sweep of a term, and after a restored backup.
-    if (this.#leases.size !== rows.count) this.#reloadAll();
+    if (this.#load === undefined && this.#leases.size !== rows.count) this.#startLoad();
     const late = this.#leases.expired(endedMax * COMMANDS_MAX).map(([id]) => id);
     for (const ids of this.#groups(late)) void this.#leases.end(ids, async () => write(toEnd(ids)));
   }
@@ -151,13 +173,28 @@ export class LeaseKeeper {
 
   #onChange(id: string, row: Timed | undefined): void {
     if (this.leading.term === undefined) return;
-    if (row === undefined) this.#leases.delete(id);
-    else this.#leases.set(id, row.ttlMs);
+    if (row !== undefined) return this.#leases.set(id, row.ttlMs);
+    this.#leases.delete(id);
+    this.#load?.deleted.add(id);
   }
 
-  #reloadAll(): void {
-    const known = new Map(this.#options.rows.list().map(({ id, row }) => [id, row.ttlMs]));
-    for (const id of this.#leases.keys()) if (!known.has(id)) this.#leases.delete(id);
-    for (const [id, ttlMs] of known) this.#leases.learn(id, ttlMs);
+  #startLoad(): void {
+    const { rows, clock } = this.#options;
+    // A restore ends all sessions without reporting them, which leaves timers that have no row.
+    if (this.#leases.size > rows.count) this.#leases.clear();
+    const load: Load = { deleted: new Set() };
+    this.#load = load;
+    runSlowly(this.#loadSteps(load), clock, (failure) => {
+      if (this.#load === load) this.#load = undefined;
+      if (failure !== undefined) throw new Error("Cannot load the sessions or leases", { cause: failure });
+    });
+  }
+
+  *#loadSteps(load: Load): Steps {
+    for (const { id, row } of this.#options.rows.list()) {
+      if (this.#load !== load) return;
+      if (!load.deleted.has(id)) this.#leases.learn(id, row.ttlMs);
+      yield;
+    }
   }
 }

@@ -86,10 +86,6 @@ export class Leases<T> {
     this.#doubtful.delete(key);
   }
 
-  keys(): Iterable<string> {
-    return this.#leases.keys();
-  }
-
   *entries(): Iterable<readonly [key: string, of: T]> {
     for (const [key, { of }] of this.#leases) yield [key, of];
   }
