@@ -47,6 +47,6 @@ test.each(["during", "after"])("a stop %s an attempt leaves no timer", async (wh
   const { timers, stop, runTimers } = hostWith({ late: "EADDRNOTAVAIL" });
   if (when === "after") await runTimers();
   stop();
-  await runTimers();
+  await new Promise(setImmediate);
   expect(timers.size).toBe(0);
 });
