@@ -21,6 +21,7 @@ import { handedWrites } from "./handed-writes.ts";
 import { localReads } from "./local-reads.ts";
 import { logins } from "./logins.ts";
 import { machines } from "./machines.ts";
+import { newLeader } from "./new-leader.ts";
 import { mistakes, options, unknownFlags, type Flag } from "./options.ts";
 import { past } from "./past.ts";
 import { reaction } from "./reaction.ts";
@@ -71,6 +72,7 @@ const ALL: readonly (readonly [Bench, readonly Flag[]])[] = [
   [growth, TIMED],
   [heartbeats, ["seconds"]],
   [expiry, []],
+  [newLeader, ["rounds", "seconds"]],
   [past, ["rounds"]],
   [revert, []],
   [watchers, []],
