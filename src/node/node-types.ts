@@ -133,8 +133,11 @@ export interface RaftNode {
   propose(command: Uint8Array, deadline: number, done: (outcome: ProposeOutcome) => void, trace?: string): void;
   /** A linearizable read point: when `ready`, read the state machine at once, synchronously. */
   readPoint(deadline: number, done: (outcome: ReadOutcome) => void): void;
-  /** Calls back once this node has applied `index`; with false at the deadline, or if the node was removed. */
-  waitApplied(index: LogIndex, deadline: number, done: (isApplied: boolean) => void): void;
+  /**
+   * Calls back once this node has applied `index`; with false at the deadline, or if the node was removed. A stop waits
+   * for that, unless `delaysStop` is false.
+   */
+  waitApplied(index: LogIndex, deadline: number, done: (isApplied: boolean) => void, delaysStop?: boolean): void;
   change(
     request: { readonly changes: readonly MembershipChange[]; readonly expectIndex?: LogIndex },
     deadline: number,

@@ -153,11 +153,11 @@ class Node implements RaftNode {
     this.#turn.schedule();
   }
 
-  waitApplied(index: LogIndex, deadline: number, done: (isApplied: boolean) => void): void {
+  waitApplied(index: LogIndex, deadline: number, done: (isApplied: boolean) => void, delaysStop = true): void {
     const isApplied = index <= this.#turn.applied;
     const isOver = this.#condition.kind !== "running" || this.#turn.reads.isCutOff;
     if (isApplied || isOver) return this.#options.clock.defer(() => done(isApplied));
-    this.#turn.reads.addApplyWaiter({ index, deadline, done });
+    this.#turn.reads.addApplyWaiter({ index, deadline, done, delaysStop });
     this.#callers.notify();
   }
 
@@ -250,7 +250,7 @@ class Node implements RaftNode {
     shutDown(
       {
         clock: this.#options.clock,
-        isDrained: () => !this.#canStep || (turn.proposals.isEmpty && turn.reads.isEmpty && turn.operations.isEmpty),
+        isDrained: () => !this.#canStep || (turn.proposals.isEmpty && turn.reads.isDrained && turn.operations.isEmpty),
         handOver: () => turn.submit({ kind: "stop", now: this.#options.clock.now() }),
         hasHandedOver: () => !this.#canStep || turn.core.status().role !== "leader" || this.#isAlone(),
         leadershipLostAt: () => turn.leadershipLostAt,

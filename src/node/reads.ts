@@ -11,6 +11,7 @@ interface ApplyWaiter {
   readonly index: LogIndex;
   readonly deadline: number;
   readonly done: (isApplied: boolean) => void;
+  readonly delaysStop: boolean;
 }
 
 /**
@@ -34,14 +35,16 @@ export class Reads {
   }
 
   get isEmpty(): boolean {
-    return (
-      this.#waiting.length +
-        this.#resting.length +
-        this.#asked.size +
-        this.#confirmed.length +
-        this.#applyWaiters.length ===
-      0
-    );
+    return this.#readerCount + this.#applyWaiters.length === 0;
+  }
+
+  /** Whether the node may stop. */
+  get isDrained(): boolean {
+    return this.#readerCount === 0 && !this.#applyWaiters.some(({ delaysStop }) => delaysStop);
+  }
+
+  get #readerCount(): number {
+    return this.#waiting.length + this.#resting.length + this.#asked.size + this.#confirmed.length;
   }
 
   get hasWaiting(): boolean {

@@ -27,6 +27,8 @@ export class Replica {
   readonly lag: LagMonitor;
   /** Reports applied entries, an installed snapshot, and each change of role, leader or membership. */
   readonly changes = new ChangeSignal();
+  /** Reports `stop`, for streams that wait without a read. */
+  readonly stopped = new ChangeSignal();
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
   /** Of the watches of etcd's API. */
@@ -227,6 +229,7 @@ export class Replica {
     this.lag.stop();
     this.#writes.stop();
     this.#reads.stop();
+    this.stopped.notify();
   }
 
   async #withRetry(

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { forwardToServer } from "./forward.ts";
+import { WaitingRequests } from "./waiting-requests.ts";
 
 const [READ, WRITE] = ["read", "write"].map((effect) => ({ headers: [], effect }));
 const answer = () => ({ kind: "answer", index: 1, response: new Response("found") });
@@ -10,7 +11,7 @@ function begin(...servers) {
   const clock = { now: () => now };
   const made = servers.map((ask) => ({ requests: { forward: async () => ask((ms) => (now += ms)) } }));
   const link = { serverUntil: async () => made.shift(), watch: () => () => undefined };
-  return { clock, link, leader: () => undefined };
+  return { clock, link, leader: () => undefined, waiting: new WaitingRequests() };
 }
 
 const lostAfter = (ms) => (pass) => {
@@ -63,4 +64,12 @@ test("the connection for a long body ends with its client", async () => {
   expect(isClosed).toBe(false);
   client.abort();
   expect(isClosed).toBe(true);
+});
+
+test("an agent that stops sends no blocking query, but still sends a write", async () => {
+  const parts = begin(answer, answer);
+  parts.waiting.end();
+  const query = await forwardToServer(parts, new Request("http://m/kv/a?index=1"), { ...READ, waits: true });
+  const write = await forwardToServer(parts, new Request("http://m/kv/a", { method: "PUT" }), WRITE);
+  expect([query.kind, write.kind]).toEqual(["none", "answer"]);
 });

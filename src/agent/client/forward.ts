@@ -5,6 +5,7 @@ import { pathOf, type StreamHeaders } from "../protocol/messages.ts";
 import type { Link } from "./link.ts";
 import type { OutgoingRequest, SendOutcome } from "./request-sender.ts";
 import type { ServerConnection } from "./server-connection.ts";
+import type { WaitingRequests } from "./waiting-requests.ts";
 
 /** Larger bodies are streamed, so they cannot be retried. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
@@ -24,10 +25,11 @@ export interface ForwardOptions {
   readonly link: Pick<Link, "dialOnce" | "isBehind" | "isLongDisconnected" | "server" | "serverUntil" | "watch">;
   /** The peer address of the leader; undefined: none is known. */
   readonly leader: () => string | undefined;
+  readonly waiting: WaitingRequests;
 }
 
 export interface Forwarded extends Pick<RouteTraits, "isStream" | "isMonotonic" | "isPolled" | "isRepeatable"> {
-  /** It is a watch or a blocking query. */
+  /** It is a watch or a blocking query, or waits for an index. */
   readonly waits?: boolean;
   readonly headers: StreamHeaders;
   readonly effect: Effect;
@@ -38,7 +40,7 @@ export interface Forwarded extends Pick<RouteTraits, "isStream" | "isMonotonic" 
  * write is retried only if it was certainly never sent, or its route is repeatable.
  */
 export async function forwardToServer(
-  { clock, link, leader }: ForwardOptions,
+  { clock, link, leader, waiting }: ForwardOptions,
   request: ApiRequest,
   { headers, effect, isStream, isMonotonic, isPolled, isRepeatable, waits }: Forwarded,
 ): Promise<ForwardOutcome> {
@@ -53,13 +55,14 @@ export async function forwardToServer(
   let unanswered: ForwardOutcome = { kind: "none" };
   for (let losses = 0; ;) {
     const server = await link.serverUntil(end);
-    if (server === undefined) return unanswered;
+    if (server === undefined || (outgoing.isOpenEnded && waiting.isEnded)) return unanswered;
     if (isMonotonic === true && link.isBehind(server)) {
       if (clock.now() >= end) return { kind: "behind" };
       server.ping();
       await pause(clock, CATCH_UP_POLL_MS);
       continue;
     }
+    if (outgoing.isOpenEnded) waiting.add(server);
     const unwatch = link.watch(server);
     const outcome = await server.requests.forward(
       id === undefined ? outgoing : { ...outgoing, headers: [...headers, attemptHeader({ id, earlierCount: losses })] },

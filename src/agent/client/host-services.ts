@@ -7,6 +7,7 @@ import { RequestRouter } from "./routing.ts";
 import { ServiceHost, type ServiceHostOptions } from "./service-host.ts";
 import type { StateFile } from "./state-file.ts";
 import { withoutStored } from "./without-stored.ts";
+import { WaitingRequests } from "./waiting-requests.ts";
 
 /** The agent's own services, and what decides where and whether a request is served. */
 export interface Hosting {
@@ -14,6 +15,7 @@ export interface Hosting {
   readonly aclFile: StateFile;
   readonly acl: AclCache;
   readonly router: RequestRouter;
+  readonly waiting: WaitingRequests;
 }
 
 export function hostServices(
@@ -50,8 +52,10 @@ export function hostServices(
   });
   const leader = (): typeof node.leaderAddress => node.leaderAddress;
   const clusterVersion = replica.clusterVersion.bind(replica);
+  const waiting = new WaitingRequests();
   const router = new RequestRouter({
     clock,
+    waiting,
     link,
     leader,
     cache,
@@ -60,5 +64,5 @@ export function hostServices(
     services,
     clusterVersion,
   });
-  return { services, aclFile, acl, router };
+  return { services, aclFile, acl, router, waiting };
 }

@@ -1,4 +1,4 @@
-import { hasBody, mayWait, needsMetering, type AtClient, type Endpoint } from "../../api/http/index.ts";
+import { hasBody, mayWait, needsMetering, withLastEvent, type AtClient, type Endpoint } from "../../api/http/index.ts";
 import {
   ApiError,
   ATTEMPT_HEADER,
@@ -6,6 +6,7 @@ import {
   Caller,
   hashSecret,
   mayDoNothing,
+  readFailure,
   type Context,
   type RequestContext,
 } from "../../app/index.ts";
@@ -214,21 +215,26 @@ export class RequestRouter {
       isMonotonic,
       isPolled,
       isRepeatable,
-      waits: mayWait(endpoint, url),
+      waits: mayWait(endpoint, url) || (effect === "read" && url.searchParams.has("min_index")),
     });
     if (outcome.kind === "answer") {
       if (effect !== "read") this.#writtenTo = Math.max(this.#writtenTo, outcome.index);
       const isAwaited = endpoint.awaitsCaches === true && (url.searchParams.get("consistent") ?? "false") !== "false";
       if (isAwaited && outcome.response.ok) await this.#catchUp(outcome.index);
-      return outcome.response;
+      return withLastEvent(outcome.response, endpoint, () => this.#stopError());
     }
-    if (outcome.kind === "none") throw noServer();
+    if (outcome.kind === "none") throw this.#stopError() ?? noServer();
     if (outcome.kind !== "lost")
       throw stale("The server of this agent is behind the state that it has already shown: try again");
     throw new ApiError(
       "outcome_unknown",
       `This write may or may not have happened: it was forwarded to a server, and ${outcome.reason}. Read to find out`,
     );
+  }
+
+  /** Why this agent has ended a request that waits; undefined: it is not stopping. */
+  #stopError(): ApiError | undefined {
+    return this.#options.waiting.isEnded ? readFailure({ kind: "shutting-down" }) : undefined;
   }
 
   /** Waits until DNS, which has only the caches, serves the catalog of this index. @throws ApiError */

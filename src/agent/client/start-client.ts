@@ -186,6 +186,7 @@ class ClientAgent implements Agent {
     this.#serving.stopDns();
     this.#serving.stopSweeps();
     this.#catalog.replica.stop();
+    this.#hosting.waiting.end();
     this.#hosting.services.stop();
     await byDeadline(this.#server.stop(false));
     await this.#server.stop(true);

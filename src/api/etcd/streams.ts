@@ -91,6 +91,7 @@ function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclar
       replica.lag.onChange(() => {
         if (replica.isBehind()) out.fail(readFailure({ kind: "behind" }));
       });
+    const onStop = traits.waits && replica.stopped.onNext(() => out.fail(readFailure({ kind: "shutting-down" })));
     const onTick = (): void => {
       const denial = call.denial();
       if (denial !== undefined) throw denial;
@@ -103,6 +104,7 @@ function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclar
       onQueue: () => call.recheckOfQueue(),
       onEnd: () => {
         stopListening?.();
+        onStop?.cancel();
         running.stop?.();
       },
     });

@@ -10,15 +10,15 @@ import {
   type Context,
   type RequestContext,
 } from "../../app/index.ts";
-import { EMPTY_BYTES, pause, utf8 } from "../../base/index.ts";
+import { EMPTY_BYTES, pause } from "../../base/index.ts";
 import type { Routed } from "./api.ts";
 import { readBytes } from "./body.ts";
 import { hasBody, skipsDetour, mayTakeLong } from "./endpoint.ts";
+import { withLastEvent } from "./last-event.ts";
 import { LightRequest, type ApiResponse } from "./light.ts";
 
 /** Together they outlast a change of leader. */
 const RETRY = { countMax: 20, pauseMs: 150 };
-const NEWLINE = 0x0a;
 
 export interface DetourRequest {
   readonly incoming: RequestContext;
@@ -83,7 +83,7 @@ export class Detour {
     let unknown: ApiError | undefined;
     for (let count = 0; count < RETRY.countMax; count += 1) {
       const outcome = await this.#send({ incoming, body, isLong, isWatch, isRetriable });
-      if (outcome.kind === "answer") return withLastEvent(outcome.response, endpoint?.endOfDetour);
+      if (outcome.kind === "answer") return withLastEvent(outcome.response, endpoint ?? {}, detourEnded);
       refuseIfCancelled(request);
       if (outcome.kind === "lost" && effect !== "read") unknown = lostWrite(outcome.reason);
       if (unknown !== undefined && effect === "write") throw unknown;
@@ -121,21 +121,6 @@ async function bodyToSend({ request, method, endpoint }: Routed): Promise<Detour
   return isDuplex ? (request.body ?? EMPTY_BYTES) : readBytes(request, FORWARDED_BYTES_MAX);
 }
 
-/** Ends a stream that breaks off between two events as the route itself would. */
-function withLastEvent(response: Response, last: string | undefined): Response {
-  if (last === undefined || !response.ok || response.body === null) return response;
-  const body: ReadableStream<Uint8Array> = response.body;
-  const reader = body.getReader();
-  let isBetweenEvents = true;
-  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
-    const read = await reader.read().catch(() => undefined);
-    if (read === undefined && isBetweenEvents) controller.enqueue(utf8(last));
-    if (read?.value === undefined) return controller.close();
-    isBetweenEvents = read.value.at(-1) === NEWLINE && read.value.at(-2) === NEWLINE;
-    controller.enqueue(read.value);
-  };
-  return new Response(
-    new ReadableStream({ pull, cancel: async () => reader.cancel() }, { highWaterMark: 0 }),
-    response,
-  );
+function detourEnded(): ApiError {
+  return new ApiError("stale", "This server no longer forwards the stream to the leader: resume it");
 }

@@ -1,4 +1,5 @@
 import type {
+  ApiError,
   ApiRequest,
   CatalogRead,
   Context,
@@ -76,8 +77,8 @@ export interface RouteTraits {
    * parameters. A server that is behind does not forward it.
    */
   readonly skipsDetour?: boolean | readonly string[] | undefined;
-  /** Of a stream of server-sent events: the last event, for when its detour ends. */
-  readonly endOfDetour?: string | undefined;
+  /** For a stream of server-sent events: makes its last event, for an agent that stops forwarding it. */
+  readonly lastEvent?: ((error: ApiError) => string) | undefined;
   /** Handles `OPTIONS` like `GET`, for load balancers that probe this way. */
   readonly takesOptions?: true | undefined;
   /**

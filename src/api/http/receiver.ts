@@ -33,6 +33,10 @@ export class Receiver {
     this.#turns = options.budget && new TurnLimit(options.budget.connections.options.clock);
   }
 
+  longCount(): number {
+    return this.#options.requests?.longCount() ?? 0;
+  }
+
   /** For a server that was replaced: the response closes its connection, so that the client moves to the new one. */
   fetchLast(original: Request, server: Server): Response | Promise<Response> {
     const response = this.fetch(original, server);

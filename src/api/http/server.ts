@@ -132,10 +132,12 @@ async function drain(receiver: Receiver, at: Address, handOver: Promise<unknown>
   for (const socket of sockets) kernel?.closeListener(socket);
   receiver.isDraining = true;
   const connections = kernel?.connectionsAt(at);
+  // No write can arrive on a connection whose request waits, and its response closes it.
+  const isPooled = (connections?.length ?? 0) - receiver.longCount() > 1;
   await handOver;
   const quietRounds = (): number => {
-    if (connections?.some(({ fd, id }) => kernel?.idOf(fd) === id) === false) return 0;
-    const isPooled = (connections?.length ?? 0) > 1;
+    const open = connections?.filter(({ fd, id }) => kernel?.idOf(fd) === id);
+    if (open !== undefined && open.length <= receiver.longCount()) return 0;
     // A proxy that still sends will use each of its connections once more.
     if (isPooled) return receiver.count === before ? QUIET_ROUNDS.pooled : DRAIN_ROUNDS_MAX;
     if (receiver.count < USED_COUNT) return QUIET_ROUNDS.unused;

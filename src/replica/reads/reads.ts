@@ -231,9 +231,10 @@ export class Reads {
       isForChange: fsm.stateIndex >= Math.max(1, minIndex),
       arm: (end) => {
         const deadline = clock.now() + limits.requestTimeoutMs;
-        node.waitApplied(fsm.logIndexOf(this.#indexToServe(minIndex)), deadline, (isApplied) => {
+        const onEnd = (isApplied: boolean): void =>
           end(isApplied ? undefined : (this.#cannotRead({ isConsistent: false }) ?? { kind: "timeout" }));
-        });
+        // A stop must not wait for this index, which may never come.
+        node.waitApplied(fsm.logIndexOf(this.#indexToServe(minIndex)), deadline, onEnd, false);
         return () => undefined;
       },
     });

@@ -102,6 +102,13 @@ export class OpenRequests {
     return open.stream === undefined ? refusalOf({ limit: "streams", reason: streams.refusal }) : undefined;
   }
 
+  /** The number of connections that a blocking query, a watch or a backup occupies. */
+  longCount(): number {
+    return this.#open
+      .values()
+      .reduce((sum, open) => sum + Number(open.stream !== undefined && open.from() !== undefined), 0);
+  }
+
   /** Its client may send the next one at once, before a round has noticed the end. */
   endLong(request: Request): void {
     const open = this.#open.get(request);

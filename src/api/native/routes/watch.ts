@@ -30,13 +30,11 @@ export interface WatchCall {
   };
 }
 
-const DETOUR_ENDED = { error: "stale", message: "This server no longer forwards the stream to the leader: resume it" };
-
 export function watchRoute(router: Router): void {
   router.get(WATCH_PATH, watch, {
     needs: toWatch,
     waits: true,
-    endOfDetour: event("end", undefined, DETOUR_ENDED),
+    lastEvent: ({ code, message }) => event("end", undefined, { error: code, message }),
     summary: "Streams every change of a key or prefix as server-sent events",
     query: [
       parameter("prefix", "string", "only keys with this prefix"),
