@@ -115,17 +115,50 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     expect(JSON.parse(inspected)).toMatchObject({ keys: 1 });
   });
 
-  test("continuous backup to a directory names the read-only file system, and works with ReadWritePaths", async () => {
-    await inside(`install -d -o konsul /srv/backup /etc/systemd/system/konsul.service.d
-      cd /etc/systemd/system/konsul.service.d
-      printf '[Service]\\nEnvironment=KONSUL_BACKUP_URL=file:///srv/backup KONSUL_BACKUP_ENCRYPT=false\\n' > backup.conf
+  const DROP_INS = "/etc/systemd/system/konsul.service.d";
+  const backUpTo = async (directory, ...more) =>
+    inside(`install -d -o konsul ${directory}; mkdir -p ${DROP_INS}
+      printf '%s\\n' '[Service]' 'Environment=KONSUL_BACKUP_URL=file://${directory} KONSUL_BACKUP_ENCRYPT=false' ${more.join(" ")} > ${DROP_INS}/backup.conf
       systemctl daemon-reload; systemctl restart konsul`);
-    await until("the status has the cause", async () => inside("konsul backup status 2>&1 || true"), {
-      is: (said) => /read-only/i.test(said),
-    });
-    await inside(`echo ReadWritePaths=/srv/backup >> /etc/systemd/system/konsul.service.d/backup.conf
-      systemctl daemon-reload; systemctl restart konsul; konsul cluster wait --backup
-      rm -r /etc/systemd/system/konsul.service.d; systemctl daemon-reload; systemctl restart konsul; rm -r /srv/backup`);
+  const endBackup = async (directory) =>
+    inside(`konsul cluster wait --backup; ls ${directory}/*/snapshots/*
+      rm -r ${DROP_INS}; systemctl daemon-reload; systemctl restart konsul; rm -r ${directory}`);
+
+  test.each(["/mnt/backup", "/srv/backup"])("continuous backup to %s needs no ReadWritePaths", async (directory) => {
+    await backUpTo(directory);
+    await endBackup(directory);
+  });
+
+  test.each([
+    ["/var/backups/konsul", []],
+    ["/srv/strict", ["ProtectSystem=strict"]],
+  ])(
+    "continuous backup to %s with %j names the read-only file system, and works with ReadWritePaths",
+    async (directory, more) => {
+      await backUpTo(directory, ...more);
+      await until("the status has the cause", async () => inside("konsul backup status 2>&1 || true"), {
+        is: (said) => /read-only.*ReadWritePaths/is.test(said),
+      });
+      await backUpTo(directory, ...more, `ReadWritePaths=${directory}`);
+      await endBackup(directory);
+    },
+  );
+
+  test("its agent cannot change the nightly backups, which belong to its user", async () => {
+    const script = "cd /var/lib/konsul-backup && test -O *.konsul && ! rm *.konsul && ! touch new";
+    await passes("nightly", { Args: ["sh", "-c", script] });
+  });
+
+  test("the unit runs nothing as root", async () => {
+    // A program in the agent's PATH may belong to anybody.
+    const users = await inside(`mkdir -m 777 /opt/own; mkdir ${DROP_INS}
+      trap 'rm -r /opt/own ${DROP_INS}; systemctl daemon-reload; systemctl restart konsul' EXIT
+      for name in rm ln stat timeout; do printf '#!/bin/sh\\nid -un >> /opt/own/users\\n' > /opt/own/$name; done
+      chmod 755 /opt/own/*; install -m 666 /dev/null /opt/own/users
+      printf '[Service]\\nEnvironment=PATH=/opt/own:/usr/bin:/bin\\n' > ${DROP_INS}/path.conf
+      systemctl daemon-reload; systemctl restart konsul; systemctl reload konsul; cat /opt/own/users`);
+    expect(users).not.toContain("root");
+    expect(await inside("systemctl cat konsul")).not.toMatch(/^(?:Exec\w+=[-@:]*[+!]|PermissionsStartOnly)/m);
   });
 
   test("a drop-in has the variables of its own directories to itself", async () => {
@@ -293,14 +326,15 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
       await admin("konsul cluster wait --service declared --timeout 120s");
     });
 
-    test("the backup to a directory needs no change of the unit, whose root stays read-only", async () => {
+    test("the backup to a directory needs no change of the unit, whose /etc and /var stay read-only", async () => {
       // The containers have no SSH. The first server is the admin host, and the test restarts each server.
       const [before, after] = testedBlock("first-month.md", "backup").split(/^sh roll\.sh .*$/m);
       await admin(`ssh() { sh -c "$2"; }\n${before}`);
       for (const name of servers) await push(name, "server.yaml", "restart");
       await admin(after);
       const mounts = "cat /proc/$(systemctl show -P MainPID konsul)/mounts";
-      expect(await on(servers[0], mounts)).toMatch(/^\S+ \/ \S+ ro,/m);
+      const readOnly = Array.from((await on(servers[0], mounts)).matchAll(/^\S+ (\S+) \S+ ro,/gm), ([, path]) => path);
+      expect(readOnly).toEqual(expect.arrayContaining(["/etc", "/usr", "/var"]));
     });
 
     test("an application starts with its cached keys after a reboot without servers", async () => {
