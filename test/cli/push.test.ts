@@ -152,3 +152,37 @@ test("a server that got a client agent's file gets its own back, unless a client
   write("host/machine.json", "{}");
   expect(push(server)).toContain("it has a client agent");
 });
+
+test("a server gets no client agent's file, however its role is written, unless the checks are skipped", () => {
+  write("host/has-peer-port", "");
+  expect(push(server)).toBe("installed");
+  const files = [
+    client,
+    `node_meta:\n  rack: a\n${client}`,
+    '{"node_meta":{"rack":"a"},"client":true}',
+    JSON.stringify({ node_meta: { rack: "a" }, client: true }, null, 2),
+    "\uFEFFclient:  'Yes' # a\r\n",
+  ];
+  for (const text of files) expect(push(text)).toMatch(/it has a server.*SKIP_CHECKS=1/);
+  expect(push(client, { SKIP_CHECKS: "1" })).toBe("installed");
+});
+
+test.each([
+  'node_meta: { client: "yes" }\n',
+  'node_meta:\r\n  rack: a\r\n\r\n# a\r\n  client: "yes"\r\n',
+  'node_meta: {\n  client: "true" }\n',
+  '{"node_meta":{"client":"yes"}}',
+  JSON.stringify({ node_meta: { client: "true" } }, null, 2),
+])("the label in %j is no role", (text) => {
+  expect(push(text)).toBe("installed");
+  expect(push(server)).toBe("installed");
+  write("host/has-peer-port", "");
+  expect(push(text)).toBe("installed");
+});
+
+test("text behind a quoted value of the environment is part of it, as for systemd", () => {
+  write("host/environment", 'KONSUL_LOG_LEVEL="debug" # for now\n');
+  expect(push(server)).toContain("debug# for now");
+  write("host/environment", `KONSUL_LOG_LEVEL="debug" \t\r\nKONSUL_LOG_FORMAT='js'on\n`);
+  expect(push(server)).toBe("installed");
+});

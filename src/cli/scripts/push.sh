@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs FILE as the configuration of each host over SSH, and runs systemctl ACTION there. Stops at the first failure.
-# A host stays unchanged if its konsul finds that FILE cannot start the agent, or if FILE would turn its client agent into a server.
+# A host stays unchanged if its konsul finds that FILE cannot start the agent, or if FILE would change its role between server and client agent.
 # SKIP_CHECKS=1 skips both checks, for a deliberate change of role or a file of the next release.
 set -eu
 [ $# -ge 3 ] || { echo 'Usage: sh push.sh FILE ACTION HOST...' >&2 && exit 2; }
@@ -8,19 +8,30 @@ file=$1 action=$2
 shift 2
 [ -f "$file" ] && [ -s "$file" ] || { echo "push.sh: $file is missing, empty or not a file" >&2 && exit 2; }
 
-client='^([^#]*[^#[:alnum:]_.-])?(KONSUL_)?client[[:punct:]]?[[:space:]]*[:=][[:space:]]*[[:punct:]]?(true|yes|on)([^[:alnum:]_-]|$)'
+# Defines is_client FILE, here and on the hosts. In node_meta, which awk removes, "client" is only a label.
+is_client=$(
+  cat <<'END'
+is_client() {
+  [ -f "$1" ] && LC_ALL=C awk '
+    { $0 = tolower($0); indent = match($0, /[^ ]/) }
+    depth && (indent > depth || /^ *(#|- |\r?$)/) { next }
+    { gsub(/node_meta[^:]?[ ]*:[ ]*[[{][^]}]*[]}]/, ""); depth = /^[^#]*node_meta/ ? indent : 0; sub(/node_meta.*/, ""); print }' <"$1" |
+    LC_ALL=C grep -Eq '^([^#]*[^#[:alnum:]_.-])?(konsul_)?client[[:punct:]]?[[:space:]]*[:=][[:space:]]*[[:punct:]]?(true|yes|on)([^[:alnum:]_-]|$)'
+}
+END
+)
+eval "$is_client"
 # A file without a role is a server's, unless the host's environment makes it a client agent's.
 role=none
 ! LC_ALL=C grep -Eq '^[^#]*(ca_key|bootstrap)' "$file" || role=server
-! LC_ALL=C grep -Eiq "$client" "$file" || role=client
+! is_client "$file" || role=client
 
 # This runs on each host. The role is checked first, so that a server's secrets are never stored on an application host.
 remote=$(
   cat <<'END'
 set -e
 reject() { echo "push.sh: $host was not changed: $1. To install the file anyway, set SKIP_CHECKS=1" >&2 && exit 1; }
-is_client() { LC_ALL=C grep -Eiqs "$client" "$1"; }
-# A server that got client.yaml by mistake must get its own file back.
+# The data directory tells the role, so that a server that got client.yaml by mistake can get its own file back.
 was_only_server() { [ -e /var/lib/konsul/has-peer-port ] && [ ! -e /var/lib/konsul/machine.json ]; }
 validate() {
   # The validation misses the settings of drop-ins, and up to release 0.10.0 also those of the environment file.
@@ -48,6 +59,7 @@ if [ "$skip" != 1 ] && [ "$role" != client ] && ! was_only_server; then
   if is_client /etc/konsul/environment; then [ "$role" = none ]; else ! is_client /etc/konsul/konsul.yaml; fi ||
     reject 'it has a client agent, and the file lacks "client: true"'
 fi
+if [ "$skip" != 1 ] && [ "$role" = client ] && was_only_server; then reject 'it has a server, and the file has "client: true"'; fi
 trap 'rm -f /etc/konsul/konsul.yaml.$$' EXIT
 trap 'exit 1' HUP INT PIPE TERM
 install -o konsul -m 600 /dev/stdin /etc/konsul/konsul.yaml.$$
@@ -57,7 +69,8 @@ END
 )
 
 for host; do
-  ssh "root@$host" "host='$host' role=$role client='$client' skip='${SKIP_CHECKS:-}'
+  ssh "root@$host" "host='$host' role=$role skip='${SKIP_CHECKS:-}'
+$is_client
 $remote
 systemctl $action konsul" <"$file"
 done
