@@ -1,4 +1,4 @@
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { readDefinition, registrationProblem } from "../api/consul/index.ts";
 import { readRegistration } from "../api/native/index.ts";
@@ -10,6 +10,7 @@ import {
   Settings,
   SettingsError,
   findConfigFiles,
+  type FoundFiles,
   type Registration,
 } from "../config/consul/index.ts";
 import { parseYaml, readTextFile, type Config } from "../config/index.ts";
@@ -53,6 +54,8 @@ export interface ServiceFiles {
   readonly texts: readonly (readonly [file: string, text: string])[];
   /** Files in its directories that have no known extension. */
   readonly ignored: readonly string[];
+  /** Subdirectories that have service files while their directory has none, as after `cp -r` or `ln -s` onto it. */
+  readonly misplaced: readonly string[];
   /** A message for each file or directory that cannot be read. */
   readonly unreadable: readonly string[];
 }
@@ -60,15 +63,30 @@ export interface ServiceFiles {
 /** Reads these files, and in directories those that end in `.yaml`, `.yml`, `.json` or `.hcl`. */
 export function readServiceFiles(paths: readonly string[]): ServiceFiles {
   const unreadable: string[] = [];
-  const { files, skipped } = findConfigFiles(paths, false, (why) => unreadable.push(why));
+  const found = findConfigFiles(paths, false, (why) => unreadable.push(why));
   const texts: (readonly [string, string])[] = [];
-  for (const file of [...files, ...skipped.filter((one) => EXTENSION.test(one))]) {
+  for (const file of serviceFilesIn(found)) {
     const text = readTextFile(file);
     if (text.ok) texts.push([file, text.value]);
     else unreadable.push(text.error);
   }
-  const ignored = skipped.filter((file) => !EXTENSION.test(file) && !basename(file).startsWith("."));
-  return { texts, ignored, unreadable };
+  const ignored = found.skipped.filter((file) => !EXTENSION.test(file) && isVisible(file));
+  const misplaced = found.subdirectories.filter(
+    (one) => isVisible(one) && !hasServiceFile(dirname(one)) && hasServiceFile(one),
+  );
+  return { texts, ignored, misplaced, unreadable };
+}
+
+function serviceFilesIn({ files, skipped }: FoundFiles): readonly string[] {
+  return [...files, ...skipped.filter((one) => EXTENSION.test(one))];
+}
+
+function hasServiceFile(directory: string): boolean {
+  return serviceFilesIn(findConfigFiles([directory], false, () => undefined)).length > 0;
+}
+
+function isVisible(path: string): boolean {
+  return !basename(path).startsWith(".");
 }
 
 /** What the valid files declare. Files that conflict are all invalid. */

@@ -26,15 +26,18 @@ export async function validate(args: ParsedArgs): Promise<number> {
   return valid ? 0 : 1;
 }
 
-/** Reads an `EnvironmentFile` of systemd, in which `#` and `;` begin a comment only at the start of a line. */
+/**
+ * Reads an `EnvironmentFile` of systemd, in which `#` and `;` begin a comment only at the start of a line. Text behind
+ * a quoted value is appended to it.
+ */
 function variablesIn(text: string): Readonly<Record<string, string>> {
   const assignments = text
     .replaceAll(/\\\n/g, "")
-    .matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm);
+    .matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*(?:"((?:\\.|[^"\\])*)"|'([^']*)')?(.*)/gm);
   return Object.fromEntries(
     Array.from(assignments, ([, name = "", double, single, plain = ""]) => [
       name,
-      single ?? double?.replaceAll(/\\(["\\`$])/g, "$1") ?? plain.trim().replaceAll(/\\(.)/g, "$1"),
+      (single ?? double?.replaceAll(/\\(["\\`$])/g, "$1") ?? "") + plain.trim().replaceAll(/\\(.)/g, "$1"),
     ]),
   );
 }
@@ -75,6 +78,7 @@ async function serviceFileErrors(name: string, config: Config): Promise<readonly
   const { readServiceFiles, serviceFilesProblem } = await import("../agent/index.ts");
   const files = readServiceFiles(paths);
   for (const file of files.ignored) say.info(`${source}: ${file} is ignored, since it is not YAML, JSON or HCL`);
+  for (const directory of files.misplaced) say.info(`${source}: ${directory} is ignored, since it is a subdirectory`);
   const message = await serviceFilesProblem(files, config);
   return message === undefined ? [] : [{ source, message }];
 }

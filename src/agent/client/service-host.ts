@@ -172,6 +172,8 @@ export class ServiceHost {
         if (this.#isStopped || isDeepStrictEqual(this.#files, previous)) return;
         for (const file of this.#files.ignored)
           logger.warn("Ignoring a file in machine.services: its extension is not .yaml, .yml, .json or .hcl", { file });
+        for (const directory of this.#files.misplaced)
+          logger.warn("Ignoring service files in a subdirectory of machine.services: move them up", { directory });
         const present = rowsOn(this.own.fsm.registry, options.node).instances;
         declared = await parseServiceFiles(this.#files, { ...options, present });
       } else declared = declaredByConsul(consulServices(), options);

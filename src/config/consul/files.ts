@@ -8,6 +8,8 @@ export interface FoundFiles {
   readonly files: readonly string[];
   /** Files in the directories that were not read, but may be meant as configuration. */
   readonly skipped: readonly string[];
+  /** Directories in the directories, which are not read. */
+  readonly subdirectories: readonly string[];
 }
 
 /** Certificates, keys and systemd environment files are often next to the configuration. */
@@ -22,7 +24,9 @@ export function findConfigFiles(
   isAnyEnding: boolean,
   onUnreadable?: (why: string) => void,
 ): FoundFiles {
-  const [files, skipped]: [string[], string[]] = [[], []];
+  const files: string[] = [];
+  const skipped: string[] = [];
+  const subdirectories: string[] = [];
   const attempt = (find: () => void): void => {
     try {
       find();
@@ -32,8 +36,8 @@ export function findConfigFiles(
     }
   };
   const addEntry = (file: string): void => {
-    if (isDirectoryAt(file)) return;
-    if (isAnyEnding || /\.(?:json|hcl)$/.test(file)) files.push(file);
+    if (isDirectoryAt(file)) subdirectories.push(file);
+    else if (isAnyEnding || /\.(?:json|hcl)$/.test(file)) files.push(file);
     else if (!OTHERS.test(file)) skipped.push(file);
   };
   for (const path of paths)
@@ -43,7 +47,7 @@ export function findConfigFiles(
         for (const name of fromSystem(path, () => readCall("readdir", path)).toSorted())
           attempt(() => addEntry(join(path, name)));
     });
-  return { files, skipped };
+  return { files, skipped, subdirectories };
 }
 
 function isDirectoryAt(path: string): boolean {

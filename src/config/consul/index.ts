@@ -1,7 +1,7 @@
 export { expandAddressTemplate } from "./address-template.ts";
 export { bracketed, type GossipPort, type PeerAddresses } from "./addresses.ts";
 export { registrationsOf, scriptProblem, type Registration, type RegistrationProblem } from "./definitions.ts";
-export { parseConfig, readHclFile, readPlainFile, findConfigFiles } from "./files.ts";
+export { parseConfig, readHclFile, readPlainFile, findConfigFiles, type FoundFiles } from "./files.ts";
 export { loadSettings, rejectUnenforceable } from "./load.ts";
 export { withLastValues } from "./repeated-names.ts";
 export { warningsOf } from "./warnings.ts";

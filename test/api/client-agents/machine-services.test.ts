@@ -1,5 +1,6 @@
 // Services that run on a machine with an agent of its own: registered there, checked there, known everywhere.
-import { join } from "node:path";
+import { symlinkSync } from "node:fs";
+import { join, parse } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { konsul } from "../../cli/command.ts";
 import { until } from "../../until.ts";
@@ -191,6 +192,19 @@ test("files declare services, in Konsul's form and in Consul's, and take back wh
   await put("ours.hcl", "");
   await startMachine(peers, settings);
   await until("the catalog has the expected services", names, { equals: "consul,db,web" });
+});
+
+test("service files in a subdirectory are not loaded, and named if their directory has no other", async () => {
+  const { peers } = await startCluster({ "dns.port": 0 }, 1);
+  const [copied, linked, used, app] = Array.from({ length: 4 }, temporaryFolder);
+  const files = [join(copied, "services/a.yaml"), join(copied, "empty/notes"), join(copied, ".git/b.json")];
+  for (const file of [...files, join(app, "c.yaml"), join(used, "old/d.yaml"), join(used, "web.yaml")])
+    await Bun.write(file, `name: ${parse(file).name}\nport: 80\n`);
+  symlinkSync(app, join(linked, "app"));
+  const machine = await startMachine(peers, { "machine.services": [copied, linked, used] });
+  const named = Array.from(machine.log().matchAll(/in a subdirectory.* directory=(\S+)/g), ([, path]) => path);
+  expect(named).toEqual([join(copied, "services"), join(linked, "app")]);
+  expect(Object.keys((await machine.call("GET /v1/agent/services")).body)).toEqual(["web"]);
 });
 
 test("a machine that moves from Consul keeps the services that were copied, until it says otherwise", async () => {
