@@ -24,6 +24,7 @@ describe("the past of keys", () => {
   test("a key has versions, and can be read and put back as it was", async () => {
     const first = (await call("PUT /kv/one", "1")).body.modify_index;
     await put({ one: "2" });
+    expect((await call("GET /kv/one?versions=false")).body).toMatchObject({ value: "2" });
     await call("DELETE /kv/one");
     const { body } = await call("GET /kv/one?versions");
     expect(body).toMatchObject({

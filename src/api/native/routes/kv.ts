@@ -296,7 +296,7 @@ function getKey(context: ServerContext, call: KvCall, query: Query): Response | 
 
 function keyResponse(context: ServerContext, call: KvCall, query: Query): Response | Promise<Response> {
   context.kvCounters.get.increase();
-  if (query.has("versions") || query.has("at")) return historyResponse(context, call, query);
+  if (query.flag("versions") || query.has("at")) return historyResponse(context, call, query);
   return rowResponse(context, call, context.replica.fsm.kv.get(call.key), query);
 }
 
