@@ -1,4 +1,4 @@
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "bun:test";
@@ -17,4 +17,18 @@ test("on another system than Linux, scripts/test stops with one line, before any
   const { stdout, stderr, exitCode } = Bun.spawnSync(["bash", join(directory, "test")], { env });
   expect(String(stdout) + String(stderr)).toMatch(/^The tests need Linux\b.*\n$/);
   expect(exitCode).toBe(1);
+});
+
+test.each([
+  ["a source archive", ["src", "test"], "set up\nstarted\n"],
+  ["an installation by npm", ["src"], "started\n"],
+])("scripts/konsul runs the setup only where it is needed: %s", (_, directories, expected) => {
+  const root = mkdtempSync(join(tmpdir(), "konsul-source-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  for (const name of ["scripts", "dist", ...directories]) mkdirSync(join(root, name));
+  copyFileSync(join(import.meta.dir, "konsul"), join(root, "scripts/konsul"));
+  for (const name of ["package.json", "bun.lock", "scripts/build.ts"]) writeFileSync(join(root, name), "");
+  writeFileSync(join(root, "scripts/setup"), "#!/bin/sh\necho set up\n", { mode: 0o755 });
+  writeFileSync(join(root, "dist/konsul"), "#!/bin/sh\necho started >&2\n", { mode: 0o755 });
+  expect(String(Bun.spawnSync(["bash", join(root, "scripts/konsul")]).stderr)).toBe(expected);
 });
