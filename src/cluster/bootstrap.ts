@@ -136,9 +136,12 @@ async function askForAdmission(options: BootstrapOptions, addresses: readonly st
     if (!resolved.has(address)) {
       resolved.add(address);
       const targets = await dialTargets(options, address, ADMIT_MS_MAX);
-      if (targets.ok) left.unshift(...targets.value);
-      else failures.push(`${address}: ${targets.error}`);
-      continue;
+      if (!targets.ok) {
+        failures.push(`${address}: ${targets.error}`);
+        continue;
+      }
+      // A name connects at any of its addresses. The single ones come last, as each that is silent takes the whole timeout.
+      left.push(...targets.value);
     }
     if (asked.has(address)) continue;
     asked.add(address);
