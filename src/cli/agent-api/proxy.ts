@@ -28,7 +28,10 @@ export function proxyAdvice(urls: readonly string[]): string {
 function isProxied(url: URL): boolean {
   const hasGeneralProxy = variable("all_proxy")?.startsWith("socks") === false;
   if (!hasGeneralProxy && variable(url.protocol.replace(":", "_proxy")) === undefined) return false;
-  const entries = (variable("no_proxy") ?? "").toLowerCase().split(/[\s,]+/);
+  const entries =
+    variable("no_proxy")
+      ?.toLowerCase()
+      .match(/[^\s,]+/g) ?? [];
   return !entries.some((entry) => covers(entry, url));
 }
 
