@@ -3,7 +3,7 @@ const NOTES_MAX = 1_000;
 
 /** Remembers at which addresses an agent has responded, so that a dial of a name begins with the best one. */
 export class AddressOrder {
-  /** By address and port, oldest note first. A lower rank is dialed earlier, and an address without a note has 0. */
+  /** The rank of each address and port, oldest note first. A lower one is dialed earlier, and the default is 0. */
   readonly #ranks = new Map<string, number>();
   #noteCount = 0;
 

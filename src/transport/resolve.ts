@@ -14,6 +14,8 @@ const SYSTEM_MS_MAX = 500;
 const NEXT_SERVER_CODES = new Set(["DNS_ESERVFAIL", "DNS_EREFUSED", "DNS_ENOTIMP"]);
 
 const present = new PresentAddresses(askSystem);
+/** Names that the runtime could not resolve have a queue of their own, as their lookups may hang. */
+const unresolved = new PresentAddresses(askSystem);
 
 /**
  * All addresses of a name, by the hosts file and DNS. The runtime's resolver is asked first, as it takes no thread and
@@ -39,9 +41,9 @@ export async function resolveName(host: string, timeoutMs = Infinity): Promise<r
 async function resolveAfterFailure(host: string, cause: unknown, waitMs: number): Promise<readonly string[]> {
   const code = codeOf(cause);
   if (code === "DNS_ENOTFOUND") return addressesIn(await lookup(host, { all: true }));
-  // A slow failure would block the queue of all names, which is worth it only if another name server may respond.
+  // A slow failure would block a thread, which is worth it only if another name server may respond.
   const isWorthAsking = waitMs > 0 || (NEXT_SERVER_CODES.has(code) && getServers().length > 1);
-  const addresses = isWorthAsking ? await present.of(host, [], waitMs) : [];
+  const addresses = isWorthAsking ? await unresolved.of(host, [], waitMs) : [];
   if (addresses.length === 0) throw cause;
   return addresses;
 }
