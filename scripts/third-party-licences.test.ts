@@ -35,6 +35,7 @@ test("every dependency has its licence and its notices, and no development tool 
   expect(listed.filter((name) => name === "tslib")).toHaveLength(2);
   expect(text.includes(readFileSync(join(TOP, "node_modules/swagger-ui-dist/NOTICE"), "utf8").trim())).toBe(true);
   expect(text.includes(`oven-sh/bun/blob/bun-v${dependencies.bun}/LICENSE.md`)).toBe(true);
+  expect(text.includes("GNU LESSER GENERAL PUBLIC LICENSE")).toBe(true);
 });
 
 test("a package without a licence file gets the standard text of its license field", () => {
