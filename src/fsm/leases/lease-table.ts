@@ -24,8 +24,6 @@ export interface LeaseQueries {
   get(id: string): LeaseRow | undefined;
   /** The leases of this moment, read on demand, so a read may take several turns of the event loop. */
   list(): IteratorObject<LeaseEntry>;
-  /** The same as `list`. */
-  moment(): Iterable<LeaseEntry>;
   /** The keys that hang on it, in byte order. */
   keysOf(id: string): readonly Uint8Array[];
   /** How many keys hang on it. */
@@ -58,10 +56,6 @@ export class LeaseTable implements LeaseQueries {
 
   get(id: string): LeaseRow | undefined {
     return this.table.get(utf8(id));
-  }
-
-  moment(): Iterable<LeaseEntry> {
-    return this.list();
   }
 
   list(): IteratorObject<LeaseEntry> {

@@ -119,7 +119,7 @@ test("the versions of a key are counted from cluster version 3 on, and begin ane
 test("a moment of the leases is not changed by later entries", () => {
   const fsm = createKonsulFsm();
   for (const id of ["1", "2"]) applyNext(fsm, { kind: "lease-grant", id, ttlMs: 5000 });
-  const moment = fsm.leases.moment();
+  const moment = fsm.leases.list();
   applyNext(fsm, { kind: "lease-revoke", ids: ["1"] });
   applyNext(fsm, { kind: "lease-grant", id: "3", ttlMs: 5000 });
   expect(Array.from(moment, ({ id }) => id)).toEqual(["1", "2"]);

@@ -67,7 +67,7 @@ export function* expiringKeys(
   { prefix, limit, gate, isVisible }: ExpiringKeysOptions,
 ): IncrementalFields {
   const found: { readonly key: Uint8Array; readonly endsAt: number }[] = [];
-  for (const { id, row } of fsm.leases.moment()) {
+  for (const { id, row } of fsm.leases.list()) {
     for (const key of fsm.leases.keysOf(id))
       if (hasPrefix(key, prefix) && isVisible(keyText(key))) found.push({ key, endsAt: row.endsAt });
     yield undefined;
