@@ -76,7 +76,7 @@ export class Network {
   }
 
   /** Stands in for `Bun.connect`. */
-  async connect({ hostname, data: dialed }) {
+  async connect({ hostname, data: dialed, socket: handlers }) {
     const accepted = this.listeners.get(hostname)?.();
     if (accepted === undefined) throw Object.assign(new Error("refused"), { code: "ECONNREFUSED" });
     const up = new Pipe(this.clock, accepted, () => dialed.isClosed && this.lateAt.set(hostname, this.clock.now()));
@@ -84,7 +84,7 @@ export class Network {
     down.heldUntil = this.#stalledUntil;
     this.#links.push({ host: hostname, up, down });
     accepted.onOpen(socketOn(down));
-    dialed.onOpen(socketOn(up));
+    handlers.open({ ...socketOn(up), data: dialed });
   }
 
   cut({ up, down }, isNoticed = true) {
