@@ -12,6 +12,7 @@ export * from "./bytes.ts";
 export * from "./checked-record.ts";
 export * from "./clock.ts";
 export * from "./crc.ts";
+export * from "./default-port.ts";
 export * from "./duration.ts";
 export * from "./exact-json.ts";
 export * from "./hcl.ts";

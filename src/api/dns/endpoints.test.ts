@@ -1,6 +1,6 @@
 import { expect, mock, test } from "bun:test";
-import { registryScope } from "../../fsm/index.ts";
-import { Endpoints } from "./endpoints.ts";
+import { instanceInput, registryScope } from "../../fsm/index.ts";
+import { endpointOf, Endpoints } from "./endpoints.ts";
 
 test.each([
   [["web"], 1],
@@ -19,4 +19,10 @@ test.each([
   notify({ marks, instances: [{ key: "web\0web-1" }], checks: [], isReset: false });
   endpoints.of("web");
   expect(registry.instancesOf).toHaveBeenCalledTimes(readCount);
+});
+
+test("a row that was stored with only Ports has their default port", () => {
+  const extra = JSON.stringify({ Ports: [{ Port: 81 }, { Port: 82, Default: true }] });
+  const instance = instanceInput("web", { address: "10.0.0.1", extra });
+  expect(endpointOf({ instance, node: { name: "host" }, status: "passing" }).port).toBe(82);
 });

@@ -1,4 +1,4 @@
-import { foldName, isObject } from "../../base/index.ts";
+import { defaultPortOf } from "../../base/index.ts";
 import { registryScope, type PlacedInstance, type RegistryChange, type RegistryQueries } from "../../fsm/index.ts";
 import { addressBytes, addressLabel, nodeHost } from "./addresses.ts";
 import { lower } from "./names.ts";
@@ -117,14 +117,7 @@ export function endpointOf({ instance, node, status }: PlacedInstance): Endpoint
   };
 }
 
-/** The default among Consul's named `Ports`, or else the first. They are stored as they were sent, without validation. */
+/** Earlier releases stored port 0 for a registration that has only `Ports`. */
 function defaultPortIn(extra: string): number {
-  const ports = extra.includes('"Ports"') ? fieldOf(JSON.parse(extra), "ports") : undefined;
-  if (!Array.isArray(ports)) return 0;
-  const port = fieldOf(ports.find((one) => fieldOf(one, "default") === true) ?? ports[0], "port");
-  return typeof port === "number" && Number.isInteger(port) && port > 0 && port <= 0xffff ? port : 0;
-}
-
-function fieldOf(json: unknown, foldedName: string): unknown {
-  return isObject(json) ? Object.entries(json).find(([name]) => foldName(name) === foldedName)?.[1] : undefined;
+  return extra.includes('"Ports"') ? defaultPortOf(JSON.parse(extra)) : 0;
 }

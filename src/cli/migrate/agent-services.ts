@@ -3,6 +3,7 @@ import {
   addressOf,
   isSameNode,
   isSameService,
+  portOf,
   SERF_HEALTH,
   type Check,
   type Instance,
@@ -246,5 +247,5 @@ function isRealOf(row: Instance, original: Pick<Instance, "Node" | "Service">, b
   const hasAddress = addressOf(row) === addressOf(original);
   if (MigratedFrom !== undefined) return false;
   if (ID === original.Service.ID) return hasAddress || isSameNode(row.Node.Node, original.Node.Node);
-  return byPort && hasAddress && Port === original.Service.Port && Port !== 0;
+  return byPort && hasAddress && Port === portOf(original.Service) && Port !== 0;
 }

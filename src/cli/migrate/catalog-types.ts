@@ -1,4 +1,5 @@
 // The parts of Consul's catalog that a migration reads, from either cluster.
+import { defaultPortOf } from "../../base/index.ts";
 import type { OwnRow } from "./copy-record.ts";
 
 export interface Node extends OwnRow {
@@ -57,5 +58,11 @@ export function addressOf({ Node, Service }: Pick<Instance, "Node" | "Service">)
 }
 
 export function isSameService(a: Service, b: Service): boolean {
-  return a.Address === b.Address && a.Port === b.Port && JSON.stringify(a.Tags ?? []) === JSON.stringify(b.Tags ?? []);
+  const hasSameTags = JSON.stringify(a.Tags ?? []) === JSON.stringify(b.Tags ?? []);
+  return a.Address === b.Address && portOf(a) === portOf(b) && hasSameTags;
+}
+
+/** Consul lists a node's service with port 0 if it has only `Ports`, where Konsul has the default port. */
+export function portOf(service: Service): number {
+  return service.Port || defaultPortOf(service);
 }

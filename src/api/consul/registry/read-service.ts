@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { defaultPortOf } from "../../../base/index.ts";
 import {
   instanceInput,
   isFolderName,
@@ -14,7 +15,7 @@ import { readAgentCheck } from "./read-check.ts";
 const META_PAIRS_MAX = 64;
 const META_KEY = /^(?!consul-)[A-Za-z0-9_-]{1,128}$/;
 const META_VALUE_MAX = 512;
-/** Stored and returned unchanged; Konsul does not interpret them. */
+/** Stored and returned unchanged. Konsul interprets only `Ports`, for the default port. */
 const EXTRA = ["Kind", "Proxy", "Connect", "Ports", "SocketPath", "Locality"] as const;
 
 const FIELDS = `${EXTRA.join(" ")} ID Address Port Tags Meta TaggedAddresses Weights EnableTagOverride
@@ -94,7 +95,7 @@ export function readInstance(fields: Fields, origin: "agent" | "catalog"): Insta
   rejectDotNames({ id, service });
   const address = fields.text("Address");
   if (["0.0.0.0", "::", "[::]"].includes(address)) throw badRequest("Invalid service address");
-  const port = fields.number("Port");
+  const port = fields.number("Port") || defaultPortOf({ Ports: fields.value("Ports") });
   if (port < 0 || port > 65_535) throw badRequest(`Invalid service port: ${port}`);
   return instanceInput(service, {
     id,
