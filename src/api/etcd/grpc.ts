@@ -1,8 +1,8 @@
 import { isStreamStatus, type StreamStatus as Status } from "../../app/index.ts";
-import { freeBuffer, messageOf, type Rejection } from "../../base/index.ts";
+import { EMPTY_BYTES, freeBuffer, messageOf, type Rejection } from "../../base/index.ts";
 import { encodeHeaders, type HeaderBlock, type Http2Stream } from "../../http2/index.ts";
 import { LightRequest, LightResponse } from "../http/index.ts";
-import { GRPC, isGrpcType } from "./body.ts";
+import { frame, GRPC, isGrpcType } from "./body.ts";
 import { certificateHeaders, followToken, ownTokenOf } from "./certificate.ts";
 import type { Client } from "./client.ts";
 import { CODE, EtcdError, overLimit, toRefusal } from "./errors.ts";
@@ -23,6 +23,8 @@ const FREED_BYTES_MIN = 16 * 1024;
 /** Clients reject larger trailers. */
 const STATUS_MESSAGE_MAX = 4096;
 
+const CONSUL_FEATURES = "/hashicorp.consul.dataplane.DataplaneService/GetSupportedDataplaneFeatures";
+
 const STOPPED = new EtcdError(CODE.unavailable, "server stopped");
 const DEADLINE_EXCEEDED: Status = { code: CODE.deadlineExceeded, message: "context deadline exceeded" };
 const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
@@ -30,8 +32,9 @@ const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60
 /** Serves one gRPC call as a request to the application. A cancellation or the deadline aborts that request. */
 export async function serveGrpc(stream: Http2Stream, client: Client): Promise<void> {
   const route = GRPC_ROUTES.get(stream.head.path);
-  if (route === undefined || stream.head.method !== "POST" || !isGrpcType(stream.header("content-type") ?? ""))
-    return stream.end(notCallable(stream));
+  const isCall = stream.head.method === "POST" && isGrpcType(stream.header("content-type") ?? "");
+  if (isCall && stream.head.path === CONSUL_FEATURES) return respondWithoutFeatures(stream);
+  if (route === undefined || !isCall) return stream.end(notCallable(stream));
   const call = new GrpcCall(stream, client, route);
   const { deadlines, waiting } = client;
   const timeoutMs = timeoutMsOf(stream.header("grpc-timeout"));
@@ -52,6 +55,16 @@ export function refuseGrpc(stream: Http2Stream, reason: string): void {
   // Go's client gives up a watch on any other code.
   const isResumed = GRPC_ROUTES.get(stream.head.path)?.isStream === true;
   stream.end(onlyTrailers("200", { code: isResumed ? CODE.unavailable : code, message }));
+}
+
+/**
+ * Consul's catalog sync for Kubernetes uses a server only after this call has succeeded. Without features, it makes no
+ * other gRPC call. The response is constant, so it needs neither a token nor a route in the application.
+ */
+function respondWithoutFeatures(stream: Http2Stream): void {
+  stream.respond(HEADERS);
+  stream.write(frame(EMPTY_BYTES));
+  stream.end(SUCCESS);
 }
 
 /** With the HTTP status that gRPC's protocol has for it. */
