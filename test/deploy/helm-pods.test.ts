@@ -203,6 +203,22 @@ test("only the DNS Service and the peers' include servers that are not ready", (
   });
 });
 
+test("only etcd's Service has both of the ports that the catalog sync needs, whatever service.type exposes", () => {
+  const manifests = render(["dns.enabled=true,etcd.enabled=true,service.type=LoadBalancer,service.port=443"]);
+  const services = manifests.filter(({ kind }) => kind === "Service");
+  const withGrpc = services.filter(({ spec }) => spec.ports.some(({ port }) => port === 2379));
+  expect(withGrpc.map(({ metadata, spec }) => [metadata.name, spec.type, spec.ports])).toEqual([
+    [
+      "k-etcd",
+      undefined,
+      [
+        { name: "etcd", port: 2379, targetPort: "etcd" },
+        { name: "http", port: 8888, targetPort: "http" },
+      ],
+    ],
+  ]);
+});
+
 test("as a dependency, the chart has its own names and selectors, and can be turned off", () => {
   cpSync(CHART, join(parent, "charts", "konsul"), { recursive: true });
   const dependencies = [{ name: "konsul", version: "*", condition: "konsul.enabled" }];

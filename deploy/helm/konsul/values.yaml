@@ -81,7 +81,7 @@ dns:
   readyClusterIP: ""
 
 etcd:
-  # Serves etcd's API on port 2379 of the servers, and creates the Service NAME-etcd.
+  # Serves etcd's API on port 2379 of the servers, and creates the Service NAME-etcd, which also has the HTTP port 8888.
   enabled: false
 
 # Any other setting of the servers, and other environment variables, such as HTTPS_PROXY.

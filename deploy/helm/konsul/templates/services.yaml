@@ -74,4 +74,6 @@ spec:
   selector: {{- include "konsul.selector" . | nindent 4 }}
   ports:
     - { name: etcd, port: 2379, targetPort: etcd }
+    # Consul's catalog sync needs gRPC and the HTTP API at one address.
+    - { name: http, port: 8888, targetPort: http }
 {{- end }}
