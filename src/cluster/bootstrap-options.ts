@@ -57,3 +57,16 @@ export interface BootstrapOptions extends FormerClusterOptions, Pick<JoinNamesOp
   readonly onRound?: (waitingFor: string) => void;
   readonly found: DiscoveredNodes;
 }
+
+/** Only such a node heeds callers. Others join where they are told to. */
+export function mayStartAlone({ isBootstrap, expect }: BootstrapOptions): boolean {
+  return isBootstrap || expect === 1;
+}
+
+export function isListPending({ listed }: BootstrapOptions): boolean {
+  return listed?.()?.isPending === true;
+}
+
+export function othersOf({ joinAddresses, self }: BootstrapOptions): readonly string[] {
+  return joinAddresses().filter((address) => address !== self.address);
+}
