@@ -20,35 +20,45 @@ const ATTEMPTS_MAX = 5;
 const STARTING_ALONE =
   "Starting a new cluster, because raft.bootstrap is set. If this node was a member before, its data is lost: stop it, and start it with raft.join_addresses instead";
 
+type Decision = BootstrapOutcome | { readonly kind: "join"; readonly attemptsMax: number };
+
+const JOIN_UNTIL_ADMITTED: Decision = { kind: "join", attemptsMax: Infinity };
+const JOIN_OR_DECIDE_AGAIN: Decision = { kind: "join", attemptsMax: ATTEMPTS_MAX };
+
 /** Bootstraps or joins a cluster, for a node with an empty data directory. A former member never bootstraps. */
 export async function bootstrapOrJoin(options: BootstrapOptions): Promise<BootstrapOutcome> {
-  const isExpecting = options.expect > 0 && !options.isBootstrap && options.formerCluster === "";
   for (;;) {
-    const started = await start(options);
-    const isCalled = started?.kind === "create" && mayStartAlone(options) && (await findFormerCluster(options));
-    if (started !== undefined && !isCalled) {
-      if (options.isBootstrap && othersOf(options).length === 0) options.note(STARTING_ALONE);
-      return started;
-    }
-    // A cluster that does not admit this node may have died with its only server. Then check again whether to
-    // bootstrap.
-    const joined = await join(options, isExpecting || isCalled ? ATTEMPTS_MAX : Infinity);
-    if (joined !== undefined) return joined;
+    const decision = await decide(options);
+    if (decision.kind !== "join") return decision;
+    const joined = await join(options, decision.attemptsMax);
+    if (joined.kind !== "not-admitted") return joined;
   }
 }
 
-/** Undefined: there is a cluster to join. */
-async function start(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
-  if (options.formerCluster !== "" || options.onlyJoins === true) return undefined;
-  if (options.isBootstrap) return bootstrap(options);
-  return options.expect > 0 ? bootstrapExpected(options) : undefined;
+async function decide(options: BootstrapOptions): Promise<Decision> {
+  const decision = await decideBySettings(options);
+  if (decision.kind === "join") return decision;
+  if (decision.kind === "create" && mayStartAlone(options) && (await findFormerCluster(options))) {
+    return JOIN_OR_DECIDE_AGAIN;
+  }
+  if (options.isBootstrap && othersOf(options).length === 0) options.note(STARTING_ALONE);
+  return decision;
+}
+
+async function decideBySettings(options: BootstrapOptions): Promise<Decision> {
+  const { formerCluster, isBootstrap, expect, onlyJoins = false } = options;
+  if (formerCluster !== "") return JOIN_UNTIL_ADMITTED;
+  if (isBootstrap) return onlyJoins ? JOIN_UNTIL_ADMITTED : decideWithBootstrap(options);
+  if (expect === 0) return JOIN_UNTIL_ADMITTED;
+  if (onlyJoins) return JOIN_OR_DECIDE_AGAIN;
+  return (await bootstrapExpected(options)) ?? JOIN_OR_DECIDE_AGAIN;
 }
 
 /**
  * Creates a cluster only after every join address has reported that it belongs to none. An unreachable node may belong
  * to one.
  */
-async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
+async function decideWithBootstrap(options: BootstrapOptions): Promise<Decision> {
   const { clock, note, self } = options;
   const names = new JoinNames(options);
   const awaited = new Set<string>();
@@ -60,7 +70,7 @@ async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | 
     for (const address of othersOf(options)) if (!responded.has(address)) awaited.add(address);
     const findings = await names.ask([...awaited]);
     for (const { address, standing } of findings.flatMap(({ responses }) => responses)) {
-      if (standing.standing !== "pristine") return undefined;
+      if (standing.standing !== "pristine") return JOIN_UNTIL_ADMITTED;
       // A join address may be another name of this node.
       const isOther = standing.key !== memberKey(self.id, self.incarnation);
       if (isOther && (standing.isBootstrapping || standing.expect > 0)) {

@@ -19,8 +19,10 @@ const INVITATION_POLL_MS = 500;
 const NOTE_EVERY = 20;
 const FAILURE_NOTE_EVERY = 5;
 
-/** Undefined: no cluster has admitted this node within this number of attempts. */
-export async function join(options: BootstrapOptions, attemptsMax: number): Promise<BootstrapOutcome | undefined> {
+type JoinOutcome = Exclude<BootstrapOutcome, { kind: "create" }> | { readonly kind: "not-admitted" };
+
+/** Asks for admission until a cluster admits this node, or `attemptsMax` attempts have failed. */
+export async function join(options: BootstrapOptions, attemptsMax: number): Promise<JoinOutcome> {
   const { clock, random, note, self } = options;
   let before = "";
   for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
@@ -47,7 +49,7 @@ export async function join(options: BootstrapOptions, attemptsMax: number): Prom
     before = why;
     await pause(clock, backoffMs(BACKOFF_MS, attempt) * (0.5 + random() / 2));
   }
-  return undefined;
+  return { kind: "not-admitted" };
 }
 
 interface AdmissionAttempt {
