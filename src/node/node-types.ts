@@ -160,7 +160,7 @@ export interface RaftNode {
   /** The disk broke a promise outside of any request: this node stops counting, and says why. */
   distrust(reason: string): void;
   /** Another member has said that its own disk cannot be trusted. */
-  onConfession(peer: { readonly key: MemberKey; readonly boot: BootId }): void;
+  onPeerDiskFailed(peer: { readonly key: MemberKey; readonly boot: BootId }): void;
   /** Other members have said that a committed change of the membership, no later than this index, removed this one. */
   onRemoved(at: LogIndex): void;
   observe(observer: NodeObserver): void;

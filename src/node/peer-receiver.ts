@@ -27,7 +27,7 @@ export function createReceiver(options: ReceiverOptions): TransportReceiver {
     onHello: (hello) => driver.submit({ kind: "hello", now: clock.now(), ...hello }),
     onPeerDown: (peer) => driver.submit({ kind: "peer-down", now: clock.now(), ...peer }),
     onPeerGone: (peer) => driver.submit({ kind: "leader-gone", now: clock.now(), ...peer }),
-    onDuplicatePair: (key, present) => driver.submit({ kind: "duplicate-pair", now: clock.now(), key, present }),
+    onDuplicateMember: (key, present) => driver.submit({ kind: "duplicate-member", now: clock.now(), key, present }),
     onSnapshotChunk: options.onChunk,
   };
 }

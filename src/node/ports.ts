@@ -217,7 +217,7 @@ export interface TransportReceiver {
   }): void;
   onPeerDown(peer: { readonly key: MemberKey; readonly boot: BootId }): void;
   onPeerGone(peer: { readonly key: MemberKey; readonly boot: BootId }): void;
-  onDuplicatePair(key: MemberKey, isPresent: boolean): void;
+  onDuplicateMember(key: MemberKey, isPresent: boolean): void;
   /** `resume` says from which offset the sender should go on; undefined: give up. */
   onSnapshotChunk(chunk: IncomingChunk, resume: (nextOffset: number | undefined) => void): void;
 }

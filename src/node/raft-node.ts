@@ -225,8 +225,8 @@ class Node implements RaftNode {
     return this.#options.log.sizeBytes();
   }
 
-  onConfession({ key, boot }: { readonly key: MemberKey; readonly boot: BootId }): void {
-    this.#turn.submit({ kind: "confession", now: this.#options.clock.now(), key, boot });
+  onPeerDiskFailed({ key, boot }: { readonly key: MemberKey; readonly boot: BootId }): void {
+    this.#turn.submit({ kind: "peer-disk-failed", now: this.#options.clock.now(), key, boot });
   }
 
   onRemoved(at: LogIndex): void {

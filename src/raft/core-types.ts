@@ -3,7 +3,7 @@ import type { Effects, HardState, Role } from "./effects.ts";
 import type { Entry, EntryId } from "./entry.ts";
 import type { RaftEvent } from "./event.ts";
 import type { Membership } from "./membership/membership.ts";
-import type { PairSeq } from "./faults/pair-seq.ts";
+import type { MemberSeq } from "./faults/member-seq.ts";
 import type { RecoveredLog } from "./log/recovered-log.ts";
 import type { SnapshotMeta } from "./snapshot/snapshot-meta.ts";
 
@@ -140,7 +140,7 @@ export interface RaftCore {
   /** The membership at an applied index. A snapshot of that index contains it. */
   membershipAt(index: LogIndex): { readonly membership: Membership; readonly index: LogIndex };
   /** The transactions that each member has acknowledged, as far as this node knows. Snapshots contain them. */
-  memberSeqs(): readonly PairSeq[];
+  memberSeqs(): readonly MemberSeq[];
   /** All invariants, dear ones too. @throws InvariantViolation */
   check(): void;
 }

@@ -13,13 +13,13 @@ import { advanceTime, clusterTimeAt } from "./election/leader.ts";
 import { onEntriesLoaded, orderLoad } from "./log/load.ts";
 import type { MembershipPoint } from "./membership/membership-history.ts";
 import { onChange } from "./membership/membership-leader.ts";
-import { onDuplicatePair, onHello, onPeerDown } from "./peers.ts";
+import { onDuplicateMember, onHello, onPeerDown } from "./peers.ts";
 import { onApplied, onPropose } from "./replication/propose.ts";
-import type { PairSeq } from "./faults/pair-seq.ts";
+import type { MemberSeq } from "./faults/member-seq.ts";
 import { onCancelRead, onRead } from "./replication/read-index.ts";
 import { onReceive } from "./receive.ts";
 import { isSoleVoter, shownRole } from "./role.ts";
-import { memberSeqs, onConfession } from "./faults/rollback.ts";
+import { memberSeqs, onPeerDiskFailed } from "./faults/rollback.ts";
 import { settleLeader } from "./settle.ts";
 import { onSnapshotInstalled, onSnapshotReceived } from "./snapshot/snapshot-follower.ts";
 import { onSnapshotSent, onSnapshotTaken } from "./snapshot/snapshot-leader.ts";
@@ -96,7 +96,7 @@ class Core implements RaftCore {
     return this.#state.members.at(index);
   }
 
-  memberSeqs(): readonly PairSeq[] {
+  memberSeqs(): readonly MemberSeq[] {
     return memberSeqs(this.#state);
   }
 
@@ -148,13 +148,13 @@ function dispatch(s: State, event: RaftEvent): void {
       return onPeerDown(s, event.key, event.boot);
     case "leader-gone":
       return onLeaderGone(s, event.key, event.boot);
-    case "confession":
-      onConfession(s, event.key, event.boot);
+    case "peer-disk-failed":
+      onPeerDiskFailed(s, event.key, event.boot);
       return onLeaderGone(s, event.key, event.boot);
     case "removed":
       return retire(s, { reason: "removed", at: event.at, boot: "" });
-    case "duplicate-pair":
-      return onDuplicatePair(s, event.key, event.present);
+    case "duplicate-member":
+      return onDuplicateMember(s, event.key, event.present);
     default:
       return unreachable(event);
   }

@@ -86,11 +86,11 @@ export type RaftEvent =
    * A peer reports that its own disk broke a promise. Its votes and acknowledgements no longer count, neither earlier
    * nor later ones.
    */
-  | { readonly kind: "confession"; readonly now: number; readonly key: MemberKey; readonly boot: BootId }
+  | { readonly kind: "peer-disk-failed"; readonly now: number; readonly key: MemberKey; readonly boot: BootId }
   /** Members say that the change of membership at this index, or one before it, removed this pair. */
   | { readonly kind: "removed"; readonly now: number; readonly at: LogIndex }
   /** Two live processes claim one pair: neither counts until one is gone. */
-  | { readonly kind: "duplicate-pair"; readonly now: number; readonly key: MemberKey; readonly present: boolean }
+  | { readonly kind: "duplicate-member"; readonly now: number; readonly key: MemberKey; readonly present: boolean }
   /** Until this time, the core promotes no learners by itself, because autopilot decides about voters. */
   | { readonly kind: "hold-promotions"; readonly now: number; readonly until: number }
   /** The process is stopping: refuse proposals, and hand leadership over. */

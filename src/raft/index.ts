@@ -7,7 +7,7 @@ export * from "./membership/membership-change.ts";
 export * from "./membership/membership-codec.ts";
 export * from "./membership/membership.ts";
 export * from "./message.ts";
-export * from "./faults/pair-seq.ts";
+export * from "./faults/member-seq.ts";
 export * from "./membership/quorum.ts";
 export * from "./log/recovered-log.ts";
 export * from "./snapshot/snapshot-meta.ts";

@@ -67,7 +67,7 @@ export function onPeerDown(s: State, key: MemberKey, boot: BootId): void {
 /**
  * Two live processes claim one pair: neither counts, and if it is this one it neither leads nor acknowledges itself.
  */
-export function onDuplicatePair(s: State, key: MemberKey, isPresent: boolean): void {
+export function onDuplicateMember(s: State, key: MemberKey, isPresent: boolean): void {
   if (isPresent) s.duplicates.add(key);
   else s.duplicates.delete(key);
   s.out.observe({ kind: "duplicate", key, isPresent });

@@ -9,7 +9,7 @@ import { EMPTY_MEMBERSHIP } from "./membership/membership.ts";
 import { decodeMembership } from "./membership/membership-codec.ts";
 import { MembershipHistory, type MembershipPoint } from "./membership/membership-history.ts";
 import { Out } from "./out.ts";
-import { decodeCheck, type PairSeq } from "./faults/pair-seq.ts";
+import { decodeCheck, type MemberSeq } from "./faults/member-seq.ts";
 import type { Progress } from "./replication/progress.ts";
 import { ownEntries } from "./log/recovered-log.ts";
 import type { RoundClock } from "./replication/round-clock.ts";
@@ -150,7 +150,7 @@ export interface State {
   /**
    * The highest transaction counter of each pair: acknowledged here, or found in the log or a snapshot. Never undone.
    */
-  readonly seqs: Map<MemberKey, PairSeq>;
+  readonly seqs: Map<MemberKey, MemberSeq>;
   /** The process of each member that is known to have lost data. Its messages are ignored. */
   readonly distrusted: Map<MemberKey, BootId>;
   /** Pairs that two live processes claim. */
@@ -243,7 +243,7 @@ function recoverMemberships({ snapshot, log }: CoreOptions): MembershipPoint[] {
 }
 
 /** The acknowledged numbers of transactions in the snapshot and in the log after it. */
-function recoverSeqs({ snapshot, log }: CoreOptions): Map<MemberKey, PairSeq> {
+function recoverSeqs({ snapshot, log }: CoreOptions): Map<MemberKey, MemberSeq> {
   const seqs = new Map((snapshot?.seqs ?? []).map((told) => [told.key, told] as const));
   for (const entry of ownEntries(log)) {
     if (entry.kind !== "check") continue;

@@ -73,7 +73,7 @@ class Hub implements TcpTransport {
         this.#receiver?.onPeerDown({ key, boot });
         if (!this.#isStopped) this.#onConnectedChange?.();
       },
-      onDuplicate: (key, isPresent) => this.#receiver?.onDuplicatePair(key, isPresent),
+      onDuplicate: (key, isPresent) => this.#receiver?.onDuplicateMember(key, isPresent),
       onReplaced: (key, boot) => this.#receiver?.onPeerGone({ key, boot }),
     });
   }
@@ -109,7 +109,7 @@ class Hub implements TcpTransport {
       const { peer } = connection;
       if (peer !== undefined) receiver.onHello({ key: keyOf(peer), ...peer });
     }
-    for (const key of this.#presence.duplicates()) receiver.onDuplicatePair(key, true);
+    for (const key of this.#presence.duplicates()) receiver.onDuplicateMember(key, true);
   }
 
   serve(handler: CallHandler): void {

@@ -63,7 +63,7 @@ export const ACTS: Readonly<Record<Action, Act>> = {
   /** A failed sync. The directory has lost nothing that was acknowledged, and a later process may use it. */
   confess: ending((world, server, { boot }) => {
     for (const other of world.servers)
-      if (other.process?.greeted.has(server)) world.step(other, { kind: "confession", key: server.key, boot });
+      if (other.process?.greeted.has(server)) world.step(other, { kind: "peer-disk-failed", key: server.key, boot });
   }),
   rollback: (world, server, { choice }) => rollBack(world, server, choice),
   resume: (world, server, { choice }) => resume(world, server, choice),

@@ -168,7 +168,7 @@ export class FollowedNode implements RaftNode {
   holdPromotions(): void {}
   expireReads(): void {}
   distrust(): void {}
-  onConfession(): void {}
+  onPeerDiskFailed(): void {}
   onRemoved(): void {}
 
   #notifyLeader(): void {

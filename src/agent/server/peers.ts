@@ -136,7 +136,7 @@ export class Peers implements OwnCluster {
       logger.warn("A member reports that its disk cannot be trusted: its votes and acknowledgements no longer count", {
         member: from,
       });
-      node.onConfession({ key: from, boot });
+      node.onPeerDiskFailed({ key: from, boot });
       answer(EMPTY_BYTES);
     });
     node.observe({

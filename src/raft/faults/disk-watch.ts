@@ -1,7 +1,7 @@
 import { SLOW_WRITE_TIMEOUTS } from "../log/durability.ts";
 import { becomeFollower } from "../election/follower.ts";
 import { appendOwn } from "../election/leader.ts";
-import { encodeCheck } from "./pair-seq.ts";
+import { encodeCheck } from "./member-seq.ts";
 import type { Progress } from "../replication/progress.ts";
 import { isSoleVoter } from "../role.ts";
 import type { Leading, State } from "../state.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import type { MemberKey } from "../../base/index.ts";
-import { decodeCheck, encodeCheck } from "./pair-seq.ts";
+import { decodeCheck, encodeCheck } from "./member-seq.ts";
 import { Cluster, lonelyNode, type TestNode } from "../testing/cluster.ts";
 import { bootOf, CLUSTER_ID, entryAfter, EPOCH, keyOf, membershipOf, type Disk } from "../testing/fixtures.ts";
 import {

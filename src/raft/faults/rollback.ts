@@ -1,7 +1,7 @@
 import type { BootId, MemberKey } from "../../base/index.ts";
 import { hasCommittedOwnTerm } from "../replication/commit.ts";
 import { appendOwn, checkIntervalMs } from "../election/leader.ts";
-import { encodeCheck, type PairSeq } from "./pair-seq.ts";
+import { encodeCheck, type MemberSeq } from "./member-seq.ts";
 import { send } from "../send.ts";
 import type { Leading, State } from "../state.ts";
 
@@ -14,7 +14,7 @@ const PAIRS_MAX = 1000;
  * leader writes the highest number of each member into the log from time to time, and snapshots keep them. A process
  * that started with a lower number no longer counts.
  */
-export function learnSeq(s: State, told: PairSeq): void {
+export function learnSeq(s: State, told: MemberSeq): void {
   judgeDirectory(s, told);
   const known = s.seqs.get(told.key);
   if (known !== undefined && known.seq >= told.seq) return;
@@ -23,7 +23,7 @@ export function learnSeq(s: State, told: PairSeq): void {
 }
 
 /** The numbers for a `check` entry or a snapshot. */
-export function memberSeqs(s: State): readonly PairSeq[] {
+export function memberSeqs(s: State): readonly MemberSeq[] {
   const seqs = [...s.seqs.values()].filter(({ key }) => isMember(s, key));
   return seqs.toSorted((a, b) => (a.key < b.key ? -1 : 1));
 }
@@ -54,7 +54,7 @@ export function judgeProcess(s: State, key: MemberKey, boot: BootId): void {
  * acknowledged. Neither number ever changes, so it does not matter which one arrives first. A disconnected process is
  * not judged: the higher number may be that of its successor.
  */
-function judgeDirectory(s: State, { key, boot, seq }: PairSeq): void {
+function judgeDirectory(s: State, { key, boot, seq }: MemberSeq): void {
   const peer = s.peers.get(key);
   if (peer?.startSeq === undefined || peer.boot === undefined || !peer.isConnected) return;
   // planted: old-folder-unnoticed
@@ -75,7 +75,7 @@ export function accuse(s: State, key: MemberKey, boot: BootId): void {
  * A process reports that its own disk has lost data. Its successor verifies the directory, and is judged like any
  * other.
  */
-export function onConfession(s: State, key: MemberKey, boot: BootId): void {
+export function onPeerDiskFailed(s: State, key: MemberKey, boot: BootId): void {
   if (key === s.self || (s.peers.get(key)?.boot ?? boot) !== boot) return;
   s.distrusted.set(key, boot);
   s.out.mark("confession-heard");

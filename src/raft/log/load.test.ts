@@ -42,7 +42,7 @@ test("nothing is loaded for a follower that cannot be trusted, also when it says
   const { node, core, term, last, step, answer, hear } = leaderWithLongLog(["a", "b", "c"], ["c"]);
   const ordered = hear("b", { ok: false, match: last - 1 });
   expect(ordered.load?.from).toBe(1);
-  step({ kind: "confession", key: keyOf("b"), boot: bootOf("b") });
+  step({ kind: "peer-disk-failed", key: keyOf("b"), boot: bootOf("b") });
   answer(ordered);
   const { chain = 0 } = core.entryId(last) ?? {};
   const meta = metaAt(last, term, node.status.membership, { chain, origin: "local" });

@@ -4,7 +4,7 @@ import { chainAfter, type Entry, type EntryId } from "../entry.ts";
 import { diverged, heardLeader } from "../election/follower.ts";
 import { decodeMembership } from "../membership/membership-codec.ts";
 import { NO_ROUND, type Append } from "../message.ts";
-import { decodeCheck } from "../faults/pair-seq.ts";
+import { decodeCheck } from "../faults/member-seq.ts";
 import { publishMembership } from "../role.ts";
 import { learnSeq } from "../faults/rollback.ts";
 import { send } from "../send.ts";

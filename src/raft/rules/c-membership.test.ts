@@ -239,12 +239,12 @@ describe("C. membership", () => {
     node.flush();
     node.hear("c", term, appendReply({ match: 3, session: 2, round: node.lastRound }));
     node.hear("b", term, appendReply({ match: 3, session: 1, round: node.lastRound }));
-    node.step({ kind: "duplicate-pair", key: keyOf("b"), present: true });
+    node.step({ kind: "duplicate-member", key: keyOf("b"), present: true });
 
     const twin = change(node, { kind: "promote", key: keyOf("b") });
     expect(codeOf(node.outcomes.get(twin))).toBe("not-caught-up");
 
-    node.step({ kind: "duplicate-pair", key: keyOf("b"), present: false });
+    node.step({ kind: "duplicate-member", key: keyOf("b"), present: false });
     const alone = change(node, { kind: "promote", key: keyOf("b") });
     expect(codeOf(node.outcomes.get(alone))).not.toBe("not-caught-up");
     expect(node.status.membership.voters).toContain(keyOf("b"));
@@ -471,7 +471,7 @@ describe("C. membership: who may be lost", () => {
 
   test("a pair that confesses does not count any more, and is told so when it comes back", () => {
     const { node, sent, term } = leaderOf();
-    node.step({ kind: "confession", key: keyOf("b"), boot: bootOf("b") });
+    node.step({ kind: "peer-disk-failed", key: keyOf("b"), boot: bootOf("b") });
     node.hear("b", term, appendReply({ match: 2 }));
     expect(node.status.commit).toBe(0);
     const header = { clusterId: CLUSTER_ID, epoch: EPOCH, from: keyOf("b"), fromBoot: "restarted", to: node.key };
@@ -486,12 +486,12 @@ describe("C. membership: who may be lost", () => {
   test("a confession ends with the process that made it, unless the next one has lost transactions", () => {
     const { node, term } = leaderOf();
     node.hear("c", term, appendReply({ session: 2, seq: 10 }));
-    for (const id of ["b", "c"]) node.step({ kind: "confession", key: keyOf(id), boot: bootOf(id) });
+    for (const id of ["b", "c"]) node.step({ kind: "peer-disk-failed", key: keyOf(id), boot: bootOf(id) });
     for (const id of ["b", "c"]) hello(node, keyOf(id), bootOf(id), 9);
     expect(node.status.distrusted).toEqual([keyOf("b"), keyOf("c")]);
 
     for (const id of ["b", "c"]) hello(node, keyOf(id), "restarted", 9);
-    node.step({ kind: "confession", key: keyOf("b"), boot: bootOf("b") });
+    node.step({ kind: "peer-disk-failed", key: keyOf("b"), boot: bootOf("b") });
 
     expect(node.status.distrusted).toEqual([keyOf("c")]);
   });
@@ -499,7 +499,7 @@ describe("C. membership: who may be lost", () => {
   test("what a pair acknowledged before it was found untrusted counts no longer", () => {
     const { node, term } = leaderOf(["a", "b", "c", "d", "e"]);
     node.hear("b", term, appendReply({ match: 2 }));
-    node.step({ kind: "confession", key: keyOf("b"), boot: bootOf("b") });
+    node.step({ kind: "peer-disk-failed", key: keyOf("b"), boot: bootOf("b") });
     node.hear("c", term, appendReply({ match: 2, session: 2 }));
     expect(node.status.commit).toBe(0);
 
@@ -512,7 +512,7 @@ describe("C. membership: who may be lost", () => {
     campaign(node);
     const { term } = node.status;
     node.hear("b", term, { kind: "vote-reply", granted: true });
-    node.step({ kind: "confession", key: keyOf("b"), boot: bootOf("b") });
+    node.step({ kind: "peer-disk-failed", key: keyOf("b"), boot: bootOf("b") });
     node.hear("c", term, { kind: "vote-reply", granted: true });
     expect(node.status.role).toBe("candidate");
 
@@ -524,7 +524,7 @@ describe("C. membership: who may be lost", () => {
     const { node, term } = leaderOf();
     node.hear("b", term, appendReply({ match: 2, round: node.lastRound }));
     node.hear("c", term, appendReply({ match: 2, session: 2, round: node.lastRound }));
-    node.step({ kind: "confession", key: keyOf("b"), boot: bootOf("b") });
+    node.step({ kind: "peer-disk-failed", key: keyOf("b"), boot: bootOf("b") });
 
     expect(codeOf(node.outcomes.get(change(node, { kind: "remove", key: keyOf("c") })))).toBe("would-lose-quorum");
     expect(node.outcomes.get(change(node, { kind: "remove", key: keyOf("b") }))).toBeUndefined();
@@ -533,18 +533,18 @@ describe("C. membership: who may be lost", () => {
 
   test("two processes of one pair: neither counts until one is gone", () => {
     const { node, term } = leaderOf();
-    node.step({ kind: "duplicate-pair", key: keyOf("b"), present: true });
+    node.step({ kind: "duplicate-member", key: keyOf("b"), present: true });
     node.hear("b", term, appendReply({ match: 2 }));
     expect(node.status.commit).toBe(0);
 
-    node.step({ kind: "duplicate-pair", key: keyOf("b"), present: false });
+    node.step({ kind: "duplicate-member", key: keyOf("b"), present: false });
     node.hear("b", term, appendReply({ match: 2 }));
     expect(node.status.commit).toBe(2);
   });
 
   test("two processes of one pair get no vote: each could lead with it", () => {
     const { node, sent } = lonelyNode("a", diskWith(THREE, []));
-    node.step({ kind: "duplicate-pair", key: keyOf("b"), present: true });
+    node.step({ kind: "duplicate-member", key: keyOf("b"), present: true });
     expect(node.status.duplicates).toEqual([keyOf("b")]);
 
     node.hear("b", 2, vote(1, 1));
@@ -552,7 +552,7 @@ describe("C. membership: who may be lost", () => {
     expect(sent).toEqual([]);
     expect(node.status.term).toBe(1);
 
-    node.step({ kind: "duplicate-pair", key: keyOf("b"), present: false });
+    node.step({ kind: "duplicate-member", key: keyOf("b"), present: false });
     node.hear("b", 2, vote(1, 1));
     node.flush();
     expect(sent.map(({ kind }) => kind)).toEqual(["vote-reply"]);

@@ -78,7 +78,7 @@ describe("E. reads", () => {
     const { node, term } = settledLeader(["a", "b", "c", "d", "e"]);
     node.step({ kind: "read", request: 1 });
     node.hear("b", term, appendReply({ match: 2, round: node.lastRound }));
-    node.step({ kind: "confession", key: keyOf("b"), boot: bootOf("b") });
+    node.step({ kind: "peer-disk-failed", key: keyOf("b"), boot: bootOf("b") });
     node.hear("c", term, appendReply({ match: 2, session: 2, round: node.lastRound }));
     expect(node.reads).toEqual([]);
 

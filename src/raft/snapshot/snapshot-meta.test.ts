@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { format, MalformedBytes } from "../../base/index.ts";
 import type { Membership } from "../membership/membership.ts";
-import { decodeCheck, encodeCheck } from "../faults/pair-seq.ts";
+import { decodeCheck, encodeCheck } from "../faults/member-seq.ts";
 import { snapshotMetaFormat, type SnapshotMeta } from "./snapshot-meta.ts";
 
 const key = "a~00000000000000a1";

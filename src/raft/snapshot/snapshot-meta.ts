@@ -1,7 +1,7 @@
 import { clusterIdFormat, epochFormat, format, logIndexFormat, termFormat } from "../../base/index.ts";
 import { decodeMembership, encodeMembership } from "../membership/membership-codec.ts";
 import type { Membership } from "../membership/membership.ts";
-import { pairSeqsFormat } from "../faults/pair-seq.ts";
+import { memberSeqsFormat } from "../faults/member-seq.ts";
 
 const { oneOf, record, text, u32, u53, versioned } = format;
 
@@ -24,7 +24,7 @@ const meta = record({
   membership: membershipFormat,
   membershipIndex: logIndexFormat,
   /** The transactions that each member had acknowledged, as far as the node knew that took the snapshot. */
-  seqs: pairSeqsFormat,
+  seqs: memberSeqsFormat,
   /** Compressed bytes and their SHA-256 in hex. */
   sizeBytes: u53,
   sha256: text(),

@@ -96,7 +96,7 @@ export function startPeer(
       log.push(`gone ${peer.key}`);
       gone.push(peer.boot);
     },
-    onDuplicatePair: (duplicate, isPresent) => void log.push(`duplicate ${duplicate} ${isPresent}`),
+    onDuplicateMember: (duplicate, isPresent) => void log.push(`duplicate ${duplicate} ${isPresent}`),
     onSnapshotChunk: (chunk, resume) => {
       log.push(`chunk ${chunk.offset} ${chunk.bytes.length} ${chunk.isLast}`);
       resume(chunk.offset + chunk.bytes.length);

@@ -70,7 +70,7 @@ export function playMember(
     },
     onPeerDown: () => undefined,
     onPeerGone: () => undefined,
-    onDuplicatePair: () => undefined,
+    onDuplicateMember: () => undefined,
     onSnapshotChunk: () => undefined,
   });
   const { id, incarnation } = parseMemberKey(peer);

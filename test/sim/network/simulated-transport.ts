@@ -213,7 +213,7 @@ export class SimulatedTransport implements Transport, End {
 
   /** Only one process of the pair is left, so it speaks for the pair again. */
   #onOneLeft(key: MemberKey, boots: ReadonlyMap<BootId, Wire>): void {
-    this.receiver?.onDuplicatePair(key, false);
+    this.receiver?.onDuplicateMember(key, false);
     for (const wire of boots.values()) this.#greet(wire.other(this));
   }
 
@@ -274,7 +274,7 @@ export class SimulatedTransport implements Transport, End {
     if (known !== undefined) return;
     if (boots.size > 1) {
       this.#network.marks.hit("two boots of one pair");
-      this.receiver?.onDuplicatePair(peer.key, true);
+      this.receiver?.onDuplicateMember(peer.key, true);
       this.#probeOldBoots(peer.key, peer.boot);
     }
     this.#greet(peer);

@@ -83,7 +83,7 @@ function guard(gate: Gate, node: RaftNode): RaftNode {
     appliedLog: () => node.appliedLog(),
     logSizeBytes: () => node.logSizeBytes(),
     distrust: (reason) => node.distrust(reason),
-    onConfession: (peer) => gate.enter(() => node.onConfession(peer)),
+    onPeerDiskFailed: (peer) => gate.enter(() => node.onPeerDiskFailed(peer)),
     onRemoved: (at) => gate.enter(() => node.onRemoved(at)),
     observe: (observer) => node.observe(observer),
     stop: (...given) => node.stop(...given),

@@ -74,7 +74,7 @@ export const PAIRS: readonly Scenario[] = [
       expect(write.answer?.kind).not.toBe("applied");
       const { process } = scene.host(2);
       for (const { key, process: gone } of broken)
-        process?.enter(() => process.node?.onConfession({ key, boot: gone?.boot ?? "" }));
+        process?.enter(() => process.node?.onPeerDiskFailed({ key, boot: gone?.boot ?? "" }));
       for (const host of broken) host.startWhole(isFailedKept);
       scene.mustWrite(scene.elect());
       scene.finish();
