@@ -23,15 +23,15 @@ import type { AgentEvents, TcpTransport, TcpTransportOptions } from "./transport
 const TOKEN_CHECK_MS = 1000;
 
 export function createTcpTransport(options: TcpTransportOptions): TcpTransport {
-  return new Hub(options);
+  return new PeerTransport(options);
 }
 
 /** A prober at this port comes every few seconds, and would fill the log. */
 const QUIET_MS = 60_000;
 /** Different lines in that time. A stranger chooses a part of their text. */
-const SAID_MAX = 200;
+const LOGGED_LINES_MAX = 200;
 
-class Hub implements TcpTransport {
+class PeerTransport implements TcpTransport {
   readonly #options: TcpTransportOptions;
   readonly #calls: Calls;
   readonly #connections: Connections;
@@ -40,7 +40,7 @@ class Hub implements TcpTransport {
   readonly #dialers = new Map<MemberKey, Dialer>();
   readonly #receivers = new Map<Connection, SnapshotReceiver>();
   /** When each line on a dropped connection was written last. */
-  readonly #saidAt = new Map<string, number>();
+  readonly #loggedAt = new Map<string, number>();
   #members = new Map<MemberKey, Member>();
   readonly #foundAt = new Map<MemberKey, { readonly address: string; readonly insteadOf: string }>();
   #receiver: TransportReceiver | undefined;
@@ -285,11 +285,11 @@ class Hub implements TcpTransport {
     this.#options.onRejected(reason);
     const line = `Dropped the peer connection with ${connection.remote}: ${reason === "refused-by-peer" ? "rejected by the peer: " : ""}${message}`;
     const now = this.#options.clock.now();
-    for (const [said, at] of this.#saidAt) if (now - at >= QUIET_MS) this.#saidAt.delete(said);
-    if (this.#saidAt.has(line) || this.#saidAt.size >= SAID_MAX) return;
-    this.#saidAt.set(line, now);
-    const say = isStillForming(message) ? this.#options.debug : this.#options.warn;
-    say(line, { reason });
+    for (const [logged, at] of this.#loggedAt) if (now - at >= QUIET_MS) this.#loggedAt.delete(logged);
+    if (this.#loggedAt.has(line) || this.#loggedAt.size >= LOGGED_LINES_MAX) return;
+    this.#loggedAt.set(line, now);
+    const log = isStillForming(message) ? this.#options.debug : this.#options.warn;
+    log(line, { reason });
   }
 
   #onClosed(connection: Connection): void {
