@@ -11,5 +11,5 @@ test("a write that the leader rejects for its memory or its cluster version hold
   expect(admit(1)).toEqual({ kind: "overloaded", isShortOfMemory: true });
   memory.isShort = false;
   expect([admit(5), admit(4)]).toEqual([{ kind: "cluster-version", needs: 5, has: 3 }, { kind: "no-leader" }]);
-  expect([admit(3).kind, admit(3)]).toEqual(["loan", { kind: "overloaded" }]);
+  expect([admit(3).kind, admit(3)]).toEqual(["reservation", { kind: "overloaded" }]);
 });

@@ -22,14 +22,14 @@ export function reserveBytesOf(stateBytesMax: number): number {
 }
 
 /** The space of a write that has no outcome yet. */
-export interface Loan {
-  readonly kind: "loan";
+export interface Reservation {
+  readonly kind: "reservation";
   readonly bytes: number;
   /** Undefined: it was admitted below the limit. */
   readonly application: string | undefined;
 }
 
-const NO_LOAN: Loan = { kind: "loan", bytes: 0, application: undefined };
+const NO_RESERVATION: Reservation = { kind: "reservation", bytes: 0, application: undefined };
 
 /** Admits writes to the state, up to its limit and then by their applications' shares. */
 export class Reserve {
@@ -48,42 +48,42 @@ export class Reserve {
     options.fsm.onRestored(() => this.#forget());
   }
 
-  /** A loan must be given back when its write has an outcome. */
-  take(proposal: Proposal): Loan | WriteRefusal {
+  /** A reservation must be given back when its write has an outcome. */
+  take(proposal: Proposal): Reservation | WriteRefusal {
     const { fsm, limits, applicationOf } = this.#options;
     const { command, isGrowing } = proposal;
     const base = this.#measure();
-    if (!isGrowing && base === undefined) return NO_LOAN;
+    if (!isGrowing && base === undefined) return NO_RESERVATION;
     const stateBytes = fsm.stateBytes();
     const { stateBytesMax } = limits;
     const bytes = command.length + (applicationOf === undefined ? 0 : OVERHEAD_BYTES);
     const isAtLimit = stateBytes + this.#pendingBytes >= stateBytesMax;
-    if (isGrowing && !isAtLimit) return this.#lend(undefined, bytes);
+    if (isGrowing && !isAtLimit) return this.#reserve(undefined, bytes);
     // Below the limit, pending writes may fill the state, or only replace values. A retry finds out.
     const refusal: WriteRefusal =
       base === undefined ? { kind: "overloaded" } : { kind: "state-full", stateBytes, stateBytesMax };
     if (isGrowing && applicationOf === undefined) return refusal;
     const entry = decodeEntryData(command);
-    if (entry === undefined) return isGrowing ? refusal : NO_LOAN;
-    if (!isGrowing && !addsOnlyOverhead(entry.command, fsm)) return NO_LOAN;
+    if (entry === undefined) return isGrowing ? refusal : NO_RESERVATION;
+    if (!isGrowing && !addsOnlyOverhead(entry.command, fsm)) return NO_RESERVATION;
     const application = applicationOf?.(writerOf(entry));
     const key = application?.key ?? "";
     const free = (base ?? stateBytesMax) + reserveBytesOf(stateBytesMax) - stateBytes - this.#pendingBytes;
     if (this.#applied.admits(key, this.#pending.of(key) + bytes, free, isGrowing ? 0 : FLOOR_BYTES))
-      return this.#lend(key, bytes);
+      return this.#reserve(key, bytes);
     if (refusal.kind !== "state-full") return refusal;
     return application === undefined ? refusal : { ...refusal, application: application.name };
   }
 
-  giveBack({ application, bytes }: Loan): void {
+  giveBack({ application, bytes }: Reservation): void {
     this.#pendingBytes -= bytes;
     if (application !== undefined) this.#pending.add(application, -bytes);
   }
 
-  #lend(application: string | undefined, bytes: number): Loan {
+  #reserve(application: string | undefined, bytes: number): Reservation {
     this.#pendingBytes += bytes;
     if (application !== undefined) this.#pending.add(application, bytes);
-    return { kind: "loan", bytes, application };
+    return { kind: "reservation", bytes, application };
   }
 
   #measure(): number | undefined {

@@ -2,7 +2,7 @@ import { CLUSTER_VERSION_MIN } from "../../base/index.ts";
 import type { Proposal } from "./forward-wire.ts";
 import type { WriteRefusal } from "../outcome.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
-import { Reserve, type Loan } from "../isolation/reserve.ts";
+import { Reserve, type Reservation } from "../isolation/reserve.ts";
 
 /** Decides whether this server proposes a command. */
 export class Admission {
@@ -17,27 +17,27 @@ export class Admission {
   }
 
   /** The command's space in the state, which `release` gives back, or why it is rejected without being proposed. */
-  admit(proposal: Proposal): Loan | WriteRefusal {
+  admit(proposal: Proposal): Reservation | WriteRefusal {
     const { node, disk, memory } = this.#options;
     const { needs, isGrowing } = proposal;
     if (this.isStopping) return { kind: "shutting-down" };
     // The outcome would be unknown. If there are other voters, leadership is transferred instead.
     if (disk?.isOut() === true && node.status().core.membership.voters.length === 1) return { kind: "disk-full" };
     if (isGrowing && disk?.isQuorumFull() === true) return { kind: "disk-full", takesDeletes: true };
-    const loan = this.#reserve.take(proposal);
+    const reservation = this.#reserve.take(proposal);
     // Only the leader knows the rest for sure. On other servers, the node rejects the proposal with `not-leader`.
-    if (loan.kind !== "loan" || node.leadingTerm() === undefined) return loan;
+    if (reservation.kind !== "reservation" || node.leadingTerm() === undefined) return reservation;
     const isShortOfMemory = isGrowing && memory?.isShort === true;
-    if (!isShortOfMemory && (needs <= CLUSTER_VERSION_MIN || this.hasVersion(needs))) return loan;
-    this.release(loan);
+    if (!isShortOfMemory && (needs <= CLUSTER_VERSION_MIN || this.hasVersion(needs))) return reservation;
+    this.release(reservation);
     if (isShortOfMemory) return { kind: "overloaded", isShortOfMemory };
     // A new cluster has its version once its first entry is committed, so a retry will succeed.
     if (node.status().core.membership.clusterVersion >= needs) return { kind: "no-leader" };
     return { kind: "cluster-version", needs, has: this.#knownVersion };
   }
 
-  release(loan: Loan): void {
-    this.#reserve.giveBack(loan);
+  release(reservation: Reservation): void {
+    this.#reserve.giveBack(reservation);
   }
 
   /** The committed cluster version never falls, so most writes need not read the node's status. */

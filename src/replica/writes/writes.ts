@@ -126,14 +126,14 @@ export class Writes {
    * there is one.
    */
   #propose(proposal: Proposal, parent: string | undefined, settled: Settled): void {
-    const loan = this.#admission.admit(proposal);
-    if (loan.kind !== "loan") return settled.resolve({ kind: "refused", refusal: loan });
+    const reservation = this.#admission.admit(proposal);
+    if (reservation.kind !== "reservation") return settled.resolve({ kind: "refused", refusal: reservation });
     this.beforePropose?.();
     const { node, clock, limits } = this.#options;
     const span = this.#spanBelow(parent);
     const { command } = proposal;
     const done = (outcome: ProposeOutcome): void => {
-      this.#admission.release(loan);
+      this.#admission.release(reservation);
       // This runs inside the node's turn, which must not see exceptions of this code.
       try {
         if (span !== undefined) endProposalSpan(span, outcome, command.length);
