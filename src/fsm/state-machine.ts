@@ -118,8 +118,8 @@ export interface KonsulFsm {
   readonly events: Pick<Events, "list" | "onEvent">;
   readonly queries: Pick<PreparedQueries, "get" | "resolve" | "list" | "onChange">;
   /** Runs a transaction that only reads. */
-  look(txn: Txn): TxnResult;
-  look(txn: EtcdTxn): EtcdResult;
+  readOnlyTxn(txn: Txn): TxnResult;
+  readOnlyTxn(txn: EtcdTxn): EtcdResult;
   /** JSON of a group of settings that all nodes share; undefined: it was never set. */
   settings(name: string): string | undefined;
   settingsRow(name: string): SettingsRow | undefined;

@@ -49,7 +49,7 @@ async function read(call: Call, branches: EtcdBranches, revisions: Revisions): P
   const choice = { kind: "etcd-txn", ...withoutReads(branches, () => true) } as const;
   // A comparison may cover a range, which is read in one go.
   const { chosen, current } = await inTurnOfScans(call.context, call.incoming, choice, () => ({
-    chosen: doneOrThrow(fsm.look(choice)),
+    chosen: doneOrThrow(fsm.readOnlyTxn(choice)),
     current: fsm.kv.moment(),
   }));
   const reads = new Reads(call);

@@ -45,7 +45,7 @@ export function* rebuildLocks(tables: SessionTables, places: SessionPlaces, leas
 }
 
 /** Ends sessions whose node or check has gone, in the same entry that removed it. */
-export function endUnfounded(
+export function endOrphanedSessions(
   tables: SessionTables,
   places: SessionPlaces,
   change: RegistryChange,

@@ -160,34 +160,35 @@ type Commands =
   | "onRestored";
 
 /** The change feed is a window on what this process saw. */
-const STATE: Questions<KonsulFsm, Commands | "freeze" | "changes" | "hasChangedSince" | "logIndexOf" | "look"> = {
-  appliedIndex: (fsm) => fsm.appliedIndex,
-  stateIndex: (fsm) => fsm.stateIndex,
-  appliedTime: (fsm) => fsm.appliedTime,
-  dateOf: (fsm) => fsm.dateOf(0),
-  stateHash: (fsm) => fsm.stateHash(),
-  stateBytes: (fsm) => fsm.stateBytes(),
-  stagedBytes: (fsm) => fsm.stagedBytes(),
-  keyCount: (fsm) => fsm.keyCount(),
-  restoreProgress: (fsm) => fsm.restoreProgress(),
-  kv: ({ kv }) => ask(KEYS, kv),
-  services: ({ services }) => ask(SERVICES, services),
-  // At cluster version 1 these tables are no replicated ones.
-  registry: ({ registry }) => registry.isConverted && ask(REGISTRY, registry),
-  sessions: ({ sessions }) => ask(SESSIONS, sessions),
-  leases: ({ leases }) => ask(LEASES, leases),
-  acl: ({ acl }) => ask(ACCESS, acl),
-  datacenters: ({ datacenters }) => datacenters.list(),
-  events: ({ events }) => events.list(),
-  queries: ({ queries }) => [[...queries.list()], ["a", "AB", "abc", "b"].map((name) => queries.resolve(name))],
-  settings: (fsm) => fsm.settings("autopilot"),
-  settingsRow: (fsm) => [INDEX_OFFSET, LAST_RESTORE, RESTORED_AT].map((name) => fsm.settingsRow(name)),
-  erasures: (fsm) => fsm.erasures(),
-  indexUnder: (fsm) => resultOf(fsm.indexUnder(ALL)),
-  keysChangedAt: (fsm) => fsm.keysChangedAt,
-  // That of access control is asked for above.
-  indexOf: (fsm) => (["sessions", "events", "queries"] as const).map((all) => fsm.indexOf({ all })),
-};
+const STATE: Questions<KonsulFsm, Commands | "freeze" | "changes" | "hasChangedSince" | "logIndexOf" | "readOnlyTxn"> =
+  {
+    appliedIndex: (fsm) => fsm.appliedIndex,
+    stateIndex: (fsm) => fsm.stateIndex,
+    appliedTime: (fsm) => fsm.appliedTime,
+    dateOf: (fsm) => fsm.dateOf(0),
+    stateHash: (fsm) => fsm.stateHash(),
+    stateBytes: (fsm) => fsm.stateBytes(),
+    stagedBytes: (fsm) => fsm.stagedBytes(),
+    keyCount: (fsm) => fsm.keyCount(),
+    restoreProgress: (fsm) => fsm.restoreProgress(),
+    kv: ({ kv }) => ask(KEYS, kv),
+    services: ({ services }) => ask(SERVICES, services),
+    // At cluster version 1 these tables are no replicated ones.
+    registry: ({ registry }) => registry.isConverted && ask(REGISTRY, registry),
+    sessions: ({ sessions }) => ask(SESSIONS, sessions),
+    leases: ({ leases }) => ask(LEASES, leases),
+    acl: ({ acl }) => ask(ACCESS, acl),
+    datacenters: ({ datacenters }) => datacenters.list(),
+    events: ({ events }) => events.list(),
+    queries: ({ queries }) => [[...queries.list()], ["a", "AB", "abc", "b"].map((name) => queries.resolve(name))],
+    settings: (fsm) => fsm.settings("autopilot"),
+    settingsRow: (fsm) => [INDEX_OFFSET, LAST_RESTORE, RESTORED_AT].map((name) => fsm.settingsRow(name)),
+    erasures: (fsm) => fsm.erasures(),
+    indexUnder: (fsm) => resultOf(fsm.indexUnder(ALL)),
+    keysChangedAt: (fsm) => fsm.keysChangedAt,
+    // That of access control is asked for above.
+    indexOf: (fsm) => (["sessions", "events", "queries"] as const).map((all) => fsm.indexOf({ all })),
+  };
 
 /** All that a state answers, by the names of the questions. */
 export function answersOf(fsm: KonsulFsm): Answers {

@@ -161,7 +161,7 @@ describe("a transaction", () => {
   test("without writing verbs is answered from the state alone", () => {
     const fsm = filled();
     const operations = [operation("get", "a"), operation("check-not-exists", "none")];
-    expect(outcomeOf(fsm.look({ kind: "txn", operations }))).toEqual(["0 a=x"]);
+    expect(outcomeOf(fsm.readOnlyTxn({ kind: "txn", operations }))).toEqual(["0 a=x"]);
     expect(fsm.appliedIndex).toBe(4);
   });
 

@@ -45,12 +45,12 @@ test("reading transactions that scan in one go each get a turn of the event loop
   const keys = ["large/1", "large/2", "large/3"];
   for (const key of keys) await agent.call(`PUT /v1/kv/${key}`, "x".repeat(400_000));
   const { fsm } = agent.replica();
-  const look = fsm.look.bind(fsm);
+  const readOnlyTxn = fsm.readOnlyTxn.bind(fsm);
   let [countInTurn, most] = [0, 0];
-  spyOn(fsm, "look").mockImplementation((txn) => {
+  spyOn(fsm, "readOnlyTxn").mockImplementation((txn) => {
     most = Math.max(most, (countInTurn += 1));
     setImmediate(() => (countInTurn = 0));
-    return look(txn);
+    return readOnlyTxn(txn);
   });
   const compare = [{ key: btoa("large/"), range_end: btoa("large0"), target: "MOD", result: "GREATER" }];
   const checks = [...keys, ...keys].map((key) => op("get", key));

@@ -58,7 +58,7 @@ async function transact(call: ServerCall): Promise<Reply> {
       replyOf(
         call,
         operations,
-        readsTree(operations) ? await lists.begin(lookInSteps(fsm, operations)) : fsm.look(txn),
+        readsTree(operations) ? await lists.begin(lookInSteps(fsm, operations)) : fsm.readOnlyTxn(txn),
       );
     const reply = await inTurnOfScans(context, call, txn, look);
     return reply.status === undefined ? { ...reply, state: { consistency } } : reply;

@@ -36,7 +36,7 @@ function rangeUnder(prefix: Uint8Array): KeyRange {
 export function* lookInSteps(fsm: KonsulFsm, operations: readonly TxnOperation[]): Generator<undefined, TxnResult> {
   const isTree = (at: number): boolean => operations[at]?.verb === "get-tree";
   const standIns = operations.map((one) => (one.verb === "get-tree" ? { ...one, verb: "get-or-empty" as const } : one));
-  const result = fsm.look({ kind: "txn", operations: standIns });
+  const result = fsm.readOnlyTxn({ kind: "txn", operations: standIns });
   const trees = yield* readTrees(fsm.kv.moment(), operations);
   const errors = [...(result.kind === "txn-failed" ? result.errors : []), ...trees.errors];
   if (result.kind === "txn-failed" || errors.length > 0)
