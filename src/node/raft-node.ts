@@ -327,7 +327,7 @@ class Node implements RaftNode {
     const turn = this.#turn;
     const { commit } = turn.core.status();
     // An old copy of the folder must not make up for the transactions that it lacks: others find it by their number.
-    const isNews = this.#canStep && turn.disk.isIdle && commit > this.#commitAtStart;
+    const hasNewCommit = this.#canStep && turn.disk.isIdle && commit > this.#commitAtStart;
     // The connections that end now are events, too: a step would set the timer again, and keep all of this alive.
     this.#canStep = false;
     this.#stopExpiring?.();
@@ -338,7 +338,7 @@ class Node implements RaftNode {
     turn.operations.failAll("this node stopped");
     const close = (): void => transport.stop(() => snapshots.close(() => log.close(closed)));
     // Without a leader, the next start applies only what it knows to be committed. Reads would go back in time.
-    if (isNews) log.persist([], commit, close);
+    if (hasNewCommit) log.persist([], commit, close);
     else close();
   }
 }
