@@ -12,12 +12,15 @@ export interface WriteCall extends Pick<RequestContext, "request" | "caller" | "
   readonly isUncancellable?: true;
 }
 
-/** The same request for the later writes of an operation, which must not stop halfway when its client disconnects. */
+/** Marks a call so that its writes go on after the client disconnects, for an operation that must not stop halfway. */
 export function uncancellable<C extends WriteCall>(call: C): C {
   return { ...call, isUncancellable: true };
 }
 
-/** Writes a command and gives its result. @throws ApiError if the write did not happen, or may not have happened */
+/**
+ * Writes a command through Raft, and returns its result. @throws ApiError if the write failed, or its outcome is
+ * unknown
+ */
 export async function write<C extends Command>(
   context: Context,
   call: WriteCall,
@@ -27,45 +30,49 @@ export async function write<C extends Command>(
   return resultOf(await context.replica.write(command, options));
 }
 
-/** The result of a write. @throws ApiError if it did not happen, or may not have happened */
+/** Returns the state machine's result of a write. @throws ApiError if the write failed, or its outcome is unknown */
 export function resultOf<Result extends FsmResult>(outcome: WriteOutcome<Result>): Result {
   if (outcome.kind !== "done") throw writeFailure(outcome);
   checkIdempotentReplay(outcome.result);
   return outcome.result;
 }
 
-/** A command gave a result that it cannot have. */
+/** The error for a kind of result that the command should never return, which is a bug. */
 export function unexpectedResult({ kind }: FsmResult): ApiError {
   return new ApiError("internal", `The write gave the unexpected result ${kind}`);
 }
 
 /**
- * Whether a follower forwards this write to the leader instead of redirecting the client. It does for a client that asks
- * for it, and for a browser: after a redirect the origin is `null`, which the leader rejects.
+ * Whether a follower forwards this write to the leader instead of redirecting the client. It does if this server
+ * forwards all writes, or if the client asks for it in a header. It also does for a browser, which sends `Origin`:
+ * after a redirect that header would be `null`, which the leader rejects.
  */
 export function forwardsWrites(
   { forwarder }: Context,
   { request, origin }: Pick<WriteCall, "request" | "origin">,
 ): boolean {
-  // The clients of another agent may not reach the leader. A peer looks for it itself.
+  // Forward a request that another agent has relayed, because its client may be unable to reach the leader. The
+  // exception is a peer (another server of this cluster), which finds the leader itself.
   if (origin.kind !== "client") return origin.kind !== "peer";
   const { headers } = request;
   return forwarder?.forwardsWrites() === true || headers.get("x-konsul-forward") === "true" || headers.has("origin");
 }
 
-/**
- * The options with which the replica writes a command of this request. @throws ApiError for a malformed `Idempotency-Key`
- */
+/** The write options of a request, with its idempotency key. @throws ApiError for a malformed `Idempotency-Key` */
 export function writeOptionsOf(context: Context, call: WriteCall): WriteOptions {
   return optionsOf(context, call, idempotencyKeyOf(call), idempotencyTtlMsOf(call.request));
 }
 
-/** What the history records about the caller of a write. */
+/**
+ * The author that the history records for a write: the token's accessor ID and login subject. Both are unset without
+ * ACLs.
+ */
 export function authorOptionsOf(caller: WriteCall["caller"]): Pick<WriteOptions, "by" | "subject"> {
   const identity = caller.isOff ? undefined : caller.identity;
   return { by: identity?.accessor, subject: identity?.subject };
 }
 
+/** The write options of a request, without its idempotency key. */
 export function withoutIdempotency(context: Context, call: WriteCall): WriteOptions {
   return optionsOf(context, call, undefined);
 }
@@ -81,6 +88,8 @@ function optionsOf(context: Context, call: WriteCall, onceKey: string | undefine
     by,
     subject,
     secret: caller.secret ?? caller.sentSecret ?? "",
+    // Runs before each attempt, and again after a wait within one. It throws if the client has disconnected or lost its
+    // permissions. Attempts are counted, because a request that may have written must not be run again.
     confirm: (isSameAttempt) => {
       if (call.isUncancellable !== true) refuseIfCancelled(request);
       caller.confirm();

@@ -58,15 +58,20 @@ export interface BootstrapOptions extends FormerClusterOptions, Pick<JoinNamesOp
   readonly found: DiscoveredNodes;
 }
 
-/** Only such a node heeds callers. Others join where they are told to. */
+/**
+ * Whether this node may create a cluster alone. Only such a node waits for a former cluster to contact it, and joins
+ * that. Others join only at their join addresses.
+ */
 export function mayStartAlone({ isBootstrap, expect }: BootstrapOptions): boolean {
   return isBootstrap || expect === 1;
 }
 
+/** Whether a source of join addresses, such as DNS or a command, has had no result yet. */
 export function isListPending({ listed }: BootstrapOptions): boolean {
   return listed?.()?.isPending === true;
 }
 
+/** The join addresses without this node's own. */
 export function othersOf({ joinAddresses, self }: BootstrapOptions): readonly string[] {
   return joinAddresses().filter((address) => address !== self.address);
 }

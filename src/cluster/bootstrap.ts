@@ -1,3 +1,12 @@
+// Decides whether a node with an empty data directory creates a cluster or joins one. It must never create a second
+// cluster beside an existing one, so it waits when in doubt. Its settings select the rule:
+//
+// - With `bootstrap`, it creates a cluster alone, once all join addresses have responded that they are in none.
+// - With `bootstrap_expect`, that number of empty nodes agree on one of them to create it (`bootstrap-expect.ts`).
+// - With neither, or if a cluster is found, it asks for admission (`join.ts`).
+//
+// A node is pristine if it neither belongs to a cluster nor remembers one. An address is silent if it does not respond.
+// `note` writes a line to the log.
 import { memberKey, pause } from "../base/index.ts";
 import { bootstrapExpected } from "./bootstrap-expect.ts";
 import {
@@ -13,9 +22,10 @@ import { join } from "./join.ts";
 import { JoinNames } from "./join-names.ts";
 import { withCauses } from "./peer-calls.ts";
 
+/** The pause between two rounds of asking the join addresses. */
 const ROUND_MS = 1_000;
 const SILENCE_NOTE_EVERY_MS = 10_000;
-/** Attempts to join, before a node that may bootstrap looks again whether a cluster must be formed. */
+/** The number of failed attempts to join, after which a node decides again whether to create a cluster. */
 const ATTEMPTS_MAX = 5;
 const STARTING_ALONE =
   "Starting a new cluster, because raft.bootstrap is set. If this node was a member before, its data is lost: stop it, and start it with raft.join_addresses instead";
@@ -23,9 +33,10 @@ const STARTING_ALONE =
 type Decision = BootstrapOutcome | { readonly kind: "join"; readonly attemptsMax: number };
 
 const JOIN_UNTIL_ADMITTED: Decision = { kind: "join", attemptsMax: Infinity };
+/** Joins with a limit, because the cluster may have died with its only server. This node may then create a new one. */
 const JOIN_OR_DECIDE_AGAIN: Decision = { kind: "join", attemptsMax: ATTEMPTS_MAX };
 
-/** Bootstraps or joins a cluster, for a node with an empty data directory. A former member never bootstraps. */
+/** Returns once this node has joined a cluster, may create one, or must stop. The caller creates the cluster. */
 export async function bootstrapOrJoin(options: BootstrapOptions): Promise<BootstrapOutcome> {
   for (;;) {
     const decision = await decide(options);
@@ -38,6 +49,8 @@ export async function bootstrapOrJoin(options: BootstrapOptions): Promise<Bootst
 async function decide(options: BootstrapOptions): Promise<Decision> {
   const decision = await decideBySettings(options);
   if (decision.kind === "join") return decision;
+  // A node that may create a cluster alone could be a member that has lost its disk. So it first waits for a former
+  // cluster to contact it, and joins that one instead.
   if (decision.kind === "create" && mayStartAlone(options) && (await findFormerCluster(options))) {
     return JOIN_OR_DECIDE_AGAIN;
   }
@@ -45,6 +58,7 @@ async function decide(options: BootstrapOptions): Promise<Decision> {
   return decision;
 }
 
+/** Chooses the rule that the settings ask for. A node that remembers a former cluster never creates one. */
 async function decideBySettings(options: BootstrapOptions): Promise<Decision> {
   const { formerCluster, isBootstrap, expect, onlyJoins = false } = options;
   if (formerCluster !== "") return JOIN_UNTIL_ADMITTED;
@@ -55,8 +69,8 @@ async function decideBySettings(options: BootstrapOptions): Promise<Decision> {
 }
 
 /**
- * Creates a cluster only after every join address has reported that it belongs to none. An unreachable node may belong
- * to one.
+ * Decides to create a cluster only after every join address has reported that it belongs to none, because an
+ * unreachable node may belong to one. Decides to join if one does, and to stop if another node may create one too.
  */
 async function decideWithBootstrap(options: BootstrapOptions): Promise<Decision> {
   const { clock, note, self } = options;

@@ -1,3 +1,6 @@
+// Joins an existing cluster. Each attempt asks the join addresses for admission, one after the other. Only the leader
+// admits a node, so other members respond with its address. Failed attempts are repeated with a backoff. A node without
+// any address waits for an invitation, which adds one.
 import { backoffMs, format, pause } from "../base/index.ts";
 import {
   isListPending,
@@ -15,7 +18,9 @@ import { ask, tryDecode } from "./peer-calls.ts";
 const ADMIT_MS_MAX = 6_000;
 const BACKOFF_MS = { min: 1_000, max: 30_000 };
 const INVITATION_POLL_MS = 500;
-/** Number of attempts between two equal log lines. */
+/**
+ * A line that has not changed is logged again after this many attempts: while waiting for an address, and on failure.
+ */
 const NOTE_EVERY = 20;
 const FAILURE_NOTE_EVERY = 5;
 
@@ -53,7 +58,7 @@ export async function join(options: BootstrapOptions, attemptsMax: number): Prom
 }
 
 interface AdmissionAttempt {
-  /** Undefined: no leader has decided. */
+  /** The leader's admission, or else the last rejection. Undefined if no leader has decided. */
   readonly answer: Exclude<JoinResponse, { kind: "ask-leader" }> | undefined;
   /** Why the unreachable addresses failed. */
   readonly failures: readonly string[];
@@ -76,7 +81,8 @@ async function askForAdmission(options: BootstrapOptions, addresses: readonly st
         failures.push(`${address}: ${targets.error}`);
         continue;
       }
-      // A name connects at any of its addresses. The single ones come last, as each that is silent takes the whole timeout.
+      // A name is dialed first, and connects to any of its IP addresses. Queue these to be asked one by one at the end,
+      // because each one that does not respond takes the whole timeout.
       left.push(...targets.value);
     }
     if (asked.has(address)) continue;

@@ -1,7 +1,7 @@
 import type { Clock, LogIndex } from "../base/index.ts";
 import type { RaftCore, RaftEvent } from "../raft/index.ts";
 
-/** The parts of `Turn` that other files of this room use. */
+/** The parts of `Turn` that other files of this module use. */
 export interface Driver {
   readonly clock: Clock;
   readonly core: RaftCore;

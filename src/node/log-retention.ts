@@ -15,6 +15,10 @@ export interface LogRetentionOptions {
   readonly growth: LogGrowth;
 }
 
+/**
+ * Decides how much of the log to remove, and lets `LogTrimmer` remove it. The log is never trimmed beyond the oldest
+ * stored snapshot, so that this one can replace a damaged newer one.
+ */
 export class LogRetention {
   readonly #options: LogRetentionOptions;
   readonly #trimmer: LogTrimmer;
@@ -30,6 +34,10 @@ export class LogRetention {
     this.#trimmer.stop();
   }
 
+  /**
+   * Trims the log after a new snapshot. It keeps the trailing entries, so that a slightly late follower needs no
+   * snapshot.
+   */
   trim(meta: SnapshotMeta): void {
     const { driver, growth, policy, snapshots } = this.#options;
     if (driver.isDiskFull) return this.trimForRoom();
@@ -43,8 +51,9 @@ export class LogRetention {
   }
 
   /**
-   * Frees space on a full disk, without small steps and without keeping entries for late followers. If the log begins
-   * at the oldest snapshot already, that snapshot is deleted, because otherwise nothing could be removed.
+   * Frees space on a full disk: trims the log up to the oldest snapshot in one step, without keeping trailing entries.
+   * If the log already begins there, the store deletes that snapshot, so that the log can be trimmed up to the next
+   * one.
    */
   trimForRoom(): void {
     const { driver, snapshots } = this.#options;

@@ -31,10 +31,13 @@ import { createReceiver } from "./peer-receiver.ts";
 import { shutDown } from "./shutdown.ts";
 import { Turn } from "./turn.ts";
 
-/** How often waiting callers are looked at for their deadline. */
+/** How often pending requests are checked for an expired deadline. */
 const EXPIRE_EVERY_MS = 100;
 
-/** Restores the state machine from its newest whole snapshot and puts the core on top of the log. */
+/**
+ * Opens the Raft node of this process: restores the state machine from the newest intact snapshot, and creates the core
+ * from the stored log. If the installation of a snapshot was interrupted, the log is first reset to that snapshot.
+ */
 export function openRaftNode(options: RaftNodeOptions, done: (result: Result<RaftNode, NodeRefusal>) => void): void {
   const version = versionIn(options);
   if (version > options.commandVersion) {
@@ -47,7 +50,7 @@ export function openRaftNode(options: RaftNodeOptions, done: (result: Result<Raf
     options.note(
       `Finishing the installation of snapshot ${snapshot.id}, which a crash cut off or konsul recover began`,
     );
-    // The crash may have come before the term of that leader was durable here.
+    // The snapshot's term may not have reached this disk before the crash. The stored term must not be lower than it.
     const { hard: known } = options.stored;
     const hard = known.term < snapshot.term ? { term: snapshot.term, vote: undefined } : known;
     options.log.persist([{ ticket: 0, reset: snapshot, hard }], snapshot.index, (result) => {
@@ -61,22 +64,29 @@ export function openRaftNode(options: RaftNodeOptions, done: (result: Result<Raf
   });
 }
 
-/** The public face of this process's Raft node: takes requests, tells its condition, starts and stops the turn. */
+/**
+ * The interface of the Raft node to the rest of the process. It accepts proposals, reads and changes of membership,
+ * expires them at their deadlines, and starts and stops the node. `Turn` does the work: in each run, it passes the
+ * queued events to the Raft core, sends messages, writes to disk and applies entries.
+ *
+ * The node's condition goes from `starting` to `running` to `stopped`. It fails as `untrusted` if its disk has lost or
+ * corrupted data, and as `halted` if it cannot go on for another reason.
+ */
 class Node implements RaftNode {
   readonly #options: RunningOptions;
   readonly #observers = new Observers();
   readonly #turn: Turn;
   #condition: NodeCondition = { kind: "starting" };
   /**
-   * True from the start until the node fails or has closed its ports. It stays true during a stop, so that running
-   * requests can end.
+   * Whether the core may process events. True from `start` until the node fails or closes its transport and storage. It
+   * stays true while the node stops, so that pending requests can finish.
    */
   #canStep = false;
   #leaderCommit: LogIndex = 0;
-  /** Reports each caller that begins to wait. */
+  /** Signals each new pending request, to wake the check of deadlines, which sleeps while there are none. */
   readonly #callers = new ChangeSignal();
   #stopExpiring: (() => void) | undefined;
-  /** What the next start would know to be committed if this process changed nothing. */
+  /** The commit index that this process recovered from disk. */
   readonly #commitAtStart: LogIndex;
 
   constructor({ stored, ...options }: RaftNodeOptions, recovered: Recovered) {
@@ -185,7 +195,7 @@ class Node implements RaftNode {
 
   holdPromotions(until: number): void {
     const { kind } = this.#condition;
-    // Events are accepted even before the start, because a single node leads at once. A stopped node takes none.
+    // Accept this even before `start`, because a sole voter leads at once, and could promote a learner.
     if (kind !== "starting" && kind !== "running") return;
     this.#turn.submit({ kind: "hold-promotions", now: this.#options.clock.now(), until });
   }
@@ -284,6 +294,7 @@ class Node implements RaftNode {
     return { kind: "stopping" };
   }
 
+  /** Submits a change of membership or a transfer of leadership, and registers `done` for its outcome. */
   #operate(deadline: number, done: (outcome: ChangeOutcome) => void, event: (request: number) => RaftEvent): void {
     const refusal = this.#refusal();
     if (refusal !== undefined) return this.#options.clock.defer(() => done({ kind: "refused", refusal }));
@@ -314,7 +325,7 @@ class Node implements RaftNode {
     turn.taker.stop();
     turn.wakeup.cancel();
     this.#setCondition(condition);
-    // The callers are answered outside of the step that failed.
+    // Fail the pending requests later, so that their callbacks do not run inside the step that failed.
     this.#options.clock.defer(() => {
       turn.proposals.failAll(condition.reason, { kind: "untrusted", reason: condition.reason });
       turn.reads.failAll({ kind: "untrusted", reason: condition.reason });
@@ -326,9 +337,10 @@ class Node implements RaftNode {
     const { transport, snapshots, log } = this.#options;
     const turn = this.#turn;
     const { commit } = turn.core.status();
-    // An old copy of the folder must not make up for the transactions that it lacks: others find it by their number.
+    // Write only if the commit index rose. Each write raises the disk's transaction count, by which peers recognize an
+    // old copy of the data directory, so needless writes would help such a copy to pass as current.
     const hasNewCommit = this.#canStep && turn.disk.isIdle && commit > this.#commitAtStart;
-    // The connections that end now are events, too: a step would set the timer again, and keep all of this alive.
+    // Closing the connections produces events. Processing them would set the timer again, and keep this node in memory.
     this.#canStep = false;
     this.#stopExpiring?.();
     turn.wakeup.cancel();
@@ -337,7 +349,8 @@ class Node implements RaftNode {
     turn.reads.failAll({ kind: "stopping" });
     turn.operations.failAll("this node stopped");
     const close = (): void => transport.stop(() => snapshots.close(() => log.close(closed)));
-    // Without a leader, the next start applies only what it knows to be committed. Reads would go back in time.
+    // Store the commit index. Until it hears from a leader, a restarted node applies entries only up to the stored
+    // index, so its reads could otherwise return an older state than before.
     if (hasNewCommit) log.persist([], commit, close);
     else close();
   }

@@ -1,12 +1,19 @@
+// Decides when to take a snapshot. There are three triggers:
+//
+// - Interval: a periodic check finds `thresholdEntries` new entries, a full disk, or no usable snapshot.
+// - Size: the log has grown by `thresholdBytes`, which limits what a restart must replay.
+// - Pause: the writes have paused after a smaller growth. A restart loads a snapshot much faster than it replays a log.
+//
+// Staged rows are those of a backup that is being restored. They replace the state once all of them have arrived.
 import type { LogIndex, Timer } from "../base/index.ts";
 import type { Driver } from "./driver.ts";
 import type { LogGrowth } from "./log-growth.ts";
 import type { SnapshotPolicy } from "./options.ts";
 import type { SnapshotStore, StateMachine } from "./ports.ts";
 
-/** In a pause of the writes, this share of the threshold is worth a snapshot, unless a start replays it in no time. */
+/** In a pause, this share of `thresholdBytes` is enough. A log below `bytesMin` is replayed quickly anyway. */
 const PAUSE_THRESHOLD = { share: 1 / 16, bytesMin: 2 * 1024 * 1024 };
-/** A pause: the log grows by less than this in one to two times this long. Few clusters are ever without writes. */
+/** Writes count as paused if the log grows by less than `bytes` in `ms`, plus jitter. Few clusters are fully idle. */
 const PAUSE = { bytes: 32 * 1024, ms: 500 };
 
 export interface SnapshotScheduleOptions {
@@ -17,8 +24,10 @@ export interface SnapshotScheduleOptions {
   readonly random: () => number;
   readonly growth: LogGrowth;
   readonly isTaking: () => boolean;
+  /** The encoded size of the last snapshot that this process wrote, or 0. */
   readonly lastStateBytes: () => number;
   readonly take: () => void;
+  /** Takes a snapshot if damage has left no usable one. */
   readonly replaceIfLost: () => void;
 }
 
@@ -46,17 +55,21 @@ export class SnapshotSchedule {
     this.#pauseTimer?.cancel();
   }
 
+  /**
+   * Takes a snapshot if the size trigger is met. If the growth suffices only for the pause trigger, waits for a pause.
+   */
   takeIfLogIsLarge(isPaused = false): void {
     const { growth, machine, snapshots, policy } = this.#options;
-    // The staged part of the state does not count, as it would be written in vain. Once it is the state, a snapshot is
-    // due at once.
+    // Count the bytes of log since the last snapshot began, without the staged rows: a snapshot of those would be
+    // wasted. They count as soon as they have replaced the state.
     const since = growth.sinceMark - machine.stagedBytes();
     const isDue = since >= policy.thresholdBytes * (1 + this.#jitter);
     const isDueInPause = since >= Math.max(PAUSE_THRESHOLD.bytesMin, PAUSE_THRESHOLD.share * policy.thresholdBytes);
     if (!(isDue || isDueInPause) || this.#options.isTaking() || this.#isStopped) return;
-    // With a large state, wait for more log, so that writing the state stays in proportion to the writes.
+    // Wait until the log has grown by half the size of the state, so that the cost of snapshots stays in proportion to
+    // the writes.
     const lastBytes = Math.max(this.#options.lastStateBytes(), snapshots.list().at(-1)?.sizeBytes ?? 0);
-    // Deletes may have shrunk the state since.
+    // The current size is checked too, because deletes may have shrunk the state since the last snapshot.
     if (since < lastBytes / 2 && since < (machine.stateBytes?.() ?? Infinity) / 2) return;
     if (isDue || isPaused) this.#options.take();
     else this.#pauseTimer ??= this.#waitForPause();
@@ -75,7 +88,7 @@ export class SnapshotSchedule {
     });
   }
 
-  /** A start loads a snapshot much faster than it replays the same bytes of log. */
+  /** Checks after a moment whether the writes have paused, and then checks the size of the log again. */
   #waitForPause(): Timer {
     const { driver, growth } = this.#options;
     const before = growth.sinceMark;

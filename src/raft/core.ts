@@ -1,3 +1,10 @@
+// The entry point of the Raft core, a state machine without I/O or a clock. Its caller, the driver (`src/node`), passes
+// each input to `step` as an event: a message, a tick, a proposal or a completed disk write. `step` updates the `State`
+// (`s`), and returns the effects for the driver to execute: disk writes, messages, and the time of the next tick.
+//
+// This file mostly routes events to their handlers. `s.leading` exists only while this node is the leader. A member key
+// names a member together with its data directory, and `boot` names one start of its process. A ticket is the number of
+// a disk write. Cluster time is the clock that the leader writes into each entry.
 import { unreachable, type LogIndex, type MemberKey, type Term } from "../base/index.ts";
 import type { CoreOptions, CoreStatus, RaftCore } from "./core-types.ts";
 import type { Effects } from "./effects.ts";
@@ -50,7 +57,9 @@ class Core implements RaftCore {
     s.now = Math.max(s.now, event.now);
     if (s.leading !== undefined) advanceTime(s, s.leading);
     dispatch(s, event);
+    // A leader now commits, confirms reads and replicates, whatever the event was.
     settleLeader(s);
+    // Ask the driver for entries that are needed, but are no longer in memory.
     orderLoad(s);
     this.#invariants.checkStep(s);
     return s.out.finish(s.durability, { now: s.now, nextWake: nextWake(s) }, s.commit);
@@ -149,6 +158,7 @@ function dispatch(s: State, event: RaftEvent): void {
     case "leader-gone":
       return onLeaderGone(s, event.key, event.boot);
     case "peer-disk-failed":
+      // Stop counting that process. If it is the leader, replace it without waiting for the election timer.
       onPeerDiskFailed(s, event.key, event.boot);
       return onLeaderGone(s, event.key, event.boot);
     case "removed":
@@ -160,22 +170,28 @@ function dispatch(s: State, event: RaftEvent): void {
   }
 }
 
+/** The disk has completed all writes up to `ticket`. `seq` is its count of transactions after them. */
 function onPersisted(s: State, ticket: number, seq: number): void {
   const wasTermDurable = s.durability.isTermDurable;
   s.durability.onPersisted(ticket, seq, s.now);
   if (!wasTermDurable && s.durability.isTermDurable) waitForSlowVoters(s);
-  // No entry is applied during an install. Later the entries are read from disk.
+  // No entry is applied while a snapshot is installed, so entries would pile up in memory. Evict those that are on
+  // disk: they are loaded again when they are needed.
   if (s.installing !== undefined) s.log.cache.evict(s.durability.index);
   if (s.leading !== undefined) s.leading.isCommitDirty = true;
   onOwnVoteDurable(s);
 }
 
+/** A leader with a full disk cannot append, so it transfers leadership if there is another voter. */
 function onDiskFull(s: State, isFull: boolean): void {
   s.isDiskFull = isFull;
   if (isFull && s.leading !== undefined && !isSoleVoter(s)) handOver(s, s.leading);
 }
 
-/** The process is about to end, so another node should lead at once. */
+/**
+ * Prepares for the end of this process. A candidate gives up, and a leader transfers leadership. If no voter can take
+ * over, the leader says goodbye, so that its followers need not wait for their election timers.
+ */
 function onStop(s: State): void {
   s.isStopping = true;
   const { leading } = s;

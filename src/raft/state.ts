@@ -17,10 +17,10 @@ import type { SnapshotMeta } from "./snapshot/snapshot-meta.ts";
 
 /** A read that waits on the leader for a voter quorum of `round`. */
 export interface PendingRead {
-  /** Undefined: asked by this node itself. */
+  /** The member that asked for the read. Undefined if this node did. */
   readonly from: { readonly key: MemberKey; readonly boot: BootId } | undefined;
   readonly request: RequestId;
-  /** The commit index when it was registered; undefined: no entry of this term was committed then. */
+  /** The commit index when the read arrived. Undefined if no entry of this term was committed yet. */
   readonly index: LogIndex | undefined;
   readonly round: number;
 }
@@ -51,26 +51,31 @@ export interface Leading {
   /** A broadcast is due at the end of this step. */
   wantsRound: boolean;
   readonly rounds: RoundClock;
-  /** An acknowledgement, a ticket or a membership changed since the commit index was computed. */
+  /** The commit index must be computed again, after an acknowledgement, a disk write or a change of membership. */
   isCommitDirty: boolean;
   heartbeatAt: number;
   /** Cluster time in ms, and the monotonic time up to which it has advanced. */
   time: number;
   timeAt: number;
   reads: PendingRead[];
-  /** Remote reads in `reads`: a question that is asked again is not registered twice. */
+  /** Identifies the reads of other members in `reads`, so that a repeated request is not added twice. */
   readonly remoteReads: Set<string>;
   transfer: Transfer | undefined;
   change: PendingChange | undefined;
-  /** Learners are looked at again then, with a view to promotion. */
+  /** When to check again whether a learner can be promoted. */
   promoteAt: number;
-  /** Earliest time of the next `check` entry. It also needs other new entries behind the last one. */
+  /**
+   * The earliest time of the next `check` entry, which records `seqs`. One is due only if the log grew past
+   * `checkedTo`.
+   */
   checkAt: number;
   checkedTo: LogIndex;
   /** Last index and bytes of each run of entries that is not applied here yet. */
   unapplied: { readonly last: LogIndex; readonly bytes: number }[];
   unappliedBytes: number;
-  /** Contacts are checked only from this time on, because a pause of the process hides earlier ones. */
+  /**
+   * The leader checks its contact with a quorum only from this time on, as it hears nobody while its process is paused.
+   */
   quorumCheckFrom: number;
 }
 
@@ -81,17 +86,17 @@ export interface Campaign {
   readonly preVotes: Map<MemberKey, boolean>;
   /** The votes of the current term. They outlast the start of the next pre-vote, as those of slow disks come late. */
   readonly votes: Map<MemberKey, boolean>;
-  /** When the own vote was durable, and so the requests for votes left. */
+  /** When this node's own vote reached the disk, which is when the requests for votes were sent. */
   askedAt: number;
-  /** The ticket of the own vote; it counts only when that is durable. */
+  /** The number of the disk write with this node's own vote. The vote counts only once that write is complete. */
   ownVoteTicket: number;
   isFast: boolean;
   isTransfer: boolean;
 }
 
-/** Tries to replace a leader that is known gone, ahead of the regular timer. */
+/** The attempts to replace a leader whose process is known to be dead, ahead of the election timer. */
 export interface FastFailover {
-  /** Infinity: no time is set. */
+  /** When the next attempt begins. Infinity if none is scheduled. */
   at: number;
   triesLeft: number;
   readonly gone: MemberKey;
@@ -99,7 +104,7 @@ export interface FastFailover {
 
 export interface Peer {
   boot: BootId | undefined;
-  /** Transactions that its disk held when that process was started; undefined: no `hello` told yet. */
+  /** The count of transactions on the peer's disk when its process started. Undefined until a `hello` reports it. */
   startSeq: number | undefined;
   isFromHello: boolean;
   isConnected: boolean;
@@ -109,7 +114,7 @@ export interface Peer {
   commandVersion: number;
 }
 
-/** Everything the core knows. Changed only within a step, by the files of this room. */
+/** Everything that the core knows. Only this module changes it, and only within a step. */
 export interface State {
   /** The options without the recovered log, so that its entries can be freed when the cache drops them. */
   readonly options: Omit<CoreOptions, "log">;
@@ -131,9 +136,9 @@ export interface State {
   /** When this node last heard from any leader. If it led itself: when it last heard from a quorum. */
   leaderContact: number;
   readonly announcements: Announcements;
-  /** The current leader's process is known gone: this node does not protect it any more. */
+  /** The leader's process is known to be dead, so this node grants votes without waiting for a timeout. */
   isLeaderGone: boolean;
-  /** The regular timer: of a follower, or of a candidate's round. */
+  /** When the election timer of a follower or candidate expires. */
   electionAt: number;
   readonly campaign: Campaign;
   fast: FastFailover | undefined;
@@ -142,18 +147,19 @@ export interface State {
   commit: LogIndex;
   applied: LogIndex;
   snapshot: SnapshotMeta | undefined;
-  /** Learners are not promoted without being asked before that; monotonic ms. */
+  /** Until this time (monotonic ms), a learner is promoted only on request. */
   promotionsHeldUntil: number;
-  /** The log was reset to a snapshot that the state machine does not hold yet; its index. */
+  /** The index of the snapshot that is being installed: the log was reset to it, but the state machine lacks it yet. */
   installing: LogIndex | undefined;
   readonly peers: Map<MemberKey, Peer>;
   /**
-   * The highest transaction counter of each pair: acknowledged here, or found in the log or a snapshot. Never undone.
+   * The highest count of disk transactions that each member has acknowledged, to this node or according to the log or a
+   * snapshot. It never falls. A process that starts with a lower count runs on an old copy of its data directory.
    */
   readonly seqs: Map<MemberKey, MemberSeq>;
   /** The process of each member that is known to have lost data. Its messages are ignored. */
   readonly distrusted: Map<MemberKey, BootId>;
-  /** Pairs that two live processes claim. */
+  /** Member keys that two live processes claim. Neither process counts towards a quorum. */
   readonly duplicates: Set<MemberKey>;
   /** Reads that this node has asked its leader for. */
   readonly forwardedReads: Map<RequestId, { askedAt: number }>;
@@ -165,7 +171,7 @@ export interface State {
   loadRetryAt: number;
   isDiskFull: boolean;
   isStopping: boolean;
-  /** This pair does not count any more, and knows it. */
+  /** This node has learned that its member key no longer counts, for example because it was removed. */
   isRetired: boolean;
 }
 

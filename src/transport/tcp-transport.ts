@@ -1,3 +1,13 @@
+// The network between servers. This file listens on the peer port, keeps a dialer for each other member, and routes the
+// frames of every connection. After the handshake, a connection serves the one purpose that its dialer has named:
+//
+// - `peer`: Raft messages, which may be lost, and calls (requests with a response) between members.
+// - `snapshot`: one transfer of a snapshot, so that heartbeats do not wait behind it.
+// - `ask`: calls from a node that need not be a member, such as one that wants to join.
+// - `agent` and `forward`: a client agent, and client requests that a lagging member passes on. Others handle these.
+//
+// The receiver is the local Raft node. `Presence` tells it which processes are connected: a member key names a member
+// together with its data directory, and `boot` names one start of its process.
 import { ByteReader, parseMemberKey, type ByteWriter, type MemberKey, repeat } from "../base/index.ts";
 import type { OutgoingSnapshot, TransportReceiver } from "../node/index.ts";
 import { type Member, type Message, type MessageHeader } from "../raft/index.ts";
@@ -19,16 +29,18 @@ import { parseHostPort, type HostPort } from "./host-port.ts";
 import { listen, type PeerListener } from "./sockets.ts";
 import type { AgentEvents, TcpTransport, TcpTransportOptions } from "./transport-options.ts";
 
-/** A client agent is disconnected so soon after its join token was removed. */
+/** How often to check for client agents whose join token was removed, and to disconnect them. */
 const TOKEN_CHECK_MS = 1000;
 
 export function createTcpTransport(options: TcpTransportOptions): TcpTransport {
   return new PeerTransport(options);
 }
 
-/** A prober at this port comes every few seconds, and would fill the log. */
+/** The same line about a rejected connection is logged only once in this time, as a port probe would fill the log. */
 const QUIET_MS = 60_000;
-/** Different lines in that time. A stranger chooses a part of their text. */
+/**
+ * The most distinct lines in `QUIET_MS`. The remote side controls a part of their text, and could vary it endlessly.
+ */
 const LOGGED_LINES_MAX = 200;
 
 class PeerTransport implements TcpTransport {
@@ -39,9 +51,10 @@ class PeerTransport implements TcpTransport {
   readonly #presence: Presence;
   readonly #dialers = new Map<MemberKey, Dialer>();
   readonly #receivers = new Map<Connection, SnapshotReceiver>();
-  /** When each line on a dropped connection was written last. */
+  /** When each line about a rejected connection was last logged. */
   readonly #loggedAt = new Map<string, number>();
   #members = new Map<MemberKey, Member>();
+  /** Members that were found at another `address` than the one in the membership, which is `insteadOf`. */
   readonly #foundAt = new Map<MemberKey, { readonly address: string; readonly insteadOf: string }>();
   #receiver: TransportReceiver | undefined;
   #listener: PeerListener | undefined;
@@ -233,6 +246,7 @@ class PeerTransport implements TcpTransport {
         open: (to, wanted, onFailure) =>
           this.#connections.dial({ to, purpose: "peer", key: wanted }, this.#peerEvents(), onFailure),
         onRefused: (refused) => {
+          // A member without connections whose port refuses new ones is known to be dead. That allows a fast failover.
           const boot = this.#presence.lastBoot(refused);
           if (boot !== undefined && !this.#presence.isConnected(refused)) {
             this.#receiver?.onPeerGone({ key: refused, boot });
@@ -257,7 +271,7 @@ class PeerTransport implements TcpTransport {
     if (this.#isStopped || (peer.purpose === "agent" && this.#agents === undefined)) return connection.close();
     if (peer.purpose === "agent") return this.#agents?.onReady(connection, peer);
     if (peer.purpose === "forward") {
-      // The handshake checks only the key of a known member.
+      // The handshake can verify a peer's public key only if it is a known member, so accept no other peer here.
       if (this.#forwarding === undefined || !this.#members.has(keyOf(peer))) return connection.close();
       return this.#forwarding.onReady(connection, peer);
     }
@@ -273,7 +287,10 @@ class PeerTransport implements TcpTransport {
     return this.#members.get(key)?.publicKey ?? "";
   }
 
-  /** It introduced itself before this node knew the member's key. */
+  /**
+   * Closes a connection whose peer has another public key than the member that it claims to be. The handshake cannot
+   * notice this if it ends before this node knows the member.
+   */
   #closeImpostor(connection: Connection): void {
     const { peer } = connection;
     if (peer === undefined || ["", peer.publicKey].includes(this.#publicKeyOf(keyOf(peer)))) return;
@@ -301,9 +318,10 @@ class PeerTransport implements TcpTransport {
     for (const dialer of this.#dialers.values()) dialer.onClosed(connection);
   }
 
-  /** @throws MalformedBytes: the connection drops the peer */
+  /** Routes a frame by the purpose of its connection. @throws MalformedBytes, upon which the connection is closed */
   #onFrame(connection: Connection, frame: Frame): void {
-    // Whoever proved a machine's token may do nothing else here.
+    // A client agent has proved only an agent's token, so its frames must never reach Raft or the calls between
+    // servers.
     if (connection.peer?.purpose === "agent") return this.#agents?.onFrame(connection, frame);
     if (connection.peer?.purpose === "forward") return this.#forwarding?.onFrame(connection, frame);
     if (frame.kind === "messages") return this.#onMessages(connection, frame.body);

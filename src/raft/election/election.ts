@@ -1,3 +1,10 @@
+// Leader election, on the side of the candidate (Raft §5.2). A follower whose timer expires first asks for pre-votes,
+// which change nothing on disk. With a quorum of them, it enters the next term and asks for votes. Its own vote counts
+// only once it is on disk, which the core learns from the ticket (the number) of that write. A campaign is one such
+// attempt, and `voter.ts` has the side that responds.
+//
+// In a fast failover (`s.fast`), the leader's process is known to be dead, so the campaign starts without waiting for
+// the timer. In a transfer, the leader asks this node to take over, and the pre-vote is skipped.
 import { assert, type LogIndex, type MemberKey, type Term } from "../../base/index.ts";
 import { becomeFollower, randomTimeout, restartElectionTimer, setLeader } from "./follower.ts";
 import { becomeLeader } from "./leader.ts";
@@ -9,9 +16,9 @@ import type { State } from "../state.ts";
 import { isCounted } from "../faults/trust.ts";
 
 /**
- * Whether this node may try to lead: it is a voter in the newest OR in the committed membership. Example for the second
- * case: a leader appends its own removal and crashes before any other node has the entry. It must still be electable,
- * because perhaps no other node is. @see thesis §4.2.2
+ * Whether this node may campaign. It must be a voter in the newest membership or in the committed one. The second case
+ * matters if a leader appends its own removal, and crashes before any other node has the entry: perhaps no other node
+ * can win then. @see thesis §4.2.2
  */
 export function isElectable(s: State): boolean {
   const { effective, committed } = s.members;
@@ -21,9 +28,9 @@ export function isElectable(s: State): boolean {
 }
 
 /**
- * A learner campaigns if another node asks it for a vote but has an older log. A node asks only voters, so the learner
- * is a voter in that node's membership, and perhaps no other node can win. It leads until its log is committed, and
- * then hands over. @see thesis §4.2.2
+ * Lets a learner campaign after a candidate with an older log has asked it for a pre-vote. Candidates ask only voters,
+ * so the learner is a voter in the membership of that candidate, and perhaps no other node can win. If it wins, it
+ * leads until its log is committed, and then transfers leadership. @see thesis §4.2.2
  */
 export function standInForVoters(s: State): void {
   if (s.role === "follower" && s.members.effective.membership.learners.includes(s.self) && isFitToLead(s)) {
@@ -48,7 +55,7 @@ export function startPreVote(s: State, isFast: boolean): void {
   settlePreVote(s);
 }
 
-/** Enters the next term and asks for votes; the own vote counts once it is durable. @see Raft §5.2 */
+/** Enters the next term and asks for votes. @see Raft §5.2 */
 function startElection(s: State, isTransfer: boolean): void {
   assert(s.leading === undefined, "A leader must not campaign");
   const { campaign } = s;
@@ -63,7 +70,7 @@ function startElection(s: State, isTransfer: boolean): void {
   }
 }
 
-/** Counts the own vote at its ticket: before, a crash could let this node vote again. */
+/** Counts this node's vote once it is on disk. Otherwise a crash could let it vote twice in one term. */
 export function onOwnVoteDurable(s: State): void {
   if (s.role !== "candidate" || s.campaign.votes.has(s.self)) return;
   if (s.durability.ticket < s.campaign.ownVoteTicket) return;
@@ -72,7 +79,10 @@ export function onOwnVoteDurable(s: State): void {
   settleElection(s);
 }
 
-/** If a term or vote was slow to store, gives the other voters time to finish a write and to store their votes. */
+/**
+ * Extends the election timer if this node's disk was slow to store a term or vote. The other voters may be as slow, so
+ * allow them two such writes: the one in progress, and their vote.
+ */
 export function waitForSlowVoters(s: State): void {
   const { timing } = s.options;
   const allowanceMs = s.durability.allowanceMs(timing);
@@ -90,13 +100,18 @@ export function onPreVoteReply(s: State, from: MemberKey, term: Term, reply: Pre
 }
 
 export function onVoteReply(s: State, from: MemberKey, isGranted: boolean): void {
+  // A vote from a slow disk may arrive after this node has timed out and begun the next pre-vote. The term is still the
+  // same, so a granted vote counts.
   const isLate = s.role === "pre-candidate" && s.campaign.votes.has(s.self);
   if (s.role !== "candidate" && !(isLate && isGranted)) return;
   s.campaign.votes.set(from, isGranted);
   settleElection(s);
 }
 
-/** The leader asks this node to take over. No pre-vote is needed, and voters learn of the request. @see thesis §3.10 */
+/**
+ * Starts an election at the request of the leader, if this node has the required entry on disk. The requests for votes
+ * are marked as a transfer, so that voters grant them although they have a live leader. @see thesis §3.10
+ */
 export function onTimeoutNow(s: State, from: MemberKey, { requireIndex, requireTerm }: TimeoutNow): void {
   const isFit = from === s.leader && s.leading === undefined && isVoterOf(s, s.members.effective.membership);
   const hasLog = s.durability.index >= requireIndex && s.log.termAt(requireIndex) === requireTerm;
@@ -109,7 +124,7 @@ export function onTimeoutNow(s: State, from: MemberKey, { requireIndex, requireT
   startElection(s, true);
 }
 
-/** Lexicographic in (term, index). @see Raft §5.4.1 */
+/** Whether a log that ends with this term and index is at least as up to date as this node's. @see Raft §5.4.1 */
 export function isLogAtLeast(s: State, lastTerm: Term, lastIndex: LogIndex): boolean {
   return lastTerm === s.log.lastTerm ? lastIndex >= s.log.lastIndex : lastTerm > s.log.lastTerm;
 }
@@ -125,7 +140,7 @@ function startCampaign(
   answers.clear();
   campaign.isFast = flags.isFast;
   campaign.isTransfer = flags.isTransfer;
-  // Its answer is known: without it a fast round of many would wait for a vote that cannot come.
+  // Count the dead leader as a rejection, so that the election does not wait for its vote.
   if (flags.isFast && fast !== undefined) answers.set(fast.gone, false);
   s.electionAt = randomTimeout(s, s.options.timing.electionTimeoutMs);
   publishRole(s, flags.isTransfer ? "the leader transfers leadership" : "no leader");
@@ -143,11 +158,14 @@ function settleElection(s: State): void {
   else if (result === "lost") onLost(s);
 }
 
+/** Tallies the responses. A member that has lost data, or that runs in two processes, counts as a rejection. */
 function resultOf(s: State, answers: ReadonlyMap<MemberKey, boolean>): ReturnType<typeof voteResult> {
   return voteResult(s.members.effective.membership, (key) => isCounted(s, key) && answers.get(key));
 }
 
-/** A lost election. The regular timer continues, and a fast failover is tried again a few times. */
+/**
+ * Becomes a follower after a lost pre-vote or election. A fast failover with tries left is repeated in 50 to 150 ms.
+ */
 function onLost(s: State): void {
   const { fast, campaign } = s;
   becomeFollower(s, s.hard.term, "lost the election");
@@ -160,7 +178,7 @@ function isFitToLead(s: State): boolean {
   return isSoleVoter(s) || !isDiskUnfit(s);
 }
 
-/** Whether the disk does not answer. Then this node must not campaign. */
+/** Whether the disk is full, or a write has been pending for more than half an election timeout. */
 function isDiskUnfit(s: State): boolean {
   const since = s.durability.oldestSince;
   return s.isDiskFull || (since !== undefined && s.now - since > s.options.timing.electionTimeoutMs / 2);

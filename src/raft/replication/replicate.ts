@@ -1,3 +1,12 @@
+// Log replication, on the side of the leader (Raft §5.3). `replicate` runs at the end of each step, and decides what to
+// send to each follower from its `Progress`, which is in one of three states:
+//
+// - `probe`: the point where the logs match is unknown, so one append is sent at a time.
+// - `replicate`: appends are pipelined, up to a limit of appends and bytes in flight.
+// - `snapshot`: the follower needs entries that were compacted, and gets a snapshot instead.
+//
+// A round is a numbered broadcast to all followers, begun by the heartbeat timer or by a read. Responses repeat the
+// number, and so confirm the leadership. An empty append at index 0 matches every log, and only says who leads.
 import { assert, type LogIndex } from "../../base/index.ts";
 import { entrySize, type Entry } from "../entry.ts";
 import { NO_ROUND } from "../message.ts";
@@ -6,12 +15,12 @@ import { send } from "../send.ts";
 import type { Leading, State } from "../state.ts";
 
 const NO_ENTRIES: readonly Entry[] = [];
-/** If a follower acknowledges no new entry for this many election timeouts, its entries do not arrive at all. */
+/** After this many election timeouts without a newly acknowledged entry, a link counts as broken rather than slow. */
 const STALL_TIMEOUTS = 10;
 
 /**
- * Sends each follower its missing entries. A follower without missing entries gets an empty append when a round is due,
- * or when the commit index has risen: its watchers must not wait for the next heartbeat.
+ * Sends each follower the entries that it lacks. A follower to which none were sent gets a heartbeat if a round is due.
+ * Between rounds, one that is up to date is told of a new commit index at once, so that its watchers do not wait.
  */
 export function replicate(s: State, leading: Leading): void {
   const isRound = leading.wantsRound;
@@ -23,7 +32,8 @@ export function replicate(s: State, leading: Leading): void {
   }
   for (const progress of leading.progress.values()) {
     progress.isLoading = false;
-    // `send` drops its appends, but a snapshot or a load from disk would still be ordered.
+    // Skip a follower that is known to have lost data. `send` would drop its appends, but only after a snapshot or a
+    // load from disk had been requested for it.
     if (s.distrusted.has(progress.key)) continue;
     if (isRound && isHeldUp(s, progress)) sendAppend(s, leading, progress, { prevIndex: 0, entries: NO_ENTRIES });
     if (sendEntries(s, leading, progress)) continue;
@@ -34,9 +44,9 @@ export function replicate(s: State, leading: Leading): void {
 }
 
 /**
- * Whether two rounds are unanswered, because they wait behind large entries on a slow link. Then heartbeats that refer
- * to no entry may overtake those, so that the follower does not lose its leader. This is limited in time: if entries
- * never arrive, another leader with a better connection should take over.
+ * Whether the follower needs an extra heartbeat at index 0, which the transport lets overtake queued entries. It does
+ * if it has not responded for two heartbeat intervals: its heartbeats may wait behind large entries on a slow link, and
+ * it would start an election. This ends after `STALL_TIMEOUTS`, so that a node with a better link can take over.
  */
 function isHeldUp(s: State, progress: Progress): boolean {
   const { heartbeatTimeoutMs, electionTimeoutMs } = s.options.timing;
@@ -48,13 +58,14 @@ function isHeldUp(s: State, progress: Progress): boolean {
 
 /** Sends a heartbeat to one follower. */
 export function sendEmpty(s: State, leading: Leading, progress: Progress): void {
-  // A follower that gets a snapshot has no known entry to attach to, but index 0 always fits.
+  // Refer to the last entry that was sent, or during a snapshot to the last one that was acknowledged. If that entry
+  // was compacted, use index 0.
   const wanted = progress.state === "snapshot" ? progress.match : progress.next - 1;
   const prevIndex = s.log.termAt(wanted) === undefined ? 0 : wanted;
   sendAppend(s, leading, progress, { prevIndex, entries: NO_ENTRIES });
 }
 
-/** True: at least one append was sent. */
+/** Sends entries as far as flow control allows. Returns whether at least one append was sent. */
 function sendEntries(s: State, leading: Leading, progress: Progress): boolean {
   let hasSent = false;
   while (mayHaveMore(s, progress)) {
@@ -64,6 +75,7 @@ function sendEntries(s: State, leading: Leading, progress: Progress): boolean {
     }
     const entries = s.log.slice(progress.next, s.log.lastIndex + 1, s.options.limits.messageBytesMax);
     if (entries === undefined) {
+      // The entries are not in memory. The core requests them from disk at the end of this step.
       progress.isLoading = true;
       return hasSent;
     }
@@ -79,10 +91,11 @@ function sendEntries(s: State, leading: Leading, progress: Progress): boolean {
   return hasSent;
 }
 
+/** Whether the follower lacks entries, and its state allows sending it more of them, or a snapshot. */
 function mayHaveMore(s: State, progress: Progress): boolean {
   if (progress.next > s.log.lastIndex) return false;
-  // The next entry for the follower was compacted. Do not wait for an answer: the sent appends may be lost, and a
-  // heartbeat at index 0 is never refused.
+  // The next entry was compacted, so go on to a snapshot without waiting for a rejection. None may come: the appends in
+  // flight may be lost, and a heartbeat at index 0 is never rejected.
   if (progress.state !== "snapshot" && progress.next <= s.log.base.index) return true;
   if (progress.state === "probe") return !progress.isPaused;
   // planted: transfer-begun-again
@@ -100,7 +113,7 @@ interface Batch {
 function sendAppend(s: State, leading: Leading, progress: Progress, batch: Batch): void {
   const { prevIndex, entries, round = leading.round } = batch;
   const { log } = s;
-  // Index 0 fits every log, compacted or not. Its term and chain have no meaning.
+  // The term and the chain (a checksum of the log up to an entry) have no meaning at index 0.
   const prevTerm = prevIndex === 0 ? 0 : log.termAt(prevIndex);
   const prevChain = prevIndex === 0 ? 0 : log.chainAt(prevIndex);
   assert(
@@ -116,7 +129,10 @@ function sendAppend(s: State, leading: Leading, progress: Progress, batch: Batch
   );
 }
 
-/** The follower needs entries that were compacted, so it gets a snapshot. @see Raft §7 */
+/**
+ * Asks the driver to send a snapshot, because the follower needs compacted entries. The follower waits if there is no
+ * snapshot yet, if a retry is not due, or if too many are being sent. @see Raft §7
+ */
 function orderSnapshot(s: State, leading: Leading, progress: Progress): void {
   const isTooEarly = s.now < progress.snapshotRetryAt || s.snapshot === undefined;
   if (isTooEarly || countTransfers(leading) >= s.options.limits.snapshotSendsMax) {

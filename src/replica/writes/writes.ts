@@ -41,7 +41,13 @@ import { LARGE_WRITE_BYTES, loadOf, WriteLanes, type HeavyWrite, type Settled } 
  * 2. `#start` encodes the command. A large write or a scan then waits in its lane.
  * 3. `#begin` first records the literal keys, if a written key needs that.
  * 4. `#send` forwards the write to the leader, or keeps it here. A retry starts at this step.
- * 5. `#propose` admits it, and passes it to the node.
+ * 5. `#propose` admits it, which reserves its space in the state, and passes it to the Raft node.
+ *
+ * A scan is a transaction that reads many keys or bytes when it is applied. A lane is a queue that limits how many
+ * large writes, or scans, are in progress, so that the other (light) writes do not wait behind them.
+ *
+ * A literal key is one whose name looks like an escape sequence, and which release 0.5.0 or earlier stored as it was
+ * spelled. Before the first new key of that shape is written, the existing ones are recorded, to tell them apart.
  */
 export class Writes {
   readonly neighbours: Neighbours;
@@ -53,10 +59,10 @@ export class Writes {
   readonly #lag: LagMonitor;
   readonly #catchUp: () => Promise<ReadFailure | undefined>;
   #leaderChangedAt = -Infinity;
-  /** Runs before each proposal. What it writes precedes that proposal in the log. */
+  /** A hook that runs before each proposal. Commands that it writes precede that proposal in the log. */
   beforePropose: (() => void) | undefined;
 
-  /** `catchUp` waits as a linearizable read does. */
+  /** `catchUp` waits until this node has applied all committed entries, as a linearizable read does. */
   constructor(options: ReplicaOptions, lag: LagMonitor, catchUp: () => Promise<ReadFailure | undefined>) {
     this.#lag = lag;
     this.#catchUp = catchUp;
@@ -86,7 +92,7 @@ export class Writes {
   }
 
   write(command: Command, options: WriteOptions): Promise<WriteOutcome> {
-    // The only promise between the node and the caller: each further one would delay the response by a microtask.
+    // This is the only promise between the Raft node and the caller. Each further one would delay the response.
     return new Promise((resolve, reject) => this.#start(command, options, resolve, reject));
   }
 
@@ -105,7 +111,8 @@ export class Writes {
       load,
     };
     if (load !== undefined) return void this.#beginInLane(load, proposal, options, keys).then(resolve, reject);
-    // The state machine reports the writes that have an author.
+    // `neighbours` tracks which applications compete for the lanes. It learns of writes with an author from the state
+    // machine, so record only the others here, as those of an unknown application ("").
     if (by === undefined) this.neighbours.note("");
     this.#begin(new OwnWrite(this.#sender, proposal, options, resolve, reject), keys);
   }
@@ -122,8 +129,8 @@ export class Writes {
   }
 
   /**
-   * `parent` is the `traceparent` of a span on another node; undefined: the parent is the span around this call, if
-   * there is one.
+   * Admits a proposal and passes it to the Raft node. For a forwarded write, `parent` is the `traceparent` of the span
+   * at the follower, or empty without one. For a local write it is undefined, and the current span is the parent.
    */
   #propose(proposal: Proposal, parent: string | undefined, settled: Settled): void {
     const reservation = this.#admission.admit(proposal);
@@ -134,7 +141,7 @@ export class Writes {
     const { command } = proposal;
     const done = (outcome: ProposeOutcome): void => {
       this.#admission.release(reservation);
-      // This runs inside the node's turn, which must not see exceptions of this code.
+      // The Raft node calls this in the middle of its own work, which an exception must not interrupt.
       try {
         if (span !== undefined) endProposalSpan(span, outcome, command.length);
         settled.resolve(this.#toWriteOutcome(outcome));
@@ -145,7 +152,9 @@ export class Writes {
     node.propose(command, clock.now() + limits.requestTimeoutMs, done, span?.traceparent);
   }
 
-  /** Separate from `#start`, where its closure would cost every light write an allocation. */
+  /**
+   * Waits in the lane, and then begins the write. In `#start`, this closure would cost every light write an allocation.
+   */
   async #beginInLane(
     load: Load,
     proposal: Proposal,
@@ -158,7 +167,10 @@ export class Writes {
     });
   }
 
-  /** Without the record, the new key would count as a literal one. So the write is refused if the record fails. */
+  /**
+   * Records the literal keys, and then sends the write. If the record fails, the write is rejected, because its new key
+   * would be mistaken for a literal one.
+   */
   async #sendAfterRecord(write: OwnWrite, keys: readonly Uint8Array[]): Promise<void> {
     const { fsm } = this.#options;
     const { awaitsLeader = false, confirm } = write.options;
@@ -166,7 +178,8 @@ export class Writes {
     if ((await this.#catchUp()) !== undefined) return refuse({ kind: "no-leader" });
     const outcome = await this.write(recordOfLiteralKeys(fsm), { forwards: true, needsNoToken: true, awaitsLeader });
     if (outcome.kind !== "done") return refuse(outcome.kind === "refused" ? outcome.refusal : { kind: "no-leader" });
-    // Either another write has made the record first, or a restore is running, after which a retry succeeds.
+    // The record was not stored. Go on if another write has stored it first. Otherwise a backup is being restored, and
+    // the client can retry afterwards.
     if (outcome.result.kind !== "settings-changed" && needsRecord(fsm, keys)) return refuse({ kind: "overloaded" });
     confirm?.();
     this.#send(write);
@@ -179,7 +192,8 @@ export class Writes {
     const { decidedAt, proposals } = batch;
     const outcomes: LeaderOutcome[] = [];
     let missing = proposals.length;
-    // A scan comes alone. Earlier releases batch large writes with light ones, which must not wait for them.
+    // Decide whether this batch may wait in a lane, as it gets one response for all of its writes. Followers forward
+    // each scan in a batch of its own. Earlier releases batch large writes with light ones, which must not be delayed.
     const mayWait = proposals.length === 1 || proposals.every(({ command }) => command.length > LARGE_WRITE_BYTES);
     for (const [at, proposal] of proposals.entries()) {
       const resolve = (outcome: LeaderOutcome): void => {
@@ -207,7 +221,11 @@ export class Writes {
     return entry && load && { load, writer: writerOf(entry), origin: "forwarded" };
   }
 
-  /** The log index of a later revocation that may concern this proposal. The logouts of others must not hold it up. */
+  /**
+   * Returns the log index of the latest ACL revocation, if one may concern the author of this proposal and is newer
+   * than `decidedAt`, the index at which the follower checked the permissions. The logout of another token does not
+   * count.
+   */
   #revocationAfter(decidedAt: LogIndex, { command }: Proposal): LogIndex | undefined {
     const { fsm } = this.#options;
     // Members exchange log indexes, which differ from state indexes after a restore.
@@ -222,7 +240,7 @@ export class Writes {
   /** The rejection of a request that needs the leader. It names the leader, if one is known. */
   notLeaderRefusal(): WriteRefusal {
     const { core } = this.#options.node.status();
-    // A node that was removed may remember a leader, and is no longer told of its successor.
+    // A removed node may remember an outdated leader, as it is no longer told of new ones.
     if (core.role === "removed") return { kind: "untrusted", reason: REMOVED_MESSAGE };
     const leader = core.leader === undefined ? undefined : core.membership.members.get(core.leader);
     return leader === undefined ? { kind: "no-leader" } : { kind: "not-leader", leader };
@@ -261,11 +279,12 @@ export class Writes {
     const span = startChildSpan(tracing, "konsul.forward");
     const finish = (outcome: WriteOutcome): void => {
       span?.end({}, outcome.kind === "done" ? undefined : outcome.kind);
-      // The write is acknowledged even if this server could not apply it.
+      // The write is acknowledged even if this server has not applied it in time. Record its index, so that later reads
+      // here do not return an older state.
       if (outcome.kind === "done") this.#lag.noteShownEntry(outcome.index);
       write.resolve(outcome);
     };
-    // The client is sent to the leader, since forwarding to it does not work.
+    // Rejects the write without another attempt to forward it.
     const giveUp = (refusal: WriteRefusal): void => {
       span?.end({}, "refused");
       write.end({ kind: "refused", refusal });
@@ -295,7 +314,8 @@ export class Writes {
   }
 
   /**
-   * A leader of an older release accepts no forwarded writes, and a retry is useless if it does not know the command.
+   * The rejection of a forwarded write that the leader did not execute, because it is not ready or its release is too
+   * old. It redirects the client to the leader, unless that leader does not know the command either.
    */
   #refusalOfNotTaken({ needs }: Proposal): WriteRefusal {
     const refusal = this.notLeaderRefusal();
@@ -333,7 +353,7 @@ function encodeProposal(inner: Command, options: WriteOptions, admission: Admiss
   return admission.hasVersion(commandSince("authored")) ? encodeCommand({ kind: "authored", by, command }) : command;
 }
 
-/** Undefined: a later release wrote these bytes, in a format that this release does not know. */
+/** Decodes a forwarded batch. Returns undefined for an unknown format, such as that of a later release. */
 function tryDecode(body: Uint8Array): ForwardedBatch | undefined {
   try {
     return format.decode(batchFormat, body);
