@@ -8,7 +8,7 @@ afterEach(stopAgents);
 
 const Ports = [{ Name: "http", Port: 82, Default: true }];
 
-test.each(["web", "renamed"])("its real registration with the ID %s is not reported as a change", async (ID) => {
+test.each(["web", "renamed"])("its real registration with the ID %s is not reported as a difference", async (ID) => {
   const Node = { Node: "host", Address: "10.0.0.1" };
   const service = { Address: "10.0.0.1", Port: 0, Ports };
   const others = {
@@ -20,6 +20,6 @@ test.each(["web", "renamed"])("its real registration with the ID %s is not repor
   await agent.call("PUT /v1/catalog/register", { ...Node, Service: { ID, Service: "web", ...service } });
   const { code, out, problems } = await konsul(["migrate", "--from", consul.url, "--skip-acls"], { url: agent.url });
   expect(code, problems).toBe(0);
-  expect(out + problems).not.toContain("changed");
+  expect(out + problems).not.toContain('"web"');
   expect((await agent.call("GET /v1/catalog/service/web")).body).toMatchObject([{ ServiceID: ID, ServicePort: 82 }]);
 });
