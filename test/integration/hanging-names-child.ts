@@ -3,10 +3,7 @@ import { writeFileSync } from "node:fs";
 import { AllowedNetworks } from "../../src/check/allowed-networks.ts";
 import { createProbe } from "../../src/check/probe.ts";
 import { checkDefinition } from "../../src/fsm/index.ts";
-import { resolveName } from "../../src/transport/resolve.ts";
 import { dial } from "../../src/transport/sockets.ts";
-import { startNameServer } from "../name-server.ts";
-import { until } from "../until.ts";
 
 const probe = createProbe({ networks: new AllowedNetworks([{ address: "127.0.0.0", bits: 8 }]), runsScripts: false });
 const listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: () => undefined } });
@@ -45,14 +42,4 @@ await Bun.udpSocket({
 });
 writeFileSync(process.argv[2] ?? "", "nameserver 127.0.0.154\n");
 console.log(`new DNS server: ${await check("any.test")}`);
-
-// The first name server fails for some names, which then hang at the second.
-const { names } = await startNameServer("127.0.0.155", new Map([["web", "127.0.0.2"]]), "SERVFAIL");
-writeFileSync(process.argv[2] ?? "", "nameserver 127.0.0.155\nnameserver 127.0.0.153\noptions timeout:30\n");
-await resolveName("web.test");
-for (let at = 0; at < 20; at += 1) resolveName(`broken-${at}.test`).catch(() => undefined);
-await Bun.sleep(100);
-names.set("web", "127.0.0.3");
-await until("the move is followed", async () => resolveName("web.test"), { equals: ["127.0.0.3"] });
-console.log("moved name: followed");
 process.exit(0);

@@ -22,12 +22,6 @@ test.if(requires("permission to mount"))(
     );
     const said = await child.stdout.text();
     rmSync(folder, { recursive: true });
-    expect(said.split("\n")).toEqual([
-      "hosts file: passing",
-      "other server: reached",
-      "new DNS server: passing",
-      "moved name: followed",
-      "",
-    ]);
+    expect(said.split("\n")).toEqual(["hosts file: passing", "other server: reached", "new DNS server: passing", ""]);
   },
 );

@@ -43,6 +43,14 @@ describe.if(requires("permission to mount", "network namespaces", "getent"))("na
     },
   );
 
+  test("a name that moves is followed, although other names hang at the second name server", async () => {
+    const files = {
+      "resolv.conf": "nameserver 127.0.53.1\nnameserver 127.0.53.2\noptions timeout:30\n",
+      "nsswitch.conf": "hosts: files dns\n",
+    };
+    expect(await runOnOwnHost("moved-child.ts", files, {})).toEqual(["127.0.1.2"]);
+  });
+
   test.concurrent.each(INVALID_LINES)("with the line %p in resolv.conf", async (line) => {
     expect(await expectAsSystem("files dns", ["works"], line)).toEqual(["127.0.1.2", "127.0.1.3", ""]);
   });
