@@ -32,6 +32,27 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     await sees(page, "No sessions");
   });
 
+  test("the timelines of a young cluster show ten minutes, and a longer span once their data is older", async () => {
+    const { leader: node } = await startCluster();
+    const page = await openTab();
+    const expectSpan = async (name, startLabel) => {
+      await sees(page, `${name}. Thick: leader`);
+      await sees(page, startLabel);
+      const timelines = page.getByRole("img", { name: new RegExp(`^${name}: `) });
+      await until("all rows have the span", async () => timelines.count(), { equals: 3 });
+    };
+    await page.goto(`${node.url}/ui/`);
+    await expectSpan("Last 10 minutes", "10 min ago");
+    await page.route("**/cluster/servers*", async (route) => {
+      const json = await (await route.fetch()).json();
+      json.servers[1].day[0][1] -= 2 * 3_600_000;
+      await route.fulfill({ json });
+    });
+    await page.reload();
+    await expectSpan("Last 6 hours", "6 h ago");
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+  });
+
   test("a time is in UTC, and after a click on the clock by the browser's own", async () => {
     const node = await startAgent();
     const page = await openTab({ zone: "Asia/Kolkata" });

@@ -73,6 +73,40 @@ describe.if(requires(BROWSER))("history and TTLs in the browser", () => {
     expect(await page.content()).not.toContain("hunter2");
   });
 
+  test("each version shows its own value, and a change marks the words that differ", async () => {
+    const url = (host) => `postgres://orders@${host}.eu-central.internal:5432/<b>shop</b>`;
+    for (const value of [url("db-1"), url("db-2")]) await node.call("PUT /kv/marks/url", value);
+    for (const value of ["token=a", "token=b"]) await node.call("PUT /kv/marks/login", value);
+    const page = await openTab({ width: 1440 });
+    const marks = async () => page.locator("mark:visible").allTextContents();
+    await page.goto(`${node.url}/ui/key?name=marks/url`);
+    await sees(page, /^Current, since/);
+    expect(await page.locator(".versions small").allTextContents()).toEqual([url("db-2"), `new: ${url("db-1")}`]);
+    await page.locator(".versions a").nth(1).click();
+    await sees(page, "Reverting changes 1 line");
+    expect(await marks()).toEqual(["2", "1"]);
+
+    await page.goto(`${node.url}/ui/history?every=1&q=marks/`);
+    await sees(page, `${url("db-1")} → ${url("db-2")}`);
+    expect(await marks()).toEqual(["1", "2"]);
+    expect(await page.locator("main").textContent()).not.toContain("token=");
+    await page.getByRole("button", { name: "Show secret" }).first().click();
+    await until("the secret is marked", marks, { equals: ["a", "b", "1", "2"] });
+  });
+
+  test("a version that removes a line or the key is not shown as an empty value", async () => {
+    for (const value of ["a\nb", "a"]) await node.call("PUT /kv/shrinks", value);
+    await node.call("DELETE /kv/shrinks");
+    const page = await openTab();
+    await page.goto(`${node.url}/ui/key?name=shrinks`);
+    await sees(page, "1 line removed");
+    expect(await page.locator(".versions small").allTextContents()).toEqual([
+      "deleted",
+      "1 line removed",
+      "new, 2 lines",
+    ]);
+  });
+
   test("a dropped version is shown as dropped", async () => {
     const small = await startAgent({ "history.max_bytes": "1MiB" });
     // The history's limit counts compressed bytes.

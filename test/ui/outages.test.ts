@@ -42,6 +42,7 @@ describe.if(requires(BROWSER))("past outages in the browser", () => {
     const untilDiffsAreShown = async () =>
       until("the diffs are shown", diffs, { is: (shown) => timeouts.every((line) => shown.includes(line)) });
     await untilDiffsAreShown();
+    expect(await outage.locator(".now mark").allTextContents()).toContain("50ms");
     // Fails unless there is exactly one.
     await page.locator(".range-chart .down").waitFor({ state: "attached" });
     await page.goto(`${node.url}/ui/service?name=web`);

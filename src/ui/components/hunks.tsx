@@ -2,6 +2,8 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { firstRows } from "../../base/diff-rows.ts";
 import type { Hunk } from "../../base/line-diff.ts";
+import { changedWordsOfRows } from "../text/changed-words.ts";
+import { Marked } from "./marked.tsx";
 
 /** More lines would slow down each keystroke. */
 const LINES_MAX = 200;
@@ -17,14 +19,17 @@ export function Hunks({
 }): JSX.Element {
   const count = hunks.reduce((sum, { was, now }) => sum + was.length + now.length, 0);
   const shown = useMemo(() => firstRows(hunks, LINES_MAX, CHARACTERS_MAX), [hunks]);
-  const indent = indentOf(shown.map(({ text }) => text));
+  const parts = useMemo(() => {
+    const indent = indentOf(shown.map(({ text }) => text));
+    return changedWordsOfRows(shown.map(({ sign, text }) => ({ sign, text: text.slice(indent) })));
+  }, [shown]);
   return (
     <div class={`hunks ${whose}`}>
-      {shown.map(({ sign, line, text }) => (
+      {shown.map(({ sign, line }, position) => (
         <div key={`${sign}${line}`} class={sign === "+" ? "now" : "was"}>
           <span>{line}</span>
           <span>{sign === "-" ? "−" : sign}</span>
-          {text.slice(indent)}
+          <Marked of={parts[position]} />
         </div>
       ))}
       {count > LINES_MAX && <p class="muted">{count - LINES_MAX} more lines</p>}

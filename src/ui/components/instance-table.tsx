@@ -3,6 +3,8 @@ import { useState } from "preact/hooks";
 import { mayDo, type Permissions } from "../api/permissions.ts";
 import type { Instance } from "../api/services.ts";
 import { to } from "../router.ts";
+import { serverTime } from "../state/server-time.ts";
+import { spanOf, type Span } from "../text/timeline-span.ts";
 import { Time, when } from "../text/times.tsx";
 import { naturalKey } from "../text/natural-order.ts";
 import { Output } from "./check-output.tsx";
@@ -53,6 +55,7 @@ export function InstanceTable(options: InstanceTableOptions): JSX.Element {
   const usable = Map.groupBy(instances.filter(isUsable), ({ service }) => service);
   const isMaintainable = mayDo(permissions, "register");
   const hasMachineColumn = machine === undefined && instances.some((one) => !["", one.address].includes(one.machine));
+  const span = spanOf(instances, serverTime());
   const columns = { wide: hasMachineColumn ? 7 : 6, medium: 5, narrow: 2 }[width.value];
   return (
     <section>
@@ -66,12 +69,12 @@ export function InstanceTable(options: InstanceTableOptions): JSX.Element {
         )}
       </header>
       <table aria-rowcount={shown.length + 1}>
-        <Head hasMachineColumn={hasMachineColumn} hasDays={instances.some(({ day }) => day.length > 0)} />
+        <Head hasMachineColumn={hasMachineColumn} span={span} />
         {[0, DETAILED_MAX].map((from) => (
           <VirtualRows key={from} of={from === 0 ? shown.slice(0, DETAILED_MAX) : shown.slice(from)} nameOf={nameOf}>
             {(instance, { row, isOneLine }) => (
               <InstanceRows
-                {...{ instance, reload, isMaintainable, isOneLine, hasMachineColumn, columns }}
+                {...{ instance, reload, isMaintainable, isOneLine, hasMachineColumn, columns, span }}
                 isOnMachine={machine !== undefined}
                 isLast={
                   isUsable(instance) &&
@@ -90,14 +93,14 @@ export function InstanceTable(options: InstanceTableOptions): JSX.Element {
   );
 }
 
-function Head({ hasMachineColumn, hasDays }: Readonly<Record<"hasMachineColumn" | "hasDays", boolean>>): JSX.Element {
+function Head({ hasMachineColumn, span }: Pick<InstanceRowsOptions, "hasMachineColumn" | "span">): JSX.Element {
   return (
     <thead>
       <tr>
         <th class="instance-id">Instance</th>
         <th class="w-10 medium">Address</th>
         {hasMachineColumn && <th class="w-6 wide">Machine</th>}
-        <TimelineHeader class="wide" hasData={hasDays} />
+        <TimelineHeader class="wide" span={span} />
         <th class="w-7 medium">Status</th>
         <th class="w-5 right medium">Since</th>
         <th class="w-7">
@@ -122,6 +125,7 @@ interface InstanceRowsOptions {
   /** The table lists the instances of a machine, of several services. */
   readonly isOnMachine: boolean;
   readonly hasMachineColumn: boolean;
+  readonly span: Span | undefined;
   /** The number of visible columns: a larger `colSpan` would add empty ones. */
   readonly columns: number;
   /** It is the only usable instance of its service. */
@@ -157,6 +161,7 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
         <td class="code medium">{endpoint}</td>
         {hasMachineColumn && <td class="wide">{<a href={to("machine", { name: machine })}>{machine}</a>}</td>}
         <Timeline
+          span={options.span}
           intervals={day}
           summary={since === undefined ? status : `${status} since ${when(since)}`}
           class="wide"

@@ -6,8 +6,10 @@ import { mayDo } from "../api/permissions.ts";
 import { to } from "../router.ts";
 import { recordKeyAction } from "../state/undo.ts";
 import { usePermissions } from "../state/permissions.ts";
+import { changedWords } from "../text/changed-words.ts";
 import { looksSecret } from "../text/secrets.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
+import { Marked } from "./marked.tsx";
 import { Secret } from "./secret.tsx";
 
 type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased" | "dropped">;
@@ -49,13 +51,14 @@ export function ChangeSummary({
   if (lines > 1 && !dropped) return <>{was === null ? `new, ${lines} lines` : `${lines} lines changed`}</>;
   // The summary has only the beginning of a line, without its spacing.
   if (lines === 1 && was === now && !erased) return <>1 line changed</>;
+  const parts = changedWords(was ?? "", now);
   return (
     <>
       {was === null && <span class="muted">new: </span>}
       <Secret name={name} texts={[was, now]}>
-        {was !== null && <span class="muted code">{was === "" ? empty : was}</span>}
+        {was !== null && <span class="muted code">{was === "" ? empty : <Marked of={parts.was} />}</span>}
         {was !== null && <span class="muted"> → </span>}
-        <span class="code">{now === "" ? empty : now}</span>
+        <span class="code">{now === "" ? empty : <Marked of={parts.now} />}</span>
       </Secret>
     </>
   );

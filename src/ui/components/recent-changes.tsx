@@ -1,9 +1,11 @@
 import type { JSX } from "preact";
 import type { RecentChange } from "../api/cluster.ts";
 import { to } from "../router.ts";
+import { changedWordsOfRows } from "../text/changed-words.ts";
 import { plural } from "../text/numbers.tsx";
 import { changeTime, duration, timeOfDay } from "../text/times.tsx";
 import { ChangeSummary, KeyLink, useRevert } from "./key-change.tsx";
+import { Marked } from "./marked.tsx";
 import { Secret } from "./secret.tsx";
 
 /** The server looks this far back from the start of an outage. */
@@ -80,6 +82,7 @@ function ChangeRow({ change, since }: { readonly change: RecentChange; readonly 
 }
 
 function Diff({ change, lines }: { readonly change: RecentChange; readonly lines: readonly string[] }): JSX.Element {
+  const parts = changedWordsOfRows(lines.map((line) => ({ sign: line.charAt(0), text: line.slice(1) })));
   // The whole diff is hidden, as a secret may continue on the lines below its name.
   return (
     <div class="hunks theirs unnumbered">
@@ -87,7 +90,7 @@ function Diff({ change, lines }: { readonly change: RecentChange; readonly lines
         {lines.map((line, position) => (
           <div key={position} class={line.startsWith("+") ? "now" : "was"}>
             <span>{line.startsWith("+") ? "+" : "−"}</span>
-            {line.slice(1)}
+            <Marked of={parts[position]} />
           </div>
         ))}
       </Secret>

@@ -1,6 +1,8 @@
 import type { JSX } from "preact";
 import { diffSections, terminatedLines, type DiffRow } from "../../base/diff-rows.ts";
+import { changedWordsOfRows } from "../text/changed-words.ts";
 import { plural } from "../text/numbers.tsx";
+import { Marked } from "./marked.tsx";
 
 /** Lines of context around a change. */
 const AROUND = 2;
@@ -18,6 +20,7 @@ export function UnifiedDiff({ was, now }: { readonly was: string; readonly now: 
   if (rest > 0) rows.push(rest);
   // Most values have no final newline, which matters only if it changes.
   const hasRemarks = was.endsWith("\n") !== now.endsWith("\n");
+  const parts = changedWordsOfRows(rows.map((row) => (typeof row === "number" ? { sign: " ", text: "" } : row)));
   return (
     <div class="diff">
       {rows.map((row, position) =>
@@ -29,7 +32,7 @@ export function UnifiedDiff({ was, now }: { readonly was: string; readonly now: 
           <div key={position} class={row.sign === "+" ? "now" : row.sign === "-" ? "was" : ""}>
             <span>{row.sign === "-" ? "" : row.line}</span>
             <span>{row.sign === "-" ? "−" : row.sign.trim()}</span>
-            {row.text}
+            <Marked of={parts[position]} />
           </div>
         ),
       )}

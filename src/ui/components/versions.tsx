@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { readVersions, type Versions } from "../api/keys.ts";
+import { readVersions, type Version, type Versions } from "../api/keys.ts";
 import { to } from "../router.ts";
 import { useLive, type Live } from "../state/live.ts";
 import { changeTime, exactTime } from "../text/times.tsx";
@@ -53,12 +53,7 @@ export function VersionList({
                 </span>
                 <span class="muted">{by}</span>
                 <small class="truncate">
-                  {/* What preceded a version from before the history is not known: it was not "new". */}
-                  {version.time === null && version.was === null ? (
-                    version.now
-                  ) : (
-                    <ChangeSummary name={name} of={version} />
-                  )}
+                  <VersionSummary name={name} of={version} />
                 </small>
               </a>
             </li>
@@ -69,4 +64,17 @@ export function VersionList({
       {!hasMore && !isComplete && <p class="muted">Older versions are not retained.</p>}
     </details>
   );
+}
+
+/** For a change of one line, shows only the version's own text: the previous one is in the next row. */
+function VersionSummary({ name, of: version }: { readonly name: string; readonly of: Version }): JSX.Element {
+  const { was, now, lines, time, binary, erased, dropped } = version;
+  if (now === null) return <>deleted</>;
+  // What preceded a version from before the history is not known: it was not "new".
+  if (was === null && time === null) return <span class="code">{now}</span>;
+  if (erased && now === "") return <>{dropped ? "dropped" : "erased"}</>;
+  if (was === null || binary || (lines > 1 && !dropped) || (lines === 1 && was === now))
+    return <ChangeSummary name={name} of={version} />;
+  if (now === "") return <>{lines === 0 ? "same value" : "1 line removed"}</>;
+  return <span class="code">{now}</span>;
 }

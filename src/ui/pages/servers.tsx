@@ -5,6 +5,7 @@ import { Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { attention, unreachableSince } from "../state/poll.ts";
 import { bytes, GroupedNumber } from "../text/numbers.tsx";
+import { spanOf, type Span } from "../text/timeline-span.ts";
 import { when, duration, Time } from "../text/times.tsx";
 import { PropertyList } from "../components/property-list.tsx";
 import { serverTime } from "../state/server-time.ts";
@@ -21,14 +22,14 @@ const ROLES: Readonly<Record<string, string>> = {
 export function ServerTable({ servers }: { readonly servers: readonly Server[] }): JSX.Element {
   const isMixed = new Set(servers.map(({ version }) => version)).size > 1;
   const hasZones = servers.some(({ zone }) => zone !== null);
-  const hasDays = servers.some(({ day }) => day.length > 0);
+  const span = spanOf(servers, serverTime());
   const hasDisks = servers.some(({ disk_free_bytes: free }) => free !== null);
   return (
     <section>
       <header>
         <h2>Servers</h2>
-        {hasDays && servers.length > 1 && (
-          <span class="muted medium">Last 24 hours. Thick: leader. Thin: follower. Gap: unreachable</span>
+        {span !== undefined && servers.length > 1 && (
+          <span class="muted medium">{span.name}. Thick: leader. Thin: follower. Gap: unreachable</span>
         )}
       </header>
       <table>
@@ -39,14 +40,14 @@ export function ServerTable({ servers }: { readonly servers: readonly Server[] }
             {hasZones && <th class="w-4 medium">Zone</th>}
             <th class="w-6 medium">Role</th>
             {isMixed && <th class="w-5 medium">Version</th>}
-            <TimelineHeader hasData={hasDays} />
+            <TimelineHeader span={span} />
             <th class="w-5 right">Lag</th>
             {hasDisks && <th class="w-5 right medium">Disk free</th>}
           </tr>
         </thead>
         <tbody>
           {servers.map((server) => (
-            <ServerRow key={server.id} server={server} columns={{ isMixed, hasZones, hasDisks }} />
+            <ServerRow key={server.id} server={server} span={span} columns={{ isMixed, hasZones, hasDisks }} />
           ))}
         </tbody>
       </table>
@@ -56,10 +57,11 @@ export function ServerTable({ servers }: { readonly servers: readonly Server[] }
 
 interface ServerRowOptions {
   readonly server: Server;
+  readonly span: Span | undefined;
   readonly columns: { readonly isMixed: boolean; readonly hasZones: boolean; readonly hasDisks: boolean };
 }
 
-function ServerRow({ server, columns }: ServerRowOptions): JSX.Element {
+function ServerRow({ server, span, columns }: ServerRowOptions): JSX.Element {
   const state = unreachableSince.value === 0 ? server.state : "unknown";
   const isGone = state === "unreachable" || state === "unknown";
   const lag = server.lag_entries ?? 0;
@@ -84,7 +86,7 @@ function ServerRow({ server, columns }: ServerRowOptions): JSX.Element {
         {state === "leader" ? <b>{role}</b> : role}
       </td>
       {columns.isMixed && <td class="medium">{server.version}</td>}
-      <Timeline intervals={server.day} summary={summary(server)} />
+      <Timeline span={span} intervals={server.day} summary={summary(server)} />
       <td class="right">
         {isGone || server.lag_entries === null ? (
           "–"

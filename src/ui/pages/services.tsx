@@ -12,8 +12,10 @@ import { query, to, updateQuery } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { omittedOf } from "../state/permissions.ts";
 import { attention } from "../state/poll.ts";
+import { serverTime } from "../state/server-time.ts";
 import { causeText } from "../text/causes.ts";
 import { plural } from "../text/numbers.tsx";
+import { spanOf, type Span } from "../text/timeline-span.ts";
 import { Time, when } from "../text/times.tsx";
 import { ServiceDirectory } from "./service-directory.tsx";
 import { serviceFilter, wordsOf } from "./service-filter.ts";
@@ -187,7 +189,7 @@ function byIncident(services: readonly Service[], latest: Attention | undefined)
 }
 
 function UnhealthyTable({ title, services, outage }: Group): JSX.Element {
-  const hasDays = useMemo(() => services.some(({ day }) => day.length > 0), [services]);
+  const span = spanOf(services, serverTime());
   return (
     <section>
       <header>
@@ -204,13 +206,15 @@ function UnhealthyTable({ title, services, outage }: Group): JSX.Element {
             <th class="w-18">Service</th>
             <th class="w-8 medium">Status</th>
             <th class="w-5 right">Passing</th>
-            <TimelineHeader class="medium" hasData={hasDays} />
+            <TimelineHeader class="medium" span={span} />
             <th class="w-5 right medium">Since</th>
             {outage === undefined && <th class="medium why">Reason</th>}
           </tr>
         </thead>
         <VirtualRows of={services} nameOf={nameOf}>
-          {(service, position) => <ServiceRow service={service} hasReason={outage === undefined} {...position} />}
+          {(service, position) => (
+            <ServiceRow service={service} span={span} hasReason={outage === undefined} {...position} />
+          )}
         </VirtualRows>
       </table>
     </section>
@@ -228,13 +232,14 @@ function nameOf({ name }: Service): string {
 
 interface ServiceRowOptions {
   readonly service: Service;
+  readonly span: Span | undefined;
   readonly row: number;
   readonly isOneLine: boolean;
   /** The table has a column for the reason. */
   readonly hasReason: boolean;
 }
 
-function ServiceRow({ service, row, isOneLine, hasReason }: ServiceRowOptions): JSX.Element {
+function ServiceRow({ service, span, row, isOneLine, hasReason }: ServiceRowOptions): JSX.Element {
   const { name, state: status, instances, passing, since, output, day } = service;
   const time = since === null ? undefined : Date.parse(since);
   const label = status === "maintenance" && passing === 0 ? "Unavailable, in maintenance" : (LABELS[status] ?? status);
@@ -255,7 +260,12 @@ function ServiceRow({ service, row, isOneLine, hasReason }: ServiceRowOptions): 
       <td class="right">
         {passing} of {instances}
       </td>
-      <Timeline intervals={status === "hurt" ? day.map(asDegraded) : day} summary={summary} class="medium" />
+      <Timeline
+        span={span}
+        intervals={status === "hurt" ? day.map(asDegraded) : day}
+        summary={summary}
+        class="medium"
+      />
       <td class="right medium">
         <Time of={time} />
       </td>
