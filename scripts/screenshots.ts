@@ -1,6 +1,6 @@
 // Takes screenshots of dist/konsul: `bun scripts/screenshots.ts DIR [much|teams|incident|none|errors|access] [PICTURES]`.
 // PICTURES is a regular expression, such as `.*-390-light`.
-// Without arguments, it builds the executable and renews docs/page.png, the picture of the README.
+// Without arguments, it builds the executable and renews docs/page.png, the picture of the README. That takes six minutes.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { chromium, type Browser, type Page } from "playwright-core";
@@ -67,6 +67,18 @@ const FILLED: Views = {
   help: { path: "services?q=nothing", act: async (page) => page.keyboard.press("?") },
 };
 
+/** On a busy machine, the first responses can lack the leader's part, so the page is loaded twice. */
+const README: Views = {
+  overview: {
+    path: "",
+    act: async (page) => {
+      await page.getByText("3 of 3 servers healthy").waitFor();
+      await page.reload();
+      await page.getByText("3 of 3 servers healthy").waitFor();
+    },
+  },
+};
+
 const INCIDENT: Views = {
   ...VIEWS,
   "dead-machine": { path: "machine?name=app-01" },
@@ -89,9 +101,9 @@ interface Scene {
 
 const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
   much: async () => {
-    const nodes = await startNodes(3);
-    await (isForReadme ? fillForReadme : fill)(nodes.url);
-    return { nodes, views: FILLED };
+    const nodes = await startNodes(3, "", { hasBackup: isForReadme });
+    await (isForReadme ? fillForReadme(nodes) : fill(nodes.url));
+    return { nodes, views: isForReadme ? README : FILLED };
   },
   /** The same with ACLs, as the operator and as the payments team. */
   teams: async () => {

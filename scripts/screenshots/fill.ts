@@ -1,5 +1,5 @@
 // The events that the screenshots show, on top of the company data set.
-import { createCompany } from "../../test/company/company.ts";
+import { createCompany, type Company, type TeamName } from "../../test/company/company.ts";
 import { loadCompany, register, send, writeKeys, type Target } from "../../test/company/load.ts";
 import type { Nodes } from "./nodes.ts";
 
@@ -17,13 +17,21 @@ const FAILURES = [
   { service: "shop-image-resizer", count: 1, status: "warning", output: BUSY },
 ] as const;
 
-/**
- * Loads the whole company and takes locks. Two teams then change a key each, and three services fail, one of them
- * because of its key. Returns the secret of the payments team; it is empty without a management token.
- */
-export async function fill(url: string, token?: string, company = createCompany()): Promise<string> {
-  const admin = { url, token };
-  const tokens = await loadCompany(admin, company);
+/** Loads the whole company, and lets services fail. Returns the secret of the payments team, which is empty without ACLs. */
+export async function fill(url: string, token?: string): Promise<string> {
+  const company = createCompany();
+  const tokens = await loadCompany({ url, token }, company);
+  await causeFailures({ url, token }, company, tokens);
+  return tokens.payments ?? "";
+}
+
+/** Takes locks. Two teams then change a key each, and three services fail, one of them because of its key. */
+async function causeFailures(
+  admin: Target,
+  company: Company,
+  tokens: Partial<Record<TeamName, string>>,
+): Promise<void> {
+  const { url } = admin;
   for (const [name, key] of [
     ["ledger-export", "payments/locks/ledger-export"],
     ["deploy 4821", "shop/locks/migrations"],
@@ -40,19 +48,24 @@ export async function fill(url: string, token?: string, company = createCompany(
     for (const instance of instances.filter((one) => one.service === service).slice(0, count))
       await register(admin, instance, result);
   }
-  return tokens.payments ?? "";
 }
 
-/** Moves the other keys out of the teams' prefixes, or their import would be listed before each failure. */
-export async function fillForReadme(url: string): Promise<void> {
+/** Runs the cluster for five minutes, in which the leader is down for 30 s, so that the timelines have something to show. */
+export async function fillForReadme({ url, interruptFirst }: Nodes): Promise<void> {
   const company = createCompany();
+  // The other keys leave the teams' prefixes, or their import would be listed before each failure.
   const teams = company.teams.map((team, teamAt) => {
     const keys = team.keys.map((one, at) =>
       one.key === POOL_SIZE ? one : Object.assign({}, one, { key: `data/${teamAt}/${at}` }),
     );
     return Object.assign({}, team, { keys });
   });
-  await fill(url, undefined, { ...company, teams });
+  await loadCompany({ url }, { ...company, teams });
+  await Bun.sleep(120_000);
+  await interruptFirst(30_000);
+  await Bun.sleep(120_000);
+  await causeFailures({ url }, company, {});
+  await Bun.sleep(30_000);
 }
 
 /** Three client agents: app-01 is killed, app-03 is in maintenance, and unrelated services fail before that. */
