@@ -43,12 +43,18 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     };
     await page.goto(`${node.url}/ui/`);
     await expectSpan("Last 10 minutes", "10 min ago");
+    await node.call("PUT /register", { name: "web", address: "10.0.0.1", port: 80 });
+    await page.goto(`${node.url}/ui/service?name=web`);
+    const bar = async () => page.locator(".timeline .passing").getAttribute("d");
+    const first = await bar();
+    await until("the timeline advances without a change", bar, { is: (seen) => seen !== first });
+
     await page.route("**/cluster/servers*", async (route) => {
       const json = await (await route.fetch()).json();
       json.servers[1].day[0][1] -= 2 * 3_600_000;
       await route.fulfill({ json });
     });
-    await page.reload();
+    await page.goto(`${node.url}/ui/`);
     await expectSpan("Last 6 hours", "6 h ago");
     await page.unrouteAll({ behavior: "ignoreErrors" });
   });

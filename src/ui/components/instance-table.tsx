@@ -3,13 +3,12 @@ import { useState } from "preact/hooks";
 import { mayDo, type Permissions } from "../api/permissions.ts";
 import type { Instance } from "../api/services.ts";
 import { to } from "../router.ts";
-import { serverTime } from "../state/server-time.ts";
-import { spanOf, type Span } from "../text/timeline-span.ts";
+import type { Span } from "../text/timeline-span.ts";
 import { Time, when } from "../text/times.tsx";
 import { naturalKey } from "../text/natural-order.ts";
 import { Output } from "./check-output.tsx";
 import { lazy } from "./lazy.tsx";
-import { Timeline, TimelineHeader } from "./timeline.tsx";
+import { currentSpan, Timeline, TimelineHeader } from "./timeline.tsx";
 import { hasOwnMaintenance, isUsable, Maintenance } from "./maintenance.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 import { ReadOnly } from "./read-only.tsx";
@@ -55,7 +54,7 @@ export function InstanceTable(options: InstanceTableOptions): JSX.Element {
   const usable = Map.groupBy(instances.filter(isUsable), ({ service }) => service);
   const isMaintainable = mayDo(permissions, "register");
   const hasMachineColumn = machine === undefined && instances.some((one) => !["", one.address].includes(one.machine));
-  const span = spanOf(instances, serverTime());
+  const span = currentSpan(instances);
   const columns = { wide: hasMachineColumn ? 7 : 6, medium: 5, narrow: 2 }[width.value];
   return (
     <section>

@@ -1,6 +1,8 @@
 import type { JSX } from "preact";
 import type { Interval } from "../api/cluster.ts";
-import { barsOf, positionOf, WIDTH, type Span } from "../text/timeline-span.ts";
+import { lastResponseAt } from "../state/poll.ts";
+import { serverTime } from "../state/server-time.ts";
+import { barsOf, positionOf, spanOf, WIDTH, type Span } from "../text/timeline-span.ts";
 import { clock, isUtc } from "../text/times.tsx";
 
 const MINUTE_MS = 60_000;
@@ -18,6 +20,11 @@ interface TimelineOptions extends TimelineHeaderOptions {
   readonly intervals: readonly Interval[];
   /** The text alternative. */
   readonly summary: string;
+}
+
+/** The span of a table's timelines. It ends at the agent's last response, so it advances while the agent responds. */
+export function currentSpan(rows: readonly { readonly day: readonly Interval[] }[]): Span | undefined {
+  return spanOf(rows, lastResponseAt.value || serverTime());
 }
 
 /** A table cell with the intervals of one row. Times without data stay blank. */

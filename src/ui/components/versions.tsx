@@ -66,7 +66,7 @@ export function VersionList({
   );
 }
 
-/** For a change of one line, shows only the version's own text: the previous one is in the next row. */
+/** A version in one line. It omits the previous text, which is in the next row. */
 function VersionSummary({ name, of: version }: { readonly name: string; readonly of: Version }): JSX.Element {
   const { was, now, lines, time, binary, erased, dropped } = version;
   if (now === null) return <>deleted</>;

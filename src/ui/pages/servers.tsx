@@ -1,11 +1,11 @@
 import type { JSX } from "preact";
 import type { Server, Servers } from "../api/cluster.ts";
 import { BackupState } from "../components/backup-state.tsx";
-import { Timeline, TimelineHeader } from "../components/timeline.tsx";
+import { currentSpan, Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { attention, unreachableSince } from "../state/poll.ts";
 import { bytes, GroupedNumber } from "../text/numbers.tsx";
-import { spanOf, type Span } from "../text/timeline-span.ts";
+import type { Span } from "../text/timeline-span.ts";
 import { when, duration, Time } from "../text/times.tsx";
 import { PropertyList } from "../components/property-list.tsx";
 import { serverTime } from "../state/server-time.ts";
@@ -22,7 +22,7 @@ const ROLES: Readonly<Record<string, string>> = {
 export function ServerTable({ servers }: { readonly servers: readonly Server[] }): JSX.Element {
   const isMixed = new Set(servers.map(({ version }) => version)).size > 1;
   const hasZones = servers.some(({ zone }) => zone !== null);
-  const span = spanOf(servers, serverTime());
+  const span = currentSpan(servers);
   const hasDisks = servers.some(({ disk_free_bytes: free }) => free !== null);
   return (
     <section>

@@ -6,16 +6,15 @@ import { Command } from "../components/copy.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import { Timeline, TimelineHeader } from "../components/timeline.tsx";
+import { currentSpan, Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
 import { query, to, updateQuery } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { omittedOf } from "../state/permissions.ts";
 import { attention } from "../state/poll.ts";
-import { serverTime } from "../state/server-time.ts";
 import { causeText } from "../text/causes.ts";
 import { plural } from "../text/numbers.tsx";
-import { spanOf, type Span } from "../text/timeline-span.ts";
+import type { Span } from "../text/timeline-span.ts";
 import { Time, when } from "../text/times.tsx";
 import { ServiceDirectory } from "./service-directory.tsx";
 import { serviceFilter, wordsOf } from "./service-filter.ts";
@@ -189,7 +188,7 @@ function byIncident(services: readonly Service[], latest: Attention | undefined)
 }
 
 function UnhealthyTable({ title, services, outage }: Group): JSX.Element {
-  const span = spanOf(services, serverTime());
+  const span = currentSpan(services);
   return (
     <section>
       <header>
