@@ -3,7 +3,6 @@ import { readVersions, type Version, type Versions } from "../api/keys.ts";
 import { to } from "../router.ts";
 import { useLive, type Live } from "../state/live.ts";
 import { changeTime, exactTime } from "../text/times.tsx";
-import { ChangeSummary } from "./key-change.tsx";
 import { width } from "./virtual-list.ts";
 
 export function useVersions(name: string): Live<Versions> {
@@ -53,7 +52,7 @@ export function VersionList({
                 </span>
                 <span class="muted">{by}</span>
                 <small class="truncate">
-                  <VersionSummary name={name} of={version} />
+                  <VersionSummary of={version} />
                 </small>
               </a>
             </li>
@@ -67,14 +66,18 @@ export function VersionList({
 }
 
 /** A version in one line. It omits the previous text, which is in the next row. */
-function VersionSummary({ name, of: version }: { readonly name: string; readonly of: Version }): JSX.Element {
+function VersionSummary({ of: version }: { readonly of: Version }): JSX.Element {
   const { was, now, lines, time, binary, erased, dropped } = version;
   if (now === null) return <>deleted</>;
-  // What preceded a version from before the history is not known: it was not "new".
-  if (was === null && time === null) return <span class="code">{now}</span>;
   if (erased && now === "") return <>{dropped ? "dropped" : "erased"}</>;
-  if (was === null || binary || (lines > 1 && !dropped) || (lines === 1 && was === now))
-    return <ChangeSummary name={name} of={version} />;
-  if (now === "") return <>{lines === 0 ? "same value" : "1 line removed"}</>;
-  return <span class="code">{now}</span>;
+  if (binary) return <>binary value</>;
+  const text = <span class="code">{now === "" ? "empty" : now}</span>;
+  // What preceded a version from before the history is not known: it was not "new".
+  if (was === null && time === null) return text;
+  if (was === null) return lines > 1 ? <>new, {lines} lines</> : <>new: {text}</>;
+  if (lines > 1 && !dropped) return <>{lines} lines changed</>;
+  if (lines === 0) return <>same value</>;
+  // The summary has only the beginning of a line, without its spacing.
+  if (was === now) return <>1 line changed</>;
+  return now === "" ? <>1 line removed</> : text;
 }
