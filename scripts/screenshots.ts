@@ -67,15 +67,11 @@ const FILLED: Views = {
   help: { path: "services?q=nothing", act: async (page) => page.keyboard.press("?") },
 };
 
-/** On a busy machine, the first responses can lack the leader's part, so the page is loaded twice. */
+/** On a busy machine, the first status can lack the leader's part. */
 const README: Views = {
   overview: {
     path: "",
-    act: async (page) => {
-      await page.getByText("3 of 3 servers healthy").waitFor();
-      await page.reload();
-      await page.getByText("3 of 3 servers healthy").waitFor();
-    },
+    act: async (page) => page.getByText("3 of 3 servers healthy").waitFor(),
   },
 };
 
