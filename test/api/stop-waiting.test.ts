@@ -81,7 +81,9 @@ test.each(["leader", "follower", "client agent"])("a %s ends every route that wa
   await untilCaughtUp(agent);
   for (const route of ROUTES.filter((one) => !isWrite(one))) requests.push(...(await startWaiting(agent.url, route)));
   await untilCaughtUp(agent);
-  const waiting = requests.filter(([, { outcome }]) => outcome === undefined);
+  // These end by themselves, as their requests do.
+  const isFinite = (name) => ["/v3/kv/rangestream", "/v3/lease/keepalive"].includes(name);
+  const waiting = requests.filter(([name, { outcome }]) => outcome === undefined && !isFinite(name));
   expect(waiting.length).toBeGreaterThan(50);
 
   // A request that held up the stop would do so for longer than the test may take.
@@ -90,9 +92,10 @@ test.each(["leader", "follower", "client agent"])("a %s ends every route that wa
   await until("all requests have ended", open, { equals: [] });
   await stopped;
   // Consul's API has 500 for this. A stream has sent 200, and etcd's JSON streams break off at a client agent.
-  const isRetried = ([name, { outcome }]) => {
+  const isRetried = ([name, { outcome, text }]) => {
     if (["/watch", "/v1/agent/monitor"].includes(name)) return outcome === 200;
-    if (name.startsWith("/v3/")) return [200, 503, "cut"].includes(outcome);
+    if (name.startsWith("/v3/") && BODIES[name].lease === undefined)
+      return role === "client agent" ? outcome === "cut" : text.includes('"http_code":503');
     return outcome === (name.startsWith("/v1/") ? 500 : 503);
   };
   expect(waiting.filter((one) => !isRetried(one)).map(([name, { outcome }]) => [name, outcome])).toEqual([]);

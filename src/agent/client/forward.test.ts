@@ -73,3 +73,13 @@ test("an agent that stops sends no blocking query, but still sends a write", asy
   const write = await forwardToServer(parts, new Request("http://m/kv/a", { method: "PUT" }), WRITE);
   expect([query.kind, write.kind]).toEqual(["none", "answer"]);
 });
+
+test("a blocking query that waits for a server ends when the agent stops", async () => {
+  const parts = begin();
+  const asked = Promise.withResolvers();
+  parts.link.serverUntil = async () => new Promise(asked.resolve);
+  const query = forwardToServer(parts, new Request("http://m/kv/a?index=1"), { ...READ, waits: true });
+  await asked.promise;
+  parts.waiting.end();
+  expect((await query).kind).toBe("none");
+});

@@ -1,6 +1,7 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { requires } from "../../../test/requires.ts";
 import { until } from "../../../test/until.ts";
+import { Budget } from "../../base/index.ts";
 import { startHttpServer } from "./server.ts";
 
 test("a server ends once all requests are answered, whatever else was begun on its connections", async () => {
@@ -57,3 +58,31 @@ test.if(requires("linux"))(
     await server.stop(true);
   },
 );
+
+test.if(requires("linux")).each([
+  [0, 0],
+  [1, 1],
+  [2, 15],
+])("blocking queries do not prolong a drain beside %d idle connections: %d rounds", async (idleCount, rounds) => {
+  let count = 0;
+  const fetch = (request, listener) => {
+    count += 1;
+    if (request.url.endsWith("/idle")) return new Response("served");
+    listener.admitLong(request, false);
+    return new Promise((resolve) => request.signal.addEventListener("abort", () => resolve(new Response())));
+  };
+  const clock = { now: () => 0, at: () => ({ cancel: () => undefined }), defer: () => undefined };
+  const { http: budget } = new Budget({ clock, limitOf: () => 1e9, onRejection: () => undefined }).ports;
+  const server = startHttpServer({ fetch }, { host: "127.0.0.1", port: 0, budget });
+  const paths = ["/waits", "/waits", "/waits", ...Array.from({ length: idleCount }, () => "/idle")];
+  for (const path of paths) {
+    const open = (socket) => void socket.write(`GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`);
+    await Bun.connect({ hostname: "127.0.0.1", port: server.port, socket: { data: () => undefined, open } });
+  }
+  await until("all requests have arrived", () => count === paths.length);
+  using sleep = spyOn(Bun, "sleep");
+  await server.drain();
+  // The first sleep precedes the rounds.
+  expect(sleep.mock.calls.length - 1).toBe(rounds);
+  await server.stop(true);
+});
