@@ -1,8 +1,10 @@
 import { expect, test } from "bun:test";
 import { err, format, ok } from "../../src/base/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
+import { join } from "../../src/cluster/join.ts";
 import { JoinNames } from "../../src/cluster/join-names.ts";
 import { joinStateFormat } from "../../src/cluster/join-wire.ts";
+import { memberOf } from "../../src/transport/testing/peers.ts";
 
 const INCARNATION = "1".repeat(16);
 const EMPTY = {
@@ -56,4 +58,25 @@ test("a lookup that hangs counts as silence", async () => {
   const finding = find();
   clock.advance(60_000);
   expect([...(await finding).silent]).toEqual([["name:1", "DNS does not respond"]]);
+});
+
+test("a server asks every join name for admission before any single address, which may be silent", async () => {
+  const asked = [];
+  const ask = (address, _, done) => {
+    asked.push(address);
+    done({ kind: "not-sent", reason: "down" });
+  };
+  const clock = { ...createManualClock(), at: (_, task) => (setImmediate(() => task()), { cancel: () => undefined }) };
+  const options = {
+    clock,
+    calls: { ask },
+    self: memberOf({ key: `a~${INCARNATION}`, transport: { port: 1 } }),
+    formerCluster: "",
+    joinAddresses: () => ["b:1", "c:1"],
+    resolve: async (address) => ok(address.includes(".") ? [address] : [`6.${address}`, `4.${address}`]),
+    random: () => 0,
+    note: () => undefined,
+  };
+  await join(options, 1);
+  expect(asked).toEqual(["b:1", "c:1", "6.b:1", "4.b:1", "6.c:1", "4.c:1"]);
 });
