@@ -14,8 +14,11 @@ is_client=$(
 is_client() {
   [ -f "$1" ] && LC_ALL=C awk '
     { $0 = tolower($0); indent = match($0, /[^ ]/) }
-    depth && (indent > depth || /^ *(#|- |\r?$)/) { next }
-    { gsub(/node_meta[^:]?[ ]*:[ ]*[[{][^]}]*[]}]/, ""); depth = /^[^#]*node_meta/ ? indent : 0; sub(/node_meta.*/, ""); print }' <"$1" |
+    # Skip the lines of a block below node_meta.
+    meta_indent && (indent > meta_indent || /^ *(#|- |\r?$)/) { next }
+    # Remove a node_meta in braces or brackets. Any other begins a block.
+    { gsub(/node_meta[^:]?[ ]*:[ ]*[[{][^]}]*[]}]/, ""); meta_indent = /^[^#]*node_meta/ ? indent : 0 }
+    { sub(/node_meta.*/, ""); print }' <"$1" |
     LC_ALL=C grep -Eq '^([^#]*[^#[:alnum:]_.-])?(konsul_)?client[[:punct:]]?[[:space:]]*[:=][[:space:]]*[[:punct:]]?(true|yes|on)([^[:alnum:]_-]|$)'
 }
 END
