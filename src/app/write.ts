@@ -51,8 +51,8 @@ export function forwardsWrites(
   { forwarder }: Context,
   { request, origin }: Pick<WriteCall, "request" | "origin">,
 ): boolean {
-  // Forward a request that another agent has relayed, because its client may be unable to reach the leader. The
-  // exception is a peer (another server of this cluster), which finds the leader itself.
+  // Forward a request that a client agent or a follower has relayed, because its client may be unable to reach the
+  // leader. A peer is a server that meant this one as the leader: it gets the rejection, and finds the leader itself.
   if (origin.kind !== "client") return origin.kind !== "peer";
   const { headers } = request;
   return forwarder?.forwardsWrites() === true || headers.get("x-konsul-forward") === "true" || headers.has("origin");
@@ -64,8 +64,8 @@ export function writeOptionsOf(context: Context, call: WriteCall): WriteOptions 
 }
 
 /**
- * The author that the history records for a write: the token's accessor ID and login subject. Both are unset without
- * ACLs.
+ * The author that the history of changes records for a write: the token's public (accessor) ID, and the user of its
+ * login. Both are unset without ACLs.
  */
 export function authorOptionsOf(caller: WriteCall["caller"]): Pick<WriteOptions, "by" | "subject"> {
   const identity = caller.isOff ? undefined : caller.identity;
@@ -89,7 +89,8 @@ function optionsOf(context: Context, call: WriteCall, onceKey: string | undefine
     subject,
     secret: caller.secret ?? caller.sentSecret ?? "",
     // Runs before each attempt, and again after a wait within one. It throws if the client has disconnected or lost its
-    // permissions. Attempts are counted, because a request that may have written must not be run again.
+    // permissions. The count tells a lagging server whether the request may have written. Only if it has not, the
+    // server may send the whole request to the leader.
     confirm: (isSameAttempt) => {
       if (call.isUncancellable !== true) refuseIfCancelled(request);
       caller.confirm();

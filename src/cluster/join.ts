@@ -81,8 +81,8 @@ async function askForAdmission(options: BootstrapOptions, addresses: readonly st
         failures.push(`${address}: ${targets.error}`);
         continue;
       }
-      // A name is dialed first, and connects to any of its IP addresses. Queue these to be asked one by one at the end,
-      // because each one that does not respond takes the whole timeout.
+      // Ask the name now, which reaches any of its IP addresses. Ask each IP address only after all join addresses,
+      // because one that is silent takes the whole timeout.
       left.push(...targets.value);
     }
     if (asked.has(address)) continue;

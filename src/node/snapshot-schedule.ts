@@ -37,7 +37,8 @@ export class SnapshotSchedule {
   #pauseTimer: Timer | undefined;
   #isStopped = false;
   /**
-   * A random number in [0, 1). It raises this node's thresholds, so that the nodes take snapshots at different times.
+   * A random number in [0, 1). It raises this node's size threshold and lengthens its timers, so that the nodes take
+   * snapshots at different times.
    */
   #jitter = 0;
 

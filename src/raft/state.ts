@@ -15,7 +15,7 @@ import { ownEntries } from "./log/recovered-log.ts";
 import type { RoundClock } from "./replication/round-clock.ts";
 import type { SnapshotMeta } from "./snapshot/snapshot-meta.ts";
 
-/** A read that waits on the leader for a voter quorum of `round`. */
+/** A read that waits on the leader until a quorum has responded to the heartbeats of `round`. */
 export interface PendingRead {
   /** The member that asked for the read. Undefined if this node did. */
   readonly from: { readonly key: MemberKey; readonly boot: BootId } | undefined;
@@ -54,7 +54,7 @@ export interface Leading {
   /** The commit index must be computed again, after an acknowledgement, a disk write or a change of membership. */
   isCommitDirty: boolean;
   heartbeatAt: number;
-  /** Cluster time in ms, and the monotonic time up to which it has advanced. */
+  /** The cluster time that new entries get, in ms. `timeAt` is the local monotonic time of its last update. */
   time: number;
   timeAt: number;
   reads: PendingRead[];
@@ -65,12 +65,12 @@ export interface Leading {
   /** When to check again whether a learner can be promoted. */
   promoteAt: number;
   /**
-   * The earliest time of the next `check` entry, which records `seqs`. One is due only if the log grew past
-   * `checkedTo`.
+   * The earliest time of the next `check` entry, which records the members' counts of disk transactions (`seqs`). One
+   * is due only if the log has grown past `checkedTo`.
    */
   checkAt: number;
   checkedTo: LogIndex;
-  /** Last index and bytes of each run of entries that is not applied here yet. */
+  /** The batches of appended entries that are not applied here yet. Too many bytes of them reject new proposals. */
   unapplied: { readonly last: LogIndex; readonly bytes: number }[];
   unappliedBytes: number;
   /**
@@ -109,12 +109,12 @@ export interface Peer {
   isFromHello: boolean;
   isConnected: boolean;
   heardAt: number;
-  /** Release and command version of its current process; empty and 0: unknown. */
+  /** The release of the peer's process, and the newest commands that it understands. Empty and 0 if unknown. */
   version: string;
   commandVersion: number;
 }
 
-/** Everything that the core knows. Only this module changes it, and only within a step. */
+/** Everything that the core knows. Only the files of `raft/` change it, and only within a step. */
 export interface State {
   /** The options without the recovered log, so that its entries can be freed when the cache drops them. */
   readonly options: Omit<CoreOptions, "log">;
@@ -165,8 +165,9 @@ export interface State {
   readonly forwardedReads: Map<RequestId, { askedAt: number }>;
   /** A transfer that was requested on this node. It ends when the new leader is known. */
   transferRequest: { readonly request: RequestId; readonly deadline: number } | undefined;
+  /** Whether entries that have left the cache are being read from disk. */
   isLoading: boolean;
-  /** Whether the last load was for applying; applying and followers take turns. */
+  /** Whether the last such read was for applying. Applying and lagging followers take turns. */
   wasLoadForApply: boolean;
   loadRetryAt: number;
   isDiskFull: boolean;

@@ -4,7 +4,8 @@
 // - `peer`: Raft messages, which may be lost, and calls (requests with a response) between members.
 // - `snapshot`: one transfer of a snapshot, so that heartbeats do not wait behind it.
 // - `ask`: calls from a node that need not be a member, such as one that wants to join.
-// - `agent` and `forward`: a client agent, and client requests that a lagging member passes on. Others handle these.
+// - `agent`: a client agent, which is no Raft member. Its frames go to the handler of `serveAgents`.
+// - `forward`: client requests that a lagging member passes to the leader. They go to that of `serveForwarding`.
 //
 // The receiver is the local Raft node. `Presence` tells it which processes are connected: a member key names a member
 // together with its data directory, and `boot` names one start of its process.

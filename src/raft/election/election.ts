@@ -5,6 +5,8 @@
 //
 // In a fast failover (`s.fast`), the leader's process is known to be dead, so the campaign starts without waiting for
 // the timer. In a transfer, the leader asks this node to take over, and the pre-vote is skipped.
+//
+// A `planted:` comment marks a line that a test breaks on purpose.
 import { assert, type LogIndex, type MemberKey, type Term } from "../../base/index.ts";
 import { becomeFollower, randomTimeout, restartElectionTimer, setLeader } from "./follower.ts";
 import { becomeLeader } from "./leader.ts";
@@ -29,8 +31,8 @@ export function isElectable(s: State): boolean {
 
 /**
  * Lets a learner campaign after a candidate with an older log has asked it for a pre-vote. Candidates ask only voters,
- * so the learner is a voter in the membership of that candidate, and perhaps no other node can win. If it wins, it
- * leads until its log is committed, and then transfers leadership. @see thesis §4.2.2
+ * so this node was demoted by an entry that the candidate lacks. Perhaps no voter has a log that is new enough to win.
+ * If the learner wins, it leads until its log is committed, and then transfers leadership. @see thesis §4.2.2
  */
 export function standInForVoters(s: State): void {
   if (s.role === "follower" && s.members.effective.membership.learners.includes(s.self) && isFitToLead(s)) {

@@ -7,6 +7,8 @@
 //
 // A round is a numbered broadcast to all followers, begun by the heartbeat timer or by a read. Responses repeat the
 // number, and so confirm the leadership. An empty append at index 0 matches every log, and only says who leads.
+//
+// A `planted:` comment marks a line that a test breaks on purpose.
 import { assert, type LogIndex } from "../../base/index.ts";
 import { entrySize, type Entry } from "../entry.ts";
 import { NO_ROUND } from "../message.ts";

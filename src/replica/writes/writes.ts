@@ -46,8 +46,9 @@ import { LARGE_WRITE_BYTES, loadOf, WriteLanes, type HeavyWrite, type Settled } 
  * A scan is a transaction that reads many keys or bytes when it is applied. A lane is a queue that limits how many
  * large writes, or scans, are in progress, so that the other (light) writes do not wait behind them.
  *
- * A literal key is one whose name looks like an escape sequence, and which release 0.5.0 or earlier stored as it was
- * spelled. Before the first new key of that shape is written, the existing ones are recorded, to tell them apart.
+ * The text form of a key escapes a binary byte as U+FFFD and two hex digits. Release 0.5.0 and earlier stored such text
+ * as it was: a literal key. Before the first new key that contains such text is written, the literal ones are
+ * recorded, to tell them apart.
  */
 export class Writes {
   readonly neighbours: Neighbours;
@@ -111,8 +112,8 @@ export class Writes {
       load,
     };
     if (load !== undefined) return void this.#beginInLane(load, proposal, options, keys).then(resolve, reject);
-    // `neighbours` tracks which applications compete for the lanes. It learns of writes with an author from the state
-    // machine, so record only the others here, as those of an unknown application ("").
+    // `neighbours` tracks which applications write, so that they share the lanes. It learns of a write with a token
+    // (`by`) from the state machine. Record the others here, as those of an unknown application ("").
     if (by === undefined) this.neighbours.note("");
     this.#begin(new OwnWrite(this.#sender, proposal, options, resolve, reject), keys);
   }
@@ -153,7 +154,8 @@ export class Writes {
   }
 
   /**
-   * Waits in the lane, and then begins the write. In `#start`, this closure would cost every light write an allocation.
+   * Waits in the lane, and then begins the write. This is not part of `#start`, because a closure there would cost
+   * every light write an allocation.
    */
   async #beginInLane(
     load: Load,
@@ -223,8 +225,8 @@ export class Writes {
 
   /**
    * Returns the log index of the latest ACL revocation, if one may concern the author of this proposal and is newer
-   * than `decidedAt`, the index at which the follower checked the permissions. The logout of another token does not
-   * count.
+   * than `decidedAt`, the index at which the follower checked the permissions. A logout revokes only its own token, so
+   * it concerns no other author.
    */
   #revocationAfter(decidedAt: LogIndex, { command }: Proposal): LogIndex | undefined {
     const { fsm } = this.#options;
