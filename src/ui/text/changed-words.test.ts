@@ -13,6 +13,7 @@ test.each([
   ["a: 1", "b: 2"],
   // The ends differ only because the excerpts are cut.
   ["size=[1] name=alphabet…", "size=[100] name=alphab…"],
+  ["a?[]b=1&c=2&d=3&…", "a?[x=0&]b=1&c=2&…"],
   ["size=1 name=[alpha]…", "size=1 name=[gamma]…"],
 ])("%s becomes %s", (older, newer) => {
   const { was, now } = changedWords(older.replaceAll(/[[\]]/g, ""), newer.replaceAll(/[[\]]/g, ""));

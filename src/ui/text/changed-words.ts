@@ -17,7 +17,7 @@ export function changedWords(was: string, now: string): Readonly<Record<"was" | 
   const isCut = was.endsWith("…") || now.endsWith("…");
   // Excerpts are cut at the same length, so after an earlier change their ends differ even if the values' do not.
   const hunks = listDifference(older, newer).filter(
-    (hunk, index) => !isCut || index === 0 || hunk.at + hunk.was.length < older.length - 1,
+    (hunk, index) => !isCut || index === 0 || WORD.test(older.slice(hunk.at + hunk.was.length).join("")),
   );
   const parts = {
     was: split(
@@ -43,8 +43,8 @@ export function changedWordsOfRows(
 ): readonly Parts[] {
   const parts: Parts[] = rows.map(({ text }) => [text]);
   const signs = rows.map(({ sign }) => sign).join("");
-  // The remark on a missing final newline has the sign `\`.
-  for (const { index, 1: removed = "", 2: remark = "", 3: added = "" } of signs.matchAll(/(-+)(\\?)(\++)/g)) {
+  // The remark on a missing final newline has the sign `\`. A run without additions matches too, or it would backtrack.
+  for (const { index, 1: removed = "", 2: remark = "", 3: added = "" } of signs.matchAll(/(-+)(\\?)(\+*)/g)) {
     if (removed.length !== added.length) continue;
     for (let at = index; at < index + removed.length; at += 1) {
       const partner = at + removed.length + remark.length;
