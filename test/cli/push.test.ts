@@ -1,5 +1,14 @@
 // push.sh with the real executable. The host is a directory, and systemctl records its arguments.
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
 import { make } from "../../src/transport/testing/make-certificate.ts";
@@ -185,4 +194,12 @@ test("text behind a quoted value of the environment is part of it, as for system
   expect(push(server)).toContain("debug# for now");
   write("host/environment", `KONSUL_LOG_LEVEL="debug" \t\r\nKONSUL_LOG_FORMAT='js'on\n`);
   expect(push(server)).toBe("installed");
+});
+
+test("a server that was a client agent before counts as a server", () => {
+  write("host/machine.json", "{}");
+  utimesSync(join(cwd, "host/machine.json"), 1, 1);
+  write("host/has-peer-port", "");
+  expect(push(server)).toBe("installed");
+  expect(push(client)).toContain("it has a server");
 });

@@ -34,8 +34,11 @@ remote=$(
   cat <<'END'
 set -e
 reject() { echo "push.sh: $host was not changed: $1. To install the file anyway, set SKIP_CHECKS=1" >&2 && exit 1; }
-# The data directory tells the role, so that a server that got client.yaml by mistake can get its own file back.
-was_only_server() { [ -e /var/lib/konsul/has-peer-port ] && [ ! -e /var/lib/konsul/machine.json ]; }
+# The data directory tells which role ran last, so a server that got client.yaml by mistake can get its own file back.
+was_server() {
+  [ -e /var/lib/konsul/has-peer-port ] || return 1
+  [ ! -e /var/lib/konsul/machine.json ] || [ -n "$(find /var/lib/konsul/has-peer-port -newer /var/lib/konsul/machine.json)" ]
+}
 validate() {
   # The validation misses the settings of drop-ins, and up to release 0.10.0 also those of the environment file.
   misses_settings=false
@@ -58,11 +61,11 @@ validate() {
   if printf '%s\n' "$errors" | grep -Eqv "$harmless"; then reject 'konsul config validate failed there'; fi
   echo "push.sh: $host gets the file anyway, because $why" >&2
 }
-if [ "$skip" != 1 ] && [ "$role" != client ] && ! was_only_server; then
+if [ "$skip" != 1 ] && [ "$role" != client ] && ! was_server; then
   if is_client /etc/konsul/environment; then [ "$role" = none ]; else ! is_client /etc/konsul/konsul.yaml; fi ||
     reject 'it has a client agent, and the file lacks "client: true"'
 fi
-if [ "$skip" != 1 ] && [ "$role" = client ] && was_only_server; then reject 'it has a server, and the file has "client: true"'; fi
+if [ "$skip" != 1 ] && [ "$role" = client ] && was_server; then reject 'it has a server, and the file has "client: true"'; fi
 trap 'rm -f /etc/konsul/konsul.yaml.$$' EXIT
 trap 'exit 1' HUP INT PIPE TERM
 install -o konsul -m 600 /dev/stdin /etc/konsul/konsul.yaml.$$
