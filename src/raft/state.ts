@@ -94,7 +94,7 @@ export interface Campaign {
   isTransfer: boolean;
 }
 
-/** The attempts to replace a leader whose process is known to be dead, ahead of the election timer. */
+/** The attempts to replace a leader that is gone (dead, stopping, or with a failed disk), ahead of the election timer. */
 export interface FastFailover {
   /** When the next attempt begins. Infinity if none is scheduled. */
   at: number;
@@ -136,7 +136,7 @@ export interface State {
   /** When this node last heard from any leader. If it led itself: when it last heard from a quorum. */
   leaderContact: number;
   readonly announcements: Announcements;
-  /** The leader's process is known to be dead, so this node grants votes without waiting for a timeout. */
+  /** The leader is known to be gone, so this node grants votes without waiting for a timeout. */
   isLeaderGone: boolean;
   /** When the election timer of a follower or candidate expires. */
   electionAt: number;

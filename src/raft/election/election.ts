@@ -3,7 +3,7 @@
 // only once it is on disk, which the core learns from the ticket (the number) of that write. A campaign is one such
 // attempt, and `voter.ts` has the side that responds.
 //
-// In a fast failover (`s.fast`), the leader's process is known to be dead, so the campaign starts without waiting for
+// In a fast failover (`s.fast`), the leader is known to be gone, so the campaign starts without waiting for
 // the timer. In a transfer, the leader asks this node to take over, and the pre-vote is skipped.
 //
 // A `planted:` comment marks a line that a test breaks on purpose.
