@@ -24,7 +24,7 @@ export interface Release {
   /** From 0.3.0 on, servers have a history, etcd's API and client agents. The history expires a year after this day. */
   readonly recordedOn?: string;
   readonly folders: readonly OldFolder[];
-  /** From 0.5.0 to 0.9.0, there is a cluster from `konsul init`, whose addresses end in the numbers after this one. */
+  /** From 0.5.0 on, except for 0.10.0, there is a cluster from `konsul init`, whose addresses end in the numbers after this one. */
   readonly secureHost?: number;
 }
 
@@ -187,6 +187,21 @@ export const RELEASES: readonly Release[] = [
       { name: "three-clean", host: 164 },
       { name: "with-machine", hasAcl: true, host: 174, hasClientAgent: true },
     ],
+  },
+  {
+    version: "0.11.0",
+    commit: "e3f5a031",
+    node: "promise-1",
+    hasConsulApi: true,
+    recordedOn: "2027-01-04",
+    folders: [
+      { name: "one-clean", hasAcl: true },
+      { name: "one-killed" },
+      { name: "one-raised", hasAcl: true },
+      { name: "three-clean", host: 184 },
+      { name: "with-machine", hasAcl: true, host: 197, hasClientAgent: true },
+    ],
+    secureHost: 102,
   },
 ];
 
