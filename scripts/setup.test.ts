@@ -1,7 +1,8 @@
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "bun:test";
+import manifest from "../package.json";
 
 test("the lock file has the version that Bun 1.3 reads, so that the setup can begin with that release", () => {
   expect(readFileSync(join(import.meta.dir, "..", "bun.lock"), "utf8")).toContain('"lockfileVersion": 1,');
@@ -31,4 +32,23 @@ test.each([
   writeFileSync(join(root, "scripts/setup"), "#!/bin/sh\necho set up\n", { mode: 0o755 });
   writeFileSync(join(root, "dist/konsul"), "#!/bin/sh\necho started >&2\n", { mode: 0o755 });
   expect(String(Bun.spawnSync(["bash", join(root, "scripts/konsul")]).stderr)).toBe(expected);
+});
+
+test.each(Object.entries(manifest.scripts))("the script %s of package.json runs only the pinned Bun", (_, line) => {
+  const root = mkdtempSync(join(tmpdir(), "konsul-scripts-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const stub = (path: string, output: string) =>
+    writeFileSync(join(root, path), `#!/bin/sh\necho ${output}\n`, { mode: 0o755 });
+  cpSync(import.meta.dir, join(root, "scripts"), { recursive: true });
+  for (const name of ["host", "node_modules/.bin"]) mkdirSync(join(root, name), { recursive: true });
+  stub("scripts/setup", "set up >&2");
+  stub("node_modules/.bin/bun", "pinned");
+  stub("host/uname", "Linux");
+  // Without Node.js, `bun run` provides both of these.
+  for (const name of ["bun", "node"]) stub(`host/${name}`, "host");
+  const env = { PATH: `${root}/host:${process.env["PATH"]}` };
+  const { stdout, stderr, exitCode } = Bun.spawnSync(["sh", "-c", line], { cwd: root, env });
+  expect(String(stdout)).toMatch(/^(?:pinned\n)+$/);
+  expect(String(stderr)).toMatch(/^(?:set up\n)+$/);
+  expect(exitCode).toBe(0);
 });
