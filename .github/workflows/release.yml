@@ -44,7 +44,7 @@ jobs:
             dist/notes.md
           if-no-files-found: error
           retention-days: 2
-  start:
+  linux:
     needs: build
     strategy:
       fail-fast: false
@@ -54,35 +54,57 @@ jobs:
           - { target: linux-arm64, runner: ubuntu-24.04-arm }
           - { target: linux-x64-musl, runner: ubuntu-24.04 }
           - { target: linux-arm64-musl, runner: ubuntu-24.04-arm }
-          - { target: darwin-arm64, runner: macos-15 }
-          - { target: windows-x64, runner: windows-2025 }
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v4
-        if: runner.os != 'Windows'
         with:
           persist-credentials: false
       - uses: actions/download-artifact@v4
         with:
           name: dist
-      - name: Start the executable on its platform
+      - name: Start the executable
+        env:
+          FILE: release/konsul-${{ needs.build.outputs.version }}-${{ matrix.target }}
+        run: |
+          case $FILE in
+            *-musl) docker run --rm --volume "$PWD:/src:ro" --workdir /src alpine:3 sh -c "apk add libstdc++ curl && scripts/test-executable $FILE" ;;
+            *) scripts/test-executable "$FILE" ;;
+          esac
+  # macOS and Windows have a job each, because "publish" needs their results, and a matrix has only one.
+  macos:
+    needs: build
+    runs-on: macos-15
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - name: Start the executable
+        env:
+          FILE: release/konsul-${{ needs.build.outputs.version }}-darwin-arm64
+        run: codesign --verify "$FILE" && scripts/test-executable "$FILE"
+  windows:
+    needs: build
+    runs-on: windows-2025
+    timeout-minutes: 15
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - name: Start the executable
         shell: bash
         env:
-          TARGET: ${{ matrix.target }}
-          VERSION: ${{ needs.build.outputs.version }}
-        run: |
-          file=release/konsul-$VERSION-$TARGET
-          case $TARGET in
-            windows-*) "$file.exe" version ;;
-            *-musl) docker run --rm --volume "$PWD:/src:ro" --workdir /src alpine:3 sh -c "apk add libstdc++ curl && scripts/test-executable $file" ;;
-            darwin-*) codesign --verify "$file"; scripts/test-executable "$file" ;;
-            *) scripts/test-executable "$file" ;;
-          esac
+          FILE: release/konsul-${{ needs.build.outputs.version }}-windows-x64.exe
+        run: '"$FILE" version'
   # A separate job, so that no dependency runs with permission to write to the repository.
   publish:
-    if: github.event_name == 'push'
-    needs: [test, build, start]
+    needs: [test, linux, macos, windows]
+    # A failure on macOS or Windows fails the run, but does not prevent the draft.
+    if: ${{ !cancelled() && github.event_name == 'push' && needs.test.result == 'success' && needs.linux.result == 'success' }}
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -90,6 +112,19 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           name: dist
+      - name: Leave out the platforms whose executable did not start
+        working-directory: release
+        env:
+          MACOS: ${{ needs.macos.result }}
+          WINDOWS: ${{ needs.windows.result }}
+        run: |
+          leave_out() { # target, name
+            rm konsul-*-"$1"*
+            sed -i "/-$1/d" SHA256SUMS
+            printf '\nThis release has no files for %s.\n' "$2" >> ../notes.md
+          }
+          [ "$MACOS" = success ] || leave_out darwin-arm64 macOS
+          [ "$WINDOWS" = success ] || leave_out windows-x64 Windows
       - run: sha256sum --check SHA256SUMS
         working-directory: release
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "Konsul ${GITHUB_REF_NAME#v}" --notes-file notes.md release/*
