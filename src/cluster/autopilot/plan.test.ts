@@ -219,8 +219,11 @@ describe("plan(): a newer release", () => {
     expect(planOf(unstable).action).toBeUndefined();
   });
 
-  test("0.10.0 takes over from 0.9.0", () => {
-    const servers = [leader("o", { version: "0.9.0" }), learner("n", { version: "0.10.0" })];
+  test.each([
+    ["0.10.0", "0.9.0"],
+    ["1.0.0", "0.11.0"],
+  ])("%s takes over from %s", (newer, older) => {
+    const servers = [leader("o", { version: older }), learner("n", { version: newer })];
     expect(changeOf(planOf(servers).action)).toEqual([["n"], ["o"]]);
   });
 
