@@ -1,15 +1,13 @@
 // Takes screenshots of dist/konsul: `bun scripts/screenshots.ts DIR [much|teams|incident|none|errors|access] [PICTURES]`.
 // PICTURES is a regular expression, such as `.*-390-light`.
 // Without arguments, it builds the executable and renews docs/page.png, the picture of the README. That takes six minutes.
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { chromium, type Browser, type Page } from "playwright-core";
 import { EXECUTABLE, hasBrowser } from "../test/ui/browser.ts";
-import { versionOf } from "./executable.ts";
 import { fill, fillAccess, fillForReadme, fillIncident } from "./screenshots/fill.ts";
 import { fillLogins } from "./screenshots/logins.ts";
 import { startNodes, type Nodes } from "./screenshots/nodes.ts";
-import { withRelease } from "./screenshots/release-mark.ts";
 
 const ROOT = join(import.meta.dir, "..");
 const isForReadme = process.argv.length === 2;
@@ -206,7 +204,4 @@ try {
 } finally {
   await browser.close();
 }
-if (isForReadme) {
-  const picture = readFileSync(join(directory, `${only}-${onlyPicture}.png`));
-  writeFileSync(join(ROOT, "docs", "page.png"), withRelease(picture, versionOf(ROOT)));
-}
+if (isForReadme) copyFileSync(join(directory, `${only}-${onlyPicture}.png`), join(ROOT, "docs", "page.png"));
