@@ -56,12 +56,15 @@ test.each([
   mkdirSync(cwd);
   for (const name of files) writeFileSync(join(cwd, name), "");
   writeFileSync(join(cwd, "SHA256SUMS"), sumsOf(files));
+  writeFileSync(join(directory, "notes.md"), "");
   expect(step.env).toEqual({ MACOS: "${{ needs.macos.result }}", WINDOWS: "${{ needs.windows.result }}" });
   const env = { PATH: process.env["PATH"], MACOS: macos, WINDOWS: windows };
   expect(Bun.spawnSync(["bash", "-ec", step.run], { cwd, env }).exitCode).toBe(0);
   const kept = files.filter((name) => !leftOut.test(name));
   expect(readdirSync(cwd).toSorted()).toEqual([...kept, "SHA256SUMS"].toSorted());
   expect(readFileSync(join(cwd, "SHA256SUMS"), "utf8")).toBe(sumsOf(kept));
+  const notes = readFileSync(join(directory, "notes.md"), "utf8");
+  expect([notes.includes("macOS"), notes.includes("Windows")]).toEqual([macos !== "success", windows !== "success"]);
 });
 
 test("a manual run publishes nothing", () => {

@@ -52,3 +52,13 @@ test.each(Object.entries(manifest.scripts))("the script %s of package.json runs 
   expect(String(stderr)).toMatch(/^(?:set up\n)+$/);
   expect(exitCode).toBe(0);
 });
+
+test("the programs that scripts/bun starts find the pinned Bun first", () => {
+  const root = mkdtempSync(join(tmpdir(), "konsul-scripts-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  for (const name of ["scripts", "node_modules/.bin"]) mkdirSync(join(root, name), { recursive: true });
+  copyFileSync(join(import.meta.dir, "bun"), join(root, "scripts/bun"));
+  writeFileSync(join(root, "scripts/setup"), "#!/bin/sh\n", { mode: 0o755 });
+  writeFileSync(join(root, "node_modules/.bin/bun"), "#!/bin/sh\ncommand -v bun\n", { mode: 0o755 });
+  expect(String(Bun.spawnSync([join(root, "scripts/bun")]).stdout)).toBe(`${root}/node_modules/.bin/bun\n`);
+});

@@ -72,6 +72,7 @@ jobs:
             *) scripts/test-executable "$FILE" ;;
           esac
   # macOS and Windows have a job each, because "publish" needs their results, and a matrix has only one.
+  # The timeout of a step makes a hang a failure. That of a job would cancel it.
   macos:
     needs: build
     runs-on: macos-15
@@ -84,6 +85,7 @@ jobs:
         with:
           name: dist
       - name: Start the executable
+        timeout-minutes: 5
         env:
           FILE: release/konsul-${{ needs.build.outputs.version }}-darwin-arm64
         run: codesign --verify "$FILE" && scripts/test-executable "$FILE"
@@ -96,6 +98,7 @@ jobs:
         with:
           name: dist
       - name: Start the executable
+        timeout-minutes: 5
         shell: bash
         env:
           FILE: release/konsul-${{ needs.build.outputs.version }}-windows-x64.exe
