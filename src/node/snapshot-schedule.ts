@@ -11,7 +11,7 @@ import type { LogGrowth } from "./log-growth.ts";
 import type { SnapshotPolicy } from "./options.ts";
 import type { SnapshotStore, StateMachine } from "./ports.ts";
 
-/** In a pause, this share of `thresholdBytes` is enough. A log below `bytesMin` is replayed quickly anyway. */
+/** A snapshot in a pause needs only this share of `thresholdBytes`. A log below `bytesMin` is replayed quickly. */
 const PAUSE_THRESHOLD = { share: 1 / 16, bytesMin: 2 * 1024 * 1024 };
 /** Writes count as paused if the log grows by less than `bytes` in `ms`, plus jitter. Few clusters are fully idle. */
 const PAUSE = { bytes: 32 * 1024, ms: 500 };
