@@ -65,14 +65,16 @@ export function readServiceFiles(paths: readonly string[]): ServiceFiles {
   const unreadable: string[] = [];
   const found = findConfigFiles(paths, false, (why) => unreadable.push(why));
   const texts: (readonly [string, string])[] = [];
-  for (const file of serviceFilesIn(found)) {
+  const files = serviceFilesIn(found);
+  for (const file of files) {
     const text = readTextFile(file);
     if (text.ok) texts.push([file, text.value]);
     else unreadable.push(text.error);
   }
   const ignored = found.skipped.filter((file) => !EXTENSION.test(file) && isVisible(file));
+  const used = new Set(files.map((file) => dirname(file)));
   const misplaced = found.subdirectories.filter(
-    (one) => isVisible(one) && !hasServiceFile(dirname(one)) && hasServiceFile(one),
+    (one) => isVisible(one) && !used.has(dirname(one)) && hasServiceFile(one),
   );
   return { texts, ignored, misplaced, unreadable };
 }
