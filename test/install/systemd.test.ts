@@ -129,8 +129,20 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     await endBackup(directory);
   });
 
+  test("continuous backup needs no ReadWritePaths where /mnt is a link into /var, as on CoreOS", async () => {
+    await inside("mv /mnt /var/mnt; ln -s var/mnt /mnt");
+    await backUpTo("/mnt/backup");
+    await endBackup("/mnt/backup");
+    await inside("rm /mnt; mv /var/mnt /mnt");
+  });
+
+  test("a drop-in that lowers ProtectSystem still permits a directory below /var", async () => {
+    await backUpTo("/var/backups/konsul", "ProtectSystem=full");
+    await endBackup("/var/backups/konsul");
+  });
+
   test.each([
-    ["/var/backups/konsul", []],
+    ["/var/lib/backups", []],
     ["/srv/strict", ["ProtectSystem=strict"]],
   ])(
     "continuous backup to %s with %j names the read-only file system, and works with ReadWritePaths",

@@ -153,7 +153,7 @@ const S3_ACCESS = `  # Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_AC
   # s3.endpoint: https://minio.example.com:9000`;
 
 const DIRECTORY_ACCESS = `  # The directory must exist and be shared by all servers. Use one below the mount point, which also exists unmounted.
-  # With systemd, add one below /var to the unit's ReadWritePaths.`;
+  # With systemd, add one below /var/lib to the unit's ReadWritePaths.`;
 
 function datacenterSection({ datacenter }: ClusterPlan): string {
   if (datacenter === undefined) return "";

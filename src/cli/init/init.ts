@@ -80,7 +80,7 @@ function explainBackup({ isDirectory }: BackupPlan, serverPath: string): void {
   say.info(`To list the backups:       konsul backup list --config ${serverPath}`);
   say.info(
     isDirectory
-      ? "First mount the backup directory on every server. With systemd, add one below /var to the unit's ReadWritePaths"
+      ? "First mount the backup directory on every server. With systemd, add one below /var/lib to the unit's ReadWritePaths"
       : `First set the S3 credentials, region and endpoint: see the comments under backup in ${serverPath}`,
   );
   say.info(`Keep a copy of ${serverPath} off the servers: no backup can be restored without its key`);
