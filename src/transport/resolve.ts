@@ -1,5 +1,5 @@
 import { getServers, setServers } from "node:dns";
-import { lookup, resolveSrv } from "node:dns/promises";
+import { lookup, Resolver, resolveSrv } from "node:dns/promises";
 import { existsSync, readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import type { HostPort } from "./host-port.ts";
@@ -12,10 +12,12 @@ const HOSTS = "/etc/hosts";
 const SYSTEM_MS_MAX = 500;
 /** The runtime takes these responses as final, where the system asks the next name server. */
 const NEXT_SERVER_CODES = new Set(["DNS_ESERVFAIL", "DNS_EREFUSED", "DNS_ENOTIMP"]);
+/** A name server that does not respond within this time counts as silent. */
+const SILENT_MS = 2000;
 
 const present = new PresentAddresses(askSystem);
-/** Names that the runtime could not resolve have a queue of their own, as their lookups may hang. */
-const unresolved = new PresentAddresses(askSystem);
+/** Names that the runtime could not resolve have a queue of their own, as their lookups may be slow. */
+const unresolved = new PresentAddresses(askSystemIfServersRespond);
 
 /**
  * All addresses of a name, by the hosts file and DNS. The runtime's resolver is asked first, as it takes no thread and
@@ -46,6 +48,22 @@ async function resolveAfterFailure(host: string, cause: unknown, waitMs: number)
   const addresses = isWorthAsking ? await unresolved.of(host, [], waitMs) : [];
   if (addresses.length === 0) throw cause;
   return addresses;
+}
+
+/**
+ * A silent name server makes the system's lookups hang in both queues. With two cores, that would block all threads of
+ * the runtime's pool, and so snapshots and backups.
+ */
+async function askSystemIfServersRespond(host: string): Promise<readonly string[] | undefined> {
+  const probes = serversNow().map(async (server) => {
+    const resolver = new Resolver({ timeout: SILENT_MS, tries: 1 });
+    resolver.setServers([server]);
+    // The runtime notices a closed port only when it sends a second query.
+    return Promise.race([resolver.resolve4(host), resolver.resolve6(host)]);
+  });
+  const outcomes = await Promise.allSettled(probes);
+  const isAnySilent = outcomes.some((probe) => probe.status === "rejected" && codeOf(probe.reason) === "ETIMEOUT");
+  return isAnySilent ? undefined : askSystem(host, []);
 }
 
 async function askSystem(host: string, cached: readonly string[]): Promise<readonly string[] | undefined> {

@@ -51,6 +51,15 @@ describe.if(requires("permission to mount", "network namespaces", "getent"))("na
     expect(await runOnOwnHost("moved-child.ts", files, {})).toEqual(["127.0.1.2"]);
   });
 
+  test("the system is not asked while a name server is silent, as its lookup would block a thread", async () => {
+    // With these options, the system's lookup would outlast the test.
+    const files = {
+      "resolv.conf": "nameserver 127.0.53.1\nnameserver 127.0.53.2\noptions timeout:30 attempts:5\n",
+      "nsswitch.conf": "hosts: files dns\n",
+    };
+    expect(await runOnOwnHost("silent-child.ts", files, {})).toBe("DNS_ESERVFAIL");
+  }, 60_000);
+
   test.concurrent.each(INVALID_LINES)("with the line %p in resolv.conf", async (line) => {
     expect(await expectAsSystem("files dns", ["works"], line)).toEqual(["127.0.1.2", "127.0.1.3", ""]);
   });
