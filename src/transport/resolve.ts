@@ -17,7 +17,7 @@ const SILENT_MS = 2000;
 
 const present = new PresentAddresses(askSystem);
 /** Names that the runtime could not resolve have a queue of their own, as their lookups may be slow. */
-const unresolved = new PresentAddresses(askSystemIfServersRespond);
+const unresolved = new PresentAddresses(askSystemUnlessItHangs);
 
 /**
  * All addresses of a name, by the hosts file and DNS. The runtime's resolver is asked first, as it takes no thread and
@@ -51,19 +51,23 @@ async function resolveAfterFailure(host: string, cause: unknown, waitMs: number)
 }
 
 /**
- * A silent name server makes the system's lookups hang in both queues. With two cores, that would block all threads of
- * the runtime's pool, and so snapshots and backups.
+ * If a name server is silent and none works, the system's lookups hang in both queues. With two cores, that would block
+ * all threads of the runtime's pool, and so snapshots and backups.
  */
-async function askSystemIfServersRespond(host: string): Promise<readonly string[] | undefined> {
+async function askSystemUnlessItHangs(host: string): Promise<readonly string[] | undefined> {
+  const codes = new Set<string>();
   const probes = serversNow().map(async (server) => {
     const resolver = new Resolver({ timeout: SILENT_MS, tries: 1 });
     resolver.setServers([server]);
     // The runtime notices a closed port only when it sends a second query.
-    return Promise.race([resolver.resolve4(host), resolver.resolve6(host)]);
+    await Promise.race([resolver.resolve4(host), resolver.resolve6(host)]).catch((cause: unknown) => {
+      codes.add(codeOf(cause));
+      // A server that denies the name works too, and may know it with a search domain.
+      if (!["ENOTFOUND", "ENODATA"].includes(codeOf(cause))) throw cause;
+    });
   });
-  const outcomes = await Promise.allSettled(probes);
-  const isAnySilent = outcomes.some((probe) => probe.status === "rejected" && codeOf(probe.reason) === "ETIMEOUT");
-  return isAnySilent ? undefined : askSystem(host, []);
+  const [anyProbe] = await Promise.allSettled([Promise.any(probes)]);
+  return anyProbe.status === "rejected" && codes.has("ETIMEOUT") ? undefined : askSystem(host, []);
 }
 
 async function askSystem(host: string, cached: readonly string[]): Promise<readonly string[] | undefined> {

@@ -9,6 +9,8 @@ const SOURCES = ["files dns", "files dns myhostname", "dns files"];
 const SERVERS = [
   ["works"],
   ...FAILURES.flatMap((failure) => [[failure], [failure, "works"], ["works", failure], [failure, failure]]),
+  ["SERVFAIL", "works", "silent"],
+  ["SERVFAIL", "silent", "works"],
 ];
 const INVALID_LINES = [
   "nameserver",
@@ -51,7 +53,7 @@ describe.if(requires("permission to mount", "network namespaces", "getent"))("na
     expect(await runOnOwnHost("moved-child.ts", files, {})).toEqual(["127.0.1.2"]);
   });
 
-  test("the system is not asked while a name server is silent, as its lookup would block a thread", async () => {
+  test("the system is not asked while a name server is silent and none works, as its lookup would block a thread", async () => {
     // With these options, the system's lookup would outlast the test.
     const files = {
       "resolv.conf": "nameserver 127.0.53.1\nnameserver 127.0.53.2\noptions timeout:30 attempts:5\n",
