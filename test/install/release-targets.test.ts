@@ -10,8 +10,12 @@ test("the release workflow starts every target before it publishes", () => {
   const { stderr } = Bun.spawnSync([process.execPath, "scripts/release.ts", "none"], { cwd: ROOT });
   const targets = /there are (.*), client/.exec(stderr.toString())[1].split(", ");
   const { jobs } = Bun.YAML.parse(readFileSync(join(ROOT, ".github/workflows/release.yml"), "utf8"));
-  expect(jobs.start.strategy.matrix.include.map(({ target }) => target)).toEqual(targets);
-  expect(jobs.publish.needs).toContain("start");
+  const started = jobs.publish.needs.flatMap((name) => {
+    const { strategy, steps = [] } = jobs[name];
+    const named = steps.flatMap(({ env }) => /\}\}-([\w-]+)(?:\.exe)?$/.exec(env?.FILE ?? "")?.[1] ?? []);
+    return strategy?.matrix.include.map(({ target }) => target) ?? named;
+  });
+  expect(started).toEqual(targets);
 });
 
 test.if(requires("network namespaces", "curl")).each([
