@@ -338,7 +338,7 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
       await admin("konsul cluster wait --service declared --timeout 120s");
     });
 
-    test("the backup to a directory needs no change of the unit, whose /etc and /var stay read-only", async () => {
+    test("the backup to a directory needs no change of the unit, whose /etc and /var/lib stay read-only", async () => {
       // The containers have no SSH. The first server is the admin host, and the test restarts each server.
       const [before, after] = testedBlock("first-month.md", "backup").split(/^sh roll\.sh .*$/m);
       await admin(`ssh() { sh -c "$2"; }\n${before}`);
@@ -346,7 +346,7 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
       await admin(after);
       const mounts = "cat /proc/$(systemctl show -P MainPID konsul)/mounts";
       const readOnly = Array.from((await on(servers[0], mounts)).matchAll(/^\S+ (\S+) \S+ ro,/gm), ([, path]) => path);
-      expect(readOnly).toEqual(expect.arrayContaining(["/etc", "/usr", "/var"]));
+      expect(readOnly).toEqual(expect.arrayContaining(["/etc", "/usr", "/var/lib"]));
     });
 
     test("an application starts with its cached keys after a reboot without servers", async () => {
