@@ -1,5 +1,5 @@
 import type { ConsulPermission } from "../acl/index.ts";
-import { isMaintenance, type CheckRow, type LocatedInstance, type PlacedInstance } from "../fsm/index.ts";
+import { isMaintenance, SERF_HEALTH, type CheckRow, type LocatedInstance, type PlacedInstance } from "../fsm/index.ts";
 
 /**
  * An instance as the caller may see it; undefined: not at all. Consul's rules must allow both its service and its node.
@@ -18,15 +18,19 @@ export function visibleInstance(
   if (instance.origin === "server") return allows(ofNode) ? located : undefined;
   if (allows({ ...ofNode, isOptional: true })) return located;
   if (!allows({ ...ofNode, ofService: instance.service, isOfHealth })) return undefined;
-  const hidden = { id: "", taggedAddresses: [], meta: [], createIndex: 0, modifyIndex: 0 };
+  // The name stands in for the ID, because Traefik tells instances apart by the IDs of their node and their service.
+  const hidden = { id: node.name, taggedAddresses: [], meta: [], createIndex: 0, modifyIndex: 0 };
   return { instance, node: { ...node, ...hidden, address: instance.address || node.address } };
 }
 
-/** For a caller that may not read the node. Of the node's checks, the native API shows only why an instance fails. */
+/**
+ * The checks of an instance, for a caller that may not read its node. Of the node's checks, these are `serfHealth`, and
+ * the one that makes the instance fail.
+ */
 export function checksWithoutNode({ checks, status }: PlacedInstance): readonly CheckRow[] {
   const own = checks.filter(({ service }) => service !== "");
   const isByNode = status !== "passing" && own.every((check) => check.status !== status);
   const reason = isByNode ? checks.find((check) => check.status === status) : undefined;
-  if (reason === undefined) return own;
-  return [{ ...reason, extra: "", notes: isMaintenance(reason) ? reason.notes : "" }, ...own];
+  const ofNode = checks.filter((check) => check === reason || (check.service === "" && check.id === SERF_HEALTH));
+  return [...ofNode.map((check) => ({ ...check, extra: "", notes: isMaintenance(check) ? check.notes : "" })), ...own];
 }

@@ -1,11 +1,12 @@
-import { checkPermission } from "../../../acl/index.ts";
 import { visibleInstance } from "../../../app/index.ts";
 import { registryScope, type RegistryMoment, type RegistryScope, type TaggedCheck } from "../../../fsm/index.ts";
 import { INSTANCES, ROWS } from "../parameters.ts";
 import { instanceMatcher, nodeMetaMatcher } from "../registry/access-filters.ts";
 import { listRowsOf } from "../registry/list-rows.ts";
 import { readRegistry } from "../registry/read-registry.ts";
+import { checkFields } from "../registry/rows.ts";
 import { CHECK, HEALTH } from "../registry/shapes.ts";
+import { visibleChecks, type VisibleCheck } from "../registry/visible-checks.ts";
 import type { Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 
@@ -81,10 +82,10 @@ async function service(call: Call): Promise<Reply> {
   }));
 }
 
-function* withStatus(status: string, snapshot: RegistryMoment): Iterable<TaggedCheck | undefined> {
-  if (status === "warning" || status === "critical") yield* snapshot.failing(status);
-  if (status !== "any" && status !== "passing") return;
-  for (const one of snapshot.checks()) yield status === "any" || one.check.status === "passing" ? one : undefined;
+function withStatus(status: string, snapshot: RegistryMoment): Iterable<TaggedCheck | undefined> {
+  if (status === "any") return snapshot.checks();
+  if (status === "passing") return snapshot.checks().map((one) => (one.check.status === status ? one : undefined));
+  return status === "warning" || status === "critical" ? snapshot.failing(status) : [];
 }
 
 async function checks(
@@ -94,15 +95,15 @@ async function checks(
 ): Promise<Reply> {
   const hasMeta = call.query.has("node-meta") ? nodeMetaMatcher(call) : undefined;
   const rows = listRowsOf(call.context);
-  return readRegistry<TaggedCheck | undefined>(call, scope, (allows, gate) => ({
+  return readRegistry<VisibleCheck | undefined>(call, scope, (allows, gate) => ({
     shape: CHECK,
-    find,
-    show: (tagged, snapshot) => {
-      if (tagged === undefined) return undefined;
-      const { check } = tagged;
-      if (!allows(checkPermission(check, "read"))) return undefined;
+    find: (snapshot) => visibleChecks(allows, snapshot, find(snapshot)),
+    show: (visible, snapshot) => {
+      if (visible === undefined) return undefined;
+      const { check } = visible;
       if (hasMeta?.(snapshot.node(check.node)?.meta ?? []) === false) return undefined;
-      return rows.check(tagged, gate);
+      // `rows` is shared by all callers, so it keeps only whole checks.
+      return visible.isRedacted === true ? checkFields(check, [], gate) : rows.check(visible, gate);
     },
   }));
 }
