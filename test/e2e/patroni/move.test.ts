@@ -1,37 +1,20 @@
 // A real Patroni pair moves from a real etcd to client agents of a cluster from `konsul init`, by the manual's steps.
-import { SQL } from "bun";
-import { chmodSync, existsSync, readFileSync } from "node:fs";
+import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
 import { ETCD } from "../../conformance/etcd/server.ts";
 import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
-import { readPages, testedBlock, type Block } from "../runbooks/pages.ts";
+import { readPages, testedBlock } from "../runbooks/pages.ts";
 import { Runbook } from "../runbooks/run-runbook.ts";
+import { PRIMARY, REPLICA, sampleRoles, settled, step, stopPostgres, UNIT, waitFor } from "./pair.ts";
 
 /** Not that of another runbook, whose addresses follow from it. */
 const NUMBER = 210;
-const [PRIMARY, REPLICA] = ["10.0.1.20", "10.0.1.21"];
-const UNIT = join(import.meta.dir, "unit");
 
 afterAll(cleanUp);
 
-function step(text: string, on = ""): Block {
-  const own = text
-    .replaceAll("/etc/patroni", "$MACHINE/etc/patroni")
-    .replaceAll("systemctl restart patroni", `${UNIT} restart`);
-  return { place: text, language: "sh", tags: new Map([["on", on]]), text: own };
-}
-
 const manual = (name: string) => testedBlock("reference/etcd.md", `patroni-${name}`);
-const waitFor = (condition: string, on = "") =>
-  step(`until ${condition}; do [ $SECONDS -lt 120 ]; sleep 0.5; done`, on);
-/** The running Patroni has completed several cycles in this role. */
-const settled = (role: string, on: string) =>
-  waitFor(
-    `ps -p $(cat $MACHINE/patroni/pid) > /dev/null || exit 1; [ "$(grep -c 'no action. I am .*${role}' $MACHINE/patroni/log)" -ge 3 ]`,
-    on,
-  );
 
 const CONFIG = `scope: pg
 name: host-\${ADDRESS##*.}
@@ -90,48 +73,6 @@ const moveOf = (isPaused: boolean) => [
   waitFor(`psql -h ${REPLICA} -U postgres -c 'table moved'`),
   step(`[ "$(konsul kv get /service/pg/leader)" = host-20 ] && ! konsul kv get /service/pg/config | grep pause`),
 ];
-
-/** Records the roles of both databases, whenever they change. */
-function sampleRoles(homes: readonly string[]) {
-  const databases = homes.map(
-    (home) =>
-      new SQL({
-        adapter: "postgres",
-        path: join(home, ".s.PGSQL.5432"),
-        username: "postgres",
-        database: "postgres",
-        max: 1,
-      }),
-  );
-  const roleOf = async (database: SQL) =>
-    database`select pg_is_in_recovery() as recovers`.then(
-      ([{ recovers }]) => (recovers ? "replica" : "primary"),
-      () => "down",
-    );
-  const roles: string[] = [];
-  let [count, isStopped] = [0, false];
-  const sampling = (async () => {
-    // oxlint-disable-next-line no-unmodified-loop-condition -- the returned function sets it
-    for (; !isStopped; count += 1) {
-      const now = (await Promise.all(databases.map(roleOf))).join(" and ");
-      if (now !== roles.at(-1)) roles.push(now);
-      await Bun.sleep(50);
-    }
-    await Promise.all(databases.map(async (database) => database.close()));
-  })();
-  return async () => {
-    isStopped = true;
-    await sampling;
-    process.stderr.write(`    figure: ${count} samples: ${roles.join(", then ")}\n`);
-    return roles;
-  };
-}
-
-/** PostgreSQL leaves the process group of its step. */
-function stopPostgres(home: string): void {
-  const file = join(home, "data", "postmaster.pid");
-  if (existsSync(file)) process.kill(Number.parseInt(readFileSync(file, "utf8"), 10), "SIGQUIT");
-}
 
 test.if(requires("--long", "patroni", "postgres", "psql", ["etcd", ETCD !== null])).each([
   ["paused", true, ["primary and replica"]],

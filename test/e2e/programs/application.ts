@@ -1,0 +1,17 @@
+/** An instance of the recipes' application. It goes on serving after any fault, so only Konsul keeps callers away. */
+export function startApplication(name: string, addresses: readonly string[]) {
+  const application = {
+    isHealthy: true,
+    scrapeCount: 0,
+    stop: async () => Promise.all(servers.map(async (server) => server.stop(true))),
+  };
+  const fetch = ({ url }: Request) => {
+    const { pathname } = new URL(url);
+    if (pathname === "/health") return new Response("", { status: application.isHealthy ? 200 : 500 });
+    if (pathname !== "/metrics") return new Response(name);
+    application.scrapeCount += 1;
+    return new Response("requests_total 1\n");
+  };
+  const servers = addresses.map((hostname) => Bun.serve({ hostname, port: 8080, fetch }));
+  return application;
+}
