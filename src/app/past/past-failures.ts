@@ -17,7 +17,16 @@ interface BadCheck {
   readonly owner: PastChecks;
   readonly id: string;
   readonly isMaintenance: boolean;
+  /** When it was registered with its instance as critical. Undefined: it failed later, or is a node's check. */
+  readonly registeredAt?: number | undefined;
+  /** When its status changed again, or it was removed. */
+  to: number;
   output: string;
+}
+
+/** The checks that made an instance unusable after a log entry, oldest first. */
+interface Step extends Pick<HealthChange, "index" | "time"> {
+  readonly checks: readonly BadCheck[];
 }
 
 interface Period {
@@ -25,9 +34,10 @@ interface Period {
   readonly index: LogIndex;
   readonly from: number;
   to: number;
-  /** It began with the instance's registration. */
-  readonly isFirst: boolean;
 }
+
+/** How long a new check may be critical without an output. A longer time is taken for a silent failure. */
+const FIRST_RESULT_MS_MAX = 60_000;
 
 /**
  * Replays the changes that a rewinder has undone, to find which check made an instance unusable when. Oldest first. A
@@ -38,33 +48,29 @@ export function failuresOf(one: PastInstance, earliest: number): readonly PastFa
   // The oldest first.
   let bad = initiallyBad(one);
   let { isRegistered } = one;
-  const periods: Period[] = [];
+  const steps: Step[] = [];
   // The newest first.
   const returns = [...one.returns];
-  const update = ({ index, time }: Pick<HealthChange, "index" | "time">, isFirst: boolean): void => {
-    const counting = isRegistered ? bad.filter(({ id }) => !one.outlivesNode || id !== SERF_HEALTH) : [];
-    const check = counting.find((candidate) => candidate.isMaintenance) ?? counting[0];
-    const open = periods.at(-1)?.to === Infinity ? periods.at(-1) : undefined;
-    if (open?.check === check) return;
-    if (open !== undefined) open.to = time;
-    if (check !== undefined) periods.push({ check, index, from: time, to: Infinity, isFirst });
+  const update = ({ index, time }: Pick<HealthChange, "index" | "time">): void => {
+    const checks = isRegistered ? bad.filter(({ id }) => !one.outlivesNode || id !== SERF_HEALTH) : [];
+    steps.push({ index, time, checks });
   };
-  update({ index: 0, time: earliest }, false);
+  update({ index: 0, time: earliest });
   const changes = [...node.changes.toReversed(), ...one.changes.toReversed()].toSorted((a, b) => a.index - b.index);
   for (const entry of Map.groupBy(changes, ({ index }) => index).values()) {
     const wasRegistered = isRegistered;
     for (const change of entry) {
       if (change.service !== "" && change.check === "") isRegistered = change.now !== null;
-      else bad = afterChange(bad, change.service === "" ? node : one, change);
+      else bad = afterChange(bad, change.service === "" ? node : one, change, wasRegistered);
     }
     const [first] = entry;
     if (first === undefined) continue;
     while ((returns.at(-1)?.until ?? Infinity) <= first.index) returns.pop();
-    if (first.index < (returns.at(-1)?.from ?? Infinity)) update(first, !wasRegistered);
+    if (first.index < (returns.at(-1)?.from ?? Infinity)) update(first);
   }
   // The history records changes of status, not every new output.
   for (const check of bad) check.output = currentOutput(check.owner, check.id) ?? check.output;
-  return periods.filter(isFailure).map(({ check, index, from, to }) => ({
+  return periodsOf(steps).map(({ check, index, from, to }) => ({
     service: one.service.name,
     instance: one.instance,
     node: node.name,
@@ -83,22 +89,29 @@ function initiallyBad(one: PastInstance): readonly BadCheck[] {
     .flatMap((owner) =>
       [...owner.failing]
         .filter(([, status]) => status !== "warning")
-        .map(([id, status]) => ({ owner, id, isMaintenance: status === "maintenance", output: "" })),
+        .map(([id, status]) => ({ owner, id, isMaintenance: status === "maintenance", to: Infinity, output: "" })),
     )
     .toSorted((a, b) => since(a) - since(b));
 }
 
-function afterChange(bad: readonly BadCheck[], owner: PastChecks, change: HealthChange): readonly BadCheck[] {
-  const { check: id, was, now, text: output } = change;
+function afterChange(
+  bad: readonly BadCheck[],
+  owner: PastChecks,
+  change: HealthChange,
+  wasRegistered: boolean,
+): readonly BadCheck[] {
+  const { service, check: id, time, was, now, text: output } = change;
   const known = bad.find((check) => check.owner === owner && check.id === id);
   if (known !== undefined && was === now) {
     // The first result of a new check.
     if (known.output === "" || !isKnownStatus(known.output)) known.output = output;
     return bad;
   }
+  if (known !== undefined) known.to = time;
   const others = bad.filter((check) => check !== known);
   if (now !== "critical" && now !== "maintenance") return others;
-  return [...others, { owner, id, isMaintenance: now === "maintenance", output }];
+  const registeredAt = !wasRegistered && service !== "" && now === "critical" ? time : undefined;
+  return [...others, { owner, id, isMaintenance: now === "maintenance", registeredAt, to: Infinity, output }];
 }
 
 function currentOutput({ current }: PastChecks, id: string): string | undefined {
@@ -106,7 +119,22 @@ function currentOutput({ current }: PastChecks, id: string): string | undefined 
   return row && (isMaintenance(row) ? row.notes : row.output);
 }
 
-/** A new instance is critical until its first check has run. If that passes, it has not failed. */
-function isFailure({ check, to, isFirst }: Period): boolean {
-  return !isFirst || to === Infinity || check.output !== UNCHECKED;
+/** A period lasts while one check is the cause: a maintenance, or else the oldest failure. */
+function periodsOf(steps: readonly Step[]): readonly Period[] {
+  const periods: Period[] = [];
+  for (const { index, time, checks } of steps) {
+    const check = checks.find((candidate) => candidate.isMaintenance) ?? checks.find(isFailure);
+    const open = periods.at(-1)?.to === Infinity ? periods.at(-1) : undefined;
+    if (open?.check === check) continue;
+    if (open !== undefined) open.to = time;
+    if (check !== undefined) periods.push({ check, index, from: time, to: Infinity });
+  }
+  return periods;
+}
+
+/** A new instance's check is critical until its first run. If that passes, the check has not failed. */
+function isFailure({ registeredAt, to, output }: BadCheck): boolean {
+  if (registeredAt === undefined || to === Infinity) return true;
+  // In Consul's API, a check that has not run has no output.
+  return output === "" ? to - registeredAt > FIRST_RESULT_MS_MAX : output !== UNCHECKED;
 }
