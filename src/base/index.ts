@@ -9,6 +9,7 @@ export * from "./build-info.ts";
 export * from "./byte-reader.ts";
 export * from "./byte-writer.ts";
 export * from "./bytes.ts";
+export * from "./changed-keys.ts";
 export * from "./checked-record.ts";
 export * from "./clock.ts";
 export * from "./crc.ts";
