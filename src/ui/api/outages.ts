@@ -1,4 +1,4 @@
-import { RECENT_CHANGE, STALE_SINCE, type RecentChange } from "./cluster.ts";
+import { RECENT_CHANGE, STALE_SINCE } from "./cluster.ts";
 import { flag, list, nullable, number, object, or, text } from "./decode.ts";
 import type { TimeRange } from "./history.ts";
 import { requestJson, withQuery } from "./request.ts";
@@ -59,9 +59,9 @@ export async function readOutages({ withChanges, ...range }: OutageQuery, signal
   return outages;
 }
 
-const CHANGES = object({ changes: list(RECENT_CHANGE) });
+const CHANGES = object({ changes: list(RECENT_CHANGE), is_complete: or(flag, true) });
 
 /** The last day's changes of keys that have the service's name in theirs, newest first. */
-export async function readServiceChanges(service: string, signal: AbortSignal): Promise<readonly RecentChange[]> {
-  return (await requestJson(withQuery("/changes", { service, since: "24h" }), CHANGES, { signal })).changes;
+export async function readServiceChanges(service: string, signal: AbortSignal): Promise<ReturnType<typeof CHANGES>> {
+  return requestJson(withQuery("/changes", { service, since: "24h" }), CHANGES, { signal });
 }

@@ -12,21 +12,30 @@ export function outageKey({ cause, from, down, hurt }: Outage): string {
   return `${cause.kind} ${cause.name} ${from ?? ""} ${down[0] ?? hurt[0] ?? ""}`;
 }
 
-/** One outage as a list item: its cause, its time, the affected services, and the changes of keys around it. */
-export function OutageItem({ of: outage }: { readonly of: Outage }): JSX.Element {
+/** So many of a list's newest outages are open. */
+const OPEN_COUNT = 3;
+
+/**
+ * One outage as a list item: its cause, its time, the affected services, and the changes of keys around it. An older
+ * one that has ended is a line that unfolds. `position` counts the list's outages from 0, newest first.
+ */
+export function OutageItem({ of: outage, position }: { readonly of: Outage; readonly position: number }): JSX.Element {
   const { cause, output, from, to, down, hurt, unavailable, all, before = [], during = [] } = outage;
   const recovered = all - down.length - hurt.length - unavailable.length;
   const isOwnCheck = cause.kind === "text" && all === 1;
   const isTruncated = outage.changes_truncated;
-  return (
-    <li class="with-icon">
-      <StatusIcon of={down.length > 0 ? "critical" : hurt.length > 0 ? "warning" : "maintenance"} />
+  const heading = (
+    <>
       <b>
         {isOwnCheck
           ? `A check of ${down[0] ?? hurt[0] ?? ""} ${to === null ? "fails" : "failed"}`
           : causeText(cause, to !== null)}
       </b>
       <Period from={from} to={to} />
+    </>
+  );
+  const body = (
+    <>
       {(cause.kind === "address" || isOwnCheck) && output !== "" && (
         <p>
           <StaleResult since={outage.stale_since} />
@@ -42,9 +51,24 @@ export function OutageItem({ of: outage }: { readonly of: Outage }): JSX.Element
       <RecentChanges
         title="Changes during the outage"
         changes={during}
-        since={from}
-        isTruncated={isTruncated && before.length === 0}
+        // Only the first list links to all changes since that time.
+        since={before.length === 0 ? from : null}
+        isTruncated={isTruncated}
+        isDuring
       />
+    </>
+  );
+  return (
+    <li class="with-icon">
+      <StatusIcon of={down.length > 0 ? "critical" : hurt.length > 0 ? "warning" : "maintenance"} />
+      {to === null || position < OPEN_COUNT ? (
+        [heading, body]
+      ) : (
+        <details class="folded">
+          <summary>{heading}</summary>
+          {body}
+        </details>
+      )}
     </li>
   );
 }

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { changedKeys, hasUndo, type ChangedKey } from "../../base/changed-keys.ts";
 import type { RecentChange } from "../api/cluster.ts";
 import { to } from "../router.ts";
 import { changedWordsOfRows } from "../text/changed-words.ts";
@@ -19,21 +20,24 @@ interface RecentChangesOptions {
   /** The start of the outage. Null: there is none, or it is unknown. */
   readonly since: string | null;
   /** The server omitted some changes. */
-  readonly isTruncated?: boolean;
+  readonly isTruncated: boolean;
+  /** The changes followed the start of the outage, so none is its cause, and none gets an undo. */
+  readonly isDuring?: boolean;
 }
 
-/** Changes of keys with their diffs, edits first. All but the likely causes are collapsed. */
-export function RecentChanges({ title, changes, since, isTruncated }: RecentChangesOptions): JSX.Element | null {
+/** One row for each changed key. All but the likely causes are collapsed. */
+export function RecentChanges({ title, changes, ...list }: RecentChangesOptions): JSX.Element | null {
   if (changes.length === 0) return null;
-  const suspects = changes.filter(({ is_suspect: isSuspect, service }) => isSuspect ?? service !== "");
-  const edits = suspects.filter(({ was }) => was !== null);
-  const creations = suspects.filter(({ key }) => !edits.some((edit) => edit.key === key));
-  const shown = [...edits, ...creations.slice(0, CREATIONS_MAX)];
-  const others = changes.filter((change) => !shown.includes(change));
-  const rows = (some: readonly RecentChange[]): JSX.Element[] =>
-    some.map((change) => <ChangeRow key={`${change.index} ${change.key}`} change={change} since={since} />);
-  const count = `${others.length}${isTruncated === true ? "+" : ""}`;
-  const more = isTruncated === true && since !== null && (
+  const { since, isTruncated } = list;
+  const keys = changedKeys(changes).toSorted((a, b) => rankOf(b) - rankOf(a));
+  const suspects = keys.filter(({ last }) => last.is_suspect ?? last.service !== "");
+  const shown = suspects.slice(0, suspects.filter(({ isEdited }) => isEdited).length + CREATIONS_MAX);
+  const others = keys.filter((changed) => !shown.includes(changed));
+  const rows = (some: readonly ChangedKey<RecentChange>[]): JSX.Element[] =>
+    some.map((changed) => <KeyRow key={`${changed.last.index} ${changed.last.key}`} changed={changed} {...list} />);
+  const count = `${others.length}${isTruncated ? "+" : ""}`;
+  const noun = count === "1" ? "key" : "keys";
+  const more = isTruncated && since !== null && (
     <p>
       There are more.{" "}
       <a href={to("history", { every: "1", since: new Date(Date.parse(since) - BEFORE_MS).toISOString() })}>
@@ -47,9 +51,7 @@ export function RecentChanges({ title, changes, since, isTruncated }: RecentChan
       {rows(shown)}
       {others.length > 0 && (
         <details>
-          <summary>
-            {shown.length > 0 ? `${count} other change${count === "1" ? "" : "s"}` : `${title}: ${count}`}
-          </summary>
+          <summary>{shown.length > 0 ? `${count} other ${noun}` : `${title}: ${count} ${noun}`}</summary>
           {rows(others)}
           {more}
         </details>
@@ -59,7 +61,18 @@ export function RecentChanges({ title, changes, since, isTruncated }: RecentChan
   );
 }
 
-function ChangeRow({ change, since }: { readonly change: RecentChange; readonly since: string | null }): JSX.Element {
+/** Edits come before creations. Among each, a key that changed once comes before those that a program may keep rewriting. */
+function rankOf({ isEdited, count }: ChangedKey<RecentChange>): number {
+  return 2 * Number(isEdited) + Number(count === 1);
+}
+
+interface KeyRowOptions extends Omit<RecentChangesOptions, "title" | "changes"> {
+  readonly changed: ChangedKey<RecentChange>;
+}
+
+/** A key's last change, and the number of its earlier ones. */
+function KeyRow({ changed, since, isTruncated, isDuring = false }: KeyRowOptions): JSX.Element {
+  const { last: change, count } = changed;
   const { key, time, author: by, diff, is_latest: isLatest } = change;
   const { button, dialog } = useRevert(change);
   const earlyMs = since === null || time === null ? -1 : Date.parse(since) - Date.parse(time);
@@ -71,10 +84,17 @@ function ChangeRow({ change, since }: { readonly change: RecentChange; readonly 
           {changeTime(change, timeOfDay)}
           {earlyMs >= 0 && `, ${duration(earlyMs)} before`}
           {by !== "" && `, by ${by}`}
+          {count > 1 && ". "}
+          {count > 1 && (
+            <a class="link" href={to("key", { name: key })}>
+              {isTruncated && "At least "}
+              {plural(count - 1, "earlier change")}
+            </a>
+          )}
           {!isLatest && ". Changed again since"}
         </small>
       </div>
-      {isLatest && button}
+      {!isDuring && hasUndo(changed) && button}
       {diff !== undefined && <Diff change={change} lines={diff} />}
       {dialog}
     </div>

@@ -84,7 +84,10 @@ function Outages(span: TimeRange): JSX.Element | null {
       order: one.to === null ? "now" : (one.from ?? ""),
       item: <ServerOutageItem key={`${one.server} ${one.from ?? ""}`} of={one} />,
     })),
-    ...data.incidents.map((one) => ({ order: one.from ?? "", item: <OutageItem key={outageKey(one)} of={one} /> })),
+    ...data.incidents.map((one, position) => ({
+      order: one.from ?? "",
+      item: <OutageItem key={outageKey(one)} of={one} position={position} />,
+    })),
   ].toSorted((a, b) => Number(a.order < b.order) - Number(a.order > b.order));
   if (entries.length === 0) return null;
   return (

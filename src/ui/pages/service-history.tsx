@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { changedKeys } from "../../base/changed-keys.ts";
 import { readOutages, readServiceChanges } from "../api/outages.ts";
 import { OutageItem, outageKey } from "../components/outages.tsx";
 import { RecentChanges } from "../components/recent-changes.tsx";
@@ -13,7 +14,7 @@ export function ServiceHistory({ service }: { readonly service: string }): JSX.E
     kind: "services kv",
     load: async (abort) => readOutages({ since: "24h", until: undefined, service, withChanges: true }, abort),
   });
-  const { data: changes = [] } = useLive({
+  const { data: recent } = useLive({
     name: `service changes ${service}`,
     kind: "kv",
     load: async (abort) => readServiceChanges(service, abort),
@@ -22,7 +23,12 @@ export function ServiceHistory({ service }: { readonly service: string }): JSX.E
   const listed = new Set(
     shown.flatMap(({ before = [], during = [] }) => [...before, ...during]).map(({ index, key }) => `${index} ${key}`),
   );
-  const others = changes.filter(({ index, key }) => !listed.has(`${index} ${key}`));
+  // A key keeps all of its changes: with only some of them, its row would offer a wrong undo.
+  const { changes = [], is_complete: isComplete = true } = recent ?? {};
+  const unlisted = new Set(
+    changedKeys(changes).flatMap(({ last: { index, key } }) => (listed.has(`${index} ${key}`) ? [] : [key])),
+  );
+  const others = changes.filter(({ key }) => unlisted.has(key));
   return (
     <>
       {shown.length > 0 && (
@@ -32,8 +38,8 @@ export function ServiceHistory({ service }: { readonly service: string }): JSX.E
             <span class="muted">Last 24 hours</span>
           </header>
           <ul class="items">
-            {shown.map((outage) => (
-              <OutageItem key={outageKey(outage)} of={outage} />
+            {shown.map((outage, position) => (
+              <OutageItem key={outageKey(outage)} of={outage} position={position} />
             ))}
           </ul>
         </section>
@@ -44,7 +50,12 @@ export function ServiceHistory({ service }: { readonly service: string }): JSX.E
             <h2>{listed.size > 0 ? "Other recent changes" : "Recent changes"}</h2>
             <span class="muted">Last 24 hours</span>
           </header>
-          <RecentChanges title={`Keys of ${service} and its team`} changes={others} since={null} />
+          <RecentChanges
+            title={`Keys of ${service} and its team`}
+            changes={others}
+            since={null}
+            isTruncated={!isComplete}
+          />
         </section>
       )}
     </>

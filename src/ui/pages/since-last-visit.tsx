@@ -41,8 +41,8 @@ export function SinceLastVisit(): JSX.Element | null {
         </a>
       </header>
       <ul class="items">
-        {outages.slice(0, 5).map((outage) => (
-          <OutageItem key={outageKey(outage)} of={outage} />
+        {outages.slice(0, 5).map((outage, position) => (
+          <OutageItem key={outageKey(outage)} of={outage} position={position} />
         ))}
         {keys.length > 0 && (
           <li>

@@ -13,8 +13,12 @@ import { clock, dateTime, inputValueOf, isUtc, when } from "../text/times.tsx";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
+/** The server counts the changes in periods of this length. */
+const BUCKET_MS = 600_000;
 const WIDTH = 1440;
 const HEIGHT = 48;
+/** The space between two bars. In the chart of a day or a week, it leaves each bar a line. */
+const GAP = 12;
 
 /** The time range in the URL. Default: the last 24 hours. */
 export function timeRangeOf(): TimeRange & { readonly from: number; readonly to: number } {
@@ -66,8 +70,8 @@ const PRESETS: readonly (readonly [label: string, span: () => readonly [from: nu
 ];
 
 /**
- * A chart of the last day or week, with changes as bars and outages in red. Two handles, fields and presets select the
- * range.
+ * A chart of up to a day, or of a week, with changes as bars and outages in red. Two handles, fields and presets select
+ * the range.
  */
 export function TimeRangePicker(): JSX.Element {
   const { from, to, until } = timeRangeOf();
@@ -81,11 +85,18 @@ export function TimeRangePicker(): JSX.Element {
     kind: "slow kv",
     load: async (abort) => readCounts(`${days * 24}h`, abort),
   });
-  const [end, scale] = [serverTime(), WIDTH / (days * DAY_MS)];
+  const end = serverTime();
+  const lengthMs = days === 1 ? lengthHolding(data?.begun ?? null, end) : days * DAY_MS;
+  const scale = WIDTH / lengthMs;
   const xOf = (ms: number): number => Math.min(WIDTH, Math.max(0, Math.round(WIDTH - (end - ms) * scale)));
   const bars = new Map<number, number>();
-  for (const [at, , count] of data?.counts ?? []) bars.set(xOf(at), (bars.get(xOf(at)) ?? 0) + count);
+  for (const [at, , count] of data?.counts ?? []) bars.set(at, (bars.get(at) ?? 0) + count);
   const most = Math.max(1, ...bars.values());
+  const barOf = ([at, count]: readonly [number, number]): string => {
+    const height = Math.max(2, (count / most) * (HEIGHT - 6));
+    const width = Math.max(0, xOf(at + BUCKET_MS) - xOf(at) - GAP);
+    return `M${Math.min(xOf(at), WIDTH - 6)} ${HEIGHT}v-${height}h${width}V${HEIGHT}`;
+  };
   const choose = (which: "from" | "to", x: number): void => {
     const ms = end - (WIDTH - x) / scale;
     if (which === "from") set(Math.min(ms, to - 60_000), until === undefined ? undefined : to);
@@ -96,13 +107,7 @@ export function TimeRangePicker(): JSX.Element {
       <div class="range-chart">
         <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
           <rect class="chosen" x={xOf(from)} width={Math.max(2, xOf(to) - xOf(from))} height={HEIGHT} />
-          <path
-            d={[...bars]
-              .map(
-                ([x, count]) => `M${Math.min(x, WIDTH - 6)} ${HEIGHT}v-${Math.max(2, (count / most) * (HEIGHT - 6))}`,
-              )
-              .join("")}
-          />
+          <path d={[...bars].map(barOf).join("")} />
           <Down days={days} xOf={xOf} />
         </svg>
         {(["from", "to"] as const).map((which) => (
@@ -119,7 +124,7 @@ export function TimeRangePicker(): JSX.Element {
           />
         ))}
       </div>
-      <Axis days={days} most={Math.max(0, ...bars.values())} />
+      <Axis lengthMs={lengthMs} most={Math.max(0, ...bars.values())} />
       {wrong !== undefined && (
         <p class="red" role="alert">
           {wrong.error}
@@ -130,15 +135,21 @@ export function TimeRangePicker(): JSX.Element {
   );
 }
 
+/** The shortest of 1, 6 and 24 hours that holds a history with this start. */
+function lengthHolding(begun: string | null, now: number): number {
+  const ageMs = begun === null ? Infinity : now - Date.parse(begun);
+  return [HOUR_MS, 6 * HOUR_MS].find((lengthMs) => ageMs <= lengthMs) ?? DAY_MS;
+}
+
 /** The chart's time labels and legend. `most`: the number of changes in the tallest bar. */
-function Axis({ days, most }: { readonly days: number; readonly most: number }): JSX.Element {
+function Axis({ lengthMs, most }: { readonly lengthMs: number; readonly most: number }): JSX.Element {
   const now = serverTime();
   return (
     <>
       <div class="chart-axis" aria-hidden="true">
         {[4, 3, 2, 1].map((quarters) => (
           <span key={quarters} class={quarters % 2 === 1 ? "medium" : ""}>
-            {dateTime(now - (quarters * days * DAY_MS) / 4)}
+            {dateTime(now - (quarters * lengthMs) / 4)}
           </span>
         ))}
         <span>now</span>
