@@ -1,3 +1,12 @@
+// Decides what the token of one request may do. A handler calls `demand` with the permissions that it needs, or first
+// `demandSome` if only the body names the keys or services. `grant` is the synchronous step of `demand`, which also takes
+// another API's own rules. All three throw on a denial. After one of them, `may` filters a response, and does not throw.
+//
+// After a wait, `confirm` repeats the granted checks. For a request that lasts, `denial` returns its error instead of
+// throwing it. `rejection` does that for any API's errors, and also needs a valid token if a response is only filtered.
+//
+// A gate checks each name that a response discloses. A response for this caller alone takes `gate`. A cached one takes
+// `sharedGate` if all clients with the same request get it, and `gateOfRules` if all tokens with the same rules do.
 import {
   applicationOf,
   hasPermission,
@@ -31,7 +40,7 @@ type Check = ({ readonly needs: readonly AclNeed[] } | { readonly decide: (ident
   readonly isOfCluster: boolean;
 };
 
-/** In a request whose token its client has not sent, and must not learn: that of a client certificate, or an agent's default. */
+/** Marks a request whose token an agent has supplied, for a client certificate or as its default. The client must not learn it. */
 export const TOKEN_SOURCE_HEADER = "x-konsul-token-source";
 
 /**
@@ -59,7 +68,7 @@ export class Caller {
   #isDecided = false;
   /** Its token has mattered for a decision. */
   #wasJudged = false;
-  /** Who looks at what this token sees; undefined: the request is the token's own. */
+  /** The administrator who views the data as this token, through `seenAs`. Undefined in an ordinary request. */
   #viewer: Caller | undefined;
   #takesLinkToken = false;
 

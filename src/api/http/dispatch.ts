@@ -1,3 +1,11 @@
+// Decides where and under which token a routed request of any API runs. The stages are:
+// 1. `#chooseServer` takes the detour if this server is behind: the leader then serves the whole request.
+// 2. `#awaitFreshState` delays a read until this server has the shown state, the newest that its clients may have seen,
+//    here or through the leader. So a read after a detour never returns older data.
+// 3. `#admit` rejects the request while the cluster waits for its backup, and applies a view as another token.
+// 4. `#runRoute` runs the handler, which must check a permission.
+// 5. `#finish` applies the budget to the response, and records metrics and logs.
+// After an exception, `#recover` takes the detour if the server has fallen behind, or else makes the error's response.
 import {
   ApiError,
   awaitedRestoreError,
@@ -48,8 +56,8 @@ export interface Places {
 type Result = ApiResponse | Promise<ApiResponse>;
 
 /**
- * The last stage, for all APIs. A request passes the methods from `serve` to `#finish` in their order. The later ones
- * handle waits, traces and failures, and are separate because their closures would cost every request an allocation.
+ * The methods after `#finish` handle waits, traces and failures. They are separate because their closures would cost
+ * every request an allocation.
  */
 export class Dispatcher {
   readonly #context: Context;
@@ -188,7 +196,7 @@ export class Dispatcher {
   }
 }
 
-/** Whether it reads this datacenter's state as the leader may have shown it, and does not accept an older one. */
+/** Whether a request needs the shown state: it reads this datacenter, could take the detour, and has no `max_stale`. */
 function mustNotGoBack(context: Context, { endpoint, effect, url }: Routed): boolean {
   if (effect !== "read" || endpoint === undefined || skipsDetour(endpoint, url)) return false;
   const isRemote = endpoint.withOtherDatacenter === "forwarded" && otherDatacenterOf(context, url) !== undefined;
@@ -246,7 +254,7 @@ async function seenAs(incoming: RequestContext, accessor: string): Promise<Reque
 /** Turns an exception into a response in the format of the route's API. */
 function errorResponse(context: Context, { request, url, target }: Routed, id: string, cause: unknown): Response {
   const given = cause instanceof Failure ? cause : unexpected(context, id, cause);
-  // The backup may have this token.
+  // While the cluster waits for its backup, a denial reports that wait instead: the restore may bring the token.
   const { replica, access } = context;
   const failure = isDenial(given) && replica.mayAwaitRestore() ? awaitedRestoreError(replica, access) : given;
   return target.api.refuse(failure, { request, pathname: url.pathname, requestId: id, context });

@@ -1,10 +1,17 @@
+// Decides whether this server proposes a command. A rejected command has changed nothing. The checks are, in order:
+// 1. The server is not stopping.
+// 2. A single voter has space for a log entry. For a command that adds data, a majority of the disks has space.
+// 3. The state has room. The command gets a reservation: its bytes count as used until the write has an outcome, so
+//    that concurrent writes cannot overfill the state.
+// 4. For a command that adds data, the leader is not short of memory.
+// 5. The cluster version supports the command.
+// Only the leader makes the last two checks. On any other server, the Raft node rejects the proposal afterwards.
 import { CLUSTER_VERSION_MIN } from "../../base/index.ts";
 import type { Proposal } from "./forward-wire.ts";
 import type { WriteRefusal } from "../outcome.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { Reserve, type Reservation } from "../isolation/reserve.ts";
 
-/** Decides whether this server proposes a command. */
 export class Admission {
   readonly #options: ReplicaOptions;
   readonly #reserve: Reserve;
@@ -21,11 +28,11 @@ export class Admission {
     const { node, disk, memory } = this.#options;
     const { needs, isGrowing } = proposal;
     if (this.isStopping) return { kind: "shutting-down" };
-    // The outcome would be unknown. If there are other voters, leadership is transferred instead.
+    // A single voter could not store the entry, and the write would end with an unknown outcome. A leader that has
+    // other voters transfers leadership instead.
     if (disk?.isOut() === true && node.status().core.membership.voters.length === 1) return { kind: "disk-full" };
     if (isGrowing && disk?.isQuorumFull() === true) return { kind: "disk-full", takesDeletes: true };
     const reservation = this.#reserve.take(proposal);
-    // Only the leader knows the rest for sure. On other servers, the node rejects the proposal with `not-leader`.
     if (reservation.kind !== "reservation" || node.leadingTerm() === undefined) return reservation;
     const isShortOfMemory = isGrowing && memory?.isShort === true;
     if (!isShortOfMemory && (needs <= CLUSTER_VERSION_MIN || this.hasVersion(needs))) return reservation;
