@@ -17,7 +17,7 @@ interface BadCheck {
   readonly owner: PastChecks;
   readonly id: string;
   readonly isMaintenance: boolean;
-  /** When it was registered with its instance as critical. Undefined: it failed later, or is a node's check. */
+  /** When it was registered together with its instance. Undefined: it failed later, or is a node's check. */
   readonly registeredAt?: number | undefined;
   /** When its status changed again, or it was removed. */
   to: number;
@@ -110,7 +110,7 @@ function afterChange(
   if (known !== undefined) known.to = time;
   const others = bad.filter((check) => check !== known);
   if (now !== "critical" && now !== "maintenance") return others;
-  const registeredAt = !wasRegistered && service !== "" && now === "critical" ? time : undefined;
+  const registeredAt = !wasRegistered && service !== "" ? time : undefined;
   return [...others, { owner, id, isMaintenance: now === "maintenance", registeredAt, to: Infinity, output }];
 }
 

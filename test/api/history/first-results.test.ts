@@ -136,10 +136,14 @@ describe("a check without an output", () => {
   });
 
   test("is an outage while it lasts, and is none if its instance is deregistered first", async () => {
-    const { put, register, outages } = callsOf(await startAgent());
+    const { put, register, outages } = callsOf(await startAgent(SETTINGS));
     await register("web", ttl("up"));
-    expect(await outages()).toEqual([["web", ""]]);
-    await put("/v1/agent/service/deregister/web");
+    await put("/register", { name: "mail", port: 25, checks: [{ ...OF_NATIVE.tcp, success_threshold: 2 }] });
+    expect((await outages()).toSorted()).toEqual([
+      ["mail", UNCHECKED],
+      ["web", ""],
+    ]);
+    for (const id of ["web", "mail"]) await put(`/v1/agent/service/deregister/${id}`);
     expect(await outages()).toEqual([]);
   });
 
