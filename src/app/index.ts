@@ -234,7 +234,7 @@ export {
   readRemoteInstances,
   readRemoteServiceNames,
 } from "./datacenters/remote-instances.ts";
-export { checksWithoutNode, visibleInstance } from "./visible-instance.ts";
+export { checksWithoutNode, redactedCheck, visibleInstance } from "./visible-instance.ts";
 export { RateLimit } from "./rate-limit.ts";
 export { diskFault, notReady, notServing } from "./readiness.ts";
 export {

@@ -32,5 +32,10 @@ export function checksWithoutNode({ checks, status }: PlacedInstance): readonly 
   const isByNode = status !== "passing" && own.every((check) => check.status !== status);
   const reason = isByNode ? checks.find((check) => check.status === status) : undefined;
   const ofNode = checks.filter((check) => check === reason || (check.service === "" && check.id === SERF_HEALTH));
-  return [...ofNode.map((check) => ({ ...check, extra: "", notes: isMaintenance(check) ? check.notes : "" })), ...own];
+  return [...ofNode.map(redactedCheck), ...own];
+}
+
+/** A node's check without its definition and notes. The reason of a maintenance stays. */
+export function redactedCheck(check: CheckRow): CheckRow {
+  return { ...check, extra: "", notes: isMaintenance(check) ? check.notes : "" };
 }

@@ -1,7 +1,7 @@
 // What a caller sees in a list of checks: those that it may read, and those of a node that `health/service` shows it
 // with an instance. Load balancers watch these lists to learn that a host has failed, often without a rule for nodes.
 import { checkPermission } from "../../../acl/index.ts";
-import { checksWithoutNode, visibleInstance } from "../../../app/index.ts";
+import { checksWithoutNode, redactedCheck, visibleInstance } from "../../../app/index.ts";
 import { SERF_HEALTH, worstOf, type CheckRow, type RegistryMoment, type TaggedCheck } from "../../../fsm/index.ts";
 import type { Allows } from "../lists.ts";
 
@@ -16,35 +16,37 @@ export function* visibleChecks(
   snapshot: RegistryMoment,
   checks: Iterable<TaggedCheck | undefined>,
 ): Generator<VisibleCheck | undefined> {
-  const shownByNode = new Map<string, ReadonlyMap<string, VisibleCheck>>();
+  const candidatesByNode = new Map<string, readonly CheckRow[]>();
+  const candidatesOn = (node: string): readonly CheckRow[] =>
+    candidatesByNode.getOrInsertComputed(node, () => candidatesAmong(snapshot.checksOfNode(node)));
   for (const tagged of checks) {
     if (tagged === undefined || allows(checkPermission(tagged.check, "read"))) yield tagged;
     else if (tagged.check.service !== "") yield undefined;
     else {
-      const { node, id } = tagged.check;
-      const shown = shownByNode.get(node) ?? (yield* shownWithInstances(allows, snapshot, node));
-      shownByNode.set(node, shown);
-      yield shown.get(id);
+      const isShown = yield* isShownWithInstance(allows, snapshot, tagged.check, candidatesOn);
+      yield isShown ? { check: redactedCheck(tagged.check), tags: [], isRedacted: true } : undefined;
     }
   }
 }
 
-/** Returns the node's checks that are shown with the caller's instances on it, by their IDs. */
-function* shownWithInstances(
+/** Whether `checksWithoutNode` has this check of a node for one of the caller's instances. */
+function* isShownWithInstance(
   allows: Allows,
   snapshot: RegistryMoment,
-  node: string,
-): Generator<undefined, ReadonlyMap<string, VisibleCheck>> {
-  const candidates = candidatesAmong(snapshot.checksOfNode(node));
-  const shown = new Map<string, VisibleCheck>();
+  { node, id, status }: CheckRow,
+  candidatesOn: (node: string) => readonly CheckRow[],
+): Generator<undefined, boolean> {
+  const isThis = (check: CheckRow): boolean => check.service === "" && check.id === id;
+  if (status === "passing" ? id !== SERF_HEALTH : !candidatesOn(node).some(isThis)) return false;
   for (const located of snapshot.instancesOn(node)) {
-    const isVisible = visibleInstance(allows, located, true) !== undefined;
-    for (const check of isVisible ? checksWithoutNode(snapshot.place(located, candidates)) : [])
-      if (check.service === "") shown.set(check.id, { check, tags: [], isRedacted: true });
-    if (shown.size === candidates.length) break;
+    if (visibleInstance(allows, located, true) !== undefined) {
+      // A passing `serfHealth` is shown with every instance, so a healthy node needs no further rows.
+      if (status === "passing") return true;
+      if (checksWithoutNode(snapshot.place(located, candidatesOn(node))).some(isThis)) return true;
+    }
     yield;
   }
-  return shown;
+  return false;
 }
 
 /**
