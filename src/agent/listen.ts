@@ -74,6 +74,13 @@ function together(servers: readonly HttpServer[], port: number): HttpServer {
     drain: async (handOver) => {
       await Promise.all(servers.map(async (server) => server.drain?.(handOver)));
     },
+    // etcd's port has only the drain of a server. The HTTP listeners accept connections until that has ended too.
+    drainWhileAccepting: async () => {
+      await Promise.all(servers.map(async (server) => server.drainWhileAccepting?.() ?? server.drain?.()));
+    },
+    finishDrain: async () => {
+      await Promise.all(servers.map(async (server) => server.finishDrain?.()));
+    },
     stop: async (isForced) => {
       await Promise.all(servers.map(async (server) => server.stop(isForced)));
     },

@@ -40,6 +40,8 @@ export function startClientAgent(
 
 /** Long enough for an election and a failover. */
 const DEPARTURE_MS_MAX = 8_000;
+/** Under a short `limits.shutdown_timeout`, this much remains for the writes on the last connections. */
+const FINISH_DRAIN_MS = 250;
 const JOIN_MS_MAX = 10_000;
 const JOIN_POLL_MS = 20;
 
@@ -182,7 +184,8 @@ class ClientAgent implements Agent {
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
     const byDeadline = async (phase: Promise<unknown> | undefined): Promise<unknown> =>
       inTime(clock, deadline, Promise.resolve(phase), undefined);
-    await byDeadline(this.#server.drain?.());
+    await inTime(clock, deadline - FINISH_DRAIN_MS, Promise.resolve(this.#server.drainWhileAccepting?.()), undefined);
+    await byDeadline(this.#server.finishDrain?.());
     this.#serving.stopDns();
     this.#serving.stopSweeps();
     this.#catalog.replica.stop();

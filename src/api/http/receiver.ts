@@ -1,7 +1,7 @@
 import type { ApiRequest } from "../../app/index.ts";
 import type { PortBudget } from "../../base/index.ts";
 import { MeteredBody, needsMetering } from "./budget/metered-body.ts";
-import type { OpenRequests } from "./budget/open-requests.ts";
+import { keyOf, type OpenRequests } from "./budget/open-requests.ts";
 import { TurnLimit } from "./budget/turn-limit.ts";
 import { hasBody } from "./endpoint.ts";
 import type { App, Listener } from "./listener.ts";
@@ -21,8 +21,10 @@ export class Receiver {
   app: App;
   /** Each response closes its connection. */
   isDraining = false;
-  /** All requests so far. */
+  /** The requests so far. */
   count = 0;
+  /** During a drain, only requests on the connections with these keys are counted. */
+  countedKeys: ReadonlySet<string> | undefined;
   readonly #options: ReceiverOptions;
   readonly #turns: TurnLimit | undefined;
   #common: { readonly server: Server; readonly listener: Listener } | undefined;
@@ -33,8 +35,8 @@ export class Receiver {
     this.#turns = options.budget && new TurnLimit(options.budget.connections.options.clock);
   }
 
-  longCount(): number {
-    return this.#options.requests?.longCount() ?? 0;
+  longKeys(): ReadonlySet<string> {
+    return this.#options.requests?.longKeys() ?? new Set();
   }
 
   /** For a server that was replaced: the response closes its connection, so that the client moves to the new one. */
@@ -44,7 +46,7 @@ export class Receiver {
   }
 
   fetch(original: Request, server: Server): Response | Promise<Response> {
-    this.count += 1;
+    if (this.countedKeys?.has(keyOf(server.requestIP(original) ?? undefined)) !== false) this.count += 1;
     const delay = this.#turns?.delay();
     if (delay === undefined) return this.#receive(original, server);
     const response = this.#receiveAfter(delay, original, server);

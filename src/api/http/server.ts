@@ -1,26 +1,18 @@
 import type { PortBudget } from "../../base/index.ts";
 import { watchConnections } from "./budget/connection-watch.ts";
-import { kernelSockets, socketProblemAt, type Address } from "./budget/kernel-sockets.ts";
+import { socketProblemAt } from "./budget/kernel-sockets.ts";
 import { OpenRequests } from "./budget/open-requests.ts";
 import { isCaRemoved } from "./ca-bundle.ts";
+import { Drain } from "./drain.ts";
 import type { App } from "./listener.ts";
 import { Receiver } from "./receiver.ts";
-import { ACCEPT_MS, RenewableServer, type Listen } from "./renewable-server.ts";
+import { RenewableServer, type Listen } from "./renewable-server.ts";
 
 /** A backup may be that large; every other route stops reading far earlier. */
 const BODY_BYTES_MAX = 64 * 1024 ** 3;
 
 /** How often a server that stops checks for requests in flight. */
 const IDLE_MS = 100;
-/**
- * The drain ends when all connections are closed, or after so many rounds of `IDLE_MS` without a request. Several
- * connections may be the pool of a proxy, however few requests they have had, and a busy proxy pauses while its clients
- * wait for a disk.
- */
-const QUIET_ROUNDS = { unused: 1, used: 5, pooled: 15 };
-const DRAIN_ROUNDS_MAX = 30;
-/** A single connection that has had fewer requests is no busy proxy's. */
-const USED_COUNT = 50;
 
 export interface HttpServer {
   readonly port: number;
@@ -34,6 +26,10 @@ export interface HttpServer {
    * Clients do not count as gone before `handOver` has ended: their writes wait for it, and then all come at once.
    */
   drain?(handOver?: Promise<unknown>): Promise<void>;
+  /** A client agent's `drain`, which serves new connections too. `finishDrain` must follow. */
+  drainWhileAccepting?(): Promise<void>;
+  /** Refuses new connections, and serves the last ones briefly. */
+  finishDrain?(): Promise<void>;
   /** Accepts no new requests, waits for the running ones and closes. `isForced`: does not wait. */
   stop(isForced: boolean): Promise<void>;
 }
@@ -84,6 +80,7 @@ export function startHttpServer(first: App, listening: ListenOptions): HttpServe
     });
   const servers = new RenewableServer(listen, port, idleSeconds * 1000);
   const { at } = servers;
+  const drain = new Drain(receiver, at);
   const unwatch = budgeted && watchConnections({ ...budgeted, at, isPlain: tls === undefined });
   const problem = listening.onUnwatched !== undefined && process.platform === "linux" ? socketProblemAt(at) : undefined;
   if (problem !== undefined) listening.onUnwatched?.(problem);
@@ -102,8 +99,13 @@ export function startHttpServer(first: App, listening: ListenOptions): HttpServe
     },
     drain: async (handOver) => {
       isEnding = true;
-      if (receiver.count > 0) await drain(receiver, at, handOver);
+      await drain.closeAndWait(handOver);
     },
+    drainWhileAccepting: async () => {
+      isEnding = true;
+      await drain.waitWhileAccepting(tls !== undefined);
+    },
+    finishDrain: async () => drain.closeAndServeLast(),
     stop: async (isForced) => {
       isEnding = true;
       const { all } = servers;
@@ -121,32 +123,4 @@ export function startHttpServer(first: App, listening: ListenOptions): HttpServe
       unwatch?.();
     },
   };
-}
-
-async function drain(receiver: Receiver, at: Address, handOver: Promise<unknown> | undefined): Promise<void> {
-  const before = receiver.count;
-  const kernel = kernelSockets();
-  const sockets = kernel?.listenersAt(at) ?? [];
-  for (const socket of sockets) kernel?.holdOff(socket);
-  await Bun.sleep(ACCEPT_MS);
-  for (const socket of sockets) kernel?.closeListener(socket);
-  receiver.isDraining = true;
-  const connections = kernel?.connectionsAt(at);
-  // No write can arrive on a connection whose request waits, and its response closes it.
-  const isPooled = (connections?.length ?? 0) - receiver.longCount() > 1;
-  await handOver;
-  const quietRounds = (): number => {
-    const open = connections?.filter(({ fd, id }) => kernel?.idOf(fd) === id);
-    if (open !== undefined && open.length <= receiver.longCount()) return 0;
-    // A proxy that still sends will use each of its connections once more.
-    if (isPooled) return receiver.count === before ? QUIET_ROUNDS.pooled : DRAIN_ROUNDS_MAX;
-    if (receiver.count < USED_COUNT) return QUIET_ROUNDS.unused;
-    return receiver.count === before ? QUIET_ROUNDS.used : QUIET_ROUNDS.pooled;
-  };
-  // Rounds and not a deadline, so that a stall of this process does not pass for silence.
-  for (let [rounds, quiet] = [0, 0]; rounds < DRAIN_ROUNDS_MAX && quiet < quietRounds(); rounds += 1) {
-    const { count } = receiver;
-    await Bun.sleep(IDLE_MS);
-    quiet = count === receiver.count ? quiet + 1 : 0;
-  }
 }

@@ -5,7 +5,7 @@ import { openSync, readdirSync, readSync, statSync } from "node:fs";
 import { err, messageOf, ok, type Result } from "../../../base/index.ts";
 
 const [SOL_SOCKET, SO_LINGER, SO_COOKIE, SOL_TCP, TCP_INFO] = [1, 13, 57, 6, 11];
-const [SO_KEEPALIVE, TCP_KEEPIDLE, TCP_KEEPINTVL] = [9, 4, 5];
+const [SO_KEEPALIVE, TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_DEFER_ACCEPT] = [9, 4, 5, 9];
 const [AF_INET, AF_INET6, SHUT_RDWR, TCP_LISTEN] = [2, 10, 2, 10];
 /** `MSG_DONTWAIT | MSG_NOSIGNAL` */
 const AT_ONCE = 0x40 | 0x4000;
@@ -176,6 +176,11 @@ export class KernelSockets {
   /** Sends all new connections to one of the sockets that share this one's port, counted from the oldest. */
   steer({ fd }: ListeningSocket, position: number): void {
     this.#attach(fd, SO_ATTACH_REUSEPORT_CBPF, Uint32Array.of(BPF_RETURN, position));
+  }
+
+  /** Makes a listener accept each connection at once. The runtime has it wait up to a second for the first bytes. */
+  acceptAtOnce({ fd }: ListeningSocket): void {
+    this.#libc.setsockopt(fd, SOL_TCP, TCP_DEFER_ACCEPT, Int32Array.of(0), 4);
   }
 
   /** New connections to this socket get no response, so their clients try again. */

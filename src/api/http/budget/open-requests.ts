@@ -102,11 +102,10 @@ export class OpenRequests {
     return open.stream === undefined ? refusalOf({ limit: "streams", reason: streams.refusal }) : undefined;
   }
 
-  /** The number of connections that a blocking query, a watch or a backup occupies. */
-  longCount(): number {
-    return this.#open
-      .values()
-      .reduce((sum, open) => sum + Number(open.stream !== undefined && open.from() !== undefined), 0);
+  /** The `keyOf` each connection that a blocking query, a watch or a backup occupies. */
+  longKeys(): ReadonlySet<string> {
+    const long = this.#open.values().filter(({ stream }) => stream !== undefined);
+    return new Set(long.map((open) => keyOf(open.from())));
   }
 
   /** Its client may send the next one at once, before a round has noticed the end. */
