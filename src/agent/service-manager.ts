@@ -124,7 +124,7 @@ function openLibc() {
       }).symbols;
     } catch (cause) {
       if (messageOf(cause).includes("JIT"))
-        return "the runtime has no JIT, which notifications need: remove MemoryDenyWriteExecute=yes from the unit, or set Type=exec";
+        return "the runtime has no JIT, which notifications need: remove MemoryDenyWriteExecute=yes from the unit, or set Type=exec. With vm.overcommit_memory=2, too little free memory may be the cause: see docs/reference/memory.md";
     }
   }
   return "this system has no such sockets";

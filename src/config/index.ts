@@ -7,7 +7,7 @@ export { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts
 export { parseJoinSource, withoutArguments, type JoinSource } from "./join-source.ts";
 export { loadConfig } from "./load-config.ts";
 export { localHttpsApi } from "./local-api.ts";
-export { availableMemoryBytes, memoryFor } from "./memory.ts";
+export { availableMemoryBytes, isOvercommitStrict, memoryFor } from "./memory.ts";
 export { certificatesIn, readCertificates, readPrivateKey } from "./pem-file.ts";
 export { parseDuration } from "./quantities.ts";
 export { redact } from "./redact.ts";

@@ -36,6 +36,11 @@ export function cgroupV1LimitBytes(read: (path: string) => string): number | und
   return undefined;
 }
 
+/** Whether the kernel counts reserved memory as used, as with `vm.overcommit_memory=2`. */
+export function isOvercommitStrict(): boolean {
+  return readKernelFile("/proc/sys/vm/overcommit_memory").trim() === "2";
+}
+
 /** Empty if it is missing. It is on no disk, so the call cannot hang. */
 function readKernelFile(path: string): string {
   try {

@@ -63,5 +63,5 @@ test("an agent without a service manager, or with an address that is none, start
   expect(wrong.log()).toContain("The service manager is not told");
   const hardened = { NOTIFY_SOCKET: join(folder, "notify"), BUN_JSC_useJIT: "0" };
   const withoutJit = await startAgent(["--data-dir", join(folder, "c"), "--dns-port", "0"], hardened);
-  expect(withoutJit.log()).toContain("MemoryDenyWriteExecute");
+  expect(withoutJit.log()).toMatch(/MemoryDenyWriteExecute.*overcommit/);
 });

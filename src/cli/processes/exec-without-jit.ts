@@ -5,7 +5,7 @@ import { execFailure, type ExecFailure } from "../exec-self.ts";
 import { say } from "../terminal/messages.ts";
 
 const [ENOENT, ENOEXEC] = [2, 8];
-const CAUSE = "The runtime has no JIT here, as with MemoryDenyWriteExecute=yes";
+const CAUSE = "The runtime has no JIT here, as with MemoryDenyWriteExecute=yes or strict overcommit";
 
 /**
  * Replaces this process by the command, where the C library cannot be called. `process.execve` closes descriptors, and

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { RUNTIME_OPTIONS } from "../../../src/cli/runtime-options.ts";
+import { FOR_STRICT_OVERCOMMIT, RUNTIME_OPTIONS } from "../../../src/cli/runtime-options.ts";
 import { availableMemoryBytes } from "../../../src/config/index.ts";
 import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
@@ -103,6 +103,50 @@ describe.if(requires("linux"))("on Linux", () => {
     expect(await agent.end("SIGTERM")).toBe(0);
     expect(environment).toContain(OPTION);
   });
+});
+
+describe.if(requires("linux", "permission to mount"))("with a setting of overcommit", () => {
+  const [STRUCTURES, CODE] = Object.keys(FOR_STRICT_OVERCOMMIT);
+  const reservationsIn = (variables) => variables.filter((one) => one.split("=")[0] in FOR_STRICT_OVERCOMMIT);
+
+  /** Only the agent sees the mode, as the kernel's own setting would affect the whole machine. */
+  async function startUnder(mode, environment = {}) {
+    const file = join(temporaryFolder(), "mode");
+    writeFileSync(file, `${mode}\n`);
+    const script = `mount --bind ${file} /proc/sys/vm/overcommit_memory && exec "$0" "$@"`;
+    const inside = ["unshare", "--mount", "sh", "-c", script];
+    const agent = await startAgent([...DEV, "--checks-scripts"], environment, { isReadyAwaited: true, inside });
+    return { ...agent, reservations: reservationsIn(ofProcess(agent.child.pid, "environ")) };
+  }
+
+  test.each([0, 1])("in mode %d, an agent keeps the runtime's reservations", async (mode) => {
+    expect((await startUnder(mode)).reservations).toEqual([]);
+  });
+
+  test("in the strict mode, the kernel charges an agent at most 700 MiB", async () => {
+    const { child } = await startUnder(2);
+    const mappings = readFileSync(`/proc/${child.pid}/smaps`, "utf8").matchAll(/^Size: +(\d+)[^]*?^VmFlags:(.*)/gm);
+    // Without strict overcommit, a private writable mapping with MAP_NORESERVE has "nr" instead of "ac".
+    const isCharged = (flags) => / ac /.test(flags) || (/ wr .* nr /.test(flags) && !/ sh /.test(flags));
+    const chargedKib = mappings.reduce((sum, [, size, flags]) => sum + (isCharged(flags) ? Number(size) : 0), 0);
+    expect(chargedKib / 1024).toBeWithin(100, 700);
+  });
+
+  test("in the strict mode, the operator's variable wins, and a script check inherits only that", async () => {
+    const own = `${CODE}=67108864`;
+    const { url, reservations } = await startUnder(2, { [CODE]: "67108864" });
+    expect(reservations.toSorted()).toEqual([own, `${STRUCTURES}=${FOR_STRICT_OVERCOMMIT[STRUCTURES]}`]);
+    const body = JSON.stringify({ Name: "env", Args: ["env"], Interval: "1s" });
+    await fetch(`${url}/v1/agent/check/register`, { method: "PUT", body });
+    const output = async () => (await (await fetch(`${url}/v1/agent/checks`)).json()).env?.Output;
+    const inherited = await until("the check has run", output, { is: (text) => text?.includes("PATH=") });
+    expect(reservationsIn(inherited.split(/\s/))).toEqual([own]);
+  });
+});
+
+test("the manual gives the variables for strict overcommit", () => {
+  const page = readFileSync(join(import.meta.dir, "../../../docs/reference/memory.md"), "utf8");
+  for (const [name, value] of Object.entries(FOR_STRICT_OVERCOMMIT)) expect(page).toContain(`${name}=${value}\n`);
 });
 
 test("every Bun.spawn of an agent names its environment, as the default still has the removed variables", () => {
