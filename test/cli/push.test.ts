@@ -1,18 +1,11 @@
 // push.sh with the real executable. The host is a directory, and systemctl records its arguments.
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  utimesSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
 import { make } from "../../src/transport/testing/make-certificate.ts";
-import { cleanUp, KONSUL, temporaryFolder } from "../e2e/agent-process.ts";
+import { cleanUp, KONSUL, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
+import { freePorts } from "../e2e/free-ports.ts";
+import { until, untilLogged } from "../until.ts";
 import { konsul } from "./command.ts";
 
 const cwd = temporaryFolder();
@@ -196,10 +189,26 @@ test("text behind a quoted value of the environment is part of it, as for system
   expect(push(server)).toBe("installed");
 });
 
-test("a server that was a client agent before counts as a server", () => {
-  write("host/machine.json", "{}");
-  utimesSync(join(cwd, "host/machine.json"), 1, 1);
-  write("host/has-peer-port", "");
-  expect(push(server)).toBe("installed");
-  expect(push(client)).toContain("it has a server");
+const ROLES = ["server", "client"];
+const ORDERS = ROLES.flatMap((first) => ROLES.flatMap((second) => ROLES.map((third) => [first, second, third])));
+
+test.each(ORDERS)("after each start as %s, %s and %s, the host gets only the file of that role", async (...roles) => {
+  const [files, [peerPort, unusedPort]] = [{ server, client }, freePorts(2)];
+  const flags = {
+    server: ["--bootstrap", `--raft-bind-addr=127.0.0.1:${peerPort}`],
+    client: ["--client", `--join=127.0.0.1:${unusedPort}`],
+  };
+  for (const role of roles) {
+    // A client agent does not start in the directory of a server that is still a member.
+    if (role === "client")
+      for (const name of ["member.json", "raft"]) rmSync(join(cwd, "host", name), { recursive: true, force: true });
+    push(files[role], { SKIP_CHECKS: "1" });
+    const common = [`--data-dir=${cwd}/host`, "--dns-port=0", "--join-token=a"];
+    const agent = await startAgent([...common, ...flags[role]], {}, { isReadyAwaited: role === "server" });
+    await untilLogged(agent, "http=http:");
+    const accepted = () => ROLES.filter((one) => push(files[one]) === "installed");
+    await until(`the running ${role} gets only its file`, accepted, { equals: [role] });
+    expect(await agent.end("SIGTERM")).toBe(0);
+    expect(accepted()).toEqual([role]);
+  }
 });

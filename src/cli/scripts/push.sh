@@ -37,7 +37,10 @@ reject() { echo "push.sh: $host was not changed: $1. To install the file anyway,
 # The data directory tells which role ran last, so a server that got client.yaml by mistake can get its own file back.
 was_server() {
   [ -e /var/lib/konsul/has-peer-port ] || return 1
-  [ ! -e /var/lib/konsul/machine.json ] || [ -n "$(find /var/lib/konsul/has-peer-port -newer /var/lib/konsul/machine.json)" ]
+  # A server writes has-peer-port at each start. A client agent writes machine.json once, and the other two at each start.
+  for written in /var/lib/konsul/machine.json /var/lib/konsul/services.json /var/lib/konsul/services.log; do
+    [ ! -e "$written" ] || [ -n "$(find /var/lib/konsul/has-peer-port -newer "$written")" ] || return 1
+  done
 }
 validate() {
   # The validation misses the settings of drop-ins, and up to release 0.10.0 also those of the environment file.
