@@ -24,6 +24,7 @@ export const RELEASES = [
   { version: "0.9.0", commit: "d68469a0", understands: 8 },
   { version: "0.10.0", commit: "3ab48fe1", understands: 8 },
   { version: "0.11.0", commit: "e3f5a031", understands: 8 },
+  { version: "1.0.0", commit: "125db690", understands: 8 },
 ] as const;
 
 /** The `next_version` of a cluster that the release began, once this build runs on all its servers. */

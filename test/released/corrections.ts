@@ -67,6 +67,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   "0.9.0": [],
   "0.10.0": [],
   "0.11.0": [],
+  "1.0.0": [],
 };
 
 /** The differences without a listed correction. */

@@ -203,6 +203,21 @@ export const RELEASES: readonly Release[] = [
     ],
     secureHost: 102,
   },
+  {
+    version: "1.0.0",
+    commit: "125db690",
+    node: "promise-1",
+    hasConsulApi: true,
+    recordedOn: "2027-01-04",
+    folders: [
+      { name: "one-clean", hasAcl: true },
+      { name: "one-killed" },
+      { name: "one-raised", hasAcl: true },
+      { name: "three-clean", host: 14 },
+      { name: "with-machine", hasAcl: true, host: 24, hasClientAgent: true },
+    ],
+    secureHost: 33,
+  },
 ];
 
 export function isAtLeast({ version }: Release, first: string) {
