@@ -17,7 +17,7 @@ interface BadCheck {
   readonly owner: PastChecks;
   readonly id: string;
   readonly isMaintenance: boolean;
-  /** When it was registered together with its instance. Undefined: it failed later, or is a node's check. */
+  /** When it was registered for a new instance. Undefined: it failed or was added later, or is a node's check. */
   readonly registeredAt?: number | undefined;
   /** When its status changed again, or it was removed. */
   to: number;
@@ -36,8 +36,8 @@ interface Period {
   to: number;
 }
 
-/** How long a new check may be critical without an output. A longer time is taken for a silent failure. */
-const FIRST_RESULT_MS_MAX = 60_000;
+/** How long an instance or a check counts as new. A check that has no output for longer is taken for a silent failure. */
+const NEW_MS_MAX = 60_000;
 
 /**
  * Replays the changes that a rewinder has undone, to find which check made an instance unusable when. Oldest first. A
@@ -48,6 +48,7 @@ export function failuresOf(one: PastInstance, earliest: number): readonly PastFa
   // The oldest first.
   let bad = initiallyBad(one);
   let { isRegistered } = one;
+  let newUntil = -Infinity;
   const steps: Step[] = [];
   // The newest first.
   const returns = [...one.returns];
@@ -58,13 +59,15 @@ export function failuresOf(one: PastInstance, earliest: number): readonly PastFa
   update({ index: 0, time: earliest });
   const changes = [...node.changes.toReversed(), ...one.changes.toReversed()].toSorted((a, b) => a.index - b.index);
   for (const entry of Map.groupBy(changes, ({ index }) => index).values()) {
-    const wasRegistered = isRegistered;
-    for (const change of entry) {
-      if (change.service !== "" && change.check === "") isRegistered = change.now !== null;
-      else bad = afterChange(bad, change.service === "" ? node : one, change, wasRegistered);
-    }
     const [first] = entry;
     if (first === undefined) continue;
+    const wasRegistered = isRegistered;
+    if (!wasRegistered) newUntil = first.time + NEW_MS_MAX;
+    for (const change of entry) {
+      const isNew = !wasRegistered || (first.time <= newUntil && isAddedCheck(change));
+      if (change.service !== "" && change.check === "") isRegistered = change.now !== null;
+      else bad = afterChange(bad, change.service === "" ? node : one, change, isNew);
+    }
     while ((returns.at(-1)?.until ?? Infinity) <= first.index) returns.pop();
     if (first.index < (returns.at(-1)?.from ?? Infinity)) update(first);
   }
@@ -94,11 +97,19 @@ function initiallyBad(one: PastInstance): readonly BadCheck[] {
     .toSorted((a, b) => since(a) - since(b));
 }
 
+/**
+ * Whether a request of its own has registered the check, as Nomad does for a new instance. A native status report also
+ * creates a check, named `service:ID`, but that is a result.
+ */
+function isAddedCheck({ check, was }: HealthChange): boolean {
+  return was === null && !check.startsWith("service:");
+}
+
 function afterChange(
   bad: readonly BadCheck[],
   owner: PastChecks,
   change: HealthChange,
-  wasRegistered: boolean,
+  isNew: boolean,
 ): readonly BadCheck[] {
   const { service, check: id, time, was, now, text: output } = change;
   const known = bad.find((check) => check.owner === owner && check.id === id);
@@ -110,7 +121,7 @@ function afterChange(
   if (known !== undefined) known.to = time;
   const others = bad.filter((check) => check !== known);
   if (now !== "critical" && now !== "maintenance") return others;
-  const registeredAt = !wasRegistered && service !== "" ? time : undefined;
+  const registeredAt = isNew && service !== "" ? time : undefined;
   return [...others, { owner, id, isMaintenance: now === "maintenance", registeredAt, to: Infinity, output }];
 }
 
@@ -136,5 +147,5 @@ function periodsOf(steps: readonly Step[]): readonly Period[] {
 function isFailure({ registeredAt, to, output }: BadCheck): boolean {
   if (registeredAt === undefined || to === Infinity) return true;
   // In Consul's API, a check that has not run has no output.
-  return output === "" ? to - registeredAt > FIRST_RESULT_MS_MAX : output !== UNCHECKED;
+  return output === "" ? to - registeredAt > NEW_MS_MAX : output !== UNCHECKED;
 }

@@ -135,6 +135,20 @@ describe("a check without an output", () => {
     expect((await outages()).map(([name]) => name).toSorted()).toEqual(["catalog-long", "long"]);
   });
 
+  test("is excused if it follows its instance at once, as Nomad's does, but not if it takes out an older one", async () => {
+    const real = createSystemClock();
+    let skippedMs = 0;
+    useClock({ ...real, wall: () => real.wall() + skippedMs });
+    const { put, register, report, outages } = callsOf(await startAgent());
+    for (const [name, ms] of Object.entries({ new: 0, old: 61_000 })) {
+      await register(name);
+      skippedMs += ms;
+      await put("/v1/agent/check/register", ttl(name, { ServiceID: name }));
+      await report(name, "passing");
+    }
+    expect(await outages()).toEqual([["old", ""]]);
+  });
+
   test("is an outage while it lasts, and is none if its instance is deregistered first", async () => {
     const { put, register, outages } = callsOf(await startAgent(SETTINGS));
     await register("web", ttl("up"));
