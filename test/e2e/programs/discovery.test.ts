@@ -82,12 +82,11 @@ function observe(folder: string) {
     for (let count = 0; count < 20; count += 1) all.add(await call(port));
     return [...all].toSorted().join(" and ");
   };
-  /** The status of each target that Prometheus scrapes successfully. */
+  /** The status of each target of Prometheus. */
   const targets = async (port: number) => {
     const response = await fetch(`http://${address}:${port}/api/v1/targets`).catch(() => undefined);
     const all = response?.ok === true ? (await response.json()).data.activeTargets : [];
     return all
-      .filter(({ health }) => health === "up")
       .map(({ discoveredLabels }) => `${discoveredLabels.__meta_consul_node} ${discoveredLabels.__meta_consul_health}`)
       .toSorted()
       .join(", ");

@@ -10,7 +10,7 @@ export interface VisibleCheck extends TaggedCheck {
   readonly isRedacted?: true;
 }
 
-/** Yields undefined for a step that shows no check. Each step reads only one check or one instance. */
+/** Yields undefined for a step that shows no check. So a node with many instances makes no long step. */
 export function* visibleChecks(
   allows: Allows,
   snapshot: RegistryMoment,
