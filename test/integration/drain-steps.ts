@@ -6,7 +6,10 @@ import { connect as connectSecurely } from "node:tls";
 /** The sleeps of a drain: for the old connections, before a listener closes, and for the last connections. */
 export type Step = "old" | "closing" | "last";
 
-/** Runs the step's function, with the number of its round, in place of each sleep of a drain, and counts the rounds. */
+/**
+ * Runs the step's function, with the number of its round, in place of each sleep of a drain, and counts the rounds. It
+ * tells the steps apart by the name `closeListeners` and by `ROUND_MS` of `drain.ts`, so it must follow changes of both.
+ */
 export function stepDrains(steps: Partial<Record<Step, (round: number) => unknown>> = {}) {
   const { sleep } = Bun;
   const rounds = { old: 0, closing: 0, last: 0 };

@@ -86,6 +86,7 @@ export class Drain {
     const isPooled = this.#awaited(old ?? []).length > 1;
     await handOver;
     const quietRounds = (): number => {
+      // Where the sockets cannot be listed, any earlier request may have left a connection open.
       if (old === undefined ? receiver.count === 0 : this.#awaited(old).length === 0) return 0;
       // A proxy that still sends will use each of its connections once more.
       if (isPooled) return receiver.count === countBefore ? QUIET_ROUNDS.pooled : ROUNDS_MAX;

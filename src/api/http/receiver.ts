@@ -46,7 +46,8 @@ export class Receiver {
   }
 
   fetch(original: Request, server: Server): Response | Promise<Response> {
-    if (this.countedKeys?.has(keyOf(server.requestIP(original) ?? undefined)) !== false) this.count += 1;
+    const isCounted = this.countedKeys?.has(keyOf(server.requestIP(original) ?? undefined)) ?? true;
+    if (isCounted) this.count += 1;
     const delay = this.#turns?.delay();
     if (delay === undefined) return this.#receive(original, server);
     const response = this.#receiveAfter(delay, original, server);
