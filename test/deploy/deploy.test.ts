@@ -67,8 +67,10 @@ describe("the systemd unit", () => {
     const verified = Bun.spawnSync(["systemd-analyze", "verify", unit, ...backup], { stderr: "pipe" });
     const problems = verified.stderr
       .toString()
-      .replaceAll(/^.*Unknown key(?: name)? 'Restart(?:Steps|MaxDelaySec)'.*\n/gm, "");
-    expect([verified.exitCode, problems]).toEqual([0, ""]);
+      .split("\n")
+      // The command also reports on the host's own units.
+      .filter((line) => line.includes("konsul") && !/Unknown key(?: name)? 'Restart(?:Steps|MaxDelaySec)'/.test(line));
+    expect([verified.exitCode, problems]).toEqual([0, []]);
     const judged = Bun.spawnSync(["systemd-analyze", "security", "--offline=true", "--threshold=20", unit], {
       stdout: "pipe",
     });

@@ -4,6 +4,8 @@ import { ETCD, startEtcd } from "../../conformance/etcd/server.ts";
 import { freePorts } from "../../e2e/free-ports.ts";
 import { konsul } from "../command.ts";
 
+const UNLISTED = "could not be listed completely: users, roles.";
+
 export const withPort = () => ({ "etcd.port": freePorts(1)[0] });
 
 export function clientOf(url: string, token?: string) {
@@ -50,7 +52,10 @@ export async function startPair(settings: Record<string, unknown> = withPort()) 
   const migrate = async (...words: string[]) => {
     const { code, out, problems } = await run("--json", ...words);
     if (out === "") throw new Error(problems);
-    return { code, ...JSON.parse(out) };
+    const result = JSON.parse(out);
+    // An agent that stands in for etcd rejects the lists of users and roles, and the migration reports that.
+    const differences = result.differences.filter((line) => ETCD !== null || !line.includes(UNLISTED));
+    return { code, ...result, differences };
   };
   return {
     agent,

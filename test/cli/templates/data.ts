@@ -1,5 +1,8 @@
 // The data of the cluster for which the templates beside this file were rendered.
 
+/** The recordings list the server's node, whose name is otherwise that of the host. */
+export const SETTINGS = { "raft.node_name": "vm" };
+
 const KEYS: Readonly<Record<string, string | Uint8Array>> = {
   "app/name": "shop",
   "app/port": "8080",

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { startAgent, stopAgents, temporaryFolder } from "../../api/agent.ts";
-import { fill } from "./data.ts";
+import { fill, SETTINGS } from "./data.ts";
 
 const AT_ONCE = 4;
 const [program = "consul-template"] = process.argv.slice(2);
@@ -18,7 +18,7 @@ async function rendered(template: string, address: string): Promise<string | nul
   return (await child.exited) === 0 ? readFileSync(output ?? "", "utf8") : null;
 }
 
-const agent = await startAgent();
+const agent = await startAgent(SETTINGS);
 await fill(agent.url);
 for (const path of new Bun.Glob("*.yaml").scanSync({ cwd: import.meta.dir, absolute: true })) {
   const templates = Object.keys(parse(readFileSync(path, "utf8")));

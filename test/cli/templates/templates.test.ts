@@ -11,14 +11,14 @@ import { parseTemplate } from "../../../src/cli/template/parse.ts";
 import { follow } from "../../../src/cli/watch/follow.ts";
 import type { Source, State } from "../../../src/cli/watch/source.ts";
 import { startAgent, stopAgents } from "../../api/agent.ts";
-import { fill } from "./data.ts";
+import { fill, SETTINGS } from "./data.ts";
 
 const THEMES = ["language", "keys", "catalog", "texts", "numbers", "lists", "encodings", "sprig"];
 
 let render: ReturnType<typeof renderer>;
 
 beforeAll(async () => {
-  const { url } = await startAgent();
+  const { url } = await startAgent(SETTINGS);
   await fill(url);
   render = renderer(url);
 });
