@@ -12,7 +12,9 @@ COPY package.json bun.lock ./
 COPY scripts/setup scripts/setup
 RUN scripts/setup
 COPY . .
-RUN node_modules/.bin/bun scripts/build.ts dist/konsul \
+# The commit that `konsul version` names. The build cannot read it, as the context has no .git.
+ARG COMMIT=unknown
+RUN node_modules/.bin/bun scripts/build.ts dist/konsul "$COMMIT" \
   && node_modules/.bin/bun scripts/third-party-licences.ts > dist/THIRD-PARTY-LICENCES.txt
 
 FROM ${BASE_IMAGE}

@@ -1,4 +1,4 @@
-// Builds the one executable: agent, command line and disk Workers. Usage: bun scripts/build.ts [FILE]
+// Builds the one executable: agent, command line and disk Workers. Usage: bun scripts/build.ts [FILE [COMMIT]]
 import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, sep } from "node:path";
@@ -6,8 +6,11 @@ import { commitOf, executable, versionOf } from "./executable.ts";
 
 const root = join(import.meta.dir, "..");
 const outfile = process.argv[2] ?? join(root, "dist", "konsul");
+const commit = process.argv[3] ?? commitOf(root);
 if (outfile.startsWith("-")) {
-  process.stderr.write("Usage: bun scripts/build.ts [FILE]\nBuilds the executable, dist/konsul by default\n");
+  process.stderr.write(
+    "Usage: bun scripts/build.ts [FILE [COMMIT]]\nBuilds the executable, dist/konsul by default. COMMIT is for sources without git\n",
+  );
   process.exit(/^--?h(?:elp)?$/.test(outfile) ? 0 : 2);
 }
 
@@ -30,14 +33,11 @@ mkdirSync(join(outfile, ".."), { recursive: true });
 const { folder, remove } = workshop();
 // Built beside the target and moved over it, so that a run in between never sees half a file.
 const unfinished = `${outfile}.${crypto.randomUUID()}.tmp`;
-const built = Bun.spawnSync(
-  executable({ root: folder, outfile: unfinished, version: versionOf(root), commit: commitOf(root) }),
-  {
-    cwd: folder,
-    stdout: "ignore",
-    stderr: "inherit",
-  },
-);
+const built = Bun.spawnSync(executable({ root: folder, outfile: unfinished, version: versionOf(root), commit }), {
+  cwd: folder,
+  stdout: "ignore",
+  stderr: "inherit",
+});
 remove();
 if (!built.success) {
   rmSync(unfinished, { force: true });

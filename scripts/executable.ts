@@ -55,9 +55,7 @@ export function versionOf(root: string): string {
   throw new Error("package.json names no version");
 }
 
-/**
- * The commit that is built; `unknown` outside of a checkout, and where there is no git, as while the image is built.
- */
+/** The commit that is built; `unknown` outside of a checkout, and where there is no git. */
 export function commitOf(root: string): string {
   if (Bun.which("git") === null) return "unknown";
   const git = Bun.spawnSync(["git", "rev-parse", "--short", "HEAD"], { cwd: root, stderr: "ignore" });
