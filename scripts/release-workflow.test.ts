@@ -91,3 +91,16 @@ test("no workflow runs more than weekly, or keeps an artifact for more than thre
   for (const { cron } of schedules) expect(cron).toMatch(/^\d+ \d+ \* \* \d$/);
   for (const upload of uploads) expect(upload.with["retention-days"]).toBeWithin(1, 4);
 });
+
+test("in every workflow, a job that may write runs no dependency", () => {
+  const workflows = readdirSync(join(import.meta.dir, "..", ".github/workflows")).map((name) =>
+    yamlAt(`.github/workflows/${name}`),
+  );
+  for (const workflow of workflows) expect(workflow.permissions).toEqual({ contents: "read" });
+  const writing = workflows.flatMap((workflow) => Object.values(workflow.jobs)).filter((job) => "permissions" in job);
+  expect(writing).toHaveLength(2);
+  for (const { uses, run } of writing.flatMap((job) => job.steps)) {
+    if (uses === undefined) expect(run).not.toMatch(/scripts\/|\b(?:bunx?|npm|npx|docker (?:build|run|exec))\b/);
+    else expect(uses).toMatch(/^actions\/(?:checkout|download-artifact)@/);
+  }
+});
