@@ -22,7 +22,7 @@ fullnameOverride: ""
 clusterDomain: cluster.local
 
 image:
-  # Required: the image built from deploy/Dockerfile, in a registry that the cluster can reach.
+  # The published chart sets it. In a clone, it is required: your image from deploy/Dockerfile.
   repository: ""
   # Defaults to the chart's appVersion.
   tag: ""
