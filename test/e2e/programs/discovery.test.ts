@@ -35,7 +35,8 @@ function traefik(name: string, port: number, edit: (config: string) => string) {
 
 const monitoring = (name: string) => testedBlock("reference/monitoring.md", `prometheus-${name}`);
 /** The defaults would make each step take half a minute. */
-const PROMETHEUS_CONFIG = `${monitoring("config").replace("services: ", "refresh_interval: 1s, services: ")}
+const PROMETHEUS_CONFIG = `${monitoring("config")}
+        refresh_interval: 1s
 global: { scrape_interval: 1s }`;
 
 const PROGRAMS = [
