@@ -42,7 +42,7 @@ export function startClientAgent(
 const DEPARTURE_MS_MAX = 8_000;
 /** Under a short `limits.shutdown_timeout`, this much remains for the writes on the last connections. */
 const FINISH_DRAIN_MS = 250;
-/** A request that arrives late in the drain must not prolong the stop beyond 4 s while no server is reachable. */
+/** A read that arrives late in the drain must not prolong the stop beyond 4 s while no server is reachable. */
 const SERVER_WAIT_MS_MAX = 3_500;
 const JOIN_MS_MAX = 10_000;
 const JOIN_POLL_MS = 20;

@@ -100,30 +100,27 @@ test.if(IS_LINUX)("a short shutdown timeout ends the wait for a pool in time to 
   expect([drains.rounds.closing, order.at(-1)]).toEqual([6, "deadline"]);
 });
 
-test.if(IS_LINUX)(
-  "late in the drain, probes pass, and a request waits for a server only within the stop's 4 s",
-  async () => {
-    const clock = createSystemClock();
-    useClock(clock);
-    const { agent, listeners } = await startWithPorts();
-    const { open, write } = listeners[2];
-    for (let count = 0; count < 3; count += 1) await write(await open());
-    using serverUntil = spyOn(Link.prototype, "serverUntil");
-    const responses = [];
-    using _ = stepDrains({
-      old: async (round) => {
-        if (round > 1) return;
-        // The usual wait of 3 s would now end too late.
-        await Bun.sleep(1500);
-        serverUntil.mockClear();
-        for (const request of [WRITE, requestOf("GET /health/live")])
-          responses.push(await write(await open(), request));
-      },
-    });
-    const stopped = agent.stop({ withinMs: 3_600_000 });
-    const limit = clock.now() + 4000;
-    await stopped;
-    expect(responses).toEqual(["200 close", "200 close"]);
-    expect(serverUntil.mock.calls[0][0]).toBeLessThan(limit);
-  },
-);
+test.if(IS_LINUX)("late in the drain, probes pass, and only a write may wait for a server beyond 4 s", async () => {
+  const clock = createSystemClock();
+  useClock(clock);
+  const { agent, listeners } = await startWithPorts();
+  const { open, write } = listeners[2];
+  for (let count = 0; count < 3; count += 1) await write(await open());
+  using serverUntil = spyOn(Link.prototype, "serverUntil");
+  const responses = [];
+  using _ = stepDrains({
+    old: async (round) => {
+      if (round > 1) return;
+      // The usual wait of 3 s would now end too late.
+      await Bun.sleep(1500);
+      serverUntil.mockClear();
+      for (const request of [WRITE, ...["/v1/kv/a", "/health/live"].map((path) => requestOf(`GET ${path}`))])
+        responses.push(await write(await open(), request));
+    },
+  });
+  const stopped = agent.stop({ withinMs: 3_600_000 });
+  const limit = clock.now() + 4000;
+  await stopped;
+  expect(responses).toEqual(["200 close", "200 close", "200 close"]);
+  expect(serverUntil.mock.calls.slice(0, 2).map(([end]) => end < limit)).toEqual([false, true]);
+});
