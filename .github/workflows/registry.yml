@@ -131,7 +131,7 @@ jobs:
           }
           join_as() { # tag
             if [ ! -f images/arm64.tar ] && has_arm64 "$1"; then
-              echo "::warning::$IMAGE:$1 was not changed, because it would lose arm64. Repeat the failed job"
+              echo "::warning::$IMAGE:$1 was not changed, because it would lose arm64. Start the workflow again"
             else
               # Unlike `docker manifest create`, this also accepts an image that Docker has pushed as an index.
               docker buildx imagetools create --tag "$IMAGE:$1" "${pushed[@]}"
