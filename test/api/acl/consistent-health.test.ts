@@ -85,7 +85,7 @@ async function change(random: Prng) {
   const [request, body] = agent === leader ? catalogChange(random) : agentChange(random);
   const { status, text } = await admin(request, body, agent);
   // The instance to drain or to remove may not exist.
-  expect([200, 404], `${request}: ${text}`).toContain(status);
+  expect([200, 404], text).toContain(status);
 }
 
 /** What each reader and the administrator see at one index. A client agent may sync a change while they read. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
 import { requires, type Requirement } from "../../requires.ts";
 import { reportLog, until } from "../../until.ts";
-import { cleanUp } from "../agent-process.ts";
+import { cleanUp, stopAtCleanUp } from "../agent-process.ts";
 import { step, testedBlock } from "../runbooks/pages.ts";
 import { Runbook } from "../runbooks/run-runbook.ts";
 import { startApplication } from "./application.ts";
@@ -88,7 +88,7 @@ function observe(folder: string) {
     const response = await fetch(`http://${address}:${port}/api/v1/targets`).catch(() => undefined);
     const all = response?.ok === true ? (await response.json()).data.activeTargets : [];
     return all
-      .map(({ discoveredLabels }) => `${discoveredLabels.__meta_consul_node} ${discoveredLabels.__meta_consul_health}`)
+      .map(({ discoveredLabels: labels }) => `${labels["__meta_consul_node"]} ${labels["__meta_consul_health"]}`)
       .toSorted()
       .join(", ");
   };
@@ -115,11 +115,10 @@ test.if(PROGRAMS.length > 0)(
   "requests reach only healthy instances, and none fails while an agent restarts or the leader dies",
   async () => {
     const runbook = new Runbook(NUMBER, [...SET_UP, ...START]);
-    using _ = { [Symbol.dispose]: () => runbook.end() };
+    stopAtCleanUp(() => runbook.end());
     for (const block of SET_UP) await runbook.run(block);
     const { folder } = await runbook.runningCluster();
     const { first, second, look } = observe(folder);
-    await using __ = { [Symbol.asyncDispose]: async () => Promise.all([first.stop(), second.stop()]) };
     for (const { name, port } of PROGRAMS) reportLog(name, () => readFileSync(join(folder, `${port}.log`), "utf8"));
     const untilSeen = async (what: string, ...statuses: string[]) => {
       await until(`all programs see ${what}`, look, { equals: expected(...statuses), everyMs: 500 });
