@@ -54,7 +54,7 @@ export async function forwardToServer(
   const id = isRepeatable === true ? crypto.randomUUID() : undefined;
   let unanswered: ForwardOutcome = { kind: "none" };
   for (let losses = 0; ;) {
-    const next = link.serverUntil(effect === "read" ? Math.min(end, waiting.deadline) : end);
+    const next = link.serverUntil(end);
     const server = await (outgoing.isOpenEnded ? waiting.unlessEnded(next) : next);
     if (server === undefined || (outgoing.isOpenEnded && waiting.isEnded)) return unanswered;
     if (isMonotonic === true && link.isBehind(server)) {

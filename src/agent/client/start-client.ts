@@ -42,8 +42,6 @@ export function startClientAgent(
 const DEPARTURE_MS_MAX = 8_000;
 /** Under a short `limits.shutdown_timeout`, this much remains for the writes on the last connections. */
 const FINISH_DRAIN_MS = 250;
-/** A read that arrives late in the drain must not prolong the stop beyond 4 s while no server is reachable. */
-const SERVER_WAIT_MS_MAX = 3_500;
 const JOIN_MS_MAX = 10_000;
 const JOIN_POLL_MS = 20;
 
@@ -183,7 +181,6 @@ class ClientAgent implements Agent {
     const { clock, config, logger } = this.#options;
     stopCertificates(this.#files);
     this.#options.polls.stop();
-    this.#hosting.waiting.deadline = clock.now() + SERVER_WAIT_MS_MAX;
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
     const byDeadline = async (phase: Promise<unknown> | undefined): Promise<unknown> =>
       inTime(clock, deadline, Promise.resolve(phase), undefined);

@@ -3,8 +3,6 @@ import type { ServerConnection } from "./server-connection.ts";
 
 /** Ends the forwarded blocking queries and streams when the agent stops, as they would wait until its deadline. */
 export class WaitingRequests {
-  /** Once the agent stops, no read waits for a server beyond this time. A write does, as a proxy would not repeat it. */
-  deadline = Infinity;
   /** The connections that have had one. A server that the agent has left may still serve a stream. */
   readonly #servers = new Set<ServerConnection>();
   readonly #ended = new ChangeSignal();

@@ -1,15 +1,13 @@
 // The applications of a client agent have no other agent, so it closes its HTTP ports as late as it can.
-import { afterEach, expect, spyOn, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Link } from "../../../src/agent/client/link.ts";
-import { createSystemClock } from "../../../src/agent/system-clock.ts";
 import { make } from "../../../src/transport/testing/make-certificate.ts";
 import { cleanUp, temporaryFolder } from "../../e2e/agent-process.ts";
 import { freePorts } from "../../e2e/free-ports.ts";
 import { exchange, openSocket, requestOf, shakeHands, stepDrains } from "../../integration/drain-steps.ts";
 import { requires } from "../../requires.ts";
-import { startCluster, startMachine, stopAgents, useClock } from "../agent.ts";
+import { startCluster, startMachine, stopAgents } from "../agent.ts";
 
 afterEach(stopAgents);
 afterEach(cleanUp);
@@ -100,27 +98,12 @@ test.if(IS_LINUX)("a short shutdown timeout ends the wait for a pool in time to 
   expect([drains.rounds.closing, order.at(-1)]).toEqual([6, "deadline"]);
 });
 
-test.if(IS_LINUX)("late in the drain, probes pass, and only a write may wait for a server beyond 4 s", async () => {
-  const clock = createSystemClock();
-  useClock(clock);
+test.if(IS_LINUX)("a health probe on a new connection passes during the drain", async () => {
   const { agent, listeners } = await startWithPorts();
   const { open, write } = listeners[2];
   for (let count = 0; count < 3; count += 1) await write(await open());
-  using serverUntil = spyOn(Link.prototype, "serverUntil");
-  const responses = [];
-  using _ = stepDrains({
-    old: async (round) => {
-      if (round > 1) return;
-      // The usual wait of 3 s would now end too late.
-      await Bun.sleep(1500);
-      serverUntil.mockClear();
-      for (const request of [WRITE, ...["/v1/kv/a", "/health/live"].map((path) => requestOf(`GET ${path}`))])
-        responses.push(await write(await open(), request));
-    },
-  });
-  const stopped = agent.stop({ withinMs: 3_600_000 });
-  const limit = clock.now() + 4000;
-  await stopped;
-  expect(responses).toEqual(["200 close", "200 close", "200 close"]);
-  expect(serverUntil.mock.calls.slice(0, 2).map(([end]) => end < limit)).toEqual([false, true]);
+  let response;
+  using _ = stepDrains({ old: async () => (response ??= await write(await open(), requestOf("GET /health/live"))) });
+  await agent.stop({ withinMs: 3_600_000 });
+  expect(response).toBe("200 close");
 });
