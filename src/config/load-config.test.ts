@@ -43,7 +43,7 @@ const OTHER: Readonly<Record<string, string>> = {
   data_dir: "./other",
   log_level: "debug",
   service_ttl: "1s",
-  follower_writes: "forward",
+  follower_writes: "redirect",
   log_format: "json",
   "raft.enabled": "true",
   "raft.node_id": "a",

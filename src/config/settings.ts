@@ -117,11 +117,9 @@ export const SETTING_TREE = {
   followerWrites: choice({
     key: "follower_writes",
     isReloadable: true,
-    default: "redirect",
-    // Clients drop the token on a redirect to another host, so redirects do not work with ACLs.
-    computeDefault: (of) => (of(HAS_ACL) ? "forward" : undefined),
+    default: "forward",
     choices: ["redirect", "forward"],
-    help: "how a follower handles a write: redirect the client to the leader, or forward the write (the default with acl.enabled)",
+    help: "how a follower handles a write: forward it to the leader, or redirect the client there",
   }),
   services: {
     /** 0: none. */
