@@ -1,3 +1,4 @@
+export { AclAdmins } from "./acl-admins.ts";
 export { applicationOf, applicationOfWriter, type Application } from "./application.ts";
 export { BackupExposure } from "./backup-exposure.ts";
 export { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetail } from "./consul-details.ts";
