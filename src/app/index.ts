@@ -116,7 +116,7 @@ export {
   toResponse,
 } from "./forward/messages.ts";
 export { refuseIdempotencyKey } from "./idempotency.ts";
-export { backups, lastBackupAt } from "./insight/backup-records.ts";
+export { backups, lastBackupAt, recordBackup } from "./insight/backup-records.ts";
 export { causeOf, LOOK_BACK_MS, oldestFirst, servicesFailingLike, type Cause } from "./insight/common-cause.ts";
 export {
   conditionOf,

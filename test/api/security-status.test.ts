@@ -89,39 +89,3 @@ test("the state of the quorum needs cluster:read", async () => {
     expect(JSON.stringify(body.verdict)).not.toMatch(/node-\d|toleran|of 3|unreachable|failure/i);
   }
 });
-
-test("a token that could read a management token from a backup is reported once, as long as it can", async () => {
-  const { leader, followers, peers, token, untilApplied } = await startCluster({ "acl.enabled": true });
-  const machine = await startMachine(peers);
-  const send = async (request: string, body?: object, agent = leader) => {
-    const response = await agent.call(request, body, { "x-konsul-token": token });
-    expect(response.status, response.text).toBe(200);
-    return response.body;
-  };
-  const allow = async (capability: string) =>
-    send("PUT /acl/policies/ops", { rules: [{ resource: "cluster", capabilities: [capability] }] });
-  const expectNamed = async (...accessors: string[]) => {
-    await untilApplied();
-    const { findings } = await send("GET /security", undefined, followers[0]);
-    const { security } = await send("GET /cluster/status", undefined, machine);
-    for (const list of [findings, security])
-      expect(list.flatMap(({ message }) => message.match(/[\da-f-]{36}|anonymous/g))).toEqual(accessors);
-  };
-  await allow("admin");
-  const reader = (await send("POST /acl/tokens", { policies: ["ops"] })).accessor_id;
-  await send("PUT /v1/acl/policy", { Name: "vault", Rules: 'acl = "write"' });
-  await send("PUT /v1/acl/role", { Name: "vault", Policies: [{ Name: "vault" }] });
-  await send("PUT /v1/acl/token", {});
-  await send("POST /acl/tokens", { policies: ["vault"] });
-  await expectNamed();
-  const exposed = (await send("PUT /v1/acl/token", { Roles: [{ Name: "vault" }] })).AccessorID;
-  await expectNamed(reader, exposed);
-  await allow("read");
-  await expectNamed();
-  await send(`DELETE /acl/tokens/${reader}`);
-  await send("PUT /acl/tokens/anonymous", { policies: ["ops"] });
-  await allow("backup");
-  await expectNamed("anonymous", exposed);
-  await send(`DELETE /acl/tokens/${exposed}`);
-  await expectNamed();
-});

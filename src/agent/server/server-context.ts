@@ -1,4 +1,3 @@
-import { BackupExposure } from "../../acl/index.ts";
 import { ReceivedEvents } from "../../api/consul/index.ts";
 import { bindKvCounters, PagingSnapshots, type Forwarder, type ServerContext } from "../../app/index.ts";
 import { VERSION } from "../../base/index.ts";
@@ -13,7 +12,6 @@ import { certificateEnds } from "../certificates.ts";
 import type { NodeStart } from "../start-options.ts";
 import { aclResetFile } from "./acl/acl-reset-file.ts";
 import { createSpool } from "./backup/create-spool.ts";
-import { backupFindings } from "./backup/backup-findings.ts";
 import { bootstrapFindings } from "./membership/bootstrap-findings.ts";
 import type { ClientAgents } from "./client-agents/accept.ts";
 import { confirmErasures } from "./history/confirm-erasure.ts";
@@ -127,15 +125,13 @@ export function configured({ options, replica, peers }: ApplicationParts, { refu
 
 /** Adds the findings that only a running server has to the agent's security report. */
 function serverSecurity(
-  { options: { clock, config, security, isDev }, replica }: ApplicationParts,
+  { options: { config, security, isDev }, replica }: ApplicationParts,
   { findings }: ClientAgents,
 ): ServerContext["security"] {
-  const exposure = new BackupExposure(replica.fsm.acl);
   return async () => {
     const own = await security();
     const outgrown = isDev ? [] : bootstrapFindings(config.raft, replica.status().core.membership);
-    const exposed = config.acl.isEnabled ? await backupFindings(exposure, clock.wall()) : [];
-    return { ...own, findings: [...own.findings, ...findings(), ...outgrown, ...exposed] };
+    return { ...own, findings: [...own.findings, ...findings(), ...outgrown] };
   };
 }
 

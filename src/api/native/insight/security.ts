@@ -22,8 +22,6 @@ export const SECURITY_PATH = "/security";
 const TIMEOUT_MS = 500;
 /** The web UI asks every second, and each time all servers would be asked. */
 const CACHE_MS = 2000;
-/** This finding is about the replicated state, so one server's report of it suffices. */
-const REPLICATED_CODE = "secret_in_backup";
 const KIND = "insecure_configuration";
 
 /** This agent's effective security settings, and the findings about its configuration. */
@@ -47,11 +45,7 @@ export async function clusterFindings(context: ServerContext, call: Call): Promi
   const reports = [own, ...others].toSorted((a, b) => a.server.localeCompare(b.server));
   return [
     ...Object.keys(own.settings).flatMap((setting) => difference(context, setting, reports)),
-    ...reports.flatMap(({ server, findings = [] }) =>
-      findings
-        .filter(({ code }) => code !== REPLICATED_CODE || server === own.server)
-        .map((one) => Object.assign({ server }, one)),
-    ),
+    ...reports.flatMap(({ server, findings = [] }) => findings.map((one) => Object.assign({ server }, one))),
   ];
 }
 
