@@ -22,7 +22,7 @@ import { SEEN_AS, takesLinkToken, type Endpoint } from "../endpoint.ts";
  */
 export type Credentials =
   | { readonly kind: "none" }
-  | { readonly kind: "link"; readonly seesNodes: boolean }
+  | { readonly kind: "link"; readonly seesNodes: boolean; readonly seesAllServices: boolean }
   | { readonly kind: "caller"; readonly secret: string; readonly lacks: string | undefined }
   | { readonly kind: "withheld"; readonly reason: string; readonly lacks: string | undefined };
 
@@ -62,24 +62,31 @@ async function linkCredentials(context: Context, asked: Asked): Promise<Credenti
   const checkCount = caller.checkCount;
   let lacks: string | undefined;
   try {
-    const seesNodes = await caller.whenKnown(() => {
+    const view = await caller.whenKnown(() => {
       for (const permission of permissionsToReadAll(catalogRead, name)) {
         lacks = permissionText(permission);
         access.authorize(permission);
       }
-      if (!access.allows(ALL_NODES)) return false;
-      access.authorize(ALL_NODES);
-      return true;
+      const isOfHealth = catalogRead === "service-health";
+      const allServices = permissionsToReadAll("all-services", "").map((one) => Object.assign({ isOfHealth }, one));
+      return { seesNodes: holdsAll(access, [ALL_NODES]), seesAllServices: holdsAll(access, allServices) };
     });
     lacks = undefined;
     await endpoint.authorize?.(context, incoming);
     caller.open();
-    return { kind: "link", seesNodes };
+    return { kind: "link", ...view };
   } catch (cause) {
     if (!isDenial(cause)) throw cause;
     caller.releaseAfter(checkCount);
     return lacks ?? `the route's own permission (${messageOf(cause)})`;
   }
+}
+
+/** Whether the caller has these permissions. If so, it is held to them. */
+function holdsAll(access: ConsulAccess, permissions: readonly ConsulPermission[]): boolean {
+  if (!permissions.every((permission) => access.allows(permission))) return false;
+  for (const permission of permissions) access.authorize(permission);
+  return true;
 }
 
 function permissionText({ resource, name, isPrefix, ofService }: ConsulPermission): string {
