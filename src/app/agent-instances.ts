@@ -46,6 +46,12 @@ export function rejectOfClientAgent(context: Context, call: WriteCall, placed: P
   throw conflictWith(placed);
 }
 
+/** Rejects the removal of a running client agent's instance at a server: the agent would register it again. @throws ApiError */
+export function rejectRemovalOfClientAgent(context: Context, call: WriteCall, placed: PlacedInstance): void {
+  const isKept = whyNotHere(context, placed) !== undefined && !isAbandoned(placed);
+  if (isKept && localNode(context, call) !== placed.node.name) throw conflictWith(placed);
+}
+
 /** At a client agent, rejects a registration whose `ID@NODE` names another running agent's instance. @throws ApiError */
 export function rejectCopy(context: Context, { name, id }: ServiceRegister): void {
   const catalog = context.clientAgent?.catalog();

@@ -142,15 +142,21 @@ export function refuseIfCancelled(request: ApiRequest): void {
 export function readFailure(failure: ReadFailure): ApiError {
   switch (failure.kind) {
     case "no-leader":
-      return new ApiError("no_leader", "No cluster leader, so this read cannot be consistent: try again", {
-        headers: RETRY_SOON,
-      });
+      return new ApiError(
+        "no_leader",
+        "No cluster leader, so this read cannot be linearizable: try again, or accept a stale read",
+        {
+          headers: RETRY_SOON,
+        },
+      );
     case "timeout":
       return new ApiError("timeout", "This node did not catch up in time: try again, or use another node");
     case "stale":
       return new ApiError(
         "stale",
-        `The state of this node is ${Math.round(failure.ageMs)} ms old, more than max_stale allows`,
+        Number.isFinite(failure.ageMs)
+          ? `The state of this node is ${Math.round(failure.ageMs)} ms old, more than max_stale allows`
+          : "This node has not caught up with a leader since its start, so its state may be older than max_stale allows",
         { headers: RETRY_SOON },
       );
     case "behind":

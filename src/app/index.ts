@@ -108,13 +108,7 @@ export {
 export { askServer } from "./forward/ask-server.ts";
 export { atLeader, canForward, forwardToLeader, lostWrite } from "./forward/at-leader.ts";
 export { ATTEMPT_HEADER, attemptHeader } from "./forward/attempts.ts";
-export {
-  FORWARDED_BYTES_MAX,
-  forwardedJsonOf,
-  handleForwarded,
-  isForwardable,
-  toResponse,
-} from "./forward/messages.ts";
+export { FORWARDED_BYTES_MAX, forwardedJsonOf, handleForwarded, toResponse } from "./forward/messages.ts";
 export { refuseIdempotencyKey } from "./idempotency.ts";
 export { backups, lastBackupAt, recordBackup } from "./insight/backup-records.ts";
 export { causeOf, LOOK_BACK_MS, oldestFirst, servicesFailingLike, type Cause } from "./insight/common-cause.ts";
@@ -297,6 +291,7 @@ export {
   mayLag,
   rejectCopy,
   rejectOfClientAgent,
+  rejectRemovalOfClientAgent,
   whyNotHere,
 } from "./agent-instances.ts";
 export { idAndNode, instanceWithId, listedId } from "./named-instance.ts";

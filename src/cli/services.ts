@@ -1,15 +1,14 @@
 import { printable } from "../base/index.ts";
+import { withQuery } from "../client/index.ts";
 import { Client, failure, isUnknownParameter, warnIfPending } from "./agent-api/client.ts";
 import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
 import { timeOf } from "./cluster/problems.ts";
 import { noteRegistrationProblems, tryAttention } from "./cluster/registration-notes.ts";
 import { metaOf } from "./arguments.ts";
 import type { ParsedArgs } from "./command.ts";
-import { UsageError } from "./errors.ts";
+import { CommandFailed, UsageError } from "./errors.ts";
 import { changesBeforeFailure } from "./failure-changes.ts";
-import { say } from "./terminal/messages.ts";
 import { namesText, plural, printResult, rowsOf, table, text } from "./terminal/output.ts";
-import { confirmOrCancel, shouldPromptInShell } from "./terminal/prompt.ts";
 
 const NODES_TIMEOUT_MS = 3000;
 
@@ -148,12 +147,18 @@ function checksOf(args: ParsedArgs): readonly Readonly<Record<string, string>>[]
 
 export async function deregister(args: ParsedArgs): Promise<number> {
   const [name = ""] = args.positionals;
-  const client = new Client(args);
-  // Deployment scripts run this through `ssh -t`, where nobody would answer.
-  if (!args.has("id") && shouldPromptInShell(args)) await confirmSeveral(client, args);
-  const plain = instancePath(args, "deregister");
-  let response = await client.write("DELETE", args.has("json") ? plain : instancePath(args, "deregister", "detail"));
-  if (isUnknownParameter(response)) response = await client.write("DELETE", plain);
+  const isOfAll = args.has("all");
+  if (isOfAll && args.has("id")) throw new UsageError("Use either --id or --all");
+  // An agent of 1.1.0 takes a missing ID for all instances.
+  const target = isOfAll ? { all: true } : { id: args.one("id") ?? name };
+  const path = withQuery(`/deregister/${encodeURIComponent(name)}`, { ...target, detail: !args.has("json") });
+  const response = await new Client(args).write("DELETE", path);
+  if (response.status === 400 && toRecord(response.bytes)["field"] === "all")
+    throw new CommandFailed(
+      "Nothing was deregistered: --all needs an agent of 2.0.0 or later. Use --id for each instance",
+    );
+  if (response.status === 404 && !isOfAll && !args.has("id"))
+    throw new CommandFailed(`${failure(response).message}. Name another instance with --id, or all with --all`);
   if (response.status >= 300) throw failure(response);
   warnIfPending(response.headers);
   const body = toRecord(response.bytes);
@@ -164,18 +169,6 @@ export async function deregister(args: ParsedArgs): Promise<number> {
     ...(spared.length === 0 ? [] : [sparedText(spared)]),
   ];
   return printResult(args, body, { note: note.map(printable) });
-}
-
-/** @throws CommandFailed */
-async function confirmSeveral(client: Client, args: ParsedArgs): Promise<void> {
-  const [name = ""] = args.positionals;
-  let response = await client.request("DELETE", instancePath(args, "deregister", "dry_run"));
-  // An agent of an earlier release removes all that it lists.
-  if (isUnknownParameter(response)) response = await client.request("GET", `/services/${encodeURIComponent(name)}`);
-  const instances = listIn(toRecord(response.bytes), "instances");
-  if (instances.length < 2) return;
-  for (const { id, node } of instances) say.info(`  ${instanceLabel({ name, id, node })}`);
-  await confirmOrCancel(`Deregister these ${instances.length} instances?`);
 }
 
 function sparedText(spared: readonly Readonly<Record<string, unknown>>[]): string {
@@ -189,13 +182,8 @@ export function instanceLabel({ name, id, node }: Readonly<Record<string, unknow
 }
 
 export async function heartbeat(args: ParsedArgs): Promise<number> {
-  return printChanged(args, await new Client(args).json("PUT", instancePath(args, "heartbeat")));
-}
-
-function instancePath(args: ParsedArgs, route: string, flag?: string): string {
-  const id = args.one("id");
-  const query = [...(id === undefined ? [] : [`id=${encodeURIComponent(id)}`]), ...(flag === undefined ? [] : [flag])];
-  return `/${route}/${encodeURIComponent(args.positionals[0] ?? "")}${query.length === 0 ? "" : "?"}${query.join("&")}`;
+  const path = withQuery(`/heartbeat/${encodeURIComponent(args.positionals[0] ?? "")}`, { id: args.one("id") });
+  return printChanged(args, await new Client(args).json("PUT", path));
 }
 
 function printChanged(args: ParsedArgs, body: Readonly<Record<string, unknown>>): number {

@@ -8,8 +8,6 @@ import type { Retry } from "./retry.ts";
 import { Scope } from "./scope.ts";
 import { secretOf, type Credentials, type TokenSource } from "./token.ts";
 
-const REDIRECTS_MAX = 3;
-
 export interface TransportOptions {
   readonly addresses: readonly string[];
   readonly token: TokenSource | undefined;
@@ -33,6 +31,7 @@ export interface AgentRequest {
   readonly path: string;
   /** Text is JSON. Bytes are a value. */
   readonly body?: string | Uint8Array | Blob | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
   /** Default: `always` for GET, else `if-not-applied`. */
   readonly retry?: Retry;
   readonly signal?: AbortSignal | undefined;
@@ -65,7 +64,7 @@ interface Opened {
   readonly response: Response;
 }
 
-/** Sends a request once: chooses the agent, follows redirects, and renews a denied token. `Transport` retries. */
+/** Sends a request once: chooses the agent, and renews a denied token. `Transport` retries. */
 export class Attempts {
   /** Whether a request has ever succeeded. */
   hasReached = false;
@@ -128,38 +127,32 @@ export class Attempts {
     return isUnknown !== true && (await this.secret(scope.limit(Infinity).signal)) !== secret;
   }
 
-  /** Follows redirects itself, so that the token goes along. */
   async #open(request: Prepared, scope: Scope): Promise<Opened> {
     const { fetch, attemptMs, datacenter } = this.#options;
     if (request.own !== undefined) request.secret = request.own.secret;
     else if (request.isUnknown !== true) request.secret = await this.secret(scope.signal);
     const token = request.secret;
-    const isPublic = token === undefined && request.own === undefined;
     scope.signal.throwIfAborted();
     const address = await this.#agents.choose(scope.signal, attemptMs);
     scope.limit(request.attemptMs ?? attemptMs);
     const init = { ...initOf(request, token), signal: scope.signal };
     // The probe asks for the agent itself.
     const path = withQuery(request.path, { dc: request.path === PROBE ? undefined : datacenter });
-    for (let [url, redirects] = [`${address}${path}`, 0]; ; redirects += 1) {
-      let response: Response;
-      try {
-        response = await fetch(url, init);
-      } catch (cause) {
-        throw this.#failed(request, { address, url, cause, ...(redirects > 0 && { redirectedBy: address }) }, scope);
-      }
-      const { ok, status, headers } = response;
-      const target = status === 307 && redirects < REDIRECTS_MAX ? headers.get("location") : null;
-      const location = isPublic || target === null || mayGetToken(target, url, headers) ? target : null;
-      // The page of a proxy has status 200, too. Only the body tells whose an error or other JSON is.
-      if (location === null && (!ok || isJson(headers) || hasAgentHeaders(response))) {
-        this.hasReached ||= ok && hasAgentHeaders(response);
-        return { address, url, response };
-      }
-      void response.body?.cancel().catch(() => {});
-      if (location === null || !URL.canParse(location, url)) throw this.#foreign(address, { url, status });
-      url = new URL(location, url).href;
+    const url = `${address}${path}`;
+    let response: Response;
+    try {
+      response = await fetch(url, init);
+    } catch (cause) {
+      throw this.#failed(request, { address, url, cause }, scope);
     }
+    const { ok, status, headers } = response;
+    // The page of a proxy has status 200, too. Only the body tells whose an error or other JSON is.
+    if (ok && !isJson(headers) && !hasAgentHeaders(response)) {
+      void response.body?.cancel().catch(() => {});
+      throw this.#foreign(address, { url, status });
+    }
+    this.hasReached ||= ok && hasAgentHeaders(response);
+    return { address, url, response };
   }
 
   async #read(request: Prepared, opened: Opened, scope: Scope): Promise<Reply> {
@@ -211,12 +204,12 @@ function endsLikeJson(bytes: Uint8Array): boolean {
 }
 
 function initOf(
-  { method = "GET", body, retry, id, resultMs, isUnknown }: Prepared,
+  { method = "GET", body, headers: given, retry, id, resultMs, isUnknown }: Prepared,
   token: string | undefined,
 ): RequestInit {
-  const headers = new Headers();
+  const headers = new Headers(given);
   if (token !== undefined) headers.set("X-Konsul-Token", token);
-  // The leader's own address may be out of reach, as behind a load balancer, or be another agent's on this host.
+  // This client follows no redirect: the leader's address may be out of reach, and the token must stay with the agent.
   if (method !== "GET") headers.set("X-Konsul-Forward", "true");
   if (id !== undefined) headers.set("X-Request-Id", id);
   if (id !== undefined && retry === "with-key") headers.set("Idempotency-Key", id);
@@ -234,12 +227,4 @@ function initOf(
     ...(retry === "always" ? {} : { keepalive: false }),
     ...(body === undefined ? {} : { body: body instanceof Uint8Array ? new Uint8Array(body) : body }),
   };
-}
-
-/** Only an agent may send the token to another host, unlike a proxy with a login page, and never from HTTPS to HTTP. */
-function mayGetToken(location: string, url: string, headers: Headers): boolean {
-  if (!URL.canParse(location, url)) return false;
-  const [from, to] = [new URL(url), new URL(location, url)];
-  if (from.protocol === "https:" && to.protocol !== "https:") return false;
-  return to.hostname === from.hostname || headers.has("x-konsul-index");
 }

@@ -22,7 +22,10 @@ export interface BlockingQuery<State> extends WatchSettings {
    * query `hasTimedOut`, it may return undefined to save work: the next query then covers the same changes again.
    */
   readonly read: (reply: Reply, hasTimedOut: boolean) => Promise<Reading<State> | undefined> | Reading<State>;
-  /** `consistent`: begin with a linearizable read, if the cluster has a leader. A number: no state before this index. */
+  /**
+   * `consistent`: begin with a linearizable read, if the cluster has a leader. A number: no state before this index.
+   * By default, a query for keys waits for a leader, and any other begins with a stale read.
+   */
   readonly from?: "consistent" | number | undefined;
   /** Further parameters of each query that has an index. */
   readonly whileBlocking?: Parameters;
@@ -44,7 +47,8 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
   const { path, read, from, isPolled = () => false, signal, onError } = query;
   const { attemptMs, timeoutMs } = transport.options;
   let index = typeof from === "number" ? String(from) : undefined;
-  let consistent = from === "consistent";
+  const isOfKeys = path.startsWith("/kv");
+  let consistent = from === "consistent" || isOfKeys;
   let cluster: string | null = null;
   const failures = new Failures(onError);
   while (!isAborted(signal)) {
@@ -52,7 +56,9 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     try {
       // After a failure, the agent may belong to another cluster, where the index would hide changes: do not wait.
       const waitMs = isPolled() || failures.count > 0 || index === undefined ? 1 : Math.ceil(timeoutMs / 2);
-      const parameters = index === undefined ? { consistent } : { ...query.whileBlocking, index, wait: `${waitMs}ms` };
+      // Only for keys does a stale read need the word, which `withQuery` would leave out.
+      const first = { consistent: isOfKeys ? String(consistent) : consistent };
+      const parameters = index === undefined ? first : { ...query.whileBlocking, index, wait: `${waitMs}ms` };
       const sentAt = performance.now();
       const reply = await transport.attempt({
         path: withQuery(path, parameters),
@@ -70,13 +76,7 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     } catch (error) {
       if (isAborted(signal)) return;
       if (!isTransient(error)) throw error;
-      // Without a quorum, a linearizable read fails or hangs.
-      if (
-        error instanceof ConnectionError
-          ? error.mayHaveArrived
-          : !(error instanceof ForeignResponseError) || error.status === 504
-      )
-        consistent = false;
+      if (from === "consistent" && mayLackQuorum(error)) consistent = false;
       failures.add(error);
       await sleep(backoffMs(failures.count), signal);
       continue;
@@ -84,6 +84,12 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     yield reading.state;
     if (isPolled() || index === undefined) await sleep(POLL_MS, signal);
   }
+}
+
+/** Without a quorum, a linearizable read fails or hangs. */
+function mayLackQuorum(error: KonsulError): boolean {
+  if (error instanceof ConnectionError) return error.mayHaveArrived;
+  return !(error instanceof ForeignResponseError) || error.status === 504;
 }
 
 /** Leaves out each state that equals the one before it. */

@@ -18,8 +18,6 @@ export interface ConnectionFailure {
   readonly hasBegun?: boolean;
   /** All of these addresses were probed, and none responded. */
   readonly probed?: readonly string[];
-  /** The address that redirected the request to `url`. */
-  readonly redirectedBy?: string;
 }
 
 /** No response arrived, or only a part of it. */
@@ -39,7 +37,7 @@ export class ConnectionError extends KonsulError {
     const from = probed === undefined ? new URL(url).origin : `any of ${probed.join(", ")}`;
     const hint = isTlsFailure(cause) ? " (a TLS certificate is not trusted)" : "";
     const message = `No response from ${from}${reason === undefined ? ` within ${timeoutMs} ms` : `: ${reason}`}${hint}`;
-    super("unreachable", `${message}${redirectAdvice(failure)}`, { requestId, cause });
+    super("unreachable", message, { requestId, cause });
     const isUnconnected = NOT_CONNECTED.test(systemCode) || chain.some((one) => NOT_CONNECTED_TEXT.test(one.message));
     // Not enumerable, so that a logged error shows only the documented fields.
     this.failure = failure;
@@ -53,12 +51,6 @@ export function isTlsFailure(cause: unknown): boolean {
   return causesOf(cause).some(
     (one) => ("code" in one && TLS_FAILED.test(String(one.code))) || TLS_FAILED_TEXT.test(one.message),
   );
-}
-
-/** Explains an address that the user never gave. Agents before 0.5.0 redirect even a client that asks them to forward. */
-export function redirectAdvice({ redirectedBy }: ConnectionFailure): string {
-  if (redirectedBy === undefined) return "";
-  return `. ${redirectedBy} redirected the request there: if clients cannot reach the leader, set follower_writes: forward on the servers`;
 }
 
 function causesOf(cause: unknown): readonly Error[] {

@@ -2,7 +2,7 @@
 export { isValidToken, parseAddresses } from "./addresses.ts";
 export type * from "./api-types.ts";
 export { distinct, follow } from "./blocking-query.ts";
-export { ConnectionError, isTlsFailure, redirectAdvice } from "./connection-error.ts";
+export { ConnectionError, isTlsFailure } from "./connection-error.ts";
 export { ForeignResponseError, hasCode, isTransient, isTransientStatus, KonsulError } from "./errors.ts";
 export { followEvents, type ServerEvent } from "./event-stream.ts";
 export { KeptSession, type SessionCalls } from "./kept-session.ts";

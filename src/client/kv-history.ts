@@ -11,7 +11,12 @@ const REVERT_KEYS = 1000;
 export async function readHistory(transport: Transport, key: string, options: HistoryOptions): Promise<History> {
   checkOptions(options, ["limit", "stale", "signal"]);
   const { limit, stale, signal } = options;
-  const parameters = { key, versions: true, limit: checkInteger("limit", limit, 1), consistent: stale !== true };
+  const parameters = {
+    key,
+    versions: true,
+    limit: checkInteger("limit", limit, 1),
+    consistent: String(stale !== true),
+  };
   const {
     versions,
     more,

@@ -173,7 +173,10 @@ export class KeyValueStore {
   }
 
   async #read(key: string, { at, stale, signal }: kv.GetOptions): Promise<KeyEntry | undefined> {
-    const path = keyPath(key, { consistent: stale !== true, at: at === undefined ? undefined : toPoint("at", at) });
+    const path = keyPath(key, {
+      consistent: String(stale !== true),
+      at: at === undefined ? undefined : toPoint("at", at),
+    });
     try {
       return await this.#transport.json<KeyEntry>({ path, signal });
     } catch (error) {
@@ -195,7 +198,7 @@ export class KeyValueStore {
     checkOptions(options, ["prefix", "limit", "at", "stale", "signal"]);
     const { prefix, limit, at, stale, signal } = options;
     return keyPages(this.#transport, {
-      parameters: { prefix: checkText("prefix", prefix), keys, consistent: stale !== true },
+      parameters: { prefix: checkText("prefix", prefix), keys, consistent: String(stale !== true) },
       at: at === undefined ? undefined : toPoint("at", at),
       limit: checkInteger("limit", limit, 1),
       signal,

@@ -64,7 +64,7 @@ export const AGENTS = {
   holdShare: ratio({
     key: "agents.hold_share",
     isReloadable: true,
-    default: "0.33",
+    default: "0.6",
     help: "if more than this fraction of the machines disconnects at once, a network partition is suspected and they do not turn critical; 0: off",
   }),
   holdMs: duration({

@@ -152,6 +152,8 @@ export interface RaftNode {
   status(): NodeStatus;
   /** The term that this node leads in; undefined: it does not lead. Costs nothing, unlike the status. */
   leadingTerm(): Term | undefined;
+  /** The number of members, without the cost of the status. A client agent's node has none. */
+  memberCount?(): number;
   /** As in the status, without its cost. */
   isDiskFull(): boolean;
   appliedLog(): AppliedLog;

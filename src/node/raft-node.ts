@@ -223,6 +223,10 @@ class Node implements RaftNode {
     return this.#turn.core.leadingTerm;
   }
 
+  memberCount(): number {
+    return this.#turn.core.memberCount;
+  }
+
   isDiskFull(): boolean {
     return this.#turn.disk.isFull;
   }

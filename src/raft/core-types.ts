@@ -127,6 +127,8 @@ export interface RaftCore {
   readonly isForming: boolean;
   /** The term that this node leads in; undefined: it does not lead. */
   readonly leadingTerm: Term | undefined;
+  /** The number of members, without the cost of `status`. */
+  readonly memberCount: number;
   /** The cluster time of an entry that is appended at this monotonic time; undefined: this node is not the leader. */
   clusterTimeAt(now: number): number | undefined;
   status(): CoreStatus;

@@ -81,6 +81,10 @@ class Core implements RaftCore {
     return shownRole(this.#state) === "leader" ? this.#state.hard.term : undefined;
   }
 
+  get memberCount(): number {
+    return this.#state.members.effective.membership.members.size;
+  }
+
   clusterTimeAt(now: number): number | undefined {
     const { leading } = this.#state;
     return leading && clusterTimeAt(leading, now);

@@ -131,6 +131,11 @@ export class Replica {
     return this.#freshness.isSettledLeader();
   }
 
+  /** Whether this is the only server, and has applied all acknowledged writes. Its local reads are then linearizable. */
+  isSoleServer(): boolean {
+    return this.#options.node.memberCount?.() === 1 && this.isSettledLeader();
+  }
+
   /** Whether this server's state serves no reads, because it does not keep up with the leader. */
   isBehind(): boolean {
     return this.lag.state === "behind";

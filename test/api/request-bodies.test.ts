@@ -142,3 +142,35 @@ describe("the body of", () => {
     });
   }
 });
+
+describe("an operation that changes data", () => {
+  const changing = OPERATIONS.filter(({ method }) => method !== "GET");
+  const request = async ({ method, path }, query, body) => {
+    const place = PLACES[path] ?? path.replace(/\{\w+\}/, "a");
+    const url = `${agent.url}${place}${place.includes("?") ? "&" : "?"}${query}`;
+    const response = await fetch(url, { method, headers: { "X-Konsul-Token": token }, body });
+    return { status: response.status, field: (await response.json()).field };
+  };
+  const chunked = (text) => new Blob([text]).stream().pipeThrough(new TransformStream());
+
+  test.each(changing)("$name rejects an unknown parameter", async (operation) => {
+    expect(await request(operation, "nonsense=1")).toEqual({ status: 400, field: "nonsense" });
+  });
+
+  test.each(changing.filter(({ requestBody }) => requestBody === undefined))(
+    "$name rejects a body",
+    async (operation) => {
+      for (const body of ['{"id":"a"}', "a", chunked('{"cas":1}'), "a".repeat(5000)])
+        expect(await request(operation, "", body)).toEqual({ status: 400, field: "body" });
+    },
+  );
+
+  test("rejects a value beside revert", async () => {
+    expect(await request({ method: "PUT", path: "/kv/a" }, "revert=1", "new")).toEqual({ status: 400, field: "body" });
+  });
+
+  test.each(["", "{}", " { }\n", "null"])("takes %j for no body", async (body) => {
+    await agent.call("PUT /kv/a", "1", { "x-konsul-token": token });
+    expect(await request({ method: "DELETE", path: "/kv/a" }, "", body)).toEqual({ status: 200, field: undefined });
+  });
+});

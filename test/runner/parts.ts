@@ -67,6 +67,7 @@ const TIMEOUTS = [
   "test/conformance/etcd/proxies.test.ts",
   "test/conformance/etcd/semantics.test.ts",
   "test/e2e/autopilot-faults.test.ts",
+  "test/e2e/default-reads.test.ts",
   "test/e2e/first-write.test.ts",
   "test/e2e/lock-failover.test.ts",
   "test/e2e/machines",

@@ -78,7 +78,7 @@ export async function read(options: ClientOptions, kind: string, request: string
 }
 
 /**
- * The value and index of a key by a consistent read, repeated until it succeeds; undefined: the run is over. Index 0:
+ * The value and index of a key by a default read, repeated until it succeeds; undefined: the run is over. Index 0:
  * the key does not exist.
  */
 export async function readSurely(
@@ -86,7 +86,7 @@ export async function readSurely(
   key: string,
 ): Promise<{ readonly value: string; readonly index: number } | undefined> {
   while (!options.isOver()) {
-    const { status, fields } = await read(options, "read", `GET /kv/${key}?consistent`);
+    const { status, fields } = await read(options, "read", `GET /kv/${key}`);
     if (status === 404) return { value: "", index: 0 };
     if (status === 200) return { value: fields.value ?? "", index: fields.modify_index ?? 0 };
     await Bun.sleep(50);

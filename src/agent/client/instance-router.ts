@@ -55,19 +55,20 @@ export class InstanceRouter {
     const copy = await copier(incoming);
     const { name, id: given } = address.read(incoming);
     const isRemoval = incoming.method === "DELETE";
-    if (isRemoval) this.#remember(name, given);
-    if (isRemoval && given === undefined) return deregisterAll(request, name, copy);
+    const id = given ?? name;
+    const isOfAll = isRemoval && hasFlag(incoming, "all");
+    if (isRemoval) this.#remember(name, isOfAll ? undefined : id);
+    if (isOfAll) return deregisterAll(request, name, copy);
     const own = await unlessMissing(here(copy()));
     if (own !== undefined) return own;
-    const id = given ?? name;
+    const withId = (listed: string) => (url: URL) => address.write(url, { name, id: listed });
     const isListed = !request.cache.isStored && context.replica.fsm.registry.instance(name, id) !== undefined;
     if ((incoming.effect !== "heartbeat" || !isListed) && !(await this.#hasCache(request, name, id)))
-      return forward(copy());
+      return forward(copy(isRemoval ? (url) => withId(id)(withoutAll(url)) : undefined));
     const placed = this.#find(context, name, id);
     // Another agent may register the default ID at any moment. But only a server has the response for a retry.
     if (placed === undefined && id === name && !incoming.request.headers.has("idempotency-key"))
       throw noInstance(name, id);
-    const withId = (listed: string) => (url: URL) => address.write(url, { name, id: listed });
     const local = placed && this.#localRow(context, placed);
     if (local !== undefined && local.instance.instance !== id) return here(copy(withId(local.instance.instance)));
     if (isRemoval && hasFlag(incoming, "dry_run")) {
@@ -77,7 +78,7 @@ export class InstanceRouter {
     const response = await forward(
       copy((url) => {
         if (isRemoval) withoutReport(url);
-        if (placed !== undefined) withId(placed.instance.instance)(url);
+        withId(placed?.instance.instance ?? id)(url);
       }),
     );
     if (!response.ok || placed === undefined || !isRemoval || !hasFlag(incoming, "detail")) return response;
@@ -280,10 +281,16 @@ export async function copier(incoming: RequestContext): Promise<Copy> {
 /** This agent reports from its cache, since servers of earlier releases reject these parameters. */
 function withoutReport(url: URL): URL {
   for (const name of ["detail", "dry_run"]) url.searchParams.delete(name);
+  return withoutAll(url);
+}
+
+/** Between a client agent and its server, as in 1.1.0, a deregistration names an ID or else means all instances. */
+function withoutAll(url: URL): URL {
+  url.searchParams.delete("all");
   return url;
 }
 
-function hasFlag({ url }: RequestContext, name: string): boolean {
+export function hasFlag({ url }: RequestContext, name: string): boolean {
   return (url.searchParams.get(name) ?? "false") !== "false";
 }
 

@@ -1,4 +1,12 @@
-import { hasBody, mayWait, needsMetering, withLastEvent, type AtClient, type Endpoint } from "../../api/http/index.ts";
+import {
+  hasBody,
+  mayWait,
+  needsMetering,
+  probeOf,
+  withLastEvent,
+  type AtClient,
+  type Endpoint,
+} from "../../api/http/index.ts";
 import {
   ApiError,
   ATTEMPT_HEADER,
@@ -16,7 +24,7 @@ import type { AclCache } from "./acl-cache.ts";
 import type { ClusterInfo } from "./cluster-info.ts";
 import { datacenterNames } from "./datacenter-names.ts";
 import { forwardToServer, type ForwardOptions } from "./forward.ts";
-import { copier, InstanceRouter, unlessMissing, type InstanceRequest } from "./instance-router.ts";
+import { copier, hasFlag, InstanceRouter, unlessMissing, type InstanceRequest } from "./instance-router.ts";
 import type { RegistryCache } from "./registry-cache.ts";
 import type { ServiceHost } from "./service-host.ts";
 
@@ -30,7 +38,7 @@ export interface RequestRouterOptions extends ForwardOptions {
 
 /** A client's values of these do not reach a server. */
 const OWN_HEADERS: ReadonlySet<string> = new Set(["x-request-id", ATTEMPT_HEADER, AUDIT_HEADER]);
-/** Parameters that the cache cannot satisfy. */
+/** Parameters that the cache cannot satisfy, unless they are `false`. */
 const FOR_SERVERS = ["consistent", "max_stale", "detail"];
 /** Several times what a change takes to reach the cache. */
 const CATCH_UP_MS_MAX = 3_000;
@@ -42,6 +50,8 @@ type Local = Extract<Endpoint, { readonly atClient: AtClient }>;
 
 /** Handles a request where its route's `atClient` says, or forwards it to a server. */
 export class RequestRouter {
+  /** A stopping agent serves requests until its drain ends, but is not ready, so that load balancers turn away. */
+  isStopping = false;
   readonly datacenters: () => Promise<readonly string[] | undefined>;
   readonly #options: RequestRouterOptions;
   readonly #instances: InstanceRouter;
@@ -66,6 +76,7 @@ export class RequestRouter {
 
   /** @throws Failure */
   async execute(endpoint: Endpoint, context: Context, incoming: RequestContext): Promise<Response> {
+    if (this.isStopping && probeOf(incoming.url.pathname) === "ready") throw readFailure({ kind: "shutting-down" });
     if (hasBody(incoming.request.method) && needsMetering(incoming.request))
       await this.#rejectEarly(endpoint, context, incoming);
     switch (endpoint.atClient) {
@@ -130,7 +141,6 @@ export class RequestRouter {
   }
 
   async #toInstance(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
-    if (this.#isBeforeMachines) return this.#forward(endpoint, incoming);
     const isRead = incoming.effect === "read";
     const request: InstanceRequest = {
       address: defined(endpoint.instanceAddress, "the instance address of a route"),
@@ -169,7 +179,7 @@ export class RequestRouter {
     // The cache's index rises only with the catalog, so it may never reach that of another write.
     const minIndex = searchParams.get("min_index") ?? "";
     const isBehind = /^\d+$/.test(minIndex) && Number(minIndex) > context.replica.fsm.stateIndex;
-    if (!cache.canServe || isBehind || FOR_SERVERS.some((name) => searchParams.has(name)))
+    if (!cache.canServe || isBehind || FOR_SERVERS.some((name) => hasFlag(incoming, name)))
       return this.#forward(endpoint, incoming);
     // A client must read its own writes, and the stored catalog is the last resort.
     // If no server responds, a stale response is better than none.
@@ -219,7 +229,7 @@ export class RequestRouter {
     });
     if (outcome.kind === "answer") {
       if (effect !== "read") this.#writtenTo = Math.max(this.#writtenTo, outcome.index);
-      const isAwaited = endpoint.awaitsCaches === true && (url.searchParams.get("consistent") ?? "false") !== "false";
+      const isAwaited = endpoint.awaitsCaches === true && hasFlag(incoming, "consistent");
       if (isAwaited && outcome.response.ok) await this.#catchUp(outcome.index);
       return withLastEvent(outcome.response, endpoint, () => this.#stopError());
     }

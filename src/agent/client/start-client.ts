@@ -179,6 +179,7 @@ class ClientAgent implements Agent {
 
   async stop(deadline: number): Promise<void> {
     const { clock, config, logger } = this.#options;
+    this.#hosting.router.isStopping = true;
     stopCertificates(this.#files);
     this.#options.polls.stop();
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.

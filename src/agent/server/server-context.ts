@@ -16,7 +16,6 @@ import { bootstrapFindings } from "./membership/bootstrap-findings.ts";
 import type { ClientAgents } from "./client-agents/accept.ts";
 import { confirmErasures } from "./history/confirm-erasure.ts";
 import type { FirstVote } from "./membership/first-vote.ts";
-import { shouldForwardWrites } from "./forwarding/follower-writes.ts";
 import type { Keepers } from "./keepers.ts";
 import type { RunningDatacenters } from "./linked-datacenters.ts";
 import type { Peers } from "./peers.ts";
@@ -105,12 +104,12 @@ export function serverContext(
 }
 
 /** The part of the context that follows from the present settings. */
-export function configured({ options, replica, peers }: ApplicationParts, { refuseCheck }: Keepers) {
+export function configured({ options, peers }: ApplicationParts, { refuseCheck }: Keepers) {
   const { config, recentLines } = options;
   return {
     services: { ...config.services, refuseCheck },
     access: config.acl,
-    ...(peers === undefined ? {} : { forwarder: forwarderOf(peers, options, replica) }),
+    ...(peers === undefined ? {} : { forwarder: forwarderOf(peers, options) }),
     limits: config.limits,
     health: config.health,
     retention: config.history,
@@ -135,10 +134,10 @@ function serverSecurity(
   };
 }
 
-function forwarderOf({ forwarding }: Peers, { config, logger }: NodeStart, replica: Replica): Forwarder {
+function forwarderOf({ forwarding }: Peers, { config }: NodeStart): Forwarder {
   return {
     toLeader: forwarding.forward.bind(forwarding),
     toServer: forwarding.ask.bind(forwarding),
-    forwardsWrites: shouldForwardWrites({ config, logger, status: replica.status.bind(replica) }),
+    forwardsWrites: () => config.followerWrites === "forward",
   };
 }

@@ -76,6 +76,8 @@ export interface PathRoutes {
 export interface KeyRoute {
   readonly path: string;
   readonly matches: (pathname: string) => boolean;
+  /** The query that requests a stale read. `show` serves a request with exactly this one, too. */
+  readonly staleQuery?: string;
   /** With ACLs disabled, serves a read of a key by its path alone, as the route would. Undefined: the route must. */
   readonly show: (name: string, row: KvRow, asked: FastReadContext) => Response | undefined;
 }
@@ -85,6 +87,8 @@ export interface FastReadContext {
   readonly context: Context;
   readonly request: ApiRequest;
   readonly requestId: string;
+  /** The request has the `staleQuery`. */
+  readonly isStale: boolean;
 }
 
 /** A request that is rejected. */

@@ -83,7 +83,7 @@ function withShortcuts(context: Context, table: RouteTable, options: AppOptions)
   for (const { keys } of options.apis) {
     if (keys === undefined || !isServer(context)) continue;
     const target = table.target(keys.path);
-    const reads = new ReadFastPath(context, target, keys.show);
+    const reads = new ReadFastPath(context, target, keys);
     const shortcut: Stage = (routed) => reads.handle(routed) ?? dispatch(routed);
     shortcuts.set(target, (routed) => (context.replica.mayAwaitRestore() ? dispatch(routed) : shortcut(routed)));
   }

@@ -21,9 +21,9 @@ function tooLarge(sizeMax: number): ApiError {
 /** A body can be read only once, and the leader may need it again. */
 const read = new WeakMap<ApiRequest, Promise<Uint8Array>>();
 
-/** The body of a request, also after `readBytes`; undefined: it was read as a stream. */
-export async function bodyOf(request: ApiRequest): Promise<Uint8Array | undefined> {
-  return read.get(request) ?? (request.bodyUsed ? undefined : readDeclared(request));
+/** The body of a request, also after `readBytes`; undefined: it was read as a stream. @throws ApiError too_large */
+export async function bodyOf(request: ApiRequest, sizeMax = Infinity): Promise<Uint8Array | undefined> {
+  return request.bodyUsed && !read.has(request) ? undefined : readBytes(request, sizeMax);
 }
 
 /** Whether a route waits for the rest of a body that it reads at once. */

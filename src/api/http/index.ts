@@ -49,6 +49,13 @@ export { RequestMetrics } from "./request-metrics.ts";
 export { RouteTable } from "./route-table.ts";
 export { isCaRemoved } from "./ca-bundle.ts";
 export { startHttpServer, type HttpServer, type ListenOptions } from "./server.ts";
-export { createStartingApp, PROBES, STARTING, WAITING_FOR_CLUSTER, type NotServingReason } from "./starting.ts";
+export {
+  createStartingApp,
+  probeOf,
+  PROBES,
+  STARTING,
+  WAITING_FOR_CLUSTER,
+  type NotServingReason,
+} from "./starting.ts";
 export { withLastEvent } from "./last-event.ts";
 export type { DetourOutcome, DetourRequest } from "./detour.ts";

@@ -13,22 +13,23 @@ import { requestId } from "./request-id.ts";
 export class ReadFastPath {
   readonly #context: ServerContext;
   readonly #nameFrom: number;
-  readonly #show: KeyRoute["show"];
+  readonly #keys: KeyRoute;
   /** ACLs and tracing are off. */
   readonly #isOn: boolean;
 
   /** `target`: the route of these paths. */
-  constructor(context: ServerContext, target: PathRoutes, show: KeyRoute["show"]) {
+  constructor(context: ServerContext, target: PathRoutes, keys: KeyRoute) {
     this.#context = context;
     this.#nameFrom = target.nameAt?.from ?? 0;
-    this.#show = show;
+    this.#keys = keys;
     this.#isOn = !context.access.isEnabled && context.tracing === undefined;
   }
 
   /** Undefined: the route must handle the request. Nothing was done yet. */
   handle(routed: Routed): Response | undefined {
     const { request, method, url } = routed;
-    if (!this.#isOn || url.search !== "" || method !== "GET") return undefined;
+    const isStale = url.search === this.#keys.staleQuery;
+    if (!this.#isOn || (url.search !== "" && !isStale) || method !== "GET") return undefined;
     if (request.headers.has(FORWARDED_HEADER)) return undefined;
     const name = url.pathname.slice(this.#nameFrom);
     const key = asciiKey(name);
@@ -43,7 +44,7 @@ export class ReadFastPath {
     // The route counts a large response.
     if (row.value.length > UNCOUNTED_BYTES_MAX) return undefined;
     const id = requestId(request);
-    const response = this.#show(name, row, { context, request, requestId: id });
+    const response = this.#keys.show(name, row, { context, request, requestId: id, isStale });
     if (response === undefined) return undefined;
     kvCounters.get.increase();
     recordResponse(context, routed, { startedAt, requestId: id }, 200);

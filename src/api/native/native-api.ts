@@ -34,8 +34,11 @@ export function nativeApi(options: NativeApiOptions): Api {
     keys: {
       path: KEY_PATH,
       matches: isKeyPath,
-      show: (name, row, { context, requestId }) =>
-        new Responder(context.replica, requestId).json(keyFields(name, row, OutputGate.OPEN)),
+      staleQuery: "?consistent=false",
+      show: (name, row, { context: { replica }, requestId, isStale }) =>
+        isStale || replica.isSoleServer()
+          ? new Responder(replica, requestId).json(keyFields(name, row, OutputGate.OPEN))
+          : undefined,
     },
   };
 }

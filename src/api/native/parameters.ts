@@ -15,17 +15,23 @@ export const READ: readonly QueryParameter[] = [
   parameter("wait", "string", `the maximum wait of a blocking query, 5m by default; ${DURATION}`),
 ];
 
+/** The same for reads of keys, which are linearizable by default. */
+export const KEY_READ_MODES: readonly QueryParameter[] = [
+  parameter(
+    "consistent",
+    "boolean",
+    "`false`: a stale read of the local state, which needs no quorum. The default is a linearizable read, unless `max_stale`, `min_index`, or an `index` or `at` other than 0 is given",
+  ),
+  ...READ.filter(({ name }) => name !== "consistent"),
+];
+
 export const CAS = parameter(
   "cas",
   "integer",
   "compare-and-set: only if the key has this modify_index; 0: only if it does not exist",
 );
 
-export const INSTANCE = parameter(
-  "id",
-  "string",
-  "the instance ID, or `ID@NODE`; by default the service's name, or all instances for a deregistration",
-);
+export const INSTANCE = parameter("id", "string", "the instance ID, or `ID@NODE`; by default the service's name");
 
 export const PASSING = parameter("passing", "boolean", "only passing instances");
 

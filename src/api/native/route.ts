@@ -57,7 +57,7 @@ export interface Route<C> extends RouteOptions {
 
 /** The errors of every route that writes. */
 export const WRITE_FAILURES = {
-  307: "this server is a follower: repeat the request at `Location`",
+  307: "with `follower_writes: redirect`, this server is a follower: repeat the request at `Location`",
   409: "the idempotency key was used for another request, or the write needs a higher cluster version",
   503: "the write was not applied; `Retry-After` says when a retry can help",
   504: "the write may or may not have been applied",

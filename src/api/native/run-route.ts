@@ -4,15 +4,17 @@ import {
   hasView,
   forwardsWrites,
   forwardToLeader,
-  isForwardable,
+  FORWARDED_BYTES_MAX,
   NotLeaderError,
   OutdatedWriteError,
   refuseIdempotencyKey,
   toResponse,
+  writeFailure,
   type Context,
   type RequestContext,
 } from "../../app/index.ts";
 import { bodyOf } from "../http/index.ts";
+import { announcesBody, rejectBody } from "./bodies/body.ts";
 import { readsCluster } from "./permissions.ts";
 import { Query } from "./query.ts";
 import { Responder } from "./respond.ts";
@@ -24,10 +26,9 @@ export function runRoute<C extends Context>(
   context: C,
   incoming: RequestContext,
 ): Response | Promise<Response> {
-  const { request, effect, requestId } = incoming;
+  const { effect, requestId } = incoming;
   const call: Call = { ...incoming, respond: new Responder(context.replica, requestId) };
-  const mayForward =
-    effect !== "read" && canForward(context, call) && forwardsWrites(context, call) && isForwardable(request);
+  const mayForward = effect !== "read" && canForward(context, call) && forwardsWrites(context, call);
   return mayForward ? runOrForward(route, context, call) : run(route, context, call);
 }
 
@@ -39,9 +40,11 @@ async function runOrForward<C extends Context>(route: Route<C>, context: C, call
   try {
     return await run(route, context, call);
   } catch (cause) {
-    const isForLeader = cause instanceof NotLeaderError || cause instanceof OutdatedWriteError;
-    const body = isForLeader ? await bodyOf(call.request) : undefined;
-    if (body === undefined) throw cause;
+    if (!(cause instanceof NotLeaderError || cause instanceof OutdatedWriteError)) throw cause;
+    const body = await bodyOf(call.request, FORWARDED_BYTES_MAX).catch(() => undefined);
+    // A client that expects forwarding must not get a redirect, which `curl -f` takes for a success.
+    if (body === undefined)
+      throw cause instanceof NotLeaderError ? writeFailure({ kind: "refused", refusal: { kind: "no-leader" } }) : cause;
     // The leader checks the permissions, too.
     call.caller.open();
     const response = toResponse(await forwardToLeader(context, call, { body }));
@@ -85,5 +88,12 @@ function demand({ needs }: Pick<Route<Context>, "needs">, call: Call): undefined
 }
 
 function handle<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
-  return route.handle(context, call, new Query(call.url, route.parameters, route.alternatives));
+  const query = new Query(call.url, route.parameters, route.alternatives);
+  const takesNoBody = call.effect !== "read" && route.body === undefined;
+  if (!takesNoBody || !announcesBody(call.request)) return route.handle(context, call, query);
+  const parameters = route.parameters?.join(", ") ?? "";
+  const advice = parameters === "" ? "" : `. Its query parameters are ${parameters}`;
+  return rejectBody(call.request, `is not accepted by this route${advice}`).then(async () =>
+    route.handle(context, call, query),
+  );
 }

@@ -1,6 +1,5 @@
 import { EMPTY_BYTES, isObject } from "../../base/index.ts";
 import type { ForwardedRequest, ForwardedResponse } from "../../cluster/index.ts";
-import type { ApiRequest } from "../api-request.ts";
 import { FORWARDED_HEADER } from "../datacenters/linked-datacenters.ts";
 import { ApiError, isErrorCode } from "../errors.ts";
 import type { RequestContext } from "../request-context.ts";
@@ -23,7 +22,7 @@ const FORWARDED_HEADERS = [
 /** They belong to the other server's connection, or this node's own listener sets them. */
 const DROPPED_HEADERS = new Set(["connection", "content-length", "date", "keep-alive", "transfer-encoding"]);
 
-/** Larger bodies reach the leader by redirect: they would delay Raft's own messages on the peer connection. */
+/** Larger bodies are not forwarded: they would delay Raft's own messages on the peer connection. */
 export const FORWARDED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What is sent in place of the client's own method, path and headers. */
@@ -53,11 +52,6 @@ export function toForwarded(incoming: Forwardable, outgoing: RequestOverrides): 
   });
   if (trail !== undefined) headers.push(trail.askForFacts());
   return { method, path, headers, body };
-}
-
-export function isForwardable({ headers }: ApiRequest): boolean {
-  const size = headers.get("content-length");
-  return size === null ? !headers.has("transfer-encoding") : Number(size) <= FORWARDED_BYTES_MAX;
 }
 
 /** Another server's response, as this server returns it to its client. */

@@ -61,7 +61,7 @@ export class Client {
     this.#connection = connectionOf(args);
     const { addresses, token, datacenter, timeoutMs, certificate } = this.#connection;
     const send = async (url: string, init: RequestInit): Promise<Response> =>
-      fetchAs(certificate, url, { ...init, keepalive: false, ...this.#tlsFor(url) });
+      fetchAs(certificate, url, { ...init, keepalive: false, ...this.#tls() });
     this.#logins = new LoginSender(token === undefined ? readLogins() : [], send);
     const withLogin = async (url: string, init: RequestInit): Promise<Response> =>
       this.#logins.send(this.#addressOf(url), url, init);
@@ -88,7 +88,6 @@ export class Client {
     const reply = await this.#send({ path: CLUSTER_PROBE, shouldRetry: this.retryPolicy() });
     if (isTransientStatus(reply.status)) throw failure(reply);
     const address = this.#addressOf(reply.url);
-    if (address === undefined) return undefined;
     const login = this.#logins.loginAt(address, clusterOf(reply.headers));
     return login && { address, secret: login.secret };
   }
@@ -143,8 +142,8 @@ export class Client {
   }
 
   /** A long response as it arrives, after the retries of `request`. `busyMs`: how long the agent works before. */
-  download(path: string, busyMs = 0): AsyncGenerator<Uint8Array> {
-    const request = { path, attemptMs: busyMs + this.timeoutMs, shouldRetry: this.retryPolicy() };
+  download(path: string, busyMs = 0, headers: Readonly<Record<string, string>> = {}): AsyncGenerator<Uint8Array> {
+    const request = { path, headers, attemptMs: busyMs + this.timeoutMs, shouldRetry: this.retryPolicy() };
     return withCommandErrors(this.transport.stream(request, this.timeoutMs));
   }
 
@@ -157,11 +156,7 @@ export class Client {
   retryPolicy(hasKey = false): (error: KonsulError) => boolean {
     let explainAt = performance.now() + SILENT_MS;
     return (error) => {
-      if (isOfOneAgent(error))
-        return (
-          this.#connection.addresses.length > 1 ||
-          (error instanceof ConnectionError && error.failure.redirectedBy !== undefined)
-        );
+      if (isOfOneAgent(error)) return this.#connection.addresses.length > 1;
       if (!RETRIED.has(error.code) && !(hasKey && error.status === 504)) return false;
       if (performance.now() >= explainAt) {
         explainAt = Infinity;
@@ -183,15 +178,13 @@ export class Client {
     }
   }
 
-  /** Undefined: the URL is the target of a redirect. */
-  #addressOf(url: string): string | undefined {
-    return this.#connection.addresses.find((address) => url.startsWith(`${address}/`));
+  #addressOf(url: string): string {
+    return this.#connection.addresses.find((address) => url.startsWith(`${address}/`)) ?? "";
   }
 
-  /** After a redirect, the agent's name differs from the given one. */
-  #tlsFor(url: string): { readonly tls?: Bun.TLSOptions } {
+  #tls(): { readonly tls?: Bun.TLSOptions } {
     const { tls, serverName } = this.#connection;
-    const all = serverName === undefined || this.#addressOf(url) === undefined ? tls : { ...tls, serverName };
+    const all = serverName === undefined ? tls : { ...tls, serverName };
     return Object.keys(all).length === 0 ? {} : { tls: all };
   }
 }

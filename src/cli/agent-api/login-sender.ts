@@ -17,8 +17,6 @@ export class LoginSender {
   readonly #fetch: Fetch;
   /** By address. */
   readonly #clusters = new Map<string, string>();
-  /** The leader's URLs to which an agent of a login's cluster has redirected. */
-  readonly #redirects = new Map<string, SavedLogin>();
   #hasWarned = false;
 
   constructor(logins: readonly SavedLogin[], fetch: Fetch) {
@@ -26,9 +24,8 @@ export class LoginSender {
     this.#fetch = fetch;
   }
 
-  /** `address`: the one of `--http-addr` to which the URL belongs; undefined: it is the target of a redirect. */
-  async send(address: string | undefined, url: string, init: RequestInit): Promise<Response> {
-    if (address === undefined) return this.#sendWith(this.#redirects.get(url), url, init);
+  /** `address`: the one of `--http-addr` to which the URL belongs. */
+  async send(address: string, url: string, init: RequestInit): Promise<Response> {
     if (!this.knows(address) || NEEDING_NO_TOKEN.includes(url.slice(address.length))) return this.#fetch(url, init);
     let cluster = this.#clusters.get(address);
     if (cluster === undefined) {
@@ -60,20 +57,12 @@ export class LoginSender {
     try {
       const response = await this.#fetch(url, { ...init, headers });
       if (response.status === 401) this.#warnOf(login);
-      if (response.status === 307) this.#noteRedirect(login, url, response.headers);
       return response;
     } catch (cause) {
       // Another cluster may respond when the address is reachable again.
       this.#clusters.clear();
       throw cause;
     }
-  }
-
-  /** Only an agent may send the token on, unlike a proxy with a login page, and never from HTTPS to HTTP. */
-  #noteRedirect(login: SavedLogin, from: string, headers: Headers): void {
-    const to = URL.parse(headers.get("location") ?? "", from);
-    if (to === null || login.cluster === "" || clusterOf(headers) !== login.cluster) return;
-    if (to.protocol === "https:" || new URL(from).protocol === "http:") this.#redirects.set(to.href, login);
   }
 
   #warnOf(login: SavedLogin): void {

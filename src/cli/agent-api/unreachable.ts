@@ -1,4 +1,4 @@
-import { redirectAdvice, type ConnectionError } from "../../client/index.ts";
+import type { ConnectionError } from "../../client/index.ts";
 import { Unreachable } from "../errors.ts";
 import { CertificateRejected } from "./client-certificate.ts";
 import { proxyAdvice } from "./proxy.ts";
@@ -38,8 +38,7 @@ export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionEr
     mayHaveArrived || timeoutMs !== undefined
       ? interruptedMessage(failure, mayHaveArrived && method !== "GET")
       : connectFailedMessage(failure, systemCode);
-  const message =
-    probed === undefined ? `${why}${redirectAdvice(failure)}` : `None of ${probed.join(", ")} is reachable. ${why}`;
+  const message = probed === undefined ? why : `None of ${probed.join(", ")} is reachable. ${why}`;
   return new NoResponse(`${message}${proxyAdvice(probed ?? [url])}`, mayHaveArrived);
 }
 
@@ -52,7 +51,7 @@ function interruptedMessage({ url, timeoutMs, hasBegun }: ConnectionError["failu
   return `The connection to ${origin} closed before the response was complete. ${advice}${hint}`;
 }
 
-function connectFailedMessage({ url, redirectedBy }: ConnectionError["failure"], code: string): string {
+function connectFailedMessage({ url }: ConnectionError["failure"], code: string): string {
   const { origin } = new URL(url);
   if (code === "EPROTO")
     return `The TLS handshake with ${origin} failed. This port has no TLS (--http-addr http://…), or the agent requires a client certificate (--client-cert, --client-key)`;
@@ -61,7 +60,6 @@ function connectFailedMessage({ url, redirectedBy }: ConnectionError["failure"],
   if (/HTTP|Malformed/i.test(code))
     return `${origin} does not speak HTTP. Is it the peer port? The HTTP API is on port 8888 by default`;
   const why = REASONS.get(code) ?? (code === "" ? "no connection" : code);
-  if (redirectedBy !== undefined) return `Cannot reach the leader at ${origin} (${why})`;
   return `Cannot reach the agent at ${origin} (${why}). ${connectRemedy(url, code)}, or set its address with --http-addr`;
 }
 

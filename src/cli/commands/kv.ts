@@ -1,5 +1,5 @@
 import { POINT_IN_TIME_FORMS } from "../../base/index.ts";
-import { agentCommand, CONSISTENT_FLAG, type Command, type Flag, type Positional } from "../command.ts";
+import { agentCommand, type Command, type Flag, type Positional } from "../command.ts";
 
 const KEY: Positional = { name: "KEY", help: "the key; a binary one in its text form" };
 const CAS: Flag = {
@@ -18,12 +18,16 @@ const COPIED: readonly Positional[] = [
   { name: "FROM", help: "a key, or a prefix that ends with /" },
   { name: "TO", help: "the new key or prefix" },
 ];
+const READ_MODES: readonly Flag[] = [
+  { name: "stale", help: "read one server's local state, which needs no quorum and is only eventually consistent" },
+  { name: "consistent", help: "linearizable read, which is the default" },
+];
 const OVERWRITE: Flag = { name: "overwrite", help: "also replace existing keys" };
 
 export const KV_COMMANDS: readonly Command[] = [
   agentCommand("kv get", "Print the value of a key", {
     positionals: [KEY],
-    flags: [CONSISTENT_FLAG, AT],
+    flags: [...READ_MODES, AT],
     load: async () => (await import("../kv/keys.ts")).get,
   }),
   agentCommand("kv put", "Write a key", {
@@ -61,7 +65,7 @@ export const KV_COMMANDS: readonly Command[] = [
     flags: [
       { name: "keys", help: "with --json: without values" },
       { name: "limit", value: "NUMBER", help: "maximum number of keys (default: all)" },
-      CONSISTENT_FLAG,
+      ...READ_MODES,
       AT,
     ],
     load: async () => (await import("../kv/keys.ts")).list,
@@ -133,7 +137,7 @@ export const KV_COMMANDS: readonly Command[] = [
       { name: "consul", help: "in Consul's format, which cannot hold keys with a TTL" },
       { name: "dir", value: "DIR", help: "write a file for each key without a TTL into this directory, for kv sync" },
       { ...OVERWRITE, help: "with --dir: also replace files that differ" },
-      CONSISTENT_FLAG,
+      ...READ_MODES,
     ],
     note: TTL_NOTE,
     load: async () => (await import("../kv/export.ts")).exportKeys,
@@ -153,7 +157,7 @@ export const KV_COMMANDS: readonly Command[] = [
       },
     ],
     flags: [
-      CONSISTENT_FLAG,
+      ...READ_MODES,
       {
         name: "allow",
         value: "GLOB",

@@ -63,10 +63,11 @@ export const SERVICE_COMMANDS: readonly Command[] = [
   agentCommand("service deregister", "Deregister one instance of a service, or all", {
     positionals: [SERVICE],
     flags: [
-      { name: "id", value: "ID", help: "only this instance; ID@NODE names that of another client agent" },
-      { name: "yes", help: "in an interactive shell, do not ask before deregistering several instances" },
+      { name: "id", value: "ID", help: "ID of the instance (default: the service name)" },
+      { name: "all", help: "all instances of the service" },
+      { name: "yes", help: "has no effect, as the command never asks" },
     ],
-    note: "Without --id, a client agent spares the instances of other running client agents.",
+    note: "A running client agent's instance can be deregistered only at that agent. With --all, a client agent spares those of the others.",
     meansOwnAgent: () => true,
     load: async () => (await import("../services.ts")).deregister,
   }),

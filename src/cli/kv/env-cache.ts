@@ -10,9 +10,16 @@ import { toEntry, type Entry } from "./entry.ts";
 const FORMAT = 1;
 const OUTAGE_MS = 5_000;
 const RETRY_MS = 250;
+const STALE_READ_MS = 2_000;
 
 /** The keys of each prefix. */
 export type KeyLists = readonly (readonly Entry[])[];
+
+/** The parameters that say which state a read accepts. */
+export type ReadMode = { readonly consistent: string; readonly max_stale?: string };
+
+/** Reads the keys, by default linearizably. With a signal, it does not retry. */
+export type ReadLists = (signal?: AbortSignal, mode?: ReadMode) => Promise<KeyLists>;
 
 /** The file of `kv env --cache`, with the last keys that were valid as variables. Its own failures are warnings. */
 export class EnvCache {
@@ -29,8 +36,11 @@ export class EnvCache {
     this.#source = JSON.stringify([addresses, transport.options.datacenter, prefixes]);
   }
 
-  /** The result of `read`, or the stored keys if an outage lasts. @throws what `read` throws */
-  async readThrough(read: (signal?: AbortSignal) => Promise<KeyLists>): Promise<KeyLists> {
+  /**
+   * The result of `read`. If an outage lasts, the newer of a server's local state and the stored keys. @throws what
+   * `read` throws
+   */
+  async readThrough(read: ReadLists): Promise<KeyLists> {
     const stored = this.#attempt("use", () => this.#load());
     this.#isOwnFile = stored !== undefined;
     const signal = AbortSignal.timeout(OUTAGE_MS);
@@ -41,14 +51,16 @@ export class EnvCache {
       } catch (cause) {
         if (cause instanceof KonsulError && ["unauthenticated", "permission_denied"].includes(cause.code))
           this.delete();
-        if (stored === undefined && isOutage(cause)) say.warn(printable(`There are no cached keys in ${this.#path}`));
-        if (stored === undefined || (cause !== signal.reason && !isOutage(cause))) throw cause;
+        if (cause !== signal.reason && !isOutage(cause)) throw cause;
         if (cause instanceof KonsulError) why = cause.message;
+        if (stored === undefined) return (await readStale(read, why)) ?? this.#failWithoutKeys(cause);
         await Bun.sleep(RETRY_MS);
       }
     } while (!signal.aborted);
-    const age = roughDuration(Date.now() - stored.readAt);
-    say.warn(printable(`Using the cached keys in ${this.#path}, which were read ${age} ago (${why})`));
+    const ageMs = Math.max(0, Date.now() - stored.readAt);
+    const newer = await readStale(read, why, ageMs);
+    if (newer !== undefined) return newer;
+    say.warn(printable(`Using the cached keys in ${this.#path}, which were read ${roughDuration(ageMs)} ago (${why})`));
     this.isUsed = true;
     return stored.lists;
   }
@@ -71,6 +83,11 @@ export class EnvCache {
     if (!this.#isOwnFile) return;
     say.warn(printable(`Deleting the cache ${this.#path}, because its keys are denied or gone`));
     this.#attempt("delete", () => fs.rmSync(this.#path, { force: true }));
+  }
+
+  #failWithoutKeys(cause: unknown): never {
+    say.warn(printable(`There are no cached keys in ${this.#path}`));
+    throw cause;
   }
 
   #load(): { readonly lists: KeyLists; readonly readAt: number } | undefined {
@@ -99,6 +116,14 @@ export class EnvCache {
       return undefined;
     }
   }
+}
+
+/** One attempt to read a server's local state, if that is at most `ageMsMax` old. Undefined: it failed. */
+async function readStale(read: ReadLists, why: string, ageMsMax?: number): Promise<KeyLists | undefined> {
+  const mode = { consistent: "false", ...(ageMsMax !== undefined && { max_stale: `${ageMsMax}ms` }) };
+  const lists = await read(AbortSignal.timeout(STALE_READ_MS), mode).catch(() => undefined);
+  if (lists !== undefined) say.warn(printable(`Using a server's local keys, which may be outdated (${why})`));
+  return lists;
 }
 
 /** A proxy's denial or a failed TLS handshake is a response: the cache would hide a wrong configuration or an impostor. */

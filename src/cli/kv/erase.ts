@@ -14,7 +14,7 @@ export async function erase(args: ParsedArgs): Promise<number> {
   const [client, scope] = [new Client(args), scopeOf(args)];
   const isPrefix = "prefix" in scope;
   const name = isPrefix ? scope.prefix : scope.key;
-  if (name === "" && !isPrefix) throw new UsageError("KEY is empty");
+  if (name === "") throw new UsageError(`${isPrefix ? "--prefix" : "KEY"} is empty`);
   const what = printable(isPrefix ? `all keys with the prefix "${name}"` : name);
   if (shouldPrompt(args)) {
     const notes = isPrefix ? ((await surveyIfAllowed(client, name))?.notes ?? []) : [];
@@ -23,7 +23,7 @@ export async function erase(args: ParsedArgs): Promise<number> {
     );
   }
   const parameters = { history: "true", recurse: isPrefix ? "true" : undefined };
-  const response = await client.request("DELETE", pathOf(name === "" ? undefined : name, parameters));
+  const response = await client.request("DELETE", pathOf(name, parameters));
   if (isUnknownParameter(response)) throw new CommandFailed("Nothing was erased: this needs servers of 0.4.0 or later");
   if (response.status >= 300) throw failure(response);
   const notes = [`Erased the past values of ${what}`];

@@ -6,6 +6,7 @@ import { stdout, write } from "../terminal/standard-output.ts";
 import { warnSkipped } from "./bulk-change.ts";
 import { consulTextOf, lineOf } from "./entry.ts";
 import { exportDirectory } from "./export-directory.ts";
+import { consistencyOf } from "./keys.ts";
 import { portableKeys } from "./portable-keys.ts";
 
 /** All keys under a prefix as of one point in time, page by page. */
@@ -14,9 +15,10 @@ export async function exportKeys(args: ParsedArgs): Promise<number> {
   const isConsul = args.has("consul");
   const directory = args.one("dir");
   if (directory !== undefined && isConsul) throw new UsageError("Use either --dir or --consul");
+  if (directory !== undefined && args.has("stale")) throw new UsageError("Use either --dir or --stale");
   if (directory !== undefined) return exportDirectory(args, directory);
   if (args.has("overwrite")) throw new UsageError("--overwrite needs --dir");
-  const reading = { prefix, isConsistent: args.has("consistent"), onSkip: warnSkipped };
+  const reading = { prefix, isConsistent: consistencyOf(args) === "true", onSkip: warnSkipped };
   let count = 0;
   const print = async (): Promise<void> => {
     if (isConsul) await write("[\n");

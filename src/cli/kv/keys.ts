@@ -17,6 +17,15 @@ export function pathOf(key: string | undefined, parameters: Readonly<Record<stri
   return `/kv${key === undefined ? "/" : ""}?${query.toString()}`;
 }
 
+/**
+ * The parameter `consistent` of a read. It is always sent, as a server of 1.1.0 has another default. The past needs no
+ * quorum. @throws UsageError
+ */
+export function consistencyOf(args: ParsedArgs): "true" | "false" {
+  if (args.has("stale") && args.has("consistent")) throw new UsageError("Use either --stale or --consistent");
+  return args.has("consistent") || !(args.has("stale") || args.has("at")) ? "true" : "false";
+}
+
 /** KEY or --prefix. @throws UsageError */
 export function scopeOf(args: ParsedArgs): Scope {
   const [[key], prefix] = [args.positionals, args.one("prefix")];
@@ -38,7 +47,7 @@ export async function get(args: ParsedArgs): Promise<number> {
   const raw = args.has("json") ? undefined : "true";
   const found = await new Client(args).request(
     "GET",
-    pathOf(key, { raw, consistent: args.one("consistent"), at: timeFlag(args, "at")?.parameter() }),
+    pathOf(key, { raw, consistent: consistencyOf(args), at: timeFlag(args, "at")?.parameter() }),
   );
   if (found.status >= 300) throw keyFailure(found, key);
   if (raw === undefined) return printResult(args, found.bytes, {});
@@ -79,7 +88,7 @@ export async function list(args: ParsedArgs): Promise<number> {
 function pages(args: ParsedArgs, limit: number): AsyncGenerator<readonly unknown[]> {
   const [prefix = ""] = args.positionals;
   const withValues = args.has("json") && !args.has("keys");
-  const query = { prefix, ...(!withValues && { keys: "true" }), ...(args.has("consistent") && { consistent: "true" }) };
+  const query = { prefix, ...(!withValues && { keys: "true" }), consistent: consistencyOf(args) };
   return new KeyPages(new Client(args), { at: timeFlag(args, "at")?.parameter() }).all(query, limit);
 }
 

@@ -21,7 +21,7 @@ interface Reading {
 export async function* portableKeys(client: Client, reading: Reading): AsyncGenerator<readonly PortableKey[]> {
   const { prefix, isConsistent, limit, onSkip } = reading;
   let expiring: ReadonlyMap<unknown, unknown> | undefined;
-  for await (const items of new KeyPages(client).all({ prefix, ...(isConsistent && { consistent: "true" }) }, limit)) {
+  for await (const items of new KeyPages(client).all({ prefix, consistent: String(isConsistent) }, limit)) {
     const known = (expiring ??= await expiringKeys(client, prefix));
     yield items.map(toFields).flatMap((fields) => {
       const { key, ttl, modify_index: index } = fields;
@@ -37,7 +37,7 @@ export async function* portableKeys(client: Client, reading: Reading): AsyncGene
 
 /** The modify indexes of the keys that expire. In 0.3.0, only this list shows them. */
 async function expiringKeys(client: Client, prefix: string): Promise<ReadonlyMap<unknown, unknown>> {
-  const query = new URLSearchParams({ prefix, ending: "true", limit: "10000" });
+  const query = new URLSearchParams({ prefix, ending: "true", limit: "10000", consistent: "false" });
   const { bytes } = await client.request("GET", `/kv/?${query.toString()}`);
   return new Map(listIn(toRecord(bytes), "rows").map(({ key, modify_index: index }) => [key, index]));
 }

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { utf8 } from "../../base/index.ts";
 import {
   distinct,
   errorOf,
@@ -45,8 +46,12 @@ export async function* follow(client: Client, source: Source, options: FollowOpt
 async function* states(client: Client, source: RemoteSource, options: FollowOptions): AsyncGenerator<State> {
   const settings = { ...options, onError: reportWaiting };
   if (source.kind !== "prefix" && source.kind !== "pairs") {
+    let missing: State = { exists: false, bytes: new Uint8Array() };
     const read = async (reply: Reply): Promise<{ state: State }> => {
-      if (reply.status === 404) return { state: { exists: false, bytes: new Uint8Array() } };
+      if (reply.status === 404) return { state: missing };
+      // A service that has lost its last instance is an empty list, or its consumer would keep the dead address.
+      if (source.kind === "service")
+        missing = { exists: true, bytes: utf8(JSON.stringify({ name: source.name, instances: [] })) };
       const bytes = source.kind === "catalog" ? await checkAclFiltering(client, source.path, reply) : reply.bytes;
       return { state: { exists: true, bytes } };
     };

@@ -161,7 +161,8 @@ async function roundTrip(client: Client, changed: Iterable<Watched>, signal: Abo
     if (source.kind !== "key" && source.kind !== "pairs") continue;
     const { transport } = client.in(source.datacenter);
     const path = source.kind === "key" ? pathOf(source) : withQuery("/kv/", { prefix: source.prefix, limit: 1 });
-    const index = (await transport.attempt({ path, signal })).headers.get("x-konsul-index") ?? 0;
+    const { headers } = await transport.attempt({ path: withQuery(path, { consistent: "false" }), signal });
+    const index = headers.get("x-konsul-index") ?? 0;
     return transport.attempt({ path: withQuery(path, { index, wait: "1ms" }), signal });
   }
   return client.transport.attempt({ path: "/health/live", signal });

@@ -19,7 +19,7 @@ export async function runBank(options: ClientOptions): Promise<void> {
   const { prng, tally, isOver } = options;
   while (!isOver()) {
     await Bun.sleep(prng.between(50, 150));
-    const { status, fields } = await read(options, "list", "GET /kv/?prefix=bank/&consistent");
+    const { status, fields } = await read(options, "list", "GET /kv/?prefix=bank/");
     if (status !== 200) continue;
     const entries = fields.entries ?? [];
     const total = entries.reduce((sum, { value }) => sum + Number(value), 0);

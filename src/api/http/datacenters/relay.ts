@@ -21,7 +21,7 @@ import { verifiedCredentials } from "./secrets.ts";
 
 /** Longer than a server needs to report its own timeout, or the lack of a leader. */
 const MARGIN_MS = 10_000;
-/** A body without a length gets one, because a follower redirects it otherwise. A longer one that has one is streamed. */
+/** A body without a length gets one, because a follower of 1.1.0 redirects it otherwise. A longer one that has one is streamed. */
 const BUFFERED_BYTES_MAX = 4 * 1024 * 1024;
 /** A response up to this length is read first, so that its loss is an error with a message. */
 const WHOLE_BYTES_MAX = 64 * 1024;

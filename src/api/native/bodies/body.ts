@@ -35,6 +35,20 @@ export function fieldsOf(bytes: Uint8Array, schema: ObjectSchema): Readonly<Reco
   return body;
 }
 
+/** What HTTP libraries send in place of no body, with room for white space. */
+const NO_CONTENT = { pattern: /^\s*(?:\{\s*\}|null)?\s*$/, bytesMax: 1024 };
+
+/** Whether the headers announce a body. They cost less to read than the body does. */
+export function announcesBody({ headers }: ApiRequest): boolean {
+  return Number(headers.get("content-length")) > 0 || headers.has("transfer-encoding");
+}
+
+/** Rejects a body with content where none is read: its fields, such as `id` or `cas`, would be ignored. @throws ApiError */
+export async function rejectBody(request: ApiRequest, why: string): Promise<void> {
+  const bytes = await readBytes(request, NO_CONTENT.bytesMax, () => badRequest("body", why));
+  if (!NO_CONTENT.pattern.test(new TextDecoder().decode(bytes))) throw badRequest("body", why);
+}
+
 const AS_DOCUMENT = ". To store the JSON document itself, send it with another Content-Type, such as text/plain";
 
 /** Reads the value for a key: an object with fields if the body is JSON, else the raw bytes. */

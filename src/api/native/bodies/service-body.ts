@@ -14,6 +14,8 @@ const DEREGISTER_AFTER_TTLS = 10;
 export interface Registration {
   readonly name: string;
   readonly id: string;
+  /** The request has `id`. Otherwise the ID is the name. */
+  readonly hasId: boolean;
   readonly instance: ServiceInstance;
   readonly cas: number | undefined;
   /** The request has `deregister_after`, which applies to any critical check. The default applies only to the TTL. */
@@ -53,7 +55,8 @@ export async function readRegistration(request: ApiRequest, defaults: ServiceDef
     checks,
   };
   const cas = body["cas"] === undefined ? undefined : integerOf("cas", body["cas"], Number.MAX_SAFE_INTEGER);
-  return { name, id, instance, cas, hasDeregisterAfter: after !== undefined, usesAgentAddress };
+  const hasId = body["id"] !== undefined;
+  return { name, id, hasId, instance, cas, hasDeregisterAfter: after !== undefined, usesAgentAddress };
 }
 
 export interface CheckReport {

@@ -101,6 +101,7 @@ export function datacenterRoutes(router: Router): void {
       isHidden: true,
       withOtherDatacenter: "refused",
       summary: "Completes the inviter's half of a link",
+      body: { required: true, content: { "application/json": { schema: {} } } },
       responses: { 200: {} },
     });
 }

@@ -18,6 +18,7 @@ import {
 } from "../../../app/index.ts";
 import { compareBytes, EMPTY_BYTES, messageOf, type LogIndex } from "../../../base/index.ts";
 import { commandSince, type OutputGate } from "../../../fsm/index.ts";
+import { rejectBody } from "../bodies/body.ts";
 import { failureOf } from "../keys/key-failure.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
 import type { NamedKey } from "../keys/key-path.ts";
@@ -51,8 +52,9 @@ export async function pastPage(context: ServerContext, query: Query, at: LogInde
 }
 
 export async function revertKey(context: ServerContext, call: KeyCall, query: Query): Promise<Response> {
-  for (const name of ["flags", "ttl", "acquire", "release"])
+  for (const name of ["flags", "ttl", "keep_lease", "acquire", "release", "preserve", "delete_unused"])
     if (query.has(name)) throw badRequest(name, "does not go with revert");
+  await rejectBody(call.request, "does not go with revert");
   const { keyText, caller, respond } = call;
   const [key, cas, isDryRun] = [checkKey(call.key), query.index("cas"), query.flag("dry_run")];
   const target = await targetOf(context, call, query);

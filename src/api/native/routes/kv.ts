@@ -29,11 +29,11 @@ import { prepareQueuedRead, QUEUE } from "../keys/queued-read.ts";
 import { remotePage } from "../keys/remote-page.ts";
 import { valueBytesMaxOf } from "../keys/value-limit.ts";
 import { listResponse, MAX_AGE } from "../lists.ts";
-import { CAS, LARGE, READ } from "../parameters.ts";
+import { CAS, KEY_READ_MODES, LARGE } from "../parameters.ts";
 import { HISTORY_FAILURES, indexParameter, POINT_IN_TIME } from "../past/time-parameter.ts";
 import { versionsOf } from "../past/versions.ts";
 import { toDelete, toList, toListAll, toRevert } from "../permissions.ts";
-import { prepareRead } from "../prepare-read.ts";
+import { prepareKeyRead } from "../prepare-read.ts";
 import { Query } from "../query.ts";
 import { READABLE, requireAnyReadable } from "../readable.ts";
 import type { Responder } from "../respond.ts";
@@ -103,7 +103,7 @@ export function keyRoutes(router: Router): void {
         ),
         READABLE,
         MAX_AGE,
-        ...READ,
+        ...KEY_READ_MODES,
       ],
       alternatives: READ_ALTERNATIVES,
       responses: {
@@ -145,7 +145,7 @@ async function deleteAll(context: ServerContext, call: Call, query: Query): Prom
 const DRY_RUN = parameter("dry_run", "boolean", "with `revert`: only report what it would do");
 
 const KEY_READ_PARAMETERS = [
-  ...READ,
+  ...KEY_READ_MODES,
   ...QUEUE,
   parameter("raw", "boolean", "returns only the value, as bytes"),
   parameter("at", "string", `reads the key at a point in time: ${POINT_IN_TIME}`),
@@ -248,13 +248,14 @@ async function putKey(context: ServerContext, call: KvCall, query: Query): Promi
   rejectAmbiguous(call);
   const key = checkWrittenKey(context, call.key, context.limits.keyBytesMax);
   const body = await readValue(call.request, valueBytesMaxOf(context, call.caller, query));
-  const written =
-    body instanceof Uint8Array ? { value: body, flags: parseFlags(query.raw("flags")), cas: undefined } : body;
+  const written = body instanceof Uint8Array ? { value: body, flags: 0n, cas: undefined } : body;
   const cas = query.index("cas") ?? written.cas;
-  const { value, flags } = written;
+  const flags = query.has("flags") ? parseFlags(query.raw("flags")) : written.flags;
+  const { value } = written;
   const keepsLease = query.flag("keep_lease");
   const other = keepsLease ? ["ttl", "flags", "acquire", "release"].find((name) => query.has(name)) : undefined;
   if (other !== undefined) throw badRequest(other, "does not go with keep_lease");
+  if (keepsLease && flags !== 0n) throw badRequest("flags", "does not go with keep_lease");
   const lock = lockCommand(query, { key, value, flags, cas });
   if (lock !== undefined) return putLocked(context, call, lock);
   const { respond, keyText, request } = call;
@@ -288,7 +289,7 @@ function getKey(context: ServerContext, call: KvCall, query: Query): Response | 
   const isQueued = query.has("queue") || query.has("turn");
   const pending = isQueued
     ? prepareQueuedRead(context, call, query)
-    : prepareRead(context, call, query, { key: call.key });
+    : prepareKeyRead(context, call, query, { key: call.key });
   return pending === undefined
     ? keyResponse(context, call, query)
     : pending.then(() => keyResponse(context, call, query));
@@ -392,7 +393,7 @@ async function listKeys(context: ServerContext, call: Call, query: Query): Promi
   const list = keyList(context, query, { at, caller });
   if (query.flag("readable"))
     await requireAnyReadable(caller, "kv", { prefix: prefixText(list.prefix), needs: toListAll(query) });
-  await prepareRead(context, call, query, { prefix: list.prefix });
+  await prepareKeyRead(context, call, query, { prefix: list.prefix });
   context.kvCounters.list.increase();
   if (at === undefined || at === 0 || context.pagingSnapshots.has(at)) return listResponse(context, call, list);
   const page = await remotePage(context, call);

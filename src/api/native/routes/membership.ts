@@ -38,21 +38,18 @@ export function membershipRoutes(router: Router): void {
       needs: CLUSTER_ADMIN,
       summary: "Removes a server from the cluster",
       name: NODE,
-      query: "any",
       responses: { 200: MEMBER_REMOVED, ...CHANGE_FAILURES },
     })
     .post("/cluster/promote/:id", promote, {
       needs: CLUSTER_ADMIN,
       summary: "Promotes a learner to a voter",
       name: NODE,
-      query: "any",
       responses: { 200: MEMBER_CHANGED, ...CHANGE_FAILURES },
     })
     .post("/cluster/demote/:id", demote, {
       needs: CLUSTER_ADMIN,
       summary: "Demotes a voter to a learner, until it is promoted again",
       name: NODE,
-      query: "any",
       responses: { 200: MEMBER_CHANGED, ...CHANGE_FAILURES },
     })
     .post("/cluster/accept-size", acceptSize, {
@@ -64,7 +61,6 @@ export function membershipRoutes(router: Router): void {
       isServedBeforeRestore: true,
       needs: CLUSTER_ADMIN,
       summary: "Transfers leadership to the given voter, or to the most suitable one",
-      query: "any",
       body: jsonBody(TRANSFER_BODY, { required: false }),
       responses: {
         200: LEADERSHIP_TRANSFERRED,

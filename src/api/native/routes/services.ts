@@ -15,6 +15,8 @@ import {
   readFailure,
   rejectCopy,
   rejectOfClientAgent,
+  rejectRemovalOfClientAgent,
+  retryOnConflict,
   unexpectedResult,
   write,
   writeOptionsOf,
@@ -23,7 +25,7 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { CLUSTER_VERSION_MIN } from "../../../base/index.ts";
-import type { PlacedInstance, ServiceEntry, ServiceResult } from "../../../fsm/index.ts";
+import type { ServiceEntry, ServiceResult } from "../../../fsm/index.ts";
 import { agentNodeFields } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
 import { jsonBody, REGISTRATION_BODY } from "../bodies/request-schemas.ts";
@@ -40,7 +42,7 @@ import type { Router } from "../router.ts";
 import { DEREGISTERED, HEARTBEAT_RECEIVED, REGISTERED, SERVICE, SERVICE_LIST } from "../schemas/services.ts";
 import { ID_IN_QUERY } from "../services/instance-address.ts";
 import { instanceFields, serializedInstance } from "../services/instance-fields.ts";
-import { ENDPOINT, rejectReplaced } from "../services/replaced-instance.ts";
+import { ENDPOINT, rejectReplaced, rejectTaken } from "../services/replaced-instance.ts";
 import { instancesResponse } from "../services/matching-instances.ts";
 import { summaries } from "../services/summaries.ts";
 
@@ -51,6 +53,7 @@ const DETAIL = parameter(
   "adds the start and the cause of the current status, and a timeline of the last 24 hours",
 );
 const ONE_INSTANCE = parameter("id", "string", "only the instance that a write with this ID would change");
+const ALL = parameter("all", "boolean", "all instances of the service, instead of one");
 const REPORT = [
   parameter("detail", "boolean", "lists the instances with their nodes"),
   parameter("dry_run", "boolean", "changes nothing, and lists the instances that it would deregister"),
@@ -68,7 +71,7 @@ export function serviceRoutes(router: Router): void {
       responses: {
         200: REGISTERED,
         ...WRITE_FAILURES,
-        409: "`cas_conflict`, or a client agent has this ID at this address, or it is `ID@NODE` of another one",
+        409: "`cas_conflict`; or without `id`, a live instance with another address has the name as its ID; or the ID is that of a client agent's instance",
       },
     })
     .delete("/deregister/:name", deregister, {
@@ -78,13 +81,13 @@ export function serviceRoutes(router: Router): void {
       summary:
         "Deregisters one instance of a service, or all; a client agent spares those of other running client agents",
       name: NAME,
-      query: [INSTANCE, ...ENDPOINT, ...REPORT],
+      query: [INSTANCE, ALL, ...ENDPOINT, ...REPORT],
       idempotencyKey: "accepted",
       responses: {
         200: DEREGISTERED,
         404: "the instance does not exist",
         ...WRITE_FAILURES,
-        409: "a live instance with another address or port has this ID",
+        409: "a live instance with another address or port has this ID, or it belongs to another running client agent",
       },
     })
     .put("/heartbeat/:name", heartbeat, {
@@ -129,7 +132,7 @@ export async function register(context: Context, call: Call): Promise<Response> 
   const { request, respond, caller } = call;
   const agentAddress = context.clientAgent?.serviceAddress() ?? localAddress(context, call);
   const read = await readRegistration(request, { ...context.services, address: agentAddress });
-  const { name, id, instance, cas, hasDeregisterAfter, usesAgentAddress } = read;
+  const { name, id, hasId, instance, cas, hasDeregisterAfter, usesAgentAddress } = read;
   await caller.demand([{ resource: "service", capability: "register", scope: { exact: name } }]);
   const given = cas === undefined ? {} : { cas };
   const isChecked = hasDeregisterAfter && context.replica.fsm.registry.isConverted;
@@ -137,11 +140,20 @@ export async function register(context: Context, call: Call): Promise<Response> 
   const options = writeOptionsOf(context, call);
   const wanted = { kind, name, id, instance, ...given } as const;
   rejectCopy(context, wanted);
-  const command = isServer(context) ? await claimId(context, call, wanted) : wanted;
-  const result = usesAgentAddress
-    ? await write(context, call, command, { ...options, forwards: true }).catch(rejectRedirect)
-    : await write(context, call, command, options);
   const { address } = instance;
+  const isGuarded = isServer(context) && !hasId && cas === undefined;
+  const result = await retryOnConflict(async () => {
+    if (isGuarded && mayLag(context)) await catchUp(context);
+    if (isGuarded) rejectTaken(context, name, address);
+    // Of two hosts that register at once, one must fail. But a retry with an idempotency key must be the same command.
+    const isFirst = isGuarded && options.onceKey === undefined && !context.replica.fsm.services.get(name, id);
+    const claimed = isServer(context) ? await claimId(context, call, wanted) : wanted;
+    const command = isFirst ? { ...claimed, cas: 0 } : claimed;
+    const written = usesAgentAddress
+      ? await write(context, call, command, { ...options, forwards: true }).catch(rejectRedirect)
+      : await write(context, call, command, options);
+    return isFirst && written.kind === "service-conflict" ? undefined : written;
+  });
   if (result.kind !== "service-registered") throw conflictOf(result, { address });
   const node = isServer(context) ? {} : { node: context.ownNodeName() };
   return respond.json({ message: "Registered", name, id, address, modify_index: result.modifyIndex, ...node });
@@ -161,20 +173,17 @@ async function deregister(context: Context, call: Call, query: Query): Promise<R
   const name = nameOf(call);
   const { replica } = context;
   const { registry } = replica.fsm;
-  const [given, isDryRun, hasDetail] = [idOf(query), query.flag("dry_run"), query.flag("detail")];
-  // A client agent before 0.8.0 forwards this request first, and only then rejects the parameter itself.
-  if (hasDetail && !isDryRun && given === undefined && call.origin.kind === "client-agent")
-    throw badRequest("detail", "is no parameter of this route at a client agent before release 0.8.0");
+  const [given, isDryRun, hasDetail] = [idToRemove(call, query), query.flag("dry_run"), query.flag("detail")];
   // A follower may not have applied a recent registration yet.
-  if ((isDryRun || hasDetail || given?.includes("@") === true) && !replica.isSettledLeader()) {
-    const failure = await replica.prepareRead({ isConsistent: true });
+  if (isDryRun || hasDetail || given?.includes("@") === true) {
+    const failure = replica.isSettledLeader() ? undefined : await replica.prepareRead({ isConsistent: true });
     if (failure !== undefined) throw readFailure(failure);
-  }
+  } else if (mayLag(context)) await catchUp(context);
   const id = given === undefined ? undefined : listedId(registry, name, given);
   rejectReplaced(context, query, { name, id });
-  const found = (): readonly PlacedInstance[] =>
-    id === undefined ? registry.instancesOf(name) : [registry.instance(name, id) ?? []].flat();
-  const instances = isDryRun || hasDetail ? found().map(idAndNode) : undefined;
+  const found = id === undefined ? registry.instancesOf(name) : [registry.instance(name, id) ?? []].flat();
+  for (const placed of found) rejectRemovalOfClientAgent(context, call, placed);
+  const instances = isDryRun || hasDetail ? found.map(idAndNode) : undefined;
   if (isDryRun) {
     const count = instances?.length ?? 0;
     if (count === 0) throw conflictOf({ kind: "service-not-found" });
@@ -192,6 +201,14 @@ async function deregister(context: Context, call: Call, query: Query): Promise<R
   const { count, modifyIndex } = result;
   const listed = instances?.length === count ? { instances } : {};
   return call.respond.json({ message: "Deregistered", name, count, modify_index: modifyIndex, ...listed });
+}
+
+/** The ID that a deregistration names, by default the service's name. Undefined: it removes all instances. */
+function idToRemove(call: Call, query: Query): string | undefined {
+  const id = idOf(query);
+  if (query.flag("all") && id !== undefined) throw badRequest("id", "does not go with all");
+  // A client agent has resolved the ID already, and sends none for all instances.
+  return query.flag("all") || call.origin.kind === "client-agent" ? id : (id ?? nameOf(call));
 }
 
 /** After a redirect, the leader would give the service its own address. @throws unknown */

@@ -1,4 +1,5 @@
 import { ApiError, badRequest, noInstance, type Context } from "../../../app/index.ts";
+import { overallStatus } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import type { Query } from "../query.ts";
 
@@ -6,6 +7,19 @@ export const ENDPOINT = [
   parameter("address", "string", "with `id`: only if the instance has this address"),
   parameter("port", "integer", "with `id`: only if the instance has this port"),
 ];
+
+/**
+ * Keeps a registration without an ID from replacing the live instance of another host. A client agent's instance is
+ * not replaced: it becomes `ID@NODE`. @throws ApiError
+ */
+export function rejectTaken({ replica }: Context, name: string, address: string): void {
+  const { registry, services } = replica.fsm;
+  const row = services.get(name, name);
+  if (row === undefined || row.address === address || overallStatus(row) === "critical") return;
+  if (registry.instance(name, name)?.node.kind === "machine") return;
+  const message = `The instance ${name} is registered at ${row.address}, and nothing was changed. Give each instance its own ID, or pass the ID ${name} to replace that one`;
+  throw new ApiError("conflict", message, { fields: { reason: "taken", name, id: name } });
+}
 
 /**
  * Keeps a process from renewing or removing the instance of another one that has taken its ID. One whose heartbeats have
