@@ -227,7 +227,7 @@ describe("required content:", () => {
         DIAGRAM,
         EXAMPLE,
         "--bootstrap-expect 3",
-        "curl -L",
+        "curl -f",
         "docker-compose -f docker-compose-cluster.yml up",
         "](docs/clustering.md)",
       ],

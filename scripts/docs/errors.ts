@@ -2,7 +2,7 @@ import { STATUS_OF, type ErrorCode } from "../../src/app/index.ts";
 import { code, table } from "./markdown.ts";
 
 const MEANINGS: Readonly<Record<string, string | undefined>> = {
-  not_leader: "This server is a follower. Repeat the request at `Location`; `leader` describes the leader.",
+  not_leader: "A follower with `follower_writes: redirect`. Repeat the request at `Location`; `leader` describes the leader.",
   bad_request: "A parameter, header or field is unknown or invalid. `field` names it.",
   invalid_key: "The key is empty or too long, or has a NUL or a byte that is not UTF-8 without its escape.",
   invalid_json: "The body is not valid JSON.",

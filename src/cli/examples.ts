@@ -28,7 +28,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
     notRun: "runs until stopped",
   },
-  "kv get": { lines: ["konsul kv get app/port --consistent"] },
+  "kv get": { lines: ["konsul kv get app/port"] },
   "kv put": { lines: ["konsul kv put app/port 8080", "konsul kv put app/banner 'Back at noon' --ttl 1h"] },
   "kv delete": { lines: ["konsul kv delete app/banner"] },
   "kv list": { lines: ["konsul kv list app/"] },

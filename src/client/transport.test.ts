@@ -67,14 +67,12 @@ test("whatever its attempts meet, a write is applied at most once, and a plain e
   expect(new Set(outcomes)).toEqual(new Set(["done", "unknown", "failed"]));
 });
 
-test("a request leaves an agent that hangs, follows the redirect with its token, and stays with the new agent", async () => {
+test("a request leaves an agent that hangs, and stays with the new agent", async () => {
   const seen: string[] = [];
   const konsul = clientOf(
     async ({ hostname }, { headers, signal }) => {
       seen.push(`${hostname} ${headers.get("x-konsul-token")}`);
       if (hostname === "a.invalid") return hang(signal);
-      if (hostname === "b.invalid")
-        return new Response(null, { status: 307, headers: { ...HEADERS, Location: "http://leader.invalid/kv" } });
       return json({ modify_index: 7 });
     },
     { timeout: "100ms" },
@@ -83,7 +81,7 @@ test("a request leaves an agent that hangs, follows the redirect with its token,
     { modifyIndex: 7 },
     { modifyIndex: 7 },
   ]);
-  expect(seen).toEqual(["a", "b", "leader", "b", "leader"].map((host) => `${host}.invalid secret`));
+  expect(seen).toEqual(["a", "b", "b"].map((host) => `${host}.invalid secret`));
 });
 
 test("a request for a client agent's instance tries each address once, and the client stays with that agent", async () => {
@@ -212,7 +210,7 @@ test("a write whose agent dies is unknown, also when an earlier read left a conn
   expect(await kv.put("k", "v").catch((error) => error.name)).toBe("OutcomeUnknownError");
 });
 
-test("the token follows an agent's redirect, but not a proxy's to another host, nor any from HTTPS to HTTP", async () => {
+test("the token follows no redirect", async () => {
   const isFollowed = async (Location: string, headers: object) => {
     let hasArrived = false;
     const respond = ({ pathname }: URL) => {
@@ -224,10 +222,8 @@ test("the token follows an agent's redirect, but not a proxy's to another host, 
     await kv.put("k", "v").catch(() => {});
     return hasArrived;
   };
-  expect(await isFollowed("https://leader.invalid/next", HEADERS)).toBe(true);
-  expect(await isFollowed("/next", {})).toBe(true);
+  expect(await isFollowed("https://leader.invalid/next", HEADERS)).toBe(false);
   expect(await isFollowed("https://login.invalid/next", {})).toBe(false);
-  expect(await isFollowed("http://leader.invalid/next", HEADERS)).toBe(false);
 });
 
 test("a watch outlasts the 404 of a proxy, and does not take it for a state", async () => {

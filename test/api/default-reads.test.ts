@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { Konsul } from "../../src/client/package.ts";
-import { SOON_MISSED, startAgent, startCluster, startMachine, stopAgents } from "./agent.ts";
+import { konsul as command } from "../cli/command.ts";
+import { SOON_MISSED, startCluster, startMachine, stopAgents } from "./agent.ts";
 import { delayFollowers } from "./late-followers.ts";
 
 afterEach(stopAgents);
@@ -33,6 +34,7 @@ test("without a quorum, only a read that names the state it accepts is served", 
   const { leader, followers, untilApplied } = await startCluster(SOON_MISSED);
   const [survivor, other] = followers;
   const index = (await leader.call("PUT /kv/a", "old")).body.modify_index;
+  await leader.call("PUT /kv/app/colour", "blue");
   await leader.call("PUT /register", { name: "web", address: "10.0.0.1", port: 80 });
   await untilApplied();
   await other.stop();
@@ -47,11 +49,18 @@ test("without a quorum, only a read that names the state it accepts is served", 
   const local = [...named.flatMap((query) => [`/kv/a?${query}`, `/kv/?${query}`]), "/services/web", "/v1/kv/a?stale"];
   expect(await statuses(local)).toEqual(all(local, 200));
 
+  const run = async (line) => command(line.split(" "), { url: survivor.url });
+  const reads = ["kv get a", "kv list", "kv export", "kv env app"];
+  for (const { code, out } of await Promise.all(reads.map(async (line) => run(`${line} --timeout=100ms`))))
+    expect([code === 0, out]).toEqual([false, ""]);
+  for (const { code, out } of await Promise.all(reads.map(async (line) => run(`${line} --stale`))))
+    expect([code, out === ""]).toEqual([0, false]);
+
   const konsul = new Konsul({ addresses: [survivor.url] });
   expect((await konsul.kv.get("a", { stale: true }))?.value).toBe("old");
-  expect(await Array.fromAsync(konsul.kv.list({ stale: true }))).toHaveLength(1);
+  expect(await Array.fromAsync(konsul.kv.list({ prefix: "app/", stale: true }))).toHaveLength(1);
   expect((await konsul.kv.history("a", { stale: true })).versions).toHaveLength(1);
-  for await (const entry of konsul.kv.watch("a", { onError: () => {} })) {
+  for await (const entry of konsul.kv.watch({ key: "a", onError: () => {} })) {
     expect(entry?.value).toBe("old");
     break;
   }
@@ -65,12 +74,4 @@ test("a client agent serves the catalog from its cache with consistent=false", a
   await nodes[0].stop();
   expect((await client.call("GET /services/web?consistent=false")).status).toBe(200);
   expect((await client.call("GET /services/web?consistent")).status).toBe(503);
-});
-
-test("the flags of the query apply beside a JSON body", async () => {
-  const agent = await startAgent();
-  await agent.call("PUT /kv/f?flags=7", { value: "a" });
-  expect((await agent.call("GET /kv/f")).body).toMatchObject({ value: "a", flags: 7 });
-  await agent.call("PUT /kv/f", { value: "b", flags: 8 });
-  expect((await agent.call("GET /kv/f")).body).toMatchObject({ value: "b", flags: 8 });
 });

@@ -13,17 +13,23 @@ async function snapshotOf(node) {
   return (await (await fetch(`${node.url}/cluster/status`)).json()).stats.last_snapshot_index;
 }
 
-describe("with follower_writes forward", () => {
+describe("by default", () => {
   let leader;
   let follower;
 
   beforeAll(async () => {
-    const cluster = await startCluster({ follower_writes: "forward" });
+    const cluster = await startCluster();
     ({ leader } = cluster);
     [follower] = cluster.followers;
   });
 
   afterAll(stopAgents);
+
+  test("a follower forwards a request for the leader whose body is chunked", async () => {
+    const body = new Blob([JSON.stringify({ to: "nobody" })]).stream().pipeThrough(new TransformStream());
+    const response = await fetch(`${follower.url}/cluster/transfer`, { method: "POST", body, redirect: "manual" });
+    expect([response.status, (await response.json()).message]).toEqual([404, expect.stringContaining("nobody")]);
+  });
 
   test("every write works on a follower, and answers as the leader would", async () => {
     const stored = await put(follower, "a", "1");
@@ -105,25 +111,17 @@ describe("with follower_writes forward", () => {
   });
 });
 
-describe("without follower_writes", () => {
+describe("with follower_writes redirect", () => {
   afterEach(stopAgents);
 
-  test("a follower redirects, and the leader logs nothing about writes handed to a leader", async () => {
-    const { leader, followers } = await startCluster({ log_level: "info" });
+  test("a follower redirects", async () => {
+    const { leader, followers } = await startCluster({ follower_writes: "redirect" });
     const redirect = await put(followers[0], "a?flags=1", "1");
     const [status, location] = [redirect?.status, redirect?.headers.get("location")];
     expect([status, location]).toEqual([307, `${leader.url}/kv/a?flags=1`]);
     expect(await redirect?.json()).toMatchObject({ error: "not_leader", message: expect.stringContaining(location) });
     const left = await fetch(`${followers[0].url}/cluster/leave/node-9`, { method: "DELETE", redirect: "manual" });
     expect([left.status, (await left.json()).error]).toEqual([404, "not_found"]);
-    expect((await leader.call("POST /sessions", { ttl: "30s" })).status).toBe(200);
-    expect(leader.log()).toContain("This node is leader");
-    expect(leader.log()).not.toContain("Forwarding writes to the leader");
-  });
-
-  test("a follower never redirects to an address that leads its clients nowhere", async () => {
-    // The setting of machines that serve only their own clients.
-    const { followers } = await startCluster({ http_advertise_addr: "127.0.0.1:8888" });
-    expect((await put(followers[0], "a", "1"))?.status).toBe(200);
+    expect((await followers[0].call("PUT /kv/a", "1", { "x-konsul-forward": "true" })).status).toBe(200);
   });
 });

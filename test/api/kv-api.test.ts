@@ -533,3 +533,10 @@ test.each(["/kv/web/?recurse", "/kv/?recurse=true", "/kv?key=web/&recurse"])(
     expect(body["message"]).toContain("GET /kv/?prefix=PREFIX");
   },
 );
+
+test("the flags of the query apply beside a JSON body", async () => {
+  await agent.call("PUT /kv/f?flags=7", { value: "a" });
+  expect((await agent.call("GET /kv/f")).body).toMatchObject({ value: "a", flags: 7 });
+  await agent.call("PUT /kv/f", { value: "b", flags: 8 });
+  expect((await agent.call("GET /kv/f")).body).toMatchObject({ value: "b", flags: 8 });
+});

@@ -1,5 +1,6 @@
 // A request without an ID means the instance that is named like its service, and never somebody else's.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { konsul } from "../cli/command.ts";
 import { startCluster, startMachine, stopAgents, untilCaughtUp } from "./agent.ts";
 
 let cluster;
@@ -77,4 +78,12 @@ test("a running client agent's instance is deregistered only there", async () =>
   expect(await listed("shop")).toEqual(["s1", "s2"]);
   expect((await client.call("DELETE /deregister/shop?id=s1")).status).toBe(200);
   expect(await listed("shop")).toEqual(["s2"]);
+});
+
+test("kv erase rejects an empty prefix", async () => {
+  const { url, call } = cluster.leader;
+  await call("PUT /kv/a", "old");
+  await call("PUT /kv/a", "new");
+  expect((await konsul(["kv", "erase", "--prefix", ""], { url })).code).toBe(2);
+  expect((await call("GET /kv/a?versions")).text).toContain("old");
 });

@@ -6,9 +6,7 @@ import { effectOf } from "../../src/api/http/endpoint.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import { healthCheck, nodeInput, registration } from "../../src/fsm/index.ts";
 import { konsul } from "../cli/command.ts";
-import { KONSUL } from "../executable.ts";
 import { expectListed } from "../listed.ts";
-import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { startCluster, startMachine, stopAgents, untilCaughtUp } from "./agent.ts";
 
@@ -128,7 +126,7 @@ async function instancesOf(name: string): Promise<string[]> {
 }
 
 /** The requests that succeed, and that the agent's anti-entropy undoes. A migrated copy is not even written. */
-const UNDONE = /deregister\/:name|service\/deregister|catalog|txn/;
+const UNDONE = /service\/deregister|catalog|txn/;
 
 test("no route of a server or of another agent moves, copies or changes a client agent's instance for good", async () => {
   const requests = [
@@ -256,7 +254,7 @@ test.each(NATIVE.map(([route, request], at) => [route, request, `mail${at}`] as 
     await register([a, b]);
     await register([a], { id: `${name}-1` });
     expect((await call(server, `PUT /heartbeat/${name}?id=${name}@a`)).body).toMatchObject({ id: name, node: "a" });
-    const status = /heartbeat|health/.test(route) ? 409 : 200;
+    const status = /heartbeat|health|deregister/.test(route) ? 409 : 200;
     for (const id of [`${name}@a`, `${name}@b`, `${name}-1`])
       expect([id, (await call(c, ...request(name, id))).status]).toEqual([id, status]);
     const external = await team(`${name}-db`);
@@ -292,15 +290,18 @@ test.each(["api", "blue"])("a repeated deregistration of %s stays on its host", 
   expect(await listed()).toEqual(["a passing"]);
 });
 
-test("without an ID, a deregistration spares other running agents, and prints what it removed", async () => {
+test("a deregistration of all spares other running agents, and prints what it removed", async () => {
   const { run, call, register, listed } = await team("cart", ["register", "deregister"]);
   await register([a, b]);
   await register([server], { id: "external" });
   const other = await team("other");
-  expect((await other.call(b, "DELETE /deregister/cart")).status).toBe(403);
-  expect((await call(b, "DELETE /deregister/cart?dry_run")).body).toMatchObject({ count: 2, spared: [{ node: "a" }] });
+  expect((await other.call(b, "DELETE /deregister/cart?all")).status).toBe(403);
+  expect((await call(b, "DELETE /deregister/cart?all&dry_run")).body).toMatchObject({
+    count: 2,
+    spared: [{ node: "a" }],
+  });
   expect(await listed()).toHaveLength(3);
-  expect(await run(b, "service deregister cart")).toMatchObject({
+  expect(await run(b, "service deregister cart --all")).toMatchObject({
     code: 0,
     out: "",
     problems: `Deregistered instance cart@b of cart on b
@@ -308,7 +309,7 @@ Deregistered instance external of cart on 192.0.2.9
 Kept 1 instance of other running client agents, on "a": deregister them there\n`,
   });
   expect(await listed()).toEqual(["a passing"]);
-  const again = await run(b, "service deregister cart --json");
+  const again = await run(b, "service deregister cart --all --json");
   const released = { message: "Deregistered", name: "cart", count: 0, modify_index: expect.any(Number) };
   expect([again.code, JSON.parse(again.out)]).toEqual([0, released]);
   expect((await run(a, "service deregister cart")).problems).toBe("Deregistered instance cart of cart on a\n");
@@ -327,7 +328,7 @@ test("the instance of an agent that is down is not spared, and can move to a ser
     .write(
       registration(nodeInput("lost", { kind: "machine" }), { checks: [healthCheck("critical")], skipNodeUpdate: true }),
     );
-  expect((await call(b, "DELETE /deregister/cron")).body.count).toBe(1);
+  expect((await call(b, "DELETE /deregister/cron?all")).body.count).toBe(1);
   expect(await listed()).toEqual(["a passing"]);
   for (const name of ["orphan-native", "orphan-consul"]) {
     expect((await server.call(`PUT /heartbeat/${name}`, undefined, admin)).status).toBe(404);
@@ -337,50 +338,6 @@ test("the instance of an agent that is down is not spared, and can move to a ser
   await REGISTER.consul(server, "orphan");
   expect((await instancesOf("orphan")).filter((one) => one.endsWith("passing"))).toHaveLength(1);
 });
-
-test.if(requires("script"))(
-  "in an interactive shell it asks before it removes several, but not under ssh -t",
-  async () => {
-    const { secret, register, listed } = await team("feed", ["register", "deregister"]);
-    await register([a, b]);
-    await register([server], { id: "external" });
-    // With job control, as in an interactive shell, the command leads a process group but no session.
-    const answering = async (typed: string, line = `set -m; ${KONSUL} service deregister feed; exit`) => {
-      const child = Bun.spawn(["script", "-qec", line, "/dev/null"], {
-        env: { PATH: process.env["PATH"] ?? "", KONSUL_HTTP_ADDR: b.url, KONSUL_TOKEN: secret },
-        stdin: "pipe",
-      });
-      let shown = "";
-      for await (const chunk of child.stdout) {
-        const wasAsked = shown.includes("[y/N]");
-        shown += new TextDecoder().decode(chunk);
-        if (!wasAsked && shown.includes("[y/N]")) await child.stdin.write(typed);
-      }
-      return shown;
-    };
-    expect(await answering("n\n")).toContain("instance feed@b of feed on b\r\nDeregister these 2 instances?");
-    expect(await listed()).toHaveLength(3);
-    await answering("y\n");
-    expect(await listed()).toEqual(["a passing"]);
-    await register([b]);
-    await register([server], { id: "external" });
-    expect(await answering("n\n", `exec ${KONSUL} service deregister feed`)).not.toContain("[y/N]");
-    expect(await listed()).toEqual(["a passing"]);
-    if (!requires("root", "sudo", "su", "runuser")) return;
-    const command = `${KONSUL} service deregister feed`;
-    // For root's own commands, su and runuser start a new session only with --pty.
-    const withPty = ["su", "runuser"].map((name) => `${name} -m --pty -c "exec ${command}"`);
-    for (const switched of [`sudo -E ${command}`, ...withPty]) {
-      for (const line of [`exec ${switched}`, `set -m; sh -c '${switched}; exit'; exit`]) {
-        await register([b]);
-        await register([server], { id: "external" });
-        expect(await answering("n\n", `set -m; ${switched}; exit`), switched).toContain("[y/N]");
-        expect(await answering("n\n", line), line).not.toContain("[y/N]");
-        expect(await listed()).toEqual(["a passing"]);
-      }
-    }
-  },
-);
 
 test("a wait for the own instance counts neither another host's, nor a result from before the registration", async () => {
   const { run, register } = await team("site");
@@ -419,7 +376,12 @@ test("without a usable cache, a request that names its instance still works, and
   try {
     expect((await run(c, "service maintenance jobs --enable --id jobs@a")).problems).toContain("of jobs on a into");
     expect((await call(c, "DELETE /deregister/jobs?id=external")).status).toBe(200);
-    for (const request of ["GET /services/jobs?id=jobs", "DELETE /deregister/jobs?id=jobs", "DELETE /deregister/jobs"])
+    for (const request of [
+      "GET /services/jobs?id=jobs",
+      "DELETE /deregister/jobs?id=jobs",
+      "DELETE /deregister/jobs",
+      "DELETE /deregister/jobs?all",
+    ])
       expect([request, (await call(c, request)).status]).toEqual([request, 503]);
   } finally {
     Object.defineProperties(RegistryCache.prototype, getters);

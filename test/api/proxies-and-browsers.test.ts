@@ -56,7 +56,10 @@ describe("a page", () => {
   });
 
   test("may write on a follower, as it could not follow a redirect", async () => {
-    const { followers } = await startCluster({ "http.cors_origins": ["https://a.example"] });
+    const { followers } = await startCluster({
+      follower_writes: "redirect",
+      "http.cors_origins": ["https://a.example"],
+    });
     const [follower] = followers;
     const write = async (headers = {}) =>
       fetch(`${follower.url}/kv/a`, { method: "PUT", body: "1", headers, redirect: "manual" });

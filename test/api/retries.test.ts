@@ -9,7 +9,7 @@ const service = { name: "web", address: "h", port: 1 };
 const puts = (path) =>
   ["", "flags=1", "ttl=1h", "ttl=1h&cas=INDEX", "cas=INDEX", "revert=1", "release=SESSION"].map((query) => [
     `${path}${query}`,
-    "2",
+    query.startsWith("revert") ? undefined : "2",
   ]);
 const deletes = (path) => ["", "cas=INDEX", "recurse", "recurse&limit=1"].map((query) => [`${path}${query}`]);
 

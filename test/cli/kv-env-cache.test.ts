@@ -1,4 +1,4 @@
-import { chmodSync, chownSync, existsSync, lstatSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, existsSync, lstatSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
 import { stopAgents, temporaryFolder } from "../api/agent.ts";
@@ -14,7 +14,7 @@ const keys = (values) => () =>
 
 /** A stand-in for an agent, and a cache that one read of it has filled. */
 async function cached({ tls, flags = [], values = { colour: "green" } } = {}) {
-  const server = Bun.serve({ hostname: "127.0.0.1", port: 0, tls, fetch: () => site.respond() });
+  const server = Bun.serve({ hostname: "127.0.0.1", port: 0, tls, fetch: (request) => site.respond(request) });
   const url = server.url.origin;
   const site = {
     server,
@@ -50,6 +50,26 @@ test.concurrent("the rules for names and the environment apply to the last good 
   await site.server.stop(true);
   const runs = [site.env(), site.env(["--allow=UID"], { environment: { COLOUR: "red" } })];
   expect(await Promise.all(runs)).toMatchObject([{ code: 1, out: "" }, { out: "export UID='7'\n" }]);
+});
+
+test.concurrent("without a quorum, a server's local keys win only if they are newer than the cache", async () => {
+  using site = await cached();
+  const serverOfAge = (ageMs) => (request) => {
+    const { searchParams } = new URL(request.url);
+    if (searchParams.get("consistent") !== "false") return failure(503, "no_leader")();
+    const isTooOld = searchParams.has("max_stale") && ageMs > Number.parseInt(searchParams.get("max_stale"), 10);
+    return isTooOld ? failure(503, "stale")() : keys({ colour: `of ${ageMs}` })();
+  };
+  site.respond = serverOfAge(3_600_000);
+  expect((await site.env()).out).toBe("export COLOUR='green'\n");
+  site.respond = serverOfAge(1000);
+  expect(await site.env()).toMatchObject({
+    out: "export COLOUR='of 1000'\n",
+    problems: expect.stringContaining("local keys"),
+  });
+  expect(readFileSync(site.file, "utf8")).toContain("of 1000");
+  rmSync(site.file);
+  expect((await site.env(["--timeout=100ms"])).out).toBe("export COLOUR='of 1000'\n");
 });
 
 test("an agent that recovers in time is preferred", async () => {
@@ -124,9 +144,9 @@ test.if(requires("root"))("a cache of another user is ignored", async () => {
   await expectIgnored(site, "another user");
 });
 
-test("a cache that cannot be written is a warning, and --consistent is rejected", async () => {
+test("a cache that cannot be written is a warning, and --stale is rejected", async () => {
   using site = await cached();
-  expect((await site.env(["--consistent"])).code).toBe(2);
+  expect((await site.env(["--stale"])).code).toBe(2);
   symlinkSync(site.file, `${site.file}-link`);
   for (const file of [`${site.file}-missing/keys`, `${site.file}-link`]) {
     site.file = file;

@@ -84,7 +84,7 @@ describe("maintenance", () => {
     await untilPassing(name, []);
     for (const id of ["a", "b"]) await json(`${line} --id ${id} --disable`, at);
     await untilPassing(name, ["a", "b"]);
-    await json(`service deregister ${name}`, at);
+    await json(`service deregister ${name} --all`, at);
   });
 
   test("of a node drains its instances, and names the services that have no other", async () => {

@@ -31,6 +31,28 @@ test("watch runs its command with the present value, and again after each change
   await watching.exited;
 });
 
+test("watch waits for a service's first instance, and passes on that its last one is gone", async () => {
+  const { url, call } = await startAgent();
+  const file = join(temporaryFolder(), "seen");
+  const watching = startCommand(["watch", "--service", "pg", "--", "sh", "-c", `cat >> ${file}; echo >> ${file}`], {
+    url,
+  });
+  const runs = () =>
+    contentOf(file)
+      .split("\n")
+      .slice(0, -1)
+      .filter(Boolean)
+      .map((line) => JSON.parse(line));
+  expect(new TextDecoder().decode((await watching.stderr.getReader().read()).value)).toContain("waiting for it");
+  await call("PUT /register", { name: "pg", address: "10.0.0.1", port: 5432 });
+  await until("the command has run", () => runs().length === 1);
+  await call("DELETE /deregister/pg");
+  await until("the command has run again", () => runs().length === 2);
+  expect(runs()).toMatchObject([{ instances: [{ address: "10.0.0.1" }] }, { name: "pg", instances: [] }]);
+  watching.kill("SIGTERM");
+  await watching.exited;
+});
+
 test("watch ends at a SIGTERM that comes together with the end of its command", async () => {
   const { url, call } = await startAgent();
   await call("PUT /kv/a", "1");

@@ -34,7 +34,7 @@ async function untilStatus(nodes: readonly AgentProcess[], isReached: (status: S
   }
 }
 
-/** Writes to any node and follows redirects. Repeats after 503, and also after 504, as the value is the same. */
+/** Writes to any node. Repeats after 503, and also after 504, as the value is the same. */
 async function put(nodes: readonly AgentProcess[], key: string, value: string): Promise<number> {
   let tries = 0;
   return until(
@@ -61,15 +61,12 @@ describe("three nodes", () => {
     }
     const leader = await untilWhole(one.urls);
     const follower = nodes[(leader + 1) % 3];
-    const redirect = await fetch(`${follower?.url}/kv/x?flags=1`, { method: "PUT", body: "x", redirect: "manual" });
-    expect([redirect.status, redirect.headers.get("location")]).toEqual([307, `${nodes[leader]?.url}/kv/x?flags=1`]);
+    const written = await fetch(`${follower?.url}/kv/x?flags=1`, { method: "PUT", body: "x", redirect: "manual" });
+    expect(written.status).toBe(200);
     expect((await konsul(["kv", "put", "by-cli", "v"], { url: follower?.url ?? "" })).code).toBe(0);
     // A follower may not know yet which releases the members run, so the leader's answer counts.
     const raise = await fetch(`${follower?.url}/cluster/upgrade/finalize`, { method: "POST", redirect: "manual" });
-    expect([raise.status, raise.headers.get("location")]).toEqual([
-      307,
-      `${nodes[leader]?.url}/cluster/upgrade/finalize`,
-    ]);
+    expect([raise.status, (await raise.json()).message]).toEqual([200, "Nothing to raise"]);
     const snapshots = async (): Promise<readonly unknown[]> =>
       Promise.all(
         [nodes[leader], follower].map(async (node) => node && (await status(node))?.stats.last_snapshot_index),
@@ -183,6 +180,7 @@ test("a node whose HTTP port the system chose tells the others which one it is",
       `--node-id=${id}`,
       `--data-dir=${join(folder, id)}`,
       `--raft-bind-addr=127.0.0.1:${peer}`,
+      "--follower-writes=redirect",
       how,
     ]);
   const leader = await start("a", first, "--bootstrap");

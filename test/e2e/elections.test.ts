@@ -45,9 +45,9 @@ async function freeze(node: AgentProcess): Promise<void> {
 
 describe("answers to clients", () => {
   test.if(requires("curl"))(
-    "from a follower that knows its leader: 307, which curl and fetch follow with the body",
+    "from a follower with follower_writes redirect: 307, which curl and fetch follow with the body",
     async () => {
-      const { leader, followers } = await startThreeNodes();
+      const { leader, followers } = await startThreeNodes(["--follower-writes=redirect"]);
       const url = `${followers[0].url}/kv/a?flags=3`;
       const redirect = await curl("-X", "PUT", "--data-binary", "one", url);
       expect([redirect.status, redirect.headers.get("location"), errorOf(redirect)]).toEqual([
@@ -77,21 +77,21 @@ describe("answers to clients", () => {
     async () => {
       const { leader, followers } = await startThreeNodes();
       const [last, other] = followers;
-      expect((await curl("-X", "PUT", "--data-binary", "one", "--location", `${last.url}/kv/a`)).status).toBe(200);
+      expect((await curl("-X", "PUT", "--data-binary", "one", `${last.url}/kv/a`)).status).toBe(200);
       await until("the value is replicated", async () => (await curl(`${last.url}/kv/a?raw`)).body, { equals: "one" });
       await leader.end("SIGKILL");
       await other.end("SIGKILL");
       const write = ["-X", "PUT", "--data-binary", "two", `${last.url}/kv/a`];
-      // For a moment the node still sends clients to the former leader.
-      const refused = await until("the node no longer redirects", () => curl(...write), {
-        is: ({ status }) => status !== 307,
+      // For a moment the node still forwards to the former leader.
+      const refused = await until("the node knows that it has no leader", () => curl(...write), {
+        is: ({ status }) => status !== 504,
       });
       expect([refused.status, errorOf(refused)]).toEqual([503, "no_leader"]);
       expect(Number(refused.headers.get("retry-after"))).toBeGreaterThan(0);
       const byFetch = await fetch(`${last.url}/kv/a`, { method: "PUT", body: "two" });
       expect([byFetch.status, Object(await byFetch.json()).error]).toEqual([503, "no_leader"]);
-      expect([503, 504]).toContain((await curl(`${last.url}/kv/a?consistent`)).status);
-      expect((await curl(`${last.url}/kv/a?raw`)).body).toBe("one");
+      expect([503, 504]).toContain((await curl(`${last.url}/kv/a`)).status);
+      expect((await curl(`${last.url}/kv/a?raw&consistent=false`)).body).toBe("one");
       const [noLeader, ready, live] = [
         await curl(`${last.url}/cluster/leader`),
         await curl(`${last.url}/health/ready`),

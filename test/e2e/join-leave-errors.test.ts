@@ -131,7 +131,7 @@ describe("konsul cluster leave names the mistake", () => {
         ...flags,
       ]);
     // Followers may learn of new voters later than the leader, so they do not judge.
-    const learner = await joining("node-2", "--non-voter");
+    const learner = await joining("node-2", "--non-voter", "--follower-writes=redirect");
     const elsewhere = await fetch(`${learner.url}/cluster/leave/node-0`, { method: "DELETE", redirect: "manual" });
     expect(elsewhere.status).toBe(307);
     expect((await konsul(["cluster", "leave", "--node", "node-2"], { url: leader.url })).code).toBe(0);

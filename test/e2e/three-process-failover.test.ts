@@ -9,7 +9,7 @@ const AFTER = Array.from({ length: 50 }, (_, at) => `after-${at}`);
 
 afterEach(cleanUp);
 
-/** Repeats a request only after what an election permits: a redirect to the dead leader, 503 or 504. */
+/** Repeats a request only after what an election permits: 503 or 504. */
 async function call(url: string, request?: RequestInit): Promise<Response> {
   return until(`${url} gives a definite response`, () => fetch(url, request).catch(() => undefined), {
     is: (response) => response !== undefined && response.status !== 503 && response.status !== 504,
@@ -34,13 +34,12 @@ test("three servers survive SIGKILL of the leader, which comes back with everyth
   const dead = await untilWhole(one.urls);
   await nodes[dead].end("SIGKILL");
   const survivors = one.urls.toSpliced(dead, 1);
-  for (const url of survivors) expect(await valuesOf(url, BEFORE, "&consistent")).toEqual(BEFORE);
+  for (const url of survivors) expect(await valuesOf(url, BEFORE)).toEqual(BEFORE);
   await write(survivors, AFTER);
 
   const { url } = await startAgent(one.joiningFlags(dead));
   const all = [...BEFORE, ...AFTER];
-  expect(await valuesOf(url, all, "&consistent")).toEqual(all);
-  // A default read uses only the server's own state.
   expect(await valuesOf(url, all)).toEqual(all);
+  expect(await valuesOf(url, all, "&consistent=false")).toEqual(all);
   await untilWhole(one.urls);
 }, 300_000);

@@ -5,7 +5,6 @@ import { ParsedArgs } from "../../src/cli/command.ts";
 import { hasAgentBody } from "../../src/client/agent-body.ts";
 import { Konsul } from "../../src/client/package.ts";
 import { startAgent, startCluster, stopAgents } from "../api/agent.ts";
-import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 
 afterEach(stopAgents);
@@ -29,18 +28,6 @@ test("every kind of write works at a follower whose leader the client cannot rea
   expect(await services.instances("web")).toEqual([]);
   const written = await cliAt(url).transport.request({ method: "PUT", path: "/kv/cli", body: new Uint8Array(1) });
   expect([written.status, written.url]).toEqual([200, `${url}/kv/cli`]);
-});
-
-test("a redirect that cannot be followed names its origin and the setting that avoids it", async () => {
-  const headers = { "X-Konsul-Index": "1", Location: `http://127.0.0.1:${freePorts(1)[0]}/kv` };
-  using old = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response(null, { status: 307, headers }) });
-  const { origin } = old.url;
-  await using konsul = new Konsul({ addresses: [origin], timeout: "2s" });
-  const writes = [konsul.kv.put("a", "1"), cliAt(origin, "1s").change("PUT", "/kv/a", "1")];
-  for (const message of await Promise.all(writes.map(async (write) => write.catch(String)))) {
-    expect(message).toMatch(new RegExp(`${origin} redirected .* follower_writes: forward`));
-    expect(message).not.toContain("Start one");
-  }
 });
 
 /** What gateways send in place of an agent's response. */

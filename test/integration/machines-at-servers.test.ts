@@ -99,7 +99,7 @@ test("a call that no server would read is refused before it leaves, and the conn
   close();
 });
 
-test("machines that vanish together are held, and one that vanishes alone is critical", async () => {
+test("half of the machines turn critical when they vanish together, but nearly all are held", async () => {
   const { peers, nodes } = await startCluster(
     { "dns.port": 0, "agents.join_tokens": ["agents"], "agents.ttl": "5s" },
     1,
@@ -112,15 +112,15 @@ test("machines that vanish together are held, and one that vanishes alone is cri
     return { here: of("here"), held: of("held"), critical: of("critical") };
   };
   await until("all client agents are connected", async () => (await count()).here, { is: (seen) => seen >= 24 });
-  machines.pop()?.close();
-  await until("a client agent is critical", async () => (await count()).critical, { is: (latest) => latest >= 1 });
   for (const { close } of machines.splice(0, 12)) close();
-  await until("the client agents are held", async () => (await count()).held, { is: (latest) => latest >= 12 });
-  expect(await count()).toEqual({ here: 11, held: 12, critical: 1 });
+  await until("the lost zone is critical", async () => (await count()).critical, { is: (latest) => latest >= 12 });
+  for (const { close } of machines.splice(0, 10)) close();
+  await until("the client agents are held", async () => (await count()).held, { is: (latest) => latest >= 10 });
+  expect(await count()).toEqual({ here: 2, held: 10, critical: 12 });
   const { items } = (await nodes[0].call("GET /cluster/attention")).body;
   expect(items.map(({ kind, title }) => [kind, title])).toEqual([
-    ["machines_held", "Suspected partition: 12 machines are disconnected"],
-    ["machine_silent", "1 machine is unreachable"],
+    ["machines_held", "Suspected partition: 10 machines are disconnected"],
+    ["machine_silent", "12 machines are unreachable"],
   ]);
   clearInterval(pinging);
   for (const { close } of machines) close();

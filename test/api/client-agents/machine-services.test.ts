@@ -106,7 +106,7 @@ test("a registration without any server counts here, and everywhere once there i
   const answer = await machine.call("PUT /v1/agent/service/register", WEB);
   expect([answer.status, answer.headers.get("x-konsul-pending")]).toEqual([200, "true"]);
   // Instances of this name elsewhere are out of reach. So none is removed, as the answer says.
-  expect((await machine.call("DELETE /deregister/web")).body.message).toContain("nothing was done");
+  expect((await machine.call("DELETE /deregister/web?all")).body.message).toContain("nothing was done");
   expect(Object.keys((await machine.call("GET /v1/agent/services")).body)).toEqual(["web-1"]);
   const { url } = machine;
   const asConsul = { argv0: "consul", environment: { CONSUL_HTTP_ADDR: url } };

@@ -43,7 +43,7 @@ test.if(IS_LINUX)("all HTTP listeners accept writes until the pool of one is dra
   for (let count = 0; count < 3; count += 1) await pooled.write(await pooled.open());
   const register =
     'PUT /v1/agent/service/register HTTP/1.1\r\nHost: localhost\r\nContent-Length: 12\r\n\r\n{"Name":"a"}';
-  const seen = { during: [], late: [], etcd: "" };
+  const seen = { during: [], probes: [], late: [], etcd: "" };
   let late = [];
   let lastWrites;
   const refusal = async (opened) =>
@@ -59,13 +59,20 @@ test.if(IS_LINUX)("all HTTP listeners accept writes until the pool of one is dra
     old: async (round) => {
       if (round < 15) return;
       seen.during = await writeToAll();
+      const probe = async (name) => pooled.write(await pooled.open(), requestOf(`GET /health/${name}`));
+      seen.probes = [await probe("ready"), await probe("live")];
       seen.etcd = await refusal(openSocket(etcd));
       late = await Promise.all(listeners.map(async ({ open }) => open()));
     },
     last: async () => (lastWrites ??= writeLast()),
   });
   await agent.stop({ withinMs: 3_600_000 });
-  expect(seen).toEqual({ during: all("200 close"), late: all("200 close"), etcd: "ECONNREFUSED" });
+  expect(seen).toEqual({
+    during: all("200 close"),
+    probes: ["503 close", "200 close"],
+    late: all("200 close"),
+    etcd: "ECONNREFUSED",
+  });
   expect(drains.rounds.closing).toBe(6);
 });
 

@@ -47,7 +47,7 @@ test("an outage is told with its cause, its beginning and its end", async () => 
   expect(await outages(`since=${since}&filter=WE`)).toEqual([web]);
   // What is gone had its outages, too.
   await report("web", "1", "critical", "again");
-  await call("DELETE /deregister/web");
+  await call("DELETE /deregister/web?all");
   expect((await outages(`since=${after}`)).map(told)).toEqual([["web", "hurt", "text", "again", "again", true]]);
   for (const query of ["", "since=1&kind=all", "since=1&by=x"])
     expect((await call(`GET /changes?outages&${query}`)).status).toBe(400);

@@ -8,7 +8,7 @@ test("a service without an address is never sent to a leader, which would regist
     ownNodeName: () => "a",
     services: { ttlMs: 0 },
     replica: {
-      fsm: { registry: { node: () => ({ address: "10.0.0.1" }) } },
+      fsm: { services: { get: () => undefined }, registry: { node: () => ({ address: "10.0.0.1" }) } },
       // Leadership changed while the write was forwarded.
       write: async () => Promise.resolve({ kind: "refused", refusal: { kind: "not-leader", leader } }),
     },
@@ -37,7 +37,7 @@ test("a service without an address gets that of a server that is not in the cata
     replica: {
       status: () => ({ self: "a~1", core: { membership: { clusterVersion: 4, members } } }),
       isSettledLeader: () => true,
-      fsm: { registry: { node: () => undefined, instance: () => undefined } },
+      fsm: { services: { get: () => undefined }, registry: { node: () => undefined, instance: () => undefined } },
       write: async ({ instance }) => {
         registered = instance;
         return { kind: "done", result: { kind: "service-registered" } };
