@@ -56,11 +56,11 @@ test("without a quorum, only a read that names the state it accepts is served", 
   for (const { code, out } of await Promise.all(reads.map(async (line) => run(`${line} --stale`))))
     expect([code, out === ""]).toEqual([0, false]);
 
-  const konsul = new Konsul({ addresses: [survivor.url] });
+  const konsul = new Konsul({ addresses: [survivor.url], onError: () => {} });
   expect((await konsul.kv.get("a", { stale: true }))?.value).toBe("old");
   expect(await Array.fromAsync(konsul.kv.list({ prefix: "app/", stale: true }))).toHaveLength(1);
   expect((await konsul.kv.history("a", { stale: true })).versions).toHaveLength(1);
-  for await (const entry of konsul.kv.watch({ key: "a", onError: () => {} })) {
+  for await (const entry of konsul.kv.watch({ key: "a" })) {
     expect(entry?.value).toBe("old");
     break;
   }

@@ -28,7 +28,8 @@ test("a follower applies a committed write only after the delay, which untilAppl
   const { release } = holdDelays();
   await leader.call("PUT /kv/a", "1");
   const { commit_index: index } = (await leader.call("GET /health")).body.raft;
-  const read = async () => Promise.all(followers.map(async (one) => (await one.call("GET /kv/a")).status));
+  const read = async () =>
+    Promise.all(followers.map(async (one) => (await one.call("GET /kv/a?consistent=false")).status));
   for (const follower of followers) await untilBody(follower, "GET /health", ({ raft }) => raft.commit_index >= index);
   const afterWait = untilApplied().then(read);
   expect(await read()).toEqual([404, 404]);

@@ -109,7 +109,7 @@ test.each([
   await untilApplied();
   await hang();
   await leader.call("PUT /kv/k", "new");
-  const read = async () => (await sick.call("GET /kv/k")).body;
+  const read = async () => (await sick.call("GET /kv/k?consistent=false")).body;
   await until("it is behind", () => sick.replica().isBehind());
   if (isShown) await until("it forwards reads", read, { is: ({ value }) => value === "new" });
   await Promise.all([leader.stop(), healthy.stop()]);
