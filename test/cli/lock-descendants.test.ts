@@ -36,10 +36,10 @@ END
 chmod +x ps; mkdir real; PATH=$PWD:$PATH unshare -m sh inner`;
 
 /** Runs the shell line, whose locked command `main` starts one job in each of the `ways`. */
-async function begin(line: string, ways: readonly string[], executable = KONSUL) {
+async function begin(line: string, ways: readonly string[], executable = KONSUL, end = ". ./job") {
   const [cwd, key] = [temporaryFolder(), crypto.randomUUID()];
   writeFileSync(join(cwd, "job"), "trap '' HUP; echo $$ >> pids; exec sleep 300");
-  writeFileSync(join(cwd, "main"), `export PATH=/usr/bin:/bin; echo $PPID > holder\n${ways.join("\n")}\n. ./job`);
+  writeFileSync(join(cwd, "main"), `export PATH=/usr/bin:/bin; echo $PPID > holder\n${ways.join("\n")}\n${end}`);
   const env = {
     PATH: process.env["PATH"],
     BIN: executable,
@@ -59,8 +59,8 @@ async function begin(line: string, ways: readonly string[], executable = KONSUL)
       process.kill(Number(read("holder")), "SIGKILL");
       await until("all jobs have ended", running, { equals: [] });
     },
-    cancel: async () => {
-      process.kill(Number(read("holder")), "SIGTERM");
+    cancel: async (signal = "SIGTERM") => {
+      process.kill(Number(read("holder")), signal);
       await until("the holder has ended", () => !isRunning(Number(read("holder"))));
     },
     lose: async () => {
@@ -117,6 +117,21 @@ for (const [name, isPossible, line, ways, daemons] of [
     expect(held.running()).toHaveLength(daemons);
     expect(leaders).toEqual(expect.arrayContaining(held.running()));
   });
+}
+
+for (const [name, line, signal, survivors] of [
+  ["konsul lock", LOCK, "SIGTERM", 2],
+  ["consul lock", CONSUL_LOCK, "SIGTERM", 2],
+  ["konsul lock", LOCK, "SIGHUP", 4],
+] as const) {
+  test.if(hasTools)(
+    `if the command exits in its handler of ${signal}, ${name} leaves ${survivors} of its 4 jobs`,
+    async () => {
+      using held = await begin(line, ALL, KONSUL, "trap 'exit 0' TERM HUP; echo $$ >> pids; wait");
+      await held.cancel(signal);
+      expect(held.running()).toHaveLength(survivors);
+    },
+  );
 }
 
 test.if(hasTools)("the guard works after an upgrade has removed the executable", async () => {

@@ -48,6 +48,8 @@ async function runLocked(args: ParsedArgs): Promise<number> {
   const bytes = new TextEncoder().encode(name);
   const content = args.one("name") === undefined ? { label: bytes } : { value: bytes };
   const { lostAfterMs } = times;
+  const last = new LastRun(client, key);
+  const arrival = periodMs === undefined ? undefined : await last.arrival();
   const held = await acquire(client, { key, ...content, name, ttlMs, lockDelayMs, lostAfterMs, uptimeMs, waitMs });
   try {
     if ("label" in content) await replaceOldLabel(client, key, name);
@@ -59,9 +61,14 @@ async function runLocked(args: ParsedArgs): Promise<number> {
     };
     const work = async (): Promise<number> =>
       runUnderLock(command, environment, { key, session, times, inheritance, untilTakenAway: async () => takenAway });
-    const outcome = periodMs === undefined ? await work() : await oncePer(periodMs, new LastRun(client, key), work);
-    if (typeof outcome === "number") return outcome;
-    throw new Conflict(`Nothing to do: the job of ${key} was done at ${outcome.doneAt}`);
+    if (periodMs === undefined) return await work();
+    const now = await last.now();
+    const doneAt = await last.covering(periodMs, arrival, now);
+    if (doneAt !== undefined) throw new Conflict(`Nothing to do: the job of ${key} was done at ${doneAt}`);
+    // A failed job is not recorded, so a waiter repeats it.
+    const code = await work();
+    if (code === 0) await last.store(arrival?.time ?? now, session.lost);
+    return code;
   } finally {
     await held.release();
   }
@@ -80,20 +87,6 @@ async function acquire(client: Client, request: LockRequest): Promise<Lock> {
     if (!hasCode(cause, "lock_held")) throw toCommandError(cause);
     throw new Conflict(`The lock ${key} was not acquired in time: try again, or use a longer --wait`);
   }
-}
-
-/** Runs the job unless it has succeeded in this period, on this machine or another. A failed job is repeated. */
-async function oncePer(
-  periodMs: number,
-  last: LastRun,
-  work: () => Promise<number>,
-): Promise<number | { readonly doneAt: string }> {
-  const began = await last.now();
-  const doneAt = await last.within(periodMs, began);
-  if (doneAt !== undefined) return { doneAt };
-  const code = await work();
-  if (code === 0) await last.store(began);
-  return code;
 }
 
 function durationOf(args: ParsedArgs, flag: string): number | undefined {

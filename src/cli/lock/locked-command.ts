@@ -11,6 +11,8 @@ const NOT_FOUND_CODE = 127;
 
 /** Signals that `konsul lock` forwards to the command. */
 const FORWARDED = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM"] as const;
+/** Those of them that ask the command to end. The others usually ask for a reload. */
+const ENDING: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT", "SIGTERM"]);
 /** The terminal also sends these to the command, and many programs take a second one as "exit immediately". */
 const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
@@ -45,7 +47,9 @@ export async function runUnderLock(
   keepExitCodes(lock.inheritance);
   const guard = new Guard(marks);
   let started: SpawnedTree | undefined;
+  let isAskedToEnd = false;
   const forward = (signal: NodeJS.Signals): void => {
+    isAskedToEnd ||= ENDING.has(signal);
     if (!FROM_TERMINAL.has(signal) || !process.stdin.isTTY) started?.tree.forward(started.child, signal);
   };
   // Listen before the spawn, so that a signal during it does not end only this process.
@@ -59,7 +63,7 @@ export async function runUnderLock(
     say.warn(spawnFailure(command, cause));
   }
   // After an unexpected error, the guard stays and kills the command.
-  const outcome = started === undefined ? NOT_FOUND_CODE : await supervise(started, lock);
+  const outcome = started === undefined ? NOT_FOUND_CODE : await supervise(started, lock, () => isAskedToEnd);
   await guard.dismiss();
   if (outcome instanceof CommandFailed) throw outcome;
   return outcome;
@@ -68,6 +72,7 @@ export async function runUnderLock(
 async function supervise(
   { child, tree, isMarked }: SpawnedTree,
   { key, session, times, untilTakenAway }: HeldLock,
+  wasAskedToEnd: () => boolean,
 ): Promise<number | CommandFailed> {
   const command = { hasEnded: false };
   const lost = Promise.race([
@@ -75,10 +80,10 @@ async function supervise(
     untilTakenAway(command).then((reason) => ({ reason, graceMs: times.takenGraceMs })),
   ]);
   let loss = await Promise.race([child.exited.then(() => undefined), lost]);
-  if (loss === undefined && child.signalCode !== null) {
-    // The command could not end its children, whose work must not outlast the lock.
+  if (loss === undefined && (child.signalCode !== null || wasAskedToEnd())) {
+    // A command that ends on a signal may leave its children running, whose work must not outlast the lock.
     const stopping = tree.stop({ graceMs: times.silentGraceMs, sparesDaemons: true }).then((survivors) => {
-      if (survivors !== undefined) say.warn(`The command was killed, but ${survivors}`);
+      if (survivors !== undefined) say.warn(`The command has ended, but ${survivors}`);
       return undefined;
     });
     loss = await Promise.race([stopping, lost]);

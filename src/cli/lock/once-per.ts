@@ -1,6 +1,7 @@
-import { urlKey } from "../../base/index.ts";
-import { failure, type Client } from "../agent-api/client.ts";
+import { messageOf, urlKey } from "../../base/index.ts";
+import { failure, type ApiResponse, type Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
+import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 
 /** Cron can be late, and a daily job must not skip a day because it now starts a minute early. */
@@ -13,8 +14,15 @@ export function isLastRun(key: string, value: string): boolean {
   return key.endsWith("/last-run") && new Date(value).toJSON() === value;
 }
 
+/** What a job finds when it is started, before it waits for the lock. */
+export interface Arrival {
+  readonly time: Date;
+  /** The value of the key; undefined: it is missing. */
+  readonly lastRun: string | undefined;
+}
+
 /**
- * When a job last succeeded, in a key beside its lock. Only the lock's holder reads and writes it. It uses the servers'
+ * When a job last succeeded, in a key beside its lock. Only the lock's holder writes it. It uses the servers'
  * time, so that one machine's wrong clock cannot stop the job everywhere.
  */
 export class LastRun {
@@ -37,22 +45,46 @@ export class LastRun {
     return new Date(Number.isNaN(ms) ? Date.now() : ms);
   }
 
-  /** When the job last began, if that is less than a period ago. @throws CommandFailed */
-  async within(periodMs: number, now: Date): Promise<string | undefined> {
+  /** One attempt to read the time and the key. Undefined: it failed, and the wait for the lock will say why. */
+  async arrival(): Promise<Arrival | undefined> {
+    const time = await this.now();
+    const response = await this.#client.attempt("GET", `${this.#path}&consistent=true`).catch(() => undefined);
+    return response?.status === 200 || response?.status === 404 ? { time, lastRun: valueOf(response) } : undefined;
+  }
+
+  /**
+   * When the job last began, if that run stands for this one: it ended during the wait, or began less than a period
+   * before the arrival. The wait does not count, or a long job would seem due again at its end. @throws CommandFailed
+   */
+  async covering(periodMs: number, arrival: Arrival | undefined, now: Date): Promise<string | undefined> {
     const response = await this.#client.request("GET", `${this.#path}&consistent=true`);
-    if (response.status === 404) return undefined;
-    if (response.status >= 300) throw failure(response);
-    const began = String(toRecord(response.bytes)["value"]);
-    const agoMs = now.getTime() - Date.parse(began);
-    if (agoMs >= -AHEAD_MS_MAX) return agoMs < periodMs * (1 - SLACK) ? began : undefined;
-    const why = Number.isNaN(agoMs) ? "which is not a time" : "which is in the future: a clock was wrong";
+    if (response.status >= 300 && response.status !== 404) throw failure(response);
+    const began = valueOf(response);
+    if (began === undefined) return undefined;
+    const beganMs = Date.parse(began);
+    if (beganMs <= now.getTime() + AHEAD_MS_MAX) {
+      const hasChanged = arrival !== undefined && arrival.lastRun !== began;
+      return hasChanged || (arrival?.time ?? now).getTime() - beganMs < periodMs * (1 - SLACK) ? began : undefined;
+    }
+    const why = Number.isNaN(beganMs) ? "which is not a time" : "which is in the future: a clock was wrong";
     say.warn(`The key ${this.#lock}/last-run says ${began}, ${why}. The job runs`);
     return undefined;
   }
 
-  /** @throws CommandFailed */
-  async store(began: Date): Promise<void> {
-    const response = await this.#client.request("PUT", this.#path, new TextEncoder().encode(began.toISOString()));
-    if (response.status >= 300) throw failure(response);
+  /** Retries while the session lasts, as the next holder would repeat an unrecorded job. @throws CommandFailed */
+  async store(began: Date, sessionLost: Promise<unknown>): Promise<void> {
+    const lost = new AbortController();
+    void sessionLost.then(() => lost.abort(new Error("the lock was lost meanwhile")));
+    const body = new TextEncoder().encode(began.toISOString());
+    const request = { method: "PUT", path: this.#path, body, retry: "always", timeoutMs: Infinity } as const;
+    await this.#client.transport.json({ ...request, signal: lost.signal }).catch((cause: unknown) => {
+      throw new CommandFailed(
+        `The job succeeded, but was not recorded in ${this.#lock}/last-run, so it may run again: ${messageOf(cause)}`,
+      );
+    });
   }
+}
+
+function valueOf({ status, bytes }: ApiResponse): string | undefined {
+  return status === 404 ? undefined : String(toRecord(bytes)["value"]);
 }
