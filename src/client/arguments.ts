@@ -40,6 +40,11 @@ export function checkOptions<Options extends object>(
   for (const [name, value] of Object.entries(options)) {
     if (!known.some((one) => one === name))
       throw new TypeError(`Unknown field "${name}" in ${what}: use ${known.join(", ")}`);
+    // `entry?.modifyIndex` of a missing key would make the call unconditional.
+    if (name === "cas" && value === undefined)
+      throw new TypeError(
+        "cas is undefined: write `entry?.modifyIndex ?? 0` for a key that may be missing, or omit cas",
+      );
     if (value === undefined) continue;
     if (name === "signal" && !(value instanceof AbortSignal))
       throw new TypeError(`signal must be an AbortSignal: it is ${kindOf(value)}`);

@@ -16,9 +16,9 @@ export interface ListOptions extends GetOptions {
 export interface DeleteOptions extends CallOptions {
   /**
    * Compare-and-set: write only if the key's `modifyIndex` is this, or with 0 only if the key does not exist. Otherwise
-   * the call fails with the code `cas_conflict`.
+   * the call fails with the code `cas_conflict`. An explicit `undefined` is a `TypeError`.
    */
-  readonly cas?: number | undefined;
+  readonly cas?: number;
 }
 
 export interface PutOptions extends DeleteOptions {

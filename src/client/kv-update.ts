@@ -27,9 +27,10 @@ export async function update(context: Context, call: Update): Promise<Entry | un
     for (let conflicts = 1; ; conflicts += 1) {
       const beganAt = performance.now();
       const old = await call.read();
+      const entry = old === undefined || isOnlyLock(old) ? undefined : toEntry(old);
       const timer = setTimeout(endTurn, CHANGE_MS);
-      const value = await (async () => call.change(old && toEntry(old)))().finally(() => clearTimeout(timer));
-      if (value === undefined) return old && toEntry(old);
+      const value = await (async () => call.change(entry))().finally(() => clearTimeout(timer));
+      if (value === undefined) return entry;
       try {
         return await write(context, call, old, toBytes(value));
       } catch (error) {
@@ -45,6 +46,11 @@ export async function update(context: Context, call: Update): Promise<Entry | un
   } finally {
     endTurn();
   }
+}
+
+/** A lock on a missing key creates it with an empty value, which nobody has stored. */
+function isOnlyLock(entry: KeyEntry): boolean {
+  return entry.session !== undefined && entry.value === "" && entry.modify_index === entry.create_index;
 }
 
 async function write(
