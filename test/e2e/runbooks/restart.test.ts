@@ -18,7 +18,7 @@ Bun.serve({ hostname: "127.0.0.1", port: 8080, fetch: () => new Response(process
 /** Returns once the application serves or has exited, so that the script need not wait for it. */
 const RESTART = `cd /etc/konsul
   if [ -e pid ] && kill $(cat pid); then while curl -so /dev/null http://127.0.0.1:8080/; do sleep 0.1; done; fi
-  konsul kv env web/prod/ --consistent -- "${process.execPath}" application.js > log 2>&1 &
+  konsul kv env web/prod/ -- "${process.execPath}" application.js > log 2>&1 &
   echo $! > pid
   until curl -so /dev/null http://127.0.0.1:8080/ || ! kill -0 $!; do sleep 0.1; done`;
 
@@ -47,14 +47,18 @@ function allServe(value: string): Block {
   );
 }
 
-const STEPS = [
-  step(`konsul init --servers 10.0.1.10 --out prod && konsul scripts
+const DEPLOY_ONCE = "konsul lock web/locks/deploy -- bash /etc/konsul/deploy.sh bash /etc/konsul/restart.sh";
+
+const SET_UP = step(`konsul init --servers 10.0.1.10 --out prod && konsul scripts
     sh push.sh prod/server.yaml restart 10.0.1.10
     sh push.sh prod/client.yaml restart ${HOSTS.replaceAll(",", " ")}
     . prod/admin.env
     konsul cluster wait --machines 3
     ${testedBlock("production.md", "tokens")}
-    konsul kv put web/prod/limit 100`),
+    konsul kv put web/prod/limit 100`);
+
+const STEPS = [
+  SET_UP,
   file("application.js", APPLICATION),
   file("restart.sh", RESTART),
   file("deploy.sh", DEPLOY),
@@ -80,12 +84,49 @@ const STEPS = [
   allServe("200"),
 ];
 
-test.if(requires("jq", "curl"))(
-  "a wrong value stops one of three instances, which recovers after kv revert",
-  async () => {
-    const runbook = new Runbook(NUMBER, STEPS);
+/** The same application, which registers itself when it starts, and deregisters when it stops. */
+const SELF_REGISTERING = `${APPLICATION}
+const konsul = (...words) => Bun.spawnSync(["konsul", "service", ...words]);
+konsul("register", "web", "--port", "8080");
+process.on("SIGTERM", () => { konsul("deregister", "web"); process.exit(0); });`;
+
+/** A broken release on the first host leaves no instance there, and no maintenance. */
+const SELF_REGISTERING_STEPS = [
+  SET_UP,
+  file("application.js", SELF_REGISTERING),
+  file(
+    "restart.sh",
+    RESTART.replace(
+      "curl -so /dev/null http://127.0.0.1:8080/ ||",
+      "konsul cluster wait --service web --id web --timeout 0s ||",
+    ),
+  ),
+  file("deploy.sh", DEPLOY),
+  step("export KONSUL_TOKEN=$(cat prod/web-token); bash /etc/konsul/restart.sh", HOSTS),
+  allServe("100"),
+  step("konsul kv put web/prod/limit 1o00"),
+  step(`if ${DEPLOY_ONCE} >> deploys.log 2>&1; then false; fi`, HOSTS),
+  step(`[ "$(grep -c 'Not deploying' deploys.log)" = 2 ]
+    [ "$(konsul service get web --consistent --json | jq -c '[.instances[].status]')" = '["passing","passing"]' ]
+    konsul kv put web/prod/limit 200`),
+  step(`if [ "$(konsul kv get web/locks/deploy/host)" = "$(hostname)" ]; then ${DEPLOY_ONCE}; fi`, HOSTS),
+  step(DEPLOY_ONCE, HOSTS),
+  allServe("200"),
+];
+
+test.if(requires("jq", "curl")).each([
+  ["a wrong value stops one of three instances, which recovers after kv revert", NUMBER, STEPS],
+  [
+    "a broken release of an application that deregisters itself stops one host, which is repaired",
+    NUMBER + 1,
+    SELF_REGISTERING_STEPS,
+  ],
+])(
+  "%s",
+  async (_, number, steps) => {
+    const runbook = new Runbook(number, steps);
     try {
-      for (const block of STEPS) await runbook.run(block);
+      for (const block of steps) await runbook.run(block);
     } finally {
       runbook.end();
     }
