@@ -1,4 +1,4 @@
-import { lstatSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { lstatSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { messageOf, printable } from "../../base/index.ts";
@@ -8,6 +8,7 @@ import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { plural, printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
+import { replaceFile } from "../watch/replace-file.ts";
 import { skippedFields, warnAllSkipped, type Skipped } from "./bulk-change.ts";
 import { toEntry, valueBytes } from "./entry.ts";
 import { directoriesOf, directoryPrefix, readFileKeys } from "./file-keys.ts";
@@ -63,13 +64,8 @@ function writeFile(
     if (!mayOverwrite) return "file_differs";
   }
   // A sync would upload a file that a full disk has cut short, but skips a dot file.
-  const unfinished = pathBytes(join(root, dirname(path), `.konsul-${crypto.randomUUID()}`));
-  try {
-    writeFileSync(unfinished, value, { flag: "wx", mode: (old?.mode ?? 0o666) & 0o777 });
-    renameSync(unfinished, file);
-  } finally {
-    rmSync(unfinished, { force: true });
-  }
+  const part = pathBytes(join(root, dirname(path), `.konsul-${crypto.randomUUID()}`));
+  replaceFile(file, { bytes: value, now: old, part });
   return "written";
 }
 

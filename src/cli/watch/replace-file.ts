@@ -2,8 +2,10 @@ import { messageOf } from "../../base/index.ts";
 import {
   chmodSync,
   chownSync,
+  lstatSync,
   mkdirSync,
   readFileSync,
+  readlinkSync,
   realpathSync,
   renameSync,
   rmSync,
@@ -11,8 +13,9 @@ import {
   writeFileSync,
   type Stats,
 } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { CommandFailed } from "../errors.ts";
+import { copyAccessList } from "./access-list.ts";
 
 export function hasContent(output: string, bytes: Uint8Array): boolean {
   const isFile = statSync(output, { throwIfNoEntry: false })?.isFile() === true;
@@ -25,24 +28,38 @@ export function replace(output: string, bytes: Uint8Array): void {
     mkdirSync(dirname(output), { recursive: true });
     const now = statSync(output, { throwIfNoEntry: false });
     if (now !== undefined && !now.isFile()) writeFileSync(output, bytes);
-    else replaceFile(now === undefined ? output : realpathSync(output), { bytes, now });
+    else {
+      const file = targetOf(output);
+      replaceFile(file, { bytes, now, part: `${file}.part-${crypto.randomUUID()}` });
+    }
   } catch (cause) {
     throw new CommandFailed(`Cannot write ${output}: ${messageOf(cause)}`);
   }
 }
 
-/** The file keeps its owner and mode, so that only the same users can read it. */
-function replaceFile(
-  file: string,
-  { bytes, now }: { readonly bytes: Uint8Array; readonly now: Stats | undefined },
-): void {
-  const part = `${file}.part-${crypto.randomUUID()}`;
+/** Where symbolic links lead, also if nothing is there yet. A link may lead into a private directory on purpose. */
+function targetOf(path: string): string {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return path;
+  return targetOf(resolve(realpathSync(dirname(path)), readlinkSync(path)));
+}
+
+interface Replacement {
+  readonly bytes: Uint8Array;
+  /** The present file; undefined: there is none. */
+  readonly now: Stats | undefined;
+  /** The name of the unfinished file, in the same directory. */
+  readonly part: string | Buffer;
+}
+
+/** The file keeps its owner, mode and access control list, so that only the same users can read it. */
+export function replaceFile(file: string | Buffer, { bytes, now, part }: Replacement): void {
   try {
-    writeFileSync(part, bytes, now === undefined ? {} : { mode: 0o600 });
+    writeFileSync(part, bytes, { flag: "wx", mode: now === undefined ? 0o666 : 0o600 });
     try {
       if (now !== undefined) {
         chownSync(part, now.uid, now.gid);
-        chmodSync(part, now.mode);
+        copyAccessList(file, part);
+        chmodSync(part, now.mode & 0o777);
       }
       renameSync(part, file);
     } catch {
