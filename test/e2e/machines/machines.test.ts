@@ -139,7 +139,7 @@ describe.if(requires("network namespaces"))("twenty machines go on", () => {
   });
 
   test("when many machines fall silent together: they are held", async () => {
-    const cut = fleet.machines.slice(0, MACHINES / 2 + 1);
+    const cut = fleet.machines.slice(0, Math.ceil(MACHINES * 0.7));
     const witness = new Witness(fleet, "many are silent", { machines: fleet.machines.slice(cut.length) });
     await witness.more();
     for (const machine of cut) machine.unplug();

@@ -22,7 +22,7 @@ test.if(requires("network namespaces"))(
   `ten clients see one copy while the network is cut in every way (seed ${SEED})`,
   async () => {
     const prng = createPrng(SEED);
-    const own = createNamespaces(["--follower-writes=forward"]);
+    const own = createNamespaces([]);
     network = own;
     await untilReady(own);
     let [operations, unknown, caught] = [0, 0, 0];

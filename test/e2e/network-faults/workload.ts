@@ -58,7 +58,7 @@ export async function runClient(
     };
     const url = `${node}/kv/${key}`;
     if (kind === "get" || kind === "local") {
-      const answer = await ask(kind === "get" ? `${url}?consistent` : url, "GET");
+      const answer = await ask(kind === "get" ? url : `${url}?consistent=false`, "GET");
       const list = kind === "get" ? recorded.operations : recorded.localReads;
       if (answer?.status === 404) record({ kind: "get" }, { kind: "read", value: undefined, index: 0 }, list);
       if (answer?.status !== 200) continue;

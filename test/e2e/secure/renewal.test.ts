@@ -197,7 +197,7 @@ describe.if(requires(...HOST_NEEDS))("a cluster whose certificates expire soon",
     for (const client of [expired, restarted])
       await until(
         `${client.name} reads from the one server`,
-        async () => request(`${exposedApiOf(client)}/kv/ready?raw`, files),
+        async () => request(`${exposedApiOf(client)}/kv/ready?raw&consistent=false`, files),
         { equals: { status: 200, text: "1" }, everyMs: 250 },
       );
     lost[0].start(files.server, SERVER);
