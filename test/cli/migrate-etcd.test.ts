@@ -144,6 +144,7 @@ async function addNamed(url: string, call: string, name: string) {
 test("alarms and keys of the v2 API are named, and so are the lists that etcd denies", async () => {
   const denied = () => Response.json({ message: "etcdserver: permission denied" }, { status: 403 });
   const own = {
+    "/v3/auth/authenticate": () => Response.json({ message: "authentication is not enabled" }, { status: 400 }),
     "/v3/auth/user/list": denied,
     "/v3/auth/role/list": denied,
     "/v3/maintenance/alarm": () => Response.json({ alarms: [{ memberID: "171", alarm: "CORRUPT" }] }),

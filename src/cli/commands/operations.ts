@@ -63,7 +63,7 @@ export const OPERATIONS_COMMANDS: readonly Command[] = [
         help: "an etcd user that can read all keys (ETCDCTL_USER, ETCDCTL_PASSWORD)",
       },
       { name: "overwrite", help: "also copy what has been changed or deleted in Konsul since the last run" },
-      { name: "skip-acls", help: "copy only keys and services, even if Konsul protects them less than Consul" },
+      { name: "skip-acls", help: "copy only keys and services, even if Konsul protects them less than the source" },
     ],
     note: "You can repeat it until the cutover. A repeated run writes only changed data.",
     load: async () => (await import("../migrate/migrate.ts")).migrate,

@@ -1,4 +1,6 @@
+import type { ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
+import type { EtcdConnection } from "./etcd-connection.ts";
 import type { Migration } from "./run.ts";
 
 /** What decides permissions besides the ACL objects. */
@@ -31,6 +33,26 @@ export const READ_LISTS = "Konsul lacks acl.enable_key_list_policy, so read on a
 const OFF = 401;
 const DEFAULT_POLICY = "x-consul-default-acl-policy";
 
+const DISABLED = "ACLs are disabled in Konsul. Set acl.enabled";
+
+function allowsOnlyInKonsul(source: string): string {
+  return `the default policy is allow in Konsul, but not in ${source}. Set acl.default_policy to deny`;
+}
+
+/** What Konsul does with a request without a token. The response tells that to any token. */
+async function protectionOf(to: ConsulClient): Promise<"off" | "allow" | "deny"> {
+  const { status, headers } = await to.request("acl/policies", { expected: [OFF, 403] });
+  if (status === OFF) return "off";
+  return headers.get(DEFAULT_POLICY) === "allow" ? "allow" : "deny";
+}
+
+/** Why etcd's keys would be less protected in Konsul. */
+export async function refusalOfEtcd(etcd: EtcdConnection, to: ConsulClient): Promise<string | undefined> {
+  const own = await protectionOf(to);
+  if (own === "deny" || !(await etcd.hasAuthentication())) return undefined;
+  return own === "off" ? `etcd has authentication, and ${DISABLED}` : allowsOnlyInKonsul("etcd");
+}
+
 /** `off`: Consul has no ACLs. `refusal`: why any data would be less protected in Konsul. */
 export async function compareAclSettings(
   migration: Migration,
@@ -38,8 +60,8 @@ export async function compareAclSettings(
   const { from, to, differences } = migration;
   const theirs = await from.request("acl/policies", { expected: [OFF] });
   if (theirs.status === OFF) return "off";
-  const own = await to.request("acl/policies", { expected: [OFF] });
-  if (own.status === OFF) return { refusal: "ACLs are disabled in Konsul. Set acl.enabled" };
+  const own = await protectionOf(to);
+  if (own === "off") return { refusal: DISABLED };
   const { Config, DebugConfig: config } = (await ifReadable<AgentSelf>(migration, "agent/self")) ?? {};
   const hasListPolicy = config?.ACLEnableKeyListPolicy === true;
   if (!hasListPolicy && (config === undefined || Config?.Server === false))
@@ -48,9 +70,8 @@ export async function compareAclSettings(
     );
   // Consul has sent the header since version 1.9.
   const wasAllowed = (theirs.headers.get(DEFAULT_POLICY) ?? config?.ACLDefaultPolicy) === "allow";
-  const isAllowedByDefault = own.headers.get(DEFAULT_POLICY) === "allow";
-  if (isAllowedByDefault && !wasAllowed)
-    return { refusal: "the default policy is allow in Konsul, but not in Consul. Set acl.default_policy to deny" };
+  const isAllowedByDefault = own === "allow";
+  if (isAllowedByDefault && !wasAllowed) return { refusal: allowsOnlyInKonsul("Consul") };
   if (wasAllowed && !isAllowedByDefault)
     differences.push("The default policy is allow in Consul and deny in Konsul: tokens keep only what a rule allows");
   const namespaces = await ifReadable<readonly Namespace[]>(migration, "namespaces");

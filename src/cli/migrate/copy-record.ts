@@ -85,6 +85,11 @@ export class CopyRecord {
     return index <= (this.indexOf(identity) ?? this.#stored.firstRun);
   }
 
+  /** Whether a run that was killed may have written the row with this index. */
+  mayBeUnrecorded(index: number): boolean {
+    return this.#unrecordedSince > 0 && index > this.#unrecordedSince;
+  }
+
   /** Stores a whole number that is no index. 0 removes it. */
   note(identity: Identity, value: number): void {
     if (value === 0) this.forget(identity);

@@ -15,6 +15,7 @@ interface Reply {
 }
 
 const SHOWN = 200;
+const NO_AUTHENTICATION = "authentication is not enabled";
 /** By the reason of a failure. */
 const REMEDIES = [
   [/not trusted/, "Set ETCDCTL_CACERT to etcd's CA, and use a name from its certificate"],
@@ -52,6 +53,15 @@ export class EtcdConnection {
       if (second === undefined) throw this.#rejection(probe);
     }
     await this.#authenticate();
+  }
+
+  /** A login needs no permission, and only its rejection tells. @throws Unreachable, CommandFailed */
+  async hasAuthentication(): Promise<boolean> {
+    if (this.#token !== undefined) return true;
+    const reply = await this.#send("auth/authenticate", { name: "" });
+    if (reasonOf(reply).includes(NO_AUTHENTICATION)) return false;
+    if (reply.ok || reasonOf(reply).includes("authentication failed")) return true;
+    throw this.#rejection(reply);
   }
 
   close(): void {
@@ -101,7 +111,7 @@ export class EtcdConnection {
     this.#token = undefined;
     const reply = await this.#send("auth/authenticate", this.#login);
     // etcdctl ignores a user in this case too.
-    if (!reply.ok && reasonOf(reply).includes("authentication is not enabled")) return;
+    if (!reply.ok && reasonOf(reply).includes(NO_AUTHENTICATION)) return;
     this.#token = String(this.#bodyOf(reply)["token"]);
   }
 

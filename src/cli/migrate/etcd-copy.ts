@@ -8,6 +8,7 @@ import type { KeyChange } from "./etcd-target.ts";
 import { takesPlace, type ExactPuts } from "./exact-puts.ts";
 import { compareHolders, type Sides } from "./holders.ts";
 import type { CopiedKeys } from "./keys.ts";
+import { copiesOfDeleted, type Source } from "./outdated-copies.ts";
 import { isRecordKey } from "./record-keys.ts";
 import { addDifference, groupsOf, leftOut, listed, orRejection } from "./run.ts";
 import { Skipped } from "./skipped.ts";
@@ -17,10 +18,7 @@ export interface CopyParts extends Sides {
   readonly exact: ExactPuts | string;
   /** Konsul's revision is above etcd's. */
   readonly isAdvanced: boolean;
-  /** Tells this etcd from others that were migrated to the same Konsul. */
-  readonly source: string;
-  /** etcd's revision has fallen since the last run, so nothing is deleted. */
-  readonly mayHaveLostKeys: boolean;
+  readonly source: Source;
 }
 
 /** Keys that are read at a time, and written in one transaction. */
@@ -146,19 +144,9 @@ export class EtcdCopy {
 
   /** The copies among these names whose original was deleted in etcd. */
   async #outdatedOf(names: readonly string[]): Promise<readonly EtcdKey[]> {
-    const { run, to, leases, source, mayHaveLostKeys } = this.#parts;
-    const copies = names.filter((name) => run.record.has([source, name]));
-    if (mayHaveLostKeys) {
-      const doubt = "its revision is lower than at the last run, so it may have lost data";
-      addDifference(
-        run,
-        copies,
-        `{key is|keys are} missing in the source and {was|were} not deleted, because ${doubt}`,
-      );
-      return [];
-    }
+    const { run, to, leases, source } = this.#parts;
     const outdated: EtcdKey[] = [];
-    for (const some of groupsOf(copies, BATCH)) {
+    for (const some of groupsOf(copiesOfDeleted(run, source, names), BATCH)) {
       const owns = await orRejection(to.read(some));
       if (owns instanceof CommandFailed)
         run.failures.push(listed(some, `key{|s} {was|were} not deleted (${owns.message})`));
@@ -256,7 +244,8 @@ export class EtcdCopy {
     const { run, leases, source } = this.#parts;
     const isUsed = leases.get(own.lease)?.isSwitched === true;
     if (own.name === theirs.name) return isUsed;
-    const isFromSource = run.record.has([source, own.name]) && run.record.mayReplace(["key", own.name], own.created);
+    const isFromSource =
+      run.record.has([source.name, own.name]) && run.record.mayReplace(["key", own.name], own.created);
     return !isFromSource || (own.created >= theirs.created && (isUsed || !this.#isCopy(own)));
   }
 
@@ -283,7 +272,7 @@ export class EtcdCopy {
     const { name, lease } = theirs;
     this.#noteHolder(theirs, lease);
     run.record.noteSame(["key", name], index);
-    run.record.noteSame([source, name], 0);
+    run.record.noteSame([source.name, name], 0);
     run.record.note(["lease of", name], leases.get(lease)?.notes.stamp ?? 0);
   }
 
@@ -296,7 +285,7 @@ export class EtcdCopy {
 
   /** If etcd creates it again, it is a new key, and not one that was deleted in Konsul. */
   #forget(name: string): void {
-    for (const kind of ["key", "lease of", "holder of", this.#parts.source])
+    for (const kind of ["key", "lease of", "holder of", this.#parts.source.name])
       this.#parts.run.record.forget([kind, name]);
   }
 

@@ -10,6 +10,7 @@ import { ConsulApiTarget, EtcdApiTarget } from "./etcd-target.ts";
 import { ExactPuts } from "./exact-puts.ts";
 import type { CopiedKeys } from "./keys.ts";
 import { nameLeftInEtcd } from "./left-in-etcd.ts";
+import { sourceAt } from "./outdated-copies.ts";
 import { orRejection, type Run } from "./run.ts";
 
 export interface CopiedLeases {
@@ -39,19 +40,17 @@ export async function copyFromEtcd(
   const agent = new Client(args);
   const isAdvanced = await advanceRevision(agent, run, revision);
   const exact = await exactPutsOrRemedy(run, api, isAdvanced);
-  const source = await sourceOfKeys(run, etcd, cluster);
-  const mayHaveLostKeys = revision < (run.record.indexOf([source]) ?? 0);
-  run.record.noteSame([source], revision);
+  const source = sourceAt(run, await sourceOfKeys(run, etcd, cluster), revision);
   const leases = new LeaseCopies({ run, etcd, source: cluster, api });
   await leases.open();
   const from = new EtcdKeys(etcd, run, revision);
   const to = api ?? new ConsulApiTarget(run.to, await clusterVersionOf(agent));
-  const keys = await new EtcdCopy({ run, from, to, exact, leases, source, isAdvanced, mayHaveLostKeys }).copy();
+  const keys = await new EtcdCopy({ run, from, to, exact, leases, source, isAdvanced }).copy();
   if (typeof exact === "string" && keys.written + keys.same > 0)
     run.differences.push(
       `The copies do not keep etcd's create_revision and version, so a stale comparison may succeed. Restart the clients that compare them, or ${exact}, and run the command again`,
     );
-  if (!mayHaveLostKeys) await leases.revokeEnded();
+  if (!source.mayHaveLostKeys) await leases.revokeEnded();
   const ttls = await leases.finish();
   const shortest = ttls.length === 0 ? null : ttls.reduce((a, b) => Math.min(a, b));
   return { ...keys, leases: ttls.length, shortest_ttl_seconds: shortest };

@@ -7,11 +7,12 @@ import { say } from "../terminal/messages.ts";
 import { printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { Datacenter } from "./acl-scope.ts";
+import { refusalOfEtcd } from "./acl-settings.ts";
 import { copyAcls, NO_ACLS } from "./acls.ts";
 import { CopyRecord } from "./copy-record.ts";
 import { EtcdConnection } from "./etcd-connection.ts";
 import { copyFromEtcd, type CopiedLeases } from "./etcd.ts";
-import { copyKeys, keysOfConsul } from "./keys.ts";
+import { copyKeys } from "./keys.ts";
 import { nameLeftBehind } from "./left-behind.ts";
 import { copyQueries } from "./queries.ts";
 import { counted, type Migration, type Run } from "./run.ts";
@@ -35,7 +36,14 @@ export async function migrate(args: ParsedArgs): Promise<number> {
     const origin =
       source instanceof ConsulClient ? { from: source, datacenter: await datacenterOf(source, to) } : source;
     const record = await CopyRecord.open(to, args.has("overwrite"));
-    if (origin instanceof EtcdConnection) await record.save("running");
+    if (origin instanceof EtcdConnection) {
+      const refusal = args.has("skip-acls") ? undefined : await refusalOfEtcd(origin, to);
+      if (refusal !== undefined) {
+        advice = "Correct that, or use --skip-acls";
+        throw new CommandFailed(`No keys were copied, because ${refusal}`);
+      }
+      await record.save("running");
+    }
     advice = "Copied data stays: run the command again";
     const run: Run = { to, record, progress: "Copying", differences, failures };
     const copied = await withProgress(
@@ -107,7 +115,7 @@ async function copyFromConsul(migration: Migration, skipsAcls: boolean) {
   }
   // A run that is killed leaves doubt only about the kind that it was copying.
   await migration.record.save("running");
-  const keys = await copyKeys(migration, keysOfConsul(migration.from));
+  const keys = await copyKeys(migration);
   await migration.record.save("running");
   const services = await copyServices(migration);
   await migration.record.save("running");

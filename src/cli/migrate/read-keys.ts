@@ -59,8 +59,14 @@ export class KeyReader {
 }
 
 export async function namesAt(client: ConsulClient): Promise<readonly string[]> {
+  return (await listingOf(client)).names;
+}
+
+/** The names of all keys that the token may read, and the index of the last change to any key. */
+export async function listingOf(
+  client: ConsulClient,
+): Promise<{ readonly names: readonly string[]; readonly index: number }> {
   const response = await client.request("kv/", { query: { keys: "" }, expected: [404] });
-  if (response.status === 404) return [];
-  const names = response.value;
-  return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
+  const names = Array.isArray(response.value) ? response.value.filter((name) => typeof name === "string") : [];
+  return { names, index: Number(response.headers.get("x-consul-index")) };
 }

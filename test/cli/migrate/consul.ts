@@ -38,6 +38,7 @@ function bodyOf(consul, path) {
   if (area === "acl") return consul[kind].find((one) => [one.ID ?? one.Name, one.AccessorID].includes(key));
   return {
     "catalog/datacenters": [consul.datacenter],
+    "status/peers": ["127.0.0.1:8300"],
     "catalog/nodes": [],
     "catalog/services": {},
     "agent/self": { Config: { Datacenter: consul.datacenter }, DebugConfig: consul.settings },
