@@ -60,7 +60,7 @@ test("changes of keys, locks and services are told newest first, and from one on
   await agent.call("DELETE /kv/b");
   await agent.call("PUT /register", { name: "web", id: "web-1", address: "127.10.0.1", port: 80 });
   await agent.call("PUT /health/check/service:web:web-1", { status: "critical", output: "no disk\nline 2" });
-  await agent.call("DELETE /deregister/web");
+  await agent.call("DELETE /deregister/web?id=web-1");
   const since = await ask(`?after=${(await ask("?filter=b&limit=1000")).changes.at(-1).id}`);
   expect(since.is_complete).toBe(true);
   expect(told(since)).toEqual([
