@@ -49,7 +49,12 @@ async function fetchKeys(url: string, ca: string): Promise<readonly JWK[]> {
   if (!Array.isArray(keys)) throw failureAt(url, 'its response is no JSON Web Key Set, which has a list "keys"');
   if (keys.length > KEYS_MAX) throw failureAt(url, `it has more than ${KEYS_MAX} keys`);
   // An empty set is valid: the provider has revoked all keys, or has none yet.
-  return keys.filter(isAsymmetric);
+  return keys.filter(isAsymmetric).map(forVerifying);
+}
+
+/** A published key may also list `sign`, for which the runtime cannot import a public key. */
+function forVerifying(key: JWK): JWK {
+  return Array.isArray(key.key_ops) && key.key_ops.includes("verify") ? { ...key, key_ops: ["verify"] } : key;
 }
 
 function isAsymmetric(key: unknown): key is JWK {

@@ -89,6 +89,15 @@ test("a published key for encryption verifies nothing", async () => {
   expect(await attempt()).toStartWith("unauthenticated");
 });
 
+test.each([
+  [["sign", "verify"], "ok"],
+  [["encrypt", "decrypt"], "unauthenticated"],
+])("a published key with the operations %j gives %s", async (key_ops, outcome) => {
+  const { provider, attempt } = await setUp();
+  provider.intercept = () => Response.json({ keys: [{ ...jwkOf(provider.keys[0]), key_ops }] });
+  expect(await attempt()).toStartWith(outcome);
+});
+
 test.each(Object.keys(SOURCES))("with %s, a JWT must be meant for a bound audience", async (source) => {
   const bound = await setUp({ BoundAudiences: ["a", "konsul"] }, { source });
   for (const aud of ["konsul", ["x", "a"]]) expect(await bound.attempt({ aud })).toBe("ok");
