@@ -24,11 +24,11 @@ export interface OtlpReceiver {
 }
 
 /** A small receiver of OTLP/HTTP in JSON on a free port. It keeps all spans. */
-export function startOtlpReceiver(): OtlpReceiver {
+export function startOtlpReceiver(hostname = "127.0.0.1"): OtlpReceiver {
   const spans: ReceivedSpan[] = [];
   const headers: Headers[] = [];
   const server = Bun.serve({
-    hostname: "127.0.0.1",
+    hostname,
     port: 0,
     fetch: async (request) => {
       const { pathname } = new URL(request.url);
@@ -39,7 +39,7 @@ export function startOtlpReceiver(): OtlpReceiver {
     },
   });
   return {
-    endpoint: `http://127.0.0.1:${server.port}/v1/traces`,
+    endpoint: `${server.url.origin}/v1/traces`,
     spans,
     headers,
     stop: async () => server.stop(true),

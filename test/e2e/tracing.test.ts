@@ -12,8 +12,8 @@ afterEach(async () => {
   for (const receiver of receivers.splice(0)) await receiver.stop();
 });
 
-function receive(): OtlpReceiver {
-  const receiver = startOtlpReceiver();
+function receive(hostname?: string): OtlpReceiver {
+  const receiver = startOtlpReceiver(hostname);
   receivers.push(receiver);
   return receiver;
 }
@@ -164,6 +164,24 @@ describe("with tracing", () => {
     expect(receiver.headers[0]?.get("x-tenant")).toBe("mine");
     await off.end("SIGTERM");
     expect(silent.headers.length).toBe(0);
+  });
+
+  test.each(["localhost", "127.0.0.2", "::1"])("traces for %s bypass the proxy", async (hostname) => {
+    const [receiver, proxy] = [receive(hostname), receive()];
+    const environment = { http_proxy: new URL(proxy.endpoint).origin, OTEL_BSP_SCHEDULE_DELAY: "10" };
+    const { url } = await startAgent(["--dev", ...tracingTo(receiver)], environment);
+    await fetch(`${url}/kv/a`, { method: "PUT", body: "v", headers: TRACED });
+    await untilSpan(receiver, "raft.propose");
+    expect(proxy.headers).toEqual([]);
+  });
+
+  test("traces for another host take the proxy", async () => {
+    const proxy = receive();
+    const flags = ["--dev", "--tracing-enabled", "--tracing-endpoint=http://collector.invalid/v1/traces"];
+    const environment = { http_proxy: new URL(proxy.endpoint).origin, OTEL_BSP_SCHEDULE_DELAY: "10" };
+    const { url } = await startAgent(flags, environment);
+    await fetch(`${url}/kv/a`, { method: "PUT", body: "v", headers: TRACED });
+    await untilSpan(proxy, "raft.propose");
   });
 
   test("a collector that is down costs one line, and neither writes nor the stop", async () => {

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, VERSION, type Clock } from "../../../base/index.ts";
 import { decodeTraces } from "../../../cluster/index.ts";
-import { redact, type Config } from "../../../config/index.ts";
+import { isLoopback, redact, type Config } from "../../../config/index.ts";
 import type { RaftNode } from "../../../node/index.ts";
 import { openTracing, type Logger, type Tracing } from "../../../telemetry/index.ts";
 import type { Peers } from "../peers.ts";
@@ -29,6 +29,7 @@ export async function startTracing(options: StartTracingOptions): Promise<{ read
     quietUntil = clock.now() + QUIET_MS;
     logger.warn("Cannot send traces: is there a collector at tracing.endpoint?", { reason });
   };
+  bypassProxyIfLoopback(new URL(endpoint));
   const tracing = await openTracing({ endpoint, sampleRatio, nodeId, version: VERSION, onFailure });
   const hear = traceRaft({ tracing, node, clock, tell: (to, entries) => peers?.tellTraces(to, entries) });
   peers?.serve("trace", ({ body }, answer) => {
@@ -37,4 +38,15 @@ export async function startTracing(options: StartTracingOptions): Promise<{ read
   });
   logger.info("Tracing enabled", { endpoint: redact(config).tracing.endpoint, sample_ratio: sampleRatio });
   return { tracing };
+}
+
+/**
+ * A proxy cannot reach this host's loopback. The exporter takes exceptions only from the environment, because options
+ * for its connections would replace its variables for certificates.
+ */
+function bypassProxyIfLoopback({ hostname }: URL): void {
+  const host = hostname.replace(/^\[(.*)\]$/, "$1");
+  if (!isLoopback(host)) return;
+  const named = [process.env["no_proxy"], process.env["NO_PROXY"]].find((list) => list !== undefined && list !== "");
+  if (named !== "*") process.env["no_proxy"] = named === undefined ? host : `${named},${host}`;
 }
