@@ -19,6 +19,7 @@ describe("a check of Consul's API", () => {
     [{ TCP: "a:1", Interval: "1s", Timeout: "-5s" }, "Timeout"],
     [{ TTL: "10s", DeregisterCriticalServiceAfter: 90 }, 'write "90s"'],
     [{ TTL: "10s", Interval: "1s" }, "Interval and TTL"],
+    [{ TCP: "a:1", TTL: "10s", Interval: "1s" }, "more than one check type"],
     [{ TCP: "a:1", UDP: "a:1", Interval: "1s" }, "more than one check type"],
     [{ TTL: "10s", Status: "fine" }, "Status"],
     [{ TTL: "10s", SuccessBeforePassing: -1 }, "SuccessBeforePassing"],
@@ -76,4 +77,14 @@ describe("a check of Consul's API", () => {
     const unset = { DockerContainerID: "", OSService: null, Script: "", Args: [], Header: {}, Interval: "0s", Odd: 0 };
     expect(read({ TTL: "10s", ...unset }).definition.kind).toBe("ttl");
   });
+});
+
+test.each([
+  [{ TCP: ":9100" }, "0.0.0.0:9100"],
+  [{ GRPC: ":9100/shop" }, "0.0.0.0:9100/shop"],
+  [{ HTTP: "http://:9100/health" }, "http://0.0.0.0:9100/health"],
+  [{ TCP: "[::1]:9100" }, "[::1]:9100"],
+  [{ HTTP: "http://a:9100/", TTL: "0s" }, "http://a:9100/"],
+])("an empty host is the unspecified address, and a TTL of zero is unset: %j", (check, target) => {
+  expect(read({ ...check, Interval: "1s" }).definition).toMatchObject({ target, ttlMs: 0 });
 });

@@ -85,7 +85,8 @@ export function readAgentCheck(fields: Fields, { id, name, serviceId }: CheckDef
 }
 
 function readKind(fields: Fields): readonly [CheckKind, type: string, target: string] {
-  const kinds = KINDS.filter(([field]) => fields.isSet(field));
+  // Some clients write every duration, and a TTL of zero selects no type.
+  const kinds = KINDS.filter(([field]) => (field === "TTL" ? durationMsOf(fields, field) > 0 : fields.isSet(field)));
   const found = kinds[0];
   if (found === undefined)
     throw invalidCheck("one of TTL, HTTP, TCP, UDP, GRPC, H2PING, Args and AliasService is needed");
@@ -93,7 +94,12 @@ function readKind(fields: Fields): readonly [CheckKind, type: string, target: st
   if (new Set(kinds.map(([, one]) => one)).size > 1)
     throw invalidCheck("it has the fields of more than one check type");
   if (kind === "script" || kind === "ttl") return [kind, type, ""];
-  return [kind, type, fields.text(kind === "alias" ? "AliasService" : field)];
+  return [kind, type, kind === "alias" ? fields.text("AliasService") : withHost(fields.text(field))];
+}
+
+/** As in Go, the empty host of a target such as `:80` or `http://:80/` is the unspecified address. */
+function withHost(target: string): string {
+  return target.replace(/^(?:https?:\/\/)?(?=:\d)/i, (scheme) => `${scheme}0.0.0.0`);
 }
 
 function times(
