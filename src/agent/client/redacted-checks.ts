@@ -28,12 +28,17 @@ export class RedactedChecks {
   }
 
   /** Whether a response may have one of them. `rawName` is that of the request's path. Their number does not matter. */
-  areAmong(shown: ShownChecks, rawName: string, registry: Pick<RegistryQueries, "moment">): boolean {
+  areAmong(
+    shown: ShownChecks,
+    rawName: string,
+    registry: Pick<RegistryQueries, "moment" | "serviceNamesLike">,
+  ): boolean {
     if (this.#lists.size === 0) return false;
-    const name = decodeURIComponent(rawName);
-    if (shown !== "of-instances") return this.#counts.has(`${shown} ${shown === "of-node" ? asciiLower(name) : name}`);
+    const name = asciiLower(decodeURIComponent(rawName));
+    if (shown !== "of-instances") return this.#counts.has(`${shown} ${name}`);
     if (this.#counts.has(`of-service ${name}`)) return true;
-    const instances = this.#counts.has("of-service ") ? registry.moment().instances(name) : [];
+    const spellings = this.#counts.has("of-service ") ? registry.serviceNamesLike(name) : [];
+    const instances = spellings.values().flatMap((service) => registry.moment().instances(service));
     return instances.some(({ node }) => this.#counts.has(`own ${asciiLower(node.name)}`));
   }
 
@@ -48,6 +53,11 @@ export class RedactedChecks {
 
 /** A node's own checks are those of the service without a name. */
 function listsOf({ node, service, status }: CheckRow): readonly List[] {
-  const lists: List[] = ["of-state any", `of-state ${status}`, `of-service ${service}`, `of-node ${asciiLower(node)}`];
+  const lists: List[] = [
+    "of-state any",
+    `of-state ${status}`,
+    `of-service ${asciiLower(service)}`,
+    `of-node ${asciiLower(node)}`,
+  ];
   return service === "" ? [...lists, `own ${asciiLower(node)}`] : lists;
 }

@@ -94,8 +94,9 @@ function orderOf(call: Call, { scope, text, type = "", isOfNow = false }: ListQu
   const { fsm } = call.context.replica;
   const gate = call.caller.gateOfRules;
   const isPretty = call.query.has("pretty");
+  const isAnyCase = "registry" in scope && scope.isAnyCase === true;
   return {
-    key: `${cacheKeyOf(call.request)} ${type} ${permissions.name}`,
+    key: `${cacheKeyOf(call.request)} ${type} ${isAnyCase} ${permissions.name}`,
     isOfNow,
     // A response about part of the registry may include nodes and checks, whose changes do not wake readers of that
     // part.

@@ -2,6 +2,7 @@ import type { ConsulPermission } from "../../acl/index.ts";
 import { foldName } from "../../base/index.ts";
 import { SERVERS } from "../../fsm/index.ts";
 import type { RequestContext } from "../request-context.ts";
+import { isFromLink } from "./from-link.ts";
 
 /** In a request over a link, a `LinkView`. It only takes away from what the request's token may see. */
 export const VIEW_HEADER = "x-konsul-view";
@@ -20,6 +21,17 @@ export const ALL_SERVICES: ConsulPermission = { ...ALL_NODES, resource: "service
 
 export function hasView({ headers }: RequestContext["request"], view: LinkView): boolean {
   return headers.get(VIEW_HEADER) === view;
+}
+
+/** In a request over a link: a read of a service may find its name in any letter case. */
+export const ANY_CASE_HEADER = "x-konsul-any-case";
+
+/**
+ * Whether a read of a service finds its name in any letter case. Over a link it must ask for that: a link token may read
+ * all services, and the other datacenter may have checked its caller only for the spelling in the path.
+ */
+export function seesAllSpellings(call: RequestContext): boolean {
+  return !isFromLink(call) || call.request.headers.has(ANY_CASE_HEADER);
 }
 
 /** With these, no row of the read is hidden. Without `ALL_NODES` itself, rows may have fewer details. */

@@ -19,7 +19,9 @@ export class OwnCatalog {
   }
 
   async instancesOf(service: string): Promise<readonly Instance[]> {
-    return this.#read(healthPath(service));
+    const rows = await this.#read<readonly Instance[]>(healthPath(service));
+    // The route also finds the name in other letter case.
+    return rows.filter(({ Service }) => Service.Service === service);
   }
 
   /** The checks of a node or service that exists in Konsul, without those that were deleted there. */

@@ -11,6 +11,8 @@ export interface RegistryScope {
   readonly registry: string;
   /** Results and definitions of checks count, too. */
   readonly withChecks: boolean;
+  /** The scope of a service covers its name in every letter case. */
+  readonly isAnyCase?: boolean;
 }
 
 /** A name of a node or service cannot equal these marks, because its own mark begins with a word and a slash. */
@@ -57,6 +59,9 @@ export class Marks {
   /** Services with capital letters, by their names in small letters. Derived from the table. */
   #capitals = new Map<string, Set<string>>();
 
+  /** The marks, in small letters, of services that have lost one of several spellings. Only this process knows them. */
+  readonly #reduced = new Set<string>();
+
   constructor(tables: TableSet) {
     this.table = tables.get("registryMarks");
   }
@@ -71,10 +76,18 @@ export class Marks {
   }
 
   /** Never 0. Undefined: nothing in the scope is there, or has gone since the last restore. */
-  indexOf({ registry, withChecks }: RegistryScope): LogIndex | undefined {
+  indexOf({ registry, withChecks, isAnyCase }: RegistryScope): LogIndex | undefined {
+    if (isAnyCase === true) return this.#indexOfAnyCase(asciiLower(registry), withChecks);
     const row = this.table.get(utf8(registry)) ?? this.table.get(utf8(GONE));
     if (row === undefined) return undefined;
     return withChecks ? Math.max(row.rows, row.checks) : row.rows;
+  }
+
+  #indexOfAnyCase(folded: string, withChecks: boolean): LogIndex | undefined {
+    const marks = this.#marksLike(folded);
+    const hasRemoval = marks.length === 0 || this.#reduced.has(folded);
+    const indexes = (hasRemoval ? [...marks, GONE] : marks).map((registry) => this.indexOf({ registry, withChecks }));
+    return indexes.reduce((highest, index) => Math.max(highest ?? 0, index ?? 0));
   }
 
   touchInstance(service: string, node: string, part: ChangedPart): void {
@@ -162,9 +175,12 @@ export class Marks {
 
   /** Services whose names are equal to this one without regard to case. */
   serviceNamesLike(name: string): readonly string[] {
-    const folded = serviceMark(asciiLower(name));
-    const marks = [...(this.table.has(utf8(folded)) ? [folded] : []), ...(this.#capitals.get(folded) ?? [])];
+    const marks = this.#marksLike(serviceMark(asciiLower(name)));
     return marks.map((mark) => mark.slice(serviceMark("").length)).toSorted();
+  }
+
+  #marksLike(folded: string): readonly string[] {
+    return [...(this.table.has(utf8(folded)) ? [folded] : []), ...(this.#capitals.get(folded) ?? [])];
   }
 
   #noteName(mark: string): void {
@@ -179,6 +195,8 @@ export class Marks {
     const folded = asciiLower(mark);
     const same = this.#capitals.get(folded);
     if (same?.delete(mark) === true && same.size === 0) this.#capitals.delete(folded);
+    if (this.#marksLike(folded).length > 0) this.#reduced.add(folded);
+    else this.#reduced.delete(folded);
   }
 
   /** Names of services, in the order of their bytes. */

@@ -1,5 +1,5 @@
 import { byteText, type LogIndex } from "../../base/index.ts";
-import type { Change, RegistryChange, StateScope } from "../../fsm/index.ts";
+import { asciiLower, type Change, type RegistryChange, type StateScope } from "../../fsm/index.ts";
 
 interface Watcher {
   /** Called with the index of the change. */
@@ -11,8 +11,16 @@ const TAGS = { kv: "k", rows: "r", checks: "c", other: "o" } as const;
 
 function nameOf(scope: StateScope): string {
   if ("all" in scope) return TAGS.other + scope.all;
-  if ("registry" in scope) return TAGS[scope.withChecks ? "checks" : "rows"] + scope.registry;
+  if ("registry" in scope) {
+    const mark = scope.isAnyCase === true ? anyCaseOf(scope.registry) : scope.registry;
+    return TAGS[scope.withChecks ? "checks" : "rows"] + mark;
+  }
   return TAGS.kv + byteText("key" in scope ? scope.key : scope.prefix);
+}
+
+/** The name that all spellings of a mark share. No mark begins with a tilde. */
+function anyCaseOf(mark: string): string {
+  return `~${asciiLower(mark)}`;
 }
 
 /**
@@ -61,8 +69,10 @@ export class Watchers {
   onRegistryChange({ index, marks }: RegistryChange): void {
     if (this.#count === 0) return;
     for (const [mark, part] of marks) {
-      if (part === "rows") wakeEach(this.#byKey.get(TAGS.rows + mark), index);
-      wakeEach(this.#byKey.get(TAGS.checks + mark), index);
+      for (const name of [mark, anyCaseOf(mark)]) {
+        if (part === "rows") wakeEach(this.#byKey.get(TAGS.rows + name), index);
+        wakeEach(this.#byKey.get(TAGS.checks + name), index);
+      }
     }
   }
 

@@ -1,12 +1,13 @@
 import type { LocatedInstance } from "../../../fsm/index.ts";
 import type { Call } from "../route.ts";
 
-/** Whether an instance matches the `tag` and `node-meta` parameters, which may both be repeated. */
+/** Whether an instance matches the `tag` and `node-meta` parameters, which may both be repeated. Tags match in any case. */
 export function instanceMatcher(call: Call): (placed: LocatedInstance) => boolean {
-  const tags = call.query.all("tag").filter((tag) => tag !== "");
+  const tags = call.query.all("tag").flatMap((tag) => (tag === "" ? [] : [tag.toLowerCase()]));
   if (tags.length === 0 && !call.query.has("node-meta")) return () => true;
   const hasMeta = nodeMetaMatcher(call);
-  return ({ instance, node }) => tags.every((tag) => instance.tags.includes(tag)) && hasMeta(node.meta);
+  return ({ instance, node }) =>
+    tags.every((tag) => instance.tags.some((own) => own.toLowerCase() === tag)) && hasMeta(node.meta);
 }
 
 /** Whether a node has all of the `node-meta` pairs. */

@@ -1,3 +1,4 @@
+import { seesAllSpellings } from "../../../app/index.ts";
 import { listText, objectText, Serialized, type Rows, type Texts } from "../../../base/index.ts";
 import { registryScope, type OutputGate, type RegistryMoment, type RegistryScope } from "../../../fsm/index.ts";
 import type { ListMetadata } from "../../../replica/index.ts";
@@ -31,6 +32,19 @@ export async function readRegistry<Row>(
   const text = (allows: Allows, gate: OutputGate): Texts<ListMetadata> =>
     withSnapshot(call, (snapshot) => listText(registryRows(call, snapshot, list(allows, gate))));
   return readList(call, { scope, text });
+}
+
+/** Serves the rows of the service in the path. `list` gets the spellings of its name that are registered. */
+export async function readService<Row>(
+  call: Call,
+  scope: RegistryScope,
+  list: (allows: Allows, gate: OutputGate, names: readonly string[]) => RegistryList<Row>,
+): Promise<Reply> {
+  const { registry } = call.context.replica.fsm;
+  const isAnyCase = seesAllSpellings(call);
+  return readRegistry(call, { ...scope, isAnyCase }, (allows, gate) =>
+    list(allows, gate, isAnyCase ? registry.serviceNamesLike(call.name) : [call.name]),
+  );
 }
 
 /** Serves this agent's own rows, as an object keyed by the field `id`. */

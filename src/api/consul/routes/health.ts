@@ -1,9 +1,10 @@
 import { visibleInstance } from "../../../app/index.ts";
-import { registryScope, type RegistryMoment, type RegistryScope, type TaggedCheck } from "../../../fsm/index.ts";
+import { registryScope, type OutputGate, type RegistryMoment, type TaggedCheck } from "../../../fsm/index.ts";
+import type { Allows } from "../lists.ts";
 import { INSTANCES, ROWS } from "../parameters.ts";
 import { instanceMatcher, nodeMetaMatcher } from "../registry/access-filters.ts";
 import { listRowsOf } from "../registry/list-rows.ts";
-import { readRegistry } from "../registry/read-registry.ts";
+import { readRegistry, readService, type RegistryList } from "../registry/read-registry.ts";
 import { checkFields } from "../registry/rows.ts";
 import { CHECK, HEALTH } from "../registry/shapes.ts";
 import { visibleChecks, type VisibleCheck } from "../registry/visible-checks.ts";
@@ -35,7 +36,12 @@ export const HEALTH_ROUTES: readonly Route[] = [
     missingNameError: "Missing node name",
     summary: "The checks of a node and of its services",
     query: ROWS,
-    handle: (call) => checks(call, registryScope.nodeHealth(call.name), (snapshot) => snapshot.checksOn(call.name)),
+    handle: async (call) =>
+      readRegistry(
+        call,
+        registryScope.nodeHealth(call.name),
+        checkList(call, (snapshot) => snapshot.checksOn(call.name)),
+      ),
   },
   {
     method: "GET",
@@ -49,7 +55,10 @@ export const HEALTH_ROUTES: readonly Route[] = [
     missingNameError: "Missing service name",
     summary: "The checks of all instances of a service",
     query: ROWS,
-    handle: (call) => checks(call, registryScope.serviceHealth(call.name), (snapshot) => snapshot.checksOf(call.name)),
+    handle: async (call) =>
+      readService(call, registryScope.serviceHealth(call.name), (allows, gate, names) =>
+        checkList(call, (snapshot) => names.values().flatMap((name) => snapshot.checksOf(name)))(allows, gate),
+      ),
   },
   {
     method: "GET",
@@ -62,7 +71,12 @@ export const HEALTH_ROUTES: readonly Route[] = [
     missingNameError: "Missing check state",
     summary: "All checks with this status: any, passing, warning or critical",
     query: ROWS,
-    handle: (call) => checks(call, registryScope.everything, (snapshot) => withStatus(call.name, snapshot)),
+    handle: async (call) =>
+      readRegistry(
+        call,
+        registryScope.everything,
+        checkList(call, (snapshot) => withStatus(call.name, snapshot)),
+      ),
   },
 ];
 
@@ -70,9 +84,9 @@ async function service(call: Call): Promise<Reply> {
   const rows = listRowsOf(call.context);
   const isPassingOnly = call.query.boolean("passing") === true;
   const matches = instanceMatcher(call);
-  return readRegistry(call, registryScope.serviceHealth(call.name), (allows, gate) => ({
+  return readService(call, registryScope.serviceHealth(call.name), (allows, gate, names) => ({
     shape: HEALTH,
-    find: (snapshot) => snapshot.placedInstances(call.name),
+    find: (snapshot) => names.values().flatMap((name) => snapshot.placedInstances(name)),
     show: (placed) => {
       const visible = matches(placed) ? visibleInstance(allows, placed, true) : undefined;
       if (visible === undefined || !matches(visible)) return undefined;
@@ -88,14 +102,13 @@ function withStatus(status: string, snapshot: RegistryMoment): Iterable<TaggedCh
   return status === "warning" || status === "critical" ? snapshot.failing(status) : [];
 }
 
-async function checks(
+function checkList(
   call: Call,
-  scope: RegistryScope,
   find: (snapshot: RegistryMoment) => Iterable<TaggedCheck | undefined>,
-): Promise<Reply> {
+): (allows: Allows, gate: OutputGate) => RegistryList<VisibleCheck | undefined> {
   const hasMeta = call.query.has("node-meta") ? nodeMetaMatcher(call) : undefined;
   const rows = listRowsOf(call.context);
-  return readRegistry<VisibleCheck | undefined>(call, scope, (allows, gate) => ({
+  return (allows, gate) => ({
     shape: CHECK,
     find: (snapshot) => visibleChecks(allows, snapshot, find(snapshot)),
     show: (visible, snapshot) => {
@@ -105,5 +118,5 @@ async function checks(
       // `rows` is shared by all callers, so it keeps only whole checks.
       return visible.isRedacted === true ? checkFields(check, [], gate) : rows.check(visible, gate);
     },
-  }));
+  });
 }

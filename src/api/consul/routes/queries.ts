@@ -274,10 +274,8 @@ function* execution(call: ServerCall): Generator<undefined, QueryOutcome | Promi
 async function untilResultChanges(call: ServerCall): Promise<void> {
   const query = resolveQuery(call.context, call.name);
   if ("kind" in query) return;
-  const [service = query.selection.service] = call.context.replica.fsm.registry.serviceNamesLike(
-    query.selection.service,
-  );
-  await readUntil(call, registryScope.serviceHealth(service), () => presentResultIndex(call) !== minIndexOf(call));
+  const scope = { ...registryScope.serviceHealth(query.selection.service), isAnyCase: true };
+  await readUntil(call, scope, () => presentResultIndex(call) !== minIndexOf(call));
 }
 
 function presentResultIndex({ context, name }: ServerCall): number {

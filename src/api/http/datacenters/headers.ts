@@ -1,5 +1,11 @@
 // What crosses a link, in either direction. Anything that is not listed is dropped.
-import { VIEW_HEADER, type LinkView, type RemoteRequest, type RequestContext } from "../../../app/index.ts";
+import {
+  ANY_CASE_HEADER,
+  VIEW_HEADER,
+  type LinkView,
+  type RemoteRequest,
+  type RequestContext,
+} from "../../../app/index.ts";
 import type { Credentials } from "./credentials.ts";
 
 const OF_REQUEST = [
@@ -65,6 +71,7 @@ export function requestHeadersOf({ request, requestId }: RequestContext, sent: S
   if (credentials.kind === "withheld") headers.set(VIEW_HEADER, "complete" satisfies LinkView);
   if (credentials.kind === "link" && !credentials.seesNodes)
     headers.set(VIEW_HEADER, "without-nodes" satisfies LinkView);
+  if (credentials.kind !== "link" || credentials.seesAllServices) headers.set(ANY_CASE_HEADER, "true");
   return [...headers];
 }
 
