@@ -20,6 +20,8 @@ const EXTRA = ["Kind", "Proxy", "Connect", "Ports", "SocketPath", "Locality"] as
 
 const FIELDS = `${EXTRA.join(" ")} ID Address Port Tags Meta TaggedAddresses Weights EnableTagOverride
   PeerName Datacenter ContentHash MigratedFrom`;
+const AGENT_SERVICE_FIELDS = `${FIELDS} Name Token Check Checks`;
+export const CATALOG_SERVICE_FIELDS = `${FIELDS} Service LocallyRegisteredAsSidecar`;
 
 /** @throws ConsulError */
 export function metaOf(fields: Fields, name: string): Readonly<Record<string, string>> {
@@ -39,6 +41,7 @@ export function metaOf(fields: Fields, name: string): Readonly<Record<string, st
 
 function weightsOf(fields: Fields): InstanceInput["weights"] {
   const weights = fields.object("Weights");
+  weights?.allowOnly("Passing Warning");
   const passing = weights?.number("Passing") ?? 0;
   const warning = weights?.number("Warning") ?? 0;
   if (passing < 0 || warning < 0 || passing > 65_535 || warning > 65_535)
@@ -61,6 +64,7 @@ function addressesOf(
   const given = fields.value("TaggedAddresses");
   for (const kind of Object.keys(typeof given === "object" && given !== null ? given : {})) {
     const one = fields.object("TaggedAddresses")?.object(kind);
+    one?.allowOnly("Address Port");
     if (one !== undefined) all.set(kind, { kind, address: one.text("Address"), port: one.number("Port") });
   }
   return [...all.values()].toSorted((a, b) => (a.kind < b.kind ? -1 : 1));
@@ -88,7 +92,7 @@ export function rejectDotNames({ id, service }: Pick<InstanceInput, "id" | "serv
 /** Reads the service of an agent or catalog registration. @throws ConsulError */
 export function readInstance(fields: Fields, origin: "agent" | "catalog"): InstanceInput {
   const isAgent = origin === "agent";
-  fields.rejectUnknown(`${FIELDS} ${isAgent ? "Name Token Check Checks" : "Service LocallyRegisteredAsSidecar"}`);
+  fields.rejectUnknown(isAgent ? AGENT_SERVICE_FIELDS : CATALOG_SERVICE_FIELDS);
   const service = fields.text(isAgent ? "Name" : "Service");
   if (service === "") throw badRequest("Missing service name");
   const id = fields.text("ID") || service;
@@ -123,6 +127,7 @@ export function readServices(fields: Fields): readonly ReadService[] {
   const own = { service, checks: readServiceChecks(fields, service) };
   const sidecar = fields.object("Connect")?.object("SidecarService");
   if (sidecar === undefined) return [own];
+  sidecar.rejectUnknown(AGENT_SERVICE_FIELDS);
   const beside = {
     ...service,
     id: `${service.id}-sidecar-proxy`,

@@ -63,6 +63,7 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
     body: { json: "Status and Output" },
     handle: async (call) => {
       const fields = await readFields(call.request);
+      fields.allowOnly("Status Output");
       const status = statusOf(fields);
       if (status === undefined) throw badRequest(`Invalid check status: ''`);
       return report(call, status, fields.text("Output"));

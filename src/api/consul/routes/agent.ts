@@ -144,8 +144,9 @@ async function setToken({ name, context, request }: Call): Promise<Reply> {
   if (!context.access.isEnabled) throw new ConsulError(401, "ACL support disabled");
   const why = TOKENS.get(name);
   if (why === undefined) throw new ConsulError(404, `Token ${JSON.stringify(name)} is unknown`);
-  const isSet = (await readFields(request, true)).text("Token") !== "";
-  if (isSet && why !== "") throw badRequest(why);
+  const fields = await readFields(request, true);
+  fields.allowOnly("Token");
+  if (fields.text("Token") !== "" && why !== "") throw badRequest(why);
   return EMPTY;
 }
 

@@ -86,6 +86,7 @@ function settingsOf({ context }: ServerCall): Readonly<Record<string, unknown>> 
  * unchanged. "0s" is set.
  */
 async function putSettings(call: ServerCall, given: Fields): Promise<Reply> {
+  given.rejectUnknown(Object.keys(settingsOf(call)).join(" "));
   const known = call.query.index("cas", (text) => serverError(`invalid cas value ${text}`));
   if (known === 0) return json(false);
   // A configuration that was never changed has this index.

@@ -29,6 +29,7 @@ async function copy(call: ServerCall): Promise<Reply> {
   fields.rejectUnknown("Node ServiceID Service Maintenance Replaces");
   const source = { node: fields.text("Node"), id: fields.text("ServiceID") };
   const [given, replaces] = [fields.object("Service"), fields.object("Replaces")];
+  replaces?.allowOnly("Node ModifyIndex");
   const [read] = given === undefined ? [] : readServices(given);
   if (read === undefined || source.node === "" || source.id === "")
     throw badRequest("Must provide Node, ServiceID and Service");

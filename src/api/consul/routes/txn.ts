@@ -99,6 +99,7 @@ function toObjects(body: Uint8Array): readonly Fields[] {
 
 /** Reads an operation. Returns an error text if it can only fail. @throws ConsulError */
 function readOperation(call: Call, fields: Fields): RequestedOperation | string {
+  fields.allowOnly("KV Node Service Check");
   const key = fields.object("KV");
   if (key !== undefined) return readKeyOperation(call, key);
   for (const kind of ["Node", "Service", "Check"] as const) {

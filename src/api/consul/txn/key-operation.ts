@@ -19,6 +19,7 @@ const READING: ReadonlySet<KeyVerb> = new Set([
 
 /** Reads an operation on a key. Returns an error text if it can only fail. @throws ConsulError */
 export function readKeyOperation({ context, request }: Call, fields: Fields): RequestedOperation | string {
+  fields.allowOnly("Verb Key Value Flags Index Session");
   const given = fields.text("Verb");
   const verb = KEY_VERBS.find((one) => one === given);
   if (verb === undefined) return `unknown KV verb "${given}"`;

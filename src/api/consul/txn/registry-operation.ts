@@ -14,8 +14,9 @@ import {
 } from "../../../fsm/index.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
+import { RESPONSE_FIELDS } from "../registry/check-fields.ts";
 import { readCatalogCheck } from "../registry/read-catalog-check.ts";
-import { readInstance, readNode } from "../registry/read-service.ts";
+import { CATALOG_SERVICE_FIELDS, readInstance, readNode } from "../registry/read-service.ts";
 import type { Call } from "../route.ts";
 import type { RequestedOperation } from "./requested-operation.ts";
 
@@ -38,17 +39,26 @@ const READERS: Readonly<Record<"Node" | "Service" | "Check", (call: Call, given:
   Check: readCheckPart,
 };
 
-/** Reads an operation on the registry. Returns an error text if it can only fail. */
+/** The fields of an operation and of its object. Clients send the whole object with every verb. */
+const FIELDS = {
+  Node: { operation: "Verb Node", object: "ID Node Address Datacenter TaggedAddresses Meta PeerName Locality" },
+  Service: { operation: "Verb Node Service", object: CATALOG_SERVICE_FIELDS },
+  Check: { operation: "Verb Check", object: RESPONSE_FIELDS },
+} as const;
+
+/** Reads an operation on the registry. Returns an error text if it can only fail. @throws ConsulError */
 export function readRegistryOperation(
   call: Call,
   kind: keyof typeof READERS,
   operation: Fields,
 ): RequestedOperation | string {
+  operation.allowOnly(FIELDS[kind].operation);
   const text = operation.text("Verb");
   const verb = REGISTRY_VERBS.find((one) => one === text);
   if (verb === undefined) return `unknown ${kind} verb "${text}"`;
   const object = operation.object(kind);
   if (object === undefined) return `Must provide ${kind.toLowerCase()}`;
+  object.rejectUnknown(FIELDS[kind].object);
   try {
     if (verb !== "get") rejectLinkedName(call, object);
     const isPut = verb === "set" || verb === "cas";
