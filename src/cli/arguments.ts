@@ -33,6 +33,7 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
       throw new UsageError(`--${name} is a switch and takes no value: it was given "${value}"`);
     }
     checkKeyArgument(flag.value, value);
+    if (name === "service") checkName(value);
     const before = flags.get(name);
     if (before !== undefined && flag.isRepeatable !== true) throw new UsageError(`--${name} is given twice`);
     // `--flag=false` counts as absent, except for a setting, where it overrides the environment and the file.
@@ -40,8 +41,17 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
     flags.set(name, [...(before ?? []), value]);
   }
   checkPositions(command, positionals);
-  for (const [at, value] of positionals.entries()) checkKeyArgument(command.positionals[at]?.name, value);
+  for (const [at, value] of positionals.entries()) {
+    const { name = "", mayBeKey = false } = command.positionals[at] ?? {};
+    checkKeyArgument(name, value);
+    if (/^(?:NAME|ID|ACCESSOR|SERVER)$/.test(name) && !mayBeKey) checkName(value);
+  }
   return new ParsedArgs(positionals, flags);
+}
+
+/** In a path, an empty name, as from an unset shell variable, or one of dots would address another route. */
+function checkName(name: string): void {
+  if (/^\.{0,2}$/.test(name)) throw new UsageError(`"${name}" is not a name or an ID`);
 }
 
 /** Konsul's flags among the words of a wrapped command. Without `--`, that command does not get them. */

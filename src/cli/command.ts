@@ -16,6 +16,8 @@ export interface Positional {
   readonly name: string;
   readonly help: string;
   readonly isOptional?: boolean;
+  /** A `NAME` that may be a key or prefix. Unlike other names, it may be empty or consist of dots. */
+  readonly mayBeKey?: boolean;
   /** Takes all remaining words. Only for the last argument, or before `-- COMMAND`, which is then the flag `--`. */
   readonly isRepeatable?: boolean;
 }

@@ -1,7 +1,7 @@
 import { isObject } from "../../base/index.ts";
 import { looksLikeHcl, looksLikeJson, parseYaml } from "../../config/index.ts";
 import type { ParsedArgs } from "../command.ts";
-import { CommandFailed, UsageError } from "../errors.ts";
+import { CommandFailed } from "../errors.ts";
 import { parseJson, readText } from "../input.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -50,11 +50,9 @@ export function listPath(path: string, args: ParsedArgs, parameters: Readonly<Re
   return query.size === 0 ? path : `${path}?${query.toString()}`;
 }
 
-/** The path of the object that the first argument names. @throws UsageError */
+/** The path of the object that the first argument names. */
 export function pathOfNamed(list: string, args: ParsedArgs): string {
   const [name = ""] = args.positionals;
-  // An empty one, as from an unset shell variable, or one of dots would address another route.
-  if (/^\.{0,2}$/.test(name)) throw new UsageError(`"${name}" is not a name or an ID`);
   return `${list}/${encodeURIComponent(name)}`;
 }
 
