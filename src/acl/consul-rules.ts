@@ -5,7 +5,16 @@ const LEVELS = ["read", "list", "write", "deny"] as const;
 /** If two policies have a rule for the same name, the later level in this list wins. */
 export type RuleLevel = (typeof LEVELS)[number];
 
-const NAMED: ReadonlySet<string> = new Set(["key", "node", "service", "session", "agent", "event", "query"]);
+const NAMED: ReadonlySet<string> = new Set([
+  "key",
+  "node",
+  "service",
+  "session",
+  "agent",
+  "event",
+  "query",
+  "identity",
+]);
 const NAMELESS: ReadonlySet<string> = new Set(["operator", "acl", "keyring", "mesh", "peering"]);
 
 interface Rule {

@@ -43,7 +43,7 @@ export {
   type Capability,
   type TokenScope,
 } from "./native-permissions.ts";
-export { addsBackups, isExpressedNatively, problemOfPattern, toNativeRules } from "./native-rules.ts";
+export { problemOfPattern, toNativeRules } from "./native-rules.ts";
 export {
   checkPermission,
   permissionsForCheck,

@@ -1,5 +1,5 @@
 import { canonicalKey, keyBytes, prefixText } from "../base/index.ts";
-import { ACL_CAPABILITIES, isAllowed, type AclCapability, type AclResource, type AclRule } from "../fsm/index.ts";
+import { ACL_CAPABILITIES, type AclCapability, type AclResource, type AclRule } from "../fsm/index.ts";
 import { parseRules, type RuleLevel } from "./consul-rules.ts";
 
 const RESOURCES: Readonly<Record<string, readonly AclResource[]>> = {
@@ -37,36 +37,6 @@ export function problemOfPattern({ resource, match }: Pick<AclRule, "resource" |
   if (prefixes.every((prefix) => prefixText(keyBytes(prefix)) === canonicalKey(prefix))) return undefined;
   const what = match.kind === "glob" ? "has a * inside" : "ends inside";
   return `${what} a character or an escape, so it would match only some of the keys with those bytes: shorten or complete it`;
-}
-
-/**
- * Whether `toNativeRules` loses nothing of the text. Native rules add up, their `deny` always wins, and they restrict
- * the default policy only by `deny`. @throws SyntaxError
- */
-export function isExpressedNatively(text: string, isAllowedByDefault: boolean): boolean {
-  const rules = parseRules(text, true);
-  return rules.every(({ resource, name, isPrefix, level }) => {
-    if (!Object.hasOwn(RESOURCES, resource) || (resource === "acl" && level === "read")) return false;
-    if (resource === "session" && !(isPrefix && name === "")) return false;
-    if (level === "deny") return true;
-    const wider = rules.filter(
-      (one) =>
-        one.resource === resource && one.isPrefix && name.startsWith(one.name) && (one.name !== name || !isPrefix),
-    );
-    const isRestricting = level !== "write" && (isAllowedByDefault || wider.some((one) => one.level === "write"));
-    return !isRestricting && wider.every((one) => one.level !== "deny");
-  });
-}
-
-/**
- * Whether `rules` allow backups because they replace a text with `operator = "write"`. That allows none without
- * `acl = "write"`, but its nearest native rule, `cluster:admin`, does. @throws SyntaxError
- */
-export function addsBackups(text: string, rules: readonly AclRule[]): boolean {
-  const writes = (name: string): boolean =>
-    parseRules(text, true).some(({ resource, level }) => resource === name && level === "write");
-  const backup = { resource: "cluster", capability: "backup", scope: { exact: "" } } as const;
-  return writes("operator") && !writes("acl") && isAllowed(rules, backup);
 }
 
 function capabilitiesOf(resource: AclResource, level: RuleLevel): readonly AclCapability[] {

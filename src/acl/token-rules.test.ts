@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
 import { createKonsulFsm, encodeCommand } from "../fsm/index.ts";
 import { isAllowedBy } from "./native-permissions.ts";
-import { isExpressedNatively } from "./native-rules.ts";
 import { HeldRules, TokenRules } from "./token-rules.ts";
 
 function start(sizeMax?: number) {
@@ -104,5 +103,4 @@ test("a stored rule whose prefix ends inside a character still applies, in both 
   const need = { resource: "kv", capability: "write", scope: { exact: `${pattern}x` } };
   for (const held of [new TokenRules(fsm.acl).ofPolicy("old"), new HeldRules([text], [])])
     expect(isAllowedBy(held, need, true)).toBe(false);
-  expect(isExpressedNatively(text, false)).toBe(true);
 });

@@ -2052,8 +2052,6 @@ export interface PolicyChanged {
   readonly name: string;
   /** The index of this write. */
   readonly modify_index: number;
-  /** What the policy allows in addition, since native rules have replaced Consul's. */
-  readonly warning?: string;
 }
 
 /** The policies. */

@@ -89,7 +89,7 @@ const NEW_CONFIG = `echo '{"host": "https://127.0.0.1:2"}' |`;
 /** The object, a command that changes it, and something that this removes. */
 const CASES = [
   [nativePolicy, "konsul acl policy set NAME --rule kv:prefix:shop/:read", "--rule kv:prefix:shop/:list"],
-  [consulPolicy, "konsul acl policy set NAME --rule cluster:read --json", "node_prefix"],
+  [consulPolicy, `echo '{"consul_rules": ""}' | konsul acl policy set NAME --file - --json`, "node_prefix"],
   [named("roles", GRANTS), "konsul acl role set NAME --policy two", "--policy one"],
   [
     named("roles", { templated_policies: [{ template: "builtin/dns", datacenters: ["dc2"] }] }),
@@ -101,7 +101,6 @@ const CASES = [
   [named("auth-methods", METHOD), `${NEW_CONFIG} konsul acl auth-method set NAME --type kubernetes --config -`, "1h"],
   [rule, "konsul acl binding-rule update NAME --selector '' --bind-type service --bind-name web", "--selector"],
   [consulPolicy, `consul acl policy update -name NAME -rules 'node_prefix "" { policy = "read" }'`, "shop/"],
-  [nativePolicy, `consul acl policy update -name NAME -rules 'operator = "read"'`, "--rule kv:prefix:shop/:list"],
   [named("roles", GRANTS), "consul acl role update -name NAME -no-merge -policy-name two", "-policy-name one"],
   [token, "consul acl token update -accessor-id NAME -policy-name two -replace-templated-policy builtin/dns", "shop"],
   [named("auth-methods", METHOD), `${NEW_CONFIG} consul acl auth-method update -name NAME -no-merge -config -`, "1h"],
@@ -163,4 +162,15 @@ test("a write succeeds where the read is denied", async () => {
   });
   const line = `konsul acl role set spare --policy two --http-addr ${proxy.url.origin}`;
   expect(await shell(line)).toEqual({ code: 0, out: "", problems: "Stored spare\n" });
+});
+
+test("a native policy that gets Consul's rules is restored under another name", async () => {
+  const [, name] = await nativePolicy("converted");
+  const { rules } = await send(`GET /acl/policies/${name}`);
+  const { problems } = await shell(
+    `consul acl policy update -name ${name} -rules 'acl = "read"' -http-addr ${agent.url}`,
+  );
+  expect(problems).toContain("attach converted-native in its place");
+  expect((await shell(/^To restore it: (.*)$/m.exec(problems)?.[1] ?? "")).code).toBe(0);
+  expect((await send("GET /acl/policies/converted-native")).rules).toEqual(rules);
 });

@@ -86,7 +86,9 @@ test("a policy that was printed can be stored again, in either dialect and under
   expect(await consul("policy/name/theirs")).toMatchObject({ ID, Rules });
   expect(await consul("policy/name/theirs-copy")).toMatchObject({ ID: expect.not.stringMatching(ID), Rules });
   const edited = await set("theirs", { ...(await get("theirs")), rules: [] });
-  expect([edited.code, edited.problems]).toEqual([1, expect.stringContaining("differ from consul_rules")]);
+  expect([edited.code, edited.problems]).toEqual([1, expect.stringContaining("edit consul_rules")]);
+  expect((await set("theirs", { consul_rules: 'acl = "read"' })).code).toBe(0);
+  expect(await consul("policy/name/theirs")).toMatchObject({ ID, Rules: 'acl = "read"' });
   expect((await acl(["policy", "set", "own", "--rule", "kv:reed"])).problems).toContain('it has ["reed"]');
 });
 
@@ -186,29 +188,19 @@ test("a token on standard input, here a socket, serves a command that connects t
   expect((await agent.call("GET /acl/tokens")).status).toBe(200);
 });
 
-test("native rules that replace Consul's warn of what they add, and datacenters may name this one", async () => {
-  const { acl, consul, get, set } = await administered();
-  const Rules = 'key "a" { policy = "read" }';
-  for (const [Name, code] of [
-    ["dc1", 0],
-    ["west", 1],
-  ] as const) {
-    await consul("policy", { Name, Rules, Datacenters: [Name] });
-    const result = await set(Name, { ...(await get(Name)), consul_rules: undefined });
-    expect([result.code, result.problems.includes("datacenters needs")]).toEqual([code, code === 1]);
-  }
-  const moved = await acl(["policy", "set", "west", "--rule", "kv:read"]);
-  expect([moved.code, moved.problems]).toEqual([0, expect.stringContaining("only for the datacenters west")]);
-  for (const [Name, more] of [
-    ["operator", ""],
-    ["admin", 'acl = "write"'],
-  ]) {
-    await consul("policy", { Name, Rules: `operator = "write"\n${more}` });
-    const shown = await get(Name);
-    expect((await set(Name, shown)).problems).not.toContain("backups");
-    const edited = await set(Name, { ...shown, rules: [...shown.rules, { resource: "kv", capabilities: ["read"] }] });
-    expect([edited.code, edited.problems.includes("now allows backups")]).toEqual([0, Name === "operator"]);
-  }
+test("a token update changes only what its flags name, and needs one", async () => {
+  const { acl } = await administered();
+  await acl(["role", "set", "ops"]);
+  const flags = ["--policy", "global-management", "--role", "ops", "--description", "old", "--json"];
+  const accessor = JSON.parse((await acl(["token", "create", ...flags])).out).accessor_id;
+  const after = async (...words: string[]) => {
+    const { code } = await acl(["token", "update", accessor, ...words]);
+    const { policies, roles, description } = JSON.parse((await acl(["token", "get", accessor, "--json"])).out);
+    return [code, policies, roles, description];
+  };
+  expect(await after()).toEqual([2, ["global-management"], ["ops"], "old"]);
+  expect(await after("--description", "new")).toEqual([0, ["global-management"], ["ops"], "new"]);
+  expect(await after("--no-policies")).toEqual([0, [], ["ops"], "new"]);
 });
 
 test("booleans and indexes in YAML reach the API as such, and other values as text", async () => {

@@ -108,6 +108,23 @@ describe.if(requires(BROWSER))("ACLs in the browser", () => {
     expect(body.rules).toEqual([{ resource: "kv", prefix: "night/", capabilities: ["read", "write"] }]);
   });
 
+  test("a policy in Consul's format is edited in that format, and keeps its ID and datacenters", async () => {
+    const admin = { "x-konsul-token": root };
+    const policy = { Name: "theirs", Rules: 'key_prefix "a/" { policy = "read" }', Datacenters: ["dc1"] };
+    const { ID } = (await node.call("PUT /v1/acl/policy", policy, admin)).body;
+    const page = await openTab();
+    await page.goto(`${node.url}/ui/access?view=policies`);
+    await page.getByLabel("Token").fill(root);
+    await page.keyboard.press("Enter");
+    await page.getByRole("button", { name: "Edit policy theirs" }).click();
+    expect(await page.getByLabel("Rules").inputValue()).toBe(policy.Rules);
+    const Rules = 'key_prefix "edited/" { policy = "read" }';
+    await page.getByLabel("Rules").fill(Rules);
+    await page.getByRole("button", { name: "Save policy" }).click();
+    await page.getByRole("dialog").waitFor({ state: "hidden" });
+    expect((await node.call(`GET /v1/acl/policy/${ID}`, undefined, admin)).body).toMatchObject({ ...policy, Rules });
+  });
+
   test("write permission is revoked during an edit: the UI says so, and keeps the text", async () => {
     const admin = { "x-konsul-token": root };
     await node.call("PUT /kv/b", "1", admin);

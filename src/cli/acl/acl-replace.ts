@@ -77,11 +77,14 @@ export function describePolicy(before: Fields, after: Fields | undefined, connec
   const { name, description, rules: list, consul_rules, datacenters } = before;
   const hasFlags = rules.length > 0 && others(before).length === 0;
   const document = hasFlags ? undefined : { description, rules: list, consul_rules, datacenters };
+  const isConverted = consul_rules === undefined && after?.["consul_rules"] !== undefined;
+  const target = isConverted ? `${text(name)}-native` : text(name);
   return {
     label: `policy ${text(name)}`,
     before: parts(before),
     after: after && parts(after),
-    restore: command(["policy", "set", text(name)], [...(hasFlags ? rules : []), ...connection], document),
+    restore: command(["policy", "set", target], [...(hasFlags ? rules : []), ...connection], document),
+    caveat: isConverted ? `The policy stays in Consul's format: attach ${target} in its place` : undefined,
   };
 }
 

@@ -1,6 +1,6 @@
 import { formatDuration } from "../../base/index.ts";
 import { identityFields, identityTexts } from "./acl-grants.ts";
-import { listPath, nameOfInput, readDocument } from "./acl-input.ts";
+import { listPath, nameOfInput, pathOfNamed, readDocument } from "./acl-input.ts";
 import { describePolicy, describeToken, replacing } from "./acl-replace.ts";
 import { Client, failure } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
@@ -101,47 +101,34 @@ export async function tokenGet(args: ParsedArgs): Promise<number> {
   return printResult(args, body, { text: fieldTable(body) });
 }
 
-/** Updates a token. Without any other flag, the given policies replace the current ones, even if there are none. */
+/** Changes only the fields whose flags are given. */
 export async function tokenUpdate(args: ParsedArgs): Promise<number> {
-  const path = `/acl/tokens/${encodeURIComponent(args.positionals[0] ?? "")}`;
+  const path = pathOfNamed("/acl/tokens", args);
   if (args.has("no-policies") && args.has("policy")) throw new UsageError("Use either --policy or --no-policies");
   if (args.all("policy").includes(""))
     throw new UsageError("--policy needs a name: --no-policies removes all policies");
-  const grants = grantFields(args);
-  return printConfirmation(
-    args,
-    await replacing(args, path, describeToken, async () => updateToken(args, path, grants)),
-  );
+  const policies = args.has("no-policies") ? [] : args.flags.get("policy");
+  const others = { description: args.one("description"), ...grantFields(args) };
+  const hasOthers = Object.values(others).some((value) => value !== undefined);
+  if (policies === undefined && !hasOthers)
+    throw new UsageError("Give a flag for what is to change, such as --policy. --no-policies removes all policies");
+  const update = async (): Promise<Body> =>
+    send(args, "PUT", path, { policies, ...(hasOthers ? others : { description: await descriptionAt(args, path) }) });
+  return printConfirmation(args, await replacing(args, path, describeToken, update));
 }
 
-async function updateToken(args: ParsedArgs, path: string, grants: Body): Promise<Body> {
-  const [policies, description] = [args.has("no-policies") ? [] : args.flags.get("policy"), args.one("description")];
-  const client = new Client(args);
-  if (Object.keys(grants).length > 0) return client.json("PUT", path, { policies, description, ...grants });
-  if (description !== undefined) {
-    // Only the server knows the token's policies when the update is applied. A 0.2.0 server requires them in the
-    // request.
-    const done = await client.request("PUT", path, { policies, description });
-    if (done.status < 300) return toRecord(done.bytes);
-    if (policies !== undefined || done.status !== 400) throw failure(done);
-  }
-  const found = await client.request("GET", `${path}?consistent`);
+/** A token's present description, which a server before 2.0.0 clears if an update has only `policies`. */
+async function descriptionAt(args: ParsedArgs, path: string): Promise<unknown> {
+  const found = await new Client(args).request("GET", `${path}?consistent`);
   // `anonymous` is not stored until its first update.
-  if (found.status >= 300 && found.status !== 404) throw failure(found);
-  const current = found.status === 404 ? {} : toRecord(found.bytes);
-  const body = {
-    policies: policies ?? (description === undefined ? [] : (current["policies"] ?? [])),
-    description: description ?? current["description"] ?? "",
-  };
-  return send(args, "PUT", path, body);
+  if (found.status === 404) return undefined;
+  if (found.status >= 300) throw failure(found);
+  return toRecord(found.bytes)["description"];
 }
 
 export async function tokenDelete(args: ParsedArgs): Promise<number> {
   if (args.positionals[0] === "-") return deleteListed(args, "token", "/acl/tokens");
-  return printConfirmation(
-    args,
-    await send(args, "DELETE", `/acl/tokens/${encodeURIComponent(args.positionals[0] ?? "")}`),
-  );
+  return printConfirmation(args, await send(args, "DELETE", pathOfNamed("/acl/tokens", args)));
 }
 
 export async function policySet(args: ParsedArgs): Promise<number> {
@@ -153,9 +140,10 @@ export async function policySet(args: ParsedArgs): Promise<number> {
     );
   }
   const body: unknown = file === undefined ? { rules } : readPolicy(file);
-  const path = `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`;
+  const path = pathOfNamed("/acl/policies", args);
   const stored = await replacing(args, path, describePolicy, async () => send(args, "PUT", path, body));
   for (const hint of wildcardHints(toFields(body)["rules"])) say.info(hint);
+  // A server before 2.0.0 warns if it has converted the policy.
   if (typeof stored["warning"] === "string") say.warn(stored["warning"]);
   return printConfirmation(args, stored);
 }
@@ -180,15 +168,12 @@ export async function policyList(args: ParsedArgs): Promise<number> {
 }
 
 export async function policyGet(args: ParsedArgs): Promise<number> {
-  const body = await send(args, "GET", `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`);
+  const body = await send(args, "GET", pathOfNamed("/acl/policies", args));
   return printResult(args, body, { text: fieldTable(body) });
 }
 
 export async function policyDelete(args: ParsedArgs): Promise<number> {
-  return printConfirmation(
-    args,
-    await send(args, "DELETE", `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`),
-  );
+  return printConfirmation(args, await send(args, "DELETE", pathOfNamed("/acl/policies", args)));
 }
 
 /** Parses RESOURCE:CAPABILITIES or RESOURCE:MATCH:PATTERN:CAPABILITIES. The pattern may contain colons. */
@@ -213,10 +198,10 @@ function keyword(written: string): string {
 /** The request body for a policy in JSON or YAML. What `policy get` adds is left out, as older servers reject it. */
 function readPolicy(file: string): Body {
   const content = readDocument(file);
-  if (content !== undefined && "rules" in content)
+  if (content !== undefined && ("rules" in content || "consul_rules" in content))
     return Object.fromEntries(Object.entries(content).filter(([field]) => !PRINTED_FIELDS.has(field)));
   throw new CommandFailed(
-    `${nameOfInput(file)} must be JSON or YAML with "rules". For rules in Consul's format, run consul acl policy create -name NAME -rules @FILE`,
+    `${nameOfInput(file)} must be JSON or YAML with "rules" or "consul_rules". For rules in Consul's format, run consul acl policy create -name NAME -rules @FILE`,
   );
 }
 

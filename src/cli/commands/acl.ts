@@ -82,7 +82,7 @@ export const ACL_COMMANDS: readonly Command[] = [
         help: "kv:prefix:web/:read,list or cluster:read; a deny rule takes precedence",
         isRepeatable: true,
       },
-      { name: "file", value: "FILE", help: 'JSON or YAML with "rules", as in the API; - reads standard input' },
+      { name: "file", value: "FILE", help: 'JSON or YAML with "rules" or "consul_rules"; - reads standard input' },
     ],
     load: async () => (await import("../acl/acl.ts")).policySet,
   }),
@@ -124,7 +124,7 @@ export const ACL_COMMANDS: readonly Command[] = [
   agentCommand("acl templated-policy get", "Print the rules of a template", {
     positionals: [
       { name: "TEMPLATE", help: "name of the template" },
-      { name: "NAME", help: "the service, node or key prefix to fill in", isOptional: true },
+      { name: "NAME", help: "the service, node or key prefix to fill in", isOptional: true, mayBeKey: true },
     ],
     load: async () => (await import("../acl/acl-roles.ts")).templateGet,
   }),
@@ -132,7 +132,7 @@ export const ACL_COMMANDS: readonly Command[] = [
   agentCommand("acl explain", "Show why a token has or lacks a permission", {
     positionals: [
       { name: "PERMISSION", help: "a native one, such as kv:write, or one of Consul's, such as key:write" },
-      { name: "NAME", help: "the key, service or node (default: all of them)", isOptional: true },
+      { name: "NAME", help: "the key, service or node (default: all of them)", isOptional: true, mayBeKey: true },
     ],
     flags: [
       { name: "prefix", help: "ask about all names that begin with NAME, as kv:list always does" },

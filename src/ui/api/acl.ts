@@ -67,16 +67,15 @@ const POLICY = object({
 });
 const POLICIES = object({ policies: list(POLICY) });
 export type Rule = ReturnType<typeof RULE>;
-export interface PolicyToWrite {
-  readonly name: string;
-  readonly description: string;
-  readonly rules: readonly unknown[];
-}
+export type PolicyToWrite = { readonly name: string; readonly description: string } & (
+  | { readonly rules: readonly unknown[] }
+  | { readonly consul_rules: string }
+);
 export type Policy = ReturnType<typeof POLICY>;
 
 /** Creates or replaces a policy. The server validates the rules. */
-export async function writePolicy({ name, description, rules }: PolicyToWrite): Promise<void> {
-  await send(`/acl/policies/${encodeURIComponent(name)}`, { method: "PUT", json: { description, rules } });
+export async function writePolicy({ name, ...json }: PolicyToWrite): Promise<void> {
+  await send(`/acl/policies/${encodeURIComponent(name)}`, { method: "PUT", json });
 }
 
 const COUNT = { open: number, total: number };

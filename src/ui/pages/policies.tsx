@@ -13,15 +13,16 @@ interface PolicyDraft {
   readonly isNew: boolean;
   readonly name: string;
   readonly description: string;
-  /** In the API's JSON format, one per line. */
+  readonly isConsul: boolean;
+  /** In Consul's format, or else in the API's JSON format, one per line. */
   readonly rules: string;
 }
 
 const EXAMPLE = [{ resource: "kv", prefix: "config/", capabilities: ["read", "list"] }];
-const NEW_POLICY: PolicyDraft = { isNew: true, name: "", description: "", rules: linesOf(EXAMPLE) };
+const NEW_POLICY: PolicyDraft = { isNew: true, isConsul: false, name: "", description: "", rules: linesOf(EXAMPLE) };
 
-function draftOf({ name, description, rules }: Policy): PolicyDraft {
-  return { isNew: false, name, description, rules: linesOf(rules) };
+function draftOf({ name, description, rules, consul_rules: text }: Policy): PolicyDraft {
+  return { isNew: false, isConsul: text !== null, name, description, rules: text ?? linesOf(rules) };
 }
 
 export function Policies(): JSX.Element {
@@ -108,13 +109,12 @@ interface PolicyFormOptions {
 }
 
 function PolicyForm({ draft, setDraft }: PolicyFormOptions): JSX.Element {
-  const { isNew, name, description, rules } = draft;
+  const { isNew, isConsul, name, description, rules } = draft;
   const { data: policies = [] } = usePolicies();
   const write = async (): Promise<void> => {
     if (isNew && policies.some((policy) => policy.name === name)) throw new Error(`The policy ${name} already exists`);
-    await writePolicy({ name, description, rules: rulesIn(rules) });
+    await writePolicy({ name, description, ...(isConsul ? { consul_rules: rules } : { rules: rulesIn(rules) }) });
   };
-  const hasConsulRules = !isNew && policies.some((policy) => policy.name === name && policy.consul_rules !== null);
   const fields = (
     <>
       {isNew && (
@@ -127,13 +127,8 @@ function PolicyForm({ draft, setDraft }: PolicyFormOptions): JSX.Element {
   );
   return (
     <ConfirmDialog confirmLabel="Save policy" fields={fields} onConfirm={write} onClose={() => setDraft(undefined)}>
-      One JSON rule per line. Changes apply to the policy's tokens immediately.
-      {hasConsulRules && (
-        <b class="block">
-          Saving replaces the policy's rules in Consul's format, which these only approximate. To keep that format, use{" "}
-          <code>consul acl policy update</code>.
-        </b>
-      )}
+      {isConsul ? "Rules in Consul's format" : "One JSON rule per line"}. Changes apply to the policy's tokens
+      immediately.
     </ConfirmDialog>
   );
 }

@@ -17,7 +17,7 @@ test("a policy for other datacenters neither grants nor denies, also as a copy a
   expect(shown).toMatchObject({ rules: [], consul_rules: Rules, datacenters: ["west"] });
   for (const name of ["west", "copy"]) expect((await admin(`PUT /acl/policies/${name}`, shown)).status).toBe(200);
   const edited = { ...shown, rules: [{ resource: "cluster", capabilities: ["read"] }] };
-  expect((await admin("PUT /acl/policies/west", edited)).status).toBe(400);
+  expect((await admin("PUT /acl/policies/west", edited)).status).toBe(409);
   await admin("PUT /acl/roles/copy", { policies: ["copy"] });
   const { secret } = (await admin("POST /acl/tokens", { policies: ["west", "here"], roles: ["copy"] })).body;
   const backup = await fetch(`${leader.url}/snapshot`, { headers: { "x-konsul-token": token } });
@@ -30,31 +30,83 @@ test("a policy for other datacenters neither grants nor denies, also as a copy a
   expect((await admin("GET /v1/acl/policy/name/copy")).body).toMatchObject({ Rules, Datacenters: ["west"] });
 });
 
-test.each(["deny", "allow"])("by default %s, edited rules replace Consul's if that loses nothing", async (policy) => {
-  const settings = { "acl.enabled": true, "acl.initial_management_token": "root", "acl.default_policy": policy };
-  const agent = await startAgent(settings);
-  const admin = async (request, body?) => agent.call(request, body, { "x-konsul-token": "root" });
-  for (const [Rules, isExpressed] of [
-    [`${key("", "write")} ${key("a/", "deny")} service "web" { policy = "write" } operator = "write"`, true],
-    [key("", "read") + key("a/", "write"), policy === "deny"],
-    [key("", "write") + key("a/", "read"), false],
-    [`${key("", "deny")} key "" { policy = "write" }`, false],
-    ['node_prefix "" { policy = "write" }', false],
-    ['session "box" { policy = "write" }', false],
-    ['acl = "read"', false],
-  ]) {
-    const { Name } = (await admin("PUT /v1/acl/policy", { Name: crypto.randomUUID(), Rules })).body;
-    const path = `/acl/policies/${Name}`;
-    const shown = (await admin(`GET ${path}`)).body;
-    // An edit of the text alone must not be dropped.
-    expect((await admin(`PUT ${path}`, { ...shown, consul_rules: key("z", "write") })).status).toBe(400);
-    const rules = [...shown.rules, { resource: "cluster", prefix: "", capabilities: ["read"] }];
-    for (const target of [`${path}-copy`, path]) {
-      expect([Rules, (await admin(`PUT ${target}`, { ...shown, rules })).status]).toEqual([
-        Rules,
-        isExpressed ? 200 : 400,
-      ]);
-      if (isExpressed) expect((await admin(`GET ${target}`)).body.rules).toEqual(rules);
-    }
+async function administered() {
+  const { leader, followers, token } = await startCluster({ "acl.enabled": true });
+  const admin = async (request, body?) => followers[0].call(request, body, { "x-konsul-token": token });
+  const status = async (secret, request) =>
+    (await leader.call(request, undefined, { "x-konsul-token": secret })).status;
+  return { admin, status };
+}
+
+test("a native write changes the text of a policy in Consul's format, and never converts it", async () => {
+  const { admin, status } = await administered();
+  const { ID } = (
+    await admin("PUT /v1/acl/policy", { Name: "ro", Rules: key("app/prod/", "read"), Datacenters: ["dc1"] })
+  ).body;
+  await admin("PUT /v1/acl/policy", { Name: "rw", Rules: key("app/", "write") });
+  const { secret } = (await admin("POST /acl/tokens", { policies: ["ro", "rw"] })).body;
+  const shown = (await admin("GET /acl/policies/ro")).body;
+  const rules = [...shown.rules, { resource: "service", capabilities: ["read"] }];
+  for (const body of [{ ...shown, rules }, { rules }, { rules: shown.rules }, { ...shown, consul_rules: undefined }])
+    expect(await admin("PUT /acl/policies/ro", body)).toMatchObject({
+      status: 409,
+      text: expect.stringContaining("consul_rules"),
+    });
+  for (const body of [{ ...shown, rules }, { rules, datacenters: ["dc1"] }, {}])
+    expect((await admin("PUT /acl/policies/new", body)).status).toBe(400);
+  expect((await admin("GET /acl/policies/ro")).body).toEqual(shown);
+  for (const [at, body] of [shown, {}].entries()) {
+    const Rules = shown.consul_rules + key(`more${at}/`, "read");
+    expect((await admin("PUT /acl/policies/ro", { ...body, consul_rules: Rules })).status).toBe(200);
+    expect((await admin(`GET /v1/acl/policy/${ID}`)).body).toMatchObject({ Name: "ro", Rules, Datacenters: ["dc1"] });
   }
+  expect([await status(secret, "GET /kv/more1/a"), await status(secret, "DELETE /kv/app/prod/a")]).toEqual([404, 403]);
+});
+
+test("an update through Consul's API keeps the native rules that it does not show", async () => {
+  const { admin } = await administered();
+  const rules = [{ resource: "kv", prefix: "app/secret", capabilities: ["deny"] }];
+  await admin("PUT /acl/policies/guard", { rules });
+  const shown = (await admin("GET /v1/acl/policy/name/guard")).body;
+  const update = async (fields) => admin(`PUT /v1/acl/policy/${shown.ID}`, { ...shown, ...fields });
+  const stored = async () => (await admin("GET /acl/policies/guard")).body;
+  expect((await update({ Description: "x" })).body).toMatchObject({ ID: shown.ID, Description: "x" });
+  for (const fields of [{ Name: "other" }, { Datacenters: ["dc1"] }]) expect((await update(fields)).status).toBe(400);
+  expect(await stored()).toMatchObject({ description: "x", rules });
+  for (const Rules of [key("a/", "read"), ""]) {
+    await update({ Rules });
+    expect(await stored()).toMatchObject({ consul_rules: Rules, rules: { length: Rules === "" ? 0 : 1 } });
+  }
+});
+
+test("new policies leave a token's description as it is", async () => {
+  const { admin } = await administered();
+  const { accessor_id } = (await admin("POST /acl/tokens", { policies: ["global-management"], description: "a" })).body;
+  await admin(`PUT /acl/tokens/${accessor_id}`, { policies: [] });
+  expect((await admin(`GET /acl/tokens/${accessor_id}`)).body).toMatchObject({ policies: [], description: "a" });
+});
+
+test("an identity rule is accepted, and grants nothing", async () => {
+  const { admin, status } = await administered();
+  const Rules = `${key("", "read")} identity_prefix "" { policy = "write" } identity "web" { policy = "write" }`;
+  expect((await admin("PUT /v1/acl/policy", { Name: "mesh", Rules })).status).toBe(200);
+  const { secret } = (await admin("POST /acl/tokens", { policies: ["mesh"] })).body;
+  expect([await status(secret, "GET /kv/a"), await status(secret, "GET /services/web")]).toEqual([404, 403]);
+});
+
+test.each(["", crypto.randomUUID()])("without node:read, a row can be written back (node ID %p)", async (ID) => {
+  const agent = await startAgent({ "acl.enabled": true, "acl.initial_management_token": "root" });
+  const as = (secret) => async (request, body?) => agent.call(request, body, { "x-konsul-token": secret });
+  const admin = as("root");
+  await admin("PUT /v1/catalog/register", { ID, Node: "Host", Address: "192.0.2.1", Service: { Service: "ldap" } });
+  const rules = [{ resource: "service", exact: "ldap", capabilities: ["read", "register"] }];
+  await admin("PUT /acl/policies/ldap", { rules });
+  const owner = as((await admin("POST /acl/tokens", { policies: ["ldap"] })).body.secret);
+  const [{ Node }] = (await owner("GET /v1/health/service/ldap")).body;
+  const row = { ID: Node.ID, Node: Node.Node, Address: Node.Address, Service: { Service: "ldap", Port: 636 } };
+  const status = async (fields) => (await owner("PUT /v1/catalog/register", { ...row, ...fields })).status;
+  expect([await status({}), await status({ ID: "other" }), await status({ Address: "192.0.2.2" })]).toEqual([
+    200, 403, 403,
+  ]);
+  expect((await admin("GET /v1/health/service/ldap")).body).toMatchObject([{ Node: { ID }, Service: { Port: 636 } }]);
 });

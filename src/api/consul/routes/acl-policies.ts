@@ -1,6 +1,6 @@
-import { toNativeRules } from "../../../acl/index.ts";
+import { policyDetail, toNativeRules } from "../../../acl/index.ts";
 import { consulPolicyChange, problemOfDatacenters, unexpectedResult, type AclView } from "../../../app/index.ts";
-import type { AclResult } from "../../../fsm/index.ts";
+import type { AclResult, AclRule } from "../../../fsm/index.ts";
 import { objectId } from "../acl/object-id.ts";
 import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID } from "../acl/objects.ts";
 import { descriptionIn, readAclFields } from "../body.ts";
@@ -67,6 +67,8 @@ export const POLICY_ROUTES: readonly Route[] = [
 const BUILT_IN = "Changes of built-in policies are not permitted";
 /** `konsul migrate` recognises these words, and then lets the server choose the ID. */
 const NO_OWN_ID = "Cannot specify the ID when creating a new policy";
+const NATIVE_POLICY =
+  "This policy has native rules, so without Rules only its Description can change. For another Name or Datacenters, create a new policy";
 const NAME = /^[A-Za-z0-9_-]{1,128}$/;
 
 async function listPolicies(call: Call): Promise<Reply> {
@@ -96,6 +98,12 @@ async function putPolicy(call: Call, id: string | undefined): Promise<Reply> {
       throw badRequest(`${NO_OWN_ID}: another policy has it`);
     const before = id === undefined ? undefined : policyWithId(acl, id, look)?.name;
     const name = newName(look, { id, before, given: fields.text("Name") });
+    const kept = before === undefined || text.trim() !== "" ? [] : nativeRulesOf(look, before);
+    if (kept.length > 0) {
+      // The ID of a native policy follows from its name.
+      if (name !== before || datacenters.length > 0) throw badRequest(NATIVE_POLICY);
+      return [{ kind: "acl-policy-set", name, description: policy.description, rules: kept }];
+    }
     const change = consulPolicyChange(call.context, { ...policy, name });
     return before === undefined || before === name
       ? [change]
@@ -104,6 +112,11 @@ async function putPolicy(call: Call, id: string | undefined): Promise<Reply> {
   checkBuiltIn(result);
   if (fields.isSet("Meta")) call.context.logger.warn("Ignored Meta, which a policy does not have", { id: detail.id });
   return json(policyWithId(acl, detail.id)?.fields ?? null);
+}
+
+/** The rules of a native policy. This API shows them as empty `Rules`, which clients send back. */
+function nativeRulesOf(look: AclView, name: string): readonly AclRule[] {
+  return policyDetail(look, name) === undefined ? (look.policy(name)?.rules ?? []) : [];
 }
 
 interface Named {

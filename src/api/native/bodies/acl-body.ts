@@ -17,7 +17,8 @@ const NAME = /^[\w.-]+$/;
 
 export interface PolicyBody {
   readonly description: string;
-  readonly rules: readonly AclRule[];
+  /** Undefined only beside `consul`. */
+  readonly rules: readonly AclRule[] | undefined;
   /** The rules in Consul's format, and what the native API shows of them. */
   readonly consul: { readonly text: string; readonly rules: readonly AclRule[] } | undefined;
   readonly datacenters: readonly string[] | undefined;
@@ -44,7 +45,8 @@ export async function readPolicy(request: ApiRequest): Promise<PolicyBody> {
   if (text !== undefined && typeof text !== "string") throw badRequest("consul_rules", "must be text");
   if (datacenters !== undefined && !isNames(datacenters)) throw badRequest("datacenters", "must be a list of names");
   const consul = text === undefined ? undefined : { text, rules: translated(text) };
-  return { description: descriptionOf(body), rules: rulesOf(given), consul, datacenters };
+  const rules = given === undefined && consul !== undefined ? undefined : rulesOf(given);
+  return { description: descriptionOf(body), rules, consul, datacenters };
 }
 
 function isNames(value: unknown): value is readonly string[] {

@@ -45,9 +45,7 @@ export async function readTokenChange(
   const description = descriptionOf(body);
   const grants = grantsOf(body, datacenter);
   if (Object.keys(body).length === 0) throw noGrants();
-  // A body with only `policies` has always cleared the description.
-  const keepsDescription = !("description" in body) && Object.keys(body).some((field) => field !== "policies");
-  return { description: keepsDescription ? undefined : description, grants };
+  return { description: "description" in body ? description : undefined, grants };
 }
 
 /** @throws ApiError that names the field */

@@ -155,25 +155,21 @@ const readIndex = integer(1, { description: "has no effect; an object can be sen
 
 export const ECHOED_INDEXES = { create_index: readIndex, modify_index: readIndex };
 
-export const POLICY_BODY = object(
-  {
-    description,
-    rules: list(RULE_BODY, [{ resource: "kv", prefix: "web/", capabilities: ["read", "list"] }], {
-      maxItems: ACL_LIMITS.rulesMax,
-      description: "the rules of the policy",
-    }),
-    consul_rules: text('key_prefix "web/" { policy = "read" }', {
-      description:
-        "the rules in Consul's format, which decide. Edited `rules` replace them, if native rules can express all of them",
-    }),
-    datacenters: list(text("dc1"), [], {
-      description: "with `consul_rules`: where the policy applies; empty: everywhere; by default as before",
-    }),
-    name: text("web", { description: "has no effect: the path names the policy" }),
-    ...ECHOED_INDEXES,
-  },
-  { required: ["rules"] },
-);
+export const POLICY_BODY = object({
+  description,
+  rules: list(RULE_BODY, [{ resource: "kv", prefix: "web/", capabilities: ["read", "list"] }], {
+    maxItems: ACL_LIMITS.rulesMax,
+    description: "the rules of the policy; required without `consul_rules`",
+  }),
+  consul_rules: text('key_prefix "web/" { policy = "read" }', {
+    description: "the rules in Consul's format, which decide. Beside them, `rules` must be absent or unedited",
+  }),
+  datacenters: list(text("dc1"), [], {
+    description: "with `consul_rules`: where the policy applies; empty: everywhere; by default as before",
+  }),
+  name: text("web", { description: "has no effect: the path names the policy" }),
+  ...ECHOED_INDEXES,
+});
 
 export const JOIN_BODY = object(
   {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { addsBackups, isExpressedNatively, policyDetail, policyId, type PolicyDetail } from "../../../acl/index.ts";
+import { policyDetail, policyId, type PolicyDetail } from "../../../acl/index.ts";
 import {
   ApiError,
   badRequest,
@@ -47,7 +47,11 @@ export function policyRoutes(router: Router): void {
       summary: "Creates or replaces a policy",
       name: NAME,
       body: jsonBody(POLICY_BODY),
-      responses: { 200: POLICY_CHANGED, ...WRITE_FAILURES, 409: "the policy is built in, or ACLs are disabled" },
+      responses: {
+        200: POLICY_CHANGED,
+        ...WRITE_FAILURES,
+        409: "the policy is built in, or in Consul's format and `rules` was edited, or ACLs are disabled",
+      },
     })
     .delete("/acl/policies/:name", deletePolicy, {
       needs: ACL_ADMIN,
@@ -95,61 +99,47 @@ async function putPolicy(context: Context, call: Call): Promise<Response> {
   requireEnabled(context);
   const name = nameOf(call);
   const body = await readPolicy(request);
-  const { consul, datacenters = [], ...policy } = body;
-  // Native rules count everywhere.
-  if (consul === undefined && isElsewhere(context, datacenters))
-    throw badRequest("datacenters", `needs consul_rules, unless it includes ${context.datacenter}`);
-  const before = policyDetail(context.replica.fsm.acl, name);
+  const rules = body.rules ?? body.consul?.rules ?? [];
   const has = context.replica.clusterVersion();
   // Nodes of older releases cannot read this capability.
-  if (has < BACKUP_SINCE && policy.rules.some(({ capabilities }) => capabilities.includes("backup"))) {
+  if (has < BACKUP_SINCE && rules.some(({ capabilities }) => capabilities.includes("backup"))) {
     const refusal = { kind: "cluster-version", needs: BACKUP_SINCE, has } as const;
     throw writeFailure({ kind: "refused", refusal });
   }
-  const modifyIndex = await (consul === undefined
-    ? changeAcl(context, call, { kind: "acl-policy-set", name, ...policy })
-    : changeAclFromState(context, call, (view) => [changeOfBoth(context, view, name, { ...body, consul })]));
-  const warning = wideningOf(body, before);
-  return respond.json({
-    message: "Stored",
-    name,
-    modify_index: modifyIndex,
-    ...(warning !== undefined && { warning }),
-  });
+  const modifyIndex = await changeAclFromState(context, call, (view) => [changeOf(context, view, name, body)]);
+  return respond.json({ message: "Stored", name, modify_index: modifyIndex });
 }
 
-/** What native rules that replace Consul's allow in addition, which their author may not expect. */
-function wideningOf({ rules, consul }: PolicyBody, before: PolicyDetail | undefined): string | undefined {
-  if (consul === undefined && before?.rulesElsewhere !== undefined)
-    return `The policy was only for the datacenters ${before.datacenters.join(", ")}. Its new rules apply here, to all its tokens and roles`;
-  const isConverted = consul === undefined || !areSame(rules, consul.rules);
-  return isConverted && addsBackups(consul?.text ?? before?.rules ?? "", rules)
-    ? 'The policy now allows backups, which contain all data and may contain secrets: cluster:admin includes them, and operator = "write" did not'
-    : undefined;
-}
-
-/** For a body with rules in both formats, as a read returns it. @throws ApiError */
-function changeOfBoth(
-  context: Context,
-  view: AclView,
-  name: string,
-  body: PolicyBody & { readonly consul: NonNullable<PolicyBody["consul"]> },
-): AclChange {
+/**
+ * A policy in Consul's format keeps that format. Its native translation may allow more, because Consul's rules also
+ * restrict the other policies of a token. @throws ApiError
+ */
+function changeOf(context: Context, view: AclView, name: string, body: PolicyBody): AclChange {
   const { description, rules, consul } = body;
   const before = policyDetail(view, name);
+  if (consul === undefined) {
+    if (before !== undefined) throw inConsulFormat(name);
+    if (body.datacenters !== undefined && body.datacenters.length > 0)
+      throw badRequest("datacenters", "needs consul_rules: a native policy applies in every datacenter");
+    return { kind: "acl-policy-set", name, description, rules: rules ?? [] };
+  }
   const datacenters = body.datacenters ?? before?.datacenters ?? [];
   const problem = problemOfDatacenters(context, datacenters);
   if (problem !== undefined) throw badRequest("datacenters", `is not supported yet: the policy ${problem}`);
-  const counts = !isElsewhere(context, datacenters);
-  if (areSame(rules, consul.rules) || (!counts && rules.length === 0))
+  // A read returns both formats, so `rules` may be present, but must not be edited.
+  const unedited = [consul.rules];
+  if (isElsewhere(context, datacenters)) unedited.push([]);
+  if (before !== undefined) unedited.push(view.policy(name)?.rules ?? []);
+  if (rules === undefined || unedited.some((one) => areSame(rules, one)))
     return consulPolicyChange(context, { id: policyId(view, name), name, description, ...consul, datacenters });
-  // Then it is not `rules` that was edited.
-  const areRulesAsStored = before !== undefined && areSame(rules, view.policy(name)?.rules ?? []);
-  if (counts && !areRulesAsStored && isExpressedNatively(consul.text, context.access.isAllowedByDefault))
-    return { kind: "acl-policy-set", name, description, rules };
-  throw badRequest(
-    "rules",
-    "differ from consul_rules, and do not express all of them: remove consul_rules, or change those with consul acl policy update",
+  if (before !== undefined) throw inConsulFormat(name);
+  throw badRequest("rules", "differ from consul_rules: remove one of them");
+}
+
+function inConsulFormat(name: string): ApiError {
+  return new ApiError(
+    "conflict",
+    `The policy ${name} is in Consul's format, and was not changed: edit consul_rules instead of rules, or create a native policy with another name`,
   );
 }
 

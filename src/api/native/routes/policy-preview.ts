@@ -24,7 +24,8 @@ export function policyPreviewRoute(router: Router): void {
 }
 
 async function preview({ replica }: Context, { request, respond }: Call): Promise<Response> {
-  const { rules } = await readPolicy(request);
+  const body = await readPolicy(request);
+  const rules = body.rules ?? body.consul?.rules ?? [];
   const may = (need: AclNeed): boolean => isAllowed(rules, need);
   const readable = (resource: "kv" | "service"): ReadableNames =>
     new ReadableNames({ beginnings: [...beginningsIn(rules, resource)], may }, resource);

@@ -124,7 +124,6 @@ export const POLICY_CHANGED = model("PolicyChanged", "the policy was stored or d
   message: MESSAGE,
   name: POLICY_NAME,
   modify_index: WRITE_INDEX,
-  "warning?": string("what the policy allows in addition, since native rules have replaced Consul's"),
 });
 
 export const PERMISSIONS = model("Permissions", "the permissions of the token", {
