@@ -47,6 +47,7 @@ test("without a quorum, only a read that names the state it accepts is served", 
   expect(await statuses(current)).toEqual(all(current, 503));
   const named = ["consistent=false", "max_stale=1h", `min_index=${index}`, "index=1", `at=${index}`];
   const local = [...named.flatMap((query) => [`/kv/a?${query}`, `/kv/?${query}`]), "/services/web", "/v1/kv/a?stale"];
+  local.push("/kv/?rows&max_age=1s");
   expect(await statuses(local)).toEqual(all(local, 200));
 
   const run = async (line) => command(line.split(" "), { url: survivor.url });

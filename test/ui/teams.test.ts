@@ -118,7 +118,7 @@ describe.if(requires(BROWSER))("a team in the browser", () => {
     await page.getByRole("combobox").fill("2-new");
     await hidden.nth(2).waitFor();
     expect(await page.content()).not.toContain("hunter2");
-    await send(payments, "DELETE /deregister/payments-vault");
+    await send(payments, "DELETE /deregister/payments-vault?all");
   });
 
   test("instances are in natural order after the failing ones, can be filtered, and open to their details", async () => {

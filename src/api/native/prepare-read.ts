@@ -53,7 +53,7 @@ export function prepareKeyRead(
 /** An `index` or `at` of 0 requests the current state, so it names none. */
 function namesState(query: Query): boolean {
   return (
-    ["consistent", "max_stale", "min_index"].some((name) => query.has(name)) ||
+    ["consistent", "max_stale", "max_age", "min_index"].some((name) => query.has(name)) ||
     ["index", "at"].some((name) => (query.raw(name) ?? "0") !== "0")
   );
 }

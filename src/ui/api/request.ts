@@ -47,8 +47,8 @@ export async function send(path: string, options: RequestOptions = {}): Promise<
   const { method = "GET", signal, timeoutMs = TIMEOUT_MS } = options;
   const isRead = method === "GET" || options.isRead === true;
   const timeout = AbortSignal.timeout(timeoutMs);
-  // Operators must see keys without a quorum, too.
-  const target = isRead && path.startsWith("/kv") ? `${path}&consistent=false` : path;
+  // Operators must see keys without a quorum, too. `max_age` has that effect already, and excludes `consistent`.
+  const target = isRead && /^\/kv(?!.*max_age=)/.test(path) ? `${path}&consistent=false` : path;
   const pending = fetchWithToken(target, options, signal === undefined ? timeout : AbortSignal.any([signal, timeout]));
   if (!isRead) pending.finally(recordOwnChange).catch(() => undefined);
   const response = await pending.catch((cause: unknown) => {
