@@ -41,7 +41,8 @@ export function metaOf(fields: Fields, name: string): Readonly<Record<string, st
 
 function weightsOf(fields: Fields): InstanceInput["weights"] {
   const weights = fields.object("Weights");
-  weights?.allowOnly("Passing Warning");
+  // Consul's manual also lists `Critical`, which has no effect.
+  weights?.allowOnly("Passing Warning Critical");
   const passing = weights?.number("Passing") ?? 0;
   const warning = weights?.number("Warning") ?? 0;
   if (passing < 0 || warning < 0 || passing > 65_535 || warning > 65_535)
