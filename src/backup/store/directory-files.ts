@@ -47,7 +47,8 @@ export function publish(file: string, root: string, name: string): void {
   pages.forget();
   for (let attempt = 1; ; attempt++) {
     try {
-      for (const directory of directories) unless(["EEXIST"], () => fs.mkdirSync(directory, 0o750));
+      for (const directory of directories) unless(["EEXIST"], () => createDirectory(directory));
+      inheritOwner(file, directories.at(-1) ?? root);
       fs.renameSync(file, join(root, name));
       break;
     } catch (cause) {
@@ -56,6 +57,19 @@ export function publish(file: string, root: string, name: string): void {
     }
   }
   for (const directory of [root, ...directories].toReversed()) syncDirectory(directory);
+}
+
+function createDirectory(directory: string): void {
+  fs.mkdirSync(directory, 0o750);
+  inheritOwner(directory, dirname(directory));
+}
+
+/** What root creates gets the owner of its directory, so that the servers can read it whatever the umask. */
+function inheritOwner(path: string, directory: string): void {
+  if (process.geteuid?.() !== 0) return;
+  const { uid, gid } = fs.statSync(directory);
+  // Some network file systems choose the owner themselves.
+  unless(["EPERM", "EACCES", "EINVAL", "ENOTSUP", "ENOSYS"], () => fs.lchownSync(path, uid, gid));
 }
 
 /** Also removes the directories that this leaves empty. */
