@@ -62,6 +62,7 @@ export async function link(
   const seenAt = await prepare(context, name);
   const own = offeredSite(context, tls, terms);
   requireSameAcls(own, other);
+  await requireFreeName(context, other);
   const address = await reach(own, other, "invite");
   const issued = newSecret();
   const body = utf8(JSON.stringify({ from: own, secret, token: issued }));
@@ -99,6 +100,7 @@ export async function redeem({ context, call, tls }: Step, body: unknown): Promi
     throw refusal(`The invitation expired at ${new Date(invitation.expiresAt).toISOString()}. ${NEW_INVITATION}`);
   const own = ownSite(context, tls);
   requireSameAcls(own, other);
+  await requireFreeName(context, other);
   await reach(own, other, "link");
   const issued = newSecret();
   if (!(await call.write(linkCommand(context, other, { seenAt, issued, received: token }))))
@@ -122,6 +124,21 @@ function requireSameAcls(own: Site, other: Site): void {
   if (own.hasAcls === other.hasAcls) return;
   const [guarded, open] = own.hasAcls ? [own, other] : [other, own];
   throw refusal(`${guarded.name} has ACLs and ${open.name} has none: set acl.enabled in ${open.name} first`);
+}
+
+/**
+ * Only a link that is down may go to another cluster of its name, as after a rebuild. The link is polled now, because
+ * this server may have just started, or not yet have noticed a loss. @throws ApiError
+ */
+async function requireFreeName({ replica, datacenter }: LinkContext, { name, clusterId }: Site): Promise<void> {
+  const stored = replica.fsm.datacenters.get(name)?.link;
+  if (stored === undefined || stored.clusterId === clusterId) return;
+  const { addresses, ca } = stored;
+  const polls = await Promise.all(addresses.map(async (address) => probe({ address, ca }, { ...stored, name })));
+  if (polls.some((polled) => polled.kind === "found" && polled.site !== undefined))
+    throw refusal(
+      `${datacenter} has a working link with another cluster named ${name}. Change the setting datacenter on all agents of one of the two, or first run konsul datacenter unlink ${name} in ${datacenter}`,
+    );
 }
 
 /** The first address that turns out to be the other side's. `command` is the one that gave them. @throws ApiError */
