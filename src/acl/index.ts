@@ -1,6 +1,5 @@
 export { AclAdmins } from "./acl-admins.ts";
 export { applicationOf, applicationOfWriter, type Application } from "./application.ts";
-export { BackupExposure } from "./backup-exposure.ts";
 export { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetail } from "./consul-details.ts";
 export { toNativePermission, type ConsulPermission, type Level, type Resource } from "./consul-permission.ts";
 export { Denials } from "./denials.ts";

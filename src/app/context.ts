@@ -186,7 +186,8 @@ export interface ServerContext extends Context {
   readonly autopilot: {
     readonly health: () => ClusterHealth;
     readonly view: () => AutopilotView;
-    readonly settings: () => AutopilotSettings;
+    /** With `stored`, those that would apply with this text in place of the stored one. */
+    readonly settings: (stored?: string) => AutopilotSettings;
   };
   /** Whether this server has not been ready since its start, and waits for its vote. */
   readonly awaitsFirstVote: () => boolean;

@@ -15,6 +15,7 @@ import {
   ACL_LIMITS,
   MANAGEMENT_POLICY,
   READ_ONLY_POLICY,
+  WITHHELD_SECRET,
   type AclChange,
   type AclCommand,
   type AclGrants,
@@ -198,6 +199,7 @@ function editedDetail(kept: KeptDetail | undefined, { becomesLocal, expiryOffset
 function keptDetail(look: AclEditView, { accessor, created }: TokenEdit): KeptDetail | undefined {
   if (created !== undefined) return created.secret === undefined ? undefined : created;
   const detail = tokenDetail(look, accessor);
+  if (detail?.secret === WITHHELD_SECRET) return detail;
   // Release 0.2.0 stored a wrong secret with some tokens.
   return (
     detail && (hashSecret(detail.secret) === look.token(accessor)?.secretHash ? detail : { ...detail, secret: "" })

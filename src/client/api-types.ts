@@ -357,6 +357,12 @@ export interface BackupList {
   }>;
 }
 
+/** The backup counts as the last one. */
+export interface BackupRecorded {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+}
+
 /** Continuous backup, as the leader reports it. */
 export interface BackupStatus {
   /** `off`: `backup.url` is not set, or `backup.read_only` is; `standby`: this server is not the leader; `starting`: not every server has read the latest backup yet; `failing`: new writes do not reach the store, or a server could not restore them. */
@@ -2291,6 +2297,48 @@ export interface RestorePreview {
       readonly description: string;
     }>;
   };
+  /** Policies that it would create, change or delete. */
+  readonly changed_policies?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
+  /** Roles that it would create, change or delete. */
+  readonly changed_roles?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
+  /** Tokens that would stay but change, by accessor ID. */
+  readonly changed_tokens?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
+  /** Auth methods that it would create, change or delete. */
+  readonly changed_auth_methods?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
+  /** Binding rules that it would create, change or delete, by ID. */
+  readonly changed_binding_rules?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
+  /** Autopilot's settings that would change. */
+  readonly changed_autopilot?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100 that the token of this request can read. */
+    readonly names: ReadonlyArray<string>;
+  };
   /** Services whose instances, addresses, ports or tags differ in the backup. */
   readonly affected_services?: {
     /** How many. */
@@ -2314,6 +2362,18 @@ export interface RestorePreview {
   }>>;
   /** The token of this request is still valid after the restore. Servers before 0.3.0 omit it. */
   readonly token_stays?: boolean;
+  /** Tokens that work, but whose secret Consul's API cannot return, as the backup was taken without `acl:admin`; missing: none. */
+  readonly tokens_without_secret?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100. */
+    readonly tokens: ReadonlyArray<{
+      /** Its accessor ID. */
+      readonly accessor_id: string;
+      /** Its description. */
+      readonly description: string;
+    }>;
+  };
   /** Prepared queries that the restore deletes; the name of a template ends in `*`; missing: there are no queries. */
   readonly lost_queries?: {
     /** How many. */
@@ -2361,6 +2421,18 @@ export interface Restored {
   }>>;
   /** The token of this request is still valid after the restore. Servers before 0.3.0 omit it. */
   readonly token_stays?: boolean;
+  /** Tokens that work, but whose secret Consul's API cannot return, as the backup was taken without `acl:admin`; missing: none. */
+  readonly tokens_without_secret?: {
+    /** How many. */
+    readonly count: number;
+    /** The first 100. */
+    readonly tokens: ReadonlyArray<{
+      /** Its accessor ID. */
+      readonly accessor_id: string;
+      /** Its description. */
+      readonly description: string;
+    }>;
+  };
   /** Prepared queries that the restore deletes; the name of a template ends in `*`; missing: there are no queries. */
   readonly lost_queries?: {
     /** How many. */
@@ -2958,6 +3030,7 @@ export interface Responses {
   readonly "GET /cluster/upgrade": UpgradeStatus;
   readonly "POST /cluster/upgrade/finalize": UpgradeFinalized;
   readonly "POST /cluster/advance-index": IndexAdvanced;
+  readonly "POST /snapshot/saved": BackupRecorded;
   readonly "PUT /snapshot": Restored | RestorePreview;
   readonly "POST /backup/skip-restore": RestoreSkipped;
   readonly "GET /backup/status": BackupStatus;

@@ -77,8 +77,11 @@ export interface KonsulFsm {
   writeIndexOf(onceKey: string): LogIndex | undefined;
   hasResultOf(onceKey: string): boolean;
   freeze(): FrozenState;
-  /** The same for a reader who may stall. */
-  freezeForBackup(): FrozenState;
+  /**
+   * The same for a reader who may stall. With `editDetail`, the details of tokens are as it returns them, and what a
+   * running restore has staged is left out, because that has details too.
+   */
+  freezeForBackup(editDetail?: (accessor: string, detail: string) => string): FrozenState;
   /** Frees what those states hold: their `next` throws `BackupCancelled`. Returns how many were being read. */
   cancelBackups(): number;
   /**

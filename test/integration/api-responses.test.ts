@@ -52,6 +52,7 @@ test("every form of every operation's successful response is seen, and matches i
   await send("DELETE /machines/app-1");
 
   const backup = await (await fetch(`${leader.url}/snapshot`, { headers })).bytes();
+  await send("POST /snapshot/saved", { index: 1, size_bytes: backup.length });
   await send("PUT /snapshot?check", backup);
   await send("PUT /snapshot", backup);
 

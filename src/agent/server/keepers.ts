@@ -41,7 +41,9 @@ export interface Keepers {
   readonly registry: RegistryKeeper;
   readonly sessions: LeaseKeeper;
   readonly leases: LeaseKeeper;
-  readonly autopilot: Pick<Autopilot, "health" | "view"> & { readonly settings: () => AutopilotSettings };
+  readonly autopilot: Pick<Autopilot, "health" | "view"> & {
+    readonly settings: (stored?: string) => AutopilotSettings;
+  };
   readonly size: SizeKeeper;
   readonly hasFullDisk: (member: MemberKey) => boolean;
   /** Checks that this server would have to run, but may not. */
@@ -166,12 +168,15 @@ export function keepLeases(
 function keepAutopilot(
   { clock, config, logger }: KeeperOptions,
   { node, replica, links, stalls, hasFullDisk }: KeeperParts & Pick<Keepers, "hasFullDisk">,
-): { readonly autopilot: Autopilot; readonly settings: () => AutopilotSettings; readonly size: SizeKeeper } {
+): {
+  readonly autopilot: Autopilot;
+  readonly settings: (stored?: string) => AutopilotSettings;
+  readonly size: SizeKeeper;
+} {
   // Parsed only after a change, as it is needed every few seconds.
   let text = "";
   let current: AutopilotSettings = config.autopilot;
-  const settings = (): AutopilotSettings => {
-    const stored = replica.fsm.settings("autopilot") ?? "";
+  const settings = (stored = replica.fsm.settings("autopilot") ?? ""): AutopilotSettings => {
     if (stored !== text) {
       text = stored;
       const parsed: unknown = stored === "" ? {} : JSON.parse(stored);

@@ -9,6 +9,7 @@ import {
   type KvMoment,
   type QueryRow,
 } from "../../fsm/index.ts";
+import { changedAcls, type ChangedAcls } from "./changed-acls.ts";
 
 export interface NamedToken {
   readonly accessor: string;
@@ -20,6 +21,11 @@ export interface BackupEffects {
   /** Tokens of the backup that do not work now, and would again. */
   readonly revivedTokens: readonly NamedToken[];
   readonly lostTokens: readonly NamedToken[];
+  /** The hashes of the secrets that work after the restore. */
+  readonly secretHashes: ReadonlySet<string>;
+  readonly changedAcls: ChangedAcls;
+  /** The stored text of autopilot's settings after the restore; empty: none. */
+  readonly autopilot: string;
   /** Services whose instances, or their addresses, ports or tags, differ from the backup's. */
   readonly services: readonly string[];
   /** The keys in which `konsul lock --once-per` has recorded a run that the backup lacks. */
@@ -45,10 +51,13 @@ export async function backupEffects(
 ): Promise<BackupEffects> {
   // A restore keeps the tokens of links.
   const present = fsm.acl.tokens().filter(([accessor]) => !isLinkAccessor(accessor));
-  const restored = [...backup.tokenRows];
+  const restored = [...backup.acls.rows.tokens()];
   return {
     revivedTokens: tokensOnlyIn(restored, present, nowMs),
     lostTokens: tokensOnlyIn(present, restored, nowMs),
+    secretHashes: workingHashes(restored, nowMs),
+    changedAcls: await changedAcls(fsm.acl.moment(), backup.acls.rows, pause),
+    autopilot: backup.settings.get("autopilot") ?? "",
     services: await differingServices(fsm, backup, pause),
     lastRuns: await lostRuns(keys, backup, pause),
     queries: backup.queries,
@@ -56,12 +65,18 @@ export async function backupEffects(
 }
 
 function tokensOnlyIn(these: readonly Token[], others: readonly Token[], nowMs: number): readonly NamedToken[] {
-  const works = ([accessor, { expiresAt }]: Token): boolean =>
-    accessor !== ANONYMOUS && (expiresAt === 0 || expiresAt > nowMs);
-  const secrets = new Set(others.filter(works).map(([, { secretHash }]) => secretHash));
+  const secrets = workingHashes(others, nowMs);
   return these
-    .filter((token) => works(token) && !secrets.has(token[1].secretHash))
+    .filter((token) => works(token, nowMs) && !secrets.has(token[1].secretHash))
     .map(([accessor, { description }]) => ({ accessor, description }));
+}
+
+function workingHashes(tokens: readonly Token[], nowMs: number): ReadonlySet<string> {
+  return new Set(tokens.filter((token) => works(token, nowMs)).map(([, { secretHash }]) => secretHash));
+}
+
+function works([accessor, { expiresAt }]: Token, nowMs: number): boolean {
+  return accessor !== ANONYMOUS && (expiresAt === 0 || expiresAt > nowMs);
 }
 
 async function differingServices(

@@ -1,9 +1,9 @@
-import type { Clock } from "../../base/index.ts";
-import { BackupDifference, BackupRows, readState, type LeftOut } from "../../fsm/index.ts";
-import type { Replica } from "../../replica/index.ts";
-import { backupEffects, type BackupEffects } from "./backup-effects.ts";
+import { BackupDifference, type LeftOut } from "../../fsm/index.ts";
+import type { Context } from "../context.ts";
+import { backupEffects, type BackupEffects, type NamedToken } from "./backup-effects.ts";
 import { BackupDamaged, type BackupHeader } from "./backup-format.ts";
 import { readBackup } from "./read-backup.ts";
+import { RestoredRows } from "./restored-rows.ts";
 
 export interface BackupComparison {
   readonly header: BackupHeader;
@@ -14,8 +14,8 @@ export interface BackupComparison {
   /** Keys that a restore deletes. */
   readonly vanishing: number;
   readonly leftOut: LeftOut;
-  /** Accessors of the backup's tokens. */
-  readonly tokens: ReadonlySet<string>;
+  /** The tokens whose secret neither the backup nor this cluster has. */
+  readonly withoutSecret: readonly NamedToken[];
   readonly effects: BackupEffects;
 }
 
@@ -31,7 +31,7 @@ export interface StateCounts {
  * Reads a whole backup as a restore does, and tells what a restore would change. @throws BackupDamaged, RestoreFailed
  */
 export async function compareBackup(
-  { replica, clock }: { readonly replica: Replica; readonly clock: Pick<Clock, "defer" | "wall"> },
+  { replica, clock, datacenter }: Pick<Context, "replica" | "clock" | "datacenter">,
   body: AsyncIterable<Uint8Array>,
 ): Promise<BackupComparison> {
   const { fsm } = replica;
@@ -47,7 +47,7 @@ export async function compareBackup(
   const difference = new BackupDifference(present);
   // A large backup takes seconds, in which others are served.
   const pause = async (): Promise<void> => new Promise((resolve) => clock.defer(resolve));
-  const rows = new BackupRows(readState, replica.clusterVersion());
+  const rows = new RestoredRows({ replica, datacenter });
   let header: BackupHeader | undefined;
   for await (const part of readBackup(body)) {
     if (part.kind === "header") {
@@ -62,16 +62,18 @@ export async function compareBackup(
       await pause();
     }
     if (part.kind === "data") continue;
-    const { keys, services, tokens, policies, existing, unchanged } = difference;
+    const { keys, services, acls, existing, unchanged } = difference;
+    const tokens = [...acls.rows.tokens()].length + keptTokens;
+    const policies = [...acls.rows.policies()].length;
     return {
       header,
       before,
       // All sessions end with a restore.
-      after: { keys, services, tokens: tokens.size + keptTokens, policies, sessions: 0 },
+      after: { keys, services, tokens, policies, sessions: 0 },
       returning: keys - unchanged,
       vanishing: before.keys - existing,
       leftOut: rows.leftOut,
-      tokens,
+      withoutSecret: rows.withoutSecret,
       effects: await backupEffects({ fsm, keys: present, backup: difference }, clock.wall(), pause),
     };
   }

@@ -17,6 +17,7 @@ import { ApiError } from "../errors.ts";
 import { BackupDamaged, type BackupHeader } from "./backup-format.ts";
 import { ASK_AGAIN_MS, confirmStamp, PATIENCE_MS } from "./confirm-stamp.ts";
 import { readBackup } from "./read-backup.ts";
+import { RestoredRows } from "./restored-rows.ts";
 
 /** Until the first part is written, nothing is lost by giving up. */
 const PATIENCE_AT_FIRST_MS = 5000;
@@ -42,6 +43,7 @@ interface Deps {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly clusterId: string;
+  readonly datacenter: string;
   readonly limits: { readonly stateBytesMax: number; readonly txnBytesMax: number; readonly inflightBytesMax: number };
   /** The restored state gets a higher index. */
   readonly indexMin?: number;
@@ -55,17 +57,20 @@ interface Deps {
  * leader.
  */
 export class RestoreByRows {
+  readonly rows: RestoredRows;
   readonly #context: Deps;
   readonly #id: string;
   #count = 0;
 
   constructor(context: Deps, id: string) {
+    this.rows = new RestoredRows(context);
     this.#context = context;
     this.#id = id;
   }
 
   /** @throws ApiError, BackupDamaged, RestoreFailed, RestoreWriteFailed */
-  async run(body: AsyncIterable<Uint8Array>, rows: BackupRows): Promise<RestoreResult> {
+  async run(body: AsyncIterable<Uint8Array>): Promise<RestoreResult> {
+    const { rows } = this;
     const id = this.#id;
     let header: BackupHeader | undefined;
     let stamp = 0;

@@ -1,8 +1,6 @@
 import {
-  BackupRows,
   ClusterTooOld,
   commandSince,
-  readState,
   RestoreFailed,
   type LeftOut,
   type RestoreCommand,
@@ -16,6 +14,7 @@ import { resultOf } from "../write.ts";
 import { BackupDamaged } from "./backup-format.ts";
 import { restoreByParts } from "./restore-by-parts.ts";
 import { RestoreByRows, RestoreWriteFailed } from "./restore-by-rows.ts";
+import type { RestoredRows } from "./restored-rows.ts";
 
 /**
  * Restores a backup through the log. Its parts are staged, the whole is checked, and one last entry replaces the
@@ -25,24 +24,25 @@ export async function restore(
   context: Context,
   { requestId, caller }: Pick<RequestContext, "requestId" | "caller">,
   body: ReadableStream<Uint8Array> | null,
-): Promise<Extract<RestoreResult, { kind: "restore-done" }> & { readonly leftOut: LeftOut }> {
+): Promise<Extract<RestoreResult, { kind: "restore-done" }> & Pick<RestoredRows, "leftOut" | "withoutSecret">> {
   if (body === null) throw damagedBackupError("there is no body");
   if (context.replica.takesOnlyDeletes())
     throw writeFailure({ kind: "refused", refusal: { kind: "disk-full", takesDeletes: true } });
   const id = crypto.randomUUID();
   const confirm = (): void => caller.confirm();
   const isByRows = context.replica.clusterVersion() >= commandSince("restore-stage");
-  const rows = new BackupRows(readState, context.replica.clusterVersion());
+  const byRows = new RestoreByRows({ ...context, confirm }, id);
+  const { rows } = byRows;
   try {
     const result = isByRows
-      ? await new RestoreByRows({ ...context, confirm }, id).run(body, rows)
+      ? await byRows.run(body)
       : await restoreByParts(id, body, rows, async (command) => writePart(context, command, confirm));
     if (result.kind === "restore-refused") throw refused(result);
     if (result.kind !== "restore-done") throw damagedBackupError("it holds nothing");
-    const { leftOut } = rows;
+    const { leftOut, withoutSecret } = rows;
     const fields = { request_id: requestId, keys: result.keys, left_out: leftOutCounts(leftOut) || "nothing" };
     context.logger.warn("Snapshot restored", fields);
-    return { ...result, leftOut };
+    return { ...result, leftOut, withoutSecret };
   } catch (cause) {
     await context.replica.write({ kind: "restore-abort", id }, { forwards: true });
     throw cause instanceof RestoreWriteFailed ? writeFailure(cause.outcome) : toRestoreError(cause);

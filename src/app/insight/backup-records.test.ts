@@ -12,7 +12,8 @@ function server() {
         writes.push({ apply: () => (setting = text), finish: () => resolve({ kind: "done" }) });
       }),
   };
-  return { context: { replica, insight: { unrecordedBackups: new Set() } }, writes };
+  let now = 0;
+  return { context: { replica, clock: { wall: () => ++now }, insight: { unrecordedBackups: new Set() } }, writes };
 }
 
 test("backups are listed once and newest first at each step of their recording", async () => {
@@ -20,7 +21,7 @@ test("backups are listed once and newest first at each step of their recording",
   const [older, newer] = [1, 2].map((at) => ({ at, index: 1, sizeBytes: 9, actor: "" }));
   const known = async () => ({ list: await backups(context), last: lastBackup(context) });
   const expected = { list: [newer, older], last: newer };
-  const [recorded] = [older, newer].map(async (backup) => recordBackup(context, backup, undefined));
+  const [recorded] = [older, newer].map(async (backup) => recordBackup(context, { isOff: true, actor: "" }, backup));
   expect(await known()).toEqual(expected);
   writes[0].apply();
   expect(await known()).toEqual(expected);

@@ -1,7 +1,9 @@
 import { isObject, utf8 } from "../../base/index.ts";
 import { readRecorded, RECORDED_TABLES } from "../../fsm/index.ts";
-import type { WriteOptions } from "../../replica/index.ts";
+import type { WriteOutcome } from "../../replica/index.ts";
+import type { Caller } from "../caller.ts";
 import type { ServerContext } from "../context.ts";
+import { authorOptionsOf } from "../write.ts";
 import type { Backup } from "./insight.ts";
 
 /** The cluster-wide setting that holds the last complete backup, as JSON. Its history lists the earlier ones. */
@@ -11,15 +13,17 @@ const BACKUPS_MAX = 50;
 
 export async function recordBackup(
   context: ServerContext,
-  backup: Backup,
-  author: Pick<WriteOptions, "by" | "subject">,
-): Promise<void> {
-  const { replica, logger, insight } = context;
+  caller: Caller,
+  { index, sizeBytes }: Pick<Backup, "index" | "sizeBytes">,
+): Promise<WriteOutcome> {
+  const { replica, logger, insight, clock } = context;
+  const backup = { at: clock.wall(), index, sizeBytes, actor: caller.actor };
   insight.unrecordedBackups.add(backup);
   const command = { kind: "settings-set", name: LAST_BACKUP, text: JSON.stringify(backup) } as const;
-  const outcome = await replica.write(command, { forwards: true, ...author });
+  const outcome = await replica.write(command, { forwards: true, ...authorOptionsOf(caller) });
   insight.unrecordedBackups.delete(backup);
   if (outcome.kind !== "done") logger.warn("The backup is complete, but the cluster could not record its time");
+  return outcome;
 }
 
 /** The first of `backups`; undefined: none is known. */
@@ -44,10 +48,10 @@ export async function backups(context: ServerContext): Promise<readonly Backup[]
   const earlier = (found?.changes ?? []).flatMap(
     ({ before }) => backupIn(before instanceof Uint8Array ? readRecorded.settings(before).text : undefined) ?? [],
   );
-  const recorded = last === undefined ? earlier : [last, ...earlier];
-  // A record is applied before its write returns.
-  const isRecorded = ({ at, index }: Backup): boolean => recorded.some((one) => one.at === at && one.index === index);
-  return [...unrecorded.filter((backup) => !isRecorded(backup)), ...recorded];
+  // A record is applied before its write returns, and a restore repeats one. Those of earlier releases went back in time.
+  const all = [...unrecorded, ...(last === undefined ? [] : [last]), ...earlier];
+  const distinct = new Map(all.map((backup) => [`${backup.at} ${backup.index}`, backup]));
+  return [...distinct.values()].toSorted((a, b) => b.at - a.at);
 }
 
 function backupIn(text: string | undefined): Backup | undefined {

@@ -1,7 +1,7 @@
 import { RestoreByRows, RestoreWriteFailed, leftOutCounts, writeFailure } from "../../app/index.ts";
 import { backoffMs, messageOf, repeat, type Clock, type Term } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
-import { BackupRows, readState, RESTORE_PENDING } from "../../fsm/index.ts";
+import { RESTORE_PENDING } from "../../fsm/index.ts";
 import { LeaderLoop, type Replica } from "../../replica/index.ts";
 import type { Spool } from "../../storage/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
@@ -10,7 +10,7 @@ import type { LatestPoint } from "./replay-protocol.ts";
 import { ReplayThread } from "./replay-thread.ts";
 
 export interface BootstrapRestoreOptions {
-  readonly config: Pick<Config, "backup" | "limits">;
+  readonly config: Pick<Config, "backup" | "limits" | "datacenter">;
   readonly clock: Clock;
   readonly logger: Pick<Logger, "info" | "warn">;
   readonly replica: Replica;
@@ -128,14 +128,15 @@ export class BootstrapRestore {
       if (!this.#isDue(term)) throw new Error("the restore was cancelled");
       if (replica.memory.isNearlyFull) throw new Error(TOO_LARGE);
     };
-    const rows = new BackupRows(readState, replica.clusterVersion());
-    const restore = new RestoreByRows({ replica, clock, clusterId, limits: config.limits, confirm, indexMin }, id);
+    const { limits } = config;
+    const datacenter = config.datacenter.value;
+    const restore = new RestoreByRows({ replica, clock, clusterId, datacenter, limits, confirm, indexMin }, id);
     const spool = this.#options.createSpool();
     try {
       // The memory may not hold both the Worker's state and the staged one.
       for await (const part of thread.backup()) if (!(await spool.add(part))) throw new Error(TOO_LARGE);
       thread.end();
-      const result = await restore.run(spool.read(), rows);
+      const result = await restore.run(spool.read());
       if (result.kind === "restore-refused") throw new Error(`the backup was not restored: ${result.reason}`);
     } catch (cause) {
       if (replica.fsm.restoreProgress()?.id === id) await replica.write({ kind: "restore-abort", id });
@@ -143,7 +144,7 @@ export class BootstrapRestore {
     } finally {
       await spool.close();
     }
-    const leftOut = leftOutCounts(rows.leftOut) || "nothing";
+    const leftOut = leftOutCounts(restore.rows.leftOut) || "nothing";
     logger.warn("Restored the latest backup", { timeline, index, time, keys, left_out: leftOut });
   }
 

@@ -5,6 +5,9 @@ import type { StoredRowFormat } from "../state/row-format.ts";
 /** The further fields of Consul's API, as a JSON object. */
 export const aclDetail = format.text(ACL_LIMITS.detailBytesMax);
 
+/** Stands in a token's detail for a secret that a backup has left out. The token still works by its hash. */
+export const WITHHELD_SECRET = "<hidden>";
+
 const row = format.record({ json: aclDetail });
 
 /** The fields of a policy or token that only Consul's API has, or the config or secret of an auth method. */

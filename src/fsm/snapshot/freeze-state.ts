@@ -35,12 +35,14 @@ const FIRST_SECTIONS = 10;
 
 /**
  * Freezes all tables at one moment, in constant time. `next` encodes them slice by slice. Empty tables of later
- * releases are left out, so that during an upgrade members of the old release can restore the snapshot.
+ * releases are left out, so that during an upgrade members of the old release can restore the snapshot. `edited`
+ * takes the place of the table with its number.
  */
-export function freezeState(sections: readonly Section[], moment: Moment): CancellableState {
+export function freezeState(sections: readonly Section[], moment: Moment, edited?: FrozenSection): CancellableState {
   return new Frozen(
     sections.filter(({ number, size }) => number <= FIRST_SECTIONS || size > 0),
     moment,
+    edited,
   );
 }
 
@@ -51,18 +53,20 @@ class Frozen implements CancellableState {
   readonly format = SNAPSHOT_FORMAT;
   readonly moment: Moment;
   readonly #sections: readonly FrozenSection[];
-  /** The hash that apply kept, at the moment of freezing: the rows must add up to it. */
-  readonly #runningHash: string;
+  /** The hashes that apply kept, at the moment of freezing: the rows must add up to them. An edited table has its own. */
+  readonly #runningSums: readonly HashSum[];
   #phase: Phase = "start";
   #at = 0;
   /** Rows written of the section at `#at`; undefined before its first frame. */
   #sectionRows: number | undefined;
   #rows = 0;
 
-  constructor(sections: readonly Section[], moment: Moment) {
+  constructor(sections: readonly Section[], moment: Moment, edited: FrozenSection | undefined) {
     this.moment = moment;
-    this.#sections = sections.map((section) => section.freeze());
-    this.#runningHash = HashSum.hex(sections.map((section) => section.hashSum));
+    this.#sections = sections.map((section) => (section.number === edited?.number ? edited : section.freeze()));
+    this.#runningSums = sections.map(({ number, hashSum }) =>
+      number === edited?.number ? edited.hashSum : hashSum.copy(),
+    );
   }
 
   get stateHash(): string {
@@ -124,7 +128,7 @@ class Frozen implements CancellableState {
    * the snapshot.
    */
   #writeTrailer(writer: ByteWriter): void {
-    frame(writer, FRAME_TAGS.trailer, () => writer.u53(this.#rows).text(this.#runningHash));
+    frame(writer, FRAME_TAGS.trailer, () => writer.u53(this.#rows).text(HashSum.hex(this.#runningSums)));
     this.#phase = "done";
   }
 }

@@ -164,6 +164,13 @@ export class HashSum {
     return high.toString(16).padStart(8, "0") + low.toString(16).padStart(8, "0");
   }
 
+  copy(): HashSum {
+    const copy = new HashSum();
+    copy.#low = this.#low;
+    copy.#high = this.#high;
+    return copy;
+  }
+
   clear(): void {
     this.#low = 0;
     this.#high = 0;

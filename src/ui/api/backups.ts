@@ -19,6 +19,7 @@ export async function takeBackup(): Promise<Blob> {
 
 const COUNTS = object({ keys: number, services: number, tokens: number, policies: number, sessions: number });
 const NAMED = object({ count: number, names: list(text) });
+const CHANGED = or(NAMED, { count: 0, names: [] });
 const CHECKED = object({
   taken_at: text,
   index: number,
@@ -29,6 +30,13 @@ const CHECKED = object({
   vanishing: number,
   token_stays: flag,
   left_out: or(map(NAMED), new Map()),
+  foreign: or(flag, false),
+  changed_policies: CHANGED,
+  changed_roles: CHANGED,
+  changed_tokens: CHANGED,
+  changed_auth_methods: CHANGED,
+  changed_binding_rules: CHANGED,
+  changed_autopilot: CHANGED,
 });
 export type CheckedBackup = ReturnType<typeof CHECKED>;
 

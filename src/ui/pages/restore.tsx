@@ -21,6 +21,15 @@ const ROWS = [
   ["Sessions", "sessions"],
 ] as const;
 
+const CHANGES = [
+  ["Policies", "changed_policies"],
+  ["Roles", "changed_roles"],
+  ["Tokens", "changed_tokens"],
+  ["Auth methods", "changed_auth_methods"],
+  ["Binding rules", "changed_binding_rules"],
+  ["Autopilot settings", "changed_autopilot"],
+] as const;
+
 const NAMES_SHOWN = 10;
 const LEFT_OUT: Readonly<Record<string, string>> = {
   sessions: "Sessions (clients must create new ones)",
@@ -66,7 +75,8 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
         <span class="muted">valid, taken {at(Date.parse(checked.taken_at))}</span>
       </header>
       <Comparison checked={checked} />
-      <LeftOut checked={checked} />
+      <Effects checked={checked} />
+      {checked.foreign && <p class="red">This backup is of another cluster.</p>}
       {!checked.token_stays && (
         <p class="red">Your token is not in this backup: after the restore you need one of the backup's.</p>
       )}
@@ -95,13 +105,16 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
   );
 }
 
-function LeftOut({ checked }: { readonly checked: CheckedBackup }): JSX.Element {
-  const kinds = [...checked.left_out].filter(([, { count }]) => count > 0);
+function Effects({ checked }: { readonly checked: CheckedBackup }): JSX.Element {
+  const lines = [
+    ...CHANGES.map(([label, field]) => [`${label} that differ`, checked[field]] as const),
+    ...Array.from(checked.left_out, ([kind, named]) => [`Not restored: ${LEFT_OUT[kind] ?? kind}`, named] as const),
+  ].filter(([, { count }]) => count > 0);
   return (
     <>
-      {kinds.map(([kind, { count, names }]) => (
-        <p key={kind}>
-          Not restored: {LEFT_OUT[kind] ?? kind}: <span class="code">{names.slice(0, NAMES_SHOWN).join(", ")}</span>
+      {lines.map(([label, { count, names }]) => (
+        <p key={label}>
+          {label}: <span class="code">{names.slice(0, NAMES_SHOWN).join(", ")}</span>
           {count > NAMES_SHOWN && ` and ${count - NAMES_SHOWN} more`}
         </p>
       ))}

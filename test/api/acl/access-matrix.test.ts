@@ -76,6 +76,7 @@ const NEEDS = {
   "DELETE /datacenters/{name}": "acl:admin",
   "GET /debug": "cluster:admin",
   "GET /snapshot": "cluster:admin",
+  "POST /snapshot/saved": "cluster:admin",
   "PUT /snapshot": "cluster:admin",
   "POST /acl/bootstrap": "open",
   "GET /acl/tokens": "acl:admin",

@@ -253,6 +253,7 @@ export const REMOVING = linesOf(`
 /** They delete nothing, or only as another path to the handler of one above. */
 export const OTHERS = linesOf(`
   PUT /kv; PUT /kv/txn; PUT /register; POST /sessions; PUT /snapshot; POST /backup/skip-restore
+  POST /snapshot/saved
   POST /cluster/snapshot; POST /cluster/promote/:id; POST /cluster/demote/:id; POST /cluster/accept-size
   POST /cluster/transfer; POST /cluster/join; PUT /cluster/autopilot; POST /cluster/upgrade/finalize
   POST /cluster/advance-index; POST /acl/bootstrap; POST /acl/tokens; PUT /acl/policies/:name; PUT /acl/roles/:name

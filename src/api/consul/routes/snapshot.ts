@@ -34,13 +34,14 @@ async function save(call: ServerCall): Promise<Reply> {
   const { replica, clock } = call.context;
   const consistency = consistencyOf(call);
   await awaitConsistency(call, consistency === "stale" ? "stale" : "consistent", { acceptsOldState: true });
-  const { stream, index } = takeBackup(call.context, call.caller, (backup, at) =>
-    toSnapshotArchive(
-      backup,
-      { index: at, term: replica.status().core.term, timeSeconds: clock.wall() / 1000 },
-      call.context,
-    ),
-  );
+  const { stream, index } = takeBackup(call.context, call.caller, {
+    wrap: (backup, at) =>
+      toSnapshotArchive(
+        backup,
+        { index: at, term: replica.status().core.term, timeSeconds: clock.wall() / 1000 },
+        call.context,
+      ),
+  });
   return {
     body: { bytes: stream, type: "application/x-gzip" },
     state: { index, consistency },

@@ -13,7 +13,7 @@ import {
   type RequestContext,
 } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
-import { MANAGEMENT_POLICY, type AclIdentity, type AclQueries } from "../../../fsm/index.ts";
+import { MANAGEMENT_POLICY, WITHHELD_SECRET, type AclIdentity, type AclQueries } from "../../../fsm/index.ts";
 import { SEEN_AS, takesLinkToken, type Endpoint } from "../endpoint.ts";
 
 /**
@@ -120,7 +120,8 @@ function reasonOfKnown({ replica }: Context, identity: AclIdentity, secret: stri
   if (subject !== undefined) return "the token is from a login";
   const detail = tokenDetail(acl, accessor);
   if (detail?.isBootstrap === true || isUnmarkedBootstrap(acl, accessor)) return "the token is the bootstrap token";
-  if (detail?.secret !== secret) return "the token was created through the native API";
+  if (detail === undefined || ![secret, WITHHELD_SECRET].includes(detail.secret))
+    return "the token was created through the native API";
   return detail.isLocal ? "the token is Local" : undefined;
 }
 

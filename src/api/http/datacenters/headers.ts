@@ -18,6 +18,7 @@ const OF_REQUEST = [
   "traceparent",
   "x-consul-namespace",
   "x-consul-partition",
+  "x-konsul-record",
 ];
 
 const OF_RESPONSE = [

@@ -1,10 +1,16 @@
 import {
   ConsulAccess,
   ApiError,
+  autopilotFields,
+  badRequest,
   compareBackup,
   damagedBackupError,
   forwardsWrites,
+  hashSecret,
+  integer,
+  object,
   readFailure,
+  recordBackup,
   restore,
   skipRestore,
   takeBackup,
@@ -18,18 +24,30 @@ import {
 import { ByteWriter } from "../../../base/index.ts";
 import { commandSince, isNamedQuery, parentClusterOf, queryRowFormat, type QueryRow } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
-import { BACKUP_REQUEST } from "../bodies/request-schemas.ts";
+import { readFields } from "../bodies/body.ts";
+import { BACKUP_REQUEST, jsonBody } from "../bodies/request-schemas.ts";
 import { BACKUP_STATUS_PATH, backupView, ownBackupView } from "../insight/backup-view.ts";
 import { queryNames } from "../insight/query-names.ts";
 import { BACKUP, CLUSTER_READ, RESTORE } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
-import { BACKUP_STATUS, RESTORE_PREVIEW, RESTORE_SKIPPED, RESTORED } from "../schemas/backup.ts";
+import { BACKUP_RECORDED, BACKUP_STATUS, RESTORE_PREVIEW, RESTORE_SKIPPED, RESTORED } from "../schemas/backup.ts";
 import { anyOf } from "../schemas/schema.ts";
 
 /** Of each kind in a dry run. The rest is only counted. */
 const NAMES_MAX = 100;
+
+/** With the value `false`, a backup counts only once its client has reported it. Earlier releases ignore the header. */
+const RECORD_HEADER = "x-konsul-record";
+
+const SAVED_BACKUP_BODY = object(
+  {
+    index: integer(42, { description: "the index of the backup's state" }),
+    size_bytes: integer(4096, { description: "the size of the file" }),
+  },
+  { required: ["index", "size_bytes"] },
+);
 
 export function backupRoutes(router: Router): void {
   router
@@ -40,6 +58,12 @@ export function backupRoutes(router: Router): void {
       query: [parameter("stale", "boolean", "backs up this server's local state, which also works without a leader")],
       summary: "Streams a backup of the entire state",
       responses: { 200: { description: "the backup", content: BACKUP_REQUEST.content } },
+    })
+    .post("/snapshot/saved", reportBackup, {
+      needs: BACKUP,
+      summary: "Records a backup that was taken with `X-Konsul-Record: false`",
+      body: jsonBody(SAVED_BACKUP_BODY),
+      responses: { 200: BACKUP_RECORDED, ...WRITE_FAILURES },
     })
     .put("/snapshot", restoreBackup, {
       isServedBeforeRestore: true,
@@ -73,7 +97,9 @@ async function backupStatus(context: ServerContext, call: Call, query: Query): P
 }
 
 /** A point-in-time copy of the state. Without `stale`, it contains every write that was acknowledged before. */
-async function saveBackup(context: ServerContext, { caller, respond }: Call, query: Query): Promise<Response> {
+async function saveBackup(context: ServerContext, { caller, request, respond }: Call, query: Query): Promise<Response> {
+  const record = request.headers.get(RECORD_HEADER) ?? "true";
+  if (record !== "true" && record !== "false") throw badRequest("X-Konsul-Record", "must be true or false");
   const failure = await context.replica.prepareRead({ isConsistent: !query.flag("stale"), staleMsMax: Infinity });
   if (failure?.kind === "no-leader")
     throw new ApiError(
@@ -81,11 +107,26 @@ async function saveBackup(context: ServerContext, { caller, respond }: Call, que
       "There is no leader, so a backup could miss the latest writes: use --stale (?stale) to take it anyway",
     );
   if (failure !== undefined) throw readFailure(failure);
-  const { stream } = takeBackup(context, caller);
+  const { stream } = takeBackup(context, caller, { isRecorded: record === "true" });
   return respond.bytes(stream, { type: "application/vnd.konsul.backup" });
 }
 
-async function restoreBackup(context: Context, call: Call, query: Query): Promise<Response> {
+async function reportBackup(context: ServerContext, { caller, request, respond }: Call): Promise<Response> {
+  const fields = await readFields(request, SAVED_BACKUP_BODY, 1024);
+  const index = wholeNumber("index", fields["index"]);
+  const sizeBytes = wholeNumber("size_bytes", fields["size_bytes"]);
+  caller.confirm();
+  const outcome = await recordBackup(context, caller, { index, sizeBytes });
+  if (outcome.kind !== "done") throw writeFailure(outcome);
+  return respond.json({ message: "Recorded" });
+}
+
+function wholeNumber(field: string, value: unknown): number {
+  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
+  throw badRequest(field, "must be a whole number from 0");
+}
+
+async function restoreBackup(context: ServerContext, call: Call, query: Query): Promise<Response> {
   if (query.flag("check")) return checkBackup(context, call);
   const { request, caller, respond } = call;
   const { replica } = context;
@@ -94,7 +135,7 @@ async function restoreBackup(context: Context, call: Call, query: Query): Promis
     throw writeFailure({ kind: "refused", refusal: replica.notLeaderRefusal() });
   }
   const queryFields = queryComparison(context, caller);
-  const { modifyIndex, keys, services, leftOut } = await restore(context, call, request.body);
+  const { modifyIndex, keys, services, leftOut, withoutSecret } = await restore(context, call, request.body);
   const { acl } = replica.fsm;
   return respond.json({
     message: "Restored",
@@ -105,6 +146,7 @@ async function restoreBackup(context: Context, call: Call, query: Query): Promis
     tokens: acl.tokenCount,
     policies: acl.policies().length,
     token_stays: caller.isOff || caller.identity !== undefined,
+    ...secretFields(withoutSecret),
     ...queryFields([...replica.fsm.queries.list()]),
   });
 }
@@ -114,10 +156,10 @@ async function startEmpty(context: Context, { respond }: Call): Promise<Response
 }
 
 /** Runs on any server, which compares the backup with its local state. */
-async function checkBackup(context: Context, { caller, request, respond }: Call): Promise<Response> {
+async function checkBackup(context: ServerContext, { caller, request, respond }: Call): Promise<Response> {
   if (request.body === null) throw damagedBackupError("there is no body");
   try {
-    const { header, tokens, leftOut, effects, ...compared } = await compareBackup(context, request.body);
+    const { header, withoutSecret, leftOut, effects, ...compared } = await compareBackup(context, request.body);
     caller.confirm();
     const { takenAt, stateIndex, clusterId, version } = header;
     const origin = { taken_at: takenAt, index: stateIndex, cluster_id: clusterId, version };
@@ -125,9 +167,11 @@ async function checkBackup(context: Context, { caller, request, respond }: Call)
       ...origin,
       ...compared,
       left_out: leftOut,
-      token_stays: caller.isOff || tokens.has(caller.actor),
+      token_stays: caller.secret === undefined || effects.secretHashes.has(hashSecret(caller.secret)),
+      ...secretFields(withoutSecret),
       foreign: clusterId !== context.clusterId && clusterId !== parentClusterOf(context.replica.fsm),
       ...effectFields(effects, caller),
+      ...changeFields(context, effects),
       ...queryComparison(context, caller)(effects.queries),
     });
   } catch (cause) {
@@ -166,20 +210,45 @@ function definitionOf(row: QueryRow): string {
 
 /** Names of the current state need the permission to read them. All are counted. */
 function effectFields(effects: BackupComparison["effects"], caller: Caller): Readonly<Record<string, unknown>> {
-  const tokens = (all: typeof effects.lostTokens): unknown => ({
-    count: all.length,
-    tokens: all.slice(0, NAMES_MAX).map(({ accessor, description }) => ({ accessor_id: accessor, description })),
-  });
   const readable = (resource: "kv" | "service", all: readonly string[]): readonly string[] =>
     all.filter((exact) => caller.may({ resource, capability: "read", scope: { exact } })).slice(0, NAMES_MAX);
   const { revivedTokens, lostTokens, services, lastRuns } = effects;
   return {
-    revived_tokens: tokens(revivedTokens),
-    lost_tokens: tokens(lostTokens),
+    revived_tokens: tokenList(revivedTokens),
+    lost_tokens: tokenList(lostTokens),
     affected_services: { count: services.length, names: readable("service", services) },
     repeatable_jobs: {
       count: lastRuns.length,
       names: readable("kv", lastRuns).map((key) => key.slice(0, key.lastIndexOf("/"))),
     },
   };
+}
+
+/** A restore needs `acl:admin` and `cluster:admin`, so its caller may read all of these names. */
+function changeFields({ autopilot }: ServerContext, effects: BackupComparison["effects"]): object {
+  const { policies, roles, tokens, authMethods, bindingRules } = effects.changedAcls;
+  const present = autopilotFields(autopilot.settings());
+  const restored = autopilotFields(autopilot.settings(effects.autopilot));
+  const settings = Object.keys(present).filter((name) => present[name] !== restored[name]);
+  return {
+    changed_policies: nameList(policies),
+    changed_roles: nameList(roles),
+    changed_tokens: nameList(tokens),
+    changed_auth_methods: nameList(authMethods),
+    changed_binding_rules: nameList(bindingRules),
+    changed_autopilot: nameList(settings),
+  };
+}
+
+function secretFields(withoutSecret: BackupComparison["withoutSecret"]): object {
+  return withoutSecret.length === 0 ? {} : { tokens_without_secret: tokenList(withoutSecret) };
+}
+
+function nameList(all: readonly string[]): object {
+  return { count: all.length, names: all.slice(0, NAMES_MAX) };
+}
+
+function tokenList(all: BackupComparison["withoutSecret"]): object {
+  const tokens = all.slice(0, NAMES_MAX).map(({ accessor, description }) => ({ accessor_id: accessor, description }));
+  return { count: all.length, tokens };
 }

@@ -28,6 +28,14 @@ const NAME_LIST = {
   names: array(STRING, "the first 100 that the token of this request can read"),
 };
 
+const TOKEN_LIST = {
+  count: integer("how many"),
+  tokens: array(
+    object("a token", { accessor_id: string("its accessor ID"), description: string("its description") }),
+    "the first 100",
+  ),
+};
+
 const OUTCOME_FIELDS = {
   left_out: later(
     "0.4.0",
@@ -40,6 +48,10 @@ const OUTCOME_FIELDS = {
     ),
   ),
   token_stays: later("0.3.0", boolean("the token of this request is still valid after the restore")),
+  "tokens_without_secret?": object(
+    "tokens that work, but whose secret Consul's API cannot return, as the backup was taken without `acl:admin`; missing: none",
+    TOKEN_LIST,
+  ),
   "lost_queries?": object(
     "prepared queries that the restore deletes; the name of a template ends in `*`; missing: there are no queries",
     NAME_LIST,
@@ -53,13 +65,7 @@ const STATE_COUNTS = model("StateCounts", "the size of the state", {
   sessions: integer("the number of sessions"),
 });
 
-const TOKEN_LIST = {
-  count: integer("how many"),
-  tokens: array(
-    object("a token", { accessor_id: string("its accessor ID"), description: string("its description") }),
-    "the first 100",
-  ),
-};
+export const BACKUP_RECORDED = model("BackupRecorded", "the backup counts as the last one", { message: MESSAGE });
 
 export const RESTORE_SKIPPED = model("RestoreSkipped", "the cluster no longer waits for a backup", {
   message: MESSAGE,
@@ -85,6 +91,12 @@ export const RESTORE_PREVIEW = model("RestorePreview", "with `check`: the backup
   "foreign?": boolean("the backup is neither of this cluster nor of the one that it was restored from"),
   "revived_tokens?": object("tokens that would be valid again", TOKEN_LIST),
   "lost_tokens?": object("tokens that would stop working", TOKEN_LIST),
+  "changed_policies?": object("policies that it would create, change or delete", NAME_LIST),
+  "changed_roles?": object("roles that it would create, change or delete", NAME_LIST),
+  "changed_tokens?": object("tokens that would stay but change, by accessor ID", NAME_LIST),
+  "changed_auth_methods?": object("auth methods that it would create, change or delete", NAME_LIST),
+  "changed_binding_rules?": object("binding rules that it would create, change or delete, by ID", NAME_LIST),
+  "changed_autopilot?": object("autopilot's settings that would change", NAME_LIST),
   "affected_services?": object("services whose instances, addresses, ports or tags differ in the backup", NAME_LIST),
   "repeatable_jobs?": object("locks of `konsul lock --once-per` whose last run the backup lacks", NAME_LIST),
   ...OUTCOME_FIELDS,
