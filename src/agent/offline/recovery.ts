@@ -1,7 +1,13 @@
 import { existsSync, readdirSync, renameSync, rmdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { err, memberKey, messageOf, ok, parseMemberKey, type LogIndex, type Result } from "../../base/index.ts";
-import { createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
+import {
+  addSurvivorLog,
+  createKonsulFsm,
+  encodeCommand,
+  SURVIVOR_CHAINS_MAX,
+  type KonsulFsm,
+} from "../../fsm/index.ts";
 import { recover, type Identity, type SnapshotStore } from "../../node/index.ts";
 import { decodeMembership, lastRecovered, recoveredTerm, type Membership } from "../../raft/index.ts";
 import { openStores, readFolderMark, syncDirectory, type FolderMark } from "../../storage/index.ts";
@@ -47,6 +53,8 @@ interface Opened {
   readonly findings: DirectorySummary;
   readonly machine: KonsulFsm;
   readonly membership: Membership;
+  /** The chain values of the last entries that were replayed. */
+  readonly chains: readonly number[];
 }
 
 /** Reads a copy of a data directory, so that the original does not change. The error is a message for the operator. */
@@ -87,6 +95,7 @@ async function recoverWith(
   const epoch = { counter: old.epoch.counter + 1, random: randomHex(4) };
   const { secret: peerSecret, publicKey } = mintPeerKey();
   const identity: Identity = { ...old, epoch, incarnation: mintIncarnation(), peerSecret };
+  recordSurvivorLog(opened.value);
   const snapshot = recoveredSnapshot({
     machine,
     identity,
@@ -107,6 +116,13 @@ async function recoverWith(
   }
   half.keep();
   return ok({ ...findings, to, epoch, newIndex: snapshot.draft.index, historyProblem: past.problem });
+}
+
+/** Continuous backup compares the store with this record, to find the writes that only the store has. */
+function recordSurvivorLog({ findings: { identity, lastIndex }, machine, chains }: Opened): void {
+  const log = { clusterId: identity.clusterId, epoch: identity.epoch.counter, lastIndex, chains };
+  const data = encodeCommand(addSurvivorLog(machine, log));
+  machine.apply({ index: lastIndex + 1, kind: "command", time: machine.appliedTime, data });
 }
 
 /** A dedicated file system has `lost+found` from the start. */
@@ -148,8 +164,10 @@ async function replay(
   const { snapshot } = restored.value;
   let membership = snapshot?.membership;
   const last = restored.value.mustReset ? 0 : lastRecovered(stored);
+  const chains: number[] = [];
   const problem = await eachEntry(machine.appliedIndex + 1, last, (entry) => {
     machine.apply(entry);
+    if (entry.index > last - SURVIVOR_CHAINS_MAX) chains.push(entry.chain);
     if (entry.kind === "membership") membership = decodeMembership(entry.data);
   });
   if (problem !== undefined) return err(`The data in ${folder} cannot be used: ${problem}`);
@@ -169,7 +187,7 @@ async function replay(
     stateHash: machine.stateHash(),
     mark: readFolderMark({ dataDir: folder })?.kind,
   };
-  return ok({ findings, machine, membership });
+  return ok({ findings, machine, membership, chains });
 }
 
 /**

@@ -154,7 +154,7 @@ export class Auditor {
     const { choice, problem = `It would choose ${name}` } = failure ?? {};
     const why = choice === undefined ? problem : `${choice.why}. Its timelines are ${choice.names.join(", ")}`;
     const advice = isFork
-      ? `Either another cluster uses this backup.url, and must be stopped, or a disk was rolled back, and the other timeline has lost writes. Then declare the latest timeline with konsul backup resolve: this cluster writes ${own.name}`
+      ? `Either another cluster uses this backup.url, and must be stopped, or the other timeline has writes that this cluster has lost, by konsul recover or a rolled-back disk. Then declare the latest timeline with konsul backup resolve: this cluster writes ${own.name}`
       : "This cluster did not write that: move it out of the store";
     const message = `A new cluster could not restore this one's data. ${why}. ${advice}`;
     const before = this.#last?.verdict;

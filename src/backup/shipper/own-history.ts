@@ -1,4 +1,5 @@
 // How a leader judges the timelines in the store by its own log, and what it records of that.
+import { isLostByRecovery } from "../../fsm/index.ts";
 import type { Catalog } from "../archive/catalog.ts";
 import { parseTimelineName } from "../archive/layout.ts";
 import { claimTo, descendsFrom, isAbandoned, isClaimed, supersedersOf } from "../archive/lineage.ts";
@@ -7,12 +8,14 @@ import { isSameLog, type Timeline } from "../archive/timeline.ts";
 import type { ShipperSource } from "./options.ts";
 
 /**
- * Whether a copy of this cluster wrote the timeline's end. Equal chain values mean equal logs up to there. It is certain
- * only if the server has caught up since the listing: until then, a later leader may have shipped entries that it lacks.
+ * Whether this cluster lacks the timeline's end, because a copy wrote it or a recovery lost it. Equal chain values mean
+ * equal logs up to there. It is certain only if the server has caught up since the listing: until then, a later leader
+ * may have shipped entries that it lacks.
  */
 export function isForeign(timeline: Timeline, source: ShipperSource): boolean {
   const { index, chain } = timeline.end;
-  if (!isSameLog(timeline, source) || timeline.endFault !== undefined) return false;
+  if (!isSameLog(timeline, source)) return isLostByRecovery(source.fsm, timeline, timeline.end);
+  if (timeline.endFault !== undefined) return false;
   return index > source.fsm.appliedIndex || (source.log.pointAt(index)?.chain ?? chain) !== chain;
 }
 
@@ -45,7 +48,7 @@ export function missingRecord(catalog: Catalog, own: Timeline, facts: OwnFacts):
 
 /**
  * Those of its earlier timelines, which expire. An ancestor cluster is claimed only once: what it writes after that
- * is a fork.
+ * is a fork, and so is what a recovery has lost.
  */
 function claimsOf(catalog: Catalog, own: Timeline, { parent, foreign }: OwnFacts): readonly Claim[] {
   const { timelines } = catalog;
@@ -54,8 +57,9 @@ function claimsOf(catalog: Catalog, own: Timeline, { parent, foreign }: OwnFacts
   const inherited = [own, ...timelines.filter(isOwn)].flatMap(({ record }) => record.supersedes);
   const claimed = inherited.flatMap(({ timeline }) => parseTimelineName(timeline) ?? []);
   const cluster = { ...own, parents: parent === undefined ? [] : [parent] };
+  const isLost = (other: Timeline): boolean => foreign.has(other.name) && !isAbandoned(catalog, other);
   const ancestors = timelines.filter(
-    (other) => descendsFrom(catalog, cluster, other) && !claimed.some((one) => isSameLog(one, other)),
+    (other) => descendsFrom(catalog, cluster, other) && !isLost(other) && !claimed.some((one) => isSameLog(one, other)),
   );
   const exists = (name: string, isWanted: (other: Timeline) => boolean): boolean =>
     timelines.some((other) => other.name === name && isWanted(other));

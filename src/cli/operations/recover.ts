@@ -101,7 +101,7 @@ export async function recover(args: ParsedArgs): Promise<number> {
   const note = [
     `Created a single-server cluster: node ${identity.nodeId}, in epoch ${epoch.counter}, with ${plural(keys, "key")}.`,
     `Entries up to ${commitHint} were known to be committed. Entries up to ${lastIndex} count as committed now.`,
-    "Writes that only the lost nodes had are lost.",
+    "Writes that only the lost nodes had are lost. If continuous backup has some of them, konsul backup status will report a fork.",
     ...markWarnings(done.value),
     ...(historyProblem === undefined ? [] : [`The history was not recovered: ${historyProblem}`]),
     `Put ${to} in place of the data directory, with the same owner, or pass it as --data-dir. Start this node with its previous configuration. The other servers must join with EMPTY data directories.`,
