@@ -19,7 +19,7 @@ const EXCEPTIONS = {
     ...["blank-cluster", "formation-file", "lost-membership", "own-leave"].map(
       (name) => `agent/server/membership/${name}`,
     ),
-    ...["files", "folder-mark", "member-record", "quarantine"].map((name) => `storage/${name}`),
+    ...["files", "folder-mark", "member-record", "private-files", "quarantine"].map((name) => `storage/${name}`),
   ],
   "/proc, /sys, /dev, and files in the executable": [
     "agent/server/memory-guard",

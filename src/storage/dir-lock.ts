@@ -2,6 +2,7 @@ import { mkdirSync } from "node:fs";
 import { Database } from "bun:sqlite";
 import { err, ok, type Result, messageOf } from "../base/index.ts";
 import { EnvironmentFailure, errnoOf } from "./failures.ts";
+import { createPrivateFile } from "./private-files.ts";
 
 export interface FolderLock {
   release(): void;
@@ -15,6 +16,7 @@ export function lockFolder(dataDir: string, lockPath: string): Result<FolderLock
   let database: Database | undefined;
   try {
     mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+    createPrivateFile(lockPath);
     database = new Database(lockPath);
     database.run("PRAGMA journal_mode = MEMORY");
     database.run("PRAGMA locking_mode = EXCLUSIVE");

@@ -15,6 +15,7 @@ export { createMemorySnapshotStore } from "./memory-snapshot-store.ts";
 export { Spool } from "./spool.ts";
 export { UNTRUSTED_ADVICE, type OpenFailure } from "./open-failure.ts";
 export { openStores } from "./open-stores.ts";
+export { createPrivateFile, makeDatabasesPrivate } from "./private-files.ts";
 export { lastQuarantine, quarantine } from "./quarantine.ts";
 export { freeBytesMin, roomIn, type Room } from "./reserve.ts";
 export { openSnapshotStore } from "./snapshot-store.ts";

@@ -5,6 +5,7 @@ import type { LogStore, SnapshotStore, StorageFailure, StoredState } from "../..
 import {
   createMemoryLogStore,
   createMemorySnapshotStore,
+  makeDatabasesPrivate,
   openStores as openSqliteStores,
   readFolderMark,
   UNTRUSTED_ADVICE,
@@ -65,6 +66,7 @@ export async function openStores(options: StoresOptions): Promise<Result<Stores,
     });
   const { dataDir, raft } = config;
   const folders = { dataDir, raftDir: raft.dataDir };
+  makeDatabasesPrivate(folders);
   const mark = readFolderMark(folders);
   if (mark !== undefined && mark.kind !== "second-cluster") return err(markedFailure(dataDir, mark));
   const foreign = options.foreign ?? (mark && { reason: mark.reason === "" ? SECOND_CLUSTER : mark.reason });

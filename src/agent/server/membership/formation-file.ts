@@ -24,7 +24,7 @@ export function openFormationFile(dataDir: string, isMember: boolean): Result<Fo
         rmSync(file);
         syncDirectory(file);
       } else {
-        mkdirSync(dataDir, { recursive: true });
+        mkdirSync(dataDir, { recursive: true, mode: 0o700 });
         replaceFile(file, encodeCheckedRecord({ ...formation }));
         kept = formation;
       }
