@@ -282,7 +282,9 @@ export async function getFromLeader<P extends string>(args: ParsedArgs, path: P)
   if (toFields(seen)["partial"] !== true) return seen;
   const found = await client.attempt("GET", "/cluster/leader");
   if (found.status !== 200) return seen;
-  return new Client(args.with("http-addr", jsonOf(found).http_address)).json("GET", path);
+  // A server without TLS announces no scheme, whatever CA this command has.
+  const { http_address: address } = jsonOf(found);
+  return new Client(args.with("http-addr", address.includes("://") ? address : `http://${address}`)).json("GET", path);
 }
 
 /** A client agent accepts changes to its services even while the cluster cannot. The user must know that. */

@@ -40,7 +40,7 @@ export function connectionOf(args: ParsedArgs): Connection {
   const datacenter = args.one("datacenter");
   // An unset shell variable must not select the local data.
   if (datacenter === "") throw new UsageError("--datacenter must not be empty");
-  const addresses = addressesOf(args.one("http-addr") ?? process.env["KONSUL_HTTP_ADDR"] ?? "");
+  const addresses = addressesOf(args);
   const token = tokenOf(args);
   const tls = tlsOf(args);
   const source = args.one("client-cert") ?? `${process.env["KONSUL_CLIENT_CERT"]} (KONSUL_CLIENT_CERT)`;
@@ -55,10 +55,12 @@ export function connectionOf(args: ParsedArgs): Connection {
   };
 }
 
-/** @throws UsageError */
-export function addressesOf(list: string): readonly string[] {
+/** With a CA, an address without a scheme is HTTPS: the token must not travel in clear text. @throws UsageError */
+export function addressesOf(args: ParsedArgs): readonly string[] {
+  const list = args.one("http-addr") ?? process.env["KONSUL_HTTP_ADDR"] ?? "";
+  const hasCa = (args.one("ca-cert") ?? process.env["KONSUL_CA_CERT"] ?? "") !== "";
   try {
-    return parseAddresses(list, "--http-addr");
+    return parseAddresses(list, "--http-addr", hasCa ? "https" : "http");
   } catch (cause) {
     throw new UsageError(messageOf(cause));
   }

@@ -12,7 +12,7 @@ export async function withTarget(command: Command, args: ParsedArgs, configFile 
   const changesAgent = command.changesAgent?.(args) === true;
   if (!changesAgent && command.meansOwnAgent?.(args) !== true) return args;
   const [{ addressesOf }, agents] = await Promise.all([import("./connection.ts"), import("./one-agent.ts")]);
-  const [urls, name] = [addressesOf(list), ["konsul", ...command.path].join(" ")];
+  const [urls, name] = [addressesOf(args), ["konsul", ...command.path].join(" ")];
   // On a host with an agent, the variable may be from before the cluster grew, or name a load balancer.
   const isInherited = !args.has("http-addr") && existsSync(configFile);
   if (changesAgent)
