@@ -296,7 +296,7 @@ describe("required content:", () => {
     ];
     const text = sources.map((name) => read(`src/${name}.ts`)).join("");
     const codes = [...text.matchAll(/(?:code: |withoutEffect\(\s*)"(\w+)"/g)].map(([, code]) => code);
-    const table = read("docs/reference/insecure-configurations.md");
+    const table = read("docs/reference/security.md") + read("docs/reference/consul-agent.md");
     expect(codes).toContain("old_credentials");
     expect(codes.filter((code) => !table.includes(`\`${code}\``))).toEqual([]);
   });

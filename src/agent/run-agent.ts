@@ -22,7 +22,7 @@ export interface AgentOptions {
   readonly hasRejections?: () => boolean;
   /** See `StartOptions`. */
   readonly consulServices?: StartOptions["consulServices"];
-  readonly rejoinsAfterLeave?: StartOptions["rejoinsAfterLeave"];
+  readonly isConsulAgent?: StartOptions["isConsulAgent"];
   readonly findings: StartOptions["findings"];
   /** Also receives each line of the log. */
   readonly copyLog?: (line: string) => void;
@@ -101,7 +101,7 @@ async function runUntilStopped(config: Config, options: AgentOptions): Promise<n
     isDev: options.isDev,
     recentLines: () => recent.all(),
     ...reloads,
-    rejoinsAfterLeave: options.rejoinsAfterLeave,
+    isConsulAgent: options.isConsulAgent,
     findings: options.findings,
     consulServices: options.consulServices,
   });

@@ -11,6 +11,8 @@ export interface Agent {
   stop(deadline: number): Promise<void>;
   /** Called when the node cannot continue, and the process should exit. */
   onHalt(listener: (reason: string) => void): void;
+  /** Called when a server's configuration does not fit its data. It serves nothing, and the process should exit. */
+  onMisconfigured?(listener: (reason: string) => void): void;
   /** Applies the changes in `config`, and reloads the certificates. */
   reload(): Promise<void>;
   /** Called when a client asks over HTTP that this node stops. */

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Context } from "../app/index.ts";
 import { inTime } from "../base/index.ts";
-import { securityFindings, type Config, type Finding } from "../config/index.ts";
+import { implicationText, securityFindings, type Config, type Finding } from "../config/index.ts";
 import { readAuthority } from "../pki/index.ts";
 import type { StartOptions } from "./start-options.ts";
 
@@ -12,7 +12,7 @@ const READ_MS_MAX = 100;
 
 type Options = Pick<StartOptions, "config" | "clock" | "polls" | "logger" | "isDev" | "findings">;
 
-/** Logs the findings about this agent's configuration, and returns them for the status. */
+/** Logs the implied protections, and the findings about this agent's configuration. Returns the findings for the status. */
 export function startSecurityReport({
   config,
   clock,
@@ -21,6 +21,7 @@ export function startSecurityReport({
   isDev,
   findings: find,
 }: Options): Context["security"] {
+  for (const implication of config.implications) logger.info(implicationText(implication));
   let findings: readonly Finding[] = [];
   const read = (): readonly Finding[] => find?.(config) ?? securityFindings(config, { isDev, configFiles: [] });
   const reads = polls.follow(undefined, read, (found) => {

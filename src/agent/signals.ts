@@ -83,7 +83,7 @@ export function reloadOnSignal({
 
 /**
  * Waits for the end of the process. The first SIGTERM or SIGINT stops the node gracefully, the second one at once.
- * Returns the exit code: 0 after a requested stop, 1 if the node had to give up.
+ * Returns the exit code: 0 after a requested stop, 1 if the node had to give up, 2 if its configuration is at fault.
  */
 export async function stopOnSignals(options: SignalOptions): Promise<number> {
   const { agent, clock, logger, config, onStopping } = options;
@@ -120,9 +120,11 @@ export async function stopOnSignals(options: SignalOptions): Promise<number> {
     process.on("SIGTERM", () => onSignal("SIGTERM"));
     process.on("SIGINT", () => onSignal("SIGINT"));
     agent.onStopRequest(() => stop("leave"));
-    agent.onHalt((reason) => {
+    const giveUp = (code: number, reason: string): void => {
       options.tell(`konsul: ${reason}`);
-      resolve(1);
-    });
+      resolve(code);
+    };
+    agent.onHalt((reason) => giveUp(1, reason));
+    agent.onMisconfigured?.((reason) => giveUp(2, reason));
   });
 }

@@ -97,6 +97,8 @@ class RestartingAgent implements Agent {
   #node: NodeAgent | undefined;
   readonly #halt = new StickyEvent<string>();
   readonly #stopRequest = new StickyEvent<undefined>();
+  readonly #misconfigured = new StickyEvent<string>();
+  readonly onMisconfigured = this.#misconfigured.listen;
   readonly onHalt = this.#halt.listen;
   readonly onStopRequest = this.#stopRequest.listen;
 
@@ -142,6 +144,11 @@ class RestartingAgent implements Agent {
     if (!started.ok) return started;
     this.#node = started.value;
     started.value.onHalt(this.#halt.emit);
+    started.value.onMisconfigured((reason) => {
+      this.#server.serve(composeStarting(() => STARTING, this.#options.config));
+      started.value.release();
+      this.#misconfigured.emit(reason);
+    });
     started.value.onStopRequest(() => {
       require("./server/membership/own-leave.ts").recordLeave(this.#options, started.value.replica.status());
       this.#stopRequest.emit(undefined);

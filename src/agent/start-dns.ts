@@ -1,7 +1,7 @@
 import { DnsAccess } from "../acl/index.ts";
 import { DnsServer, type DnsDetour, type DnsPermissions, type Lookups, type ZoneOptions } from "../api/dns/index.ts";
 import { format, type Clock, type PortBudget } from "../base/index.ts";
-import type { Config } from "../config/index.ts";
+import { dnsHostsOf, type Config } from "../config/index.ts";
 import { OutputGate } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
@@ -27,12 +27,14 @@ export interface DnsParts {
   readonly cluster?: Pick<ClusterInfo, "access" | "datacenter">;
   /** On a client agent: whether it has the anonymous token's permissions, which arrive apart from the catalog. */
   readonly hasPermissions?: () => boolean;
+  /** On a client agent: whether it is configured with ACLs that its server lacks. */
+  readonly isUnprotected?: () => boolean;
 }
 
 /** Starts the DNS server. Returns a function that stops it. `listenForDns` says when `failed` is called. */
 export function startDns(parts: DnsParts, failed: (reason: string) => void): () => void {
   const { config, clock, logger } = parts;
-  const hosts = config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts;
+  const hosts = dnsHostsOf(config);
   const { port, recursors, answersPerAddress } = config.dns;
   if (port.value === 0) return () => undefined;
   const settings = zoneSettingsOf(parts);
@@ -129,12 +131,12 @@ export function hasCatalog(replica: Replica): boolean {
 }
 
 /** The permissions and the freshness of DNS responses. */
-function readOptions({ config, replica, cluster, hasPermissions }: DnsParts) {
+function readOptions({ config, replica, cluster, hasPermissions, isUnprotected }: DnsParts) {
   const access = cluster?.access ?? config.acl;
   return {
     ...dnsPermissions(replica, access, config.dns.permissions),
     isReadable: () => {
-      if (!hasCatalog(replica)) return false;
+      if (!hasCatalog(replica) || isUnprotected?.() === true) return false;
       if (access.isEnabled && config.dns.permissions === "anonymous" && hasPermissions?.() === false) return false;
       return !replica.isOlderThan(config.dns.staleMsMax);
     },

@@ -29,8 +29,11 @@ export interface StartOptions {
   /** What is less secure than it looks. Missing: the findings that follow from the configuration alone. */
   readonly findings?: ((config: Config) => readonly Finding[]) | undefined;
   readonly security: Context["security"];
-  /** Whether a server that has left its cluster joins it again at the next start, as in Consul. */
-  readonly rejoinsAfterLeave?: boolean | undefined;
+  /**
+   * Whether this is `consul agent`, which behaves as Consul does: a server that has left joins again at its next start, a
+   * server accepts an ACL bootstrap from any host, and a client agent has no ACLs if its servers have none.
+   */
+  readonly isConsulAgent?: boolean | undefined;
   /** Services of Consul's settings files, for a machine that is no server. */
   readonly consulServices?: (() => ConsulServices) | undefined;
 }

@@ -177,6 +177,8 @@ export interface ServerContext extends Context {
     MachineKeeper,
     "silent" | "states" | "troubles" | "serviceProblems" | "forceLeave" | "isLeaving"
   >;
+  /** The client addresses from which this server accepts the first ACL bootstrap. */
+  readonly bootstrapHosts: "any" | { readonly has: (address: string) => boolean };
   /** The file with which an operator resets the ACL bootstrap. */
   readonly aclReset: {
     readonly file: string;

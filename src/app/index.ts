@@ -229,6 +229,7 @@ export {
   readRemoteServiceNames,
 } from "./datacenters/remote-instances.ts";
 export { checksWithoutNode, redactedCheck, visibleInstance } from "./visible-instance.ts";
+export { checkBootstrapOrigin } from "./bootstrap-origin.ts";
 export { RateLimit } from "./rate-limit.ts";
 export { diskFault, notReady, notServing } from "./readiness.ts";
 export {

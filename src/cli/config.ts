@@ -1,5 +1,12 @@
 import { existsSync } from "node:fs";
-import { loadConfig, securityFindings, type Config, type ConfigError, type Finding } from "../config/index.ts";
+import {
+  implicationText,
+  loadConfig,
+  securityFindings,
+  type Config,
+  type ConfigError,
+  type Finding,
+} from "../config/index.ts";
 import type { ParsedArgs } from "./command.ts";
 import { readText } from "./input.ts";
 import { say } from "./terminal/messages.ts";
@@ -16,12 +23,14 @@ export async function validate(args: ParsedArgs): Promise<number> {
     : { mistakes: result.error, warnings: [] };
   const warnings = [...ofFiles, ...ignoredVariables(envText)];
   const valid = mistakes.length === 0;
+  const implied = result.ok ? result.value.implications : [];
   printResult(
     args,
-    { valid, mistakes, ...(warnings.length === 0 ? {} : { warnings }) },
+    { valid, mistakes, ...(implied.length === 0 ? {} : { implied }), ...(warnings.length === 0 ? {} : { warnings }) },
     valid ? { text: `${name} is valid` } : {},
   );
   if (!args.has("json")) for (const { source, message } of mistakes) say.error(`${source}: ${message}`);
+  for (const one of implied) say.info(`${name}: ${implicationText(one)}`);
   for (const { setting, message } of warnings) say.info(`${name}: warning: ${setting} ${message}`);
   return valid ? 0 : 1;
 }

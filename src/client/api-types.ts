@@ -1090,7 +1090,7 @@ export interface Explanation {
 
 /** A configuration that is less secure than it looks. */
 export interface Finding {
-  /** Such as `tls_disabled`, `readable_secret` or `servers_differ`. */
+  /** Such as `default_allow`, `readable_secret` or `servers_differ`. */
   readonly code: string;
   /** The settings that it is about. */
   readonly setting: string;

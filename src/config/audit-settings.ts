@@ -12,8 +12,7 @@ export const AUDIT = {
   isAudited: flag({
     key: "audit.enabled",
     default: "false",
-    computeDefault: (of) => of(FILE) !== "",
-    help: "keep an audit log, with a JSON line for each write and each denied request; unset: true if audit.file is set",
+    help: "keep an audit log, with a JSON line for each write and each denied request; implied by audit.file or audit.max_bytes",
   }),
   /** Empty: in the data directory. */
   auditFile: FILE,

@@ -9,7 +9,7 @@ const CA = pem({
   help: "certificates of the cluster's CA, as PEM text; konsul init writes it",
 });
 
-export const HAS_AUTO_TLS = flag({
+const HAS_AUTO_TLS = flag({
   key: "auto_tls.enabled",
   default: "false",
   computeDefault: (of) => of(CA) !== "",

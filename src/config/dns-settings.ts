@@ -5,8 +5,12 @@ const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;
 
 export const DNS = {
-  /** Empty: the API's addresses. */
-  hosts: list({ key: "dns.host", default: "", help: "listen addresses of the DNS server; unset: those in host" }),
+  /** The addresses as written. `dnsHostsOf` adds the default. */
+  hosts: list({
+    key: "dns.host",
+    default: "",
+    help: "listen addresses of the DNS server; unset: those in host with ACLs or insecure, otherwise loopback",
+  }),
   port: withOrigin(
     integer({
       key: "dns.port",

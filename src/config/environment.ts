@@ -19,7 +19,8 @@ const CLI_VARIABLES = [
 const VARIABLES = SETTINGS.map(variableOf);
 const KNOWN: ReadonlySet<string> = new Set([...VARIABLES, ...CLI_VARIABLES]);
 const SECTIONS = SETTINGS.filter(({ key }) => key.includes(".")).map(({ key }) => key.split(".")[0]?.toUpperCase());
-const IN_SECTION = new RegExp(`^KONSUL_(?:${[...new Set(SECTIONS), "LOG"].join("|")})_`);
+/** Also with the section in the plural, as in KONSUL_ACLS_ENABLED. */
+const IN_SECTION = new RegExp(`^KONSUL_(?:${[...new Set(SECTIONS), "LOG"].join("|")})S?_`);
 
 /**
  * The value of a variable. Undefined if it is unset, empty, or a Kubernetes service link for a Service named konsul.

@@ -43,26 +43,14 @@ const PUBLIC = { host: "10.0.0.1" };
 const CLIENT = { client: true, "raft.join_addresses": ["s:7000"] };
 
 test.each([
-  ["tls_disabled", { "tls.cert_file": CERT }],
-  ["tls_disabled", { "tls.client_auth": "require" }],
-  ["clients_unverified", { ...HTTPS, "tls.ca_file": CERT }],
   ["plain_port", { ...HTTPS, ...ACL, ...PUBLIC, "tls.plain_port": 80 }],
-  ["plain_port", { ...MUTUAL, "tls.plain_port": 80, "tls.plain_host": "0.0.0.0" }],
+  ["plain_port", { ...MUTUAL, ...ACL, "tls.plain_port": 80, "tls.plain_host": "0.0.0.0" }],
   ["plain_port", { ...MUTUAL, "tls.plain_port": 80 }],
-  ["peer_tls_disabled", { ...PEERS, "raft.tls.ca_file": CERT }],
-  ["peer_tls_disabled", { ...CLIENT, "raft.tls.cert_file": CERT }],
   ["plain_peers", { ...PEERS, ...PEER_TLS, "raft.tls.accept_plain": true }],
   ["peers_unnamed", { ...PEERS, ...PEER_TLS, "raft.tls.peer_name": "a", "raft.tls.verify_peer": false }],
   ["shared_join_token", { ...PEERS, "agents.join_token_file": TOKEN }],
-  ["servers_unauthenticated", { "raft.enabled": true, "agents.join_tokens": ["a"] }],
-  ["acl_disabled", { "acl.default_policy": "deny" }],
-  ["acl_disabled", { "acl.initial_management_token_file": TOKEN }],
-  ["acl_disabled", { "acl.initial_management_token_hash": `sha256:${"0".repeat(64)}` }],
   ["unused_bootstrap_token", { ...CLIENT, "acl.initial_management_token_hash": `sha256:${"0".repeat(64)}` }],
-  ["acl_disabled", { "http.metrics_public": false }],
-  ["acl_disabled", { ...MUTUAL, "etcd.port": 2379, "etcd.certificate_tokens": [`a=${TOKEN}`] }],
   ["optional_certificates", { ...MUTUAL, ...ETCD }],
-  ["clients_unverified", { ...HTTPS, ...ETCD, "tls.ca_file": CERT, "etcd.ca_file": CA }],
   ["shared_client_ca", { ...MAPPED, "raft.tls.ca_file": CA, "etcd.ca_file": CA }],
   ["shared_client_ca", { ...MAPPED, "raft.tls.ca_file": CA, "tls.ca_file": CA }],
   ["default_allow", { ...ACL, "acl.default_policy": "allow" }],
@@ -70,14 +58,10 @@ test.each([
   ["unused_bootstrap_token", { ...CLIENT, "acl.initial_management_token_file": TOKEN }],
   ["open_cors", { "http.cors_origins": ["*"] }],
   ["open_scripts", { ...PUBLIC, insecure: true, "checks.scripts": true }],
-  ["commands_unrestricted", { "checks.scripts": true, "checks.commands": ['["/bin/true"]'] }],
   ["readable_secret", { ...HTTPS, "tls.key_file": file("open-key", 0o644) }],
   ["readable_secret", { ...PEERS, "raft.join_token_file": file("open-token", 0o604) }],
   ["readable_secret", { ...CLIENT, "machine.services": [file("web.yaml", 0o644, "name: web\ntoken: t")] }],
   ["writable_file", { ...MUTUAL, "tls.ca_file": file("open-ca", 0o666) }],
-  ["no_audit_log", { "audit.file": join(directory, "none/audit.log") }],
-  ["no_audit_log", { "audit.file": directory }],
-  ["no_audit_log", { "audit.max_bytes": "1MiB" }],
 ])("%s: %j", (code, settings) => {
   expect(codes(settings)).toEqual([code]);
 });
@@ -92,7 +76,8 @@ test("sound configurations, and those of a development agent, get no finding", (
     { ...MAPPED, "etcd.ca_file": CA },
     { ...HTTPS, ...ETCD, "tls.ca_file": CERT },
     { ...PUBLIC, ...ACL, ...PEERS, "agents.join_tokens": ["other"] },
-    { ...PUBLIC, ...ACL, ...HTTPS, ...PEERS, ...PEER_TLS, "audit.file": "/var/lib/konsul/audit.log" },
+    { ...PUBLIC, ...ACL, ...HTTPS, ...PEERS, ...PEER_TLS },
+    { ...HTTPS, "tls.enabled": false, "acl.enabled": false, "acl.initial_management_token_file": TOKEN },
     { ...PUBLIC, ...ACL, ...MUTUAL, "tls.plain_port": 80, "tls.plain_host": "127.0.0.1" },
     { ...CLIENT, ...PEER_TLS, "acl.default_policy": "deny", "machine.services": [services] },
     { data_dir: join(directory, "new"), "audit.file": join(directory, "new/audit.log") },
@@ -153,6 +138,8 @@ test("every setting that names a file to read is examined", () => {
     ...Object.fromEntries(keys.map((key) => [key, TOKEN])),
     "tls.enabled": true,
     "raft.tls.enabled": true,
+    "tls.client_auth": "off",
+    "backup.url": "",
     ...ETCD,
   });
   expect(

@@ -29,11 +29,6 @@ export function settingFindings(config: Config, isDev: boolean): readonly Findin
     ...placeholderFindings(config),
     ...scriptFindings(config),
     ...backupFindings(config),
-    ...withoutEffect(
-      "no_audit_log",
-      { "audit.max_bytes": !config.isAudited && config.writtenKeys.includes("audit.max_bytes") },
-      "without audit.enabled: no audit log is kept",
-    ),
   ];
 }
 
@@ -48,21 +43,8 @@ function isPublic(hosts: readonly string[]): boolean {
   return !hosts.every(isLoopback);
 }
 
-function* apiTlsFindings({ tls, etcd, hosts }: Config): Generator<Finding> {
-  if (!tls.isEnabled) {
-    const given = {
-      "tls.cert_file": tls.certFile !== "",
-      "tls.key_file": tls.keyFile !== "",
-      "tls.ca_file": tls.caFile !== "",
-      "tls.client_auth": tls.areClientsChecked,
-      "tls.plain_port": tls.plainPort !== 0,
-    };
-    yield* withoutEffect("tls_disabled", given, "without tls.enabled: the API is plain HTTP, for any client");
-    return;
-  }
-  const why = "without tls.client_auth: clients need no certificate. Set it to require";
-  const isCaUsed = tls.areClientsChecked || (etcd.clientAuth !== "inherit" && etcd.caFile === "");
-  yield* withoutEffect("clients_unverified", { "tls.ca_file": tls.caFile !== "" && !isCaUsed }, why);
+function* apiTlsFindings({ tls, hosts }: Config): Generator<Finding> {
+  if (!tls.isEnabled) return;
   const plainHosts = tls.plainHosts.length > 0 ? tls.plainHosts : hosts;
   // Plain HTTP on loopback beside HTTPS for the network is common, and intended.
   const isBypass = tls.areClientsChecked && plainHosts.some((host) => hosts.includes(host));
@@ -99,20 +81,7 @@ function certificatesOf(pem: string): readonly string[] {
 }
 
 function* peerTlsFindings({ raft: { tls } }: Config): Generator<Finding> {
-  if (!tls.isEnabled) {
-    const given = {
-      "raft.tls.cert_file": tls.certFile !== "",
-      "raft.tls.key_file": tls.keyFile !== "",
-      "raft.tls.ca_file": tls.caFile !== "",
-      "raft.tls.peer_name": tls.peerName !== "",
-    };
-    yield* withoutEffect(
-      "peer_tls_disabled",
-      given,
-      "without raft.tls.enabled: traffic between agents is not encrypted",
-    );
-    return;
-  }
+  if (!tls.isEnabled) return;
   if (tls.isPlainAccepted) {
     const message = "lets a peer connect without TLS or a certificate. Remove it when all agents use TLS";
     yield { code: "plain_peers", setting: "raft.tls.accept_plain", message };
@@ -127,11 +96,6 @@ function* joinTokenFindings({ raft, agents }: Config): Generator<Finding> {
   if (ofClients.some((token) => ofServers.includes(token))) {
     const message = "has a join token of the servers, so a client agent can join as a server. Use two different tokens";
     yield { code: "shared_join_token", setting, message };
-  }
-  const isOpen = !hasTokens(raft) && (!raft.tls.isEnabled || raft.tls.isPlainAccepted);
-  if (isOpen && hasTokens(agents)) {
-    const message = "does not protect the peer port: without raft.join_token_file, anyone can join as a server";
-    yield { code: "servers_unauthenticated", setting, message };
   }
 }
 
@@ -168,10 +132,6 @@ function* autoTlsFindings({ autoTls, raft, agents, tls, isClient }: Config): Gen
     const message = `lets a stranger test guesses of a join token, and one has fewer than ${SECRET_LENGTH_MIN} characters. Replace it`;
     yield { code: "weak_join_token", setting: "auto_tls", message };
   }
-  if (!isClient && !raft.isEnabled && !tls.isEnabled) {
-    const message = "has no effect without tls.enabled: the API is plain HTTP, and this server has no peers";
-    yield { code: "tls_disabled", setting: "auto_tls", message };
-  }
   if (isClient && tls.isEnabled && tls.certFile === "") {
     const message = "has a certificate that no client can verify. Use plain HTTP on loopback, or set tls.cert_file";
     yield { code: "unverifiable_certificate", setting: "tls.enabled", message };
@@ -179,10 +139,6 @@ function* autoTlsFindings({ autoTls, raft, agents, tls, isClient }: Config): Gen
 }
 
 type JoinTokens = Pick<Config["raft"], "joinTokens" | "joinTokenFile">;
-
-function hasTokens({ joinTokens, joinTokenFile }: JoinTokens): boolean {
-  return joinTokens.length > 0 || joinTokenFile !== "";
-}
 
 export function tokensOf({ joinTokens, joinTokenFile }: JoinTokens): readonly string[] {
   const inFile = joinTokenFile === "" ? undefined : readTokenFile(joinTokenFile);
@@ -214,17 +170,8 @@ function harmlessInitialAcl(acl: Config["acl"]): Readonly<Record<string, boolean
 }
 
 function* aclFindings(config: Config, isDev: boolean): Generator<Finding> {
-  const { acl, etcd, hosts, writtenKeys } = config;
+  const { acl, hosts } = config;
   if (!acl.isEnabled) {
-    const given = {
-      "acl.default_policy": writtenKeys.includes("acl.default_policy") && !acl.isAllowedByDefault,
-      [initialTokenKey(acl)]: hasInitialToken(acl),
-      ...harmlessInitialAcl(acl),
-      "acl.status_needs_admin": acl.isStatusForAdmins,
-      "http.metrics_public": !acl.isMetricsPublic,
-      "etcd.certificate_tokens": Object.keys(etcd.certificateTokenFiles).length > 0,
-    };
-    yield* withoutEffect("acl_disabled", given, "without acl.enabled: every client has all permissions");
     if (config.corsOrigins.includes("*") && !isDev) {
       const message = "is * without ACLs, so any website can read and change all data through a visitor's browser";
       yield { code: "open_cors", setting: "http.cors_origins", message: `${message}. List the origins` };
@@ -243,26 +190,15 @@ function* aclFindings(config: Config, isDev: boolean): Generator<Finding> {
 }
 
 function* scriptFindings({ checks, acl, hosts, isClient }: Config): Generator<Finding> {
-  if (!checks.hasScripts) return;
-  const why = "while checks.scripts allows any command";
-  yield* withoutEffect("commands_unrestricted", { "checks.commands": checks.commands.length > 0 }, why);
-  if (!isClient && isPublic(hosts) && (!acl.isEnabled || acl.isAllowedByDefault)) {
+  if (checks.hasScripts && !isClient && isPublic(hosts) && (!acl.isEnabled || acl.isAllowedByDefault)) {
     const message =
       "lets anyone who reaches the API run commands here. Use checks.commands, or ACLs that deny by default";
     yield { code: "open_scripts", setting: "checks.scripts", message };
   }
 }
 
-function* backupFindings({ backup, writtenKeys }: Config): Generator<Finding> {
-  const writtenIn = (section: string): Readonly<Record<string, boolean>> =>
-    Object.fromEntries(writtenKeys.map((key) => [key, key.startsWith(section) && key !== "backup.url"]));
-  if (backup.url === "") {
-    yield* withoutEffect("unused_backup_setting", writtenIn("backup."), "without backup.url: nothing is backed up");
-    return;
-  }
-  if (!/^s3:/i.test(backup.url))
-    yield* withoutEffect("unused_backup_setting", writtenIn("backup.s3."), "while backup.url is a directory");
-  if (!backup.isEncrypted) {
+function* backupFindings({ backup }: Config): Generator<Finding> {
+  if (backup.url !== "" && !backup.isEncrypted) {
     const message =
       "is false, so whoever can read or write the backups can read or forge all data. Set backup.key_file";
     yield { code: "unencrypted_backup", setting: "backup.encrypt", message };

@@ -200,10 +200,19 @@ const CERTIFICATES = { CA_FILE: import.meta.path, CERT_FILE: import.meta.path, K
 const prefixed = (prefix: string): Readonly<Record<string, string>> =>
   Object.fromEntries(Object.entries(CERTIFICATES).map(([name, path]) => [`${prefix}_${name}`, path]));
 
+const HTTPS = { ...prefixed("KONSUL_TLS"), KONSUL_TLS_CLIENT_AUTH: "off" };
+const WITH_PEER_TLS = { ...prefixed("KONSUL_RAFT_TLS"), KONSUL_RAFT_ENABLED: "true" };
+const inSection = (prefix: string, besides: Readonly<Record<string, string>>) =>
+  Object.fromEntries(SETTINGS.filter(({ key }) => key.startsWith(prefix)).map(({ key }) => [key, besides]));
+/** An empty URL turns the backup off, so that its other settings may stand alone. */
+const flagsFor = (key: string): [string, string[]][] =>
+  key.startsWith("backup.") && OTHER_BESIDES[key] === undefined ? [["backup-url", [""]]] : [];
 const OF_CLIENT = { KONSUL_CLIENT: "true", KONSUL_RAFT_JOIN_ADDRESSES: "a:1" };
 
 /** Further settings that a value needs, to avoid contradictions. */
 const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  ...inSection("tls.", { KONSUL_TLS_ENABLED: "false" }),
+  ...inSection("raft.tls.", { KONSUL_RAFT_TLS_ENABLED: "false" }),
   "raft.bind_addr": { KONSUL_RAFT_ENABLED: "true" },
   "raft.advertise_addr": { KONSUL_RAFT_ENABLED: "true" },
   "raft.bootstrap_expect": { KONSUL_RAFT_JOIN_ADDRESSES: "a:1,b:1,c:1" },
@@ -216,18 +225,18 @@ const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> 
   "machine.leave": OF_CLIENT,
   "machine.services": OF_CLIENT,
   "raft.tls.enabled": prefixed("KONSUL_RAFT_TLS"),
-  "tls.enabled": prefixed("KONSUL_TLS"),
-  "auto_tls.enabled": prefixed("KONSUL_RAFT_TLS"),
-  "auto_tls.ca": prefixed("KONSUL_RAFT_TLS"),
+  "tls.enabled": HTTPS,
+  "auto_tls.enabled": WITH_PEER_TLS,
+  "auto_tls.ca": WITH_PEER_TLS,
   ...Object.fromEntries(
     ["ca_key", "names", "ttl"].map((name) => [
       `auto_tls.${name}`,
-      { ...prefixed("KONSUL_RAFT_TLS"), KONSUL_AUTO_TLS_CA: AUTHORITY.root.toString() },
+      { ...WITH_PEER_TLS, KONSUL_AUTO_TLS_CA: AUTHORITY.root.toString() },
     ]),
   ),
-  "etcd.client_auth": { ...prefixed("KONSUL_TLS"), KONSUL_TLS_ENABLED: "true", KONSUL_ETCD_PORT: "2379" },
+  "etcd.client_auth": { ...HTTPS, KONSUL_TLS_ENABLED: "true", KONSUL_ETCD_PORT: "2379" },
   "etcd.ca_file": {
-    ...prefixed("KONSUL_TLS"),
+    ...HTTPS,
     KONSUL_TLS_ENABLED: "true",
     KONSUL_ETCD_PORT: "2379",
     KONSUL_ETCD_CLIENT_AUTH: "require",
@@ -242,7 +251,13 @@ const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> 
 
 describe("loadConfig()", () => {
   test("a misspelt variable of any section is an error: it would leave something unguarded", () => {
-    for (const name of ["KONSUL_ACL_ENABLD", "KONSUL_AUTOPILOT_ZONES", "KONSUL_TLS_ENABLD", "KONSUL_SNAPSHOTS_MAX"])
+    for (const name of [
+      "KONSUL_ACL_ENABLD",
+      "KONSUL_ACLS_ENABLED",
+      "KONSUL_AUTOPILOT_ZONES",
+      "KONSUL_TLS_ENABLD",
+      "KONSUL_SNAPSHOTS_MAX",
+    ])
       expect(mistakes({ environment: { [name]: "true" } }).map(({ source }) => source)).toEqual([name]);
     // Variables of other programs, and of client commands, are no mistake.
     const others = { KONSUL_HTTP_ADDR: "x", KONSUL_SERVICE_HOST: "10.0.0.1", KONSULT: "y" };
@@ -269,10 +284,11 @@ describe("loadConfig()", () => {
       const text = setting.default ?? (setting.kind === "duration" ? "5m" : "");
       if (text === "") continue;
       const environment = OTHER_BESIDES[setting.key] ?? {};
-      expect(mistakes({ environment, flags: new Map([[flagOf(setting), [text]]]) })).toEqual([]);
-      expect(mistakes({ environment: { ...environment, [variableOf(setting)]: text } })).toEqual([]);
+      const off = new Map(flagsFor(setting.key));
+      expect(mistakes({ environment, flags: new Map([...off, [flagOf(setting), [text]]]) })).toEqual([]);
+      expect(mistakes({ environment: { ...environment, [variableOf(setting)]: text }, flags: off })).toEqual([]);
       const file = { name: "k.json", text: JSON.stringify({ [setting.key]: text }) };
-      expect(mistakes({ environment, file })).toEqual([]);
+      expect(mistakes({ environment, file, flags: off })).toEqual([]);
     }
     expect(new Set(SETTINGS.map(flagOf)).size).toBe(SETTINGS.length);
     expect(new Set(SETTINGS.map(variableOf)).size).toBe(SETTINGS.length);
@@ -415,12 +431,13 @@ describe("loadConfig()", () => {
     const standard = load({});
     for (const setting of SETTINGS) {
       const environment = { ...OTHER_BESIDES[setting.key], [variableOf(setting)]: OTHER[setting.key] };
-      expect([setting.key, mistakes({ environment })]).toEqual([setting.key, []]);
+      const off = new Map(flagsFor(setting.key));
+      expect([setting.key, mistakes({ environment, flags: off })]).toEqual([setting.key, []]);
       const { [variableOf(setting)]: _, ...besides } = environment;
-      expect([setting.key, isDeepStrictEqual(load({ environment }), load({ environment: besides }))]).toEqual([
+      expect([
         setting.key,
-        false,
-      ]);
+        isDeepStrictEqual(load({ environment, flags: off }), load({ environment: besides, flags: off })),
+      ]).toEqual([setting.key, false]);
     }
     expect(load({})).toEqual(standard);
   });
@@ -471,11 +488,14 @@ describe("loadConfig()", () => {
       "backup.key",
     ]);
     const key = { KONSUL_AUTO_TLS_CA: AUTHORITY.root.toString(), KONSUL_AUTO_TLS_CA_KEY: AUTHORITY.key };
-    expect(JSON.stringify(redact(load({ environment: key })))).not.toContain("PRIVATE KEY");
+    expect(JSON.stringify(redact(load({ environment: { ...key, KONSUL_TLS_ENABLED: "true" } })))).not.toContain(
+      "PRIVATE KEY",
+    );
     const hash = { KONSUL_ACL_INITIAL_MANAGEMENT_TOKEN_HASH: `sha256:${"0".repeat(64)}` };
     expect(JSON.stringify(redact(load({ environment: hash })))).not.toContain("sha256:");
     const texts = secrets.map(variableOf).filter((name) => !(name in hash || name in key));
-    const config = load({ environment: Object.fromEntries(texts.map((name) => [name, "canary"])) });
+    const environment = Object.fromEntries(texts.map((name) => [name, "canary"]));
+    const config = load({ environment, flags: new Map([["backup-url", [""]]]) });
     expect([config.acl.initialManagementToken, config.raft.joinTokens]).toEqual(["canary", ["canary"]]);
     expect(JSON.stringify(redact(config))).not.toContain("canary");
   });

@@ -1,6 +1,7 @@
 import { err, ok, type Result } from "../base/index.ts";
 import { explainErrors } from "./config-file.ts";
-import { buildConfig, type Config } from "./config.ts";
+import { buildConfig, type Config, type Implication } from "./config.ts";
+import { implicationsOf } from "./implications.ts";
 import { splitValue, strayCharactersError } from "./raw-value.ts";
 import type { ConfigError, Setting } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
@@ -28,11 +29,12 @@ export function loadConfig(sources: Sources): Result<Config, readonly ConfigErro
     const shown = setting.isSecret === true ? `"(secret)"` : short;
     all.push({ source: value.source, message: `${problem}: current value is ${shown}` });
   }
+  let implications: readonly Implication[] = [];
   const valueOf = <T>(setting: Setting<T>): T => {
     const { key, computeDefault, fallback } = setting;
     // The default must not replace an invalid value.
     if (invalid.has(key)) return fallback;
-    let texts = rawValues.get(key)?.texts;
+    let texts = implications.some((one) => one.setting === key) ? ["true"] : rawValues.get(key)?.texts;
     if (texts === undefined || (texts.join("") === "" && computeDefault !== undefined)) {
       const computed = computeDefault?.(valueOf);
       if (computed !== undefined) return computed;
@@ -42,10 +44,14 @@ export function loadConfig(sources: Sources): Result<Config, readonly ConfigErro
     const read = texts === undefined ? undefined : setting.read(texts);
     return read?.ok === true ? read.value : fallback;
   };
-  const config = buildConfig(valueOf, [...rawValues.keys()]);
+  const written = buildConfig(valueOf, [...rawValues.keys()], []);
+  implications = implicationsOf(written);
+  // Other defaults depend on the switches that are implied.
+  const config = implications.length === 0 ? written : buildConfig(valueOf, written.writtenKeys, implications);
   // If the file failed to parse, a setting that seems missing may be in it, so conflicts are not reported.
-  const { isFileOnly = false, arePeersDiscovered = false } = sources;
-  if (isFileRead) all.push(...validateConfig(config, { rawValues, invalid, isFileOnly, arePeersDiscovered }));
+  const { isFileOnly = false, isDev = false, arePeersDiscovered = false } = sources;
+  const scope = { isFileOnly, isDev, arePeersDiscovered, isSectionOnly: sources.section !== undefined };
+  if (isFileRead) all.push(...validateConfig(config, { rawValues, invalid, ...scope }));
   if (all.length === 0) return ok(config);
   return err(sources.file === undefined || sources.file.isGenerated === true ? all : explainErrors(sources.file, all));
 }

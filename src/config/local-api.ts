@@ -23,7 +23,8 @@ export function localHttpsApi(
   if (!/(?<![\w.])tls["']?\s*[:.]/.test(file.text.replaceAll(/^\s*#.*$/gm, ""))) return undefined;
   const { values } = collectRawValues({ flags: new Map(), environment, file });
   const textOf = (key: string): string => values.get(key)?.texts.join("") ?? "";
-  if (truthOf(textOf("tls.enabled")) !== true || !["", DEFAULT_PORT].includes(textOf("port"))) return undefined;
+  const isHttps = values.has("tls.enabled") ? truthOf(textOf("tls.enabled")) === true : textOf("tls.cert_file") !== "";
+  if (!isHttps || !["", DEFAULT_PORT].includes(textOf("port"))) return undefined;
   const hosts = values.get("host")?.texts ?? ["127.0.0.1"];
   const host = hosts.some((one) => ["0.0.0.0", "::", "[::]", "localhost", "127.0.0.1"].includes(one))
     ? "127.0.0.1"

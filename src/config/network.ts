@@ -30,6 +30,12 @@ export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || host.startsWith("127.");
 }
 
+/** Whether a connection from this address comes from this machine. A dual-stack socket reports IPv4 as ::ffff:a.b.c.d. */
+export function isOwnAddress(address: string): boolean {
+  const plain = address.replace(/^::ffff:/, "");
+  return isLoopback(plain) || localNetworks().includes(plain);
+}
+
 /** This machine: its loopback networks, and each of its addresses. */
 export function localNetworks(): readonly string[] {
   const addresses = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address));

@@ -31,7 +31,7 @@ const DAY_MS = 86_400_000;
 const HAS_ACL = flag({
   key: "acl.enabled",
   default: "false",
-  help: "enable ACLs: every request needs a token with the required permissions",
+  help: "require a token with permissions for every request; implied by a configured token, or by acl.default_policy: deny",
 });
 
 const INITIAL_TOKEN_FILE = path({

@@ -1,4 +1,3 @@
-import { HAS_AUTO_TLS } from "./auto-tls-settings.ts";
 import { choice, flag, integer, list, mapped, path, text } from "./kinds.ts";
 
 /** TLS of the peer port. */
@@ -6,8 +5,7 @@ export const PEER_TLS = {
   isEnabled: flag({
     key: "raft.tls.enabled",
     default: "false",
-    computeDefault: (of) => of(HAS_AUTO_TLS),
-    help: "enable mutual TLS between peers; implied by auto_tls",
+    help: "enable mutual TLS between peers; implied by auto_tls or its files",
   }),
   caFile: path({
     key: "raft.tls.ca_file",
@@ -52,7 +50,11 @@ export const PEER_TLS = {
 
 /** TLS of the API. */
 export const API_TLS = {
-  isEnabled: flag({ key: "tls.enabled", default: "false", help: "serve the API over HTTPS" }),
+  isEnabled: flag({
+    key: "tls.enabled",
+    default: "false",
+    help: "serve the API over HTTPS; implied by a certificate or tls.client_auth",
+  }),
   /** 0: off. */
   plainPort: integer({
     key: "tls.plain_port",
@@ -72,7 +74,7 @@ export const API_TLS = {
     key: "tls.ca_file",
     isReloadable: true,
     default: "",
-    help: "CA certificates for verifying clients",
+    help: "CA certificates for verifying clients; needs tls.client_auth",
   }),
   areClientsChecked: mapped(
     choice({

@@ -4,7 +4,7 @@ import type { Config } from "./config.ts";
 
 type Report = (key: string, message: string) => void;
 
-export function checkAutoTls({ autoTls, raft, isClient, writtenKeys }: Config, report: Report): void {
+export function checkAutoTls({ autoTls, raft, tls, isClient, writtenKeys }: Config, report: Report): void {
   const { isEnabled, ca, caKey } = autoTls;
   const written = writtenKeys.filter((key) => key.startsWith("auto_tls.") && key !== "auto_tls.enabled");
   if (!isEnabled) {
@@ -12,6 +12,8 @@ export function checkAutoTls({ autoTls, raft, isClient, writtenKeys }: Config, r
     return;
   }
   if (!raft.tls.isEnabled) report("raft.tls.enabled", "must not be false with auto_tls: remove one of the two");
+  if (!isClient && !raft.isEnabled && !tls.isEnabled && !writtenKeys.includes("tls.enabled"))
+    report("auto_tls", "protects nothing, because this server has no peers: set tls.enabled to true, or to false");
   const caProblem = ca === "" ? undefined : rootsProblem(ca);
   if (caProblem !== undefined) return report("auto_tls.ca", caProblem);
   if (isClient) {

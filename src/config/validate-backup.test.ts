@@ -108,20 +108,18 @@ test.each([
   expect(readS3Credentials(file(text), {}).value).toEqual({ accessKeyId: "a", secretAccessKey: "b/+=" });
 });
 
-test("settings that are unsafe or have no effect are findings", () => {
+test("settings that are unsafe are findings", () => {
   const codes = (backup, configFiles = []) =>
     securityFindings(load(backup).value, { isDev: false, configFiles }).map(({ code }) => code);
   expect([codes(ON), codes({ url: "" })]).toEqual([[], []]);
   expect(codes({ url: ON.url, encrypt: false })).toEqual(["unencrypted_backup"]);
   expect(codes({ url: ON.url, key_file: file(KEY, 0o644) })).toEqual(["readable_secret"]);
-  expect(codes({ keep: "1d" })).toEqual(["unused_backup_setting"]);
-  expect(codes({ ...ON, url: "file:///a", s3: { region: "r" } })).toEqual(["unused_backup_setting"]);
   expect(codes(ON, [file(`backup:\n  key: ${KEY}`, 0o644)])).toEqual(["readable_secret"]);
   expect(codes(ON, [file("backup:\n  encrypt: true\n", 0o644)])).toEqual([]);
 });
 
 test("unused settings are redacted too", () => {
-  const { value } = load({ key: KEY, s3: { endpoint: "https://id:canary@minio" } });
+  const { value } = load({ url: "", key: KEY, s3: { endpoint: "https://id:canary@minio" } });
   expect(JSON.stringify(redact(value))).not.toMatch(/canary|AGE-SECRET/);
 });
 

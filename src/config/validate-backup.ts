@@ -1,8 +1,9 @@
-import type { Result } from "../base/index.ts";
+import { truthOf, type Result } from "../base/index.ts";
 import { readBackupKeys } from "./backup-keys.ts";
 import { endpointProblem, parseBackupUrl } from "./backup-url.ts";
 import type { Config } from "./config.ts";
 import { readCertificates } from "./pem-file.ts";
+import type { RawValue } from "./raw-value.ts";
 import { readS3Credentials } from "./s3-credentials.ts";
 
 type Report = (key: string, message: string, related?: readonly string[]) => void;
@@ -16,7 +17,7 @@ export function checkBackup({ backup, isClient }: Config, report: Report, isChec
     return;
   }
   if (backup.url === "") {
-    // The other settings only lack an effect. With these, new servers would serve an empty store.
+    // With these, new servers would serve an empty store, even if the empty URL is the operator's choice.
     if (backup.isRestoredOnBootstrap) report("backup.restore_on_bootstrap", "needs backup.url", ["backup.url"]);
     if (backup.isReadOnly) report("backup.read_only", "needs backup.url", ["backup.url"]);
     return;
@@ -25,6 +26,22 @@ export function checkBackup({ backup, isClient }: Config, report: Report, isChec
   if (!location.ok) report("backup.url", location.error);
   checkKeys(backup, report, isChecked);
   if (location.ok && location.value.kind === "s3") checkS3(backup.s3, report, isChecked);
+}
+
+/** Rejects backup settings without a store. A URL that is written as empty turns the backup off. */
+export function checkIdleBackupSettings(
+  { isClient }: Config,
+  rawValues: ReadonlyMap<string, RawValue>,
+  report: Report,
+): void {
+  if (isClient || rawValues.has("backup.url")) return;
+  // `checkBackup` reports these.
+  const reported = ["backup.restore_on_bootstrap", "backup.read_only"];
+  for (const [key, { texts }] of rawValues) {
+    const text = texts.join("");
+    if (key.startsWith("backup.") && !reported.includes(key) && text !== "" && truthOf(text) !== false)
+      report(key, "has no effect, and nothing would be backed up: set backup.url, or remove it", ["backup.url"]);
+  }
 }
 
 function checkKeys(backup: Config["backup"], report: Report, isChecked: (path: string) => boolean): void {

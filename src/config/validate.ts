@@ -2,15 +2,17 @@ import { ok } from "../base/index.ts";
 import { pathExists } from "../disk/index.ts";
 import type { Config } from "./config.ts";
 import { joinSourceError, parseJoinSource } from "./join-source.ts";
-import { ipVersion, isLoopback, parseNetwork } from "./network.ts";
+import { ipVersion, parseNetwork } from "./network.ts";
 import { raftDirectoryError } from "./raft-directory.ts";
 import type { RawValue } from "./raw-value.ts";
 import { withoutPassword } from "./redact.ts";
 import type { ConfigError } from "./setting.ts";
 import { readSingleToken, whyUnreadable, readTokenFile } from "./text-file.ts";
+import { checkAudit } from "./validate-audit.ts";
 import { automaticFiles, checkAutoTls } from "./validate-auto-tls.ts";
-import { checkBackup } from "./validate-backup.ts";
+import { checkBackup, checkIdleBackupSettings } from "./validate-backup.ts";
 import { checkEtcdClients } from "./validate-etcd.ts";
+import { checkApiExposure, checkIdleProtections, checkPeerExposure } from "./validate-exposure.ts";
 
 /** At a lower rate, a follower would need the next snapshot before it has received this one. */
 const RATE_MIN = 16 * 1024;
@@ -37,13 +39,16 @@ export interface ValidationContext {
   /** Keys whose values failed to parse. They are already reported. */
   readonly invalid: ReadonlySet<string>;
   readonly isFileOnly: boolean;
+  readonly isDev: boolean;
+  /** A command reads one section, and uses only some of its settings. */
+  readonly isSectionOnly: boolean;
   readonly arePeersDiscovered: boolean;
 }
 
 /** Finds settings that are valid on their own but conflict with each other. */
 export function validateConfig(
   config: Config,
-  { rawValues, invalid, isFileOnly, arePeersDiscovered }: ValidationContext,
+  { rawValues, invalid, isFileOnly, isDev, isSectionOnly, arePeersDiscovered }: ValidationContext,
 ): readonly ConfigError[] {
   const errors: ConfigError[] = [];
   const report: Report = (key, message, related = []) => {
@@ -54,13 +59,16 @@ export function validateConfig(
   checkAutoTls(config, report);
   checkCertificates(config, report);
   checkEtcdClients(config, report);
-  checkApi(config, report);
+  checkNetworks(config, report);
+  checkApiExposure(config, report);
+  checkIdleProtections(config, report);
   checkInitialAcl(config, report);
-  checkAudit(config, report);
+  checkAudit(config, report, { isFileOnly, isDev });
   // A file may be validated on a machine that does not have the tokens, or by a user who may not read them.
   const isChecked = (path: string): boolean => path !== "" && (!isFileOnly || whyUnreadable(path) === undefined);
   checkTokenFiles(config, report, isChecked);
   checkBackup(config, report, isChecked);
+  if (!isSectionOnly) checkIdleBackupSettings(config, rawValues, report);
   if (config.tracing.isEnabled) checkTracing(config, report);
   if (!config.isClient) checkNoClient(rawValues, report);
   if (config.isClient) checkClient(config, rawValues, report, isFileOnly || arePeersDiscovered);
@@ -130,9 +138,11 @@ function checkCertificates(config: Config, report: Report): void {
     // A certificate without its key, or the reverse, is a mistake even where both are optional.
     const hasOwn = tls.certFile !== "" || tls.keyFile !== "";
     const optional = automaticFiles(config, key).filter((name) => name === "ca_file" || !hasOwn);
+    const by = config.implications.find(({ setting }) => setting === `${key}.enabled`)?.by;
+    const implied = by === undefined ? "" : `, and is on because ${by} is set`;
     for (const [name, path] of Object.entries(missing)) {
       if (path === "" && optional.includes(name)) continue;
-      if (path === "") report(`${key}.${name}`, `is missing: ${key}.enabled needs it`);
+      if (path === "") report(`${key}.${name}`, `is missing: ${key}.enabled needs it${implied}`);
       else if (!pathExists(path)) report(`${key}.${name}`, `${path} does not exist`);
     }
   }
@@ -148,12 +158,6 @@ function checkInitialAcl({ acl }: Config, report: Report): void {
     const message = `needs the bootstrap token with which they are created: set ${hash}, ${file} or ${secret}`;
     report("acl.initial_policies", message, [secret, file, hash]);
   }
-}
-
-function checkAudit({ isAudited, auditFile, auditBytesMax }: Config, report: Report): void {
-  if (!isAudited && auditFile !== "") report("audit.enabled", "is false, but audit.file is set: remove one of the two");
-  if (auditBytesMax > 0 && /^\/(?:dev\/(?!shm\/)|proc\/)/.test(auditFile))
-    report("audit.max_bytes", `must be 0, because ${auditFile} cannot be rotated`);
 }
 
 function checkTokenFiles(
@@ -176,23 +180,9 @@ function checkTokenFiles(
   }
 }
 
-function checkApi(config: Config, report: Report): void {
-  const { hosts, isInsecure } = config;
+function checkNetworks(config: Config, report: Report): void {
   for (const network of config.checks.allow.filter((text) => parseNetwork(text) === undefined)) {
     report("checks.allow", `must be a list of networks such as 10.0.0.0/8 or fd00::/8: "${network}" is not a network`);
-  }
-  const isApiProtected =
-    config.acl.isEnabled || (config.tls.isEnabled && config.tls.areClientsChecked && config.tls.plainPort === 0);
-  const open = hosts.find((host) => !isLoopback(host));
-  if (open !== undefined && !isInsecure && !isApiProtected) {
-    report(
-      "host",
-      `${open} is not a loopback address, and the HTTP API would be open to anyone: set acl.enabled or tls.client_auth, or set insecure to allow this`,
-      ["acl.enabled", "tls.enabled", "tls.client_auth", "insecure"],
-    );
-  } else if (open !== undefined && !isInsecure && !config.acl.isEnabled && config.etcd.clientAuth === "optional") {
-    const message = `is optional, so etcd.port on ${open} would be open to anyone: set it to require, or set acl.enabled`;
-    report("etcd.client_auth", message, ["acl.enabled", "insecure"]);
   }
 }
 
@@ -259,7 +249,8 @@ function checkJoinAddresses({ joinAddresses }: Config["raft"], report: Report): 
   }
 }
 
-function checkPeers({ raft, isInsecure, isAddressAuto }: Config, report: Report): void {
+function checkPeers(config: Config, report: Report): void {
+  const { raft, isAddressAuto } = config;
   if (!isHostPort(raft.bindAddress))
     report("raft.bind_addr", `must be HOST:PORT: current value is "${raft.bindAddress}"`);
   if (!isAddressAuto && !isHostPort(raft.advertiseAddress))
@@ -277,14 +268,7 @@ function checkPeers({ raft, isInsecure, isAddressAuto }: Config, report: Report)
       `${raft.advertiseAddress} is not an address that peers can connect to: set raft.advertise_addr to HOST:PORT or auto`,
     );
   }
-  const hasToken = raft.joinTokens.length > 0 || raft.joinTokenFile !== "";
-  if (!isLoopback(hostOf(raft.bindAddress)) && !hasToken && !raft.tls.isEnabled && !isInsecure) {
-    report(
-      "raft.bind_addr",
-      `${raft.bindAddress} is not a loopback address, and peers would not be authenticated: set a join token or raft.tls, or set insecure to allow this`,
-      ["raft.tls.enabled", "raft.join_tokens", "raft.join_token_file", "insecure"],
-    );
-  }
+  checkPeerExposure(config, hostOf(raft.bindAddress), report);
 }
 
 function checkExpected({ raft, isAddressAuto }: Config, report: Report, arePeersDiscovered: boolean): void {

@@ -249,6 +249,7 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
   const openedAt = opened?.status().core.lastIndex ?? 0;
   let halted: string | undefined;
   started.value.onHalt((reason) => void (halted = reason));
+  started.value.onMisconfigured?.((reason) => void (halted = reason));
   const { isEnabled, plainPort } = config.value.tls;
   const url = `http://127.0.0.1:${isEnabled ? plainPort : started.value.port}`;
   const agent = {

@@ -24,14 +24,14 @@ test("every server and client agent reports the findings of all servers, and the
   const { nodes, peers, token } = await startCluster({ "acl.enabled": true });
   const root = { "x-konsul-token": token };
   expect((await nodes[0].call("GET /cluster/status", undefined, root)).body.security).toEqual([]);
-  const odd = await join(peers, { "acl.enabled": true, "tls.cert_file": "/etc/cert.pem" });
-  const machine = await startMachine(peers, { "raft.node_name": "app", "raft.tls.ca_file": "/etc/ca.pem" });
-  expect(odd.log()).toContain("Insecure configuration: tls.cert_file has no effect without tls.enabled");
-  expect(machine.log()).toContain("Insecure configuration: raft.tls.ca_file");
+  const odd = await join(peers, { "acl.enabled": true, "agents.join_tokens": ["secret"] });
+  const machine = await startMachine(peers, { "raft.node_name": "app", "acl.initial_management_token": "short" });
+  expect(odd.log()).toContain("Insecure configuration: agents.join_tokens has a join token of the servers");
+  expect(machine.log()).toContain("Insecure configuration: acl.initial_management_token has no effect");
   for (const agent of [...nodes, odd, machine]) {
     const expected = [
-      { server: "odd", code: "tls_disabled" },
-      ...(agent === machine ? [{ machine: "app", code: "peer_tls_disabled" }] : []),
+      { server: "odd", code: "shared_join_token" },
+      ...(agent === machine ? [{ machine: "app", code: "unused_bootstrap_token" }] : []),
     ];
     const read = async (path: string) => (await agent.call(`GET /cluster/${path}`, undefined, root)).body;
     const status = await until("the findings are known", () => read("status"), {
@@ -51,13 +51,13 @@ test("every server and client agent reports the findings of all servers, and the
     expect((await agent.call("GET /security", undefined, headers)).status).toBe(403);
   }
   expect((await machine.call("GET /security", undefined, root)).body.findings).toMatchObject([
-    { code: "peer_tls_disabled" },
+    { code: "unused_bootstrap_token" },
   ]);
 });
 
 test("servers whose schemes or ACL settings differ are reported on both sides", async () => {
   const { leader, peers, token } = await startCluster({ "acl.enabled": true }, 1);
-  const odd = await join(peers, await tlsSettings(temporaryFolder()));
+  const odd = await join(peers, { ...(await tlsSettings(temporaryFolder())), "acl.enabled": false });
   const differences = async (agent, headers = {}) =>
     (await agent.call("GET /cluster/status", undefined, headers)).body.security.map(({ setting }) => setting);
   await until("the leader sees them", () => differences(leader, { "x-konsul-token": token }), {
@@ -65,12 +65,6 @@ test("servers whose schemes or ACL settings differ are reported on both sides", 
   });
   // Without a token, it learns only that the leader rejects the request.
   expect(await differences(odd)).toEqual(["acl.enabled"]);
-});
-
-test("a client agent reports that its acl.enabled has no effect in an open cluster", async () => {
-  const { peers } = await startCluster({}, 1);
-  const machine = await startMachine(peers, { "acl.enabled": true });
-  expect((await machine.call("GET /cluster/status")).body.security).toMatchObject([{ code: "acl_disabled" }]);
 });
 
 test("the state of the quorum needs cluster:read", async () => {

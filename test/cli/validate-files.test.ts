@@ -41,6 +41,7 @@ test("what cannot start is invalid", async () => {
     [{ raft: { enabled: true, tls: { ...PEER_TLS, ca_file: "empty" } } }, "it is empty"],
     [{ raft: { enabled: true, join_token_file: "empty" } }, "contains no token"],
     [{ acl: { enabled: true, initial_management_token_file: "text" } }, "one token"],
+    [{ audit: { file: "none/audit.log" } }, "cannot be written"],
   ] as const)
     expect(await validate(settings)).toMatchObject({ code: 1, mistakes: [expect.stringContaining(why)] });
 });
@@ -49,8 +50,7 @@ test("what starts stays valid, with warnings", async () => {
   const mapped = { acl: { enabled: true }, tls: { ...PEER_TLS, client_auth: "require" } };
   for (const [settings, codes] of [
     [{ tls: TLS, raft: { enabled: true, tls: PEER_TLS } }, []],
-    [{ tls: { ...TLS, enabled: false, key_file: "b-key.pem" } }, ["tls_disabled"]],
-    [{ audit: { file: "none/audit.log" } }, ["no_audit_log"]],
+    [{ tls: { ...TLS, enabled: false, key_file: "b-key.pem" } }, []],
     [
       { ...mapped, etcd: { port: 2379, certificate_tokens: ["a=none", "b=text"] } },
       ["unchecked_file", "invalid_token_file"],

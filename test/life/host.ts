@@ -23,9 +23,9 @@ const SETTINGS = {
     KONSUL_RAFT_LEADER_LEASE_TIMEOUT: "2s",
     KONSUL_AUTOPILOT_LAST_CONTACT_THRESHOLD: "2s",
     KONSUL_AUTOPILOT_SERVER_STABILIZATION_TIME: "2s",
-    KONSUL_BACKUP_INTERVAL: "2s",
     KONSUL_ETCD_PORT: String(ETCD_PORT),
   },
+  backup: { KONSUL_BACKUP_INTERVAL: "2s" },
 };
 
 /** What every process of a seed inherits: the path, and the settings of the runtime. */
@@ -205,7 +205,8 @@ export class Host {
     const log = openSync(this.#logFile, "a");
     const inside = [...this.inside, ...(this.disk?.inside ?? [])];
     const command = [...inside, this.executable, "agent", "--config", "konsul.yaml", "--data-dir", "data"];
-    const env = { ...INHERITED, ...SETTINGS.all, ...own };
+    const isBackedUp = /^backup:/m.test(readFileSync(join(this.directory, "konsul.yaml"), "utf8"));
+    const env = { ...INHERITED, ...SETTINGS.all, ...own, ...(isBackedUp && SETTINGS.backup) };
     const agent = Bun.spawn(command, { cwd: this.directory, env, stdio: ["ignore", log, log] });
     closeSync(log);
     this.#agent = agent;

@@ -68,6 +68,15 @@ function leaves(value, path = ""): string[] {
   return Object.entries(value).flatMap(([name, one]) => leaves(one, `${path}.${name}`));
 }
 
+/** The agent of `taken` has certificates and backup settings, and uses none of them. */
+const SWITCHED_OFF = ["--tls-enabled=false", "--raft-tls-enabled=false", "--backup-url="];
+
+/** `checks.commands` and `checks.scripts` exclude each other, so each is tried with all other settings. */
+function combinationsOf(settings) {
+  if (!settings.some(({ key }) => key === "checks.commands")) return [settings];
+  return ["checks.commands", "checks.scripts"].map((omitted) => settings.filter(({ key }) => key !== omitted));
+}
+
 /** The settings that an agent reports, without its ports. */
 async function taken(settings, from: "file" | "flags" | "variables" | "nothing") {
   const [port, ...others] = freePorts(5);
@@ -80,7 +89,7 @@ async function taken(settings, from: "file" | "flags" | "variables" | "nothing")
   }[from]();
   const dataDir = temporaryFolder("promises");
   const agent = await startAgent(
-    [`--port=${port}`, `--data-dir=${dataDir}`, ...given],
+    [`--port=${port}`, `--data-dir=${dataDir}`, ...SWITCHED_OFF, ...given],
     from === "variables" ? variablesOf(rows, "good") : {},
     { isReadyAwaited: false },
   );
@@ -127,19 +136,19 @@ describe.each(RELEASES)("the settings of $version", (release) => {
     const rows = good(settings, [26_997, 26_995, 26_996, 26_992]).filter(
       (row) => row.key !== "raft.bootstrap" && !row.alone,
     );
-    expect(run(["config", "validate", fileOf("good.json", rows, "good")])).toMatchObject({ code: 0 });
+    for (const together of combinationsOf(rows))
+      expect(run(["config", "validate", fileOf("good.json", together, "good")])).toMatchObject({ code: 0 });
   });
 
   test.if(STARTED.includes(release))("take effect from a file, as flags and as variables", async () => {
-    const [file, flags, variables, nothing] = [
-      await taken(settings, "file"),
-      await taken(settings, "flags"),
-      await taken(settings, "variables"),
-      await taken(settings, "nothing"),
-    ];
-    expect(flags).toEqual(file);
-    expect(variables).toEqual(file);
-    const differing = file.filter((line) => !nothing.includes(line));
-    expect(differing.length).toBeGreaterThanOrEqual(recorded(release, "expected.json").settings - 1);
+    const nothing = await taken(settings, "nothing");
+    const differing = new Set<string>();
+    for (const together of combinationsOf(settings)) {
+      const file = await taken(together, "file");
+      expect(await taken(together, "flags")).toEqual(file);
+      expect(await taken(together, "variables")).toEqual(file);
+      for (const line of file.filter((one) => !nothing.includes(one))) differing.add(line.split("=")[0]);
+    }
+    expect(differing.size).toBeGreaterThanOrEqual(recorded(release, "expected.json").settings - 1);
   });
 });

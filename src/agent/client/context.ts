@@ -1,6 +1,6 @@
 import type { ClientAgentParts, Context } from "../../app/index.ts";
 import { COMMIT, VERSION, type Clock } from "../../base/index.ts";
-import { redact } from "../../config/index.ts";
+import { dnsHostsOf, redact } from "../../config/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { Metrics } from "../../telemetry/index.ts";
 import type { StartOptions } from "../start-options.ts";
@@ -59,7 +59,7 @@ export function clientContext(
     startedAtMs: clock.wall() - performance.now(),
     ownNodeName: () => config.raft.nodeName,
     dnsPort: config.dns.port.value,
-    dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
+    dnsHosts: dnsHostsOf(config),
     random: Math.random,
     clusterId,
     datacenter,

@@ -26,6 +26,8 @@ export interface ForwardOptions {
   /** The peer address of the leader; undefined: none is known. */
   readonly leader: () => string | undefined;
   readonly waiting: WaitingRequests;
+  /** Whether the server that a request has waited for lacks the ACLs with which this agent is configured. */
+  readonly isUnprotected?: () => boolean;
 }
 
 export interface Forwarded extends Pick<RouteTraits, "isStream" | "isMonotonic" | "isPolled" | "isRepeatable"> {
@@ -40,7 +42,7 @@ export interface Forwarded extends Pick<RouteTraits, "isStream" | "isMonotonic" 
  * write is retried only if it was certainly never sent, or its route is repeatable.
  */
 export async function forwardToServer(
-  { clock, link, leader, waiting }: ForwardOptions,
+  { clock, link, leader, waiting, isUnprotected }: ForwardOptions,
   request: ApiRequest,
   { headers, effect, isStream, isMonotonic, isPolled, isRepeatable, waits }: Forwarded,
 ): Promise<ForwardOutcome> {
@@ -50,13 +52,15 @@ export async function forwardToServer(
   const outgoing = { ...buffered, isRetriable, isOpenEnded: isStream === true || waits === true };
   const waitMs = isPolled === true ? PROBE_WAIT_MS : WAIT_MS;
   let end = clock.now() + (link.isLongDisconnected ? waitMs.disconnected : waitMs.failover);
-  if (outgoing.rest !== undefined && isStream !== true) return upload(link, outgoing, leader());
+  if (outgoing.rest !== undefined && isStream !== true)
+    return upload(link, outgoing, isUnprotected?.() === true ? undefined : leader());
   const id = isRepeatable === true ? crypto.randomUUID() : undefined;
   let unanswered: ForwardOutcome = { kind: "none" };
   for (let losses = 0; ;) {
     const next = link.serverUntil(end);
     const server = await (outgoing.isOpenEnded ? waiting.unlessEnded(next) : next);
     if (server === undefined || (outgoing.isOpenEnded && waiting.isEnded)) return unanswered;
+    if (isUnprotected?.() === true) return unanswered;
     if (isMonotonic === true && link.isBehind(server)) {
       if (clock.now() >= end) return { kind: "behind" };
       server.ping();

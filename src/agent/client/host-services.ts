@@ -1,5 +1,6 @@
 import type { StartOptions } from "../start-options.ts";
 import { AclCache, permissionsFile } from "./acl-cache.ts";
+import { whyUnprotected } from "./cluster-info.ts";
 import { NORMAL_AGE_MS, type Link } from "./link.ts";
 import type { Catalog } from "./open-catalog.ts";
 import type { OwnProblems } from "./own-problems.ts";
@@ -58,6 +59,7 @@ export function hostServices(
     waiting,
     link,
     leader,
+    isUnprotected: () => whyUnprotected(options, cluster) !== undefined,
     cache,
     acl,
     access: cluster.access,

@@ -7,14 +7,14 @@ import { agentNodeFields } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
 import { auditFileOf, type AuditFile } from "../audit-file.ts";
 import { reloadCertificates, stopCertificates, type CertificateFiles } from "../certificates.ts";
-import { apisOf, forOwnHosts, guardsOf } from "../compose-http.ts";
+import { apisOf, composeStarting, forOwnHosts, guardsOf } from "../compose-http.ts";
 import { STREAM_PROTOCOL, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
 import type { Agent } from "../running-agent.ts";
 import { startDns } from "../start-dns.ts";
 import type { StartOptions } from "../start-options.ts";
 import { StickyEvent } from "../sticky-event.ts";
 import { sweepRowCaches } from "../sweep-row-caches.ts";
-import { updateClusterInfo } from "./cluster-info.ts";
+import { updateClusterInfo, whyUnprotected } from "./cluster-info.ts";
 import { clientContext } from "./context.ts";
 import { depart, leavesCluster } from "./departure.ts";
 import { ClientLookups } from "./dns-lookups.ts";
@@ -167,7 +167,8 @@ class ClientAgent implements Agent {
   notReady(): string | undefined {
     const isConnecting = this.#link.server === undefined && !this.#isWaitingForJoin;
     if (isConnecting) return "it is not connected to a server";
-    return this.#catalog.node.status().core.isForming ? "the cluster is still forming" : undefined;
+    if (this.#catalog.node.status().core.isForming) return "the cluster is still forming";
+    return whyUnprotected(this.#options, this.#catalog.cluster);
   }
 
   async reload(): Promise<void> {
@@ -239,6 +240,7 @@ class ClientAgent implements Agent {
         ownNode: () => config.raft.nodeName,
         cluster: this.#catalog.cluster,
         hasPermissions: () => this.#hosting.acl.hasAnonymous,
+        isUnprotected: () => whyUnprotected(this.#options, this.#catalog.cluster) !== undefined,
       },
       this.#halt.emit,
     );
@@ -254,7 +256,12 @@ class ClientAgent implements Agent {
   }
 
   #serveHttp({ requests, audit }: Pick<Serving, "requests" | "audit"> = this.#serving): void {
-    const { config } = this.#options;
+    const { config, logger } = this.#options;
+    const reason = whyUnprotected(this.#options, this.#catalog.cluster);
+    if (reason !== undefined) {
+      logger.error(`All requests are rejected, because ${reason}`);
+      return this.#server.serve(composeStarting(() => ({ code: "no_leader", reason }), config));
+    }
     const stopNode = (): void => {
       this.#isAskedToLeave = true;
       this.#stopRequest.emit(undefined);

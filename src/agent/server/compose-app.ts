@@ -2,6 +2,7 @@ import { createApp, type App, type AuditLog, type RequestMetrics } from "../../a
 import { FROM_PEER, handleForwarded, registrationDenial, type ServerContext } from "../../app/index.ts";
 import type { Config } from "../../config/index.ts";
 import { apisOf, etcdApiOf, forOwnHosts, guardsOf } from "../compose-http.ts";
+import type { UnsetAclGuard } from "./acl/unset-acl-guard.ts";
 import type { ClientAgents } from "./client-agents/accept.ts";
 import type { Peers } from "./peers.ts";
 import type { DetourEnds } from "./forwarding/start-detour.ts";
@@ -11,6 +12,7 @@ export interface HttpParts {
   readonly peers: Peers | undefined;
   readonly machines?: Pick<ClientAgents, "hub">;
   readonly detour?: DetourEnds | undefined;
+  readonly aclGuard: Pick<UnsetAclGuard, "guarded">;
   readonly requests: RequestMetrics;
   /** Undefined: no audit log is kept. */
   readonly audit: AuditLog | undefined;
@@ -19,7 +21,7 @@ export interface HttpParts {
 /** The HTTP application of a server. It also handles the requests that peers and client agents forward. */
 export function composeHttp(
   context: ServerContext,
-  { config, peers, machines, detour, requests, audit }: HttpParts,
+  { config, peers, machines, detour, aclGuard, requests, audit }: HttpParts,
 ): App {
   const apis = apisOf(config);
   // Other nodes may serve etcd's API although this one does not.
@@ -28,7 +30,7 @@ export function composeHttp(
   const app = createApp(context, {
     apis: [...apis, ...forOthers],
     requests,
-    execute: (endpoint, incoming) => endpoint.handle(context, incoming),
+    execute: aclGuard.guarded((endpoint, incoming) => endpoint.handle(context, incoming)),
     guards: guardsOf(config, context.clock),
     audit,
     sendToLeader: detour?.sender.send.bind(detour.sender),

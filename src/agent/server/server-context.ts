@@ -2,7 +2,7 @@ import { ReceivedEvents } from "../../api/consul/index.ts";
 import { bindKvCounters, PagingSnapshots, type Forwarder, type ServerContext } from "../../app/index.ts";
 import { VERSION } from "../../base/index.ts";
 import type { FullDisks, ServerClocks, ServerLinks, Stalls } from "../../cluster/index.ts";
-import { redact } from "../../config/index.ts";
+import { dnsHostsOf, isOwnAddress, redact } from "../../config/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
@@ -84,6 +84,7 @@ export function serverContext(
     events: new ReceivedEvents(replica, ownNodeName),
     ownNodeName,
     certificateEnds: () => certificateEnds(files),
+    bootstrapHosts: options.isConsulAgent === true ? "any" : { has: isOwnAddress },
     aclReset: aclResetFile(config.dataDir),
     ...(peers === undefined ? {} : { invite: peers.invite.bind(peers) }),
     reload: options.reloadSettings,
@@ -116,7 +117,7 @@ export function configured({ options, peers }: ApplicationParts, { refuseCheck }
     debug: { settings: redact(config), recentLines, collect: collectEverywhere },
     hasEtcdPort: config.etcd.port !== 0,
     dnsPort: config.dns.port.value,
-    dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
+    dnsHosts: dnsHostsOf(config),
     zoneKey: config.dns.preferMeta === "" ? undefined : config.dns.preferMeta,
     datacenter: config.datacenter.value,
   } satisfies Partial<ServerContext>;

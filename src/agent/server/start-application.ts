@@ -9,6 +9,7 @@ import { auditFileOf } from "../audit-file.ts";
 import { lineageOf } from "../identity.ts";
 import { StickyEvent } from "../sticky-event.ts";
 import { sweepRowCaches } from "../sweep-row-caches.ts";
+import { UnsetAclGuard } from "./acl/unset-acl-guard.ts";
 import { agreeOnTime } from "./agreed-time.ts";
 import { awaitRestore } from "./backup/await-restore.ts";
 import { backfillHistory, serveBackfill } from "./history/backfill-history.ts";
@@ -56,6 +57,8 @@ export interface NodeAgent {
   stop(deadline: number): Promise<void>;
   /** The node cannot continue, and the process should exit. */
   onHalt(listener: (reason: string) => void): void;
+  /** The configuration does not fit the data, and the process should exit. The listener must end all serving at once. */
+  onMisconfigured(listener: (reason: string) => void): void;
   /** The disk lost or corrupted synced data, so the node serves no more requests. */
   onUntrusted(listener: (reason: string) => void): void;
   /** A client has requested a shutdown over HTTP. */
@@ -97,17 +100,17 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   stops.push(sweepRowCaches(clock, replica.fsm.registry));
   const requests = new RequestMetrics(metrics);
   const audit = auditFileOf(options);
-  const serve = (): void => server.serve(composeHttp(context, { config, peers, machines, detour, requests, audit }));
+  const aclGuard = new UnsetAclGuard(parts);
+  const http = { config, peers, machines, detour, aclGuard, requests, audit };
+  const serve = (): void => server.serve(composeHttp(context, http));
   serve();
   stops.push(startServerDns(options, () => context, { ...machines, detour }, halt.emit));
 
   // The keepers and the replica stop after the APIs that use them.
   stops.push(() => keepers.stop());
   stops.push(observeInsight(metrics, { insight, replica, backup }));
-  stops.push(parts.forgetRecord, () => replica.stop());
-  metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
-  const processMetrics = observeProcess(metrics, clock, context.startedAtMs);
-  stops.push(() => processMetrics.stop());
+  stops.push(parts.forgetRecord, () => replica.stop(), aclGuard.stop.bind(aclGuard));
+  stops.push(observeOwnProcess(metrics, context));
   stops.push(observeRaft(metrics, { node, replica, config, hasFullDisk, stalls, links, size: keepers.size }));
   node.start();
   // Without a snapshot, the next restart would replay the whole restore.
@@ -135,6 +138,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
       await parts.tracing?.stop(TRACING_STOP_MS);
     },
     onHalt: halt.listen,
+    onMisconfigured: aclGuard.start.bind(aclGuard),
     onUntrusted: untrusted.listen,
     onStopRequest: stopRequest.listen,
   };
@@ -233,6 +237,13 @@ function shareHistory({ options: { clock }, node, history, peers }: ApplicationP
   );
   if (peers === undefined || history === undefined) return undefined;
   return backfillHistory({ history, clock, node, calls: peers.transport });
+}
+
+/** Returns a function that stops this. */
+function observeOwnProcess(metrics: Metrics, { clock, startedAtMs }: ServerContext): () => void {
+  metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
+  const processMetrics = observeProcess(metrics, clock, startedAtMs);
+  return () => processMetrics.stop();
 }
 
 /** Returns a function that stops the insight itself, too. */

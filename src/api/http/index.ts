@@ -28,6 +28,7 @@ export {
 export {
   hasBody,
   isOfOwnAgent,
+  isServedBeforeRestore,
   mayWait,
   type AtClient,
   type InstanceAddress,

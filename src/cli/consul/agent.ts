@@ -67,7 +67,7 @@ async function agent(args: Args): Promise<number> {
     afterReload: async () => Promise.race([registered, Bun.sleep(REGISTERED_MS_MAX).then(() => WITHOUT_LEADER)]),
     hasRejections: () => services.hasRejections,
     findings: (now) => consulFindings(settings, now, args.has("dev")),
-    rejoinsAfterLeave: true,
+    isConsulAgent: true,
     consulServices: () => own,
     copyLog: (line) => logFile?.write(line),
     beforeExit: async () => Promise.all([removePidFile?.(), logFile?.settle(), services.settle()]),

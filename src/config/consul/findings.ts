@@ -66,9 +66,15 @@ function* accessFindings(settings: Settings, { acl, raft, checks, isClient }: Co
   const token = [...settings.names].find(
     (name) => /^acl\.tokens\.|^acl_\w*token$/.test(name) && !settings.isEmpty(name),
   );
-  if (!acl.isEnabled && !isClient && token !== undefined) {
+  const denying = ["acl.default_policy", "acl_default_policy"].find((name) => settings.text(name) === "deny");
+  const unused = token ?? denying;
+  if (!acl.isEnabled && !isClient && unused !== undefined) {
     const message = "has no effect without acl.enabled: every client has all permissions";
-    yield { code: "acl_disabled", setting: token, message };
+    yield { code: "acl_disabled", setting: unused, message };
+  }
+  if (checks.hasScripts && settings.boolean("enable_local_script_checks") === true) {
+    const message = "has no effect while enable_script_checks allows any command";
+    yield { code: "commands_unrestricted", setting: "enable_local_script_checks", message };
   }
   if (checks.hasScripts && !acl.isEnabled) {
     const message = "without ACLs lets anyone who reaches the API run commands here: use enable_local_script_checks";

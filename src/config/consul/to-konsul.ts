@@ -104,12 +104,16 @@ export function toKonsul(
       ...accessOf(settings),
       "checks.allow": ["0.0.0.0/0", "::/0"],
       "checks.scripts": settings.boolean("enable_script_checks"),
-      "checks.commands": settings.boolean("enable_local_script_checks") === true ? scriptsOf(settings) : undefined,
+      "checks.commands": isLimitedToLocalScripts(settings) ? scriptsOf(settings) : undefined,
       // Consul has no history, so its files cannot say this, and a store such as Vault's needs it.
       "history.exclude": process.env["KONSUL_HISTORY_EXCLUDE"],
       ...values,
     },
   };
+}
+
+function isLimitedToLocalScripts(settings: Settings): boolean {
+  return settings.boolean("enable_local_script_checks") === true && settings.boolean("enable_script_checks") !== true;
 }
 
 function isUnset(settings: Settings, name: string): boolean {

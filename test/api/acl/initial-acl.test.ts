@@ -96,6 +96,7 @@ test("a follower creates the token while the leader lacks the setting, so a roll
   const peers = freePorts(2).map((port) => `127.0.0.1:${port}`);
   await startAgent(serverSettings(peers, 0));
   const follower = await openAgent({ ...serverSettings(peers, 1), "raft.non_voter": true, ...WITH_POLICIES });
+  await race(follower);
   await untilReady(follower);
   expect(await policyNames(follower)).toEqual(ALL);
 });

@@ -80,7 +80,7 @@ test("an API with its own certificate is verified by the CA in tls.ca_file, or b
   await untilLink(west, "east", "up");
 
   const more = () => ({ ...tls, port: freePorts(1)[0], "tls.plain_port": freePorts(1)[0], "tls.ca_file": caFile });
-  await link(await startDatacenter("north", more()), west);
+  await link(await startDatacenter("north", { ...more(), "tls.client_auth": "off" }), west);
   const closed = await startDatacenter("south", { ...more(), "tls.client_auth": "require" });
   expect((await asAdmin(closed, "POST /datacenters/west/invitation")).text).toContain("tls.client_auth: require");
 });

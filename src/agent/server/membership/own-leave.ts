@@ -10,9 +10,9 @@ import { storePaths, syncDirectory } from "../../../storage/index.ts";
 import type { StartOptions } from "../../start-options.ts";
 
 /** Call this when a request to leave has succeeded. It is durable on return, since a kill may follow the response. */
-export function recordLeave({ config, logger, isDev, rejoinsAfterLeave }: StartOptions, status: NodeStatus): void {
+export function recordLeave({ config, logger, isDev, isConsulAgent }: StartOptions, status: NodeStatus): void {
   // The last voter only stops, and has the only current data.
-  if (rejoinsAfterLeave !== true || isDev || isSoleVoter(status)) return;
+  if (isConsulAgent !== true || isDev || isSoleVoter(status)) return;
   const file = leaveFile(config, parseMemberKey(status.self).incarnation);
   try {
     writeFileSync(file, "", { mode: 0o600, flush: true });
@@ -25,8 +25,8 @@ export function recordLeave({ config, logger, isDev, rejoinsAfterLeave }: StartO
 }
 
 /** Without a peer port, a server cannot join, and must not create a cluster instead. */
-export function isReturning({ config, rejoinsAfterLeave }: StartOptions, identity: Identity): boolean {
-  return rejoinsAfterLeave === true && config.raft.isEnabled && existsSync(leaveFile(config, identity.incarnation));
+export function isReturning({ config, isConsulAgent }: StartOptions, identity: Identity): boolean {
+  return isConsulAgent === true && config.raft.isEnabled && existsSync(leaveFile(config, identity.incarnation));
 }
 
 /** Call this once the cluster has admitted this server again. The copy replaces that of the leave before. */

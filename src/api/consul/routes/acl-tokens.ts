@@ -3,6 +3,7 @@ import {
   hashSecret as hashOf,
   hasInitialToken,
   LOGIN_TOKENS_MAX,
+  checkBootstrapOrigin,
   loginCommand,
   refuseLinkToken,
   retryWithoutLeader,
@@ -40,7 +41,7 @@ import type { Fields } from "../fields.ts";
 import { readAcl, readAclObject } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import { json, type Reply } from "../reply.ts";
-import type { Call, Route } from "../route.ts";
+import type { Call, Route, ServerCall } from "../route.ts";
 import { write, writeAclEdit } from "../writes.ts";
 
 const TOKEN = `Description, Roles, ${GRANTS}, and ExpirationTTL, all optional`;
@@ -52,6 +53,7 @@ export const TOKEN_ROUTES: readonly Route[] = [
     needs: "nothing",
     summary: "Creates the bootstrap token, which has all permissions",
     body: { json: "BootstrapSecret, optional" },
+    skipsDetour: true,
     handle: bootstrap,
   },
   {
@@ -120,11 +122,12 @@ export const TOKEN_ROUTES: readonly Route[] = [
 
 const ALL = { all: "acl" } as const;
 
-async function bootstrap(call: Call): Promise<Reply> {
+async function bootstrap(call: ServerCall): Promise<Reply> {
   // It needs no token, so its limit is low.
   const fields = await readAclFields(call.request, true, 4096);
   const secret = readBootstrapSecret(fields);
   const { context } = call;
+  checkBootstrapOrigin(context, call);
   if (hasInitialToken(context.access))
     throw alreadyBootstrapped(await retryWithoutLeader(context.clock, async () => settledBootstrapIndex(context)));
   const accessor = crypto.randomUUID();

@@ -27,7 +27,7 @@ const KIND = "insecure_configuration";
 /** This agent's effective security settings, and the findings about its configuration. */
 export async function ownSecurity({ security, role, access }: Context): ReturnType<Context["security"]> {
   const { settings, findings } = await security();
-  // On a client agent, `access` is what the servers enforce.
+  // On a client agent, `access` is what the servers enforce. Only that of `consul agent` serves if they enforce less.
   if (role === "server" || settings["acl.enabled"] !== "true" || access.isEnabled) return { settings, findings };
   const message = "has no effect, because the servers have ACLs disabled: every client has all permissions";
   return { settings, findings: [...findings, { code: "acl_disabled", setting: "acl.enabled", message }] };

@@ -1,10 +1,14 @@
 import { grantsOfToken, NO_GRANTS } from "../../../acl/index.ts";
 import {
   ApiError,
+  canForward,
+  checkBootstrapOrigin,
+  forwardToLeader,
   hashSecret,
   hasInitialToken,
   settledBootstrapIndex,
   tokenChanges,
+  toResponse,
   write,
   writeFailure,
   type AclEditView,
@@ -13,6 +17,7 @@ import {
 } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY } from "../../../fsm/index.ts";
+import { bodyOf } from "../../http/index.ts";
 import { ACLS_DISABLED, changeAcl, changeAclFromState, failureOf, requireEnabled } from "../acl-writes.ts";
 import { checkAclName, readBootstrapSecret } from "../bodies/acl-body.ts";
 import { TOKEN_BODY, TOKEN_CHANGE_BODY } from "../bodies/grant-schemas.ts";
@@ -39,11 +44,13 @@ export function tokenRoutes(router: Router): void {
   router
     .post("/acl/bootstrap", bootstrapAcl, {
       needs: "open",
+      skipsDetour: true,
       summary: "Creates the bootstrap token, which has all permissions",
       body: jsonBody(BOOTSTRAP_BODY, { required: false }),
       responses: {
         200: BOOTSTRAP_TOKEN,
         ...WRITE_FAILURES,
+        403: "the caller is not on this server's host",
         409: "ACLs are disabled, or already bootstrapped: the message explains how to reset that",
       },
     })
@@ -93,13 +100,20 @@ export function tokenRoutes(router: Router): void {
 }
 
 /**
- * Any client may create the bootstrap token, once. To repeat that, it must be able to write the index from the error
- * into a file on the leader's host.
+ * A client on a server's host may create the bootstrap token, once. To repeat that, it must be able to write the index
+ * from the error into a file on the leader's host.
  */
 async function bootstrapAcl(context: ServerContext, call: Call): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
+  checkBootstrapOrigin(context, call);
   const { accessor, secret, secretHash } = newCredentials(await readBootstrapSecret(request));
+  // After a redirect, the client would not be on the leader's host.
+  if (context.replica.leadingTerm() === undefined && canForward(context, call)) {
+    // The leader may still lack the configured token, which no caller may get ahead of.
+    if (hasInitialToken(context.access)) await settledBootstrapIndex(context);
+    return toResponse(await forwardToLeader(context, call, { body: await bodyOf(request) }));
+  }
   const resetIndex = await readReset(context);
   const done = await lastBootstrapIndex(context);
   // Rejected without a log entry, because this route needs no token.

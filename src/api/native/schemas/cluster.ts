@@ -96,7 +96,7 @@ const HEALTH_FIELDS = {
 const SERVERS_HEALTH = array(model("ServerHealth", "autopilot's view of a server", HEALTH_FIELDS), "all members");
 
 export const FINDING = model("Finding", "a configuration that is less secure than it looks", {
-  code: string("such as `tls_disabled`, `readable_secret` or `servers_differ`"),
+  code: string("such as `default_allow`, `readable_secret` or `servers_differ`"),
   setting: string("the settings that it is about"),
   message: string("the effect and the remedy; it continues a sentence that begins with `setting`"),
   "server?": NODE_ID,
