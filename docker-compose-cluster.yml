@@ -18,9 +18,8 @@ x-environment: &environment
   KONSUL_RAFT_BIND_ADDR: 0.0.0.0:7000
   KONSUL_RAFT_BOOTSTRAP_EXPECT: "3"
   KONSUL_RAFT_JOIN_ADDRESSES: konsul-1:7000,konsul-2:7000,konsul-3:7000
-  # The default is public. Set a secret one together with ACLs, as it admits a server, which reads all data.
-  KONSUL_RAFT_JOIN_TOKEN: ${KONSUL_RAFT_JOIN_TOKEN:-insecure-evaluation-token}
-  KONSUL_FOLLOWER_WRITES: forward
+  # Without a token, any container in the network can join as a server. With ACLs, the servers do not start without one.
+  KONSUL_RAFT_JOIN_TOKEN: ${KONSUL_RAFT_JOIN_TOKEN:-}
   # Health checks may connect to containers in Docker's first address pool.
   KONSUL_CHECKS_ALLOW: ${KONSUL_CHECKS_ALLOW:-172.16.0.0/12}
   KONSUL_ETCD_PORT: "2379"

@@ -17,7 +17,6 @@ x-node: &node
   stop_grace_period: 20s
 x-environment: &environment
   KONSUL_DNS_HOST: 0.0.0.0
-  KONSUL_FOLLOWER_WRITES: forward
   # Health checks may connect to containers in Docker's first address pool.
   KONSUL_CHECKS_ALLOW: ${KONSUL_CHECKS_ALLOW:-172.16.0.0/12}
   KONSUL_ETCD_PORT: "2379"

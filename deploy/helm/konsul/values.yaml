@@ -60,7 +60,7 @@ tls:
 acl:
   # Enables ACLs. Disable them only if all pods that can reach the Service are trusted, and then set insecure.
   enabled: true
-  # Secret with the bootstrap token. If empty, the first caller of `konsul acl bootstrap` creates the token.
+  # Secret with the bootstrap token. If empty, run `konsul acl bootstrap` in a server's pod.
   initialTokenSecret: { name: "", key: token }
 insecure: false
 

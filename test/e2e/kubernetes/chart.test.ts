@@ -213,6 +213,35 @@ scenario("install: without konsul init, in a strict namespace, and through an ou
   await release.expectNoLostWrite();
 });
 
+scenario("acls: an open release gets them on its servers, and then on its client agents", async (release) => {
+  await release.sh("kubectl create secret generic konsul-agents --from-literal=token=only-for-client-agents");
+  const agents = { ...release.agents, joinTokenSecret: { name: "konsul-agents" } };
+  const open = { acl: { enabled: false }, insecure: true, agents, image: { ...IMAGE, name: undefined } };
+  release.write("values.yaml", { ...SMALL, ...open });
+  await release.sh(`helm install konsul deploy/helm/konsul -f values.yaml; ${ROLLED_OUT}`);
+  release.variables["KONSUL_TOKEN"] = "";
+  await release.startApplication("http");
+  await release.register();
+  const agentPod = async () => (await release.get("pods -l app.kubernetes.io/name=konsul-agent")).items[0].metadata.uid;
+  const before = await agentPod();
+  const out = await release.sh(release.block("reference/kubernetes.md", "acls-allow"));
+  await release.expectRegistered();
+  await release.expectNoFailedWrite();
+  expect(await agentPod()).toBe(before);
+
+  release.variables["KONSUL_TOKEN"] = out.split("\n").at(-1);
+  await release.sh("kubectl delete pod application");
+  await release.startApplication("http");
+  await release.register();
+  await release.sh(release.block("reference/kubernetes.md", "acls-deny"));
+  await release.expectRegistered();
+  await release.expectNoFailedWrite();
+  for (const pod of ["konsul-0", "daemonset/konsul-agent"])
+    expect(await release.refusal(`kubectl exec ${pod} -c konsul -- konsul kv get writes/2`)).toContain("token");
+  const stranger = "kubectl exec application -- env -u BUN_BE_BUN konsul kv get writes/2 --http-addr konsul:8888";
+  expect(await release.refusal(stranger)).toContain("token");
+});
+
 scenario("scale: from 3 to 5 to 3 servers, by an upgrade and by a rollback, without a restart", async (release) => {
   await release.install();
   await release.register();

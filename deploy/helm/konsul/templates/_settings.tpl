@@ -48,12 +48,12 @@ KONSUL_RAFT_BIND_ADDR: 0.0.0.0:7000
 # The root is read-only. An emptyDir would make kubectl drain and the cluster autoscaler refuse to evict the pod.
 TMPDIR: /data/tmp
 {{- end }}
+{{- if (.Values.dns).enabled }}
+KONSUL_DNS_HOST: 0.0.0.0
+{{- end }}
 {{- include "konsul.checkInit" . }}
 {{- if (.Values.init).secret }}
 KONSUL_AUTO_TLS_NAMES: {{ include "konsul.certificateNames" . | quote }}
-{{- if and (.Values.dns).enabled (not (hasKey .Values.extraEnvironment "KONSUL_DNS_HOST")) }}
-KONSUL_DNS_HOST: 0.0.0.0
-{{- end }}
 {{- else }}
 KONSUL_RAFT_JOIN_TOKEN_FILE: /etc/konsul/join/{{ .Values.joinToken.key }}
 {{- if (.Values.agents).enabled }}

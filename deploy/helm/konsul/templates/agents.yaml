@@ -1,5 +1,6 @@
 {{- if (.Values.agents).enabled }}
 {{- $agents := .Values.agents }}
+{{- $extra := $agents.extraEnvironment | default dict }}
 {{- $isInit := (.Values.init).secret }}
 {{- $isHttps := not (empty $agents.apiTlsSecret) }}
 {{- if and .Values.tls.api.requireClientCertificate (not $isHttps) }}
@@ -96,17 +97,18 @@ spec:
               value: {{ if $directory }}/data{{ else }}/proc/konsul{{ end }}
             - name: KONSUL_INSECURE
               value: {{ .Values.insecure | quote }}
+            {{- /* Overridden while ACLs are enabled on the servers: until they have them, an agent with ACLs serves nothing. */}}
             - name: KONSUL_ACL_ENABLED
-              value: {{ .Values.acl.enabled | quote }}
+              value: {{ dig "KONSUL_ACL_ENABLED" .Values.acl.enabled $extra | quote }}
+            - name: KONSUL_DNS_HOST
+              value: {{ dig "KONSUL_DNS_HOST" "0.0.0.0" $extra | quote }}
             - name: KONSUL_RAFT_JOIN_ADDRESSES
               valueFrom:
                 configMapKeyRef: { name: {{ include "konsul.name" . }}-forming, key: KONSUL_RAFT_JOIN_ADDRESSES }
             {{- if $isInit }}
-            {{- /* client.yaml has DNS on loopback, and an audit log, which would fill the node's disk. */}}
-            {{- range $name, $value := dict "KONSUL_DNS_HOST" "0.0.0.0" "KONSUL_AUDIT_ENABLED" "false" }}
-            {{- if not (hasKey (default dict $agents.extraEnvironment) $name) }}
-            - { name: {{ $name }}, value: {{ $value | quote }} }
-            {{- end }}
+            {{- /* client.yaml has an audit log, which would fill the node's disk. */}}
+            {{- if not (hasKey $extra "KONSUL_AUDIT_ENABLED") }}
+            - { name: KONSUL_AUDIT_ENABLED, value: "false" }
             {{- end }}
             {{- else }}
             - name: KONSUL_RAFT_JOIN_TOKEN_FILE
@@ -136,10 +138,10 @@ spec:
             - { name: KONSUL_CLIENT_CERT, value: /etc/konsul/api/tls.crt }
             - { name: KONSUL_CLIENT_KEY, value: /etc/konsul/api/tls.key }
             {{- end }}
-            {{- if and (.Values.checks).allow (not (hasKey (default dict $agents.extraEnvironment) "KONSUL_CHECKS_ALLOW")) }}
+            {{- if and (.Values.checks).allow (not (hasKey $extra "KONSUL_CHECKS_ALLOW")) }}
             - { name: KONSUL_CHECKS_ALLOW, value: {{ join "," .Values.checks.allow | quote }} }
             {{- end }}
-            {{- range $name, $value := $agents.extraEnvironment }}
+            {{- range $name, $value := omit $extra "KONSUL_ACL_ENABLED" "KONSUL_DNS_HOST" }}
             - name: {{ $name }}
               value: {{ $value | quote }}
             {{- end }}
