@@ -1,0 +1,329 @@
+// Slips of an operator who wants protection. After each, the agent exits with 2, or a stranger gets nothing.
+import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { requires } from "../../requires.ts";
+import { resolverOf } from "../../resolver.ts";
+import { until, untilLogged } from "../../until.ts";
+import { cleanUp, KONSUL, konsul, startAgent, temporaryFolder, type AgentProcess } from "../agent-process.ts";
+import { createNetwork, run, type Network } from "../network.ts";
+
+type Settings = Readonly<Record<string, unknown>>;
+
+const TOKEN = "0123456789abcdef0123456789abcdef";
+const PUBLIC = { host: "0.0.0.0" };
+const OPEN = { ...PUBLIC, insecure: true };
+const ACLS = { ...PUBLIC, "acl.enabled": true };
+const CERTIFICATE = { "tls.cert_file": "n.pem", "tls.key_file": "n-key.pem" };
+const MUTUAL = { ...CERTIFICATE, "tls.client_auth": "require", "tls.ca_file": "konsul-ca.pem" };
+const PEER_FILES = {
+  "raft.tls.cert_file": "n.pem",
+  "raft.tls.key_file": "n-key.pem",
+  "raft.tls.ca_file": "konsul-ca.pem",
+};
+/** Consul's API responds with 500 where the native one has 503. */
+const UNAVAILABLE = [500, 503];
+
+let network: Network;
+let folder = "";
+
+/** This process is the stranger, on a host of its own. */
+const urlOf = (at: number, scheme = "http"): string => `${scheme}://${network.address(at)}:8888`;
+const peerOf = (at: number): string => `${network.address(at)}:7000`;
+const first = (): Settings => ({ "raft.bind_addr": peerOf(0), "raft.bootstrap": true, "raft.bootstrap_wait": "0s" });
+const joining = (): Settings => ({ "raft.join_addresses": [peerOf(0)], "raft.join_tokens": ["secret"] });
+const leading = (): Settings => ({ ...first(), "raft.join_tokens": ["secret"] });
+const following = (): Settings => ({ ...joining(), "raft.bind_addr": peerOf(1) });
+
+async function launch(at: number, settings: Settings, environment = {}): Promise<AgentProcess> {
+  const file = join(folder, `${at}.json`);
+  const own = { data_dir: `data-${at}`, "raft.node_name": `host-${at}` };
+  writeFileSync(file, JSON.stringify({ ...own, ...settings }), { mode: 0o600 });
+  const inside = [...network.inside(at), "env", `--chdir=${folder}`];
+  return startAgent([`--config=${file}`], { KONSUL_PORT: "8888", ...environment }, { isReadyAwaited: false, inside });
+}
+
+/** Runs a command on an agent's host. */
+function local(at: number, ...words: readonly string[]): string {
+  return run(...network.inside(at), KONSUL, ...words).trim();
+}
+
+async function start(at: number, settings: Settings): Promise<AgentProcess> {
+  const agent = await launch(at, settings);
+  await untilLogged(agent, "Listening");
+  return agent;
+}
+
+/** The status of the stranger's request; 0: there was no response. */
+async function statusOf(url: string, method = "GET", headers = {}): Promise<number> {
+  const response = fetch(url, { method, headers, tls: { rejectUnauthorized: false } });
+  return response.then(({ status }) => status).catch(() => 0);
+}
+
+async function untilReady(at: number, scheme = "http"): Promise<void> {
+  await until("the agent is ready", async () => statusOf(`${urlOf(at, scheme)}/health/ready`), { equals: 200 });
+}
+
+/** The statuses of a read, a write and a backup in both APIs, without a token. */
+async function strangerGets(at: number): Promise<readonly number[]> {
+  const requests = ["GET /kv/a", "GET /v1/kv/a?stale", "PUT /kv/b", "PUT /v1/kv/b", "GET /v1/snapshot?stale"];
+  const statuses = requests.map(async (one) => statusOf(urlOf(at) + one.split(" ")[1], one.split(" ")[0]));
+  return [...new Set(await Promise.all(statuses))].toSorted((a, b) => a - b);
+}
+
+async function expectExit(agent: AgentProcess, remedy: string): Promise<void> {
+  await until("the agent exits", () => agent.child.exitCode, { equals: 2 });
+  await untilLogged(agent, remedy);
+}
+
+/** The agent does not start with these settings, and `config validate` rejects them. */
+function isRefused(remedy: string, settings: () => Settings) {
+  return async () => {
+    await expectExit(await launch(0, settings()), remedy);
+    const validation = Bun.spawnSync([KONSUL, "config", "validate", "0.json"], { cwd: folder });
+    expect([validation.exitCode, String(validation.stderr)]).toEqual([1, expect.stringContaining(remedy)]);
+  };
+}
+
+/** These settings turn on a protection, and both the log and `config validate` say so. */
+function implies(protection: string, settings: () => Settings, check: () => Promise<void>) {
+  return async () => {
+    await untilLogged(await start(0, settings()), `${protection} is on, because`);
+    const validation = Bun.spawnSync([KONSUL, "config", "validate", "0.json"], { cwd: folder });
+    expect([validation.exitCode, String(validation.stderr)]).toEqual([
+      0,
+      expect.stringContaining(`${protection} is on`),
+    ]);
+    await check();
+  };
+}
+
+async function needsToken(): Promise<void> {
+  await untilReady(0);
+  expect(await strangerGets(0)).toEqual([401, 403]);
+}
+
+/** Starts a server without `acl.enabled`, and asks it for data until it has exited. */
+async function expectNothingServed(at: number, settings: Settings): Promise<void> {
+  const agent = await launch(at, settings);
+  const statuses = new Set<number>();
+  const probe = async () => {
+    for (const status of await strangerGets(at)) statuses.add(status);
+    return agent.child.exitCode !== null || statuses.has(200);
+  };
+  await until("the server exits", probe, { everyMs: 1 });
+  expect([...statuses].filter((status) => status !== 0 && !UNAVAILABLE.includes(status))).toEqual([]);
+  await expectExit(agent, "set acl.enabled to true, or to false");
+}
+
+async function startSecured(settings: Settings): Promise<AgentProcess> {
+  const server = await start(0, { ...PUBLIC, "acl.initial_management_token": TOKEN, ...settings });
+  await untilReady(0);
+  local(0, "kv", "put", "a", "secret", `--token=${TOKEN}`);
+  return server;
+}
+
+function exposedFiles(directory: string): readonly string[] {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((name) => {
+    const stats = statSync(join(directory, name));
+    return stats.isFile() && (stats.mode & 0o077) !== 0;
+  });
+}
+
+const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
+  "a secured server restarts without acl.enabled": async () => {
+    await (await startSecured({})).end("SIGTERM");
+    await expectNothingServed(0, OPEN);
+    await start(0, { ...OPEN, "acl.enabled": false });
+    await untilReady(0);
+    expect(await statusOf(`${urlOf(0)}/kv/a`)).toBe(200);
+  },
+  "a server joins a secured cluster without acl.enabled, and restarts": async () => {
+    await startSecured(leading());
+    const settings = { ...OPEN, ...following(), "raft.non_voter": true };
+    await expectNothingServed(1, settings);
+    await expectNothingServed(1, settings);
+  },
+  "a client agent has acl.enabled, and its server has none": async () => {
+    const server = await start(0, leading());
+    local(0, "cluster", "wait", "--ready");
+    local(0, "kv", "put", "a", "secret");
+    await untilLogged(await start(1, { ...ACLS, ...joining(), client: true }), "its server has no ACLs");
+    expect([await strangerGets(1), await statusOf(`${urlOf(1)}/health/ready`)]).toEqual([UNAVAILABLE, 503]);
+    const lookup = resolverOf(`${network.address(1)}:8600`).resolve4("host-0.node.consul");
+    expect(await lookup.catch(({ code }) => code)).toBe("ESERVFAIL");
+    await server.end("SIGTERM");
+    await start(0, { ...leading(), "acl.enabled": true });
+    await untilReady(1);
+    await until("a token is needed", async () => strangerGets(1), { equals: [401, 403] });
+  },
+
+  "a certificate without tls.enabled": implies(
+    "tls.enabled",
+    () => ({ ...OPEN, ...CERTIFICATE }),
+    async () => {
+      await untilReady(0, "https");
+      expect(await strangerGets(0)).toEqual([0]);
+    },
+  ),
+  "tls.client_auth without tls.enabled": implies(
+    "tls.enabled",
+    () => ({ ...PUBLIC, ...MUTUAL }),
+    async () => {
+      expect([await strangerGets(0), await statusOf(`${urlOf(0, "https")}/kv/a`)]).toEqual([[0], 0]);
+    },
+  ),
+  "the peers' certificate without raft.tls.enabled": implies(
+    "raft.tls.enabled",
+    () => ({ ...leading(), ...PEER_FILES }),
+    async () => {
+      await untilLogged(await launch(1, following()), "the other side speaks TLS");
+    },
+  ),
+  "a token without acl.enabled": implies(
+    "acl.enabled",
+    () => ({ ...OPEN, "acl.initial_management_token": TOKEN }),
+    needsToken,
+  ),
+  "a token file without acl.enabled": implies(
+    "acl.enabled",
+    () => ({ ...OPEN, "acl.initial_management_token_file": "token" }),
+    needsToken,
+  ),
+  "a token's hash without acl.enabled": implies(
+    "acl.enabled",
+    () => ({ ...OPEN, "acl.initial_management_token_hash": `sha256:${"1".repeat(64)}` }),
+    needsToken,
+  ),
+  "a denying policy without acl.enabled": implies(
+    "acl.enabled",
+    () => ({ ...OPEN, "acl.default_policy": "deny" }),
+    needsToken,
+  ),
+  "tokens for certificates without acl.enabled": implies(
+    "acl.enabled",
+    () => ({ ...OPEN, ...MUTUAL, "etcd.port": 2379, "etcd.certificate_tokens": ["a=token"], "tls.plain_port": 8080 }),
+    async () => {
+      await until("a token is needed", async () => statusOf(`http://${network.address(0)}:8080/kv/a`), { equals: 401 });
+    },
+  ),
+  "audit.max_bytes without audit.enabled": implies(
+    "audit.enabled",
+    () => ({ "audit.max_bytes": "1MiB" }),
+    async () => {
+      local(0, "cluster", "wait", "--ready");
+      local(0, "kv", "put", "a", "1");
+      await until("the write is recorded", async () => Bun.file(join(folder, "data-0/audit.log")).size);
+    },
+  ),
+  "a CA that verifies no client": isRefused("set tls.client_auth", () => ({
+    ...CERTIFICATE,
+    "tls.ca_file": "konsul-ca.pem",
+  })),
+  "checks.commands beside checks.scripts": isRefused("remove one", () => ({
+    "checks.scripts": true,
+    "checks.commands": ['["/bin/true"]'],
+  })),
+  "backup.keep without a store": isRefused("set backup.url", () => ({ "backup.keep": "1d" })),
+  "backup.key_file without a store": isRefused("set backup.url", () => ({ "backup.key_file": "token" })),
+  "an audit log that cannot be written": isRefused("name another file", () => ({ "audit.file": "none/audit.log" })),
+  "a misspelt section in a variable": async () => {
+    await expectExit(await launch(0, OPEN, { KONSUL_ACLS_ENABLED: "true" }), "KONSUL_ACL_ENABLED");
+  },
+
+  "a cluster waits for its bootstrap": async () => {
+    await start(0, { ...ACLS, ...leading() });
+    await start(1, { ...ACLS, ...following() });
+    await start(2, { ...ACLS, ...joining(), client: true });
+    for (const at of [0, 1, 2]) {
+      await untilReady(at);
+      const native = await statusOf(`${urlOf(at)}/acl/bootstrap`, "POST");
+      expect([at, native, await statusOf(`${urlOf(at)}/v1/acl/bootstrap`, "PUT")]).toEqual([at, 403, 403]);
+    }
+    const request = ["curl", "-s", "-XPOST", "http://127.0.0.1:8888/acl/bootstrap"];
+    expect(run(...network.inside(2), ...request)).toContain("Only a server's own host");
+    expect(run(...network.inside(0), ...request, "-HX-Forwarded-For: 192.0.2.1")).toContain("Only a server's own host");
+    // At a follower, and by its own address.
+    const token = local(1, "acl", "bootstrap", `--http-addr=${urlOf(1)}`);
+    expect(await statusOf(`${urlOf(0)}/kv/a`, "PUT", { "x-konsul-token": token })).toBe(200);
+  },
+
+  "the data directories exist, and every user may enter them": async () => {
+    const directories = ["data-0", "raft"].map((name) => join(folder, name));
+    for (const directory of directories) mkdirSync(directory, { mode: 0o755 });
+    const settings = { ...leading(), "raft.data_dir": "raft", "audit.enabled": true };
+    const server = await startSecured(settings);
+    expect(directories.flatMap(exposedFiles)).toEqual([]);
+    // A kill leaves the WAL files. Earlier releases created all databases with this mode.
+    await server.end("SIGKILL");
+    for (const directory of directories)
+      for (const name of readdirSync(directory).filter((one) => one.includes(".db")))
+        chmodSync(join(directory, name), 0o644);
+    expect(directories.flatMap(exposedFiles)).toContain("history.db");
+    await startSecured(settings);
+    expect(directories.flatMap(exposedFiles)).toEqual([]);
+  },
+
+  "a public plain port beside HTTPS on loopback": isRefused("set acl.enabled", () => ({
+    ...CERTIFICATE,
+    "tls.plain_port": 80,
+    "tls.plain_host": "0.0.0.0",
+  })),
+  "accept_plain without a join token": isRefused("set a join token", () => ({
+    ...first(),
+    ...PEER_FILES,
+    "raft.tls.accept_plain": true,
+  })),
+  "ACLs and insecure, without a join token": isRefused("set a join token", () => ({
+    ...first(),
+    ...ACLS,
+    insecure: true,
+  })),
+  "ACLs are added to the compose file": async () => {
+    const file: any = Bun.YAML.parse(
+      await Bun.file(join(import.meta.dir, "../../../docker-compose-cluster.yml")).text(),
+    );
+    const withDefaults = Object.entries(file.services["konsul-1"].environment).map(([name, value]) => [
+      name,
+      String(value).replace(/^\$\{\w+:-(.*)\}$/, "$1"),
+    ]);
+    await expectExit(await launch(0, { "acl.enabled": true }, Object.fromEntries(withDefaults)), "set a join token");
+  },
+  "only client certificates protect a public host": async () => {
+    await start(0, { ...PUBLIC, ...MUTUAL });
+    const listeners = () => run(...network.inside(0), "ss", "-Hltun", "sport = :8600").match(/\S+:8600/g);
+    await until("DNS listens on loopback alone", listeners, { equals: ["127.0.0.1:8600", "127.0.0.1:8600"] });
+  },
+
+  "a command has a CA, and an address without a scheme": async () => {
+    await startSecured({});
+    const get = async (address: string) =>
+      konsul(["kv", "get", "a", `--http-addr=${address}`, `--ca-cert=${folder}/konsul-ca.pem`, `--token=${TOKEN}`]);
+    expect(await get(`${network.address(0)}:8888`)).toMatchObject({
+      out: "",
+      problems: expect.stringContaining(urlOf(0, "https")),
+    });
+    expect(await get(urlOf(0))).toMatchObject({ code: 0, out: "secret" });
+  },
+};
+
+describe.if(requires("network namespaces", "curl", "ss"))("nothing is open after this slip", () => {
+  beforeAll(() => {
+    network = createNetwork(3);
+  });
+  afterEach(cleanUp);
+  afterAll(() => network.remove());
+
+  test.each(Object.keys(SLIPS))(
+    "%s",
+    async (name) => {
+      folder = temporaryFolder();
+      const create = (...words: readonly string[]) => run("env", `--chdir=${folder}`, KONSUL, "tls", ...words);
+      create("ca", "create");
+      create("cert", "create", "--node=n", `--host=${network.address(0)}`);
+      writeFileSync(join(folder, "token"), TOKEN, { mode: 0o600 });
+      await SLIPS[name]();
+    },
+    120_000,
+  );
+});
