@@ -30,11 +30,20 @@ test("a restore keeps the list of backups, and the time of the last one", async 
 });
 
 test.if(requires("permission to mount"))("a save on a full disk does not count, and one to a pipe does", async () => {
-  const { snapshot, listed } = await start();
+  const { url, snapshot, listed } = await start();
   const disk = smallDisk("4k");
   writeFileSync(join(disk, "filler"), new Uint8Array(4096));
-  // The server may or may not have sent its last byte when the write fails.
-  for (let count = 0; count < 8; count++) expect((await snapshot("save", join(disk, "backup"))).code).toBe(1);
+  // This proxy buffers the backup, so the server has sent its last byte when the write fails.
+  await using proxy = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: async ({ url: asked, method, headers, body }) => {
+      const response = await fetch(url + new URL(asked).pathname, { method, headers, body });
+      return new Response(await response.bytes(), { status: response.status, headers: response.headers });
+    },
+  });
+  const failed = await konsul(["snapshot", "save", join(disk, "backup")], { url: proxy.url.origin });
+  expect(failed).toMatchObject({ code: 1, problems: expect.stringMatching(/space/i) });
   expect(await listed()).toEqual([]);
   expect((await snapshot("save", "-")).code).toBe(0);
   expect(await until("it is listed", listed, { is: (all) => all.length > 0 })).toHaveLength(1);
