@@ -60,10 +60,10 @@ describe("access control of one node", () => {
       const now = await konsul(["acl", "token", "get", accessor, "--json", ...withRoot], { url });
       expect(JSON.parse(now.out)).toMatchObject(wanted);
     }
-    for (const policies of [["--policy", "web"], []]) {
+    for (const policies of [["--policy", "web"], ["--no-policies"]]) {
       const words = ["acl", "token", "update", "anonymous", ...policies, ...withRoot];
       expect((await konsul(words, { url })).code).toBe(0);
-      const code = policies.length > 0 ? 0 : 1;
+      const code = policies.includes("web") ? 0 : 1;
       expect((await konsul(["kv", "get", "web/a"], { url })).code).toBe(code);
     }
     expect((await konsul(["acl", "policy", "get", "web", ...withRoot], { url })).out).toContain("web/");
