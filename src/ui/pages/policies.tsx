@@ -14,7 +14,7 @@ interface PolicyDraft {
   readonly name: string;
   readonly description: string;
   readonly isConsul: boolean;
-  /** In Consul's format, or else in the API's JSON format, one per line. */
+  /** The rules in Consul's format, or else in the API's JSON format, one per line. */
   readonly rules: string;
 }
 

@@ -97,7 +97,7 @@ function readKind(fields: Fields): readonly [CheckKind, type: string, target: st
   return [kind, type, kind === "alias" ? fields.text("AliasService") : withHost(fields.text(field))];
 }
 
-/** As in Go, the empty host of a target such as `:80` or `http://:80/` is the unspecified address. */
+/** The empty host of a target such as `:80` or `http://:80/` is the unspecified address, as in Go. */
 function withHost(target: string): string {
   return target.replace(/^(?:https?:\/\/)?(?=:\d)/i, (scheme) => `${scheme}0.0.0.0`);
 }

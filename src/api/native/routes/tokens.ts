@@ -85,8 +85,7 @@ export function tokenRoutes(router: Router): void {
     })
     .put("/acl/tokens/:id", updateToken, {
       needs: ACL_ADMIN,
-      summary:
-        "Replaces the fields of a token that the body has. A body with only `policies` also clears the description",
+      summary: "Replaces the fields of a token that the body has",
       name: ACCESSOR,
       body: jsonBody(TOKEN_CHANGE_BODY),
       responses: { 200: TOKEN_CHANGED, ...WRITE_FAILURES, 404: NO_TOKEN, 409: ACLS_DISABLED },
