@@ -55,16 +55,17 @@ test("an update of a token keeps the lists that it does not send", async () => {
   const path = `/acl/tokens/${created.accessor_id}`;
   expect(await admin(`GET ${path}`)).toEqual(created);
   let expected = { ...grants, expires_at: created.expires_at };
-  for (const [change, more] of [
-    [{ description: "e" }],
-    [{ policies: ["b"], description: "f" }],
-    [{ node_identities: [] }],
-    [{ policies: [] }, { description: "" }],
-    [{ policies: ["builtin/global-read-only"], description: "g" }],
-    [{ roles: [] }],
+  for (const change of [
+    { description: "e" },
+    { policies: ["b"], description: "f" },
+    { node_identities: [] },
+    { policies: [] },
+    { description: "" },
+    { policies: ["builtin/global-read-only"], description: "g" },
+    { roles: [] },
   ]) {
     await admin(`PUT ${path}`, change);
-    expected = { ...expected, ...change, ...more };
+    expected = { ...expected, ...change };
     expect((await send("GET /acl/tokens/self", undefined, secret)).body).toMatchObject(expected);
   }
 });
