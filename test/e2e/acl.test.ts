@@ -102,12 +102,12 @@ test("a restarted node honours rights given meanwhile, also before it hears of a
     return Object(await answer?.json()).reason;
   };
   await until("no leader is known", reasonOf, { equals: "no cluster leader" });
-  expect((await call(node, "", "GET /kv/a")).status).toBe(503);
+  expect((await call(node, "", "GET /kv/a?consistent=false")).status).toBe(503);
   // Somebody must be able to save the data of a cluster that is gone.
-  expect((await call(node, root, "GET /kv/a")).status).toBe(200);
+  expect((await call(node, root, "GET /kv/a?consistent=false")).status).toBe(200);
   for (const { child } of [leader, other]) child.kill("SIGCONT");
   const statuses = new Set<number>();
-  const read = async () => statuses.add((await call(node, "", "GET /kv/a")).status);
+  const read = async () => statuses.add((await call(node, "", "GET /kv/a?consistent=false")).status);
   await until("a read succeeds", read, { is: () => statuses.has(200), everyMs: 0 });
   expect([...statuses].filter((status) => status !== 503)).toEqual([200]);
   await started;
@@ -124,9 +124,9 @@ test("a node without a leader for long refuses requests only for now: konsul kv 
   expect((await call(node, root, "PUT /acl/policies/reader", { rules })).status).toBe(200);
   const { body } = await call(node, root, "POST /acl/tokens", { policies: ["reader"] });
   const { secret = "" } = body;
-  expect((await call(node, secret, "GET /kv/a")).status).toBe(404);
+  expect((await call(node, secret, "GET /kv/a?consistent=false")).status).toBe(404);
   for (const { child } of [leader, other]) child.kill("SIGSTOP");
-  const answer = await until("the node is stale", () => call(node, secret, "GET /kv/a"), {
+  const answer = await until("the node is stale", () => call(node, secret, "GET /kv/a?consistent=false"), {
     is: ({ status }) => status !== 404,
   });
   expect([answer.status, answer.body.error]).toEqual([503, "stale"]);
