@@ -31,6 +31,9 @@ export async function bootstrap(args: ParsedArgs): Promise<number> {
   try {
     const created = await new Client(args).request("POST", "/acl/bootstrap", { secret });
     if (created.status < 300) return showSecret(args, { secret, ...toRecord(created.bytes) });
+    // The usual advice to pass a token would mislead: only the caller's host counts.
+    const { error, message } = toRecord(created.bytes);
+    if (error === "permission_denied") throw new CommandFailed(text(message));
     if (created.status !== 504) throw failure(created);
   } catch (cause) {
     if (!(cause instanceof NoResponse) || !cause.isSent) throw cause;

@@ -243,6 +243,10 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
     const request = ["curl", "-s", "-XPOST", "http://127.0.0.1:8888/acl/bootstrap"];
     expect(run(...network.inside(2), ...request)).toContain("Only a server's own host");
     expect(run(...network.inside(0), ...request, "-HX-Forwarded-For: 192.0.2.1")).toContain("Only a server's own host");
+    expect(await konsul(["acl", "bootstrap"], { url: urlOf(0) })).toMatchObject({
+      code: 1,
+      problems: expect.stringMatching(/Only a server's own host .* on the servers\n$/),
+    });
     // At a follower, and by its own address.
     const token = local(1, "acl", "bootstrap", `--http-addr=${urlOf(1)}`);
     expect(await statusOf(`${urlOf(0)}/kv/a`, "PUT", { "x-konsul-token": token })).toBe(200);
