@@ -19,11 +19,11 @@ describe("docker-compose-cluster.yml", () => {
   const { services }: Compose = parse(read("docker-compose-cluster.yml"), { merge: true });
   const withDefaults = (text: string): string => text.replaceAll(/\$\{\w+:-(.*?)\}/g, "$1");
 
-  test("needs no variable, takes a given join token, and names each host after its service", () => {
+  test("needs no variable, has only a given join token, and names each host after its service", () => {
     expect(withDefaults(JSON.stringify(services))).not.toContain("$");
     for (const [name, service] of Object.entries(services)) {
       expect(service).toHaveProperty("hostname", name);
-      expect(service.environment["KONSUL_RAFT_JOIN_TOKEN"]).toMatch(/^\$\{KONSUL_RAFT_JOIN_TOKEN:-.+\}$/);
+      expect(service.environment["KONSUL_RAFT_JOIN_TOKEN"]).toMatch(/^\$\{KONSUL_RAFT_JOIN_TOKEN:-\}$/);
     }
   });
 
