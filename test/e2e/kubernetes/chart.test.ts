@@ -217,7 +217,7 @@ scenario("acls: an open release gets them on its servers, and then on its client
   await release.sh("kubectl create secret generic konsul-agents --from-literal=token=only-for-client-agents");
   const agents = { ...release.agents, joinTokenSecret: { name: "konsul-agents" } };
   const open = { acl: { enabled: false }, insecure: true, agents, image: { ...IMAGE, name: undefined } };
-  release.write("values.yaml", { ...SMALL, ...open });
+  release.write("values.yaml", { ...SMALL, ...open, checks: { allow: ["10.0.0.0/8"] } });
   await release.sh(`helm install konsul deploy/helm/konsul -f values.yaml; ${ROLLED_OUT}`);
   release.variables["KONSUL_TOKEN"] = "";
   await release.startApplication("http");
