@@ -21,6 +21,13 @@ describe("networks that checks may connect to", () => {
     }
   });
 
+  test("include an unspecified address only with the loopback address that it reaches", () => {
+    const verdicts = (networks: AllowedNetworks): boolean[] => ["0.0.0.0", "::"].map((one) => networks.allows(one));
+    expect(verdicts(allow(["127.0.0.0", 8]))).toEqual([true, false]);
+    expect(verdicts(allow(["::1", 128]))).toEqual([false, true]);
+    expect(verdicts(allow(["10.0.0.0", 8], ["127.0.0.2", 32]))).toEqual([false, false]);
+  });
+
   test("never include link-local and metadata addresses implicitly", () => {
     const guarded = [
       "169.254.169.254",

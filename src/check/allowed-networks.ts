@@ -13,6 +13,12 @@ const GUARDED: readonly (readonly [address: string, bits: number])[] = [
   ["64:ff9b::a9fe:0", 112],
 ];
 
+/** A connection to an unspecified address reaches this loopback address. */
+const LOOPBACK_OF: ReadonlyMap<string, string> = new Map([
+  ["0.0.0.0", "127.0.0.1"],
+  ["::", "::1"],
+]);
+
 /** A CIDR range. */
 export interface Network {
   readonly address: string;
@@ -56,6 +62,8 @@ export class AllowedNetworks {
   /** `address`: IPv4 or IPv6. */
   allows(address: string): boolean {
     if (isIP(address) === 0) return false;
+    const loopback = LOOPBACK_OF.get(address);
+    if (loopback !== undefined && this.allows(loopback)) return true;
     const family = familyOf(address);
     return this.#guarded.check(address, family)
       ? this.#narrow.check(address, family)
