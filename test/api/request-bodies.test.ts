@@ -40,8 +40,11 @@ const BODILESS = new Set([
   "POST /backup/skip-restore",
 ]);
 
-/** A token needs any one of its lists. */
-const ALWAYS = { "/acl/tokens": { policies: [] } };
+/** The translation of the example of `consul_rules`, which may stand beside it. */
+const RULES = { rules: [{ resource: "kv", prefix: "web/", capabilities: ["read", "list"] }] };
+
+/** A token needs any one of its lists, and a policy its rules in either format. */
+const ALWAYS = { "/acl/tokens": { policies: [] }, "/acl/policies/{name}": RULES, "/acl/preview": RULES };
 
 const PLACES = {
   "/kv": "/kv?key=a",
@@ -141,6 +144,11 @@ describe("the body of", () => {
       }
     });
   }
+});
+
+test("a policy without rules in either format is rejected", async () => {
+  const { body } = await agent.call("PUT /acl/policies/example", { description: "a" }, { "x-konsul-token": token });
+  expect(body).toMatchObject({ error: "bad_request", field: "rules" });
 });
 
 describe("an operation that changes data", () => {
