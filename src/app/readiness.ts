@@ -1,3 +1,4 @@
+import { CLUSTER_VERSION_MIN } from "../base/index.ts";
 import { REMOVED_MESSAGE } from "../replica/index.ts";
 import { awaitedRestore } from "./backup/pending-restore.ts";
 import type { ServerContext } from "./context.ts";
@@ -36,6 +37,9 @@ export function notServing(context: ServingFacts): string | undefined {
   const lag = leaderCommit - core.applied;
   const { ageMs } = context.replica.freshness();
   if (!context.replica.hasCaughtUp()) return `this node has not caught up since it started: ${lag} entries are missing`;
+  const version = context.replica.clusterVersion();
+  if (version < CLUSTER_VERSION_MIN)
+    return `the cluster has version ${version}, and this release needs ${CLUSTER_VERSION_MIN}: if an earlier release leads, run konsul cluster upgrade finalize`;
   if (lag > lagEntriesMax) return `this node is ${lag} entries behind the leader`;
   if (context.replica.isBehind() || (lag > 0 && context.replica.isOlderThan(lagMsMax)))
     return `this node has been behind for ${Math.round(ageMs)} ms`;

@@ -101,8 +101,3 @@ test("no mutation of a valid text throws or gives an invalid time", () => {
     expect(() => read(mutated), `seed ${SEED}: ${mutated}`).not.toThrow();
   }
 });
-
-test("M after now- or joined to ago is minutes, as it was released", () => {
-  for (const text of ["now-2M", "NOW - 2 M", "now-2M ago", "2Mago"])
-    expect(parsePointInTime(text, { now: 1e6, timeZone: "UTC" })).toMatchObject({ value: { agoMs: 120_000 } });
-});

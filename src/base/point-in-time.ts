@@ -97,8 +97,7 @@ function unixTimeOf(text: string): Result<PointInTime, string> {
 function timeAgoOf(text: string): Result<number, string> | undefined {
   if (/^now$/i.test(text)) return ok(0);
   const [, lead = "", amounts = ""] = /^(now ?- ?|-|\+|in )?(.*?)(?: ?ago)?$/i.exec(text) ?? [];
-  // After "now-" and directly before "ago", 0.4.0 read M as minutes.
-  const read = readDuration(/^now|mago$/i.test(text) ? amounts.toLowerCase() : amounts);
+  const read = readDuration(amounts);
   if (read?.ok !== true) return read;
   if (/^(\+|in )$/i.test(lead)) return err("it is in the future; a duration such as 2h means so long ago");
   return ok(Math.ceil(read.value / NANOSECONDS_PER_MS));

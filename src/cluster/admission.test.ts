@@ -16,7 +16,18 @@ test.each([
     status: () => ({ core: { role: "leader", membership } }),
     change: ({ changes }) => proposed.push(changes[0].kind),
   };
-  const request = { member: { id: "a", incarnation: "2", address: "a:1" }, formerCluster: "c", hasLeft: true };
+  const request = {
+    member: { id: "a", incarnation: "2", address: "a:1", version: "1.0.0" },
+    formerCluster: "c",
+    hasLeft: true,
+  };
   admit({ node, identity: { clusterId: "c" }, clock: { now: () => 0 } }, request, () => undefined);
   expect(proposed).toEqual(expected);
+});
+
+test("a server of a 0.x release is rejected by name", () => {
+  const answers = [];
+  const member = { id: "a", name: "old", incarnation: "2", address: "a:1", version: "0.11.0" };
+  admit({ identity: { clusterId: "c" } }, { member, formerCluster: "" }, (answer) => answers.push(answer));
+  expect(answers).toMatchObject([{ kind: "refused", reason: expect.stringContaining("old runs release 0.11.0") }]);
 });

@@ -1,4 +1,4 @@
-import { memberKey, nameSuffix, type Clock, type MemberKey } from "../base/index.ts";
+import { memberKey, nameSuffix, releaseProblem, type Clock, type MemberKey } from "../base/index.ts";
 import type { ChangeOutcome, Identity, Member, MembershipChange, RaftNode } from "../node/index.ts";
 import { WAS_REMOVED, type JoinRequest, type JoinResponse } from "./join-wire.ts";
 
@@ -26,6 +26,8 @@ export function admit(
     const reason = `it belonged to cluster ${formerCluster}, and this is ${identity.clusterId}`;
     return done({ kind: "refused", code: "other-cluster", reason });
   }
+  const tooOld = releaseProblem(member.name || member.id, member.version);
+  if (tooOld !== undefined) return done({ kind: "refused", code: "unsupported-version", reason: tooOld });
   const { core } = node.status();
   if (core.role !== "leader") {
     const leader = core.leader === undefined ? undefined : core.membership.members.get(core.leader);

@@ -5,7 +5,6 @@ import { tryDecode } from "./peer-calls.ts";
 /** The result is cached, since each write checks it. */
 const COUNT_EVERY_MS = 50;
 
-/** Releases before 0.4.0 send nothing, and ignore it. */
 const toFreeFormat = format.versioned(1, "the bytes to free", format.u53);
 
 export interface FullDisksOptions extends AnnouncementsOptions {

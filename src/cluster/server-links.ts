@@ -5,7 +5,6 @@ import { tryDecode, type PeerCalls } from "./peer-calls.ts";
 const REPEAT_MS = 1000;
 const ANSWER_MS_MAX = 5000;
 
-/** Releases before 0.6.0 send none, and respond with no bytes. */
 const reportFormat = format.versioned(
   1,
   "a server's links",

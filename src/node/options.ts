@@ -66,6 +66,8 @@ export interface RaftNodeOptions {
   readonly limits: NodeLimits;
   readonly snapshotPolicy: SnapshotPolicy;
   readonly commandVersion: number;
+  /** See `CoreOptions`. */
+  readonly clusterVersionMin?: number;
   /** The disk has no space for more data: the log gives back what it can. Missing: only a failed write tells. */
   readonly isShortOfSpace?: () => boolean;
   /** [0, 1); seeded in the simulator. */

@@ -43,6 +43,11 @@ export function openRaftNode(options: RaftNodeOptions, done: (result: Result<Raf
   if (version > options.commandVersion) {
     return done(err({ kind: "unusable", message: tooNewFor(version, options.commandVersion) }));
   }
+  const { clusterVersionMin = 0 } = options;
+  if (version > 0 && version < clusterVersionMin)
+    options.note(
+      `This data has cluster version ${version}. The first leader of this release raises it to ${clusterVersionMin}, and earlier releases may not start on it afterwards`,
+    );
   recover(options, (recovered) => {
     if (!recovered.ok) return done(err({ kind: "damaged", message: recovered.error }));
     const { snapshot, mustReset } = recovered.value;
@@ -107,6 +112,7 @@ class Node implements RaftNode {
       limits: options.raftLimits,
       isRemoved: options.isRemoved === true,
       commandVersion: options.commandVersion,
+      clusterVersionMin: options.clusterVersionMin,
       random: options.random,
       now: clock.now(),
     });

@@ -56,12 +56,11 @@ export function onReplaced(s: State, message: Message & Replaced): void {
 }
 
 /** From now on this pair neither votes nor leads nor follows. */
-export function retire(s: State, { reason, at, boot }: Pick<Replaced, "reason" | "at" | "boot">): void {
+export function retire(s: State, { reason, at }: Pick<Replaced, "reason" | "at">): void {
   const own = s.members.effective.membership.members.get(s.self);
   if (s.isRetired || (own !== undefined && reason !== "rolled-back" && at <= own.admitted)) return;
   s.isRetired = true;
-  const isUnproven = reason === "rolled-back" && boot === "";
-  s.out.observe({ kind: "distrusted", reason, at, ...(isUnproven ? { isUnproven } : {}) });
+  s.out.observe({ kind: "distrusted", reason, at });
   becomeFollower(s, s.hard.term, `this member is ${reason}`);
   publishRole(s, reason);
 }

@@ -51,6 +51,8 @@ export interface CoreOptions {
   readonly isRemoved?: boolean;
   /** Highest command version this binary understands. */
   readonly commandVersion: number;
+  /** A leader raises the cluster to this version before it accepts a command. Missing: it serves at any. */
+  readonly clusterVersionMin?: number | undefined;
   /** [0, 1), seeded. */
   readonly random: () => number;
   readonly now: number;

@@ -166,7 +166,7 @@ function dispatch(s: State, event: RaftEvent): void {
       onPeerDiskFailed(s, event.key, event.boot);
       return onLeaderGone(s, event.key, event.boot);
     case "removed":
-      return retire(s, { reason: "removed", at: event.at, boot: "" });
+      return retire(s, { reason: "removed", at: event.at });
     case "duplicate-member":
       return onDuplicateMember(s, event.key, event.present);
     default:

@@ -93,8 +93,6 @@ export type Observation =
       readonly kind: "distrusted";
       readonly reason: "replaced" | "removed" | "rolled-back";
       readonly at: LogIndex;
-      /** Releases before 0.5.0 call every process `rolled-back` once one has reported a failed disk. That is no proof. */
-      readonly isUnproven?: true;
     }
   /** Two live processes claim one pair, or no longer: an alarm. */
   | { readonly kind: "duplicate"; readonly key: MemberKey; readonly isPresent: boolean }

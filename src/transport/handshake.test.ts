@@ -22,7 +22,7 @@ function optionsOf(id: string) {
     boot: "00000000000000b1",
     to: "",
     seq: 9,
-    version: "0.1.0",
+    version: "1.0.0",
     commandVersion: 1,
     address: "a:1",
     publicKey,
@@ -32,9 +32,9 @@ function optionsOf(id: string) {
 }
 
 const REPLY =
-  "01000100002000000030313233343536373839616263646566303132333435363738396162636465660100000000000000080000003061306230633064010000006201000000621000000030303030303030303030303030306131100000003030303030303030303030303030623112000000617e303030303030303030303030303061310900000000000000000000000000000005000000302e312e300100000003000000613a313c0000004d436f77425159444b325677417945416436526f6f79632b48427572766a32615a436150574a3130762b734169643764724f3071396a7741596e773d20000000050505050505050505050505050505050505050505050505050505050505050520000000866b00a894e2002828ce1175593824b1c8c05505de8c568ff4e19ffaacf2deb0400000004e643566614aa0f747f6b4d1f49ab8da793bd902d8cdc7e8bab3debda964002272191f13b3b91023383c6f03690dc26bed8d9a6ea3b2d5093269bb5a1388050e";
+  "01000100002000000030313233343536373839616263646566303132333435363738396162636465660100000000000000080000003061306230633064010000006201000000621000000030303030303030303030303030306131100000003030303030303030303030303030623112000000617e303030303030303030303030303061310900000000000000000000000000000005000000312e302e300100000003000000613a313c0000004d436f77425159444b325677417945416436526f6f79632b48427572766a32615a436150574a3130762b734169643764724f3071396a7741596e773d20000000050505050505050505050505050505050505050505050505050505050505050520000000436e305d303e6a6abe5d7508ddbc7112b9c1248f02c926c38cb1d18a0c11189140000000960173a88a1e94f2c2ee88eef9847a1c45473ce82b1f78288116b664b40f299ca89f024371e0149235cb7b655649aa5e6440831e43ce8735ac59588bc049840d";
 const PROOF =
-  "20000000a73fc8fba431a96e916811451d045e2243d8c874aae4c3599e990c25a876f8994000000009fa1be6c9b18896cb4893557c4d9ec4dca66328c0a5076ee29ea6f2719be1a2dca252e236ec928714106990867e842358c326328c88b03dcf248af9ef6a3302";
+  "200000009f0030402c5767fa326a6d8521c2f75a5e8771c1d4da559a360a2eb49e885a5f40000000630760c6887b7967c1f663c103f271c47d7d52675eafd62b9cd1b5d44be4bad7c59ef3b0a18317b0f2c04abf98826d32def37171f5d307043964722e50b8aa0f";
 
 test("the two sides prove themselves with the bytes of peer protocol 1", () => {
   const [dialer, acceptor] = [new DialerHandshake(optionsOf("a")), new AcceptorHandshake(optionsOf("b"))];
@@ -53,6 +53,31 @@ test("a side that does not sign with its key is refused", () => {
   reply[reply.length - 1] ^= 1;
   acceptor.onFrame({ kind: "hello", body: dialer.start().body });
   expect(dialer.onFrame({ kind: "hello-reply", body: new Uint8Array(reply) })).toMatchObject({ reason: "identity" });
+});
+
+test.each([
+  ["peer", "0.11.0", "reject"],
+  ["agent", "0.3.0", "reject"],
+  ["forward", "0.8.0", "reject"],
+  ["ask", "0.11.0", "send"],
+  ["peer", "0.0.0-source", "send"],
+])("for the purpose %s, release %s gets a %s from either side", (purpose, version, kind) => {
+  const optionsWith = (id: string, more: object) => ({ ...optionsOf(id), self: { ...optionsOf(id).self, ...more } });
+  const meet = (ofDialer: object, ofAcceptor: object) => {
+    const dialer = new DialerHandshake(optionsWith("a", { purpose, ...ofDialer }));
+    const reply = new AcceptorHandshake(optionsWith("b", ofAcceptor)).onFrame({ kind: "hello", ...dialer.start() });
+    return reply.kind === "send" ? dialer.onFrame({ kind: "hello-reply", body: reply.body }) : reply;
+  };
+  const expected = (name: string) =>
+    kind === "send"
+      ? { kind }
+      : {
+          kind,
+          reason: "version",
+          tellPeer: true,
+          message: expect.stringContaining(`${name} runs release ${version}`),
+        };
+  expect([meet({ version }, {}), meet({}, { version })]).toMatchObject([expected("a"), expected("b")]);
 });
 
 describe("a machine", () => {

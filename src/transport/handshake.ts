@@ -1,5 +1,13 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { ByteReader, ByteWriter, EMPTY_BYTES, format, isSameEpoch, type MemberKey } from "../base/index.ts";
+import {
+  ByteReader,
+  ByteWriter,
+  EMPTY_BYTES,
+  format,
+  isSameEpoch,
+  releaseProblem,
+  type MemberKey,
+} from "../base/index.ts";
 import type { Frame, FrameKind } from "./frame.ts";
 import {
   introductionFormat,
@@ -149,7 +157,10 @@ function judge(
   if (peer.to !== "" && peer.to !== keyOf(self)) {
     return reject("not-addressed", `${peer.to} was asked for, but this is ${keyOf(self)}`);
   }
+  // A new server must see a cluster of any release, or it would create a second one.
   if (purpose === "ask") return undefined;
+  const tooOld = releaseProblem(peer.name || peer.id, peer.version);
+  if (tooOld !== undefined) return reject("version", tooOld);
   // A machine knows no cluster at first, and stays with the one that it found.
   if (purpose === "agent" && [self.clusterId, peer.clusterId].includes("")) return undefined;
   if (keyOf(peer) === keyOf(self) && peer.boot === self.boot) return reject("itself", "this node dialed itself");

@@ -32,7 +32,7 @@ export const introductionFormat = record({
    * The purpose of the connection. `peer`: Raft messages and calls between members of one cluster. `snapshot`: one
    * transfer of a snapshot. `ask`: calls only, by any node with a join token or a certificate. A new node finds its
    * cluster this way. `agent`: a machine that is no member, and its server. Tokens and certificates of agents open this
-   * one alone. `forward`: the requests of a member that is behind, since release 0.8.0.
+   * one alone. `forward`: the requests of a member that is behind.
    */
   purpose: oneOf(["peer", "snapshot", "ask", "agent", "forward"]),
   /** Empty: belongs to no cluster. */

@@ -1,6 +1,15 @@
 import { applicationOfWriter } from "../../acl/index.ts";
 import { WAITING_FOR_CLUSTER } from "../../api/http/index.ts";
-import { CLUSTER_VERSION_MAX, err, fromUtf8, memberKey, ok, type BootId, type Result } from "../../base/index.ts";
+import {
+  CLUSTER_VERSION_MAX,
+  CLUSTER_VERSION_MIN,
+  err,
+  fromUtf8,
+  memberKey,
+  ok,
+  type BootId,
+  type Result,
+} from "../../base/index.ts";
 import { keepOwnRecord, type BootstrapOutcome, type FormationStore } from "../../cluster/index.ts";
 import { joinTokenPlaceholders, type Config } from "../../config/index.ts";
 import { createKonsulFsm, WATCH_WINDOW, type KonsulFsm } from "../../fsm/index.ts";
@@ -201,6 +210,7 @@ async function openNode(
     isShortOfSpace,
     note: (message) => logger.warn(message),
     commandVersion: CLUSTER_VERSION_MAX,
+    clusterVersionMin: CLUSTER_VERSION_MIN,
     random: Math.random,
   };
   const opened = await new Promise<Result<RaftNode, NodeRefusal>>((resolve) => openRaftNode(nodeOptions, resolve));

@@ -242,15 +242,6 @@ describe("a data folder that was put back to an older copy", () => {
 
     node.hear("a", 1, { ...told, boot: node.boot });
     expect(node.observed.find(({ kind }) => kind === "distrusted")).toMatchObject({ reason: "rolled-back" });
-    expect(node.observed.some(({ isUnproven }) => isUnproven)).toBe(false);
-  });
-
-  test("is not proven by an older release that distrusts every process of the member", () => {
-    const { node } = lonelyNode("b", diskWith(THREE, []));
-
-    node.hear("a", 1, { kind: "replaced", reason: "rolled-back", at: 7, boot: "" });
-
-    expect(node.observed).toContainEqual({ kind: "distrusted", reason: "rolled-back", at: 7, isUnproven: true });
   });
 });
 

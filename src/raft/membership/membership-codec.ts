@@ -16,8 +16,6 @@ const membershipFields = {
   members: list(pair(roleBits, memberFormat), 10_000, u32),
 };
 const formed = versioned(1, "a membership", whole(record(membershipFields)));
-/** The first cluster version whose releases read `votersExpected`. Only a new cluster writes it. */
-export const FORMING_SINCE = 5;
 const FORMING_ENCODING = 2;
 const forming = versioned(
   FORMING_ENCODING,

@@ -4,6 +4,7 @@ import { hasCommittedOwnTerm } from "../replication/commit.ts";
 import type { RaftEvent } from "../event.ts";
 import { becomeFollower } from "../election/follower.ts";
 import { appendMembership } from "../election/leader.ts";
+import { isBelowLowestVersion, raiseToLowestVersion } from "./lowest-version.ts";
 import { applyChanges, leaveJoint, type ChangeRefusal } from "./membership-change.ts";
 import { encodeMembership } from "./membership-codec.ts";
 import { sendEmpty } from "../replication/replicate.ts";
@@ -48,7 +49,7 @@ export function settleMembership(s: State, leading: Leading): void {
     s.out.done(change.request, { kind: "ok" });
   }
   // planted: removed-leader-goes-on
-  if (isVoterOf(s, effective.membership)) promoteLearners(s, leading);
+  if (isVoterOf(s, effective.membership)) changeByItself(s, leading);
   else stopLeading(s, leading);
 }
 
@@ -89,6 +90,12 @@ function tryChange(s: State, leading: Leading, event: ChangeEvent): ChangeRefusa
   return undefined;
 }
 
+function changeByItself(s: State, leading: Leading): void {
+  if (leading.transfer !== undefined || s.isStopping || s.isDiskFull) return;
+  if (isBelowLowestVersion(s)) raiseToLowestVersion(s, leading);
+  else promoteLearners(s, leading);
+}
+
 function leaveJointState(s: State, leading: Leading): void {
   appendMembership(s, leading, encodeMembership(leaveJoint(s.members.effective.membership)));
   s.out.mark("joint-left");
@@ -102,7 +109,6 @@ function leaveJointState(s: State, leading: Leading): void {
 function promoteLearners(s: State, leading: Leading): void {
   const { membership } = s.members.effective;
   if (membership.learners.length === 0 || s.now < Math.max(leading.promoteAt, s.promotionsHeldUntil)) return;
-  if (leading.transfer !== undefined || s.isStopping || s.isDiskFull) return;
   leading.promoteAt = s.now + s.options.timing.heartbeatTimeoutMs / 10;
   for (const key of membership.learners) {
     if (!isReadyToVote(s, leading, key)) continue;

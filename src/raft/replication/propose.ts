@@ -2,6 +2,7 @@ import { assert, type LogIndex } from "../../base/index.ts";
 import type { Refusal } from "../effects.ts";
 import type { RaftEvent } from "../event.ts";
 import { isForming } from "../membership/forming.ts";
+import { isBelowLowestVersion } from "../membership/lowest-version.ts";
 import { appendOwn } from "../election/leader.ts";
 import { evictEntries } from "../log/load.ts";
 import type { Leading, State } from "../state.ts";
@@ -47,6 +48,8 @@ function refusalOf(s: State, leading: Leading): Refusal | undefined {
   if (isForming(s)) return { kind: "forming" };
   if (s.isDiskFull) return { kind: "disk-full" };
   if (leading.transfer !== undefined) return { kind: "transfer-in-progress" };
+  if (isBelowLowestVersion(s))
+    return { kind: "rejected", code: "unsupported-version", reason: "The cluster version must be raised first" };
   if (leading.unappliedBytes > s.options.limits.unappliedBytesMax) return { kind: "overloaded" };
   return undefined;
 }
