@@ -2,7 +2,7 @@ import { ERROR_CODE } from "../../src/api/native/schemas/errors.ts";
 import type { Schema } from "../../src/api/native/schemas/schema.ts";
 import { declaredRoutes } from "../../src/api/native/testing/declared-routes.ts";
 
-/** What the client of 0.5.0 accepts. Programs' mocks may rely on each of these. A new route needs no entry. */
+/** What the published client accepts. Programs' mocks may rely on each of these. A new route needs no entry. */
 const RELEASED: Readonly<Record<string, string>> = {
   kv: "key entries keys modify_index deleted results rows",
   changes: "changes differences counts outages",

@@ -1,4 +1,4 @@
-import { SINCE_RELEASE, type Schema } from "../../src/api/native/schemas/schema.ts";
+import type { Schema } from "../../src/api/native/schemas/schema.ts";
 import { declaredRoutes, namedSchemas } from "../../src/api/native/testing/declared-routes.ts";
 
 const HEAD = `// The responses of Konsul's HTTP API. Generated from src/api/native/schemas by \`bun scripts/docs.ts\`: do not edit.
@@ -26,9 +26,8 @@ function declarationOf({ title = "", ...schema }: Schema): string {
   return `${commentOf(schema, "")}export ${declaration}`;
 }
 
-function commentOf({ description = "", [SINCE_RELEASE]: release }: Schema, indent: string): string {
-  const since = release === undefined ? "" : ` Servers before ${release} omit it.`;
-  return `${indent}/** ${description.charAt(0).toUpperCase()}${description.slice(1)}.${since} */\n`;
+function commentOf({ description = "" }: Schema, indent: string): string {
+  return `${indent}/** ${description.charAt(0).toUpperCase()}${description.slice(1)}. */\n`;
 }
 
 function typeOf(schema: Schema, indent: string): string {
@@ -45,7 +44,7 @@ function shapeOf(schema: Schema, indent: string): string {
   if (properties === undefined) return type === "integer" ? "number" : type;
   const inner = `${indent}  `;
   const fields = Object.entries(properties).map(([name, field]) => {
-    const mark = required.includes(name) && field[SINCE_RELEASE] === undefined ? "" : "?";
+    const mark = required.includes(name) ? "" : "?";
     return `${commentOf(field, inner)}${inner}readonly ${name}${mark}: ${typeOf(field, inner)};\n`;
   });
   return `{\n${fields.join("")}${indent}}`;

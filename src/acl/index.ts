@@ -52,13 +52,6 @@ export {
   servicePermission,
 } from "./registry-permissions.ts";
 export { loginDenialsIn, ruleSourcesOf, sourcesElsewhere, type RuleSource } from "./rule-sources.ts";
-export {
-  DENY_RULES,
-  MANAGEMENT_RULES,
-  NAME as IDENTITY_NAME,
-  READ_ONLY_RULES,
-  TEMPLATES,
-  type Template,
-} from "./templates.ts";
+export { MANAGEMENT_RULES, NAME as IDENTITY_NAME, READ_ONLY_RULES, TEMPLATES, type Template } from "./templates.ts";
 export { tokenRulesOf, type HeldRules, type TokenPolicies } from "./token-rules.ts";
 export { CHOSEN_SECRET, isChosenSecretValid, weaknessOfSecret } from "./token-secret.ts";

@@ -60,7 +60,6 @@ export const TEMPLATES: ReadonlyMap<string, Template> = new Map([
 /** The rules of the built-in policies. */
 export const MANAGEMENT_RULES = everything("write");
 export const READ_ONLY_RULES = everything("read");
-export const DENY_RULES = everything("deny");
 
 function template(
   name: string,

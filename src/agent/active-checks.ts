@@ -14,7 +14,7 @@ import {
 import { localNetworks, parseNetwork, type Config } from "../config/index.ts";
 import type { CheckDefinition, CheckRow } from "../fsm/index.ts";
 import type { RaftNode } from "../node/index.ts";
-import { HOSTS_SINCE, serverNodeNames, type Replica } from "../replica/index.ts";
+import { serverNodeNames, type Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
 
 export interface ActiveChecksOptions {
@@ -111,6 +111,5 @@ function serversOf(node: RaftNode): Servers {
   return {
     leader: leader === undefined ? undefined : (names.get(leader) ?? ""),
     nodes: [...names.values()],
-    sharesNativeChecks: membership.clusterVersion >= HOSTS_SINCE,
   };
 }

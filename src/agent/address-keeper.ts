@@ -109,7 +109,7 @@ export class AddressKeeper {
     return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
   }
 
-  /** Listing the interfaces needs a descriptor and AF_NETLINK, which the systemd unit before 0.4.0 forbids. */
+  /** Listing the interfaces needs a descriptor and AF_NETLINK, which a systemd unit may forbid. */
   #canList(): boolean {
     try {
       this.#network.addresses();

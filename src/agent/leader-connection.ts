@@ -121,7 +121,7 @@ export class LeaderConnection {
         if (isForClient(message)) replica.lag.noteShown(message.stateIndex);
         requests.onMessage(message);
       },
-      // A leader before release 0.8.0 does not know this purpose.
+      // Requests must not wait for a leader that has rejected this server.
       onRejected: (_, reason) => {
         if (reason !== "refused-by-peer") return;
         this.#waitsUntil = -Infinity;

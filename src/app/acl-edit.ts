@@ -1,8 +1,5 @@
 import {
-  commandSince,
   isLinkAccessor,
-  isOfFirstTables,
-  MANAGEMENT_POLICY,
   type AccessEdit,
   type AclChange,
   type AclQueries,
@@ -28,13 +25,13 @@ export type ComputeAclChanges = (look: AclEditView) => readonly [AclChange, ...A
 
 /**
  * Makes changes that follow from the present ACLs, in one entry. If another change of the same ones
- * comes first, they are computed again. So a permission that was just revoked does not come back. Before cluster
- * version 3, each is an entry of its own, without this protection, and all but the first are follow-ups. @throws ApiError
+ * comes first, they are computed again. So a permission that was just revoked does not come back.
+ * @throws ApiError
  */
 export async function editAcl(
   { replica }: Pick<Context, "replica">,
   compute: ComputeAclChanges,
-  write: (command: AclChange | AccessEdit, isFollowUp: boolean) => Promise<AclResult>,
+  write: (command: AccessEdit) => Promise<AclResult>,
 ): Promise<AclResult> {
   return retryOnConflict(async () => {
     if (!replica.isSettledLeader()) await untilReadable(replica, { isConsistent: true });
@@ -42,18 +39,7 @@ export async function editAcl(
     const changes = compute(look);
     for (const change of changes)
       if ("accessor" in change && change.kind !== "acl-token-delete") refuseLinkToken(change.accessor);
-    const version = replica.clusterVersion();
-    const hasRoles = version >= commandSince("acl-role-set");
-    // A change that needs a later version is rejected as a whole.
-    if (
-      version < commandSince("access-edit") &&
-      changes.every(({ kind }) => commandSince(kind) <= commandSince("access-edit"))
-    )
-      return oneByOne(replica.fsm.acl, changes, write);
-    const result = await write(
-      { kind: "access-edit", seen: hasRoles ? seen : seen.filter(isOfFirstTables), changes },
-      false,
-    );
+    const result = await write({ kind: "access-edit", seen, changes });
     return result.kind === "acl-moved" ? undefined : result;
   });
 }
@@ -65,37 +51,6 @@ export function refuseLinkToken(accessor: string): void {
       "conflict",
       `The accessor ${accessor} is reserved for links between datacenters. Their tokens cannot be created, changed or cloned: use konsul datacenter`,
     );
-}
-
-async function oneByOne(
-  acl: AclRows,
-  changes: readonly AclChange[],
-  write: (command: AclChange, isFollowUp: boolean) => Promise<AclResult>,
-): Promise<AclResult | undefined> {
-  let result: AclResult | undefined;
-  for (const change of changes) {
-    for (const command of inOldCommands(acl, change)) {
-      result = await write(command, result !== undefined);
-      if (result.kind !== "acl-changed") return result;
-    }
-  }
-  return result;
-}
-
-/** Tokens lose a policy before it is deleted. Each is read when its turn comes: it may have changed. */
-function* inOldCommands(acl: AclRows, change: AclChange): Generator<AclChange> {
-  if (change.kind !== "acl-policy-remove") {
-    yield change;
-    return;
-  }
-  const { name } = change;
-  const accessors = name === MANAGEMENT_POLICY ? [] : Array.from(acl.tokens(), ([accessor]) => accessor);
-  for (const accessor of accessors) {
-    const { description = "", policies = [] } = acl.token(accessor) ?? {};
-    if (policies.includes(name))
-      yield { kind: "acl-token-update", accessor, description, policies: policies.filter((one) => one !== name) };
-  }
-  yield { kind: "acl-policy-delete", name };
 }
 
 type Seen = AccessEdit["seen"][number];

@@ -13,17 +13,8 @@ export interface ConsulPolicy extends Pick<PolicyDetail, "id" | "datacenters"> {
 
 type Cluster = Pick<Context, "datacenter" | "replica">;
 
-/** Earlier releases would drop the rules of a policy for other datacenters when they update it. */
-const ELSEWHERE_SINCE = 6;
-
 export function isElsewhere({ datacenter }: Pick<Cluster, "datacenter">, datacenters: readonly string[]): boolean {
   return datacenters.length > 0 && !datacenters.includes(datacenter);
-}
-
-/** Why a policy cannot have these datacenters; undefined: it can. */
-export function problemOfDatacenters(cluster: Cluster, datacenters: readonly string[]): string | undefined {
-  if (!isElsewhere(cluster, datacenters) || cluster.replica.clusterVersion() >= ELSEWHERE_SINCE) return undefined;
-  return `applies only to other datacenters than ${cluster.datacenter}, which needs cluster version ${ELSEWHERE_SINCE}: run konsul cluster upgrade finalize`;
 }
 
 /** As for identities, it is decided now whether the policy counts here. Elsewhere it neither grants nor denies. */

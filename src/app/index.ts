@@ -152,7 +152,6 @@ export {
   keyOfText,
   largeValueBytesMax,
   longKeyBytesMax,
-  requireBinaryKeys,
 } from "./keys/key.ts";
 export { untilTurn } from "./keys/key-queue.ts";
 export { bindKvCounters } from "./keys/kv-counters.ts";
@@ -282,7 +281,7 @@ export {
   type RoleEdit,
   type TokenEdit,
 } from "./roles.ts";
-export { consulPolicyChange, isElsewhere, problemOfDatacenters } from "./consul-policy.ts";
+export { consulPolicyChange, isElsewhere } from "./consul-policy.ts";
 export { scrape } from "./scrape.ts";
 export { REJECTED_RELOAD } from "./insight/problems/rejected-reload.ts";
 export {

@@ -104,7 +104,7 @@ export function linkedRole(
   return row && { ...row, id };
 }
 
-/** Creates or replaces a token. It needs cluster version 5 only for roles. @throws ApiError */
+/** Creates or replaces a token. @throws ApiError */
 export function tokenChanges(
   cluster: Cluster,
   look: AclEditView,
@@ -206,7 +206,7 @@ function keptDetail(look: AclEditView, { accessor, created }: TokenEdit): KeptDe
   );
 }
 
-/** It has the rules as text, since agents of earlier releases do not expand identities. @throws ApiError */
+/** A token stores the rules of its identities as text, by which it is judged. @throws ApiError */
 function detailOf({ clock, datacenter }: Cluster, grants: AclGrants, kept: KeptDetail = {}): string {
   const { secret = "", createTime = new Date(clock.wall()).toISOString(), isLocal = false } = kept;
   const granted = rulesOfGrants(grants, datacenter).flatMap((one) => one.rules);

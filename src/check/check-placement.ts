@@ -6,8 +6,6 @@ export interface Servers {
   readonly leader: string | undefined;
   /** The nodes of all members. */
   readonly nodes: readonly string[];
-  /** False: a follower may be of a release that runs no checks of the native API. */
-  readonly sharesNativeChecks: boolean;
 }
 
 /** `nowhere`: the check can run only on the host of its node, which has no reachable server. */
@@ -31,8 +29,7 @@ export function placementOf(registry: Registry, check: CheckRow, servers: Server
   if (isNative && there.length === 0) return LEADER;
   if (there.some((node) => node === servers.leader) || !isBoundToHost(registry, check, host)) return LEADER;
   const node = there.find(isAlive);
-  if (node === undefined) return { kind: "nowhere" };
-  return isNative && !servers.sharesNativeChecks ? LEADER : { kind: "server", node };
+  return node === undefined ? { kind: "nowhere" } : { kind: "server", node };
 }
 
 /** A script counts as local unless it checks an instance at another address. */

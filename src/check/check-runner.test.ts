@@ -26,7 +26,6 @@ class World {
   term = 1;
   isInContact = true;
   otherLeader = "n3";
-  sharesNativeChecks = true;
   entries = 0;
   isLosing = false;
   /** How long each run takes. */
@@ -34,6 +33,7 @@ class World {
   result: ProbeResult | NotRun = { status: "passing", output: "fine" };
 
   constructor() {
+    this.fsm.apply({ index: 1, kind: "command", time: 0, data: encodeCommand({ kind: "registry-convert" }) });
     const clock: Clock = {
       now: () => this.now,
       wall: () => this.now,
@@ -48,7 +48,6 @@ class World {
       servers: () => ({
         leader: this.isInContact ? (this.isLeading ? "n1" : this.otherLeader) : undefined,
         nodes: ["n1", "n2", "n3"],
-        sharesNativeChecks: this.sharesNativeChecks,
       }),
       ownNode: () => "n1",
       write: async (command) =>
@@ -109,7 +108,6 @@ function setServer(world: World, name: string, address: string, status: "passing
 
 function threeServers() {
   const world = new World();
-  world.write({ kind: "registry-convert" });
   for (const at of [1, 2, 3]) setServer(world, `n${at}`, `10.0.0.${at}`);
   return world;
 }
@@ -259,7 +257,6 @@ describe("a check that the cluster runs", () => {
 
   test("updates the output of a failure while the status stays the same, but not for each new number in it", async () => {
     const world = new World();
-    world.write({ kind: "registry-convert" });
     world.register();
     world.result = { status: "critical", output: "HTTP 500 Oops: disk full" };
     await world.pass(7000);
@@ -295,7 +292,6 @@ describe("a check that the cluster runs", () => {
 
   test("that was failing and may no longer be run reports that, and its instance is not deregistered", async () => {
     const world = new World();
-    world.write({ kind: "registry-convert" });
     world.result = { status: "critical", output: "restarting" };
     world.register();
     await world.pass(2000);
@@ -315,7 +311,6 @@ describe("a check that the cluster runs", () => {
 
   test("of a node is run by that node's server while it is reachable, and otherwise by the leader", async () => {
     const world = new World();
-    world.write({ kind: "registry-convert" });
     const definition = checkDefinition({ kind: "tcp", target: "localhost:1", intervalMs: 1000, timeoutMs: 500 });
     const nodeOf = (name: string): void => {
       const health = checkInput("serfHealth", { status: "passing" });
@@ -362,11 +357,9 @@ describe("a check that the cluster runs", () => {
   });
 
   test.each([
-    { host: "10.0.0.2", isLeading: true, sharesNativeChecks: true, isRun: false },
-    { host: "10.0.0.1", isLeading: false, sharesNativeChecks: true, isRun: true },
-    { host: "10.0.0.2", isLeading: true, sharesNativeChecks: false, isRun: true },
-    { host: "10.0.0.1", isLeading: false, sharesNativeChecks: false, isRun: false },
-    { host: "10.0.0.9", isLeading: true, sharesNativeChecks: true, isRun: true },
+    { host: "10.0.0.2", isLeading: true, isRun: false },
+    { host: "10.0.0.1", isLeading: false, isRun: true },
+    { host: "10.0.0.9", isLeading: true, isRun: true },
   ])("of the native API for localhost runs at its instance's address: %j", async ({ host, isRun, ...role }) => {
     const world = Object.assign(threeServers(), role);
     world.register({ target: "localhost:80" }, "1", host);

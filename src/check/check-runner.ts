@@ -13,7 +13,7 @@ import {
 } from "../fsm/index.ts";
 import {
   CheckBatches,
-  checkUpdateCommands,
+  checkUpdateCommand,
   type CheckChange,
   type WriteOptions,
   type WriteOutcome,
@@ -96,7 +96,7 @@ export class CheckRunner {
   /** The term in which this server is the leader. Undefined before the first sweep; `none`: it is not the leader. */
   #term: Term | "none" | undefined;
   #node = "";
-  #servers: Servers = { leader: undefined, nodes: [], sharesNativeChecks: false };
+  #servers: Servers = { leader: undefined, nodes: [] };
   /** The address of this server, if it may have to run checks of other nodes there because the leader is elsewhere. */
   #host: string | undefined;
   #isWriting = false;
@@ -356,11 +356,7 @@ export class CheckRunner {
 
   #judge({ row, thresholds }: Running, result: ProbeResult): void {
     const change = thresholds.take(row, result, this.#options.clock.now());
-    // At cluster version 1 the output is part of the instance, so each new output would count as a change of the
-    // instance.
-    const isKept =
-      this.#options.fsm.registry.isConverted || change?.status !== row.status || !isKnownStatus(row.output);
-    if (change !== undefined && isKept) this.#changed.push({ row, ...change, isExpiry: false });
+    if (change !== undefined) this.#changed.push({ row, ...change, isExpiry: false });
   }
 
   /**
@@ -373,11 +369,8 @@ export class CheckRunner {
     const changes = this.#changed.slice(0, UPDATES_MAX);
     this.#changed = this.#changed.slice(UPDATES_MAX);
     try {
-      const commands = checkUpdateCommands(this.#options.fsm, changes);
-      const outcomes = await Promise.all(
-        commands.map(async (command) => this.#options.write(command, { forwards: true, needsNoToken: true })),
-      );
-      if (!outcomes.some((one) => one.kind === "done" && one.index > this.#options.fsm.appliedIndex)) return;
+      const outcome = await this.#options.write(checkUpdateCommand(changes), { forwards: true, needsNoToken: true });
+      if (outcome.kind !== "done" || outcome.index <= this.#options.fsm.appliedIndex) return;
       // This server is behind. Compared with its old state, a return to the former status would be no change.
       for (const { row, status, output } of changes) {
         const running = this.#checks.get(checkKeyText(row));

@@ -59,8 +59,6 @@ function notesOf(one: Fields): readonly string[] {
     servers === "" && one["state"] === "degraded" && text(one["error"]),
     servers === "" && failed !== "" && `${name} does not respond at ${failed}`,
     one["stale"] === true && `${name} has no leader, and serves stale data: failover tries it last`,
-    one["unverified_tokens"] === true &&
-      `${name} runs release 0.6.0, so it also gets tokens that are valid only here: upgrade it`,
     typeof expiresAt === "string" && `The invitation for ${name} is valid until ${expiresAt}`,
   ].filter((note) => note !== false);
 }

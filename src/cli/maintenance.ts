@@ -1,4 +1,4 @@
-import { Client, failure, isUnknownParameter, warnIfPending, type ApiResponse } from "./agent-api/client.ts";
+import { Client, failure, warnIfPending, type ApiResponse } from "./agent-api/client.ts";
 import { listIn, toRecord } from "./agent-api/json-record.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
@@ -57,28 +57,15 @@ async function findInstance(client: Client, { path, name, id }: Instance): Promi
   let response: ApiResponse = await client.request("GET", one);
   // A follower may not have applied a recent registration yet.
   if (response.status === 404) response = await client.request("GET", `${one}&consistent`);
-  const isEarlierRelease = isUnknownParameter(response);
-  if (isEarlierRelease) response = await listWith(client, { path, name, id });
   if (response.status === 403) return undefined;
   const body = toRecord(response.bytes);
-  const found = listIn(body, "instances").find((listed) => !isEarlierRelease || listed["id"] === id);
   // With a node, the agent's message says how to name that node's instance.
-  const isMissing = isEarlierRelease
-    ? response.status === 200 && found === undefined
-    : "id" in body && !("node" in body);
-  if (isMissing)
+  if ("id" in body && !("node" in body))
     throw new CommandFailed(
       `There is no instance ${id} of ${name}: use --id with an ID from konsul service get ${name}`,
     );
   if (response.status >= 300) throw failure(response);
-  return found;
-}
-
-/** A consistent read needs a leader, without which a client agent can still change its own instance. */
-async function listWith(client: Client, { path, id }: Instance): Promise<ApiResponse> {
-  const response = await client.request("GET", path);
-  const isListed = listIn(toRecord(response.bytes), "instances").some((one) => one["id"] === id);
-  return isListed ? response : client.request("GET", `${path}?consistent`);
+  return listIn(body, "instances")[0];
 }
 
 async function serviceImpact(client: Client, { path, name, id }: Instance): Promise<readonly string[]> {
@@ -97,11 +84,11 @@ export async function machineMaintenance(args: ParsedArgs): Promise<number> {
   const machine = await client.json("GET", `/machines/${encodeURIComponent(args.positionals[0] ?? "")}`);
   const { name: node, last_instance_of: services } = machine;
   if (typeof node !== "string") throw new UsageError("NAME must be the name or address of a machine");
-  const isFiltered = machine.services_filtered === true;
+  const isFiltered = machine.services_filtered;
   // An instance that was registered through a server is on the node of its address, which the count makes apparent.
   const count = plural(listIn(machine, "instances").length, "service instance");
-  // Servers before 0.4.0 do not report the services. An empty list that was filtered proves nothing.
-  const isKnown = Array.isArray(services) && (services.length > 0 || !isFiltered);
+  // An empty list that was filtered proves nothing.
+  const isKnown = services.length > 0 || !isFiltered;
   const check = { ...NODE_CHECK, Status: "critical", Notes: args.one("reason") ?? "" };
   const label = isFiltered ? `machine ${node}` : `machine ${node} (${count})`;
   return apply(args, {

@@ -1,6 +1,6 @@
 import { printable } from "../base/index.ts";
 import { withQuery } from "../client/index.ts";
-import { Client, failure, isUnknownParameter, warnIfPending } from "./agent-api/client.ts";
+import { Client, failure, warnIfPending } from "./agent-api/client.ts";
 import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
 import { timeOf } from "./cluster/problems.ts";
 import { noteRegistrationProblems, tryAttention } from "./cluster/registration-notes.ts";
@@ -28,7 +28,7 @@ export async function list(args: ParsedArgs): Promise<number> {
   // Only the denial tells that a list of the readable services is partial.
   const isPartial = all.status === 403;
   const response = isPartial ? await client.request("GET", `/services/${filters(args, { readable: "true" })}`) : all;
-  if (response.status >= 300) throw failure(isUnknownParameter(response) ? all : response);
+  if (response.status >= 300) throw failure(response);
   const body = toRecord(response.bytes);
   const rows = rowsOf(body["services"], ["name", "instances", "passing", "tags"]);
   return printResult(args, isPartial ? { ...body, partial: true } : body, {
@@ -176,7 +176,7 @@ function sparedText(spared: readonly Readonly<Record<string, unknown>>[]): strin
   return `Kept ${plural(spared.length, "instance")} of other running client agents, on ${nodes}: deregister them there`;
 }
 
-/** Such as `instance web of web on app-01`. An agent of an earlier release does not report the node. */
+/** Such as `instance web of web on app-01`. */
 export function instanceLabel({ name, id, node }: Readonly<Record<string, unknown>>): string {
   return printable(`instance ${text(id)} of ${text(name)}${typeof node === "string" ? ` on ${node}` : ""}`);
 }

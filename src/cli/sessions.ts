@@ -42,7 +42,7 @@ export async function remove(args: ParsedArgs): Promise<number> {
   });
 }
 
-/** An empty ID, as from an unset shell variable, or one of dots would address another route. */
+/** An ID with other characters could address another route. */
 function sessionPath({ positionals: [id = ""] }: ParsedArgs): string {
   if (/^[\w-]+$/.test(id)) return `/sessions/${id}`;
   throw new UsageError(`"${id}" is not a session ID: konsul session list shows them`);

@@ -68,8 +68,8 @@ export interface Attention {
     /** There are services, and they, their machines and the voters are healthy. */
     readonly services_healthy?: boolean;
   };
-  /** The number of services that are not passing, by state. Servers before 0.4.0 omit it. */
-  readonly counts?: {
+  /** The number of services that are not passing, by state. */
+  readonly counts: {
     /** Without a usable instance. */
     readonly down: number;
     /** Degraded: some instances are critical. */
@@ -83,8 +83,8 @@ export interface Attention {
   };
   /** Those that put the quorum at risk first, then the other critical ones. */
   readonly items: ReadonlyArray<AttentionItem>;
-  /** The current incidents. Servers before 0.3.0 omit it. */
-  readonly incidents?: ReadonlyArray<Incident>;
+  /** The current incidents. */
+  readonly incidents: ReadonlyArray<Incident>;
   /** The nodes in maintenance. */
   readonly maintenance?: ReadonlyArray<string>;
   /** Continuous backup, as the leader reports it. */
@@ -99,8 +99,8 @@ export interface Attention {
   readonly server: string;
   /** Its time. */
   readonly now: string;
-  /** As in the header `X-Konsul-Cluster`. Servers before 0.3.0 omit it. */
-  readonly lineage?: string;
+  /** As in the header `X-Konsul-Cluster`. */
+  readonly lineage: string;
   /** With ACLs: the resources of which the token may read at least a part. */
   readonly open?: ReadonlyArray<string>;
   /** With ACLs: those of which it may read only a part. */
@@ -215,7 +215,7 @@ export interface AuthMethod {
     readonly oidc_acr_values?: ReadonlyArray<string>;
     /** Oidc: the exact URIs to which the provider may redirect. */
     readonly allowed_redirect_uris?: ReadonlyArray<string>;
-    /** Oidc: rejects logins by device code; true needs cluster version 6. */
+    /** Oidc: rejects logins by device code. */
     readonly oidc_disable_device_flow?: boolean;
     /** Oidc: must be false: tokens are never logged. */
     readonly verbose_oidc_logging?: boolean;
@@ -706,8 +706,8 @@ export interface ClusterStatus {
     readonly match_index: number | null;
     /** Its replication lag in log entries; null: not known. */
     readonly lag_entries: number | null;
-    /** It is out of disk space. Servers before 0.2.0 omit it. */
-    readonly disk_full?: boolean;
+    /** It is out of disk space. */
+    readonly disk_full: boolean;
     /** `disk`: its disk does not respond; `log`: it responds, but stores or applies no entries; null: neither. */
     readonly stalled?: "disk" | "log" | null;
   }>;
@@ -738,8 +738,8 @@ export interface ClusterStatus {
   readonly advice?: string;
   /** Only while a new cluster waits for its backup: why. */
   readonly restore_pending?: string;
-  /** The servers do not agree on the time. Servers before 0.4.0 omit it. */
-  readonly clocks_disagree?: boolean;
+  /** The servers do not agree on the time. */
+  readonly clocks_disagree: boolean;
   /** About all reachable servers; they do not affect `state`. */
   readonly security?: ReadonlyArray<Finding>;
   /** Continuous backup, as the leader reports it. */
@@ -799,7 +799,7 @@ export interface ClusterUsage {
     /** Its name for messages. */
     readonly server: string;
     /** Why it has sent no counts. */
-    readonly reason: "unreachable" | "earlier_release" | "rejected";
+    readonly reason: "unreachable" | "rejected";
   }>;
 }
 
@@ -823,10 +823,8 @@ export interface Datacenter {
   readonly name: string;
   /** `degraded`: only some of this cluster's servers reach it, or its token was deleted here; `invited`: there is only an invitation. */
   readonly state: "up" | "degraded" | "down" | "connecting" | "invited";
-  /** All of its servers that respond have an old state, as after the loss of its quorum. Servers before 0.7.0 omit it. */
-  readonly stale?: boolean;
-  /** It runs release 0.6.0, so it also gets tokens that are valid only here. Servers before 0.7.0 omit it. */
-  readonly unverified_tokens?: boolean;
+  /** All of its servers that respond have an old state, as after the loss of its quorum. */
+  readonly stale: boolean;
   /** Of the last poll; null: it failed. */
   readonly round_trip_ms: number | null;
   /** Why it is down or degraded, with the remedy; otherwise empty. */
@@ -1040,11 +1038,11 @@ export interface ErrorResponse {
   readonly accessor_id?: string;
   /** The sum of `created`, `changed` and `deleted`. */
   readonly reverted?: number;
-  /** The number of keys that were recreated. Servers before 0.4.0 omit it. */
+  /** The number of keys that were recreated. */
   readonly created?: number;
-  /** The number of keys that got their earlier value. Servers before 0.4.0 omit it. */
+  /** The number of keys that got their earlier value. */
   readonly changed?: number;
-  /** The number of keys that were deleted. Servers before 0.4.0 omit it. */
+  /** The number of keys that were deleted. */
   readonly deleted?: number;
   /** The parameters that undo this revert; absent if nothing was written. */
   readonly undo?: RevertUndo;
@@ -1478,18 +1476,18 @@ export interface KeyReverted {
   readonly ttl?: string;
   /** A summary for operators; the wording may change. */
   readonly message: string;
-  /** The index that was reverted to. Servers before 0.4.0 omit it. */
-  readonly to?: number;
+  /** The index that was reverted to. */
+  readonly to: number;
   /** The time that was reverted to, if the request named a time. */
   readonly to_time?: string;
   /** The sum of `created`, `changed` and `deleted`. */
   readonly reverted: number;
-  /** The number of keys that were recreated. Servers before 0.4.0 omit it. */
-  readonly created?: number;
-  /** The number of keys that got their earlier value. Servers before 0.4.0 omit it. */
-  readonly changed?: number;
-  /** The number of keys that were deleted. Servers before 0.4.0 omit it. */
-  readonly deleted?: number;
+  /** The number of keys that were recreated. */
+  readonly created: number;
+  /** The number of keys that got their earlier value. */
+  readonly changed: number;
+  /** The number of keys that were deleted. */
+  readonly deleted: number;
   /** The parameters that undo this revert; absent if nothing was written. */
   readonly undo?: RevertUndo;
 }
@@ -1591,8 +1589,8 @@ export interface KeyVersions {
   readonly versions: ReadonlyArray<KeyVersion>;
   /** `limit` left out older versions. */
   readonly more: boolean;
-  /** False: the key may have had versions that the history does not retain. Servers before 0.4.0 omit it. */
-  readonly complete?: boolean;
+  /** False: the key may have had versions that the history does not retain. */
+  readonly complete: boolean;
   /** A full disk is why this server does not know older versions. */
   readonly lost_to_full_disk?: boolean;
   /** The value before the oldest listed version was dropped from the history. */
@@ -1690,12 +1688,12 @@ export interface LoginDryRun {
   readonly grants: {
     /** The names of its policies. */
     readonly policies: ReadonlyArray<string>;
-    /** Its service identities. Servers before 0.5.0 omit it. */
-    readonly service_identities?: ReadonlyArray<ServiceIdentity>;
-    /** Its node identities. Servers before 0.5.0 omit it. */
-    readonly node_identities?: ReadonlyArray<NodeIdentity>;
-    /** Its templated policies. Servers before 0.5.0 omit it. */
-    readonly templated_policies?: ReadonlyArray<TemplatedPolicy>;
+    /** Its service identities. */
+    readonly service_identities: ReadonlyArray<ServiceIdentity>;
+    /** Its node identities. */
+    readonly node_identities: ReadonlyArray<NodeIdentity>;
+    /** Its templated policies. */
+    readonly templated_policies: ReadonlyArray<TemplatedPolicy>;
     /** The names of its roles. */
     readonly roles: ReadonlyArray<string>;
   };
@@ -1721,10 +1719,10 @@ export interface Machine {
   readonly zone: string | null;
   /** The reason for its maintenance; null: it is not in maintenance. */
   readonly maintenance: string | null;
-  /** The kinds of the items of `/cluster/attention` that its agent causes, such as `machine_not_synced`. Servers before 0.6.0 omit it. */
-  readonly problems?: ReadonlyArray<string>;
-  /** The readable services that have, or would have, no usable instance during its maintenance. Servers before 0.4.0 omit it. */
-  readonly last_instance_of?: ReadonlyArray<string>;
+  /** The kinds of the items of `/cluster/attention` that its agent causes, such as `machine_not_synced`. */
+  readonly problems: ReadonlyArray<string>;
+  /** The readable services that have, or would have, no usable instance during its maintenance. */
+  readonly last_instance_of: ReadonlyArray<string>;
   /** It has a client agent. */
   readonly has_agent: boolean;
   /** The checks that belong to no service. */
@@ -1775,8 +1773,8 @@ export interface Machine {
     /** With `detail`: since when that node is unreachable; its checks keep their last result. */
     readonly node_unreachable_since?: string;
   }>;
-  /** The token cannot read all services, so `instances`, `last_instance_of` and `events` may be incomplete. Servers before 0.4.0 omit it. */
-  readonly services_filtered?: boolean;
+  /** The token cannot read all services, so `instances`, `last_instance_of` and `events` may be incomplete. */
+  readonly services_filtered: boolean;
   /** The last 50, newest first. */
   readonly events: ReadonlyArray<{
     /** The name of the service. */
@@ -1818,16 +1816,16 @@ export interface MachineList {
     readonly zone: string | null;
     /** The reason for its maintenance; null: it is not in maintenance. */
     readonly maintenance: string | null;
-    /** The kinds of the items of `/cluster/attention` that its agent causes, such as `machine_not_synced`. Servers before 0.6.0 omit it. */
-    readonly problems?: ReadonlyArray<string>;
-    /** The readable services that have, or would have, no usable instance during its maintenance. Servers before 0.4.0 omit it. */
-    readonly last_instance_of?: ReadonlyArray<string>;
+    /** The kinds of the items of `/cluster/attention` that its agent causes, such as `machine_not_synced`. */
+    readonly problems: ReadonlyArray<string>;
+    /** The readable services that have, or would have, no usable instance during its maintenance. */
+    readonly last_instance_of: ReadonlyArray<string>;
     /** The number of its service instances. */
     readonly instances: number;
-    /** The number of those that are critical and not in maintenance. Servers before 0.4.0 omit it. */
-    readonly critical?: number;
-    /** The number of those with a warning. Servers before 0.4.0 omit it. */
-    readonly warning?: number;
+    /** The number of those that are critical and not in maintenance. */
+    readonly critical: number;
+    /** The number of those with a warning. */
+    readonly warning: number;
     /** The names of its services that the token may read. */
     readonly services: ReadonlyArray<string>;
   }>;
@@ -1932,8 +1930,8 @@ export interface Outages {
     /** Its end; null: it is ongoing. */
     readonly to: string | null;
   }>;
-  /** By cause, newest first; only with `with_changes` do they have the changes of keys. Servers before 0.4.0 omit it. */
-  readonly incidents?: ReadonlyArray<{
+  /** By cause, newest first; only with `with_changes` do they have the changes of keys. */
+  readonly incidents: ReadonlyArray<{
     /** The probable cause of an outage. */
     readonly cause: OutageCause;
     /** The first line of a failing check's output. */
@@ -2110,22 +2108,22 @@ export interface PrefixDeleted {
 export interface PrefixReverted {
   /** A summary for operators; the wording may change. */
   readonly message: string;
-  /** The index that was reverted to. Servers before 0.4.0 omit it. */
-  readonly to?: number;
+  /** The index that was reverted to. */
+  readonly to: number;
   /** The time that was reverted to, if the request named a time. */
   readonly to_time?: string;
   /** The sum of `created`, `changed` and `deleted`. */
   readonly reverted: number;
-  /** The number of keys that were recreated. Servers before 0.4.0 omit it. */
-  readonly created?: number;
-  /** The number of keys that got their earlier value. Servers before 0.4.0 omit it. */
-  readonly changed?: number;
-  /** The number of keys that were deleted. Servers before 0.4.0 omit it. */
-  readonly deleted?: number;
+  /** The number of keys that were recreated. */
+  readonly created: number;
+  /** The number of keys that got their earlier value. */
+  readonly changed: number;
+  /** The number of keys that were deleted. */
+  readonly deleted: number;
   /** The parameters that undo this revert; absent if nothing was written. */
   readonly undo?: RevertUndo;
-  /** The keys that were left as they are. Servers before 0.4.0 omit it. */
-  readonly skipped?: ReadonlyArray<{
+  /** The keys that were left as they are. */
+  readonly skipped: ReadonlyArray<{
     /** The key. */
     readonly key: string;
     /** A lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased or dropped, or `history.exclude` covers the key. */
@@ -2232,8 +2230,8 @@ export interface Registered {
   readonly name: string;
   /** The ID of the instance. */
   readonly id: string;
-  /** The address of the instance; empty if it follows the address of a client agent's node. Servers before 0.5.0 omit it. */
-  readonly address?: string;
+  /** The address of the instance; empty if it follows the address of a client agent's node. */
+  readonly address: string;
   /** The index of the instance's last change. */
   readonly modify_index: number;
   /** The node, if the instance is registered at a client agent. */
@@ -2353,15 +2351,15 @@ export interface RestorePreview {
     /** The first 100 that the token of this request can read. */
     readonly names: ReadonlyArray<string>;
   };
-  /** What is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`. Servers before 0.4.0 omit it. */
-  readonly left_out?: Readonly<Record<string, {
+  /** What is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`. */
+  readonly left_out: Readonly<Record<string, {
     /** How many. */
     readonly count: number;
     /** The first names. */
     readonly names: ReadonlyArray<string>;
   }>>;
-  /** The token of this request is still valid after the restore. Servers before 0.3.0 omit it. */
-  readonly token_stays?: boolean;
+  /** The token of this request is still valid after the restore. */
+  readonly token_stays: boolean;
   /** Tokens that work, but whose secret Consul's API cannot return, as the backup was taken without `acl:admin`; missing: none. */
   readonly tokens_without_secret?: {
     /** How many. */
@@ -2412,15 +2410,15 @@ export interface Restored {
   readonly tokens: number;
   /** The number of ACL policies. */
   readonly policies: number;
-  /** What is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`. Servers before 0.4.0 omit it. */
-  readonly left_out?: Readonly<Record<string, {
+  /** What is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`. */
+  readonly left_out: Readonly<Record<string, {
     /** How many. */
     readonly count: number;
     /** The first names. */
     readonly names: ReadonlyArray<string>;
   }>>;
-  /** The token of this request is still valid after the restore. Servers before 0.3.0 omit it. */
-  readonly token_stays?: boolean;
+  /** The token of this request is still valid after the restore. */
+  readonly token_stays: boolean;
   /** Tokens that work, but whose secret Consul's API cannot return, as the backup was taken without `acl:admin`; missing: none. */
   readonly tokens_without_secret?: {
     /** How many. */
@@ -2469,12 +2467,12 @@ export interface Role {
   readonly description: string;
   /** The names of its policies. */
   readonly policies: ReadonlyArray<string>;
-  /** Its service identities. Servers before 0.5.0 omit it. */
-  readonly service_identities?: ReadonlyArray<ServiceIdentity>;
-  /** Its node identities. Servers before 0.5.0 omit it. */
-  readonly node_identities?: ReadonlyArray<NodeIdentity>;
-  /** Its templated policies. Servers before 0.5.0 omit it. */
-  readonly templated_policies?: ReadonlyArray<TemplatedPolicy>;
+  /** Its service identities. */
+  readonly service_identities: ReadonlyArray<ServiceIdentity>;
+  /** Its node identities. */
+  readonly node_identities: ReadonlyArray<NodeIdentity>;
+  /** Its templated policies. */
+  readonly templated_policies: ReadonlyArray<TemplatedPolicy>;
   /** The index of the write that created it. */
   readonly create_index: number;
   /** The index of its last change. */
@@ -2531,8 +2529,8 @@ export interface ServerOverview {
     readonly id: string;
     /** The node name. */
     readonly name: string;
-    /** The address of its peer port. Servers before 0.3.0 omit it. */
-    readonly address?: string;
+    /** The address of its peer port. */
+    readonly address: string;
     /** The address of its HTTP API. */
     readonly http_address: string;
     /** Its role, if it is reachable. */
@@ -2577,12 +2575,12 @@ export interface ServerOverview {
     readonly last_backup: string | null;
     /** The cluster version. */
     readonly cluster_version: number;
-    /** The number of keys. Servers before 0.3.0 omit it. */
-    readonly keys?: number;
-    /** The start of the history; null: there is none. Servers before 0.3.0 omit it. */
-    readonly history_since?: string | null;
-    /** The size of the history; null: it is disabled. Servers before 0.3.0 omit it. */
-    readonly history_bytes?: number | null;
+    /** The number of keys. */
+    readonly keys: number;
+    /** The start of the history; null: there is none. */
+    readonly history_since: string | null;
+    /** The size of the history; null: it is disabled. */
+    readonly history_bytes: number | null;
   };
   /** No leader could be reached: this is the local server's view. */
   readonly partial?: boolean;
@@ -2786,8 +2784,8 @@ export interface StateCounts {
   readonly services: number;
   /** The number of ACL tokens. */
   readonly tokens: number;
-  /** The number of ACL policies. Servers before 0.3.0 omit it. */
-  readonly policies?: number;
+  /** The number of ACL policies. */
+  readonly policies: number;
   /** The number of sessions. */
   readonly sessions: number;
 }
@@ -2828,22 +2826,22 @@ export interface Token {
   readonly description: string;
   /** The names of its policies. */
   readonly policies: ReadonlyArray<string>;
-  /** Its service identities. Servers before 0.5.0 omit it. */
-  readonly service_identities?: ReadonlyArray<ServiceIdentity>;
-  /** Its node identities. Servers before 0.5.0 omit it. */
-  readonly node_identities?: ReadonlyArray<NodeIdentity>;
-  /** Its templated policies. Servers before 0.5.0 omit it. */
-  readonly templated_policies?: ReadonlyArray<TemplatedPolicy>;
-  /** The names of its roles. Servers before 0.5.0 omit it. */
-  readonly roles?: ReadonlyArray<string>;
-  /** The auth method of its login; null: no login created it. Servers before 0.5.0 omit it. */
-  readonly auth_method?: string | null;
-  /** The person or workload that logged in. Servers before 0.5.0 omit it. */
-  readonly subject?: string | null;
-  /** The client agent that forwarded the login; the token is deleted with that node. Servers before 0.5.0 omit it. */
-  readonly node?: string | null;
-  /** The time of the login. Servers before 0.5.0 omit it. */
-  readonly created_at?: string | null;
+  /** Its service identities. */
+  readonly service_identities: ReadonlyArray<ServiceIdentity>;
+  /** Its node identities. */
+  readonly node_identities: ReadonlyArray<NodeIdentity>;
+  /** Its templated policies. */
+  readonly templated_policies: ReadonlyArray<TemplatedPolicy>;
+  /** The names of its roles. */
+  readonly roles: ReadonlyArray<string>;
+  /** The auth method of its login; null: no login created it. */
+  readonly auth_method: string | null;
+  /** The person or workload that logged in. */
+  readonly subject: string | null;
+  /** The client agent that forwarded the login; the token is deleted with that node. */
+  readonly node: string | null;
+  /** The time of the login. */
+  readonly created_at: string | null;
   /** When it expires; null: never. */
   readonly expires_at: string | null;
   /** The index of the write that created it. */
@@ -2870,22 +2868,22 @@ export interface TokenCreated {
   readonly description: string;
   /** The names of its policies. */
   readonly policies: ReadonlyArray<string>;
-  /** Its service identities. Servers before 0.5.0 omit it. */
-  readonly service_identities?: ReadonlyArray<ServiceIdentity>;
-  /** Its node identities. Servers before 0.5.0 omit it. */
-  readonly node_identities?: ReadonlyArray<NodeIdentity>;
-  /** Its templated policies. Servers before 0.5.0 omit it. */
-  readonly templated_policies?: ReadonlyArray<TemplatedPolicy>;
-  /** The names of its roles. Servers before 0.5.0 omit it. */
-  readonly roles?: ReadonlyArray<string>;
-  /** The auth method of its login; null: no login created it. Servers before 0.5.0 omit it. */
-  readonly auth_method?: string | null;
-  /** The person or workload that logged in. Servers before 0.5.0 omit it. */
-  readonly subject?: string | null;
-  /** The client agent that forwarded the login; the token is deleted with that node. Servers before 0.5.0 omit it. */
-  readonly node?: string | null;
-  /** The time of the login. Servers before 0.5.0 omit it. */
-  readonly created_at?: string | null;
+  /** Its service identities. */
+  readonly service_identities: ReadonlyArray<ServiceIdentity>;
+  /** Its node identities. */
+  readonly node_identities: ReadonlyArray<NodeIdentity>;
+  /** Its templated policies. */
+  readonly templated_policies: ReadonlyArray<TemplatedPolicy>;
+  /** The names of its roles. */
+  readonly roles: ReadonlyArray<string>;
+  /** The auth method of its login; null: no login created it. */
+  readonly auth_method: string | null;
+  /** The person or workload that logged in. */
+  readonly subject: string | null;
+  /** The client agent that forwarded the login; the token is deleted with that node. */
+  readonly node: string | null;
+  /** The time of the login. */
+  readonly created_at: string | null;
   /** When it expires; null: never. */
   readonly expires_at: string | null;
   /** The index of the write that created it. */
@@ -2900,8 +2898,8 @@ export interface TokenCreated {
 export interface TokenList {
   /** The tokens that match, by accessor ID. */
   readonly tokens: ReadonlyArray<Token>;
-  /** Their number, without `limit`. Servers before 0.5.0 omit it. */
-  readonly total?: number;
+  /** Their number, without `limit`. */
+  readonly total: number;
 }
 
 /** With `dry_run`: nothing was written. */

@@ -102,12 +102,6 @@ export function hasCode(error: unknown, code: ErrorCode): error is KonsulError {
   return error instanceof KonsulError && error.code === code;
 }
 
-/** The agent, or the version of its cluster, is older than a parameter of the request. Nothing was done. */
-export function isTooNew(error: unknown, parameter: string): boolean {
-  if (hasCode(error, "conflict")) return error.details.reason === "cluster-version";
-  return hasCode(error, "bad_request") && error.details.field === parameter;
-}
-
 /** The instance belongs to a client agent, and the request went to another agent. Nothing was done. */
 export function isOfClientAgent(error: unknown): boolean {
   return hasCode(error, "conflict") && error.details.reason === "client_agent";

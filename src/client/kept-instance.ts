@@ -1,6 +1,6 @@
 import type { Registered, Service } from "./api-types.ts";
 import type { Context } from "./context.ts";
-import { hasCode, isTooNew, toError } from "./errors.ts";
+import { hasCode, toError } from "./errors.ts";
 import { Failures } from "./failures.ts";
 import { withQuery } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
@@ -152,17 +152,12 @@ export class KeptInstance {
     });
   }
 
-  /** Agents before 0.5.0 cannot check that the ID still belongs to this address and port. */
+  /** The agent checks that the ID still belongs to this address and port. */
   async #sendIfOwn(route: "heartbeat" | "deregister", id: string, request: Omit<AgentRequest, "path">): Promise<void> {
     const { transport } = this.#context;
     const { name, port } = this.#instance;
-    const path = withQuery(`/${route}/${encodeURIComponent(name)}`, { id });
-    try {
-      await transport.json({ ...request, path: withQuery(path, { port, address: this.#address }) });
-    } catch (error) {
-      if (!isTooNew(error, "port")) throw error;
-      await transport.json({ ...request, path });
-    }
+    const path = withQuery(`/${route}/${encodeURIComponent(name)}`, { id, port, address: this.#address });
+    await transport.json({ ...request, path });
   }
 }
 

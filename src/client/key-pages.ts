@@ -32,10 +32,7 @@ export async function* keyPages(transport: Transport, query: PageQuery): AsyncGe
   let after: string | undefined;
   for (let left = query.limit ?? Infinity; left > 0;) {
     const range = { limit: Math.min(PAGE_SIZE, left), after };
-    let reply: Reply = await transport.request({ path: pathOf({ ...range, at }), signal, shouldRetry });
-    // Release 0.1.0 has no `at`: each of its pages shows its own point in time.
-    if (reply.status === 400 && at === 0) reply = await transport.request({ path: pathOf(range), signal, shouldRetry });
-    const page = pageOf(reply);
+    const page = pageOf(await transport.request({ path: pathOf({ ...range, at }), signal, shouldRetry }));
     [at, after] = [page.at, page.next];
     left -= (page.entries ?? page.keys ?? []).length;
     const needsKeeping = after !== undefined && at !== undefined && query.at === undefined;

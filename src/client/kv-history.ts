@@ -17,11 +17,7 @@ export async function readHistory(transport: Transport, key: string, options: Hi
     limit: checkInteger("limit", limit, 1),
     consistent: String(stale !== true),
   };
-  const {
-    versions,
-    more,
-    complete = false,
-  } = await transport.json<KeyVersions>({
+  const { versions, more, complete } = await transport.json<KeyVersions>({
     path: withQuery("/kv", parameters),
     signal,
   });
@@ -43,13 +39,12 @@ export async function revert(
     const parameters = { ...scope, revert: to, dry_run: dryRun, from, limit: isKey ? undefined : REVERT_KEYS };
     const path = withQuery(isKey ? "/kv" : "/kv/", parameters);
     const part: KeyReverted | PrefixReverted = await transport.json({ method: "PUT", path, retry, signal });
-    // A server before 0.4.0 does not count, and 0 would say that nothing has changed.
-    created += part.created ?? NaN;
-    changed += part.changed ?? NaN;
-    deleted += part.deleted ?? NaN;
+    created += part.created;
+    changed += part.changed;
+    deleted += part.deleted;
     if ("skipped" in part) skipped.push(...part.skipped);
     [to, from] = [String(part.to), "next" in part ? part.next : undefined];
-    if (from === undefined) return { to: part.to ?? NaN, created, changed, deleted, skipped };
+    if (from === undefined) return { to: part.to, created, changed, deleted, skipped };
   }
 }
 

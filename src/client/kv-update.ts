@@ -3,7 +3,7 @@ import type { KeyEntry, KeyWritten } from "./api-types.ts";
 import { toBytes, toMs, type Value } from "./arguments.ts";
 import type { Context } from "./context.ts";
 import { toEntry, valueFields, type Entry } from "./entry.ts";
-import { hasCode, isTooNew, isTransient } from "./errors.ts";
+import { hasCode, isTransient } from "./errors.ts";
 import type { UpdateOptions } from "./kv-types.ts";
 import { withQuery, type Parameters } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
@@ -66,11 +66,7 @@ async function write(
   };
   const plain = { ttl: ttl === undefined ? undefined : `${toMs("ttl", ttl)}ms`, flags: old?.flags };
   const keepsLease = ttl === undefined && old?.leased === true;
-  const { modify_index: index } = await put(keepsLease ? { keep_lease: true } : plain).catch(async (error: unknown) => {
-    // Agents before 0.5.0 can only take the key off its lease.
-    if (keepsLease && isTooNew(error, "keep_lease")) return put(plain);
-    throw error;
-  });
+  const { modify_index: index } = await put(keepsLease ? { keep_lease: true } : plain);
   return toEntry({
     key,
     flags: 0,
@@ -80,7 +76,7 @@ async function write(
   });
 }
 
-/** False: the agent failed, or has no queue, as before 0.5.0. */
+/** False: the agent failed. */
 async function untilTurn(
   { transport }: Context,
   { key, signal }: Update,

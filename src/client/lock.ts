@@ -1,5 +1,5 @@
 import { follow, type WatchSettings } from "./blocking-query.ts";
-import { isTooNew, isTransient, KonsulError } from "./errors.ts";
+import { isTransient, KonsulError } from "./errors.ts";
 import { Failures, isLasting } from "./failures.ts";
 import { KeptSession, type SessionTimes } from "./kept-session.ts";
 import { LockWrites, type LockedKey } from "./lock-writes.ts";
@@ -121,8 +121,6 @@ class Claim {
   readonly #path: string;
   readonly #writes: LockWrites;
   #mayHold = false;
-  /** Agents before 0.5.0 wake all waiters at once. */
-  #hasQueue = true;
 
   private constructor(transport: Transport, request: LockRequest, session: KeptSession) {
     [this.#transport, this.#request, this.session] = [transport, request, session];
@@ -213,12 +211,10 @@ class Claim {
     const scope = new Scope(this.#request.signal, this.session.signal).limit(waitMs);
     try {
       if (typeof holder !== "string") await sleep(typeof delayMs === "number" ? delayMs : POLL_MS, scope.signal);
-      const from = this.#hasQueue ? this.#writes.seenIndex : "consistent";
-      for await (const entry of this.#entries(from, scope.signal, this.#hasQueue))
+      for await (const entry of this.#entries(this.#writes.seenIndex, scope.signal, true))
         if (entry?.session === undefined || entry.session === this.session.id) return;
-    } catch (error) {
-      if (isTooNew(error, "queue")) this.#hasQueue = false;
-      else await sleep(POLL_MS, scope.signal);
+    } catch {
+      await sleep(POLL_MS, scope.signal);
     } finally {
       scope.close();
     }

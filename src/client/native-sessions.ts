@@ -19,12 +19,7 @@ export function nativeSessions(
   const body = JSON.stringify({ name, ttl: `${ttlMs}ms`, lock_delay: `${lockDelayMs}ms` });
   const create = { ...opening, method: "POST", path: "/sessions", body };
   return {
-    open: async () => {
-      const reply = await transport.request({ ...create, retry: "with-key" });
-      // Agents before 0.4.0 reject the key. A duplicate session does no harm: it holds no lock, and expires.
-      const isRejected = reply.status === 400 && errorOf(reply).details.field === "Idempotency-Key";
-      return bodyOf<Session>(isRejected ? await transport.request({ ...create, retry: "always" }) : reply).id;
-    },
+    open: async () => bodyOf<Session>(await transport.request({ ...create, retry: "with-key" })).id,
     renew: async (id, signal) => {
       try {
         const reply = await transport.attempt({

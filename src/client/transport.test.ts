@@ -184,12 +184,11 @@ test("a write from a web page has only headers that the CORS policy of 0.7.0 all
   ]);
 });
 
-test("a lock is acquired through rate limits, and at an agent that rejects the idempotency key of a session", async () => {
+test("a lock is acquired through rate limits", async () => {
   const responses = [failure("rate_limited", 429)];
-  const konsul = clientOf(async ({ pathname }, { method, headers, signal }) => {
+  const konsul = clientOf(async ({ pathname }, { method, signal }) => {
     if (pathname !== "/sessions") return method === "GET" ? hang(signal) : json({ lock_index: 5, modify_index: 5 });
-    const old = json({ error: "bad_request", field: "Idempotency-Key" }, 400);
-    return responses.pop() ?? (headers.has("idempotency-key") ? old : json({ id: "s" }));
+    return responses.pop() ?? json({ id: "s" });
   });
   expect(await konsul.withLock("k", {}, ({ fencingToken }) => fencingToken)).toBe(5);
 });

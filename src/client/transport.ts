@@ -58,7 +58,7 @@ export class Transport {
     const { timeoutMs = this.options.timeoutMs, attemptMs = this.options.attemptMs } = request;
     const deadline = performance.now() + timeoutMs;
     const resultMs = Math.max(timeoutMs, attemptMs) + RESULT_MARGIN_MS;
-    // In a browser, `Idempotency-TTL` would fail the CORS preflight at agents before 0.8.0, and at proxies set up for them.
+    // In a browser, `Idempotency-TTL` would fail the CORS preflight at a proxy that does not list it.
     const isInBrowser = "origin" in globalThis;
     if (resultMs < RESULT_MS_MAX && !isInBrowser) request.resultMs = resultMs;
     // By the wall clock, which also runs while the machine is suspended.

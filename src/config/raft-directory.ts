@@ -16,7 +16,7 @@ export function raftDirectoryError(raftDir: string, dataDir: string): string | u
   if (!pathExists(raftDir)) return undefined;
   const isInUse = pathExists(join(raftDir, "raft.db"));
   const isOtherDisk = readCall("stat", raftDir).dev !== readCall("stat", dirname(resolve(raftDir))).dev;
-  // Releases up to 0.2.0 accepted a mount point on the same disk, and their data must still open.
+  // Data that is already in a mount point on the same disk must still open.
   if (!isOtherDisk && (isInUse || !isInMountTable(raftDir))) return undefined;
   const move = isInUse ? ", and move the existing files there" : "";
   return `must not be a mount point, which cannot be renamed if its data is corrupt: use ${defaultRaftDirectory(raftDir)}${move}`;

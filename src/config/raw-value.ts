@@ -38,7 +38,7 @@ export function strayCharactersError(setting: Setting, texts: readonly string[])
     const unescaped = setting.key === "history.exclude" ? text.replaceAll(KEY_ESCAPE, "_") : text;
     const error = textError(unescaped) ?? (setting.kind === "path" ? pathError(text) : undefined);
     if (error === undefined) continue;
-    // Release 0.1.0 accepted such a path and created the directory.
+    // Data may be stored under the path as it is spelled.
     const isUsed = setting.kind === "path" && pathExists(text);
     return isUsed
       ? `${error}. A directory with exactly this name exists: move its contents to the intended path`

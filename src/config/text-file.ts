@@ -42,8 +42,7 @@ export function readTokenFile(path: string, source?: string): Result<readonly st
   if (!text.ok) return text;
   const file = named(path, source);
   const tokens = text.value.split("\n").flatMap((line) => line.trim() || []);
-  // Release 0.1.0 treats a comment as a token, and authenticates with the first line. If this release skipped comments,
-  // nodes of the two releases could not connect.
+  // A token may begin with #, so a comment cannot be skipped.
   const comment = tokens.find((token) => /^#.*\s/.test(token));
   if (comment !== undefined)
     return err(`${file} must contain only tokens, one per line: remove the comment "${comment}"`);

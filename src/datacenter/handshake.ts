@@ -6,13 +6,12 @@ import {
   hashSecret,
   tokenChanges,
   untilReadable,
-  writeFailure,
   type Linking,
   type LinkContext,
   type LinkCall,
 } from "../app/index.ts";
 import { assert, isObject, messageOf, utf8 } from "../base/index.ts";
-import { commandSince, LINK_ACCESSOR_PREFIX, LINK_LIMITS, type DatacenterCommand } from "../fsm/index.ts";
+import { LINK_ACCESSOR_PREFIX, LINK_LIMITS, type DatacenterCommand } from "../fsm/index.ts";
 import { invitationText, readInvitation } from "./invitation.ts";
 import { offeredSite, ownSite, warningOfPlain, warningsOf, type OwnTls } from "./own-site.ts";
 import { callLinkRoute, listedFailures, probe, saidIn } from "./probe.ts";
@@ -112,8 +111,6 @@ export async function redeem({ context, call, tls }: Step, body: unknown): Promi
 /** Checks that this cluster can store the link. Returns the index of its present row. @throws ApiError */
 async function prepare({ replica }: LinkContext, name: string): Promise<number> {
   await untilReadable(replica, { isConsistent: true });
-  const [needs, has] = [commandSince("datacenter-link"), replica.clusterVersion()];
-  if (has < needs) throw writeFailure({ kind: "refused", refusal: { kind: "cluster-version", needs, has } });
   const row = replica.fsm.datacenters.get(name);
   if (row === undefined && replica.fsm.datacenters.list().length >= LINK_LIMITS.countMax)
     throw refusal(`A cluster has at most ${LINK_LIMITS.countMax} links and invitations: unlink one first`);

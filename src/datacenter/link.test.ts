@@ -9,7 +9,6 @@ import { utf8 } from "../base/index.ts";
 import { createAuthority, issueForServer, newKey } from "../pki/index.ts";
 import { dial } from "./dial.ts";
 import { Link, RUNNING_MAX } from "./link.ts";
-import { SecretVerifier } from "./secret-proof.ts";
 import { READS_MAX, SharedReads } from "./shared-reads.ts";
 
 const READ = { method: "GET", path: "/a", headers: [], hasLinkToken: true, isRead: true, timeoutMs: undefined };
@@ -196,18 +195,6 @@ test("requests that wait for a change have their own limit, and block no read or
   for (let count = 0; count <= RUNNING_MAX; count += 1) expect((await link.forward(waiting)).kind).toBe("answer");
   expect((await link.forward(waiting)).reason).toContain("limits.max_watchers");
   for (const request of [READ, WRITE]) expect((await link.forward(request)).kind).toBe("answer");
-});
-
-test("one upgraded server is enough for proofs, and a finalized upgrade cannot be taken back", async () => {
-  const remotes = [await serve(), await serve()];
-  const { link, clock, poll } = open(remotes);
-  const verdicts = [];
-  for (const proofs of [undefined, "now", undefined, "always", undefined]) {
-    remotes[1].site = { ...SITE, proofs, proof: null };
-    await poll();
-    verdicts.push((await new SecretVerifier("west", link, clock).verify("secret")).kind);
-  }
-  expect(verdicts).toEqual(["unprovable", "invalid", "unprovable", "invalid", "unsent"]);
 });
 
 test("a body that is cut short fails", async () => {

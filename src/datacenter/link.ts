@@ -1,4 +1,4 @@
-import { FORWARDED_HEADER, LINK_PATH, MISDIRECTED_HEADER, type LinkReport, type RemoteRequest } from "../app/index.ts";
+import { FORWARDED_HEADER, MISDIRECTED_HEADER, type LinkReport, type RemoteRequest } from "../app/index.ts";
 import type { Clock, Timer } from "../base/index.ts";
 import type { StoredLink } from "../fsm/index.ts";
 import { subjectsOf } from "./authorities.ts";
@@ -35,8 +35,6 @@ export class Link {
   #stored: StoredLink;
   #servers: readonly RemoteServer[] = [];
   readonly #counts = { running: 0, waiting: 0 };
-  /** The other side has finalized an upgrade beyond release 0.6.0, so it is not believed if it claims that one again. */
-  #needsProofs = false;
   /** Undefined: a poll is running. */
   #timer: Timer | undefined;
   #isWoken = false;
@@ -63,20 +61,14 @@ export class Link {
     return times.length === 0 ? undefined : Math.min(...times);
   }
 
-  get lacksProofs(): boolean {
-    const servers = this.#candidates();
-    return !this.#needsProofs && servers.length > 0 && !servers.some(({ hasProofs }) => hasProofs);
-  }
-
   report(): LinkReport {
-    const { state, error, roundTripMs, lacksProofs } = this;
+    const { state, error, roundTripMs } = this;
     const failed = this.#servers.filter(({ last, isUp }) => last !== undefined && !isUp);
     const failedAddresses = failed.map(({ target }) => target.address).toSorted();
     const isStale = state === "up" && this.#candidates().every((server) => server.isStale);
     return {
       state,
       isStale,
-      lacksProofs,
       error,
       roundTripMs,
       failedAddresses,
@@ -163,8 +155,7 @@ export class Link {
     const target = [FORWARDED_HEADER, `${this.#options.name}/${this.#stored.clusterId}`] as const;
     const headers = [...request.headers, target, ...token];
     const mayRepeat = isRead && !(body instanceof ReadableStream);
-    const isChallenge = request.path === LINK_PATH;
-    const servers = this.#candidates().filter(({ hasProofs }) => hasProofs || !isChallenge);
+    const servers = this.#candidates();
     let failure: Exclude<Outcome, { kind: "answer" }> = { kind: "unsent", reason: "none of its addresses responds" };
     for (const [at, server] of servers.entries()) {
       const hasNext = mayRepeat && at < servers.length - 1;
@@ -216,7 +207,6 @@ export class Link {
     [this.#timer, this.#isWoken] = [undefined, false];
     const polls = servers.map(async (server) => {
       await server.poll({ ...this.#stored, name, hasAcls }, signal);
-      this.#needsProofs ||= server.last?.kind === "found" && server.last.proofs === "always";
       if (server.isUp) this.#become("up", "");
     });
     await Promise.all(polls);

@@ -30,8 +30,6 @@ export interface LinksOptions {
   readonly onReadChange: () => void;
 }
 
-/** From this cluster version on, every server answers challenges. */
-const PROOFS_SINCE = 7;
 const GAUGE = "konsul_datacenter_link_up";
 const UNLINKED: RemoteFailure = { kind: "unlinked", reason: "no linked datacenter has this name" };
 
@@ -129,8 +127,8 @@ export class Links implements Omit<LinkedDatacenters, "onChange">, Linking {
       await caller.whenKnown(() => caller.judged());
     }
     if (challenge !== null) return { proof: await (this.#prover ??= new SecretProver(context)).prove(challenge) };
-    const proofs = replica.clusterVersion() >= PROOFS_SINCE ? "always" : "now";
-    return { ...ownSite(context, this.#options.tls), isLinked: true, proofs };
+    // Without `proofs`, a datacenter of 1.1.0 would send its secrets without a proof.
+    return { ...ownSite(context, this.#options.tls), isLinked: true, proofs: "always" };
   };
 
   /** The datacenter that has this token. It has one also while ACLs are disabled. */

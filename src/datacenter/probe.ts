@@ -23,8 +23,6 @@ export type Probed =
       readonly roundTripMs: number;
       readonly index: number;
       readonly ageMs: number;
-      /** Whether the server answers challenges. `always`: its cluster can no longer have one that does not. */
-      readonly proofs: "never" | "now" | "always";
       /** Undefined: the other side does not know the token. */
       readonly site: Site | undefined;
     }
@@ -45,7 +43,7 @@ export async function probe(
   const { response, fields, roundTripMs } = outcome;
   if (isOfOtherCluster(response, clusterId)) return { kind: "foreign", reason: "it belongs to another cluster" };
   if (response.status === 404)
-    return { kind: "failed", reason: "it has no route for links, so it runs a release before 0.6.0 or is not Konsul" };
+    return { kind: "failed", reason: "it has no route for links, so it is not Konsul 1.0 or later" };
   if (response.status !== 200 || fields["clusterId"] !== clusterId) return { kind: "failed", reason: saidIn(outcome) };
   if (fields["name"] !== name) {
     // It becomes part of a command.
@@ -57,8 +55,7 @@ export async function probe(
   if (site !== undefined && site.hasAcls !== (hasAcls ?? site.hasAcls))
     return { kind: "unlike", reason: `ACLs are enabled only ${site.hasAcls ? `in ${name}` : "here"}` };
   const index = Number(response.headers.get("x-konsul-index")) || 0;
-  const proofs = (["now", "always"] as const).find((one) => one === fields["proofs"]) ?? "never";
-  return { kind: "found", roundTripMs, index, proofs, ageMs: stateAgeMs(response.headers), site };
+  return { kind: "found", roundTripMs, index, ageMs: stateAgeMs(response.headers), site };
 }
 
 /** A request to the other side's route for links, with the fields of its whole response. */

@@ -25,10 +25,6 @@ export class RemoteServer {
     return this.last?.kind === "found" && this.last.site !== undefined;
   }
 
-  get hasProofs(): boolean {
-    return this.last?.kind === "found" && this.last.proofs !== "never";
-  }
-
   /** Requests go to the lowest first. */
   get rank(): number {
     if (this.last?.kind !== "found" || !this.isUp) return 3;

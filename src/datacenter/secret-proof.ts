@@ -42,7 +42,6 @@ export class SecretVerifier {
     const { signal, cancel } = deadlineIn(3 * POLL_TIMEOUT_MS);
     try {
       await this.#link.untilSettled(signal);
-      if (this.#link.lacksProofs) return { kind: "unprovable" };
       const challenge = `${signed(secretHash, this.#prover)}.${crypto.randomUUID()}`;
       const request = {
         method: "GET",

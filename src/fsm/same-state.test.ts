@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { seedsOf } from "../../test/fuzz.ts";
 import { createPrng, EMPTY_BYTES, utf8 } from "../base/index.ts";
 import { COMMAND_SINCE, createKonsulFsm, decodeCommand, encodeCommand, INDEX_MARGIN, readState } from "./index.ts";
-import { BackupRows, ClusterTooOld } from "./restore/backup-rows.ts";
+import { BackupRows } from "./restore/backup-rows.ts";
 import { randomIdentityCommand } from "./testing/acl-commands.ts";
 import { answersOf } from "./testing/answers.ts";
 import { datacenterCommandsOf } from "./testing/datacenter-commands.ts";
@@ -125,20 +125,12 @@ function restoreOf(source, { id, stamp, version }) {
   ];
   if (version === 0) return [...parts, { kind: "restore-abort", id }];
   if (version === 1) return [...parts, { kind: "restore-commit", id, chunks: 1, ...claim }];
-  const batchesAt = (clusterVersion) => {
-    const rows = new BackupRows(readState, clusterVersion);
-    try {
-      return [...rows.part(bytes), ...rows.end(claim)];
-    } catch (cause) {
-      // Copies of services need cluster version 4, roles 5, and owners of leases 6.
-      if (cause instanceof ClusterTooOld && clusterVersion < 6) return batchesAt(clusterVersion + 1);
-      throw cause;
-    }
-  };
-  const batches = batchesAt(version + 1);
+  const rows = new BackupRows(readState);
+  const batches = [...rows.part(bytes), ...rows.end(claim)];
+  const kind = version < 3 ? "restore-rows" : "restore-leased-rows";
   return [
     { kind: "restore-stage", id, stamp },
-    ...batches.map((batch, number) => ({ id, number, ...batch })),
+    ...batches.map((batch, number) => ({ id, number, ...batch, kind })),
     { kind: "restore-finish", id, count: batches.length },
   ];
 }

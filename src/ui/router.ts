@@ -4,17 +4,8 @@ export const BASE = "/ui/";
 /** The page to which an OIDC provider sends the browser back. */
 export const OIDC_CALLBACK = "oidc/callback";
 
-/** Redirects URLs of earlier releases. */
-function withoutLegacyPath(url: URL): URL {
-  if (url.pathname !== `${BASE}changes`) return url;
-  const moved = new URL(`${BASE}history${url.search}`, url);
-  moved.searchParams.set("every", "1");
-  history.replaceState(history.state, "", moved);
-  return moved;
-}
-
 /** The current URL. User-chosen names are in the query: a path would lose `..` and empty segments. */
-const currentUrl = signal(withoutLegacyPath(new URL(location.href)));
+const currentUrl = signal(new URL(location.href));
 export const page = computed(() => currentUrl.value.pathname.slice(BASE.length).replace(/\/$/, ""));
 export const query = computed(() => currentUrl.value.searchParams);
 
@@ -67,7 +58,7 @@ export function updateQuery(parameters: Readonly<Record<string, string>>): void 
 
 function show(top: number): void {
   const isOtherPage = location.pathname !== currentUrl.peek().pathname;
-  currentUrl.value = withoutLegacyPath(new URL(location.href));
+  currentUrl.value = new URL(location.href);
   // The view must render first. After going back, its data is cached.
   requestAnimationFrame(() => {
     if (isOtherPage) document.querySelector("main")?.focus({ preventScroll: true });

@@ -26,7 +26,7 @@ export async function depart(clock: Clock, link: Link, { awayMs, end }: Departur
   for (;;) {
     const server = link.connection;
     if (server !== tried.server) tried = { server, since: clock.now() };
-    if (server !== undefined && (await announce(clock, server, awayMs))) return true;
+    if (server !== undefined && (await announce(server, awayMs))) return true;
     // Waiting for servers that are all down would only delay a restart.
     if (clock.now() >= end || (awayMs > 0 && link.failures > link.addressCount)) return false;
     if (server !== undefined && clock.now() - tried.since >= SERVER_MS_MAX)
@@ -35,16 +35,9 @@ export async function depart(clock: Clock, link: Link, { awayMs, end }: Departur
   }
 }
 
-async function announce(clock: Clock, server: ServerConnection, awayMs: number): Promise<boolean> {
+async function announce(server: ServerConnection, awayMs: number): Promise<boolean> {
   const outcome = await server.call("depart", format.encode(departureFormat, { awayMs }), SERVER_MS_MAX);
-  if (outcome.kind !== "answer") return false;
-  if (outcome.body.length > 0) return outcome.body[0] === 1;
-  // A server of release 0.3.0 knows only this message. It confirms nothing, so it must at least have a leader.
-  if (server.isStale) return false;
-  server.send({ kind: "bye", awayMs });
-  const end = clock.now() + SERVER_MS_MAX;
-  while (!server.isClosed && clock.now() < end) await pause(clock, RETRY_MS / 5);
-  return server.isClosed;
+  return outcome.kind === "answer" && outcome.body[0] === 1;
 }
 
 /** Whether the machine leaves the cluster when its agent stops. Otherwise the servers wait for its restart. */

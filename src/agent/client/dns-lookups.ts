@@ -14,8 +14,6 @@ export interface ClientLookupsOptions {
   readonly clock: Clock;
   readonly settings: Pick<Config["dns"], "permissions" | "onlyPassing" | "staleMsMax">;
   readonly link: Pick<Link, "server" | "watch">;
-  /** False: the cluster's version has neither queries nor links, and its servers may not know the call. */
-  readonly isSupported: () => boolean;
 }
 
 /** Resolves prepared queries and the names of linked datacenters at this agent's server. */
@@ -41,8 +39,8 @@ export class ClientLookups implements Lookups {
 
   /** Reads the list of links in the background, unless it is fresh. */
   refreshLinks(): void {
-    const { clock, link, isSupported } = this.#options;
-    if (link.server === undefined || !isSupported() || clock.now() - this.#askedAt < LINKS_MS.fresh) return;
+    const { clock, link } = this.#options;
+    if (link.server === undefined || clock.now() - this.#askedAt < LINKS_MS.fresh) return;
     this.#askedAt = clock.now();
     const read = async (): Promise<void> => {
       const found = await this.#call({ ...this.#reader, kind: "linked", datacenter: "", labels: [] });
@@ -54,13 +52,11 @@ export class ClientLookups implements Lookups {
 
   mayBeLinked(datacenter: string): boolean {
     this.refreshLinks();
-    const isUnlisted = this.#refreshing === undefined && this.#linked?.includes(datacenter) === false;
-    return this.#options.isSupported() && !isUnlisted;
+    return this.#refreshing !== undefined || this.#linked?.includes(datacenter) !== false;
   }
 
   async find(lookup: Lookup): Promise<Found> {
     const { kind, datacenter } = lookup;
-    if (!this.#options.isSupported()) return { kind: "missing" };
     if (datacenter !== "") {
       // The server checks a datacenter that was linked, which saves a round trip.
       if (kind === "datacenter" || this.#linked?.includes(datacenter) !== true) await this.#refreshing;

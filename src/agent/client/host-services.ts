@@ -52,7 +52,6 @@ export function hostServices(
     file: aclFile,
   });
   const leader = (): typeof node.leaderAddress => node.leaderAddress;
-  const clusterVersion = replica.clusterVersion.bind(replica);
   const waiting = new WaitingRequests();
   const router = new RequestRouter({
     clock,
@@ -64,7 +63,6 @@ export function hostServices(
     acl,
     access: cluster.access,
     services,
-    clusterVersion,
   });
   return { services, aclFile, acl, router, waiting };
 }

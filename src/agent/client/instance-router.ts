@@ -278,7 +278,7 @@ export async function copier(incoming: RequestContext): Promise<Copy> {
   };
 }
 
-/** This agent reports from its cache, since servers of earlier releases reject these parameters. */
+/** This agent reports from its cache, since servers of 1.1.0 reject these parameters. */
 function withoutReport(url: URL): URL {
   for (const name of ["detail", "dry_run"]) url.searchParams.delete(name);
   return withoutAll(url);

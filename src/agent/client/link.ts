@@ -285,13 +285,11 @@ export class Link {
   }
 
   #onWelcome(server: ServerConnection, welcome: MessageOf<"welcome">): void {
-    const { clock, logger, onMessage } = this.#options;
+    const { logger, onMessage } = this.#options;
     // Its catalog may be hours old, so it is the last resort.
     if (server.isLagging && this.failures < this.addressCount - 1) return server.close(`it ${LAGGING}`);
     const mismatch = this.#hello && datacenterMismatch(this.#hello, welcome);
     if (mismatch !== undefined) {
-      // A server of release 0.3.0 registers the node nevertheless, and needs a moment for that.
-      clock.at(clock.now() + PING_MS / 2, () => void server.send({ kind: "bye", awayMs: 0 }));
       this.#onClosed(server, mismatch);
       return server.closeWhen(() => true);
     }
@@ -305,7 +303,6 @@ export class Link {
     this.#setSuspect(undefined);
     onMessage(welcome);
     logger.info("Connected to a server", { server: server.key.replace(/~.*/, "") });
-    if (server.listed !== undefined) onMessage(server.listed);
     for (const wake of Array.from(this.#waiting)) wake();
     this.#keepStandby();
   }

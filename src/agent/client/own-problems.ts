@@ -6,7 +6,7 @@ import type { StartOptions } from "../start-options.ts";
 
 /** A problem may name every service, and its server repeats it to the leader every second. */
 const TEXT_LENGTH_MAX = 1_000;
-/** The gravest first: a server of an earlier release takes only one. */
+/** The gravest first. */
 const KINDS = ["machine_not_synced", "machine_disk", "machine_too_old", REJECTED_RELOAD.kind] as const;
 type Kind = (typeof KINDS)[number];
 

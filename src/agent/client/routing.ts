@@ -19,7 +19,6 @@ import {
   type RequestContext,
 } from "../../app/index.ts";
 import { defined, pause, type LogIndex } from "../../base/index.ts";
-import { commandSince } from "../../fsm/index.ts";
 import type { AclCache } from "./acl-cache.ts";
 import type { ClusterInfo } from "./cluster-info.ts";
 import { datacenterNames } from "./datacenter-names.ts";
@@ -33,7 +32,6 @@ export interface RequestRouterOptions extends ForwardOptions {
   readonly acl: AclCache;
   readonly access: Pick<ClusterInfo["access"], "isEnabled">;
   readonly services: Pick<ServiceHost, "own" | "parts" | "isConfirmed">;
-  readonly clusterVersion: () => number;
 }
 
 /** A client's values of these do not reach a server. */
@@ -122,7 +120,6 @@ export class RequestRouter {
 
   async #locally(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
     const { cache, acl, access, services } = this.#options;
-    if (this.#isBeforeMachines) return this.#forward(endpoint, incoming);
     const isKnown = !access.isEnabled || (await acl.lookUp(hashSecret(incoming.caller.secret) ?? ""));
     // The token may be valid, and a client does not retry a denial.
     if (isKnown === undefined) throw noServer();
@@ -152,12 +149,6 @@ export class RequestRouter {
       catchUp: async () => this.#catchUpWithLeader(incoming),
     };
     return isRead ? this.#instances.read(request) : this.#instances.write(request);
-  }
-
-  /** Before that version the catalog has no client agents, and services are registered on the servers. */
-  get #isBeforeMachines(): boolean {
-    const { link, clusterVersion } = this.#options;
-    return link.server !== undefined && clusterVersion() < commandSince("registry-machine");
   }
 
   /** Uses the readiness probe, which needs no token. @throws ApiError */

@@ -7,7 +7,7 @@ import {
   type HostPort,
   type OwnCertificate,
 } from "../../transport/index.ts";
-import { readMessage, sendMessage, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
+import { readMessage, sendMessage, type StreamMessage } from "../protocol/messages.ts";
 import type { MachineCertificate, TakeResponse } from "./machine-certificate.ts";
 import { RequestSender } from "./request-sender.ts";
 
@@ -67,8 +67,6 @@ export class ServerConnection {
   /** The lineage of its `welcome`, and the index that it last reported; undefined: its release reports none. */
   lineage: string | undefined;
   stateIndex: LogIndex | undefined;
-  /** The last `listed`. A server before release 0.6.0 sends it only when it changes, not after each `welcome`. */
-  listed: MessageOf<"listed"> | undefined;
   #pingedAt = -Infinity;
   /** The times of the pings that await their pong. */
   readonly #pings: number[] = [];
@@ -252,7 +250,6 @@ export class ServerConnection {
     }
     if (message.kind === "pong" || message.kind === "answer") this.stateIndex = message.stateIndex;
     if (message.kind === "welcome") this.lineage = message.lineage;
-    if (message.kind === "listed") this.listed = message;
     this.requests.onMessage(message);
     this.#events.onMessage(this, message);
   }

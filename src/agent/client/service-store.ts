@@ -4,7 +4,7 @@ import { decodeCheckedRecord, encodeCheckedRecord, format, isObject, messageOf, 
 import { diskCall, readAtStart, SerialTask, syncToDisk, writeAtomically } from "../../disk/index.ts";
 import { decodeCommand } from "../../fsm/index.ts";
 import { randomHex } from "../random-hex.ts";
-import { keyOfCheck, nodeCheckOf, type EntryKey } from "./entries.ts";
+import { keyOfCheck, type EntryKey } from "./entries.ts";
 import { StateFile } from "./state-file.ts";
 
 const { bytes, decode, encode, flag, list, pair, record, text, u53 } = format;
@@ -233,7 +233,6 @@ export class ServiceStore {
     // Changes during this write belong to the new snapshot's journal.
     [this.#generation, this.#journalBytes] = [randomHex(4), 0];
     const snapshot = encodeCheckedRecord({
-      ...toVersion3(entries),
       generation: this.#generation,
       name,
       formerNames: [...this.formerNames].slice(-FORMER_NAMES_MAX),
@@ -270,18 +269,6 @@ function fromText(encoded: string): StoredEntry {
 
 function textsOf(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.map(String) : [];
-}
-
-/** The fields that release 0.3.0 reads, so that an agent can be rolled back. It has one token for all node checks. */
-function toVersion3(entries: readonly StoredEntry[]): Readonly<Record<string, unknown>> {
-  const tokens = entries
-    .filter(({ token }) => token !== "")
-    .map(({ key, token }) => [nodeCheckOf(key) === undefined ? key : "", token] as const);
-  return {
-    commands: entries.flatMap(({ commands }) => commands.map((command) => Buffer.from(command).toString("base64"))),
-    tokens: Object.fromEntries(tokens),
-    agreed: entries.flatMap(({ agreed }) => agreed),
-  };
 }
 
 /** Reads a snapshot of release 0.3.0, which has one command per entry, and neither sources nor times of checks. */

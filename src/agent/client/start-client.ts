@@ -2,7 +2,6 @@ import { createApp, RequestMetrics, type HttpServer } from "../../api/http/index
 import { withOwnFindings } from "../../api/native/index.ts";
 import type { ClientAgentParts } from "../../app/index.ts";
 import { inTime, ok, pause, VERSION, type Result } from "../../base/index.ts";
-import { commandSince } from "../../fsm/index.ts";
 import { agentNodeFields } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
 import { auditFileOf, type AuditFile } from "../audit-file.ts";
@@ -222,11 +221,7 @@ class ClientAgent implements Agent {
 
   #createLookups(): ClientLookups {
     const { clock, config } = this.#options;
-    // The stored catalog does not tell which queries and links exist, and a client would cache NXDOMAIN.
-    const isSupported = (): boolean =>
-      (this.#catalog.cache.isStored && this.#link.server === undefined) ||
-      this.#catalog.replica.clusterVersion() >= commandSince("query-set");
-    return new ClientLookups({ clock, settings: config.dns, link: this.#link, isSupported });
+    return new ClientLookups({ clock, settings: config.dns, link: this.#link });
   }
 
   #startDns(lookups: ClientLookups): () => void {

@@ -10,7 +10,7 @@ export const lookupFormat = record({
   labels: list(text(126), 127),
   isAnonymous: flag,
   onlyPassing: flag,
-  /** The digest of the agent's last result; empty: it has none. Servers of release 0.6.0 ignore it. */
+  /** The digest of the agent's last result; empty: it has none. */
   digest: added(text(64)),
 });
 

@@ -77,11 +77,9 @@ export const messageFormat = union({
    * still served.
    */
   leave: record({ to: text(1024) }),
-  /**
-   * Agent: it stops, and restarts within this time. 0: it leaves the cluster. The server then closes the connection.
-   */
+  /** It has no effect. An agent of 1.1.0 sends it to a server of another datacenter. */
   bye: record({ awayMs: u32 }),
-  /** Agent: a problem to show to operators; both empty: none. Servers up to release 0.6.0 ignore the `others`. */
+  /** Agent: a problem to show to operators; both empty: none. */
   trouble: record({
     problem: text(64),
     text: text(),
@@ -91,7 +89,7 @@ export const messageFormat = union({
   }),
   ping: record({}),
   pong: record({
-    /** The age of the state that this server has sent. Before release 0.7.0: the time without contact with a leader. */
+    /** The age of the state that this server has sent. */
     ageMs: u53,
     /** The index that this server has applied. */
     stateIndex: added(u53),
@@ -112,7 +110,7 @@ export const messageFormat = union({
   rows: record({ from: u53, to: u53, since: u53, hasMore: flag, rows: bytes(), point: added(logPointFormat) }),
   /** Server: cached permissions are outdated. */
   rights: record({
-    /** Of the tokens that have changed; missing: any may have. Agents before release 0.5.0 ignore it. */
+    /** Of the tokens that have changed; missing: any may have. */
     secretHashes: added(list(text(64))),
   }),
 
@@ -157,7 +155,7 @@ export type StreamMessage = format.ValueOf<typeof messageFormat>;
 export type StreamHeaders = format.ValueOf<typeof headers>;
 export type MessageOf<Kind> = Extract<StreamMessage, { readonly kind: Kind }>;
 
-/** The body of the call `depart`, which replaces `bye`. The response is 1 once the cluster has recorded it, or else 0. */
+/** The body of the call `depart`. The response is 1 once the cluster has recorded it, or else 0. */
 export const departureFormat = record({ awayMs: u32 });
 
 /** The body of the call `is-removed`. The response is 1 if this cluster certainly has no such member. */

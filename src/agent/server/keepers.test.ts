@@ -3,10 +3,7 @@ import { utf8 } from "../../base/index.ts";
 import { BackupRows, createKonsulFsm, encodeCommand, INDEX_MARGIN, readState } from "../../fsm/index.ts";
 import { keepLeases } from "./keepers.ts";
 
-test.each([
-  [4, "lease-revoke"],
-  [5, "lease-expire"],
-])("at cluster version %d, an expiry that is applied after a restore deletes no restored key", (version, kind) => {
+test("an expiry that is applied after a restore deletes no restored key", () => {
   const fsm = createKonsulFsm();
   const apply = (command) =>
     fsm.apply({ index: fsm.appliedIndex + 1, kind: "command", time: 0, data: encodeCommand(command) });
@@ -21,9 +18,9 @@ test.each([
   const clock = { now: () => now, at: (_, run) => (due.push(run), { cancel: () => undefined }) };
   const proposed = [];
   const write = async (command) => (proposed.push(command), new Promise(() => undefined));
-  keepLeases(fsm, { clock, leadingTerm: () => 1, confirm: async () => undefined, write }, () => version);
+  keepLeases(fsm, { clock, leadingTerm: () => 1, confirm: async () => undefined, write });
   for (; now < 5000; now += 200) for (const run of due.splice(0)) run();
-  expect(proposed).toMatchObject([{ kind, ids: ["l"] }]);
+  expect(proposed).toMatchObject([{ kind: "lease-expire", ids: ["l"] }]);
 
   apply({ kind: "restore-stage", id: "r", stamp: fsm.stateIndex + INDEX_MARGIN });
   for (const [number, batch] of batches.entries()) apply({ id: "r", number, ...batch });

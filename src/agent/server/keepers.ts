@@ -10,7 +10,7 @@ import {
   type Stalls,
 } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
-import { commandSince, INDEX_MARGIN, type CheckDefinition, type KonsulFsm } from "../../fsm/index.ts";
+import { INDEX_MARGIN, type CheckDefinition, type KonsulFsm } from "../../fsm/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 import {
   LeaseKeeper,
@@ -85,7 +85,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     onRenewed: (check) => servers.onRenewed(check),
     onExpired: (count) => metrics.increase("konsul_expired_services_total", {}, count),
   });
-  const { sessions, leases } = keepLeases(replica.fsm, leading, () => replica.clusterVersion());
+  const { sessions, leases } = keepLeases(replica.fsm, leading);
   replica.fsm.onRestored(() => leases.restart());
   const isTimeAgreed = (): boolean => parts.clocks.areAgreed;
   const tokens = new TokenKeeper({
@@ -141,7 +141,6 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
 export function keepLeases(
   fsm: Pick<KonsulFsm, "sessions" | "leases" | "stateIndex">,
   leading: Omit<LeaseKeeperOptions, "rows" | "toEnd" | "endedMax">,
-  clusterVersion: () => number,
 ): { readonly sessions: LeaseKeeper; readonly leases: LeaseKeeper } {
   return {
     sessions: new LeaseKeeper({
@@ -155,7 +154,7 @@ export function keepLeases(
       rows: fsm.leases,
       // A restore may be applied first and bring back leases with these IDs. Only a restore lifts indexes this far.
       toEnd: (ids) => ({
-        kind: clusterVersion() < commandSince("lease-expire") ? "lease-revoke" : "lease-expire",
+        kind: "lease-expire",
         ids,
         seenAt: fsm.stateIndex + INDEX_MARGIN / 2,
       }),

@@ -71,7 +71,7 @@ function show(name: string, row: KvRow, { context, request, requestId }: FastRea
   const { replica } = context;
   const { headers } = request;
   if (headers.has("x-consul-namespace") || headers.has("x-consul-partition")) return undefined;
-  // At cluster version 1 keys have no index of their own.
+  // Until the registry is converted, keys have no index of their own.
   if (!replica.isSettledLeader() || !replica.fsm.registry.isConverted) return undefined;
   const state = { index: row.modifyIndex, consistency: "leader" } as const;
   return respond(json([keyFields(name, row, OutputGate.OPEN)], { state }), { request, requestId, context });

@@ -3,8 +3,6 @@ import type { Reply } from "./reply.ts";
 import { serverError } from "./consul-error.ts";
 import type { Call } from "./route.ts";
 
-/** The first cluster version whose releases have Consul's API. */
-const API_SINCE = 2;
 const NO_LEADER = "No cluster leader";
 
 /**
@@ -18,10 +16,7 @@ export async function atLeader(call: Call, handle: () => Promise<Reply>, body?: 
       if (context.replica.leadingTerm() === undefined) throw serverError(NO_LEADER);
       return handle();
     },
-    request: () => {
-      rejectOlderLeader(call);
-      return { body };
-    },
+    request: () => ({ body }),
     isNotLeader: ({ status, body: text }) => status === 500 && new TextDecoder().decode(text) === NO_LEADER,
     read: ({ status, headers, body: bytes }): Reply => {
       // The leader has checked the caller's permissions.
@@ -35,14 +30,6 @@ export async function atLeader(call: Call, handle: () => Promise<Reply>, body?: 
     },
   });
   return operatorAction(result);
-}
-
-/** @throws ConsulError if the leader's release lacks Consul's API: its responses would be misinterpreted */
-export function rejectOlderLeader({ context }: Call): void {
-  const rejection = context.replica.notLeaderRefusal();
-  if (rejection.kind !== "not-leader" || rejection.leader.commandVersion >= API_SINCE) return;
-  const { id, version } = rejection.leader;
-  throw serverError(`The leader ${id} runs release ${version}, which does not have Consul's API: upgrade it first`);
 }
 
 /** As in Consul, every failure of an operator action is a 500 with the reason. */

@@ -1,8 +1,8 @@
-import { requireBinaryKeys, type Context } from "../../app/index.ts";
-import { isBinaryKey, isSameBytes, keyBytes, utf8 } from "../../base/index.ts";
+import { type Context } from "../../app/index.ts";
+import { isSameBytes, keyBytes, utf8 } from "../../base/index.ts";
 import { isLiteralKey } from "../../replica/index.ts";
 
-/** The key or prefix that a client means: that of the text form, unless an earlier release has stored it as spelled. */
+/** The key or prefix that a client means: that of the text form, unless it is stored as spelled. */
 export function keyNamed({ replica }: Context, name: string, isPrefix: boolean): Uint8Array {
   const key = keyBytes(name);
   if (!name.includes("\uFFFD")) return key;
@@ -11,10 +11,4 @@ export function keyNamed({ replica }: Context, name: string, isPrefix: boolean):
   const [first] = replica.fsm.kv.names({ prefix: spelled });
   const isStored = first !== undefined && (isPrefix || first.length === spelled.length);
   return isStored && isLiteralKey(replica.fsm, first) ? spelled : key;
-}
-
-/** Members of earlier releases would take the escapes in a name for text. @throws ApiError */
-export function checkEscapes(context: Context, name: string, key: Uint8Array): void {
-  if (name.includes("\uFFFD") && isBinaryKey(key) && context.replica.fsm.kv.get(key) === undefined)
-    requireBinaryKeys(context);
 }

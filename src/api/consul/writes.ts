@@ -1,12 +1,11 @@
 import {
   editAcl,
   retryWithoutLeader,
-  uncancellable,
   withoutIdempotency,
   write as writeOnce,
   type ComputeAclChanges,
 } from "../../app/index.ts";
-import { ENDS_LEASES_SINCE, InvalidCommand, type AclResult, type Command, type ResultOf } from "../../fsm/index.ts";
+import { InvalidCommand, type AclResult, type Command, type ResultOf } from "../../fsm/index.ts";
 import type { WriteOptions } from "../../replica/index.ts";
 import { badRequest } from "./consul-error.ts";
 import type { Call } from "./route.ts";
@@ -16,17 +15,14 @@ import type { Call } from "./route.ts";
  * unknown
  */
 export async function write<C extends Command>(call: Call, command: C): Promise<ResultOf<C>> {
-  const endsLeases = command.kind === "txn" && call.context.replica.clusterVersion() >= ENDS_LEASES_SINCE;
-  const written = endsLeases ? { ...command, endsLeases } : command;
+  const written = command.kind === "txn" ? { ...command, endsLeases: true } : command;
   return attempt(call, async () => writeOnce(call.context, call, written, optionsOf(call)));
 }
 
 /** Edits tokens and policies based on their current state; see `editAcl`. @throws Failure */
 export async function writeAclEdit(call: Call, compute: ComputeAclChanges): Promise<AclResult> {
   return attempt(call, async () =>
-    editAcl(call.context, compute, async (command, isFollowUp) =>
-      writeOnce(call.context, call, command, optionsOf(isFollowUp ? uncancellable(call) : call)),
-    ),
+    editAcl(call.context, compute, async (command) => writeOnce(call.context, call, command, optionsOf(call))),
   );
 }
 

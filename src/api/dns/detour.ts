@@ -23,7 +23,7 @@ const responseFormat = record({ result: resultFormat, index: added(u53) });
 export interface LeadersAnswer {
   /** A whole response, or an answer to complete. */
   readonly answer: Uint8Array | Answer | "elsewhere";
-  /** A state at this index gives the same answer. Undefined: the leader runs release 0.8.0. */
+  /** A state at this index gives the same answer. */
   readonly index: LogIndex | undefined;
 }
 

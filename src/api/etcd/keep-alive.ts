@@ -13,9 +13,6 @@ type Renewed = Omit<Response, "header">;
 
 /** While so many renewals wait, the stream is not read. */
 const BATCH_MAX = 4096;
-/** A leader below this version waits for a quorum after each message of a request, but its requests share rounds. */
-const BATCHES_SINCE = 4;
-const SINGLE_REQUESTS_MAX = 256;
 
 /** The renewals of one stream. Those that arrive during a batch form the next one. Responses keep their order. */
 export class KeepAliveStream {
@@ -52,22 +49,12 @@ export class KeepAliveStream {
       if (this.#hasDemanded) call.caller.confirm();
       else await HOLD_LEASES(call.caller, call.context);
       this.#hasDemanded = true;
-      const renewed = takesBatches(call)
-        ? await renew(call, this.#waiting.splice(0))
-        : (
-            await Promise.all(this.#waiting.splice(0, SINGLE_REQUESTS_MAX).map(async (one) => renew(call, [one])))
-          ).flat();
+      const renewed = await renew(call, this.#waiting.splice(0));
       const header = encode(M.Header, call.header());
       this.#out.sendAll(renewed.map(({ ID = 0n, TTL = 0 }) => ({ header, ID, TTL })));
     }
     this.#running = undefined;
   }
-}
-
-function takesBatches({ context }: Call): boolean {
-  const { core, self } = context.replica.status();
-  if (core.leader === undefined || core.leader === self) return true;
-  return (core.membership.members.get(core.leader)?.commandVersion ?? 0) >= BATCHES_SINCE;
 }
 
 /** TTL 0 tells the client that the lease is gone. */

@@ -3,7 +3,7 @@
 import { hasRuleFor, isAllowedBy, tokenRulesOf } from "../../acl/index.ts";
 import { missingPermission, type Caller, type ServerContext } from "../../app/index.ts";
 import { EMPTY_BYTES, keyText } from "../../base/index.ts";
-import { commandSince, leaseOwnerOf, type AclIdentity, type AclNeed, type LeaseRow } from "../../fsm/index.ts";
+import { leaseOwnerOf, type AclIdentity, type AclNeed, type LeaseRow } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import { scopeOf } from "./permissions.ts";
 import { boundsOf } from "./requests.ts";
@@ -50,11 +50,6 @@ function writesKeys(identity: AclIdentity, { replica, access }: ServerContext): 
   return tokenRulesOf(replica.fsm.acl).of(identity).writesSomeKey(access.isAllowedByDefault);
 }
 
-/** The owner of a lease that is granted now; undefined: it has none. */
-export function newOwnerOf({ caller, context }: Call): string | undefined {
-  return context.replica.clusterVersion() < commandSince("lease-grant-owned") ? undefined : ownerNameOf(caller);
-}
-
 /** The permissions to end a lease, besides deleting its keys. */
 export function neededToRevoke(caller: Caller, lease: LeaseRow): readonly AclNeed[] {
   return isOwn(caller, lease) ? [] : [WRITE_ALL];
@@ -83,7 +78,8 @@ function isOwn(caller: Caller, { owner }: LeaseRow): boolean {
   return scope !== undefined && caller.may({ resource: "kv", capability: "write", scope });
 }
 
-function ownerNameOf(caller: Caller): string | undefined {
+/** Undefined: a lease that this caller grants has no owner. */
+export function ownerNameOf(caller: Caller): string | undefined {
   const identity = caller.isOff ? undefined : caller.identity;
   return identity && leaseOwnerOf(identity.accessor, identity.subject);
 }

@@ -10,7 +10,7 @@ import {
   isGrantor,
   mayList,
   neededToRevoke,
-  newOwnerOf,
+  ownerNameOf,
   READ_LEASES,
 } from "./lease-permissions.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
@@ -32,7 +32,7 @@ export async function grant(
   await HOLD_LEASES(call.caller, call.context);
   const seconds = Math.max(ttl, TTL.min);
   const id = ID === 0n ? randomId() : ID;
-  const [terms, owner] = [{ id: String(id), ttlMs: seconds * 1000 }, newOwnerOf(call)];
+  const [terms, owner] = [{ id: String(id), ttlMs: seconds * 1000 }, ownerNameOf(call.caller)];
   const outcome = await call.command(
     owner === undefined ? { kind: "lease-grant", ...terms } : { kind: "lease-grant-owned", ...terms, owner },
   );

@@ -179,7 +179,7 @@ export const METHODS: readonly Method[] = [
     needs: undefined,
     effect: "read",
   }),
-  // Its messages are subsets of HashKV's, which 0.3.0 serves at this path.
+  // Its messages are subsets of HashKV's, which is served at this path.
   method("Maintenance/Hash", ["maintenance/hash"], {
     request: M.HashKVRequest,
     response: M.HashKVResponse,

@@ -74,7 +74,7 @@ export function toPut(request: PutRequest, context: Limited): EtcdOperation {
   checkPresent(key);
   if (ignore_value && value.length > 0) throw invalid("value is provided");
   if (ignore_lease && lease !== 0n) throw invalid("lease is provided");
-  checkWrittenKey(context, checkKey(key), longKeyBytesMax(limits.keyBytesMax));
+  checkWrittenKey(checkKey(key), longKeyBytesMax(limits.keyBytesMax));
   if (value.length > limits.valueBytesMax && value.length > largeValueBytesMax(context))
     throw invalid("request is too large");
   const leaseId = lease === 0n ? "" : String(lease);

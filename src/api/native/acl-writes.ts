@@ -1,7 +1,6 @@
 import {
   ApiError,
   editAcl,
-  uncancellable,
   unexpectedResult,
   withoutIdempotency,
   write,
@@ -40,8 +39,8 @@ export async function changeAclFromState(
   compute: ComputeAclChanges,
 ): Promise<LogIndex> {
   // No `Idempotency-Key`: a retry computes different changes, and is harmless.
-  const result = await editAcl(context, compute, async (command, isFollowUp) =>
-    write(context, call, command, withoutIdempotency(context, isFollowUp ? uncancellable(call) : call)),
+  const result = await editAcl(context, compute, async (command) =>
+    write(context, call, command, withoutIdempotency(context, call)),
   );
   return indexOf(result);
 }

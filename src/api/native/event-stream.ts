@@ -47,7 +47,7 @@ export function eventId({ index, sub }: Position, lineage: string): string {
 }
 
 /**
- * Undefined: the ID belongs to another lineage. An ID without a lineage, as release 0.1.0 issues them, matches any.
+ * Undefined: the ID belongs to another lineage. An ID without a lineage, such as a plain index, matches any.
  * @throws ApiError that names the parameter
  */
 export function positionOf(name: string, text: string, lineage: string): Position | undefined {

@@ -28,7 +28,6 @@ export class Query {
       // The pipeline has handled `dc`.
       if (!known.includes(name) && name !== "dc") {
         const advice = alternatives?.get(name) ?? `it takes ${known.join(", ") || "none"}`;
-        // The CLI recognizes an older server by these words.
         throw badRequest(name, `is no parameter of this route; ${advice}`);
       }
     }

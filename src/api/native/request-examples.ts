@@ -37,6 +37,7 @@ export const REQUEST_EXAMPLES: Readonly<Record<string, RequestExample>> = {
   "PUT /register": { body: { ...NAME, port: 8080 } },
   "GET /services/{name}": { parameters: NAME },
   "PUT /health/check/{id}": { parameters: { id: "service:example" }, body: { status: "passing" } },
+  "POST /snapshot/saved": { body: { index: "<index>", size_bytes: "<size>" } },
   "POST /sessions": { body: { ttl: "1m" } },
   "POST /cluster/transfer": { body: { to: "<node ID>" } },
   "POST /cluster/join": { body: { address: "<peer address>" } },

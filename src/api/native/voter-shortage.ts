@@ -20,7 +20,7 @@ type ShortageFields = Partial<
 >;
 
 /**
- * Undefined: no voter is missing. Every server judges this itself, as the leader may run an earlier release, or have
+ * Undefined: no voter is missing. Every server judges this itself, as the leader may have
  * another `bootstrap_expect`.
  */
 export async function voterShortage(context: ServerContext, call: Call): Promise<VoterShortage | undefined> {

@@ -4,10 +4,8 @@ import { ByteReader, ByteWriter, MalformedBytes } from "../../base/index.ts";
  * A backup file: eight bytes of magic, then records of u8 tag, u32 size (little-endian), payload:
  *
  *   header   JSON: the cluster and the index of the backup
- *   copies   empty; only if the state has migrated copies. Releases before 0.4.0 reject this record. They would not
- *            replace the copies, so a restore on one of them would make the servers of a mixed cluster diverge
- *   binary   empty; only before the first data with a binary key. Releases before 0.6.0 reject this record. They would
- *            store the key, and then fail to list it
+ *   copies   empty; only in stored backups, and without meaning
+ *   binary   the same
  *   data     a part of the encoded state, compressed with zstd; any number
  *   trailer  JSON: the counts and the hash of the whole state, and the SHA-256 of every byte before this record
  */

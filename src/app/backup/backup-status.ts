@@ -81,7 +81,6 @@ export function backupStatusFields(status: BackupStatus | undefined, server: str
  */
 export function provenByAll(leader: BackupFields, followers: readonly BackupFields[]): Partial<BackupFields> {
   const { state, proven_timeline: timeline } = leader;
-  // Servers of release 0.5.0 prove nothing.
   if (state !== "ok" || timeline === undefined) return {};
   const readers = followers.filter((one) => one.proven_timeline !== undefined && one.state !== "off");
   const waiting = readers.filter((one) => one.proven_timeline !== timeline);

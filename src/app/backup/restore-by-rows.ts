@@ -1,7 +1,6 @@
 import { randomInt } from "node:crypto";
 import { inTime, pause, type Clock } from "../../base/index.ts";
 import {
-  commandSince,
   LAST_RESTORE,
   parentClusterRow,
   RESTORE_CLAIMS_MAX,
@@ -52,7 +51,7 @@ interface Deps {
 }
 
 /**
- * Restores at cluster version 2. The rows are staged beside the present state, a few at a time, so that every node can
+ * The rows of a restore are staged beside the present state, a few at a time, so that every node can
  * do its other work. The last entry replaces the present state by the staged one. The restore continues under a new
  * leader.
  */
@@ -83,9 +82,7 @@ export class RestoreByRows {
         const readPoint = Promise.resolve(replica.prepareRead({ isConsistent: true }));
         await inTime(clock, clock.now() + CATCH_UP_MS, readPoint, undefined);
         stamp = restoreStamp(Math.max(replica.fsm.stateIndex, header.stateIndex, indexMin), randomInt);
-        const isVersioned = replica.clusterVersion() >= commandSince("restore-stage-versioned");
-        const kind = isVersioned ? "restore-stage-versioned" : "restore-stage";
-        await this.#write({ kind, id, stamp }, () => this.#progress() === 0);
+        await this.#write({ kind: "restore-stage-versioned", id, stamp }, () => this.#progress() === 0);
         stagedAt = replica.fsm.appliedIndex;
       } else if (part.kind === "data") {
         const batches = [...rows.part(part.bytes)];
@@ -113,8 +110,6 @@ export class RestoreByRows {
   async #prepareEnd({ claims }: BackupRows, isOwn: boolean): Promise<RestoreCommand> {
     const id = this.#id;
     const { replica } = this.#context;
-    if (replica.clusterVersion() < commandSince("restore-switch"))
-      return { kind: "restore-finish", id, count: this.#count };
     for (let at = 0; at < claims.length; at += RESTORE_CLAIMS_MAX) {
       const some = claims.slice(at, at + RESTORE_CLAIMS_MAX);
       await this.#addPart((number) => ({ kind: "restore-claims", id, number, claims: some }));

@@ -1,18 +1,9 @@
-import {
-  ClusterTooOld,
-  commandSince,
-  RestoreFailed,
-  type LeftOut,
-  type RestoreCommand,
-  type RestoreResult,
-} from "../../fsm/index.ts";
+import { RestoreFailed, type LeftOut, type RestoreResult } from "../../fsm/index.ts";
 import type { Context } from "../context.ts";
 import { ApiError } from "../errors.ts";
 import { writeFailure } from "../failures.ts";
 import type { RequestContext } from "../request-context.ts";
-import { resultOf } from "../write.ts";
 import { BackupDamaged } from "./backup-format.ts";
-import { restoreByParts } from "./restore-by-parts.ts";
 import { RestoreByRows, RestoreWriteFailed } from "./restore-by-rows.ts";
 import type { RestoredRows } from "./restored-rows.ts";
 
@@ -30,13 +21,10 @@ export async function restore(
     throw writeFailure({ kind: "refused", refusal: { kind: "disk-full", takesDeletes: true } });
   const id = crypto.randomUUID();
   const confirm = (): void => caller.confirm();
-  const isByRows = context.replica.clusterVersion() >= commandSince("restore-stage");
   const byRows = new RestoreByRows({ ...context, confirm }, id);
   const { rows } = byRows;
   try {
-    const result = isByRows
-      ? await byRows.run(body)
-      : await restoreByParts(id, body, rows, async (command) => writePart(context, command, confirm));
+    const result = await byRows.run(body);
     if (result.kind === "restore-refused") throw refused(result);
     if (result.kind !== "restore-done") throw damagedBackupError("it holds nothing");
     const { leftOut, withoutSecret } = rows;
@@ -59,8 +47,6 @@ export function leftOutCounts(leftOut: LeftOut): string {
 
 /** Turns the error of an unreadable backup into an `ApiError`. Any other is returned unchanged. */
 export function toRestoreError(cause: unknown): unknown {
-  if (cause instanceof ClusterTooOld)
-    return new ApiError("conflict", `The backup cannot be restored: ${cause.message}. Nothing was changed`);
   return cause instanceof BackupDamaged || cause instanceof RestoreFailed ? damagedBackupError(cause.message) : cause;
 }
 
@@ -72,11 +58,4 @@ export function damagedBackupError(why: string): ApiError {
 
 function refused({ reason }: Extract<RestoreResult, { kind: "restore-refused" }>): ApiError {
   return new ApiError("conflict", `The backup was not restored: ${reason}. Nothing was changed`);
-}
-
-/** On the leader alone, as older releases do not take these commands from other nodes. */
-async function writePart({ replica }: Context, command: RestoreCommand, confirm: () => void): Promise<RestoreResult> {
-  const result = resultOf(await replica.write(command, { confirm }));
-  if (result.kind === "restore-refused") throw refused(result);
-  return result;
 }

@@ -36,7 +36,7 @@ export class RestoredRows extends BackupRows {
   constructor(cluster: Cluster) {
     const { replica, datacenter } = cluster;
     const withoutSecret: NamedToken[] = [];
-    super(readState, replica.clusterVersion(), {
+    super(readState, {
       policy: (row, detail) => policyHere(cluster, row, detail),
       role: (row) => ({ ...row, datacenter }),
       tokenDetail: (accessor, row, stored) => {

@@ -26,8 +26,7 @@ export function takeBackup(
   const { fsm } = replica;
   const index = fsm.stateIndex;
   const takenAt = new Date(clock.wall()).toISOString();
-  const [hasCopies, clusterVersion] = [fsm.registry.hasCopies(), replica.clusterVersion()];
-  const source = { clusterId, version, takenAt, stateIndex: index, hasCopies, clusterVersion };
+  const source = { clusterId, version, takenAt, stateIndex: index };
   const isComplete = caller.may(MANAGEMENT);
   if (isComplete) caller.grant({ needs: [MANAGEMENT], isOfCluster: true });
   const frozen = fsm.freezeForBackup(isComplete ? undefined : withholdAdminSecrets(fsm.acl.moment()));

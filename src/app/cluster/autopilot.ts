@@ -1,11 +1,11 @@
 import { isObject, type LogIndex } from "../../base/index.ts";
-import { commandSince, type SettingsResult } from "../../fsm/index.ts";
+import { type SettingsResult } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
 import { retryOnConflict } from "../retry.ts";
 import { withoutIdempotency, write, type WriteCall } from "../write.ts";
 import { autopilotFields, mergeAutopilot } from "./autopilot-settings.ts";
 
-/** The names of node metadata that Consul's API was given. They are only returned. Earlier releases ignore them. */
+/** The names of node metadata that Consul's API was given. They are only returned. */
 export interface AutopilotTags {
   readonly zone: string;
   readonly version: string;
@@ -42,12 +42,7 @@ export async function changeAutopilot(
     const { zone, version } = tags ?? autopilotTags(context);
     const fields = autopilotFields(mergeAutopilot(autopilot.settings(), body));
     const text = JSON.stringify({ ...fields, zone_tag: zone || undefined, version_tag: version || undefined });
-    const group = { name: "autopilot", text };
-    // Servers of the first release know no condition.
-    const command =
-      index === undefined && replica.clusterVersion() < commandSince("settings-swap")
-        ? ({ kind: "settings-set", ...group } as const)
-        : ({ kind: "settings-swap", ...group, index: index ?? present } as const);
+    const command = { kind: "settings-swap", name: "autopilot", text, index: index ?? present } as const;
     const result = await write(context, call, command, terms);
     return index === undefined && result.kind === "settings-stale" ? undefined : result;
   });

@@ -7,7 +7,7 @@ import {
   type AutopilotSettings,
   type ClusterSize,
 } from "../../cluster/index.ts";
-import { CLUSTER_SIZE, commandSince, LAST_RESTORE, type Command } from "../../fsm/index.ts";
+import { CLUSTER_SIZE, LAST_RESTORE, type Command } from "../../fsm/index.ts";
 import { LeaderLoop, type Replica } from "../../replica/index.ts";
 
 export interface SizeKeeperOptions {
@@ -108,8 +108,6 @@ export class SizeKeeper {
     // The sizes that earlier leaders stored may not be applied yet.
     if (core.appliedTerm !== core.term || core.isForming || this.#reductionCount > 0) return;
     if (core.membershipIndex !== core.committedMembershipIndex || core.membership.outgoing.length > 0) return;
-    // Releases before 0.3.0 would take it for a user's setting.
-    if (replica.clusterVersion() < commandSince("authored")) return;
     const size = this.#size(this.#options.isHealthy);
     // A single server stores nothing, so that its cluster stays blank.
     if (size.voters === 1 && size.chosen === undefined) return;

@@ -41,8 +41,8 @@ export interface RemoteAnswer {
   readonly currentAt: number;
 }
 
-/** Whether a secret is valid in a linked datacenter. `unprovable`: it runs release 0.6.0, which has no proofs. */
-export type SecretVerdict = { readonly kind: "valid" | "invalid" | "unprovable" } | RemoteFailure;
+/** Whether a secret is valid in a linked datacenter. */
+export type SecretVerdict = { readonly kind: "valid" | "invalid" } | RemoteFailure;
 
 /** The port to other datacenters. No method rejects. */
 export interface LinkedDatacenters {

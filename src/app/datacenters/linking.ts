@@ -30,8 +30,6 @@ export interface LinkReport {
   readonly state: "up" | "down" | "connecting";
   /** It is up, but only to servers with an old state. */
   readonly isStale: boolean;
-  /** It is up, but only to servers of release 0.6.0, so secrets are sent without a proof. */
-  readonly lacksProofs: boolean;
   readonly roundTripMs: number | undefined;
   /** Why it is down, with the remedy; otherwise empty. */
   readonly error: string;

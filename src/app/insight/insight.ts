@@ -15,7 +15,6 @@ import type { RecentChanges } from "./recent-changes.ts";
 import { ServiceLevels } from "./service-levels.ts";
 
 const INTERVAL_MS = 2000;
-const ELECTIONS_MAX = 20;
 
 /** A change of the leader. */
 export interface Election {
@@ -70,10 +69,7 @@ export class Insight {
   failingServices = 0;
   /** Since when servers have been lagging, as the leader sees it, by ID. */
   readonly behindSince = new Map<string, number>();
-  /**
-   * The elections that this server has seen since its start, newest first. Used until the cluster version records them.
-   */
-  readonly elections: Election[] = [];
+  #seenLeader: Pick<Election, "server" | "at"> | undefined;
   /** Backups whose record is not committed yet. */
   readonly unrecordedBackups = new Set<Backup>();
   /** An LRU cache of the changes of keys around outages. */
@@ -124,17 +120,14 @@ export class Insight {
     this.#stop();
   }
 
-  /** Adds the current leader to `elections`, and returns its entry. Undefined: there is no leader. */
-  observeLeader(): Election | undefined {
+  /** The current leader, and since when this server has seen it. Undefined: there is none. */
+  observeLeader(): Pick<Election, "server" | "at"> | undefined {
     const { replica, clock } = this.#options;
     const { leader } = replica.status().core;
     if (leader === undefined) return undefined;
-    const [server, before] = [parseMemberKey(leader).id, this.elections[0]?.server];
-    if (server !== before) {
-      this.elections.unshift({ server, at: clock.wall(), index: replica.fsm.stateIndex, before });
-      this.elections.splice(ELECTIONS_MAX);
-    }
-    return this.elections[0];
+    const server = parseMemberKey(leader).id;
+    if (server !== this.#seenLeader?.server) this.#seenLeader = { server, at: clock.wall() };
+    return this.#seenLeader;
   }
 
   /** One call at a time, as each would occupy a thread while the disk hangs. */

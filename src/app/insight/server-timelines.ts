@@ -1,5 +1,5 @@
 import { isObject, parseMemberKey, utf8, type MemberKey } from "../../base/index.ts";
-import { commandSince, LEADER, readRecorded, RECORDED_TABLES, SERF_HEALTH, SERVERS } from "../../fsm/index.ts";
+import { LEADER, readRecorded, RECORDED_TABLES, SERF_HEALTH, SERVERS } from "../../fsm/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
 import type { ServerContext } from "../context.ts";
 import { StateTimeline, type Period } from "../past/state-timeline.ts";
@@ -25,15 +25,10 @@ export function leaderRecord({ fsm }: Pick<State, "fsm">): LeaderRecord | undefi
   return parseRecord(fsm.settings(LEADER));
 }
 
-/** Whether leaders record their election. */
-function isRecorded(replica: Pick<Replica, "clusterVersion">): boolean {
-  return replica.clusterVersion() >= commandSince("authored");
-}
-
 /** The current leader's record or, until it has written that, what this server has seen. Undefined: there is no leader. */
 function currentLeader({ replica, insight }: Pick<ServerContext, "replica" | "insight">): LeaderRecord | undefined {
   const seen = insight.observeLeader();
-  const record = isRecorded(replica) ? leaderRecord(replica) : undefined;
+  const record = leaderRecord(replica);
   return record?.server === seen?.server ? record : seen;
 }
 
@@ -61,8 +56,7 @@ export async function elections(context: ServerContext): Promise<readonly Leader
   return current === undefined || current.server === past[0]?.server ? past : [current, ...past];
 }
 
-async function pastElections({ history, replica, insight }: ServerContext): Promise<readonly Election[]> {
-  if (!isRecorded(replica)) return insight.elections;
+async function pastElections({ history, replica }: ServerContext): Promise<readonly Election[]> {
   const { fsm } = replica;
   const query = { table: RECORDED_TABLES.settings, key: utf8(LEADER), afterIndex: 0, until: fsm.stateIndex };
   const found = await history?.changes({ ...query, isNewestFirst: true, limit: ELECTIONS_MAX });

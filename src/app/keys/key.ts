@@ -1,15 +1,12 @@
-import { isBinaryKey, keyBytes } from "../../base/index.ts";
-import { BINARY_KEYS_SINCE, COMMAND_LIMITS } from "../../fsm/index.ts";
+import { keyBytes } from "../../base/index.ts";
+import { COMMAND_LIMITS } from "../../fsm/index.ts";
 import type { Context } from "../context.ts";
 import { ApiError } from "../errors.ts";
-import { writeFailure } from "../failures.ts";
 
 /** The default of `limits.max_key_bytes`, which is also its maximum. */
 const SETTING_DEFAULT = 1024;
 /** `etcd`: the most that fits into a request to etcd's JSON gateway, which takes more than gRPC does. */
 const VALUE_BYTES = { default: 512 * 1024, etcd: 3 * 1024 * 1024 } as const;
-/** Before cluster version 4, a backup with a row above 1 MiB cannot be restored. */
-const RESTORABLE = { since: 4, valueBytesMax: 1016 * 1024 } as const;
 
 /** The bytes of a key or prefix in its text form. @throws ApiError invalid_key */
 export function keyOfText(text: string): Uint8Array {
@@ -32,10 +29,9 @@ export function checkPrefix(prefix: Uint8Array): Uint8Array {
 }
 
 /** For writes only: a key that is there already can be read and deleted. @throws ApiError */
-export function checkWrittenKey(context: Pick<Context, "replica">, key: Uint8Array, bytesMax: number): Uint8Array {
+export function checkWrittenKey(key: Uint8Array, bytesMax: number): Uint8Array {
   if (key.length > bytesMax)
     throw new ApiError("invalid_key", `The key has ${key.length} bytes, where limits.max_key_bytes allows ${bytesMax}`);
-  if (isBinaryKey(key)) requireBinaryKeys(context);
   return key;
 }
 
@@ -51,16 +47,8 @@ export function longKeyBytesMax(configured = SETTING_DEFAULT): number {
  * The largest value that any API stores. etcd's clients rely on etcd's limit for a whole request, so
  * `limits.max_value_bytes` applies only where it was lowered.
  */
-export function largeValueBytesMax({ limits, replica }: Pick<Context, "limits" | "replica">): number {
-  if (limits.valueBytesMax < VALUE_BYTES.default) return limits.valueBytesMax;
-  if (replica.clusterVersion() >= RESTORABLE.since) return VALUE_BYTES.etcd;
-  return Math.max(limits.valueBytesMax, RESTORABLE.valueBytesMax);
-}
-
-/** @throws ApiError if the cluster version is too low to write a binary key */
-export function requireBinaryKeys({ replica }: Pick<Context, "replica">): void {
-  const [has, needs] = [replica.clusterVersion(), BINARY_KEYS_SINCE];
-  if (has < needs) throw writeFailure({ kind: "refused", refusal: { kind: "cluster-version", needs, has } });
+export function largeValueBytesMax({ limits }: Pick<Context, "limits">): number {
+  return limits.valueBytesMax < VALUE_BYTES.default ? limits.valueBytesMax : VALUE_BYTES.etcd;
 }
 
 const PERCENT = 0x25;

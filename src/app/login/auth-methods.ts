@@ -3,17 +3,10 @@ import { ACL_LIMITS, type AclAuthMethodRow, type AclCommand, type AclResult } fr
 import { editAcl } from "../acl-edit.ts";
 import type { Context } from "../context.ts";
 import { ApiError, badRequest } from "../errors.ts";
-import { writeFailure } from "../failures.ts";
 import { unexpectedResult, type WriteCall } from "../write.ts";
 import { checkSize, inCasing, writeAcl } from "./acl-writes.ts";
 import { checkConfig, checkProvider } from "./check-config.ts";
-import {
-  AUTH_METHOD_TYPES,
-  DEVICE_OPTIONS_SINCE,
-  storedConfig,
-  type AuthMethodType,
-  type Casing,
-} from "./config-fields.ts";
+import { AUTH_METHOD_TYPES, storedConfig, type AuthMethodType, type Casing } from "./config-fields.ts";
 import { configOf, readConfig } from "./config.ts";
 import { METHOD_NAME, untilCurrent } from "./method.ts";
 import { quoted } from "./refusals.ts";
@@ -49,9 +42,6 @@ export async function putAuthMethod(
   await untilCurrent(context);
   const { acl } = context.replica.fsm;
   const config = configOf(commandFor(input, acl.authMethod(name)));
-  const has = context.replica.clusterVersion();
-  if (config.OIDCDisableDeviceFlow && has < DEVICE_OPTIONS_SINCE)
-    throw writeFailure({ kind: "refused", refusal: { kind: "cluster-version", needs: DEVICE_OPTIONS_SINCE, has } });
   await checkProvider(config, casing);
   const result = await editAcl(
     context,

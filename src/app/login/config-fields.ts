@@ -14,14 +14,11 @@ export const HIDDEN_SECRET = "<hidden>";
  */
 export const AS_WRITTEN = "AsWritten";
 
-/** The key, in a stored configuration, that marks a method written without `TokenLocality`. Earlier releases ignore it. */
+/** The key, in a stored configuration, that marks a method written without `TokenLocality`. */
 export const WITHOUT_LOCALITY = "WithoutLocality";
 
 /** A login needs no token, so its limit is low. */
 export const LOGIN_BODY_BYTES_MAX = 64 * 1024;
-
-/** Servers of earlier cluster versions ignore `OIDCDisableDeviceFlow`, and send no PKCE verifier in that flow. */
-export const DEVICE_OPTIONS_SINCE = 6;
 
 /** The API by whose spelling fields are named, in a configuration and in messages. */
 export type Casing = "consul" | "native";
@@ -62,7 +59,7 @@ const FIELDS = [
   { name: "OIDCScopes", native: "oidc_scopes", kind: "texts", types: OIDC, description: "scopes to request besides openid" },
   { name: "OIDCACRValues", native: "oidc_acr_values", kind: "texts", types: OIDC, description: "authentication context classes to request" },
   { name: "AllowedRedirectURIs", native: "allowed_redirect_uris", kind: "texts", types: OIDC, description: "the exact URIs to which the provider may redirect" },
-  { name: "OIDCDisableDeviceFlow", native: "oidc_disable_device_flow", kind: "flag", types: OIDC, description: "rejects logins by device code; true needs cluster version 6" },
+  { name: "OIDCDisableDeviceFlow", native: "oidc_disable_device_flow", kind: "flag", types: OIDC, description: "rejects logins by device code" },
   { name: "VerboseOIDCLogging", native: "verbose_oidc_logging", kind: "flag", types: OIDC, description: "must be false: tokens are never logged" },
   { name: "Host", native: "host", kind: "text", types: KUBERNETES, description: "URL or HOST:PORT of the Kubernetes API server" },
   { name: "CACert", native: "ca_cert", kind: "text", types: KUBERNETES, description: "CA certificates (PEM) for the API server; default: the system's" },

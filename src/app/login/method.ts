@@ -1,8 +1,7 @@
-import { commandSince, type AclAuthMethodRow, type AclBindingRuleRow } from "../../fsm/index.ts";
+import { type AclAuthMethodRow, type AclBindingRuleRow } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { Context } from "../context.ts";
 import { ApiError } from "../errors.ts";
-import { writeFailure } from "../failures.ts";
 import { retryWithoutLeader } from "../retry.ts";
 import { untilReadable } from "../until-readable.ts";
 import type { MethodConfig } from "./config-fields.ts";
@@ -63,9 +62,6 @@ export async function untilCurrent({ access, replica, clock }: Context): Promise
     throw new ApiError("conflict", "ACLs are disabled: set acl.enabled", { fields: { reason: "acl-disabled" } });
   if (!replica.isSettledLeader())
     await retryWithoutLeader(clock, async () => untilReadable(replica, { isConsistent: true }));
-  const needs = commandSince("acl-login");
-  const has = replica.clusterVersion();
-  if (has < needs) throw writeFailure({ kind: "refused", refusal: { kind: "cluster-version", needs, has } });
 }
 
 /** Only a valid name is repeated: a client may have put its JWT there. */

@@ -63,7 +63,6 @@ export async function replayFrom(reader: ArchiveReader, catalog: Catalog, wanted
     version: VERSION,
     takenAt: new Date(point.time).toISOString(),
     stateIndex: newestIndex,
-    hasCopies: fsm.registry.hasCopies(),
     isForked: isContested(catalog, timeline) || isAbandoned(catalog, timeline),
   };
   return {

@@ -11,7 +11,7 @@ const name = { kind: "segment", timeline, first: 8, index: 8, chain: entry.chain
 const segment = { name, clusterVersion: 5, chainBefore: 5, state: { hash: "ab", hashVersion: 1 }, entries: [entry] };
 
 /** A segment that is put together by hand, so that the test pins the format. */
-function segmentOf(entries: Uint8Array, magic = "KONSULL1"): Uint8Array {
+function segmentOf(entries: Uint8Array, magic = "KONSULL2"): Uint8Array {
   const writer = new ByteWriter().raw(utf8(magic)).text(objectName(name)).u16(5).u32(5).u8(1).text("ab").u16(1);
   writer.raw(Bun.zstdCompressSync(entries));
   return writer.u32(crc32(writer.view())).finish();
@@ -21,17 +21,8 @@ const ENTRIES = new ByteWriter().u32(1).u53(8).u53(2).u8(1).u53(99).u32(entry.ch
 
 test("a segment has the released format", async () => {
   expect(await encodeSegment(segment)).toEqual(segmentOf(ENTRIES));
-  expect(await decodeSegment(name, segmentOf(ENTRIES))).toEqual(segment);
-});
-
-test.each([
-  [5, "KONSULL1"],
-  [6, "KONSULL2"],
-])("a segment of cluster version %d begins with %s, whatever it writes", async (clusterVersion, magic) => {
-  const upgraded = { ...segment, clusterVersion };
-  const bytes = await encodeSegment(upgraded);
-  expect(bytes.subarray(0, magic.length)).toEqual(utf8(magic));
-  expect(await decodeSegment(upgraded.name, bytes)).toEqual(upgraded);
+  for (const magic of ["KONSULL1", "KONSULL2"])
+    expect(await decodeSegment(name, segmentOf(ENTRIES, magic))).toEqual(segment);
 });
 
 test("any flipped bit or missing end is noticed", async () => {

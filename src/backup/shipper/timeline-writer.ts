@@ -11,7 +11,6 @@ import type { ShipperOptions } from "./options.ts";
 export interface Frozen {
   readonly name: SnapshotName;
   readonly state: FrozenState;
-  readonly hasCopies: boolean;
 }
 
 /** What a leader finds of a timeline that it continues. */
@@ -67,21 +66,20 @@ export class TimelineWriter {
     return {
       name: { kind: "snapshot", timeline: this.name, index, chain, stateIndex, time, parent },
       state: source.fsm.freezeForBackup(),
-      hasCopies: source.fsm.registry.hasCopies(),
     };
   }
 
   /** Encodes the state in small steps, as fast as the store takes it, and releases it. @throws StoreError */
-  async putSnapshot({ name, state, hasCopies }: Frozen, signal: AbortSignal): Promise<void> {
+  async putSnapshot({ name, state }: Frozen, signal: AbortSignal): Promise<void> {
     const { source, store, clock, events } = this.#options;
     const index = name.stateIndex;
     const takenAt = new Date(name.time).toISOString();
-    const header = { clusterId: source.clusterId, version: VERSION, takenAt, stateIndex: index, hasCopies };
+    const header = { clusterId: source.clusterId, version: VERSION, takenAt, stateIndex: index };
     const bytesBefore = this.log.entryBytes;
     let sizeBytes = 0;
     const reader = writeBackup(
       state,
-      { ...header, clusterVersion: source.membership().clusterVersion, objectName: objectName(name) },
+      { ...header, objectName: objectName(name) },
       clock,
       (written) => (sizeBytes = written),
     ).getReader();

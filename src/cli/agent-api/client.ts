@@ -17,7 +17,7 @@ import { CommandFailed, Unreachable } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { fetchAs } from "./client-certificate.ts";
 import { connectionOf, type Connection } from "./connection.ts";
-import { toFields, toRecord } from "./json-record.ts";
+import { toRecord } from "./json-record.ts";
 import { CLUSTER_PROBE, LoginSender } from "./login-sender.ts";
 import { bypassProxyForLoopback } from "./proxy.ts";
 import type { ResponseOf } from "./response-of.ts";
@@ -249,11 +249,6 @@ export function failure(response: ApiResponse): CommandFailed {
   return toCommandError(errorOf(response));
 }
 
-/** The server is older than a parameter of the request, and has done nothing. */
-export function isUnknownParameter({ status, bytes }: ApiResponse): boolean {
-  return status === 400 && String(toRecord(bytes)["message"]).includes("is no parameter of this route");
-}
-
 function isOfOneAgent(error: KonsulError): boolean {
   return error instanceof ConnectionError ? error.failure.probed === undefined : error instanceof ForeignResponseError;
 }
@@ -270,21 +265,6 @@ function encoded(body: unknown): AgentRequest["body"] {
 function bodyOf(response: ApiResponse): Body {
   if (response.status >= 300) throw failure(response);
   return toRecord(response.bytes);
-}
-
-/**
- * Reads from the leader, because only it is in contact with all servers. An agent forwards the request, but 0.1.0
- * returns its own partial view, so the leader is then called directly.
- */
-export async function getFromLeader<P extends string>(args: ParsedArgs, path: P): Promise<ResponseOf<"GET", P>> {
-  const client = new Client(args);
-  const seen = await client.json("GET", path);
-  if (toFields(seen)["partial"] !== true) return seen;
-  const found = await client.attempt("GET", "/cluster/leader");
-  if (found.status !== 200) return seen;
-  // A server without TLS announces no scheme, whatever CA this command has.
-  const { http_address: address } = jsonOf(found);
-  return new Client(args.with("http-addr", address.includes("://") ? address : `http://${address}`)).json("GET", path);
 }
 
 /** A client agent accepts changes to its services even while the cluster cannot. The user must know that. */

@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "bun:test";
 import { followEvents } from "../../client/index.ts";
 import { ParsedArgs } from "../command.ts";
 import { Client } from "./client.ts";
-import { addressesOf } from "./connection.ts";
+import { addressesOf as addressesOfFlags } from "./connection.ts";
 
 const servers: Bun.Server<undefined>[] = [];
 afterEach(async () => {
@@ -94,6 +94,7 @@ test("where no agent responds, all of them are named", async () => {
 });
 
 test("an address is taken as users write it", () => {
+  const addressesOf = (list: string) => addressesOfFlags({ one: (flag) => (flag === "http-addr" ? list : "") });
   expect(addressesOf("")).toEqual(["http://127.0.0.1:8888"]);
   expect(addressesOf(" 127.0.0.1:8881 , https://b.example/,\r")).toEqual([
     "http://127.0.0.1:8881",

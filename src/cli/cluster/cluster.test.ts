@@ -41,14 +41,6 @@ test("a cluster is healthy only where the leader says so: one that leads no more
   expect(await healthOf(partial)).toEqual([1, "unknown: the leader has just changed, try again\n"]);
 });
 
-test("the leader's own address is needed only if the agent cannot pass the question on", async () => {
-  const asked: string[] = [];
-  await healthOf({ state: "healthy" }, asked);
-  expect(asked).toEqual(["/cluster/status"]);
-  await healthOf({ partial: true }, asked);
-  expect(asked.slice(1)).toEqual(["/cluster/status", "/cluster/leader", "/cluster/status"]);
-});
-
 test("cluster status guesses no lag of a node that is unreachable", async () => {
   const node = {
     id: "a",

@@ -90,7 +90,6 @@ export const READY: Condition = {
   alsoJudges: 503,
 };
 
-/** An agent of release 0.5.0 or earlier ignores the parameter. */
 export const CAUGHT_UP: Condition = { ...READY, path: `${READY.path}?consistent` };
 
 const HEALTHY = ofServers((status) => status.state === "healthy" && isSettled(status));
@@ -111,7 +110,7 @@ function ofServers(holds: (status: ClusterStatus) => boolean): Condition {
       ...unreachable.map(({ id }) => `${serverLabel(servers, id)} is unreachable`),
       ...brokenLinks(status),
       ...missingVoters(status, servers).map((line) => line.trim()),
-      ...(status.clocks_disagree === true ? ["The servers' clocks disagree"] : []),
+      ...(status.clocks_disagree ? ["The servers' clocks disagree"] : []),
     ];
     return { isMet: state !== "unavailable" && holds(status), text: sentences.join(". ") };
   };

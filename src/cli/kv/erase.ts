@@ -1,8 +1,8 @@
 import { printable } from "../../base/index.ts";
-import { Client, failure, isUnknownParameter } from "../agent-api/client.ts";
+import { Client, failure } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
-import { CommandFailed, UsageError } from "../errors.ts";
+import { UsageError } from "../errors.ts";
 import { printResult } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { commandText, connectionWords, type Scope } from "./command-text.ts";
@@ -24,7 +24,6 @@ export async function erase(args: ParsedArgs): Promise<number> {
   }
   const parameters = { history: "true", recurse: isPrefix ? "true" : undefined };
   const response = await client.request("DELETE", pathOf(name, parameters));
-  if (isUnknownParameter(response)) throw new CommandFailed("Nothing was erased: this needs servers of 0.4.0 or later");
   if (response.status >= 300) throw failure(response);
   const notes = [`Erased the past values of ${what}`];
   if (toRecord(response.bytes)["current"] === true)
@@ -34,7 +33,7 @@ export async function erase(args: ParsedArgs): Promise<number> {
   if (Array.isArray(unconfirmed) && unconfirmed.length > 0)
     notes.push(
       printable(
-        `Not confirmed by ${unconfirmed.join(", ")}. A server that is unreachable, behind or older than 0.5.0 may still return the values`,
+        `Not confirmed by ${unconfirmed.join(", ")}. A server that is unreachable or behind may still return the values`,
       ),
     );
   if (!isPrefix && name.endsWith("/"))

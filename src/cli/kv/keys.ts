@@ -36,9 +36,8 @@ export function scopeOf(args: ParsedArgs): Scope {
 
 /** The agent's message for a missing key does not name it. */
 export function keyFailure(response: ApiResponse, key: string): CommandFailed {
-  const { error, message, key: missing } = toRecord(response.bytes);
-  // Up to release 0.6.0, the error of a delete lacks the field.
-  const isMissing = error === "not_found" && (missing !== undefined || message === "There is no such key");
+  const { error, key: missing } = toRecord(response.bytes);
+  const isMissing = error === "not_found" && missing !== undefined;
   return isMissing ? new CommandFailed(`There is no such key: ${printable(key)} (not_found)`) : failure(response);
 }
 

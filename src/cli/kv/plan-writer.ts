@@ -1,5 +1,5 @@
 import { batches, keyBytes, printable, urlKey } from "../../base/index.ts";
-import { failure, isUnknownParameter, type Client } from "../agent-api/client.ts";
+import { failure, type Client } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
@@ -105,7 +105,6 @@ export class PlanWriter {
     // The agent checks the size of the transaction last, and `write` splits one that is too large.
     if (response.status < 300 || exceedsTxnBytes(body)) return;
     if (response.status === 403 && onDenied !== undefined) return onDenied(String(body["message"]));
-    if (isUnknownParameter(response)) throw new CommandFailed("This command needs servers of 0.4.0 or later");
     const [first, ...others] = batch;
     if (others.length === 0 || response.status >= 500) {
       const [done, why] = [this.#options.verb === "sync" ? "synced" : "restored", failure(response).message];
@@ -155,9 +154,8 @@ export class PlanWriter {
   }
 }
 
-function exceedsTxnBytes({ reason, message }: Fields): boolean {
-  // Servers before 0.8.0 send no reason.
-  return reason === undefined ? String(message).startsWith("The transaction has") : reason === "txn-bytes";
+function exceedsTxnBytes({ reason }: Fields): boolean {
+  return reason === "txn-bytes";
 }
 
 function writeOf({ key, wanted }: KeyStep): readonly Fields[] {

@@ -1,14 +1,13 @@
 import { printable } from "../../base/index.ts";
 import {
   asDeclared,
-  type BriefKeyDifferences,
   type KeyReverted,
   type KeyVersion,
   type KeyVersions,
   type PrefixReverted,
   type RevertUndo,
 } from "../../client/index.ts";
-import { Client, failure, isUnknownParameter, jsonOf, type ApiResponse } from "../agent-api/client.ts";
+import { Client, failure, jsonOf, type ApiResponse } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
@@ -23,9 +22,9 @@ import { surveyIfAllowed } from "./prefix-survey.ts";
 import { timeFlag, type TimeFlag } from "./time-flag.ts";
 
 /** What `--json` prints of a revert: the fields of the API's response, summed over all pages. */
-type Summary = Pick<PrefixReverted, "message" | "reverted" | "left" | "to" | "undo">;
+type Summary = Pick<PrefixReverted, "message" | "reverted" | "left" | "undo"> & { readonly to?: number };
 
-type Counts = Pick<PrefixReverted, "created" | "changed" | "deleted" | "skipped" | "undo">;
+type Counts = Partial<Pick<PrefixReverted, "created" | "changed" | "deleted" | "skipped" | "undo">>;
 
 /** Keys of one request, which stays well below the timeout. */
 const PAGE = "2000";
@@ -61,30 +60,24 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
   }
   const bodyOf = (response: ApiResponse): Readonly<KeyReverted> => {
     if (response.status < 300) return asDeclared(jsonOf(response));
-    if (isUnknownParameter(response)) throw new CommandFailed("--dry-run of a key needs servers of 0.4.0 or later");
     const hint = key.endsWith("/") && response.status === 404 ? `.${prefixHint(args, key)}` : "";
     throw new CommandFailed(`${failure(response).message}${hint}`);
   };
   const preview = async (): Promise<ApiResponse> =>
     client.request("PUT", pathOf(key, { ...parameters, dry_run: "true" }));
   if (shouldPrompt(args)) {
-    const response = await preview();
-    const plan = isUnknownParameter(response) ? undefined : bodyOf(response);
-    if (plan?.deleted === 1) {
+    const plan = bodyOf(await preview());
+    if (plan.deleted === 1) {
       await showPlan(args, async () => printKeyPlan(client, key, plan));
       await confirmOrCancel(`${printable(key)} did not exist then. Delete it?`);
     }
-    if (plan?.to !== undefined) parameters = { ...parameters, revert: String(plan.to) };
+    parameters = { ...parameters, revert: String(plan.to) };
   }
   const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, parameters)));
   if (change.isDryRun) await showPlan(args, async () => printKeyPlan(client, key, body));
   change.undo.covers({ key });
-  if (body.deleted !== undefined) add(change, body);
-  else {
-    [change.keyCount, change.hasCounts] = [1, false];
-    change.undo.wrote(Number(body.modify_index));
-  }
-  const isGone = body.deleted === 1 || body.message === "Deleted";
+  add(change, body);
+  const isGone = body.deleted === 1;
   return change.report(client, body, [
     ...(isGone ? [`${printable(key)} did not exist then, so it ${change.isDryRun ? "would be" : "is"} deleted`] : []),
     ...(body.ttl === undefined ? [] : [`Its TTL of ${body.ttl} starts again`]),
@@ -208,11 +201,15 @@ async function revertPages(client: Client, change: BulkChange, range: Range, sta
   let undo: RevertUndo | undefined;
   do {
     change.stopIfInterrupted();
-    const point = String(to ?? start);
-    const parameters = { prefix: range.prefix, revert: point, until: range.until?.parameter(), limit: PAGE, from };
+    const parameters = {
+      prefix: range.prefix,
+      revert: String(to ?? start),
+      until: range.until?.parameter(),
+      limit: PAGE,
+      from,
+    };
     const path = pathOf(undefined, { ...parameters, dry_run: change.isDryRun ? "true" : undefined });
     const response = await client.request("PUT", path);
-    if (isUnknownParameter(response)) return revertAtOldServer(client, change, range, point);
     const page = asDeclared<Partial<PrefixReverted>>(jsonOf(response));
     // An error has counts, too, if the page was partly written.
     if (page.reverted !== undefined) add(change, page);
@@ -235,31 +232,4 @@ function add(change: BulkChange, { skipped = [], undo, ...counts }: Counts): voi
   }
   for (const { key, reason } of skipped) change.skipped.push({ key, reason });
   if (undo !== undefined) change.undo.wrote(undo.until, undo.to, undo.writes);
-}
-
-/** A server of 0.3.0 has no dry run, no pages and no counts. Its differences are an upper limit of what it reverts. */
-async function revertAtOldServer(client: Client, change: BulkChange, range: Range, since: string): Promise<Summary> {
-  let [to, before] = [0, 0];
-  for await (const page of differencePages(client, { prefix: range.prefix, since, brief: "true" })) {
-    ({ since: to, until: before } = page);
-    // It takes a time before its history for an empty store, and would delete every key.
-    if (to === 0 && !range.to.isIndex) throw new CommandFailed("The history begins after --to: nothing was changed");
-    if (!change.isDryRun) break;
-    for (const { was, now } of asDeclared<BriefKeyDifferences>(page).differences)
-      add(change, {
-        created: Number(now === null),
-        deleted: Number(was === null),
-        changed: Number(was !== null && now !== null),
-      });
-  }
-  if (change.isDryRun) return { ...fieldsOf(change), to };
-  const parameters = { prefix: range.prefix, revert: String(to), until: range.until?.parameter() };
-  const response = await client.request("PUT", pathOf(undefined, parameters));
-  if (response.status >= 300) throw failure(response);
-  const { reverted, left } = asDeclared<PrefixReverted>(jsonOf(response));
-  change.keyCount = reverted;
-  change.hasCounts = false;
-  for (const key of left) change.skipped.push({ key, reason: "left" });
-  if (change.keyCount > 0) change.undo.wrote(Number(response.headers.get("x-konsul-index")), before);
-  return { ...fieldsOf(change), to };
 }

@@ -40,8 +40,7 @@ export class LastRun {
   async now(): Promise<Date> {
     const response = await this.#client.request("GET", "/health/live");
     const { time } = toRecord(response.bytes);
-    // Agents before 0.3.0 report it only in the Date header.
-    const ms = Date.parse(typeof time === "string" ? time : (response.headers.get("date") ?? ""));
+    const ms = Date.parse(String(time));
     return new Date(Number.isNaN(ms) ? Date.now() : ms);
   }
 

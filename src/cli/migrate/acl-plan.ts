@@ -31,8 +31,6 @@ export interface AclObject<Body> {
   /** Its row in the source. */
   readonly source: object;
   readonly body: Body;
-  /** A body with the same effect in this datacenter, in case `body` is rejected. */
-  readonly substitute?: Body;
   /**
    * Why its copy could allow more than it does. It is asked after what the object links to was written. `isSkipped`:
    * Konsul's row was changed there, and stays.
@@ -45,7 +43,7 @@ export type PlanOutcome = Pick<AclPlan, "deleted" | "altered" | "problemOfLinks"
 
 /** Consul's API rejects an invalid ACL object or query with these words and the status 500, which otherwise means an unknown outcome. */
 const REJECTED = /^(?:Invalid |No such ACL |Cannot |Deletion of )/;
-/** Konsul's words if another policy has the ID of a copy. Before release 0.8.0, it rejected every ID so. */
+/** Konsul's words if another policy has the ID of a copy. */
 const ID_REJECTED = "Cannot specify the ID";
 
 /**
@@ -219,15 +217,13 @@ export class AclPlan<Body extends object = object> {
 
   /** False: its rejection is tolerated. @throws Unreachable */
   async #copy(object: AclObject<Body>): Promise<boolean> {
-    const { key, name, body, substitute, differs } = object;
+    const { key, name, body, differs } = object;
     const rejection = await this.#put(object, body);
     if (rejection === undefined) return true;
     const { tolerated } = this.#kind;
     if (tolerated !== undefined && rejection.includes(tolerated.message)) return false;
-    const isReplaced = substitute !== undefined && (await this.#put(object, substitute)) === undefined;
-    const outcome = isReplaced ? "was copied without its rules, which do not apply here" : "was not copied";
-    this.#migration.failures.push(`The ${this.#word} ${JSON.stringify(name)} ${outcome}: ${rejection}`);
-    if (differs && !isReplaced) this.lost.add(key);
+    this.#migration.failures.push(`The ${this.#word} ${JSON.stringify(name)} was not copied: ${rejection}`);
+    if (differs) this.lost.add(key);
     return true;
   }
 

@@ -44,8 +44,6 @@ export async function planPolicies(migration: Migration, settings: AclSettings, 
       differs,
       source: policy,
       body: { ...origin, ...content },
-      // Below cluster version 6, Konsul rejects a policy for other datacenters.
-      ...(applies ? {} : { substitute: { ...origin, ...pick(policy, ["Name", "Description"]), Rules: "" } }),
       problem: (isSkipped) => {
         if (BUILT_IN.has(ownId)) return "Konsul has a built-in policy of that name";
         if (!isSkipped) return taken ?? (applies ? problemOf(policy, settings) : undefined);

@@ -1,4 +1,4 @@
-import { CommandFailed, failedResponseOf, Unreachable } from "../errors.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
 import {
   addressOf,
   isSameNode,
@@ -34,7 +34,6 @@ export class AgentServices {
   readonly #alive = new Map<string, SourceNode>();
   readonly #renamed: string[] = [];
   readonly #waiting: string[] = [];
-  readonly #unmarked: string[] = [];
   readonly #removed: string[] = [];
   readonly #orphans: string[] = [];
 
@@ -126,24 +125,7 @@ export class AgentServices {
       Maintenance: checks.find(isServiceMaintenance)?.Notes,
       Replaces: own && { Node: own.Node.Node, ModifyIndex: own.Service.ModifyIndex },
     };
-    try {
-      return await to.json<boolean>("catalog/copy", { method: "PUT", body: JSON.stringify(body) });
-    } catch (cause) {
-      // An agent of an earlier release, or a cluster whose upgrade is not finalized.
-      const status = failedResponseOf(cause)?.status;
-      if (status !== 404 && status !== 501) throw cause;
-    }
-    // A client agent would register the service as its own.
-    if (!(await to.json<{ readonly Config: { readonly Server: boolean } }>("agent/self")).Config.Server)
-      throw new CommandFailed(
-        "this client agent or its cluster is not fully upgraded, so --http-addr must name a server",
-      );
-    await to.request("agent/service/register", {
-      method: "PUT",
-      body: JSON.stringify(registrationOf(service, checks)),
-    });
-    this.#unmarked.push(service.ID);
-    return true;
+    return to.json<boolean>("catalog/copy", { method: "PUT", body: JSON.stringify(body) });
   }
 
   /** Removes copies whose original was deregistered, and unmarked ones whose real registration has arrived. */
@@ -202,10 +184,6 @@ export class AgentServices {
     note(
       this.#waiting,
       `{service keeps its|services keep their} copied status for ${STAND_IN_TTL}, until {it is|they are} registered in Konsul`,
-    );
-    note(
-      this.#unmarked,
-      "service{|s} could not be marked as {a copy|copies}, so {its real registration|their real registrations} will not replace {it|them} (finalize the upgrade to cluster version 4, and run the command again)",
     );
     note(
       this.#removed,

@@ -1,13 +1,11 @@
-import { isBinaryKey, keyBytes } from "../../base/index.ts";
 import { isTransientStatus } from "../../client/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import { hasNoDotSegments, keyPath, type ConsulClient } from "../consul-api/client.ts";
-import { CommandFailed, failedResponseOf, Unreachable } from "../errors.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
 import type { OwnRow } from "./copy-record.ts";
 import { parsed, type Json } from "./etcd-connection.ts";
 import { base64Of, keysOf, namesIn, NO_LEASE, type EtcdKey } from "./etcd-keys.ts";
 import { KeyReader, namesAt } from "./read-keys.ts";
-import { RECORD_KEY } from "./record-keys.ts";
 import { orRejection } from "./run.ts";
 
 /** A key of etcd, and what Konsul had under its name when it was read. */
@@ -26,11 +24,7 @@ export interface EtcdTarget {
   delete(own: Pick<EtcdKey, "name" | "modified">): Promise<boolean>;
 }
 
-/** The gRPC code of a write that needs a higher cluster version. */
-export const FAILED_PRECONDITION = 9;
-const BINARY_KEYS_SINCE = 6;
-export const NO_PORT =
-  "only etcd's API can write this, so set etcd.port on the addressed agent, at cluster version 3 or higher";
+export const NO_PORT = "only etcd's API can write this, so set etcd.port on the addressed agent";
 
 /** etcd's API of the addressed agent. */
 export class EtcdApiTarget implements EtcdTarget {
@@ -38,15 +32,12 @@ export class EtcdApiTarget implements EtcdTarget {
   readonly clusterId: string;
   readonly #to: ConsulClient;
 
-  /** Undefined: the agent has no `etcd.port`, or the cluster version is too low for etcd's writes. */
+  /** Undefined: the agent has no `etcd.port`. */
   static async open(to: ConsulClient): Promise<EtcdApiTarget | undefined> {
     const { status, text } = await to.postToEtcdApi("maintenance/status", "{}");
     if (status === 404 || status === 405) return undefined;
     const id = toFields(parsed(text)?.["header"])["cluster_id"];
-    const api = new EtcdApiTarget(to, typeof id === "string" ? id : "");
-    // No key has this revision, so nothing is deleted. Reading the cluster version would need another permission.
-    const probe = await orRejection(api.delete({ name: RECORD_KEY, modified: Number.MAX_SAFE_INTEGER }));
-    return parsed(failedResponseOf(probe)?.body ?? "")?.["code"] === FAILED_PRECONDITION ? undefined : api;
+    return new EtcdApiTarget(to, typeof id === "string" ? id : "");
   }
 
   private constructor(to: ConsulClient, clusterId: string) {
@@ -113,10 +104,8 @@ export function isUnchanged(name: string, revision: number): object {
 export class ConsulApiTarget implements EtcdTarget {
   readonly #to: ConsulClient;
   readonly #reader: KeyReader;
-  readonly #takesBinaryKeys: boolean;
 
-  constructor(to: ConsulClient, clusterVersion: number) {
-    this.#takesBinaryKeys = clusterVersion >= BINARY_KEYS_SINCE;
+  constructor(to: ConsulClient) {
     this.#to = to;
     this.#reader = new KeyReader(to);
   }
@@ -126,9 +115,6 @@ export class ConsulApiTarget implements EtcdTarget {
   }
 
   async read(names: readonly string[]): Promise<readonly EtcdKey[]> {
-    // An earlier release would store the text form of a binary key instead of its bytes.
-    if (!this.#takesBinaryKeys && names.some((name) => isBinaryKey(keyBytes(name))))
-      throw new CommandFailed("a binary key needs cluster version 6, and a token that may read the cluster version");
     if (!names.every((name) => hasNoDotSegments(name))) throw new CommandFailed(NO_PORT);
     return (await this.#reader.pairs(names)).map(({ Key: name, Value: value, ModifyIndex: modified = 0 }) => ({
       name,

@@ -44,7 +44,7 @@ export async function copyFromEtcd(
   const leases = new LeaseCopies({ run, etcd, source: cluster, api });
   await leases.open();
   const from = new EtcdKeys(etcd, run, revision);
-  const to = api ?? new ConsulApiTarget(run.to, await clusterVersionOf(agent));
+  const to = api ?? new ConsulApiTarget(run.to);
   const keys = await new EtcdCopy({ run, from, to, exact, leases, source, isAdvanced }).copy();
   if (typeof exact === "string" && keys.written + keys.same > 0)
     run.differences.push(
@@ -61,15 +61,9 @@ async function exactPutsOrRemedy(
   api: EtcdApiTarget | undefined,
   isAdvanced: boolean,
 ): Promise<ExactPuts | string> {
-  if (api === undefined) return "set etcd.port on the addressed agent, at cluster version 7 or higher";
+  if (api === undefined) return "set etcd.port on the addressed agent";
   const exact = await ExactPuts.open(to, api);
   return isAdvanced || typeof exact === "string" ? exact : "remove what keeps the revision from being raised";
-}
-
-/** 0: it cannot be read. */
-async function clusterVersionOf(agent: Client): Promise<number> {
-  const status = await orRejection(agent.json("GET", "/cluster/upgrade"));
-  return status instanceof CommandFailed ? 0 : status.cluster_version;
 }
 
 /**

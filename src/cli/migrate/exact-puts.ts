@@ -1,9 +1,8 @@
 import { toFields } from "../agent-api/json-record.ts";
 import type { ConsulClient } from "../consul-api/client.ts";
 import { isCandidate, prefixOf } from "./candidates.ts";
-import { parsed } from "./etcd-connection.ts";
 import { base64Of, type EtcdKey } from "./etcd-keys.ts";
-import { FAILED_PRECONDITION, isUnchanged, keysOfTxn, type EtcdApiTarget, type KeyChange } from "./etcd-target.ts";
+import { isUnchanged, keysOfTxn, type EtcdApiTarget, type KeyChange } from "./etcd-target.ts";
 
 /** Konsul's candidates for some locks, at one revision. */
 export interface LocksSeen {
@@ -18,13 +17,10 @@ export class ExactPuts {
 
   /** A text says what the operator must do first. */
   static async open(to: ConsulClient, api: EtcdApiTarget): Promise<ExactPuts | string> {
-    const { status, text } = await to.postToEtcdApi("kv/copy", "{}");
+    const { status } = await to.postToEtcdApi("kv/copy", "{}");
     if (status === 401 || status === 403) return "use a token with cluster:admin";
-    const isTooOld = status === 404 || status === 501 || parsed(text)?.["code"] === FAILED_PRECONDITION;
     // Any other failure may pass, so it is left to the writes.
-    return isTooOld
-      ? "upgrade the agents, raise the cluster version to 7 with konsul cluster upgrade finalize"
-      : new ExactPuts(api);
+    return new ExactPuts(api);
   }
 
   private constructor(api: EtcdApiTarget) {

@@ -45,7 +45,6 @@ export async function copyQueries(migration: Migration): Promise<number> {
     const put = async (): Promise<unknown> =>
       to.done(`query/${query.ID}`, { query: { copy: "" }, body: JSON.stringify(query) });
     const rejection = await rejectionOf(put).catch((cause: unknown) => {
-      if (cause instanceof CommandFailed && isUnsupported(cause)) return cause.message;
       record.noteUnknown(identityOf(query));
       throw cause;
     });
@@ -57,11 +56,6 @@ export async function copyQueries(migration: Migration): Promise<number> {
   for (const [why, queries] of rejected) leaveBehind(migration, queries, why);
   await nameUnknownTokens(migration, copied);
   return copied.length;
-}
-
-/** A release or a cluster version without queries has certainly not stored one. Release 0.6.0 says so only in words. */
-function isUnsupported({ response }: CommandFailed): boolean {
-  return response?.status === 501 || response?.body.includes("needs cluster version") === true;
 }
 
 function leaveBehind(migration: Migration, queries: readonly Query[], why: string): void {

@@ -43,13 +43,11 @@ was_server() {
   done
 }
 validate() {
-  # The validation misses the settings of drop-ins, and up to release 0.10.0 also those of the environment file.
+  # The validation misses the settings of drop-ins.
   misses_settings=false
   ! grep -Eqs '^[[:space:]]*(Environment=.*KONSUL_|EnvironmentFile=|ExecStart=)' /etc/systemd/system/konsul.service.d/*.conf ||
     misses_settings=true
-  if grep -qs '^[^#]*KONSUL_' /etc/konsul/environment; then
-    if konsul config validate --help | grep -q -e --env-file; then set -- --env-file /etc/konsul/environment; else misses_settings=true; fi
-  fi
+  if grep -qs '^[^#]*KONSUL_' /etc/konsul/environment; then set -- --env-file /etc/konsul/environment; fi
   if said=$(konsul config validate "$@" - 2>&1); then
     printf '%s\n' "$said" | sed -n "s/^-: warning:/push.sh: $host: warning:/p" >&2
     return

@@ -139,8 +139,7 @@ leader() { leader_in "$(status_of "${urls[0]}")"; }
 
 unchanged='it was not restarted'
 
-# Prints why the server does not count as restarted since it reported `before`, or nothing. A server that was down, or whose release does
-# not report its start time, cannot be checked.
+# Prints why the server does not count as restarted since it reported `before`, or nothing. A server that was down cannot be checked.
 restart_problem() { # url before
   local now began
   began=$(field started_at "$2")
@@ -167,7 +166,6 @@ wait_until_healthy() { # seconds [url before]
 warn_if_unchanged() { # id url before
   local now build
   now=$(health_of "$2") || true
-  [ -n "$(field started_at "$3$now")" ] || warn "$1: cannot verify the restart, because this release does not report its start time"
   build="$(field version "$now"), commit $(field commit "$now")"
   [ "$build" != "$(field version "$3"), commit $(field commit "$3")" ] || warn "$1: runs the same build as before: $build"
 }

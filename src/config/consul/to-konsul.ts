@@ -138,7 +138,7 @@ export function domainIn(settings: Settings, name: "domain" | "alt_domain"): str
   return settings.text(name)?.replace(/^\.(?=.)/, "");
 }
 
-/** No value prevents a start, as releases before 0.7.0 ignored the setting. */
+/** A value out of range means no limit. */
 function addressLimitOf(settings: Settings): number | undefined {
   const limit = Number(settings.value("dns_config.a_record_limit"));
   return Number.isInteger(limit) && limit > 0 && limit <= 65_535 ? limit : undefined;

@@ -39,11 +39,6 @@ export const accessEditCommands = commandFormat({
 
 export type AccessEdit = CommandOf<typeof accessEditCommands>;
 
-/** Whether cluster version 3 has the table. The others came with the roles. */
-export function isOfFirstTables({ table }: AccessEdit["seen"][number]): boolean {
-  return table === "policies" || table === "tokens";
-}
-
 export function applyAccessEdit(tables: AclTables, index: LogIndex, { seen, changes }: AccessEdit): AclResult {
   const isSame = seen.every((one) => one.index === indexOf(tables, one));
   if (!isSame) return { kind: "acl-moved" };

@@ -1,7 +1,7 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
 import type { KeyMarks } from "../kv/key-marks.ts";
 import type { CopiedRow } from "../state/copied-row.ts";
-import { aclRowsFor, aclRowsWithout, flatAclRowsFor, type FlatToken } from "./acl-copy.ts";
+import { aclRowsFor, aclRowsWithout } from "./acl-copy.ts";
 import { generationKey } from "./acl-lookups.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY, type AclPolicyRow, type AclTokenRow } from "./acl-row.ts";
 import { aclRowsOf, type AclRows } from "./acl-rows.ts";
@@ -61,8 +61,6 @@ export interface AclQueries extends AclRows {
   identityOf(accessor: string): AclIdentity | undefined;
   /** The rows that decide the rights of this token, for a copy on another machine. */
   rowsFor(accessor: string): readonly CopiedRow[];
-  /** The same for a machine that does not know roles. */
-  flatRowsFor(accessor: string, token: FlatToken): readonly CopiedRow[];
   /** The rows that make a copy forget this token. */
   rowsWithout(accessor: string): readonly CopiedRow[];
   /** The identity of requests without a token. It has no rules unless an operator has given it some. It is the same object until they may have changed. */
@@ -211,10 +209,6 @@ export class AclIndex implements AclQueries {
 
   rowsFor(accessor: string): readonly CopiedRow[] {
     return aclRowsFor(this.#tables(), accessor);
-  }
-
-  flatRowsFor(accessor: string, token: FlatToken): readonly CopiedRow[] {
-    return flatAclRowsFor(this.#tables(), accessor, token);
   }
 
   rowsWithout(accessor: string): readonly CopiedRow[] {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { createKonsulFsm, versionNeededBy } from "../index.ts";
+import { createKonsulFsm } from "../index.ts";
 import { roleSet } from "../testing/acl-commands.ts";
 import { goldenProblems } from "../testing/golden-bytes.ts";
 import { applyNext } from "../testing/log.ts";
@@ -82,14 +82,6 @@ test("an edit that follows from an outdated role, or from a token's outdated rol
   apply({ kind: "acl-token-roles", accessor: "a", roles: [] });
   expect(edits.map((edit) => apply(edit).kind)).toEqual(["acl-moved", "acl-moved"]);
   expect(apply(editAfter("roles", "r", acl.role("r"))).kind).toBe("acl-changed");
-});
-
-test("an edit needs cluster version 5 if any of its parts does", () => {
-  const edit = { kind: "access-edit", seen: [], changes: [{ kind: "acl-token-delete", accessor: "a" }] };
-  const seen = [{ table: "roles", name: "r", index: 0 }];
-  expect([edit, { ...edit, seen }, { ...edit, changes: [roleSet("r")] }].map((one) => versionNeededBy(one))).toEqual([
-    3, 5, 5,
-  ]);
 });
 
 const ROLE = roleSet("r", {

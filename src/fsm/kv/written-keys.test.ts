@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../../base/index.ts";
-import { versionNeededBy } from "../command-versions.ts";
 import { writtenKeys } from "./written-keys.ts";
 
 const commandsWith = (key: Uint8Array) => {
@@ -13,14 +12,6 @@ const commandsWith = (key: Uint8Array) => {
     { kind: "etcd-txn", ...branches({ kind: "txn", txn: branches({ kind: "put", put: row }) }) },
   ];
 };
-
-test("a command needs cluster version 6 to create a key that is not UTF-8, but not to delete it", () => {
-  const key = Uint8Array.of(0xff);
-  for (const command of commandsWith(key)) expect(versionNeededBy(command), command.kind).toBe(6);
-  for (const command of commandsWith(utf8("é\0"))) expect(versionNeededBy(command), command.kind).toBeLessThan(6);
-  expect(versionNeededBy({ kind: "kv-delete", key })).toBe(1);
-  expect(versionNeededBy({ kind: "txn", operations: [{ verb: "delete", key }] })).toBe(2);
-});
 
 test("a command has the keys that it may create, and no others", () => {
   const key = utf8("k");

@@ -127,11 +127,6 @@ export class Places {
     return valuesUnder(this.#addresses, utf8(`${asciiLower(place)}\0copy\0`));
   }
 
-  hasCopies(): boolean {
-    const [first] = this.#addresses.range(under(utf8(`${ANYWHERE}\0copy\0`)));
-    return first !== undefined;
-  }
-
   addNode({ name, address, id, kind }: Pick<NodeRow, "name" | "address" | "id" | "kind">): void {
     this.#versions.change({ node: name, service: "", instance: "" });
     this.#addresses.set(utf8(`${address}\0node\0${asciiLower(name)}`), utf8(name));
@@ -276,7 +271,7 @@ function copyKey(service: string, place: string, instance: string): Uint8Array {
 
 function copyKeys(row: Placed): readonly Uint8Array[] {
   const source = copySourceOf(row);
-  const places = source === undefined ? [] : [source.node, row.address, row.id, ANYWHERE];
+  const places = source === undefined ? [] : [source.node, row.address, row.id];
   return places.map((place) => copyKey(row.service, place, row.instance));
 }
 

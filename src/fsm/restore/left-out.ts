@@ -8,7 +8,7 @@ export type LeftOutKind =
   | "locks"
   /** Keys that their session deletes when it ends. */
   | "session_keys"
-  /** Keys with a TTL or a lease, below cluster version 4. */
+  /** Always empty, but a documented field of the response. */
   | "expiring_keys";
 
 /** What a backup holds and a restore does not bring back, in the form of the API's response. */

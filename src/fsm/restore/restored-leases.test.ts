@@ -12,10 +12,10 @@ function stateWith(...names) {
   return fsm;
 }
 
-function restoreOf(source, clusterVersion) {
+function restoreOf(source) {
   const frozen = source.freeze();
   const { bytes, hash } = drain(frozen);
-  const rows = new BackupRows(readState, clusterVersion);
+  const rows = new BackupRows(readState);
   const claim = { ...frozen.moment, stateHash: hash, hashVersion: frozen.hashVersion };
   const batches = [...rows.part(bytes), ...rows.end(claim)];
   const commands = [
@@ -23,13 +23,13 @@ function restoreOf(source, clusterVersion) {
     ...batches.map((batch, number) => ({ id: "r", number, ...batch })),
     { kind: "restore-finish", id: "r", count: batches.length },
   ];
-  return { commands, leftOut: rows.leftOut };
+  return { commands };
 }
 
 const keysOf = (fsm) => [...fsm.kv.pairs({ prefix: utf8("") })].map(({ key }) => fromUtf8(key));
 
 test("leases come back with their keys, wherever in the restore a server installs a snapshot", () => {
-  const { commands } = restoreOf(stateWith("a", "b", "c"), 4);
+  const { commands } = restoreOf(stateWith("a", "b", "c"));
   for (const split of commands.keys()) {
     const [first, second] = [stateWith("a", "old"), stateWith("other")];
     for (const command of commands.slice(0, split)) applyNext(first, command);
@@ -50,19 +50,9 @@ test("leases come back with their keys, wherever in the restore a server install
   }
 });
 
-test("below cluster version 4 keys with a lease are left out and named, in commands that 0.3.0 knows", () => {
-  const names = Array.from({ length: 150 }, (_, at) => `key-${100 + at}`);
-  const { commands, leftOut } = restoreOf(stateWith(...names), 3);
-  expect(leftOut.expiring_keys).toEqual({ count: 150, names: names.slice(0, 100) });
-  expect(commands.map(({ kind }) => kind)).not.toContain("restore-leased-rows");
-  const fsm = stateWith("old");
-  for (const command of commands) applyNext(fsm, command);
-  expect([keysOf(fsm), fsm.leases.count]).toEqual([["plain"], 0]);
-});
-
 test("restore-rows still ignores leases, so that an old log gives the same state", () => {
   const fsm = stateWith("old");
-  for (const command of restoreOf(stateWith("a"), 4).commands)
+  for (const command of restoreOf(stateWith("a")).commands)
     applyNext(fsm, "rows" in command ? { ...command, kind: "restore-rows" } : command);
   expect([fsm.kv.get(utf8("a")), fsm.leases.count]).toEqual([expect.not.objectContaining({ lease: "a" }), 0]);
 });

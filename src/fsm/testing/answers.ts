@@ -101,8 +101,6 @@ const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version" | "revoked
   identify: (acl) => acl.tokens().map(([, { secretHash }]) => acl.identify(secretHash)),
   identityOf: (acl) => acl.tokens().map(([accessor]) => acl.identityOf(accessor)),
   rowsFor: (acl) => acl.tokens().map(([accessor]) => acl.rowsFor(accessor)),
-  flatRowsFor: (acl) =>
-    acl.tokens().map(([accessor, { policies }]) => acl.flatRowsFor(accessor, { policies, detail: "" })),
   anonymous: (acl) => acl.anonymous(),
   policy: (acl) => acl.policies().map(([name]) => acl.policy(name)),
   policies: (acl) => acl.policies(),

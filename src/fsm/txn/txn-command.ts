@@ -89,13 +89,10 @@ export interface Txn {
   readonly operations: readonly TxnOperation[];
   /**
    * Writing the same value again ends the TTL or lease of a key, as every other write does. This is a command of its own
-   * in the log, and must be set only from `ENDS_LEASES_SINCE` on.
+   * in the log.
    */
   readonly endsLeases?: true;
 }
-
-/** The lowest cluster version for `endsLeases`. */
-export const ENDS_LEASES_SINCE = 4;
 
 /** The result of a transaction. */
 export type TxnResult =

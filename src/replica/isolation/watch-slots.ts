@@ -45,7 +45,7 @@ export function etcdWatchesMaxOf({
   etcdWatchesMax = 0,
   watchersMax,
 }: Pick<ReplicaLimits, "watchersMax" | "etcdWatchesMax">): number {
-  // Users of 0.4.0 raised `watchersMax` for these watches.
+  // Operators may have raised `watchersMax` for these watches.
   return etcdWatchesMax || Math.max(DEFAULT_ETCD_WATCHES_MAX, watchersMax);
 }
 

@@ -55,7 +55,7 @@ export class CriticalDeregistrations {
   due(time: number): readonly Command[] {
     const over: Command[] = [];
     for (const { placed, check, at } of this.#removals.values()) {
-      if (at <= time && over.length < AT_ONCE_MAX) over.push(deregisterCommand(this.#fsm, placed, check));
+      if (at <= time && over.length < AT_ONCE_MAX) over.push(deregisterCommand(placed, check));
     }
     return over;
   }

@@ -23,7 +23,6 @@ class World {
   isLeading = true;
   term = 1;
   entries = 0;
-  version = 1;
   /** Duration of a write. Writes that begin together end together. */
   writeMs = 0;
 
@@ -35,7 +34,7 @@ class World {
       defer: () => undefined,
     };
     this.registry = new RegistryKeeper({
-      clusterVersion: () => this.version,
+      clusterVersion: () => 8,
       fsm: this.fsm,
       clock,
       leadingTerm: () => (this.isLeading ? this.term : undefined),
@@ -57,7 +56,7 @@ class World {
   }
 
   register(ttlMs: number, deregisterAfterMs = 0, checks: readonly ActiveCheck[] = [], id = "1"): void {
-    const kind = this.version === 1 ? "service-register" : "service-register-checked";
+    const kind = "service-register-checked";
     const instance = { address: "a", port: 1, tags: [], meta: [], weight: 1, ttlMs, deregisterAfterMs, checks };
     this.write({ kind, name: "web", id, instance });
   }
@@ -146,6 +145,7 @@ describe("an instance with a TTL", () => {
   test("is renewed by heartbeats that cost no log entry", async () => {
     const world = new World();
     world.register(5000);
+    await world.pass(200);
     const before = world.entries;
     for (let beat = 0; beat < 10; beat += 1) {
       await world.pass(4000);
@@ -206,29 +206,25 @@ describe("an instance that is critical", () => {
     });
   };
 
-  for (const version of [1, 2, 3]) {
-    test(`is removed in time under leaders that come and go, and though another check changes (version ${version})`, async () => {
-      const world = new World();
-      world.version = version;
-      await world.pass(400);
-      world.register(0, 8000, [{ ...check, name: "b" }, check]);
-      const since = world.fsm.appliedIndex;
-      report(world, "critical", "up", since);
-      const began = world.now;
-      for (let second = 0; world.status !== undefined && second < 20; second += 1) {
-        report(world, second % 2 === 0 ? "critical" : "passing", "b", since);
-        if (second % 3 === 0) world.term += 1;
-        await world.pass(1000);
-      }
-      expect([world.fsm.registry.isConverted, world.fsm.acl.isIndexKept]).toEqual([version > 1, version > 2]);
-      expect(world.now - began).toBeGreaterThanOrEqual(8000);
-      expect(world.now - began).toBeLessThanOrEqual(10_000);
-    });
-  }
+  test("is removed in time under leaders that come and go, and though another check changes", async () => {
+    const world = new World();
+    await world.pass(400);
+    world.register(0, 8000, [{ ...check, name: "b" }, check]);
+    const since = world.fsm.appliedIndex;
+    report(world, "critical", "up", since);
+    const began = world.now;
+    for (let second = 0; world.status !== undefined && second < 20; second += 1) {
+      report(world, second % 2 === 0 ? "critical" : "passing", "b", since);
+      if (second % 3 === 0) world.term += 1;
+      await world.pass(1000);
+    }
+    expect([world.fsm.registry.isConverted, world.fsm.acl.isIndexKept]).toEqual([true, true]);
+    expect(world.now - began).toBeGreaterThanOrEqual(8000);
+    expect(world.now - began).toBeLessThanOrEqual(10_000);
+  });
 
   test("is deregistered for a failing check despite heartbeats, but not for a check that has never run", async () => {
     const world = new World();
-    world.version = 2;
     await world.pass(400);
     world.register(5000, 6000, [check]);
     const since = world.fsm.appliedIndex;
@@ -247,7 +243,6 @@ describe("an instance that is critical", () => {
 
   test("and has a TTL but no deregistration timeout is deregistered only for missing heartbeats", async () => {
     const world = new World();
-    world.version = 2;
     await world.pass(400);
     const instance = {
       address: "a",
@@ -274,7 +269,6 @@ describe("an instance that is critical", () => {
 
 test("an instance is removed for a check with a limit of its own, but not while no server may run that check", async () => {
   const world = new World();
-  world.version = 2;
   await world.pass(400);
   const definition = checkDefinition({ kind: "http", deregisterAfterMs: 6000 });
   for (const [name, output] of [
@@ -293,7 +287,6 @@ test("an instance is removed for a check with a limit of its own, but not while 
 
 test("a client agent handles the TTLs and deregistration of its node's instances, also if it started later", async () => {
   const world = new World();
-  world.version = 2;
   await world.pass(400);
   const checks = [
     checkInput("alive", {
@@ -324,7 +317,6 @@ test("a client agent handles the TTLs and deregistration of its node's instances
 
 test("an instance in maintenance is not removed, and has its full time afterwards", async () => {
   const world = new World();
-  world.version = 2;
   await world.pass(400);
   world.register(2000, 4000);
   const { node, id: serviceId } = world.fsm.registry.instance("web", "1").instance;
@@ -341,7 +333,6 @@ test("an instance in maintenance is not removed, and has its full time afterward
 
 test("check updates through Consul's API cost a log entry only if they change something", async () => {
   const world = new World();
-  world.version = 2;
   await world.pass(400);
   const definition = checkDefinition({ kind: "ttl", ttlMs: 5000 });
   const checks = [checkInput("alive", { definition, runner: "node", type: "ttl" })];

@@ -16,7 +16,7 @@ import { LeaderLoop } from "./leader-loop.ts";
 import { Leases } from "./leases.ts";
 import { dueMigrations, migrateState } from "./migrate-state.ts";
 import type { ReadFailure, WriteOutcome } from "../outcome.ts";
-import { checkUpdateCommands, isStatusSet, statusCommand } from "./registry-writes.ts";
+import { checkUpdateCommand, isStatusSet, statusCommand } from "./registry-writes.ts";
 import type { WriteOptions } from "../writes/own-write.ts";
 
 export interface RegistryOptions {
@@ -222,7 +222,7 @@ export class RegistryKeeper {
   }
 
   async #expire(): Promise<void> {
-    const { fsm, write, onExpired } = this.#options;
+    const { write, onExpired } = this.#options;
     const silent = this.#leases.expired(UPDATES_MAX, ({ status }) => status !== "critical");
     const late = silent.filter(([, row]) => this.#isTimed(row));
     // The node has since been taken over by a client agent.
@@ -233,10 +233,8 @@ export class RegistryKeeper {
       ([, row]) => ({ row, status: "critical", output: expiryOutput(row), isExpiry: true }) as const,
     );
     const keys = late.map(([key]) => key);
-    for (const command of checkUpdateCommands(fsm, changes)) {
-      const outcome = await this.#leases.end(keys, async () => write(command));
-      if (outcome.kind === "done") onExpired?.(late.length);
-    }
+    const outcome = await this.#leases.end(keys, async () => write(checkUpdateCommand(changes)));
+    if (outcome.kind === "done") onExpired?.(late.length);
   }
 
   async #setPassing(name: string, id: string): Promise<HeartbeatOutcome> {

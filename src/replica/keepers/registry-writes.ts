@@ -19,43 +19,21 @@ export interface CheckChange {
   readonly isExpiry: boolean;
 }
 
-type Registry = Pick<KonsulFsm, "registry" | "services">;
-
 /**
- * The commands that write these changes: one for the tables of cluster version 2, up to two for the older table. When
- * they are applied, they skip a check that was registered again after its row was read, and an expiry skips every check
- * that has changed.
+ * The command that writes these changes. When it is applied, it skips a check that was registered again after its row
+ * was read, and an expiry skips every check that has changed.
  */
-export function checkUpdateCommands(
-  { registry, services }: Registry,
-  changes: readonly CheckChange[],
-): readonly Command[] {
-  if (registry.isConverted) {
-    const results = changes.map(({ row, status, output, isExpiry }) => ({
-      node: row.node,
-      checkId: row.id,
-      since: row.since,
-      status,
-      output,
-      isExpiry,
-      ...(isExpiry ? { ifIndex: row.modifyIndex } : {}),
-    }));
-    return [{ kind: "registry-report", results }];
-  }
-  const expired = changes.filter(({ isExpiry }) => isExpiry);
-  const checked = changes.filter(({ isExpiry }) => !isExpiry);
-  const updates = expired.map(({ row: { service: name, instance: id }, status, output }) => {
-    const ifIndex = services.get(name, id)?.modifyIndex ?? 0;
-    return { name, id, status, output, ifIndex };
-  });
-  const results = checked.map(({ row, status, output }) => {
-    const { service: name, instance: id, since } = row;
-    return { name, id, check: row.name, since, status, output };
-  });
-  return [
-    ...(updates.length === 0 ? [] : [{ kind: "service-status", updates } as const]),
-    ...(results.length === 0 ? [] : [{ kind: "service-checked", updates: results } as const]),
-  ];
+export function checkUpdateCommand(changes: readonly CheckChange[]): Command {
+  const results = changes.map(({ row, status, output, isExpiry }) => ({
+    node: row.node,
+    checkId: row.id,
+    since: row.since,
+    status,
+    output,
+    isExpiry,
+    ...(isExpiry ? { ifIndex: row.modifyIndex } : {}),
+  }));
+  return { kind: "registry-report", results };
 }
 
 type StatusUpdate = Extract<Command, { kind: "service-status" }>["updates"][number];
@@ -64,9 +42,9 @@ type StatusUpdate = Extract<Command, { kind: "service-status" }>["updates"][numb
  * The command that sets the status of an instance's own check. `service-status` also resets the type and the expiry of
  * its other checks, such as a maintenance, and all releases must apply it alike. So such an instance gets another one.
  */
-export function statusCommand({ registry }: Registry, update: StatusUpdate): Command {
+export function statusCommand({ registry }: Pick<KonsulFsm, "registry">, update: StatusUpdate): Command {
   const { status, output } = update;
-  const placed = registry.isConverted ? registry.instance(update.name, update.id) : undefined;
+  const placed = registry.instance(update.name, update.id);
   if (placed === undefined || !hasFragileCheck(placed)) return { kind: "service-status", updates: [update] };
   const { node, id: serviceId } = placed.instance;
   const checkId = ownCheckId(placed.instance);
@@ -97,19 +75,11 @@ export function isStatusSet(result: FsmResult): boolean {
 }
 
 /** The command that deregisters an instance, provided that it has been critical without interruption. */
-export function deregisterCommand(
-  { registry, services }: Registry,
-  { instance }: PlacedInstance,
-  check: CheckRow | undefined,
-): Command {
-  const { service: name, instance: id, node } = instance;
-  if (!registry.isConverted) {
-    return { kind: "service-deregister", name, id, ifIndex: services.get(name, id)?.modifyIndex ?? 0 };
-  }
+export function deregisterCommand({ instance }: PlacedInstance, check: CheckRow | undefined): Command {
   const since = check === undefined ? instance.criticalSince : check.statusAt;
   return {
     kind: "registry-deregister",
-    node,
+    node: instance.node,
     serviceId: instance.id,
     ...(check === undefined ? {} : { checkId: check.id }),
     ...(since === undefined ? {} : { ifCriticalSince: since }),

@@ -10,7 +10,6 @@ import {
   type Term,
 } from "../../base/index.ts";
 import {
-  commandSince,
   healthCheck,
   healthOutput,
   HOST_ALIVE_OUTPUT,
@@ -62,8 +61,6 @@ const FIRST_POLLS = 200;
 /** The port that Consul's servers have in its catalog. Clients expect one. */
 const SERVER_PORT = 8300;
 const AT_ONCE_MAX = 1000;
-/** From this cluster version on, every server tells a server from its host. */
-export const HOSTS_SINCE = 5;
 
 /**
  * The node name of each member in the catalog. It is the member's name, or its ID if an older member has the same name,
@@ -99,18 +96,15 @@ export class ServerNodes {
 
   constructor(options: ServerNodesOptions) {
     this.#options = options;
-    const { clock, changes, leadingTerm, fsm, status } = options;
+    const { clock, changes, leadingTerm, fsm } = options;
     this.#hosts = new ServerHosts(fsm);
     // A backup has no servers. Lock holders lose their sessions in a restore, and create new ones at once.
     fsm.onRestored(() => clock.defer(() => void this.#register()));
     this.#stopPolling = repeat(
       clock,
       () => (this.#firstPolls > 0 ? FIRST_POLL_MS : POLL_MS),
-      async () => {
-        await this.#register();
-        await this.#assistOlderLeader();
-      },
-      { changes, isIdle: () => this.#isRegistered && status().core.membership.clusterVersion >= HOSTS_SINCE },
+      async () => this.#register(),
+      { changes, isIdle: () => this.#isRegistered },
     );
     const judge = async (): Promise<void> => this.#judge();
     const begin = (): void => {
@@ -142,7 +136,6 @@ export class ServerNodes {
     const { status, fsm, write } = this.#options;
     const { core, self } = status();
     const member = core.membership.members.get(self);
-    // Servers are rows of cluster version 2.
     if (member === undefined || core.leader === undefined || !fsm.registry.isConverted) return;
     const wanted = this.#registrationOf(member, this.ownName);
     const from = this.#formerName(wanted.node);
@@ -154,17 +147,12 @@ export class ServerNodes {
 
   /** The name of this server's node before the host was renamed, found by the node ID. */
   #formerName({ id, name }: Register["node"]): string | undefined {
-    if (!this.#canRename()) return undefined;
     const { registry } = this.#options.fsm;
-    // 0.2.0 left such nodes behind as external ones. So all nodes are searched, until none is found.
+    // Stored data may have such nodes as external ones. So all nodes are searched, until none is found.
     const nodes = this.#hasOldNames ? registry.nodes() : registry.instancesOf(SERVERS).map(({ node }) => node);
     const former = nodes.find((node) => node.id === id && node.name !== name);
     this.#hasOldNames &&= former !== undefined;
     return former?.name;
-  }
-
-  #canRename(): boolean {
-    return this.#options.status().core.committedMembership.clusterVersion >= commandSince("registry-rename");
   }
 
   /** On the leader: updates the health of all servers and their hosts, and deregisters former members. */
@@ -172,27 +160,15 @@ export class ServerNodes {
     const { status, fsm, clock, hostTtlMs } = this.#options;
     if (!fsm.registry.isConverted) return;
     const names = serverNodeNames(status().core.membership.members);
-    await this.#writeAll(this.#health(names, (key, check) => this.#isAlive(key, check)));
+    await this.#writeAll(this.#health(names));
     await this.#writeAll(this.#hosts.lostServerChanges(new Set(names.values())));
-    // A leader of an earlier release would not restore these instances.
-    if (status().core.committedMembership.clusterVersion >= HOSTS_SINCE)
-      await this.#writeAll(this.#hosts.changes(clock.now(), hostTtlMs()));
+    await this.#writeAll(this.#hosts.changes(clock.now(), hostTtlMs()));
     for (const node of this.#left(names)) await this.#deregister(node, new Set(names.values()));
   }
 
-  /** A leader of an earlier release does not mark a host as alive. */
-  async #assistOlderLeader(): Promise<void> {
-    const { status, fsm, leadingTerm } = this.#options;
-    const { membership, leader } = status().core;
-    const isNeeded = membership.clusterVersion < HOSTS_SINCE && leader !== undefined && leadingTerm() === undefined;
-    if (!isNeeded || !fsm.registry.isConverted) return;
-    const health = this.#health(serverNodeNames(membership.members), (_, check) => check.status === "passing");
-    await this.#writeAll(health, { forwards: true });
-  }
-
   /** The next poll finds what was left out or has failed. */
-  async #writeAll(commands: readonly Command[], terms: WriteOptions = {}): Promise<void> {
-    await Promise.all(commands.slice(0, AT_ONCE_MAX).map(async (command) => this.#options.write(command, terms)));
+  async #writeAll(commands: readonly Command[]): Promise<void> {
+    await Promise.all(commands.slice(0, AT_ONCE_MAX).map(async (command) => this.#options.write(command, {})));
   }
 
   #registrationOf(member: Member, name: string): Register {
@@ -230,14 +206,13 @@ export class ServerNodes {
   }
 
   /** A report with each changed result of `serfHealth`, if there is any. */
-  #health(
-    names: ReadonlyMap<MemberKey, string>,
-    isAlive: (key: MemberKey, check: CheckRow) => boolean,
-  ): readonly Command[] {
+  #health(names: ReadonlyMap<MemberKey, string>): readonly Command[] {
     const { registry } = this.#options.fsm;
     const servers = [...names].flatMap(([key, node]) => {
       const check = registry.checkOn(node, SERF_HEALTH);
-      return check === undefined ? [] : [{ check, host: registry.node(node)?.address, isUp: isAlive(key, check) }];
+      return check === undefined
+        ? []
+        : [{ check, host: registry.node(node)?.address, isUp: this.#isAlive(key, check) }];
     });
     const results = servers.flatMap(({ check, host, isUp }) => {
       const status = isUp ? "passing" : "critical";
@@ -254,7 +229,7 @@ export class ServerNodes {
   #left(members: ReadonlyMap<MemberKey, string>): readonly NodeRow[] {
     const names = new Set(members.values());
     // A renamed member renames its node itself.
-    const ids = new Set(this.#canRename() ? [...members.keys()].map(nodeIdOf) : []);
+    const ids = new Set([...members.keys()].map(nodeIdOf));
     return this.#options.fsm.registry
       .instancesOf(SERVERS)
       .filter(({ instance, node }) => instance.origin === "server" && !names.has(node.name) && !ids.has(node.id))

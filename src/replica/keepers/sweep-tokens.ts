@@ -3,7 +3,7 @@ import { ACL_LIMITS, asciiLower, type Command, type KonsulFsm, type NodeRow } fr
 type State = Pick<KonsulFsm, "acl" | "registry" | "stateIndex">;
 type Write = (command: Command) => Promise<unknown>;
 
-/** Deletes tokens in entries of a bounded size, one after the other. It needs cluster version 5, unless there are none. */
+/** Deletes tokens in entries of a bounded size, one after the other. */
 export async function sweepTokens({ stateIndex: seenAt }: State, all: readonly string[], write: Write): Promise<void> {
   for (let from = 0; from < all.length; from += ACL_LIMITS.sweptMax)
     await write({ kind: "acl-tokens-sweep", accessors: all.slice(from, from + ACL_LIMITS.sweptMax), seenAt });

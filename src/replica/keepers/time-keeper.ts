@@ -1,5 +1,5 @@
 import { repeat, type Clock, type Term } from "../../base/index.ts";
-import { commandSince, TIME_OF_DAY } from "../../fsm/index.ts";
+import { TIME_OF_DAY } from "../../fsm/index.ts";
 import type { Replica } from "../replica.ts";
 
 export interface TimeKeeperOptions {
@@ -53,9 +53,8 @@ export class TimeKeeper {
     if (isTimeAgreed()) this.#origin = clock.wall() - this.#checkedAt;
     const term = replica.leadingTerm();
     if (term === undefined || this.#origin === undefined) return;
-    const { core, now, clusterTime } = replica.status();
-    // 0.2.0 would take this setting in a backup for one of its own.
-    if (clusterTime === undefined || core.committedMembership.clusterVersion < commandSince("authored")) return;
+    const { now, clusterTime } = replica.status();
+    if (clusterTime === undefined) return;
     const offset = Math.round(this.#origin + now - clusterTime);
     if (!this.#isInLog(term, offset)) void this.#propose(term, offset);
   }

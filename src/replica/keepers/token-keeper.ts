@@ -1,5 +1,5 @@
 import { SteadyTime, type Clock, type Term } from "../../base/index.ts";
-import { commandSince, type Command, type KonsulFsm } from "../../fsm/index.ts";
+import type { Command, KonsulFsm } from "../../fsm/index.ts";
 import { LeaderLoop } from "./leader-loop.ts";
 import { revokeLoginsOf, sweepTokens } from "./sweep-tokens.ts";
 
@@ -9,15 +9,12 @@ export interface TokenKeeperOptions {
   /** Whether a majority of the servers agrees with `clock`. */
   readonly isTimeAgreed: () => boolean;
   readonly leadingTerm: () => Term | undefined;
-  readonly clusterVersion: () => number;
   /** How long the tokens of a node's logins outlive its leave. */
   readonly forgetAfterMs: () => number;
   readonly write: (command: Command) => Promise<unknown>;
 }
 
 const EVERY_MS = 60_000;
-/** Before cluster version 5, each token takes an entry. */
-const AT_ONCE_MAX = 1000;
 /** Expired tokens stay listed for this time. So a clock that is wrong by hours deletes no valid token. */
 const KEPT_MS = 24 * 3_600_000;
 /** Those of logins count towards their auth method's limit, and their holders can log in again. */
@@ -42,13 +39,8 @@ export class TokenKeeper {
   }
 
   async #poll(): Promise<void> {
-    const { fsm, clusterVersion, write } = this.#options;
-    const due = [...this.#expired(), ...fsm.acl.orphans()];
-    if (clusterVersion() >= commandSince("acl-tokens-sweep")) await sweepTokens(fsm, due, write);
-    else
-      await Promise.all(
-        due.slice(0, AT_ONCE_MAX).map(async (accessor) => write({ kind: "acl-token-delete", accessor })),
-      );
+    const { fsm, write } = this.#options;
+    await sweepTokens(fsm, [...this.#expired(), ...fsm.acl.orphans()], write);
     for (const name of this.#longMissingNodes()) await revokeLoginsOf(fsm, { name, id: "" }, write);
   }
 

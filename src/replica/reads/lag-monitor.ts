@@ -67,13 +67,9 @@ export class LagMonitor {
     return { stateIndex: this.#shownStateIndex, logIndex: this.#shownLogIndex };
   }
 
-  /**
-   * A client gets the leader's state at this index. Undefined: a leader of release 0.8.0 does not say which, so the last
-   * commit index that it has announced stands for it.
-   */
-  noteShown(stateIndex: LogIndex | undefined): void {
-    if (stateIndex === undefined) this.noteShownEntry(this.#node.status().leaderCommit);
-    else this.#shownStateIndex = Math.max(this.#shownStateIndex, stateIndex);
+  /** A client gets the leader's state at this index. */
+  noteShown(stateIndex: LogIndex = 0): void {
+    this.#shownStateIndex = Math.max(this.#shownStateIndex, stateIndex);
   }
 
   /** A client gets the result of this log entry. */

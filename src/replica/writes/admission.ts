@@ -35,7 +35,7 @@ export class Admission {
     const reservation = this.#reserve.take(proposal);
     if (reservation.kind !== "reservation" || node.leadingTerm() === undefined) return reservation;
     const isShortOfMemory = isGrowing && memory?.isShort === true;
-    if (!isShortOfMemory && (needs <= CLUSTER_VERSION_MIN || this.hasVersion(needs))) return reservation;
+    if (!isShortOfMemory && (needs <= CLUSTER_VERSION_MIN || this.#hasVersion(needs))) return reservation;
     this.release(reservation);
     if (isShortOfMemory) return { kind: "overloaded", isShortOfMemory };
     // A new cluster has its version once its first entry is committed, so a retry will succeed.
@@ -48,7 +48,7 @@ export class Admission {
   }
 
   /** The committed cluster version never falls, so most writes need not read the node's status. */
-  hasVersion(version: number): boolean {
+  #hasVersion(version: number): boolean {
     if (this.#knownVersion < version)
       this.#knownVersion = this.#options.node.status().core.committedMembership.clusterVersion;
     return this.#knownVersion >= version;

@@ -1,7 +1,6 @@
 import { EMPTY_BYTES, format, type LogIndex } from "../../base/index.ts";
 import {
   authorOf,
-  commandSince,
   decodeEntryData,
   encodeCommand,
   ONCE_KEPT,
@@ -46,8 +45,8 @@ import { LARGE_WRITE_BYTES, loadOf, WriteLanes, type HeavyWrite, type Settled } 
  * A scan is a transaction that reads many keys or bytes when it is applied. A lane is a queue that limits how many
  * large writes, or scans, are in progress, so that the other (light) writes do not wait behind them.
  *
- * The text form of a key escapes a binary byte as U+FFFD and two hex digits. Release 0.5.0 and earlier stored such text
- * as it was: a literal key. Before the first new key that contains such text is written, the literal ones are
+ * The text form of a key escapes a binary byte as U+FFFD and two hex digits. Stored data may have such text
+ * as it was spelled: a literal key. Before the first new key that contains such text is written, the literal ones are
  * recorded, to tell them apart.
  */
 export class Writes {
@@ -103,11 +102,11 @@ export class Writes {
     confirm?.();
     onWrite?.(command);
     const keys = writtenKeys(command);
-    const encoded = encodeProposal(command, options, this.#admission);
+    const encoded = encodeProposal(command, options);
     const load = loadOf(command, encoded.length, fsm.kv);
     const proposal = {
       command: encoded,
-      needs: versionNeededBy(command, keys),
+      needs: versionNeededBy(command),
       isGrowing: !isAcceptedWhenFull(command, fsm) || (onceKey !== undefined && readsMuch(command, fsm)),
       load,
     };
@@ -195,7 +194,7 @@ export class Writes {
     const outcomes: LeaderOutcome[] = [];
     let missing = proposals.length;
     // Decide whether this batch may wait in a lane, as it gets one response for all of its writes. Followers forward
-    // each scan in a batch of its own. Earlier releases batch large writes with light ones, which must not be delayed.
+    // each scan in a batch of its own. Light writes in a batch must not be delayed.
     const mayWait = proposals.length === 1 || proposals.every(({ command }) => command.length > LARGE_WRITE_BYTES);
     for (const [at, proposal] of proposals.entries()) {
       const resolve = (outcome: LeaderOutcome): void => {
@@ -339,20 +338,19 @@ export class Writes {
   }
 }
 
-/** Encodes a command with its idempotency key and its author, as far as the cluster version can record them. */
-function encodeProposal(inner: Command, options: WriteOptions, admission: Admission): Uint8Array {
+/** Encodes a command with its idempotency key and its author. */
+function encodeProposal(inner: Command, options: WriteOptions): Uint8Array {
   const { onceKey: key, onceTtlMs = ONCE_KEPT.msMax, by, subject } = options;
   let command = encodeCommand(inner);
   if (key !== undefined) {
     const keptMs = Math.ceil(onceTtlMs / ONCE_KEPT.stepMs) * ONCE_KEPT.stepMs;
-    // Below cluster version 8, every result is kept for an hour.
-    const isBrief = keptMs < ONCE_KEPT.msMax && admission.hasVersion(commandSince("once-for"));
+    const isBrief = keptMs < ONCE_KEPT.msMax;
     command = encodeCommand(isBrief ? { kind: "once-for", key, keptMs, command } : { kind: "once", key, command });
   }
   if (by === undefined) return command;
-  if (subject !== undefined && admission.hasVersion(commandSince("authored-as")))
-    return encodeCommand({ kind: "authored-as", by, subject, command });
-  return admission.hasVersion(commandSince("authored")) ? encodeCommand({ kind: "authored", by, command }) : command;
+  return encodeCommand(
+    subject === undefined ? { kind: "authored", by, command } : { kind: "authored-as", by, subject, command },
+  );
 }
 
 /** Decodes a forwarded batch. Returns undefined for an unknown format, such as that of a later release. */

@@ -35,7 +35,7 @@ export const RECENT_CHANGE = authored({
   diff_omitted: or(number, 0),
   /** The key has not changed since. */
   is_latest: or(flag, true),
-  /** A likely cause. A server before 0.5.0 does not say. */
+  /** A likely cause. */
   is_suspect: or(flag, undefined),
 });
 export type RecentChange = ReturnType<typeof RECENT_CHANGE>;
@@ -109,7 +109,7 @@ const ATTENTION = object({
   verdict: VERDICT,
   items: list(ITEM),
   incidents: or(list(INCIDENT), []),
-  /** Undefined: the token lacks `cluster:read`, or the servers are older than 0.5.0. */
+  /** Undefined: the token lacks `cluster:read`. */
   backup: or(BACKUP_STATUS, undefined),
   datacenters: or(list(object({ name: text, state: text })), []),
   /** The number of services in each state. `items` may list fewer. */

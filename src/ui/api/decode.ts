@@ -31,7 +31,7 @@ export function nullable<T>(inner: Decoder<T>): Decoder<T | null> {
   return (value, at) => (value === null ? null : inner(value, at));
 }
 
-/** A field that older servers omit. */
+/** A field that a response may omit. */
 export function or<T>(inner: Decoder<T>, absent: T): Decoder<T> {
   return (value, at) => (value === undefined ? absent : inner(value, at));
 }

@@ -1,6 +1,6 @@
 import { KEY_CHANGE } from "./cluster.ts";
 import { authored, CHANGE_TIME, flag, list, nullable, number, object, or, text, type Decoder } from "./decode.ts";
-import { RequestError, requestJson, withQuery } from "./request.ts";
+import { requestJson, withQuery } from "./request.ts";
 
 export interface TimeRange {
   /** A date, or a duration ago such as `24h`. */
@@ -21,14 +21,9 @@ export async function readDifferences(
   return readReadable(withQuery("/changes", query), DIFFERENCES, signal);
 }
 
-/** Asks for the keys that the token may read. A server before 0.9.0 rejects that, and serves all keys or none. */
+/** Asks for the keys that the token may read. */
 async function readReadable<T>(path: string, decoder: Decoder<T>, signal: AbortSignal): Promise<T> {
-  try {
-    return await requestJson(`${path}&readable=true`, decoder, { signal });
-  } catch (cause) {
-    if (!(cause instanceof RequestError && cause.status === 400)) throw cause;
-    return requestJson(path, decoder, { signal });
-  }
+  return requestJson(`${path}&readable=true`, decoder, { signal });
 }
 
 const OTHERS = object({ differences: list(object({ of: text, name: text, was: text, now: text })) });

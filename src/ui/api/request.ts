@@ -123,7 +123,7 @@ export function errorMessage(cause: unknown): string {
   return cause instanceof Error ? cause.message : String(cause);
 }
 
-/** The agent responds to the UI with 403. A proxy, or an agent of an earlier release, may respond with 401. */
+/** The agent responds to the UI with 403. A proxy may respond with 401. */
 export function isDenial(error: unknown): boolean {
   return error instanceof RequestError && (error.status === 401 || error.status === 403);
 }

@@ -30,7 +30,7 @@ export function RecentChanges({ title, changes, ...list }: RecentChangesOptions)
   if (changes.length === 0) return null;
   const { since, isTruncated } = list;
   const keys = changedKeys(changes).toSorted((a, b) => rankOf(b) - rankOf(a));
-  const suspects = keys.filter(({ last }) => last.is_suspect ?? last.service !== "");
+  const suspects = keys.filter(({ last }) => last.is_suspect === true);
   const shown = suspects.slice(0, suspects.filter(({ isEdited }) => isEdited).length + CREATIONS_MAX);
   const others = keys.filter((changed) => !shown.includes(changed));
   const rows = (some: readonly ChangedKey<RecentChange>[]): JSX.Element[] =>

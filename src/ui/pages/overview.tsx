@@ -110,11 +110,7 @@ interface ProblemsOptions {
 
 /** One entry per cause: a quorum at risk, services that are down, the cluster's other problems, degraded services. */
 function Problems({ incidents, items }: ProblemsOptions): JSX.Element {
-  const grouped = new Set(incidents.flatMap(({ down, hurt }) => [...down, ...hurt]).map(({ name }) => name));
-  // A leader of an earlier release does not send `in_incident`.
-  const separate = items.filter(
-    (item) => !item.quorum_at_risk && !(item.in_incident ?? grouped.has(item.subject.service)),
-  );
+  const separate = items.filter((item) => !item.quorum_at_risk && item.in_incident !== true);
   const degraded = separate.filter(({ state }) => state === "hurt" || state === "warning");
   const incidentItems = (isDown: boolean): JSX.Element[] =>
     incidents

@@ -35,7 +35,6 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   sessions: "Sessions (clients must create new ones)",
   locks: "Locks (the keys are restored unlocked)",
   session_keys: "Keys tied to a session",
-  expiring_keys: "Keys with a TTL or lease (to keep them, finalize the upgrade before the restore)",
 };
 
 /** Compares the cluster with the backup. A restore replaces everything, so the user must type the cluster's name. */

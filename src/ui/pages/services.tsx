@@ -27,8 +27,6 @@ const LABELS: Readonly<Record<string, string>> = {
   maintenance: "Maintenance",
   passing: "Healthy",
 };
-/** In URLs of earlier releases: down or degraded. */
-const LEGACY_STATUS = "critical";
 /** Red is reserved for what is down. */
 const ICONS: Readonly<Record<string, string>> = { down: "critical", hurt: "warning", warning: "notice" };
 
@@ -47,12 +45,7 @@ export function Services(): JSX.Element {
   const matching = useMemo(() => data?.filter(serviceFilter(words)) ?? [], [data, filter]);
   if (data === undefined) return <Page>{<Placeholder error={error} />}</Page>;
   if (data.length === 0 && words.meta.length === 0) return <Page>{<NoService />}</Page>;
-  const found =
-    status === ""
-      ? matching
-      : matching.filter(
-          ({ state }) => state === status || (status === LEGACY_STATUS && (state === "down" || state === "hurt")),
-        );
+  const found = status === "" ? matching : matching.filter(({ state }) => state === status);
   const count = (one: string): number => matching.filter((service) => service.state === one).length;
   const options = [
     { value: "", label: `All ${matching.length}` },

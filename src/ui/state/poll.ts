@@ -27,12 +27,7 @@ export const pollError = signal<Error | undefined>(undefined);
 /** Whether the agent has accepted this tab, or is known to be unreachable. */
 export const hasPolled = computed(() => attention.value !== undefined || unreachableSince.value !== 0);
 
-export const serviceCounts = computed(() => {
-  const { counts, items = [] } = attention.value ?? {};
-  const count = (wanted: string): number => items.filter(({ state }) => state === wanted).length;
-  // A leader of an earlier release does not send the counts.
-  return counts ?? { down: count("down"), hurt: count("hurt") };
-});
+export const serviceCounts = computed(() => attention.value?.counts ?? { down: 0, hurt: 0 });
 
 /** Incremented when the agent has the state of another lineage, whose indexes may be the same. */
 const lineages = signal(0);

@@ -103,8 +103,6 @@ fullnameOverride: the servers are named {{ .metadata.name }}. With another name,
 {{- $root := .root -}}
 {{- $agents := $root.Values.agents | default dict -}}
 {{- $hadAgents := or (not .set) (eq (dig "metadata" "annotations" "konsul/agents" "" .set) "true") -}}
-{{- /* The chart of 0.5.0 has no such annotation. Without init.secret, its servers mount the agents' token. */ -}}
-{{- range dig "spec" "template" "spec" "volumes" list .set }}{{ if eq .name "agents" }}{{ $hadAgents = true }}{{ end }}{{ end -}}
 {{- if and $root.Release.IsUpgrade (or $agents.enabled $hadAgents) -}}
 {{- $running := lookup "apps/v1" "DaemonSet" $root.Release.Namespace (print (include "konsul.name" $root) "-agent") -}}
 {{- if eq (dig "metadata" "labels" "app.kubernetes.io/name" "" $running) "konsul-agent" -}}

@@ -75,7 +75,7 @@ KONSUL_TLS_KEY_FILE: /etc/konsul/api/tls.key
 KONSUL_TLS_CLIENT_AUTH: require
 KONSUL_TLS_CA_FILE: /etc/konsul/api/ca.crt
 {{- end }}
-{{- range list "" "-forming" "-revision" }}
+{{- range list "-forming" "-revision" }}
 {{- if eq (toString $.Values.settingsConfigMap) (print (include "konsul.name" $) .) }}
 {{- fail (print "settingsConfigMap: " $.Values.settingsConfigMap " belongs to the chart, which overwrites it. Create a ConfigMap with another name") }}
 {{- end }}

@@ -39,7 +39,7 @@ containers:
             *"$(host "$1"):7000"*) ;;
             *"$(host 0):7000"*) return 0 ;;
           esac
-          # The image of 0.5.0 lacks that flag. A server that has left stops, and says so once its container has restarted.
+          # A server that has left stops, and says so once its container has restarted.
           for _ in 1 2 3 4; do
             case "$(ready "$1")" in *"was removed from the cluster"*) return 0 ;; esac
             sleep 5

@@ -1,7 +1,7 @@
 import { configuredTokenHash, whyNoInitialToken } from "../../../app/index.ts";
 import { isPlaceholder, repeat, type Clock } from "../../../base/index.ts";
 import type { Config } from "../../../config/index.ts";
-import { commandSince, type AccessEdit, type AclChange, type AclCommand } from "../../../fsm/index.ts";
+import { type AccessEdit, type AclChange, type AclCommand } from "../../../fsm/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import type { Logger } from "../../../telemetry/index.ts";
 import { INITIAL_POLICIES } from "./initial-policies.ts";
@@ -47,10 +47,8 @@ export function keepInitialToken({ clock, config, logger }: InitialTokenOptions,
     }
     const accessor = crypto.randomUUID();
     const bootstrap = { kind: "acl-bootstrap", accessor, secretHash, resetIndex: 0 } as const;
-    for (const command of commandsOf(replica, bootstrap, acl.hasInitialPolicies)) {
-      const made = await replica.write(command, { forwards: true });
-      if (made.kind !== "done" || made.result.kind !== "acl-changed") return;
-    }
+    const made = await replica.write(commandOf(replica, bootstrap, acl.hasInitialPolicies), { forwards: true });
+    if (made.kind !== "done" || made.result.kind !== "acl-changed") return;
     logger.info(`Created the ACL bootstrap token from ${setting}`, { accessor });
   };
   return repeat(clock, POLL_MS, () =>
@@ -59,14 +57,13 @@ export function keepInitialToken({ clock, config, logger }: InitialTokenOptions,
 }
 
 /** Token and policies are one entry, so nothing is left to do once the token exists, and no deleted policy returns. */
-function commandsOf(
+function commandOf(
   replica: Replica,
   bootstrap: AclCommand<"acl-bootstrap">,
   hasPolicies: boolean,
-): readonly (AclChange | AccessEdit)[] {
+): AclChange | AccessEdit {
   const missing = hasPolicies ? INITIAL_POLICIES.filter(({ name }) => replica.fsm.acl.policy(name) === undefined) : [];
-  // An old cluster has no such entry. With the token last, the next attempt completes an interrupted one.
-  if (missing.length === 0 || replica.clusterVersion() < commandSince("access-edit")) return [...missing, bootstrap];
+  if (missing.length === 0) return bootstrap;
   const seen = missing.map(({ name }) => ({ table: "policies", name, index: 0 }) as const);
-  return [{ kind: "access-edit", seen, changes: [bootstrap, ...missing] }];
+  return { kind: "access-edit", seen, changes: [bootstrap, ...missing] };
 }

@@ -12,7 +12,7 @@ const CONFIRM_MS_MAX = 1500;
 /** Twice what an agent caches. It does not say which tokens it evicts, so beyond this it must outdate all. */
 export const TRACKED_MAX = 2_000;
 
-type Agent = Pick<Session, "send" | "readsRoles">;
+type Agent = Pick<Session, "send">;
 
 export interface AclFeedOptions {
   readonly clock: Clock;
@@ -64,7 +64,7 @@ export class AclFeed {
     if (identify(acl, secretHash) === undefined && !(await this.#isConfirmed())) return EMPTY_BYTES;
     const identity = identify(acl, secretHash);
     if (identity !== undefined) this.#track(agent, identity.accessor, fromUtf8(secretHash));
-    return aclStateFor(acl, secretHash, agent);
+    return aclStateFor(acl, secretHash);
   }
 
   /** Sends the gathered changes now. */

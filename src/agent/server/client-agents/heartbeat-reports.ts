@@ -1,5 +1,5 @@
 import { messageOf, repeat, type Clock, type Term } from "../../../base/index.ts";
-import { asciiLower, changedNodes, commandSince, SERF_HEALTH, type Command, type NodeRow } from "../../../fsm/index.ts";
+import { asciiLower, changedNodes, SERF_HEALTH, type Command, type NodeRow } from "../../../fsm/index.ts";
 import {
   agentNodeFields,
   drainLargeNode,
@@ -15,7 +15,7 @@ import type { Problem, Session } from "./session.ts";
 
 export interface HeartbeatReportsOptions {
   readonly clock: Clock;
-  readonly replica: Pick<Replica, "fsm" | "status" | "write" | "clusterVersion" | "hasCaughtUp" | "prepareRead">;
+  readonly replica: Pick<Replica, "fsm" | "status" | "write" | "hasCaughtUp" | "prepareRead">;
   /** The client agents whose active connection is to this server. */
   readonly sessions: () => readonly Session[];
   /** Whether the client agent may take over the node of its name, which has no agent. Undefined: not known now. */
@@ -111,8 +111,6 @@ export class HeartbeatReports {
       if (known?.kind === "machine") this.#synced.set(asciiLower(name), hello);
       return this.#onListed(name, session);
     }
-    const [has, needs] = [replica.clusterVersion(), commandSince("registry-machine")];
-    if (has < needs) return settle(session, tooEarly(has, needs));
     // The command itself rejects the name of a live server.
     const isOfServer = known?.kind === "server" && registry.checkOn(name, SERF_HEALTH)?.status === "passing";
     if (known !== undefined && known.kind !== "machine" && !isOfServer) {
@@ -355,11 +353,4 @@ function notOwn(name: string, address: string): Problem {
 /** The catalog rejects the name or the metadata. */
 function impossible(cause: unknown): Problem {
   return { kind: "machine_not_listed", text: messageOf(cause) };
-}
-
-function tooEarly(has: number, needs: number): Problem {
-  return {
-    kind: "machine_not_listed",
-    text: `Client agents need cluster version ${needs}, and the cluster has ${has}: run konsul cluster upgrade finalize.`,
-  };
 }

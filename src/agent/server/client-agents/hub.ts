@@ -1,7 +1,7 @@
 import { ByteWriter, EMPTY_BYTES, format, fromUtf8, pause, repeat, type Clock } from "../../../base/index.ts";
-import { asciiLower, commandSince, SERF_HEALTH, type RegistryChange } from "../../../fsm/index.ts";
+import { asciiLower, SERF_HEALTH, type RegistryChange } from "../../../fsm/index.ts";
 import type { RaftNode } from "../../../node/index.ts";
-import { encodeMembership, FORMING_SINCE } from "../../../raft/index.ts";
+import { encodeMembership } from "../../../raft/index.ts";
 import { AwakeClock, type Replica } from "../../../replica/index.ts";
 import { Calls, machineId, type Connection, type Introduction, type TcpTransport } from "../../../transport/index.ts";
 import {
@@ -52,9 +52,6 @@ const QUEUE_POLL_MS = 20;
 /** The request that removes a machine may have come through its connection, and gets its response first. */
 const REMOVED_MS = 250;
 const SECRETS_MAX = 100;
-/** An agent of release 0.3.0 says `bye` once, so its server retries for it. */
-const BYE_TRIES = 25;
-const BYE_RETRY_MS = 200;
 
 export interface HubOptions {
   readonly clock: Clock;
@@ -129,7 +126,7 @@ export class ClientAgentHub {
     });
     node.observe({
       onObservation: ({ kind }) => {
-        if (kind === "leader" || kind === "membership") this.#broadcastMembers();
+        if (kind === "leader" || kind === "membership") this.#broadcast(this.#members());
       },
     });
     transport.serveAgents({
@@ -182,7 +179,7 @@ export class ClientAgentHub {
   }
 
   #onReady(connection: Connection, peer: Introduction): void {
-    const { name, id, boot, publicKey, commandVersion } = peer;
+    const { name, id, boot, publicKey } = peer;
     // The handshake has proved the key.
     if (id !== machineId(publicKey)) return connection.close();
     const { clock, replica, limitsOf } = this.#options;
@@ -201,8 +198,6 @@ export class ClientAgentHub {
       name,
       id,
       boot,
-      readsForming: commandVersion >= FORMING_SINCE,
-      readsRoles: commandVersion >= commandSince("acl-role-set"),
       requests,
       send: (message) => void sendMessage(connection, message),
       fetch: undefined,
@@ -289,12 +284,11 @@ export class ClientAgentHub {
     if (message.kind === "ping") sendMessage(connection, this.#pong(session));
     else if (message.kind === "hello") this.#onHello(connection, session, message);
     else if (message.kind === "left") [session.hello, session.isLive] = [undefined, false];
-    else if (message.kind === "bye") void this.#onBye(connection, session, message);
     else if (message.kind === "trouble") {
       session.serviceProblems = message.services;
       session.problems =
         message.problem === "" ? [] : [{ kind: message.problem, text: message.text }, ...(message.others ?? [])];
-    } else session.requests.onMessage(message);
+    } else if (message.kind !== "bye") session.requests.onMessage(message);
   }
 
   #onHello(connection: Connection, session: Session, hello: MessageOf<"hello">, verdict?: HistoryVerdict): void {
@@ -318,7 +312,7 @@ export class ClientAgentHub {
     [session.hello, session.awayMs] = [hello, 0];
     // The agent ignores what arrives before a welcome, so all its state follows each one.
     if (session.refusal !== undefined) session.send({ kind: "listed", refusal: session.refusal.text });
-    sendMessage(connection, this.#members(session.readsForming));
+    sendMessage(connection, this.#members());
     const isUsable = hello.lineage === lineage && history !== "differs" && history !== "unknown";
     const catchUp = (): void => this.#catchUp(connection, session, isUsable ? hello.index : 0);
     session.pointIndex = history === undefined || history === "pending" ? undefined : 0;
@@ -338,12 +332,6 @@ export class ClientAgentHub {
       });
     }
     void this.#reports.list(session);
-  }
-
-  async #onBye(connection: Connection, session: Session, { awayMs }: MessageOf<"bye">): Promise<void> {
-    for (let tries = 0; tries < BYE_TRIES && !(await this.#reports.depart(session, awayMs)); tries += 1)
-      await pause(this.#options.clock, BYE_RETRY_MS);
-    connection.close();
   }
 
   async #depart({ id, boot }: Introduction, awayMs: number): Promise<boolean> {
@@ -380,17 +368,9 @@ export class ClientAgentHub {
       if (session.hello !== undefined) this.#catchUp(connection, session, 0);
   }
 
-  #broadcastMembers(): void {
-    for (const readsForming of [true, false]) {
-      const frame = prepareMessage(this.#members(readsForming), new ByteWriter());
-      this.#sendToAll(frame, (session) => session.hello !== undefined && session.readsForming === readsForming);
-    }
-  }
-
-  #members(readsForming: boolean): StreamMessage {
+  #members(): StreamMessage {
     const { core } = this.#options.node.status();
-    const { votersExpected: _, ...formed } = core.committedMembership;
-    const membership = encodeMembership(readsForming ? core.committedMembership : formed);
+    const membership = encodeMembership(core.committedMembership);
     return { kind: "members", membership, leader: core.leader ?? "", term: core.term };
   }
 

@@ -12,10 +12,6 @@ export interface Session {
   readonly id: string;
   /** The boot ID of the agent's process. */
   readonly boot: string;
-  /** Its release can read the membership of a cluster that is forming. */
-  readonly readsForming: boolean;
-  /** Its release can resolve the roles of a token. */
-  readonly readsRoles: boolean;
   readonly requests: RequestReceiver;
   readonly send: (message: StreamMessage) => void;
   /** Handles the requests of the agent's clients. Created for the first one. */
@@ -36,7 +32,7 @@ export interface Session {
   readonly secrets: Set<string>;
   /** The problems that the agent reports. */
   problems: readonly Problem[];
-  /** Those of its single services. Missing: it has not reported yet, or runs a release before 0.9.0. */
+  /** Those of its single services. Missing: it has not reported yet. */
   serviceProblems?: readonly ServiceProblem[] | undefined;
   /** Why its node is not in the catalog; with empty texts: it is; undefined: not known yet. */
   refusal: Problem | undefined;

@@ -1,6 +1,6 @@
 import { leaderRecord } from "../../../app/index.ts";
 import { parseMemberKey, type Clock } from "../../../base/index.ts";
-import { commandSince, LEADER } from "../../../fsm/index.ts";
+import { LEADER } from "../../../fsm/index.ts";
 import { LeaderLoop, type Replica } from "../../../replica/index.ts";
 
 const POLL_MS = 250;
@@ -9,8 +9,6 @@ const POLL_MS = 250;
 export function recordLeader(clock: Clock, replica: Replica): LeaderLoop {
   let own: string | undefined;
   const poll = async (): Promise<void> => {
-    // An older release would take this for a user's setting.
-    if (replica.clusterVersion() < commandSince("authored")) return;
     if (own === undefined) {
       // The records of earlier leaders may not be applied yet.
       if ((await replica.prepareRead({ isConsistent: true })) !== undefined) return;

@@ -4,9 +4,6 @@ import type { RaftNode } from "../../../node/index.ts";
 import type { Logger } from "../../../telemetry/index.ts";
 import { DIVERGED_ADVICE, ROLLED_BACK } from "../membership/directory-marks.ts";
 
-/** Unlike `ROLLED_BACK`, it leaves no mark in the data directory, which may be intact. */
-const FAILED_EARLIER = "its disk had failed, and a member of an older release still distrusts it";
-
 export interface ConditionListeners {
   readonly halted: (reason: string) => void;
   readonly untrusted: (reason: string) => void;
@@ -40,7 +37,7 @@ export function logNode(node: RaftNode, logger: Logger, listeners: ConditionList
     },
     onObservation: (observation) => {
       if (observation.kind === "distrusted" && observation.reason === "rolled-back") {
-        node.distrust(observation.isUnproven === true ? FAILED_EARLIER : ROLLED_BACK);
+        node.distrust(ROLLED_BACK);
       } else if (observation.kind === "distrusted" && listeners.comesBack()) {
         node.distrust("its disk had failed, and the other members have replaced it with a new incarnation");
       } else if (observation.kind === "distrusted") sayRemoved(observation.reason);

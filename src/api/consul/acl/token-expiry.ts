@@ -67,7 +67,7 @@ function ttlMsOf(fields: Fields): number {
   throw serverError(`Token ExpirationTTL '${formatGoDuration(nanoseconds)}' ${wanted}`);
 }
 
-/** As in 0.4.0, a date is midnight UTC, and a time without a zone is in the server's. */
+/** A date is midnight UTC, and a time without a zone is in the server's. */
 function expirationTimeOf(fields: Fields): number {
   const text = fields.text("ExpirationTime");
   if (text === "" || text.startsWith(ZERO_TIME)) return Infinity;

@@ -1,5 +1,5 @@
 import { policyDetail, toNativeRules } from "../../../acl/index.ts";
-import { consulPolicyChange, problemOfDatacenters, unexpectedResult, type AclView } from "../../../app/index.ts";
+import { consulPolicyChange, unexpectedResult, type AclView } from "../../../app/index.ts";
 import type { AclResult, AclRule } from "../../../fsm/index.ts";
 import { objectId } from "../acl/object-id.ts";
 import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID } from "../acl/objects.ts";
@@ -88,8 +88,6 @@ async function putPolicy(call: Call, id: string | undefined): Promise<Reply> {
   if (id === undefined && given !== "" && !fields.isSet("CreateIndex")) throw badRequest(NO_OWN_ID);
   if (id !== undefined && given !== "" && given !== id) throw badRequest("Policy ID in URL and payload do not match");
   const datacenters = fields.strings("Datacenters");
-  const problem = problemOfDatacenters(call.context, datacenters);
-  if (problem !== undefined) throw serverError(`Invalid Policy: it ${problem}`);
   const text = fields.text("Rules");
   const detail = { id: objectId("Policy", fields, id), text, datacenters };
   const policy = { ...detail, description: descriptionIn(fields), rules: nativeRules(text) };

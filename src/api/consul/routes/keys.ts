@@ -5,7 +5,7 @@ import { keysUnder } from "../../../replica/index.ts";
 import { readBytes } from "../body.ts";
 import { badRequest, serverError, type ConsulError } from "../consul-error.ts";
 import { keyFields } from "../key-fields.ts";
-import { checkEscapes, keyNamed } from "../key-name.ts";
+import { keyNamed } from "../key-name.ts";
 import { keyRows } from "../key-rows.ts";
 import { checkKeySize } from "../key-size.ts";
 import { readList, type Allows } from "../lists.ts";
@@ -218,7 +218,6 @@ function keyOf(name: string): Uint8Array {
 function writtenKeyOf({ name, context }: Call): Uint8Array {
   const key = keyOf(name);
   if (name.split("/").includes("..")) throw badRequest('Invalid key name: ".." must not be a segment');
-  checkEscapes(context, name, key);
   return checkKeySize(key, context.limits.keyBytesMax);
 }
 

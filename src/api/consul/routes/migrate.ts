@@ -1,8 +1,8 @@
 import { permissionsForService } from "../../../acl/index.ts";
 import { unexpectedResult } from "../../../app/index.ts";
-import { checkDefinition, checkInput, commandSince, type CheckInput } from "../../../fsm/index.ts";
+import { checkDefinition, checkInput, type CheckInput } from "../../../fsm/index.ts";
 import { readFields } from "../body.ts";
-import { badRequest, ConsulError } from "../consul-error.ts";
+import { badRequest } from "../consul-error.ts";
 import { rejectUnrunnableChecks } from "../registry/check-fields.ts";
 import { readServices } from "../registry/read-service.ts";
 import { json, type Reply } from "../reply.ts";
@@ -39,8 +39,6 @@ async function copy(call: ServerCall): Promise<Reply> {
   const node = (index === 0 ? undefined : replaces?.text("Node")) ?? call.context.ownNodeName();
   for (const permission of permissionsForService(replica.fsm.registry, node, service))
     call.access.authorize(permission);
-  if (replica.clusterVersion() < commandSince("registry-copy"))
-    throw new ConsulError(501, "This needs cluster version 4: run konsul cluster upgrade finalize");
   if (replica.fsm.registry.node(node)?.kind === "machine") throw badRequest(`A client agent manages the node ${node}`);
   rejectUnrunnableChecks(call, read.checks);
   const maintenance = fields.has("Maintenance") ? [maintenanceCheck(service.id, fields.text("Maintenance"))] : [];

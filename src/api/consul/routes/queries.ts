@@ -15,7 +15,6 @@ import {
 } from "../../../app/index.ts";
 import { listText, STALE_MS } from "../../../base/index.ts";
 import {
-  commandSince,
   isNamedQuery,
   QUERY_LIMITS,
   registryScope,
@@ -125,9 +124,6 @@ async function updateQuery(call: Call): Promise<Reply> {
   const id = call.name.toLowerCase();
   if (isCopy && !/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(id)) throw badRequest("The ID must be a UUID");
   const query = await authorizedQuery(call, await readBody(call), id);
-  // For `konsul migrate`, the status 500 would mean that the outcome is unknown.
-  if (isCopy && call.context.replica.clusterVersion() < commandSince("query-set"))
-    throw new ConsulError(501, "This needs cluster version 6: run konsul cluster upgrade finalize");
   return change(call, (index) => ({ kind: "query-set", index, query }), isCopy);
 }
 

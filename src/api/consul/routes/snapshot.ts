@@ -1,7 +1,7 @@
 import { leftOutCounts, restore, takeBackup } from "../../../app/index.ts";
 import { EMPTY, type Reply } from "../reply.ts";
 import { fromSnapshotArchive, toSnapshotArchive } from "../archive/snapshot-archive.ts";
-import { operatorAction, rejectOlderLeader } from "../at-leader.ts";
+import { operatorAction } from "../at-leader.ts";
 import { badRequest, serverError } from "../consul-error.ts";
 import { CONSISTENCY } from "../parameters.ts";
 import { consistencyOf, awaitConsistency } from "../reads.ts";
@@ -51,7 +51,6 @@ async function save(call: ServerCall): Promise<Reply> {
 async function restoreArchive(call: Call): Promise<Reply> {
   const { body } = call.request;
   if (body === null) throw badRequest("The snapshot is missing");
-  rejectOlderLeader(call);
   let damage = "";
   const backup = fromSnapshotArchive(body, (reason) => {
     damage = reason;

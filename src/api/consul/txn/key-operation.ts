@@ -3,7 +3,7 @@ import { keyText, prefixText } from "../../../base/index.ts";
 import { KEY_VERBS, type KeyVerb } from "../../../fsm/index.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
-import { checkEscapes, keyNamed } from "../key-name.ts";
+import { keyNamed } from "../key-name.ts";
 import { checkKeySize } from "../key-size.ts";
 import type { Call } from "../route.ts";
 import type { RequestedOperation } from "./requested-operation.ts";
@@ -28,7 +28,6 @@ export function readKeyOperation({ context, request }: Call, fields: Fields): Re
   if (spelled === "" && !isPrefix) throw badRequest("Missing key name");
   const key = checkKeySize(keyNamed(context, spelled, isPrefix));
   const name = isPrefix ? prefixText(key) : keyText(key);
-  if (verb === "set" || verb === "cas" || verb === "lock") checkEscapes(context, spelled, key);
   const value = fields.bytes("Value");
   const { valueBytesMax } = context.limits;
   if (value.length > valueBytesMax) {

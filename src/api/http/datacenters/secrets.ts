@@ -47,7 +47,7 @@ export async function verifiedCredentials(
   if (credentials.kind !== "caller") return credentials;
   const verdict = await links.verifySecret(name, credentials.secret);
   if ("reason" in verdict) return { failure: verdict };
-  if (verdict.kind !== "invalid") return credentials;
+  if (verdict.kind === "valid") return credentials;
   // An unknown secret may be a valid one with a typo. The other side rejects a random one just the same.
   if (incoming.caller.identity === undefined) return { ...credentials, secret: crypto.randomUUID() };
   return { kind: "withheld", reason: "the token is not valid there", lacks: credentials.lacks };

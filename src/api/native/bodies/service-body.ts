@@ -41,7 +41,7 @@ export async function readRegistration(request: ApiRequest, defaults: ServiceDef
   if (after !== undefined && after !== 0 && after < ttlMs) {
     throw badRequest("deregister_after", "must be 0 (never) or at least the TTL");
   }
-  // If the port is missing as well, the error names the address, as in earlier releases.
+  // If the port is missing as well, the error names the address.
   const usesAgentAddress =
     body["address"] === undefined && body["port"] !== undefined && defaults.address !== undefined;
   const instance: ServiceInstance = {

@@ -62,8 +62,6 @@ async function otherViews(context: ServerContext, call: Call): Promise<readonly 
   const views = others.map(async ([server, { id }]) => {
     const path = `${BACKUP_STATUS_PATH}?own`;
     const response = await askServer(context, call, { server, path, timeoutMs: TIMEOUT_MS });
-    // Releases before 0.5.0 lack the route, and the feature.
-    if (response?.status === 404) return [[id, backupStatusFields(undefined, id)] as const];
     const view = response?.status === 200 ? forwardedJsonOf<BackupStatus>(response) : undefined;
     return view === undefined ? [] : [[id, view] as const];
   });
@@ -83,7 +81,7 @@ function differences(
       const cause =
         typeof url === "string"
           ? `Server ${labelOf(server)} has backup.url ${url}, so backups go there while it is the leader`
-          : `Server ${labelOf(server)} has no backup.url, or runs a release before 0.5.0, so nothing is backed up while it is the leader`;
+          : `Server ${labelOf(server)} has no backup.url, so nothing is backed up while it is the leader`;
       return { kind: "configuration", server, message: `${cause}. Set ${expected} on all servers`, since: null };
     });
 }

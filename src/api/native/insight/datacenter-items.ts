@@ -8,8 +8,7 @@ import { queryList } from "./query-names.ts";
 export function withDatacenterItems(view: AttentionView, datacenters: readonly Datacenter[]): AttentionView {
   if (datacenters.length === 0) return view;
   const failing = datacenters.filter(({ state }) => state === "down" || state === "degraded");
-  const unverified = datacenters.filter((one) => one.unverified_tokens === true);
-  return { ...withItems(view, [...failing.map(itemOf), ...unverified.map(unverifiedItemOf)]), datacenters };
+  return { ...withItems(view, failing.map(itemOf)), datacenters };
 }
 
 /** Adds a problem for the prepared queries whose failover skips a name without a link. The overall status stays. */
@@ -55,14 +54,5 @@ function itemOf({ name, state, error, failing_servers: servers }: Datacenter): L
     title: `The link to ${name} is down${state === "down" ? "" : where}`,
     text: `${error}.`,
     command: "konsul datacenter list",
-  };
-}
-
-function unverifiedItemOf(view: Datacenter): ListedItem {
-  return {
-    ...itemOf(view),
-    kind: "datacenter_unverified_tokens",
-    title: `${view.name} gets tokens that may be valid only here`,
-    text: "It runs release 0.6.0, which cannot prove that a token is valid there. Upgrade it, and until then use Local tokens.",
   };
 }

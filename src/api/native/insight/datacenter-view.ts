@@ -10,14 +10,13 @@ const TIMEOUT_MS = 500;
 type Seen = readonly [server: string, view: Datacenter];
 
 /** As this server sees them. */
-export function ownDatacenterViews({ replica, linking, ownNodeName, access }: ServerContext): readonly Datacenter[] {
+export function ownDatacenterViews({ replica, linking, ownNodeName }: ServerContext): readonly Datacenter[] {
   return replica.fsm.datacenters.list().map(([name, { link, invitation }]) => {
     const report = link && linking().report(name);
     return {
       name,
       state: link === undefined ? "invited" : (report?.state ?? "connecting"),
       stale: report?.isStale === true,
-      unverified_tokens: access.isEnabled && report?.lacksProofs === true,
       round_trip_ms: report?.roundTripMs === undefined ? null : Math.round(report.roundTripMs),
       error: report?.error ?? "",
       failing_servers: report?.state === "down" ? [ownNodeName()] : [],
@@ -66,7 +65,6 @@ function merged(own: Datacenter, seen: readonly Seen[]): Datacenter {
   return {
     ...own,
     state: down.length > 0 ? ofFailing : up === undefined ? "connecting" : "up",
-    unverified_tokens: seen.some(([, view]) => view.unverified_tokens === true),
     round_trip_ms: up?.round_trip_ms ?? null,
     error: down[0]?.[1].error ?? "",
     failing_servers: down.map(([server]) => server).toSorted(),

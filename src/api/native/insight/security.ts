@@ -65,7 +65,7 @@ async function otherReports(context: ServerContext, call: Call): Promise<readonl
   return Promise.all(reports);
 }
 
-/** A server that did not respond, or runs a release before 0.5.0, is left out. */
+/** A server that did not respond is left out. */
 function difference({ replica }: ServerContext, setting: string, reports: readonly Report[]): readonly Finding[] {
   const valueOf = ({ settings }: Report): string | undefined => settings?.[setting];
   const groups = Map.groupBy(

@@ -172,20 +172,8 @@ function outageVerdict(context: ServerContext): Verdict | undefined {
       since: undefined,
     };
   }
-  const leader = labelOf(context, core.leader);
   const since = leadingSince(context);
   if (core.role !== "leader") {
-    const releaseOf = (key: MemberKey | undefined): number =>
-      key === undefined ? 0 : (core.membership.members.get(key)?.commandVersion ?? 0);
-    if (releaseOf(core.leader) < releaseOf(status.self)) {
-      return {
-        level: "unknown",
-        title: `${name} is being upgraded`,
-        short: "Upgrade in progress",
-        text: `The leader, ${leader}, runs an older release, which does not report the servers' health. Upgrade it, too.`,
-        since,
-      };
-    }
     return {
       level: "unknown",
       title: `The leader of ${name} is not responding`,

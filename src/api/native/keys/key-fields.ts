@@ -57,7 +57,6 @@ function lockFields({ index, session }: NonNullable<KvRow["lock"]>): KeyFields {
 /** The fields of a past version in responses; null: the key did not exist. */
 export function pastFields(key: string, row: PastRow, gate: OutputGate, ttlMs?: number): KeyFields | null {
   if (row === undefined) return null;
-  // Clients of earlier releases know only `erased`.
   if (typeof row === "string") return { key: gate.key(key), erased: true, ...(row === "dropped" && { dropped: true }) };
   const fields = keyFields(key, row, gate);
   return ttlMs === undefined ? fields : { ...fields, ttl: formatDuration(ttlMs) };

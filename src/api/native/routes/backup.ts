@@ -22,7 +22,7 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { ByteWriter } from "../../../base/index.ts";
-import { commandSince, isNamedQuery, parentClusterOf, queryRowFormat, type QueryRow } from "../../../fsm/index.ts";
+import { isNamedQuery, parentClusterOf, queryRowFormat, type QueryRow } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import { readFields } from "../bodies/body.ts";
 import { BACKUP_REQUEST, jsonBody } from "../bodies/request-schemas.ts";
@@ -130,7 +130,7 @@ async function restoreBackup(context: ServerContext, call: Call, query: Query): 
   if (query.flag("check")) return checkBackup(context, call);
   const { request, caller, respond } = call;
   const { replica } = context;
-  const forwards = forwardsWrites(context, call) && replica.clusterVersion() >= commandSince("restore-stage");
+  const forwards = forwardsWrites(context, call);
   if (replica.status().core.role !== "leader" && !forwards) {
     throw writeFailure({ kind: "refused", refusal: replica.notLeaderRefusal() });
   }

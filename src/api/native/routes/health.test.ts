@@ -32,6 +32,7 @@ async function askedOf(change: Partial<Node>): Promise<readonly [status: number,
     fullDisks: { bytesToFree: () => change.bytesToFree ?? 0 },
     stalls: { isOwnDiskStalled: false },
     replica: {
+      clusterVersion: () => 8,
       mayAwaitRestore: () => false,
       status: () => ({ condition, core: { role, leader, applied: 1_000 }, leaderCommit: 1_000 + lag }),
       freshness: () => ({ ageMs }),

@@ -17,7 +17,7 @@ import {
   type WriteCall,
 } from "../../../app/index.ts";
 import { compareBytes, EMPTY_BYTES, messageOf, type LogIndex } from "../../../base/index.ts";
-import { commandSince, type OutputGate } from "../../../fsm/index.ts";
+import { type OutputGate } from "../../../fsm/index.ts";
 import { rejectBody } from "../bodies/body.ts";
 import { failureOf } from "../keys/key-failure.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
@@ -140,8 +140,7 @@ export async function eraseHistory(context: ServerContext, call: KeyCall, query:
   for (const name of ["cas", "limit"]) if (query.has(name)) throw badRequest(name, "does not go with history");
   const isPrefix = query.flag("recurse");
   const key = isPrefix ? checkPrefix(call.key) : checkKey(call.key);
-  const kind = context.replica.clusterVersion() >= commandSince("history-purge") ? "history-purge" : "history-erase";
-  const { modifyIndex } = await write(context, call, { kind, key, isPrefix });
+  const { modifyIndex } = await write(context, call, { kind: "history-purge", key, isPrefix });
   const others = context.confirmErasure(modifyIndex);
   await context.history?.finishErasures().catch((cause: unknown) => {
     const why = `The erasure is in the log, but this server could not rewrite its history yet and will retry: ${messageOf(cause)}`;

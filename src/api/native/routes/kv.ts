@@ -246,7 +246,7 @@ async function putKey(context: ServerContext, call: KvCall, query: Query): Promi
   if (query.has("revert")) return revertKey(context, call, query);
   if (query.has("dry_run")) throw badRequest("dry_run", "requires revert");
   rejectAmbiguous(call);
-  const key = checkWrittenKey(context, call.key, context.limits.keyBytesMax);
+  const key = checkWrittenKey(call.key, context.limits.keyBytesMax);
   const body = await readValue(call.request, valueBytesMaxOf(context, call.caller, query));
   const written = body instanceof Uint8Array ? { value: body, flags: 0n, cas: undefined } : body;
   const cas = query.index("cas") ?? written.cas;

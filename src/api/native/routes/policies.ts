@@ -5,8 +5,6 @@ import {
   badRequest,
   consulPolicyChange,
   isElsewhere,
-  problemOfDatacenters,
-  writeFailure,
   type AclView,
   type Context,
 } from "../../../app/index.ts";
@@ -91,21 +89,11 @@ async function getPolicy(context: Context, call: Call, query: Query): Promise<Re
   return respond.json(policyFields(name, row, policyDetail(acl, name)));
 }
 
-/** The cluster version that introduced the capability `backup`. */
-const BACKUP_SINCE = 2;
-
 async function putPolicy(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   const name = nameOf(call);
   const body = await readPolicy(request);
-  const rules = body.rules ?? body.consul?.rules ?? [];
-  const has = context.replica.clusterVersion();
-  // Nodes of older releases cannot read this capability.
-  if (has < BACKUP_SINCE && rules.some(({ capabilities }) => capabilities.includes("backup"))) {
-    const refusal = { kind: "cluster-version", needs: BACKUP_SINCE, has } as const;
-    throw writeFailure({ kind: "refused", refusal });
-  }
   const modifyIndex = await changeAclFromState(context, call, (view) => [changeOf(context, view, name, body)]);
   return respond.json({ message: "Stored", name, modify_index: modifyIndex });
 }
@@ -124,8 +112,6 @@ function changeOf(context: Context, view: AclView, name: string, body: PolicyBod
     return { kind: "acl-policy-set", name, description, rules: rules ?? [] };
   }
   const datacenters = body.datacenters ?? before?.datacenters ?? [];
-  const problem = problemOfDatacenters(context, datacenters);
-  if (problem !== undefined) throw badRequest("datacenters", `is not supported yet: the policy ${problem}`);
   // A read returns both formats, so `rules` may be present, but must not be edited.
   const unedited = [consul.rules];
   if (isElsewhere(context, datacenters)) unedited.push([]);

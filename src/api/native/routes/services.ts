@@ -24,7 +24,6 @@ import {
   type Day,
   type ServerContext,
 } from "../../../app/index.ts";
-import { CLUSTER_VERSION_MIN } from "../../../base/index.ts";
 import type { ServiceEntry, ServiceResult } from "../../../fsm/index.ts";
 import { agentNodeFields } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
@@ -135,8 +134,7 @@ export async function register(context: Context, call: Call): Promise<Response> 
   const { name, id, hasId, instance, cas, hasDeregisterAfter, usesAgentAddress } = read;
   await caller.demand([{ resource: "service", capability: "register", scope: { exact: name } }]);
   const given = cas === undefined ? {} : { cas };
-  const isChecked = hasDeregisterAfter && context.replica.fsm.registry.isConverted;
-  const kind = isChecked ? "service-register-checked" : "service-register";
+  const kind = hasDeregisterAfter ? "service-register-checked" : "service-register";
   const options = writeOptionsOf(context, call);
   const wanted = { kind, name, id, instance, ...given } as const;
   rejectCopy(context, wanted);
@@ -165,7 +163,7 @@ function localAddress(context: Context, call: Call): string | undefined {
   const listed = replica.fsm.registry.node(localNode(context, call))?.address;
   if (listed !== undefined || !isServer(context) || call.origin.kind !== "client") return listed;
   const { core, self } = replica.status();
-  const member = core.membership.clusterVersion === CLUSTER_VERSION_MIN ? undefined : core.membership.members.get(self);
+  const member = core.membership.members.get(self);
   return member && agentNodeFields(member.address === "" ? member.httpAddress : member.address, {}).address;
 }
 

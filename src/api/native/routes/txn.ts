@@ -137,7 +137,7 @@ function operation(context: Context, one: unknown, at: number, valueBytesMax: nu
   if (op === "delete" || op === "get") return { op, key };
   if (op === "set") {
     // An import must be able to write the keys of every API.
-    checkWrittenKey(context, key, longKeyBytesMax(context.limits.keyBytesMax));
+    checkWrittenKey(key, longKeyBytesMax(context.limits.keyBytesMax));
     return { op, key, value: checkSize(valueOf(one), valueBytesMax), flags: parseFlags(one["flags"]) };
   }
   const { index } = one;

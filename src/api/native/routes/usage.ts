@@ -49,7 +49,7 @@ const CLUSTER_USAGE = model("ClusterUsage", "who uses what, on all servers", {
   missing: array(
     object("a server", {
       server: string("its name for messages"),
-      reason: choice(["unreachable", "earlier_release", "rejected"], "why it has sent no counts"),
+      reason: choice(["unreachable", "rejected"], "why it has sent no counts"),
     }),
     "the servers whose requests and watches are not included",
   ),
@@ -113,7 +113,7 @@ async function askOthers(context: ServerContext, call: Call, path: string): Prom
       const rows = response.status === 200 ? forwardedJsonOf(response)?.["applications"] : undefined;
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the response of this very route
       if (Array.isArray(rows)) return { server, rows: rows as readonly UsageRow[] };
-      return { server, rows: [], reason: response.status === 404 ? "earlier_release" : "rejected" };
+      return { server, rows: [], reason: "rejected" };
     });
   return Promise.all(reports);
 }

@@ -10,7 +10,7 @@ const HREF = "http://localhost/watch?prefix=a/";
 const respond = { bytes: (body: ReadableStream) => new Response(body) };
 
 /** A watcher of `a/` on a state with one change, that reads chunk by chunk. */
-async function watching({ version = 1, lastId = "" } = {}): Promise<{
+async function watching({ lastId = "" } = {}): Promise<{
   readonly put: (key: string) => void;
   readonly deny: () => void;
   /** A token or policy changes, whoever it belongs to. */
@@ -54,7 +54,6 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
       prepareRead,
       lag,
       freshness: () => ({ lineage: "c1.1" }),
-      clusterVersion: () => version,
     },
   };
   const request = new Request(HREF, { headers: lastId === "" ? {} : { "Last-Event-ID": lastId } });
@@ -99,7 +98,7 @@ test("an event ID of another cluster causes a reset, and one without a cluster i
     ["1.0@c2.1", 'event: reset\nid: 1@c1.1\ndata: {"index":1}\n\n'],
     ["1@c1.2", 'event: reset\nid: 1@c1.1\ndata: {"index":1}\n\n'],
   ] as const) {
-    const { put, read } = await watching({ version: 2, lastId });
+    const { put, read } = await watching({ lastId });
     expect([lastId, await read()]).toEqual([lastId, first]);
     put("a/1");
     expect(await read()).toStartWith("event: put\nid: 2.0@c1.1\n");
@@ -108,12 +107,12 @@ test("an event ID of another cluster causes a reset, and one without a cluster i
 
 test("a watch that ends on revocation reports the position of the last event sent, not of those withheld", async () => {
   const { put, deny, read } = await watching();
-  expect(await read()).toBe(": watching\nid: 1\n\n");
+  expect(await read()).toBe(": watching\nid: 1@c1.1\n\n");
   put("a/1");
-  expect(await read()).toStartWith("event: put\nid: 2.0\n");
+  expect(await read()).toStartWith("event: put\nid: 2.0@c1.1\n");
   put("a/2");
   deny();
-  expect(await read()).toStartWith("event: end\nid: 2\n");
+  expect(await read()).toStartWith("event: end\nid: 2@c1.1\n");
 });
 
 test("an ACL change wakes a waiting watch only if it lost its permission", async () => {
@@ -146,20 +145,20 @@ test("a watch on a node without leader contact ends, so that its client switches
   const next = read();
   await Bun.sleep(0);
   cutOff();
-  expect(await next).toMatch(/^event: end\nid: 1\ndata: {"error":"stale"/);
+  expect(await next).toMatch(/^event: end\nid: 1@c1.1\ndata: {"error":"stale"/);
 });
 
 test("a watch that is behind when a snapshot is installed gets one reset, and no event twice", async () => {
   const { put, restore, read } = await watching();
   await read();
   put("a/1");
-  expect(await read()).toStartWith("event: put\nid: 2.0\n");
+  expect(await read()).toStartWith("event: put\nid: 2.0@c1.1\n");
   put("a/2");
   const restored = restore();
   const responses = [read(), read()];
   await Bun.sleep(10);
   restored();
-  expect(await responses[0]).toStartWith("event: reset\nid: 3\n");
+  expect(await responses[0]).toStartWith("event: reset\nid: 3@c1.1\n");
   put("a/3");
-  expect(await responses[1]).toStartWith("event: put\nid: 4.0\n");
+  expect(await responses[1]).toStartWith("event: put\nid: 4.0@c1.1\n");
 });

@@ -8,7 +8,7 @@ import {
   type Context,
   type ApiRequest,
 } from "../../../app/index.ts";
-import { CLUSTER_VERSION_MIN, EMPTY_BYTES, keyText, utf8, type LogIndex } from "../../../base/index.ts";
+import { EMPTY_BYTES, keyText, utf8, type LogIndex } from "../../../base/index.ts";
 import type { ChangesSince, CoveredKeys, OutputGate, StateScope } from "../../../fsm/index.ts";
 import { tooManyWatchers, type ReadFailure, type WatchHolder } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
@@ -249,10 +249,8 @@ class WatchStream {
     return eventId(this.#position, this.#lineage());
   }
 
-  /** Empty while nodes of release 0.1.0 may be members: they reject IDs that name a lineage. */
   #lineage(): string {
-    const { replica } = this.#context;
-    return replica.clusterVersion() === CLUSTER_VERSION_MIN ? "" : replica.freshness().lineage;
+    return this.#context.replica.freshness().lineage;
   }
 }
 

@@ -5,7 +5,6 @@ import {
   boolean,
   choice,
   integer,
-  later,
   map,
   MESSAGE,
   model,
@@ -31,30 +30,21 @@ const DATACENTERS = array(STRING, "where it counts; empty: everywhere");
 
 export const GRANT_FIELDS = {
   policies: POLICIES,
-  service_identities: later(
-    "0.5.0",
-    array(
-      model("ServiceIdentity", "may register a service", { name: string("the service"), datacenters: DATACENTERS }),
-      "its service identities",
-    ),
+  service_identities: array(
+    model("ServiceIdentity", "may register a service", { name: string("the service"), datacenters: DATACENTERS }),
+    "its service identities",
   ),
-  node_identities: later(
-    "0.5.0",
-    array(
-      model("NodeIdentity", "may register a node", { name: string("the node"), datacenter: string("where it counts") }),
-      "its node identities",
-    ),
+  node_identities: array(
+    model("NodeIdentity", "may register a node", { name: string("the node"), datacenter: string("where it counts") }),
+    "its node identities",
   ),
-  templated_policies: later(
-    "0.5.0",
-    array(
-      model("TemplatedPolicy", "a policy from a template", {
-        template: string("the name of the template"),
-        name: string("the service, node or key prefix; empty if the template takes none"),
-        datacenters: DATACENTERS,
-      }),
-      "its templated policies",
-    ),
+  templated_policies: array(
+    model("TemplatedPolicy", "a policy from a template", {
+      template: string("the name of the template"),
+      name: string("the service, node or key prefix; empty if the template takes none"),
+      datacenters: DATACENTERS,
+    }),
+    "its templated policies",
   ),
 };
 
@@ -64,14 +54,11 @@ const TOKEN_FIELDS = {
   accessor_id: ACCESSOR_ID,
   description: DESCRIPTION,
   ...GRANT_FIELDS,
-  roles: later("0.5.0", ROLE_NAMES),
-  auth_method: later("0.5.0", nullable(string("the auth method of its login; null: no login created it"))),
-  subject: later("0.5.0", nullable(string("the person or workload that logged in"))),
-  node: later(
-    "0.5.0",
-    nullable(string("the client agent that forwarded the login; the token is deleted with that node")),
-  ),
-  created_at: later("0.5.0", nullable(time("the time of the login"))),
+  roles: ROLE_NAMES,
+  auth_method: nullable(string("the auth method of its login; null: no login created it")),
+  subject: nullable(string("the person or workload that logged in")),
+  node: nullable(string("the client agent that forwarded the login; the token is deleted with that node")),
+  created_at: nullable(time("the time of the login")),
   expires_at: nullable(time("when it expires; null: never")),
   ...INDEX_FIELDS,
 };
@@ -79,7 +66,7 @@ const TOKEN_FIELDS = {
 export const TOKEN = model("Token", "an ACL token, without its secret", TOKEN_FIELDS);
 export const TOKEN_LIST = model("TokenList", "the tokens", {
   tokens: array(TOKEN, "the tokens that match, by accessor ID"),
-  total: later("0.5.0", integer("their number, without `limit`")),
+  total: integer("their number, without `limit`"),
 });
 export const TOKEN_CREATED = model("TokenCreated", "the new token", { ...TOKEN_FIELDS, secret: SECRET });
 

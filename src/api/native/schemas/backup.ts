@@ -5,7 +5,6 @@ import {
   boolean,
   choice,
   integer,
-  later,
   map,
   MESSAGE,
   model,
@@ -37,17 +36,14 @@ const TOKEN_LIST = {
 };
 
 const OUTCOME_FIELDS = {
-  left_out: later(
-    "0.4.0",
-    map(
-      object("what is not restored of one kind", {
-        count: integer("how many"),
-        names: array(STRING, "the first names"),
-      }),
-      "what is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`",
-    ),
+  left_out: map(
+    object("what is not restored of one kind", {
+      count: integer("how many"),
+      names: array(STRING, "the first names"),
+    }),
+    "what is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`",
   ),
-  token_stays: later("0.3.0", boolean("the token of this request is still valid after the restore")),
+  token_stays: boolean("the token of this request is still valid after the restore"),
   "tokens_without_secret?": object(
     "tokens that work, but whose secret Consul's API cannot return, as the backup was taken without `acl:admin`; missing: none",
     TOKEN_LIST,
@@ -61,7 +57,7 @@ const OUTCOME_FIELDS = {
 
 const STATE_COUNTS = model("StateCounts", "the size of the state", {
   ...COUNTS,
-  policies: later("0.3.0", COUNTS.policies),
+  policies: COUNTS.policies,
   sessions: integer("the number of sessions"),
 });
 

@@ -6,7 +6,6 @@ import {
   boolean,
   choice,
   integer,
-  later,
   model,
   nullable,
   object,
@@ -190,20 +189,17 @@ const OUTAGES = model("Outages", "with `outages`: the periods in which services 
     }),
     "by service and state, newest first",
   ),
-  incidents: later(
-    "0.4.0",
-    array(
-      object("the outages with one cause", {
-        ...PERIOD_FIELDS,
-        down: array(STRING, "the services that were down"),
-        hurt: array(STRING, "the services that were degraded"),
-        unavailable: array(STRING, "the services that had no usable instance during a maintenance"),
-        all: integer("the number of affected services"),
-        ...SUSPECT_FIELDS,
-        "during?": array(KEY_CHANGE, "the changes of related keys while it lasted"),
-      }),
-      "by cause, newest first; only with `with_changes` do they have the changes of keys",
-    ),
+  incidents: array(
+    object("the outages with one cause", {
+      ...PERIOD_FIELDS,
+      down: array(STRING, "the services that were down"),
+      hurt: array(STRING, "the services that were degraded"),
+      unavailable: array(STRING, "the services that had no usable instance during a maintenance"),
+      all: integer("the number of affected services"),
+      ...SUSPECT_FIELDS,
+      "during?": array(KEY_CHANGE, "the changes of related keys while it lasted"),
+    }),
+    "by cause, newest first; only with `with_changes` do they have the changes of keys",
   ),
   "servers?": array(
     object("a period", { server: string("the node ID"), from: PERIOD_FIELDS.from, to: PERIOD_FIELDS.to }),

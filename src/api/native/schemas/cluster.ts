@@ -2,20 +2,7 @@ import { AUTOPILOT_BODY } from "../../../app/index.ts";
 import { BACKUP_STATUS } from "./backup.ts";
 import { DATACENTER } from "./datacenters.ts";
 import { WRITE_INDEX } from "./keys.ts";
-import {
-  array,
-  boolean,
-  choice,
-  integer,
-  later,
-  MESSAGE,
-  model,
-  nullable,
-  object,
-  STRING,
-  string,
-  time,
-} from "./schema.ts";
+import { array, boolean, choice, integer, MESSAGE, model, nullable, object, STRING, string, time } from "./schema.ts";
 
 export const STALLED = nullable(
   choice(
@@ -113,7 +100,7 @@ export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster"
       last_contact_ms: LAST_CONTACT,
       match_index: nullable(integer("the last index that it has stored; null: not known")),
       lag_entries: LAG_ENTRIES,
-      disk_full: later("0.2.0", boolean("it is out of disk space")),
+      disk_full: boolean("it is out of disk space"),
       "stalled?": STALLED,
     }),
     "all members",
@@ -131,7 +118,7 @@ export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster"
   ),
   "advice?": string("only if the other voters are no quorum without them: how to recover"),
   "restore_pending?": string("only while a new cluster waits for its backup: why"),
-  clocks_disagree: later("0.4.0", boolean("the servers do not agree on the time")),
+  clocks_disagree: boolean("the servers do not agree on the time"),
   "security?": array(FINDING, "about all reachable servers; they do not affect `state`"),
   "backup?": BACKUP_STATUS,
   "datacenters?": array(DATACENTER, "the links and invitations, if there are any"),

@@ -1,17 +1,4 @@
-import {
-  array,
-  boolean,
-  choice,
-  integer,
-  later,
-  MESSAGE,
-  model,
-  nullable,
-  object,
-  string,
-  STRING,
-  time,
-} from "./schema.ts";
+import { array, boolean, choice, integer, MESSAGE, model, nullable, object, string, STRING, time } from "./schema.ts";
 
 const NAME = string("the other datacenter's name, in lower case");
 const WARNINGS = array(STRING, "what may keep the link from working, or makes it insecure");
@@ -22,8 +9,7 @@ export const DATACENTER = model("Datacenter", "a linked or invited datacenter", 
     ["up", "degraded", "down", "connecting", "invited"],
     "`degraded`: only some of this cluster's servers reach it, or its token was deleted here; `invited`: there is only an invitation",
   ),
-  stale: later("0.7.0", boolean("all of its servers that respond have an old state, as after the loss of its quorum")),
-  unverified_tokens: later("0.7.0", boolean("it runs release 0.6.0, so it also gets tokens that are valid only here")),
+  stale: boolean("all of its servers that respond have an old state, as after the loss of its quorum"),
   round_trip_ms: nullable(integer("of the last poll; null: it failed")),
   error: string("why it is down or degraded, with the remedy; otherwise empty"),
   failing_servers: array(STRING, "the names of this cluster's servers that do not reach it"),

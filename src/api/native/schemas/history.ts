@@ -5,7 +5,6 @@ import {
   boolean,
   choice,
   integer,
-  later,
   MESSAGE,
   model,
   nullable,
@@ -60,7 +59,7 @@ const KEY_VERSIONS = model("KeyVersions", "with `versions`: the history of the k
   key: KEY,
   versions: array(KEY_VERSION, "newest first"),
   more: boolean("`limit` left out older versions"),
-  complete: later("0.4.0", boolean("false: the key may have had versions that the history does not retain")),
+  complete: boolean("false: the key may have had versions that the history does not retain"),
   "lost_to_full_disk?": boolean("a full disk is why this server does not know older versions"),
   "older_dropped?": boolean("the value before the oldest listed version was dropped from the history"),
   "excluded?": boolean("`history.exclude` covers the key, so its past versions count as erased"),
@@ -76,9 +75,9 @@ export const KEY_READ = {
 
 export const REVERT_COUNTS = {
   reverted: integer("the sum of `created`, `changed` and `deleted`"),
-  created: later("0.4.0", integer("the number of keys that were recreated")),
-  changed: later("0.4.0", integer("the number of keys that got their earlier value")),
-  deleted: later("0.4.0", integer("the number of keys that were deleted")),
+  created: integer("the number of keys that were recreated"),
+  changed: integer("the number of keys that got their earlier value"),
+  deleted: integer("the number of keys that were deleted"),
   "undo?": model("RevertUndo", "the parameters that undo this revert; absent if nothing was written", {
     to: integer("pass it as `revert`"),
     until: integer("pass it as `until`"),
@@ -88,7 +87,7 @@ export const REVERT_COUNTS = {
 
 const REVERT_FIELDS = {
   message: MESSAGE,
-  to: later("0.4.0", integer("the index that was reverted to")),
+  to: integer("the index that was reverted to"),
   "to_time?": time("the time that was reverted to, if the request named a time"),
   ...REVERT_COUNTS,
 };
@@ -102,18 +101,15 @@ export const KEY_REVERTED = model("KeyReverted", "with `revert`: the key was rev
 
 export const PREFIX_REVERTED = model("PrefixReverted", "the keys were reverted, or would be in a dry run", {
   ...REVERT_FIELDS,
-  skipped: later(
-    "0.4.0",
-    array(
-      object("a key that was not reverted", {
-        key: KEY,
-        reason: choice(
-          ["locked", "leased", "changed", "erased", "dropped", "excluded"],
-          "a lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased or dropped, or `history.exclude` covers the key",
-        ),
-      }),
-      "the keys that were left as they are",
-    ),
+  skipped: array(
+    object("a key that was not reverted", {
+      key: KEY,
+      reason: choice(
+        ["locked", "leased", "changed", "erased", "dropped", "excluded"],
+        "a lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased or dropped, or `history.exclude` covers the key",
+      ),
+    }),
+    "the keys that were left as they are",
   ),
   left: array(STRING, "the keys of `skipped`"),
   "next?": string("`limit` was reached: pass it as `from` to continue"),

@@ -1,18 +1,5 @@
 import { NODE_ID, PARTIAL, ZONE } from "./cluster.ts";
-import {
-  array,
-  boolean,
-  choice,
-  integer,
-  later,
-  MESSAGE,
-  model,
-  nullable,
-  object,
-  STRING,
-  string,
-  time,
-} from "./schema.ts";
+import { array, boolean, choice, integer, MESSAGE, model, nullable, object, STRING, string, time } from "./schema.ts";
 import { INSTANCE_FIELDS, SERVICE_NAME, STATUS_CHANGE_FIELDS, STATUSES } from "./services.ts";
 
 const NAME = string("the node name");
@@ -30,13 +17,13 @@ const MACHINE_FIELDS = {
   since: nullable(time("since when it is in this state; null: not known")),
   zone: ZONE,
   maintenance: nullable(string("the reason for its maintenance; null: it is not in maintenance")),
-  problems: later(
-    "0.6.0",
-    array(STRING, "the kinds of the items of `/cluster/attention` that its agent causes, such as `machine_not_synced`"),
+  problems: array(
+    STRING,
+    "the kinds of the items of `/cluster/attention` that its agent causes, such as `machine_not_synced`",
   ),
-  last_instance_of: later(
-    "0.4.0",
-    array(STRING, "the readable services that have, or would have, no usable instance during its maintenance"),
+  last_instance_of: array(
+    STRING,
+    "the readable services that have, or would have, no usable instance during its maintenance",
   ),
 };
 
@@ -45,8 +32,8 @@ export const MACHINE_LIST = model("MachineList", "the machines that have a clien
     object("a machine", {
       ...MACHINE_FIELDS,
       instances: integer("the number of its service instances"),
-      critical: later("0.4.0", integer("the number of those that are critical and not in maintenance")),
-      warning: later("0.4.0", integer("the number of those with a warning")),
+      critical: integer("the number of those that are critical and not in maintenance"),
+      warning: integer("the number of those with a warning"),
       services: array(STRING, "the names of its services that the token may read"),
     }),
     "sorted by name",
@@ -70,9 +57,8 @@ export const MACHINE = model("Machine", "the machine", {
     object("an instance", { service: SERVICE_NAME, ...INSTANCE_FIELDS }),
     "those that the token may read, as with `detail`",
   ),
-  services_filtered: later(
-    "0.4.0",
-    boolean("the token cannot read all services, so `instances`, `last_instance_of` and `events` may be incomplete"),
+  services_filtered: boolean(
+    "the token cannot read all services, so `instances`, `last_instance_of` and `events` may be incomplete",
   ),
   events: array(
     object("a status change", { service: SERVICE_NAME, ...STATUS_CHANGE_FIELDS }),

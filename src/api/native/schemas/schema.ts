@@ -1,6 +1,3 @@
-/** A symbol, so that the OpenAPI document omits it. */
-export const SINCE_RELEASE = Symbol("since");
-
 /** The part of OpenAPI's schema object that responses need. */
 export interface Schema {
   /** The name of a shared component: the document and the generated types refer to the schema by it. */
@@ -16,7 +13,6 @@ export interface Schema {
   /** The values of a map. Objects with `properties` stay open, because a later release may add fields. */
   readonly additionalProperties?: Schema;
   readonly anyOf?: readonly Schema[];
-  readonly [SINCE_RELEASE]?: string;
 }
 
 /** A name that ends in `?` is optional. */
@@ -88,14 +84,6 @@ export function anyOf(variants: readonly Schema[], description: string): Schema 
 /** Not for a schema with a title, because a reference cannot be nullable in OpenAPI 3.0. */
 export function nullable(schema: Schema): Schema {
   return { ...schema, nullable: true, ...(schema.enum === undefined ? {} : { enum: [...schema.enum, null] }) };
-}
-
-/**
- * A field that servers before this release omit. OpenAPI requires it, but the generated type does not, because the CLI
- * also calls those servers. Not for a schema with a title.
- */
-export function later(release: string, schema: Schema): Schema {
-  return { ...schema, [SINCE_RELEASE]: release };
 }
 
 /** The same fields, all optional. */

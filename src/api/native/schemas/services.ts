@@ -4,7 +4,6 @@ import {
   boolean,
   choice,
   integer,
-  later,
   map,
   MESSAGE,
   model,
@@ -123,10 +122,7 @@ export const REGISTERED = model("Registered", "the instance was registered", {
   message: MESSAGE,
   name: SERVICE_NAME,
   id: INSTANCE_ID,
-  address: later(
-    "0.5.0",
-    string("the address of the instance; empty if it follows the address of a client agent's node"),
-  ),
+  address: string("the address of the instance; empty if it follows the address of a client agent's node"),
   modify_index: integer("the index of the instance's last change"),
   "node?": AGENT_NODE,
 });

@@ -146,7 +146,7 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
         level: "warning",
         server,
         title: `Server ${label} does not keep up with the leader`,
-        text: "It forwards its requests if the leader runs release 0.8.0 or later, and otherwise rejects reads. Check its disk, its CPU and its network, and restart no other server until it has caught up.",
+        text: "It forwards its requests to the leader. Check its disk, its CPU and its network, and restart no other server until it has caught up.",
         health: ["replication_lag", "fail"],
       };
     },

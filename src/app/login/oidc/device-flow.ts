@@ -3,7 +3,6 @@ import { initiateDeviceAuthorization } from "openid-client";
 import type { Context } from "../../context.ts";
 import { ApiError } from "../../errors.ts";
 import { attemptLogin, type LoginCall } from "../attempt.ts";
-import { DEVICE_OPTIONS_SINCE } from "../config-fields.ts";
 import { explained, explanationOf } from "../explanation.ts";
 import { descriptionOf, type IssuedToken } from "../issue-token.ts";
 import { invalidToken } from "../refusals.ts";
@@ -46,13 +45,12 @@ export async function startDeviceFlow(
     const provider = await Provider.of(method);
     if (provider.document[ENDPOINT] === undefined)
       throw misconfigured(`The identity provider of the auth method ${name} has no device flow: ${instead}`);
-    // Any server may get the polls.
-    const hasChallenge = context.replica.clusterVersion() >= DEVICE_OPTIONS_SINCE;
+    // A server of 1.1.0 that gets the poll sends the verifier only with `hasChallenge`.
     const state = new FlowState(
       { method, flow: "device", clientNonce: "" },
-      { expiresAt: 0, meta, detail: "", hasChallenge },
+      { expiresAt: 0, meta, detail: "", hasChallenge: true },
     );
-    const parameters = { ...provider.authorization, ...(hasChallenge && state.codeChallenge) };
+    const parameters = { ...provider.authorization, ...state.codeChallenge };
     const started = await provider
       .call(ENDPOINT, async (configuration) => initiateDeviceAuthorization(configuration, parameters))
       .catch((cause: unknown) => {
@@ -83,8 +81,7 @@ export async function pollDeviceFlow(
   return attemptLogin(context, call, input.method, async (method) => {
     const provider = await Provider.of(method);
     const state = FlowState.open(context.clock, { method, flow: "device", clientNonce: "" }, input.deviceCode);
-    const { detail, hasChallenge = false } = state.content;
-    const parameters = { device_code: detail, ...(hasChallenge && { code_verifier: state.codeVerifier }) };
+    const parameters = { device_code: state.content.detail, code_verifier: state.codeVerifier };
     try {
       const token = await redeem(context, call, { provider, state, type: GRANT_TYPE, parameters, nonce: undefined });
       return { kind: "issued", token };

@@ -107,11 +107,7 @@ export class ArchiveWriter {
     const takenAt = new Date(this.wall).toISOString();
     const source = { clusterId: this.#clusterId, version: "0.5.0", takenAt, stateIndex: fsm.stateIndex };
     const bound = this.isOfRelease5 ? {} : { objectName: name };
-    const hasCopies = fsm.registry.hasCopies();
-    await this.#store.put(
-      name,
-      writeBackup(fsm.freeze(), { ...source, hasCopies, ...bound }, { defer: queueMicrotask }),
-    );
+    await this.#store.put(name, writeBackup(fsm.freeze(), { ...source, ...bound }, { defer: queueMicrotask }));
     return name;
   }
 
