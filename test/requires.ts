@@ -50,12 +50,6 @@ export function requires(...requirements: readonly Requirement[]): boolean {
   return missing.length === 0;
 }
 
-/** For a scenario that is repeated with each release: those in between require `--long`. */
-export function firstAndLast<T>(all: readonly T[]): readonly T[] {
-  const isLong = requires(["--long for the releases between the first and the last", unmet("--long").length === 0]);
-  return all.filter((_, at) => isLong || at === 0 || at === all.length - 1);
-}
-
 function callerPlace(): string {
   const places = [...(new Error().stack ?? "").matchAll(/(?:\(|at )(\/.+\.tsx?):(\d+)/g)];
   const caller = places.find(([, file]) => file.endsWith(".test.ts")) ?? places.at(-1);

@@ -23,7 +23,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-          # The chart and the image of 0.5.0 come from the history.
+          # The chart and the image of 1.0.0 come from the history.
           fetch-depth: 0
       - uses: azure/setup-helm@v4
       - uses: helm/kind-action@v1
@@ -32,8 +32,8 @@ jobs:
       - name: Build and load the images
         run: |
           docker build -f deploy/Dockerfile -t localhost/konsul:dev .
-          git archive ac13e47 | docker build -f deploy/Dockerfile -t localhost/konsul:0.5.0 -
-          kind load docker-image --name konsul localhost/konsul:dev localhost/konsul:0.5.0
+          git archive 125db690 | docker build -f deploy/Dockerfile -t localhost/konsul:1.0.0 -
+          kind load docker-image --name konsul localhost/konsul:dev localhost/konsul:1.0.0
       - name: Cache the names of pods, which kubeadm turns off
         run: |
           kubectl="kubectl --context kind-konsul --namespace kube-system"
@@ -41,4 +41,4 @@ jobs:
             jq '.data.Corefile |= gsub(" *disable (success|denial) cluster.local\n"; "")' | $kubectl replace -f -
           $kubectl rollout restart deployment/coredns
           $kubectl rollout status deployment/coredns
-      - run: scripts/test-kubernetes --context kind-konsul --image localhost/konsul:dev --previous-image localhost/konsul:0.5.0
+      - run: scripts/test-kubernetes --context kind-konsul --image localhost/konsul:dev --previous-image localhost/konsul:1.0.0

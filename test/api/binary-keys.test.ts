@@ -4,7 +4,6 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import * as nativeRules from "../../src/acl/native-rules.ts";
-import { MAGIC, nextRecord, TAGS } from "../../src/app/backup/backup-format.ts";
 import { writeBackup } from "../../src/app/index.ts";
 import { compareBytes, createPrng, keyBytes, keyText, urlKey, utf8 } from "../../src/base/index.ts";
 import { arbitraryKey } from "../../src/base/testing/arbitrary-key.ts";
@@ -14,8 +13,6 @@ import { createKonsulFsm, encodeCommand } from "../../src/fsm/index.ts";
 import { captured } from "../cli/in-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { seedsOf } from "../fuzz.ts";
-import { unpackFolders } from "../released/old-folders.ts";
-import { RELEASES } from "../released/releases.ts";
 import { until } from "../until.ts";
 import { call, startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 
@@ -41,13 +38,6 @@ async function konsul(agent, ...words: string[]) {
   const [code, out, problems] = await captured(async () => run([...words, "--http-addr", agent.url]));
   expect(code, problems).toBe(0);
   return out;
-}
-
-/** Whether releases before 0.6.0 would reject the agent's backup. */
-async function isBackupMarked(agent) {
-  let rest = (await (await fetch(`${agent.url}/snapshot`)).bytes()).subarray(MAGIC.length);
-  for (; rest.length > 0; rest = rest.subarray(nextRecord(rest).size)) if (rest[0] === TAGS.binary) return true;
-  return false;
 }
 
 describe(`arbitrary keys (seed ${SEED})`, () => {
@@ -156,13 +146,10 @@ describe(`arbitrary keys (seed ${SEED})`, () => {
     });
   });
 
-  test("are restored from a backup, which earlier releases reject only while it has one", async () => {
+  test("are restored from a backup", async () => {
     const { server } = agents;
-    await etcdPut(server, utf8(`é${R}`));
-    expect(await isBackupMarked(server)).toBe(false);
     await clear();
     await fill();
-    expect(await isBackupMarked(server)).toBe(true);
     const file = join(folder, "backup");
     await konsul(server, "snapshot", "save", file);
     await clear();
@@ -323,26 +310,6 @@ describe("binary keys", () => {
     expect((await agent.call("POST /kv/txn", lone)).body.error).toBe("invalid_key");
   });
 
-  test("cannot be written or restored before the upgrade is finalized", async () => {
-    const [fresh, agent] = [await start(), await start({ data_dir: join(unpackFolders(RELEASES[4]), "one-killed") })];
-    const refusals = [
-      await etcdPut(agent, bytes("a\xff")),
-      await etcdPut(agent, bytes("a\0")),
-      await etcd(agent, "lock/lock", { name: bytes("a\xff").toBase64() }),
-      await agent.call(`PUT /kv/a${encoded(R)}00`, "v"),
-      await agent.call(`PUT /v1/kv/a${encoded(R)}00`, "v"),
-      await consulTxn(agent, "set", `a${R}FF`),
-    ];
-    await etcdPut(fresh, bytes("a\xff"));
-    refusals.push(await agent.call("PUT /snapshot", await (await fetch(`${fresh.url}/snapshot`)).bytes()));
-    for (const { text } of refusals) expect(text).toContain("konsul cluster upgrade finalize");
-    // Release 0.5.0 took these, and a rollback to it must stay possible.
-    for (const name of ["a\0b", `a${R}b`]) expect((await consulTxn(agent, "set", name)).status).toBe(200);
-    expect(await isBackupMarked(agent)).toBe(false);
-    await konsul(agent, "cluster", "upgrade", "finalize");
-    expect((await etcdPut(agent, bytes("a\xff"))).status).toBe(200);
-  });
-
   test("that an earlier release stored as spelled keep that name in Consul's API, and newer ones do not get it", async () => {
     const old = [`old${R}FF`, `dir${R}00/a`, `old${R}C3${R}A9`, "nul\0", `plain${R}`];
     const fsm = createKonsulFsm();
@@ -358,7 +325,6 @@ describe("binary keys", () => {
       version: "0.5.0",
       takenAt: new Date(0).toISOString(),
       stateIndex: old.length,
-      hasCopies: false,
     };
     const backup = await new Response(writeBackup(fsm.freeze(), source, { defer: queueMicrotask })).bytes();
     const { followers, leader } = await startCluster({ "etcd.port": 0 });

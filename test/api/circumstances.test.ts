@@ -52,9 +52,8 @@ const CIRCUMSTANCES = {
     await restore(leader, token);
     return { url: followers[0].url, token };
   },
-  "on a folder of 0.1.0, whose upgrade was finalized as soon as the agent was ready": async () => {
+  "on a folder of 0.1.0, as soon as the agent is ready": async () => {
     const agent = await startAgent({ data_dir: join(unpackFolders(), "one-killed") });
-    expect((await agent.call("POST /cluster/upgrade/finalize")).body).toMatchObject({ message: "Raised" });
     return { url: agent.url };
   },
   "over HTTPS on the second port of an IPv6 address": async () => {

@@ -35,7 +35,7 @@ describe.each(EACH.flatMap(([name, api]) => Object.entries(PLACES).map(([at, sta
   (_name, _place, api, start) => {
     test("logs each denial and each operator action, with the actor and without a secret", async () => {
       const { agent, server } = await start({ "acl.enabled": true, log_level: "info" });
-      const { secret, accessor_id: actor } = (await agent.call("POST /acl/bootstrap")).body;
+      const { secret, accessor_id: actor } = (await server.call("POST /acl/bootstrap")).body;
       expect((await send(agent, api.get, { "x-request-id": "denied-1" })).status).toBeOneOf([401, 403]);
       expect(server.log()).toMatch(new RegExp(`WARN.*Access was denied.*path=${pathOf(api.get)}.*=denied-1`));
       const allowed = [api.put, api.get, ...(api.operator === undefined ? [] : [api.operator])];
@@ -47,8 +47,8 @@ describe.each(EACH.flatMap(([name, api]) => Object.entries(PLACES).map(([at, sta
 
     test("audits writes with their keys, and denials, but no reads and no heartbeats", async () => {
       const file = join(temporaryFolder(), "audit.log");
-      const { agent } = await start({ "acl.enabled": true, "audit.file": file });
-      const root = bearer((await agent.call("POST /acl/bootstrap")).body.secret);
+      const { agent, server } = await start({ "acl.enabled": true, "audit.file": file });
+      const root = bearer((await server.call("POST /acl/bootstrap")).body.secret);
       const session = (await agent.call("POST /sessions", { ttl: "1h" }, root)).body.id;
       for (const request of [api.put, api.get, api.get, api.heartbeat(session)])
         expect((await send(agent, request, root)).status).toBe(200);
@@ -63,8 +63,8 @@ describe.each(EACH.flatMap(([name, api]) => Object.entries(PLACES).map(([at, sta
     });
 
     test("denies a token that is deleted while its request body is still being sent", async () => {
-      const { agent } = await start({ "acl.enabled": true });
-      const root = bearer((await agent.call("POST /acl/bootstrap")).body.secret);
+      const { agent, server } = await start({ "acl.enabled": true });
+      const root = bearer((await server.call("POST /acl/bootstrap")).body.secret);
       const other = (await agent.call("POST /acl/tokens", { policies: ["global-management"] }, root)).body;
       const begin = (line: string, body: string | Uint8Array, length = `Content-Length: ${body.length}`) =>
         beginRequest(agent, [line, other.secret, length], body);

@@ -128,7 +128,7 @@ test("keys that cannot be files, locks and keys with a TTL are named, not export
 
 test("the keys that konsul lock leaves are neither pruned nor drift, unlike similar ones", async () => {
   const client = new Client(new ParsedArgs([], new Map([["http-addr", [agent.url]]])));
-  await new LastRun(client, "jobs/daily").store(new Date());
+  await new LastRun(client, "jobs/daily").store(new Date(), new Promise(() => {}));
   await put("jobs/lost", ownLabel());
   await put("jobs/other/last-run", "1");
   await put("jobs/time", new Date().toISOString());
@@ -283,19 +283,13 @@ test("a token for the prefix suffices at a follower and a client agent, and --ch
   }
 });
 
-test.each([
-  ["its reason, whatever the message", { message: "Reworded" }],
-  [
-    "the message of servers before 0.8.0",
-    { reason: undefined, message: "The transaction has 3008 bytes of keys and values, where at most 2048 are allowed" },
-  ],
-])("a transaction that is too large is recognized by %s", async (_, replaced) => {
+test("a transaction that is too large is recognized by its reason, whatever the message", async () => {
   const narrow = await startAgent({ "limits.max_txn_bytes": 2048 });
   const request = Object.getOwnPropertyDescriptors(Client.prototype).request.value;
   spy = spyOn(Client.prototype, "request").mockImplementation(async function (...words) {
     const response = await request.apply(this, words);
     if (response.status !== 413) return response;
-    return { ...response, bytes: Buffer.from(JSON.stringify({ ...toRecord(response.bytes), ...replaced })) };
+    return { ...response, bytes: Buffer.from(JSON.stringify({ ...toRecord(response.bytes), message: "Reworded" })) };
   });
   const value = "x".repeat(3000);
   expect(await konsul(`kv sync ${tree({ a: value })} narrow/ --yes`, narrow)).toMatchObject({ code: 0 });

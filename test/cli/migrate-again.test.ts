@@ -262,25 +262,3 @@ test("copies of 0.3.0 are marked, or removed if their real registration has arri
     [["box real"]],
   ]);
 });
-
-test("where copies cannot be marked, the service is registered all the same, with a warning", async () => {
-  const { old, next, words } = await startBoth();
-  await old.api("PUT agent/service/register", web("a"));
-  const earlier = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    async fetch(request) {
-      const { pathname, search } = new URL(request.url);
-      if (pathname === "/v1/catalog/copy") return new Response("404 page not found", { status: 404 });
-      const response = await fetch(next.url + pathname + search, request);
-      const headers = { "x-consul-index": response.headers.get("x-consul-index") ?? "1" };
-      return new Response(await response.text(), { status: response.status, headers });
-    },
-  });
-  const { code, problems } = await konsul(words(old.url, earlier.url.origin));
-  await earlier.stop(true);
-  expect([code, problems]).toEqual([0, expect.stringContaining("could not be marked as a copy")]);
-  expect(await instances(next, "web")).toEqual([["next real", "a passing"]]);
-  await konsul(words());
-  expect(await instances(next, "web")).toEqual([["next copy", "a passing"]]);
-});

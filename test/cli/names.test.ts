@@ -14,7 +14,7 @@ test("the API says that a name may be empty, only where the path ends with a sla
   for (const path of ["/cluster/leave/", "/deregister/"]) expect(await remove(path)).toEqual([404, true]);
   expect(await remove("/acl/tokens")).toEqual([405, false]);
   const deleted = await konsul(["acl", "token", "delete", ""], { url });
-  expect(deleted).toMatchObject({ code: 1, problems: expect.stringContaining("it is empty") });
+  expect(deleted).toMatchObject({ code: 2, problems: expect.stringContaining("not a name or an ID") });
 });
 
 test("a prefix without its slash, and a command without its --, get a hint", async () => {

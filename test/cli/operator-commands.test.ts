@@ -163,7 +163,7 @@ test("a session is created, holds a lock, is renewed and destroyed", async () =>
     expect(await konsul(`kv ${verb} lock`)).toMatchObject(failed(1, "no such key: lock"));
   for (const verb of ["get", "renew", "delete"]) {
     expect(await konsul(`session ${verb} ${id}`)).toMatchObject(failed(1, "(not_found)"));
-    expect(await konsul(["session", verb, ""])).toMatchObject(failed(2, "not a session ID"));
+    expect(await konsul(["session", verb, ""])).toMatchObject(failed(2, "not a name or an ID"));
   }
   expect(await konsul("session create")).toMatchObject(failed(2, "--ttl is missing"));
   expect(await konsul("session create --ttl 1m --behavior drop")).toMatchObject(failed(1, "behavior"));

@@ -17,7 +17,7 @@ beforeAll(async () => {
   await konsul(["scripts"], { cwd });
   await konsul(["init", "--servers=10.0.1.10", "--out=prod"], { cwd });
   [server, client] = [read("prod/server.yaml"), read("prod/client.yaml")];
-  for (const name of ["bin", "old"]) mkdirSync(join(cwd, name));
+  mkdirSync(join(cwd, "bin"));
   symlinkSync(KONSUL, join(cwd, "bin/konsul"));
   write(
     "bin/ssh",
@@ -25,7 +25,6 @@ beforeAll(async () => {
   );
   write("bin/install", '#!/bin/sh\ncat "$5" >"$6"\n');
   write("bin/systemctl", '#!/bin/sh\necho "$*" >host/action\n');
-  write("old/konsul", `#!/bin/sh\ncase "$*" in *--help) exit ;; *--env-file*) exit 2 ;; esac\nexec "${KONSUL}" "$@"\n`);
 });
 beforeEach(() => {
   rmSync(join(cwd, "host"), { recursive: true, force: true });
@@ -92,17 +91,6 @@ test("a warning is shown, and a value that only begins like a role is none", () 
   );
   write("host/konsul.yaml", client);
   expect(push(`${server}node_meta: { client: online-shop }\n`)).toContain("it has a client agent");
-});
-
-test("a host whose release cannot validate with its environment checks the file alone", () => {
-  const old = { PATH: `${cwd}/old:${cwd}/bin:${process.env["PATH"]}` };
-  write("host/environment", "KONSUL_PORT=1\n");
-  expect(push(server, old)).toBe("installed");
-  expect(push("log_levle: warn\n", old)).toMatch(/log_levle.*was not changed/s);
-  const incomplete = "raft: { bootstrap_expect: 3 }\n";
-  write("host/konsul.yaml", incomplete);
-  expect(push(`${incomplete}log_level: warn\n`, old)).toMatch(/^installed.*gets the file anyway/s);
-  expect(push(`${incomplete}log_levle: warn\n`, old)).toMatch(/log_levle.*was not changed/s);
 });
 
 function writeDropIn(line) {

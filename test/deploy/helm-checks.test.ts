@@ -305,16 +305,3 @@ test("old pods keep their join token, whatever its key is now", async () => {
   expect(find("Secret").data).toEqual({ token: btoa("old"), other: btoa("old") });
   expect((await render(release, "joinToken.value=new\nold")).problems).toBe("");
 });
-
-test("the ConfigMap that pods of 0.5.0 read changes only once their rollout has ended", async () => {
-  const release = await running("+++");
-  const set = release.find(({ kind }) => kind === "StatefulSet");
-  const level = async () =>
-    (await render(release, "extraEnvironment.KONSUL_LOG_LEVEL=bad")).find("ConfigMap").data.KONSUL_LOG_LEVEL;
-  expect(await level()).toBe("bad");
-  set.status.updateRevision = "b";
-  expect(await level()).toBeUndefined();
-  set.status.updateRevision = "a";
-  delete set.metadata.annotations;
-  expect(await level()).toBeUndefined();
-});

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { parse, parseAllDocuments } from "yaml";
-import { RELEASES } from "../released/releases.ts";
+import { RELEASES } from "../e2e/released-build.ts";
 import { requires } from "../requires.ts";
 import { helm } from "./helm.ts";
 
@@ -12,7 +12,7 @@ const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 const ALL_PODS = ["init.secret=files,agents.enabled=true,backup.enabled=true,backup.claim=c,backup.tokenSecret.name=t"];
 const DIRECTORY = "agents.dataDirectory=/var/lib/konsul-agent";
 const NO_IDS = ["runAsUser", "runAsGroup", "fsGroup"].map((id) => `podSecurityContext.${id}=null`);
-/** As `helm upgrade --reuse-values` gives them after 0.5.0. */
+/** As `helm upgrade --reuse-values` may give them. */
 const OF_OLD_CHART = [
   "podSecurityContext",
   "securityContext",

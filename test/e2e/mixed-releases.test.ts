@@ -2,10 +2,9 @@ import { afterEach, expect, test } from "bun:test";
 import { Konsul } from "../../src/client/package.ts";
 import { call } from "../api/agent.ts";
 import { requires, unmet } from "../requires.ts";
-import { releasesInTurn } from "../runner/shards.ts";
 import { until } from "../until.ts";
 import { cleanUp, KONSUL } from "./agent-process.ts";
-import { buildReleased, nextVersionAfter, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
+import { buildReleased, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
 afterEach(cleanUp);
@@ -33,16 +32,14 @@ async function writeAt(url: string, name: string) {
   await done(url, `PUT /sessions/${id}/renew`);
 }
 
-/** Older servers reject the key of a session. Under any leader, newer ones create it once. The client works with both. */
+/** Under any leader, a retry creates no second session, and the client library works. */
 async function retrySessionAt(url: string, name: string) {
   const create = async () =>
     until("the session is decided", () => call(url, "POST /sessions", { ttl: "1h" }, { "Idempotency-Key": name }), {
       is: ({ status }) => status !== 503 && status !== 504,
     });
   const [first, second] = [await create(), await create()];
-  // A newer follower may redirect to an older leader.
-  if (first.status === 200 && second.status === 200) expect(second.body.id).toBe(first.body.id);
-  else expect([first, second].map(({ body }) => body.field)).toContain("Idempotency-Key");
+  expect([first.status, second.body.id]).toEqual([200, first.body.id]);
   await using konsul = new Konsul({ addresses: [url], timeout: "60s" });
   const key = `${name}/client`;
   await done(url, `PUT /kv/${key}?flags=7`, "100");
@@ -68,29 +65,10 @@ async function stateAt(url: string, names: readonly string[]) {
   return { entries, instances, sessions: sessions.sessions.map(({ id, name, locks }) => [id, name, locks]) };
 }
 
-/** A node of this build below a leader of the first release. */
-async function namesTheUpgrade(url: string) {
-  const refused = await call(url, "PUT /v1/kv/consul", "text");
-  expect([refused.status, refused.text]).toEqual([409, expect.stringContaining("run konsul cluster upgrade finalize")]);
-  const backup = await (await fetch(`${url}/v1/snapshot`)).arrayBuffer();
-  const restored = await fetch(`${url}/v1/snapshot`, { method: "PUT", body: backup });
-  expect([restored.status, await restored.text()]).toEqual([500, expect.stringContaining("upgrade it first")]);
-  for (const request of ["GET /v1/operator/raft/configuration", "PUT /v1/session/renew/none"]) {
-    const { status, text } = await call(url, request);
-    expect([status, text]).toEqual([
-      500,
-      expect.stringMatching(/The leader node-\d runs release 0\.1\.0, .* upgrade it/),
-    ]);
-  }
-  await until("the upgrade is named", async () => (await call(url, "GET /cluster/attention")).body.verdict.short, {
-    equals: "Upgrade in progress",
-  });
-}
-
 /** The leaders after each of the three restarts: one of each release that still runs. */
 const LEADERS = unmet("--long").length === 0 ? [0, 1, 2].map(() => [0, 1, 2]) : [[0, 2], [1, 2], [2]];
 
-test.if(requires(RELEASE_HISTORY)).each(releasesInTurn(RELEASES))(
+test.if(requires(RELEASE_HISTORY)).each([...RELEASES])(
   "nodes of $version and of this build work in one cluster, whichever of them leads, and after a rollback",
   async (release) => {
     const older = buildReleased(release);
@@ -109,7 +87,6 @@ test.if(requires(RELEASE_HISTORY)).each(releasesInTurn(RELEASES))(
           await call(urls[leader], "POST /cluster/transfer", { to: `node-${leader}` });
           return false;
         });
-        if (leader > at && release.understands === 1) await namesTheUpgrade(urls[0]);
         for (const [asked, url] of urls.entries()) {
           names.push(`new-${at + 1}-leader-${leader}-asked-${asked}`);
           await writeAt(url, names.at(-1));
@@ -127,13 +104,9 @@ test.if(requires(RELEASE_HISTORY)).each(releasesInTurn(RELEASES))(
       await restart(at, KONSUL);
     }
     expect((await call(urls[0], "GET /cluster/upgrade")).body).toMatchObject({
-      cluster_version: release.understands,
-      next_version: nextVersionAfter(release),
+      cluster_version: 8,
+      next_version: null,
     });
-    const before = await stateAt(urls[0], names);
-    expect((await call(urls[0], "POST /cluster/upgrade/finalize")).status).toBe(200);
-    expect(await stateAt(urls[0], names)).toEqual(before);
-    for (const url of urls) await writeAt(url, `after-${new URL(url).port}`);
   },
   900_000,
 );

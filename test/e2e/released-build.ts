@@ -1,36 +1,17 @@
 import { existsSync, mkdirSync, renameSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
 import { cleanUp, temporaryFolder } from "./agent-process.ts";
 
 const ROOT = join(import.meta.dir, "..", "..");
 /** All clones of a user share the builds. */
 const BUILDS = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "konsul-tests");
 
-/**
- * Earlier releases, with the highest cluster version that each understands. Their nodes and today's work in one cluster
- * until an operator finalizes the upgrade.
- */
+/** The earlier releases whose agents work in one cluster with today's. */
 export const RELEASES = [
-  { version: "0.1.0", commit: "f805d76", understands: 1 },
-  { version: "0.2.0", commit: "900e361", understands: 2 },
-  { version: "0.3.0", commit: "49935f7", understands: 3 },
-  { version: "0.4.0", commit: "c2178c0", understands: 4 },
-  { version: "0.5.0", commit: "ac13e47", understands: 5 },
-  { version: "0.6.0", commit: "3df04641", understands: 6 },
-  { version: "0.7.0", commit: "6b7c3706", understands: 7 },
-  { version: "0.8.0", commit: "deda112a", understands: 8 },
-  { version: "0.9.0", commit: "d68469a0", understands: 8 },
-  { version: "0.10.0", commit: "3ab48fe1", understands: 8 },
-  { version: "0.11.0", commit: "e3f5a031", understands: 8 },
-  { version: "1.0.0", commit: "125db690", understands: 8 },
+  { version: "1.0.0", commit: "125db690" },
+  { version: "1.1.0", commit: "2777507c" },
 ] as const;
-
-/** The `next_version` of a cluster that the release began, once this build runs on all its servers. */
-export function nextVersionAfter({ understands }: { readonly understands: number }) {
-  return understands < CLUSTER_VERSION_MAX ? CLUSTER_VERSION_MAX : null;
-}
 
 /** A shallow clone has no history. */
 export const hasReleasedSource = RELEASES.every(
@@ -39,7 +20,7 @@ export const hasReleasedSource = RELEASES.every(
 export const RELEASE_HISTORY = ["a clone with the history of the releases", hasReleasedSource] as const;
 
 /** The executable of a release, built from the history with that release's own packages and Bun. */
-export function buildReleased({ commit }: Pick<(typeof RELEASES)[number], "commit"> = RELEASES[0]) {
+export function buildReleased({ commit }: { readonly commit: string } = RELEASES[0]) {
   const executable = join(BUILDS, `konsul-${commit}`);
   if (existsSync(executable)) return executable;
   const folder = temporaryFolder();

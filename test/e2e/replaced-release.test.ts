@@ -1,6 +1,6 @@
 // A server loses its disk, and is reinstalled with another release than the voters run.
 import { rmSync } from "node:fs";
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, test } from "bun:test";
 import { SOON_MISSED, startCluster, stopAgents } from "../api/agent.ts";
 import { untilSizeIsStored } from "../api/stored-size.ts";
 import { requires } from "../requires.ts";
@@ -33,47 +33,20 @@ test("a replacement of a newer release becomes a voter", async () => {
   await untilHealthy(leader.url, 2);
 });
 
-test.if(requires(RELEASE_HISTORY))(
-  "a replacement of an older release becomes a voter before the upgrade is finalized",
-  async () => {
-    const older = buildReleased({ commit: "49935f7" });
-    const { nodes, urls, restart, folderOf } = await startThreeNodes([], undefined, older);
-    await nodes[0].end("SIGTERM");
-    await restart(0, KONSUL);
-    await nodes[1].end("SIGTERM");
-    await restart(1, KONSUL);
-    await until(
-      "an upgraded server leads",
-      async () => (await konsul(["cluster", "transfer", "--to=node-0"], { url: urls[0] })).code === 0,
-    );
-    await untilSizeIsStored(urls[0]);
-    await nodes[2].end("SIGKILL");
-    rmSync(folderOf(2), { recursive: true });
-    await restart(2, older);
-    await untilHealthy(urls[0], 2);
-    expect((await konsul(["cluster", "upgrade"], { url: urls[0] })).out).toContain("cluster version 3");
-  },
-);
-
-test.if(requires(RELEASE_HISTORY))(
-  "under a leader of an earlier release, the replacement says why it waits and what to do",
-  async () => {
-    const { nodes, urls, peerPorts } = await startThreeNodes([], undefined, buildReleased({ commit: "c2178c0" }));
-    await nodes[2].end("SIGKILL");
-    const peers = peerPorts.map((port) => `127.0.0.1:${port}`);
-    const own = ["--node-id=node-2", `--raft-bind-addr=${peers[2]}`, `--data-dir=${temporaryFolder()}`, "--port=0"];
-    const { url } = await startAgent([
-      ...own,
-      "--join-token=secret",
-      `--join=${peers.join(",")}`,
-      "--bootstrap-expect=3",
-    ]);
-    const { out } = await until("the status explains", () => konsul(["cluster", "status"], { url }), {
-      is: (ran) => /1 of 3 voters is missing. node-2 waits: 1 of 2 servers of release/.test(ran.out),
-    });
-    expect(out).toContain("degraded: 2 voters");
-    expect(out).toContain("konsul cluster promote node-2");
-    expect((await konsul(["cluster", "promote", "node-2"], { url: urls[0] })).code).toBe(0);
-    await untilHealthy(url, 2);
-  },
-);
+test.if(requires(RELEASE_HISTORY))("a replacement of an older release becomes a voter", async () => {
+  const older = buildReleased();
+  const { nodes, urls, restart, folderOf } = await startThreeNodes([], undefined, older);
+  await nodes[0].end("SIGTERM");
+  await restart(0, KONSUL);
+  await nodes[1].end("SIGTERM");
+  await restart(1, KONSUL);
+  await until(
+    "an upgraded server leads",
+    async () => (await konsul(["cluster", "transfer", "--to=node-0"], { url: urls[0] })).code === 0,
+  );
+  await untilSizeIsStored(urls[0]);
+  await nodes[2].end("SIGKILL");
+  rmSync(folderOf(2), { recursive: true });
+  await restart(2, older);
+  await untilHealthy(urls[0], 2);
+});

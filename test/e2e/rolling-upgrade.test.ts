@@ -1,20 +1,10 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
-import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
-import { firstAndLast, requires } from "../requires.ts";
-import { until, untilLogged } from "../until.ts";
-import {
-  cleanUp,
-  konsul,
-  KONSUL,
-  startAgent,
-  stopAtCleanUp,
-  temporaryFolder,
-  type AgentProcess,
-} from "./agent-process.ts";
-import { freePorts } from "./free-ports.ts";
-import { buildReleased, nextVersionAfter, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
+import { requires } from "../requires.ts";
+import { until } from "../until.ts";
+import { cleanUp, konsul, KONSUL, stopAtCleanUp, temporaryFolder, type AgentProcess } from "./agent-process.ts";
+import { buildReleased, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
 import { figureOf, missingOf, startWriters } from "./steady-writers.ts";
 import { startThreeNodes, type ThreeNodes } from "./three-nodes.ts";
 
@@ -101,54 +91,11 @@ async function untilAllRun(url: string, executable: string): Promise<Versions> {
   });
 }
 
-/** Finalizes the upgrade of a cluster at version `from`, which may already be the highest. */
-async function finalize(url: string, from: number) {
-  const isRaised = from < CLUSTER_VERSION_MAX;
-  const shown = await konsul(["cluster", "upgrade"], { url });
-  expect(shown.out).toContain(`cluster version ${from}`);
-  expect(/, can be raised to (\d+)/.exec(shown.out)?.[1]).toBe(isRaised ? String(CLUSTER_VERSION_MAX) : undefined);
-  expect(shown.out).toMatch(new RegExp(`node-0 +\\S+ +voter +1 to ${CLUSTER_VERSION_MAX}`));
-  const { code, problems } = await konsul(["cluster", "upgrade", "finalize"], { url });
-  const outcome = isRaised ? "Raised" : "Nothing to raise";
-  expect([code, problems]).toEqual([0, `${outcome}: cluster version ${CLUSTER_VERSION_MAX}\n`]);
-}
-
-/** An older release neither starts on a folder of the raised cluster, nor joins it. */
-async function refusesOlderReleases(
-  cluster: ThreeNodes,
-  agents: readonly AgentProcess[],
-  { older, understands }: { readonly older: string; readonly understands: number },
-) {
-  const launch = async (flags: readonly string[]) =>
-    startAgent(flags, { KONSUL_PORT: "0" }, { isReadyAwaited: false, executable: older });
-  const [port] = freePorts(1);
-  const joining = await launch([
-    "--node-id=node-9",
-    `--data-dir=${join(temporaryFolder(), "n9")}`,
-    `--raft-bind-addr=127.0.0.1:${port}`,
-    "--join-token=secret",
-    `--join=127.0.0.1:${cluster.peerPorts[0]}`,
-    `--join=127.0.0.1:${cluster.peerPorts[2]}`,
-  ]);
-  await untilLogged(joining, `it understands at most ${understands}`);
-  await joining.end("SIGKILL");
-  await agents[1]?.end("SIGTERM");
-  const old = await launch(["--node-id=node-1", `--data-dir=${cluster.folderOf(1)}`, "--raft"]);
-  expect(await old.child.exited).toBe(1);
-  expect(old.log()).toContain(
-    `this cluster was raised to version ${CLUSTER_VERSION_MAX}, and this release understands ${understands} at most`,
-  );
-  expect(old.log()).toContain("start the newer release again");
-}
-
 describe("scripts/rolling-upgrade.sh", () => {
-  // `mixed-releases.test.ts` upgrades from every release, and rolls back to it.
-  test.if(requires(RELEASE_HISTORY)).each(firstAndLast(RELEASES))(
-    "under load: from $version to this build, back, here again, finalize; a raised cluster version leaves no way back",
+  test.if(requires(RELEASE_HISTORY)).each([...RELEASES])(
+    "under load: from $version to this build, back, and here again",
     async (release) => {
       const older = buildReleased(release);
-      const { understands } = release;
-      const isRaised = nextVersionAfter(release) !== null;
       const cluster = await startThreeNodes(["--follower-writes=forward"], undefined, older);
       const [url] = cluster.urls;
       const nodes = restarting(cluster);
@@ -168,45 +115,22 @@ describe("scripts/rolling-upgrade.sh", () => {
       expect(done.toSorted()).toEqual(["node-0", "node-1", "node-2"]);
       expect(first.out).toContain(`${done[2]} leads`);
       expect(first.out).toContain("transfers leadership");
-      expect(await untilAllRun(url, KONSUL)).toMatchObject({
-        cluster_version: understands,
-        next_version: nextVersionAfter(release),
-      });
+      const versions = { cluster_version: 8, next_version: null };
+      expect(await untilAllRun(url, KONSUL)).toMatchObject(versions);
 
       // At the highest cluster version, only the older executable can tell that it fits.
-      const backAgain = await upgrade(isRaised ? back : [...back, "--rollback-build", older]);
+      const refused = await upgrade(back);
+      expect([refused.code, done.length]).toEqual([1, 3]);
+      expect(refused.problems).toContain("nothing was changed: the cluster is at version 8");
+      const backAgain = await upgrade([...back, "--rollback-build", older]);
       expect([backAgain.code, backAgain.problems, done.length]).toEqual([0, "", 6]);
-      expect(await untilAllRun(url, older)).toMatchObject({
-        cluster_version: understands,
-        next_version: null,
-      });
-      const nothing = await konsul(["cluster", "upgrade", "finalize"], { url });
-      expect([nothing.code, nothing.problems]).toEqual([0, `Nothing to raise: cluster version ${understands}\n`]);
+      expect(await untilAllRun(url, older)).toMatchObject(versions);
 
       const second = await upgrade(up);
       expect([second.code, second.problems, done.length]).toEqual([0, "", 9]);
       await untilAllRun(url, KONSUL);
-      await finalize(url, understands);
-      expect((await fetch(`${url}/kv/after`, { method: "PUT", body: "raised" })).status).toBe(200);
-      // One history, once the leader has written down the time of day, which it does a moment after this version began.
-      let tries = 0;
-      const histories = async () => {
-        tries += 1;
-        expect((await fetch(`${url}/kv/told/${tries}`, { method: "PUT", body: "x" })).status).toBe(200);
-        const versions = cluster.urls.map(async (one) =>
-          (await fetch(`${one}/kv/told/${tries}?versions&consistent`)).text(),
-        );
-        return new Set(await Promise.all(versions));
-      };
-      await until("all servers report the same history", histories, { is: ({ size }) => size === 1 });
-
-      const refused = await upgrade(back);
-      expect([refused.code, done.length]).toEqual([1, 9]);
-      expect(refused.problems).toContain(`nothing was changed: the cluster is at version ${CLUSTER_VERSION_MAX}`);
-      const toOlder = await upgrade([...back, "--rollback-build", older, ...(isRaised ? [] : ["--dry-run"])]);
-      expect(toOlder.code).toBe(isRaised ? 1 : 0);
-      const possible = await upgrade([...back, "--rollback-build", KONSUL, "--dry-run"]);
-      expect([possible.code, possible.problems]).toEqual([0, ""]);
+      const nothing = await konsul(["cluster", "upgrade", "finalize"], { url });
+      expect([nothing.code, nothing.problems]).toEqual([0, "Nothing to raise: cluster version 8\n"]);
 
       const report = await stopWriters();
       nodes.stop();
@@ -214,7 +138,6 @@ describe("scripts/rolling-upgrade.sh", () => {
       expect(report.strange).toEqual([]);
       expect(report.written.size).toBeGreaterThan(50);
       expect(await missingOf(report, url)).toEqual([]);
-      if (isRaised) await refusesOlderReleases(cluster, nodes.agents, { older, understands });
     },
     900_000,
   );

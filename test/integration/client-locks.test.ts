@@ -15,23 +15,13 @@ beforeAll(async () => {
 });
 afterAll(stopAgents);
 
-/** Rejects the parameters that 0.4.0 does not know, as it does. test/e2e/mixed-releases.test.ts has real agents. */
-async function asOlderAgent(url: string, init: RequestInit) {
-  const field = ["preserve", "queue"].find((name) => new URL(url).searchParams.has(name));
-  if (field === undefined) return fetch(url, init);
-  return Response.json({ error: "bad_request", field }, { status: 400, headers: { "X-Konsul-Index": "1" } });
-}
-
 async function dataOf(key: string) {
   const { text, body } = await agent.call(`GET /kv/${key}`);
   return [body.value ?? body.value_base64, /"flags":(\d+)/.exec(text)?.[1], body.ttl];
 }
 
-describe.each([
-  ["now", fetch],
-  ["older", asOlderAgent],
-])("at an agent of %s", (name, send) => {
-  const connect = (through = send, token?: string, url = agent.url) =>
+describe("a lock of the library", () => {
+  const connect = (through = fetch, token?: string, url = agent.url) =>
     new Konsul({ addresses: [url], timeout: "60s", fetch: through, token, onError: () => {} });
 
   test("a lock keeps the value, flags and TTL of its key: when it is acquired, released and lost", async () => {
@@ -43,7 +33,7 @@ describe.each([
     for (const method of ["withLock", "lead"] as const)
       for (const end of method === "lead" ? ["release"] : ["release", "loss"])
         for (const ttl of ["", "&ttl=1h"]) {
-          const key = `${name}/${method}/${end}/${ttl.length}`;
+          const key = `${method}/${end}/${ttl.length}`;
           await agent.call(`PUT /kv/${key}?flags=${FLAGS}${ttl}`, new Uint8Array([255, 0]));
           const seen = [await dataOf(key)];
           let expires: unknown;
@@ -56,7 +46,7 @@ describe.each([
           });
           expect(await held.catch(({ code }) => code)).toBe(end === "loss" ? "lock_lost" : undefined);
           expect([key, seen[1], await dataOf(key)]).toEqual([key, seen[0], seen[2]]);
-          if (name === "now") expect((await agent.call(`GET /kv/${key}`)).body.expires).toBe(expires);
+          expect((await agent.call(`GET /kv/${key}`)).body.expires).toBe(expires);
           expect(await konsul.withLock(key, { wait: "0s" }, () => "free").catch(({ code }) => code)).toBe(
             end === "loss" ? "lock_held" : "free",
           );
@@ -65,7 +55,7 @@ describe.each([
 
   test("the expiry of a held key lets nobody in before the lock delay", async () => {
     await using konsul = connect();
-    const key = `${name}/expiring`;
+    const key = "expiring";
     const { id } = (await agent.call("POST /sessions", { ttl: "1h", lock_delay: "60s" })).body;
     await agent.call(`PUT /kv/${key}?acquire=${id}`, "");
     await agent.call(`PUT /kv/${key}?ttl=1s`, "v");
@@ -75,7 +65,7 @@ describe.each([
 
   test("a value replaces only the value, and a write under the lock outlasts it", async () => {
     await using konsul = connect();
-    const key = `${name}/value`;
+    const key = "value";
     await agent.call(`PUT /kv/${key}?flags=7`, "old");
     await konsul.withLock(key, { value: "me" }, async () => {
       expect(await dataOf(key)).toEqual(["me", "7", undefined]);
@@ -85,12 +75,12 @@ describe.each([
   });
 
   test("a write right before any request of a lock is not undone", async () => {
-    const key = `${name}/raced`;
+    const key = "raced";
     let [count, isUndone] = [0, false];
     await using konsul = connect(async (url, init) => {
-      if (init.method !== "PUT" || url.includes("/sessions")) return send(url, init);
+      if (init.method !== "PUT" || url.includes("/sessions")) return fetch(url, init);
       if (Math.random() < 0.4 || count === 0) await agent.call(`PUT /kv/${key}`, String((count += 1)));
-      const response = await send(url, init);
+      const response = await fetch(url, init);
       isUndone ||= (await dataOf(key))[0] !== String(count);
       return response;
     });
@@ -100,7 +90,7 @@ describe.each([
 
   test("deleteKey removes the key, but never the lock of the next holder", async () => {
     await using konsul = connect();
-    const key = `${name}/deleted`;
+    const key = "deleted";
     await konsul.withLock(key, { value: "me", deleteKey: true }, async () => konsul.kv.put(key, "1"));
     expect(await konsul.kv.get(key)).toBeUndefined();
     const { id } = (await agent.call("POST /sessions", { ttl: "1h" })).body;
@@ -118,14 +108,14 @@ describe.each([
     const cli = async (...words: string[]) =>
       (await captured(async () => run([...words, "--http-addr", secured.url, "--token", root])))[1].trim();
     await cli("acl", "policy", "set", "p", "--rule", "kv:exact:k:read,write", "--rule", "session:write");
-    await using konsul = connect(send, await cli("acl", "token", "create", "--policy", "p"), secured.url);
+    await using konsul = connect(fetch, await cli("acl", "token", "create", "--policy", "p"), secured.url);
     const session = await cli("session", "create", "--ttl", "1h", "--lock-delay", "1s");
     await cli("kv", "put", "k", "kept", "--acquire", session);
     await cli("session", "delete", session);
     expect(await konsul.withLock("k", {}, async () => konsul.leader("k"))).toBe("kept");
     expect(await konsul.withLock("k", { wait: "0s" }, () => "free")).toBe("free");
     await cli("acl", "policy", "set", "w", "--rule", "kv:exact:k:write", "--rule", "session:write");
-    await using blind = connect(send, await cli("acl", "token", "create", "--policy", "w"), secured.url);
+    await using blind = connect(fetch, await cli("acl", "token", "create", "--policy", "w"), secured.url);
     for (const value of ["first", "second"])
       expect(await blind.withLock("k", { wait: "0s", value }, async () => konsul.leader("k"))).toBe(value);
     expect(await blind.withLock("other", {}, () => {}).catch(({ code }) => code)).toBe("permission_denied");
@@ -133,7 +123,7 @@ describe.each([
 
   test("a key with the largest value can be locked", async () => {
     await using konsul = connect();
-    const [key, value] = [`${name}/large`, "x".repeat(VALUE_BYTES_MAX)];
+    const [key, value] = [`large`, "x".repeat(VALUE_BYTES_MAX)];
     await konsul.kv.put(key, value);
     await konsul.withLock(key, {}, () => {});
     expect((await konsul.kv.get(key))?.value === value).toBe(true);

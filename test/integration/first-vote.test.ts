@@ -26,6 +26,7 @@ async function start({ hasData, nonVoter = false, wasVoter = false, expected = 1
   const stored = { voters: wasVoter ? ["old", "new"] : ["old"] };
   const core = { term: 1, leader: "old", applied: 9, lastIndex: hasData ? 9 : 0, membership: stored };
   const replica = {
+    clusterVersion: () => 8,
     status: () => ({ self: "new", condition: { kind: "running" }, core, leaderCommit: 9 }),
     mayAwaitRestore: () => false,
     freshness: () => ({ ageMs: 0 }),

@@ -37,7 +37,7 @@ function startServer() {
       fsm,
       status,
       hasCaughtUp: () => true,
-      clusterVersion: () => 0,
+      write: async () => ({ kind: "refused", refusal: { kind: "no-leader" } }),
       freshness: () => ({ lineage: "c", ageMs: 0 }),
       lag: { state: "fresh", onChange: () => () => undefined },
       prepareRead: async () => undefined,

@@ -23,7 +23,7 @@ function begin(fsm) {
       fsm,
       status,
       hasCaughtUp: () => true,
-      clusterVersion: () => 0,
+      write: async () => ({ kind: "refused", refusal: { kind: "no-leader" } }),
       freshness: () => ({ lineage: "c", ageMs: 0 }),
       lag: { state: "fresh", onChange: () => () => undefined },
       prepareRead: async () => ({ kind: "no-leader" }),

@@ -1,14 +1,13 @@
 // A follower whose disk hangs and heals, and whose leader comes and goes, on a manual clock. Only Raft and the network
 // are scripted. Each entry gives the service "web" a new address, which stands for its index.
 import { expect, test } from "bun:test";
-import { messageFormat, readMessage } from "../../src/agent/protocol/messages.ts";
 import { DetourReceiver } from "../../src/agent/server/forwarding/detour-receiver.ts";
 import { DetourSender } from "../../src/agent/server/forwarding/detour-sender.ts";
 import { FollowerZones } from "../../src/agent/server/forwarding/follower-zones.ts";
 import { detourOf, hasCatalog } from "../../src/agent/start-dns.ts";
 import { Detour } from "../../src/api/http/detour.ts";
 import { FROM_CLIENT, untilReadable } from "../../src/app/index.ts";
-import { Budget, ByteWriter, format, utf8 } from "../../src/base/index.ts";
+import { Budget, ByteWriter, utf8 } from "../../src/base/index.ts";
 import { createKonsulFsm, encodeCommand, instanceInput, nodeInput, registration } from "../../src/fsm/index.ts";
 import { TestClock } from "../../src/http2/testing/peer.ts";
 import { encodeOutcomes } from "../../src/replica/writes/forward-wire.ts";
@@ -98,17 +97,10 @@ function connect(world, receiver, events) {
     },
   });
   const near = end((frame) => receiver.onFrame(far, frame));
-  const far = end((frame) => events.onFrame(near, world.isLeaderOld ? withoutNewIndex(frame) : frame));
+  const far = end((frame) => events.onFrame(near, frame));
   world.connections.add(near);
   receiver.onReady(far);
   return near;
-}
-
-/** Release 0.8.0 sends no index in the parts of a stream. */
-function withoutNewIndex(frame) {
-  const message = frame.kind === "agent" ? readMessage(frame.body) : undefined;
-  if (message?.kind !== "part") return frame;
-  return { ...frame, body: format.encode(messageFormat, { ...message, stateIndex: undefined }) };
 }
 
 function createWorld() {
@@ -220,16 +212,10 @@ async function loseLeader(world) {
   await world.pass(8000);
 }
 
-test.each([
-  ["read", "this release"],
-  ["watch", "this release"],
-  ["watch", "0.8.0"],
-  ["write", "this release"],
-  ["dns", "this release"],
-])(
-  "after a %s through a leader of %s, reads fail at once without one, until the server has caught up",
-  async (client, release) => {
-    const world = Object.assign(createWorld(), { isLeaderOld: release === "0.8.0" });
+test.each(["read", "watch", "write", "dns"])(
+  "after a %s through the leader, reads fail at once without one, until the server has caught up",
+  async (client) => {
+    const world = createWorld();
     await fallBehind(world);
     const shown = await outcomeOf(world, client, 1000);
     expect(shown).toBe(world.leader.stateIndex);

@@ -5,7 +5,7 @@ import { startSecurityReport } from "../../src/agent/security-report.ts";
 
 test("findings are read again only on request, and that request gets them", async () => {
   const [clock, findings] = [createManualClock(), mock(() => [])];
-  const config = { acl: {}, tls: {}, raft: { tls: {} }, autoTls: { caKey: "" } };
+  const config = { implications: [], acl: {}, tls: {}, raft: { tls: {} }, autoTls: { caKey: "" } };
   const report = startSecurityReport({
     config,
     clock,

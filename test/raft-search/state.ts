@@ -1,5 +1,5 @@
 import { recoveredSnapshot } from "../../src/agent/offline/recovered-snapshot.ts";
-import { CLUSTER_VERSION_MAX, createPrng, fromUtf8, utf8 } from "../../src/base/index.ts";
+import { createPrng, fromUtf8, utf8 } from "../../src/base/index.ts";
 import {
   BackupRows,
   createKonsulFsm,
@@ -99,6 +99,6 @@ function backupRows() {
   applyNext(source, decodeCommand(writeCommand(BACKUP_KEY)));
   const frozen = source.freeze();
   const { bytes, hash } = drain(frozen);
-  const rows = new BackupRows(readState, CLUSTER_VERSION_MAX);
+  const rows = new BackupRows(readState);
   return [...rows.part(bytes), ...rows.end({ ...frozen.moment, stateHash: hash, hashVersion: frozen.hashVersion })];
 }

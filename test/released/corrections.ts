@@ -59,7 +59,10 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   "0.6.0": [CHANGED_FLAGS],
   "0.7.0": [],
   "0.8.0": [
-    [/^(?:machine|hub) DELETE \/deregister\/web\?dry_run[.:]/, "without an ID it removed all instances: now `?all` does"],
+    [
+      /^(?:machine|hub) DELETE \/deregister\/web\?dry_run[.:]/,
+      "without an ID it removed all instances: now `?all` does",
+    ],
     [
       /^konsul kv env unsafe -- echo ran: /,
       "the key for PATH stopped the command, although PATH is set and the key is not used",
@@ -67,7 +70,10 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   ],
   "0.9.0": [],
   "0.10.0": [
-    [/^konsul kv env app --cache app.cache --consistent /, "the flags excluded each other: now every read is consistent"],
+    [
+      /^konsul kv env app --cache app.cache --consistent /,
+      "the flags excluded each other: now every read is consistent",
+    ],
   ],
   "0.11.0": [],
   "1.0.0": [],

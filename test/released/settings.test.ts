@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cleanUp, KONSUL, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
-import { firstAndLast } from "../requires.ts";
 import { until } from "../until.ts";
 import { CLEAN } from "./answers.ts";
 import { recorded, RELEASES } from "./releases.ts";
@@ -111,9 +110,7 @@ async function taken(settings, from: "file" | "flags" | "variables" | "nothing")
 }
 
 /** The recording of the last release has all settings of the earlier ones. */
-const STARTED = firstAndLast(RELEASES);
-
-describe.each(RELEASES)("the settings of $version", (release) => {
+describe.each(RELEASES.slice(-1))("the settings of $version", (release) => {
   const settings = recorded(release, "settings.json");
 
   test.each(["wrong", "wrong_peer"])("name a value that is wrong (%s), wherever it stands", (kind) => {
@@ -140,7 +137,7 @@ describe.each(RELEASES)("the settings of $version", (release) => {
       expect(run(["config", "validate", fileOf("good.json", together, "good")])).toMatchObject({ code: 0 });
   });
 
-  test.if(STARTED.includes(release))("take effect from a file, as flags and as variables", async () => {
+  test("take effect from a file, as flags and as variables", async () => {
     const nothing = await taken(settings, "nothing");
     const differing = new Set<string>();
     for (const together of combinationsOf(settings)) {

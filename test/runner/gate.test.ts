@@ -5,7 +5,7 @@ import { parse } from "yaml";
 import { gateOf, IN_EVERY_RUN } from "./gate.ts";
 import { filesOf, isAtOrBelow } from "./job.ts";
 import { PARTS } from "./parts.ts";
-import { parseShard, releasesInTurn, SHARDS } from "./shards.ts";
+import { parseShard, SHARDS } from "./shards.ts";
 import { savedTimings } from "./timings.ts";
 
 const ROOT = join(import.meta.dir, "..", "..");
@@ -43,15 +43,6 @@ test("the summary names the shard, and counts the files that it leaves out", () 
     const leftOut = [...new Set(ALL).difference(new Set(namesIn(jobs)))].filter((name) => name.includes("/"));
     expect(summary).toMatch(new RegExp(`shard ${at + 1}/6.* ${leftOut.length} slow test files`));
   }
-});
-
-test.each([3, 9, 20])("each of %d releases has its turn, and all run outside of the gate", (length) => {
-  const releases = Array.from({ length }, (_, at) => at);
-  const turns = releases.map(
-    (one) => NUMBERS.filter((shard) => releasesInTurn(releases, `${shard}`).includes(one)).length,
-  );
-  expect(turns).toEqual([SHARDS, ...releases.slice(2).fill(1), SHARDS]);
-  expect(releasesInTurn(releases)).toEqual(releases);
 });
 
 test.each(["", "1", "0/6", "7/6", "1/5", "1.5/6", "1/6x"])('--gate rejects "%s"', (text) => {

@@ -31,7 +31,7 @@ export const IN_EVERY_RUN: readonly string[] = [
   "test/integration/expecting.test.ts",
   // Promises to earlier releases
   "test/e2e/mixed-releases.test.ts",
-  "test/e2e/older-client.test.ts",
+  "test/e2e/next-version.test.ts",
   "test/released",
   // ACLs
   "test/api/leaks.test.ts",

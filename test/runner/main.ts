@@ -7,14 +7,14 @@ import { gateOf } from "./gate.ts";
 import { describeTime, filesOf, isAtOrBelow, type Environment, type Job } from "./job.ts";
 import { PARTS, type Level } from "./parts.ts";
 import { runJobs, totalOf, type Result } from "./run.ts";
-import { parseShard, SHARD_VARIABLE, SHARDS } from "./shards.ts";
+import { parseShard, SHARDS } from "./shards.ts";
 import { stress, STRESS_RUNS } from "./stress.ts";
 import { savedTimings, saveTimings, TIMINGS } from "./timings.ts";
 
 const root = join(import.meta.dir, "..", "..");
 const LAST_FAILURES = join(root, ".cache", "test-failed.json");
 /** They choose the cases, so `--failed` takes them from the run that failed. */
-const CASE_VARIABLES = ["KONSUL_LONG", "FUZZ_FROM", "FUZZ_SEED", "KONSUL_LATE_FOLLOWERS", SHARD_VARIABLE];
+const CASE_VARIABLES = ["KONSUL_LONG", "FUZZ_FROM", "FUZZ_SEED", "KONSUL_LATE_FOLLOWERS"];
 
 const NAMES = PARTS.map(({ name }) => name);
 const USAGE = `scripts/test [--check | --gate N/${SHARDS} | --all | --only PART,… | --failed | --stress [PATH…]] [FLAG…]
@@ -99,7 +99,6 @@ function readOptions(): Options {
   return {
     jobs,
     variables: {
-      [SHARD_VARIABLE]: shard?.toString(),
       ...variables,
       ...(values.long === true ? { KONSUL_LONG: "1" } : {}),
       ...(values["late-followers"] === true ? { KONSUL_LATE_FOLLOWERS: "1" } : {}),

@@ -51,7 +51,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
   test("an address of the earlier list of changes shows every change", async () => {
     const page = await openTab();
     await put("changes/a", "25%");
-    await page.goto(`${node.url}/ui/changes?q=changes/`);
+    await page.goto(`${node.url}/ui/history?every=1&q=changes/`);
     await page.getByRole("link", { name: "changes/a" }).waitFor();
     expect(page.url()).toContain("/ui/history?");
     await put("changes/b", "50%");

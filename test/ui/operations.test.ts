@@ -21,7 +21,7 @@ describe.if(requires(BROWSER))("an operator in the browser", () => {
     ])
       await node.call(`PUT /kv/${key}`, value);
     const page = await openTab();
-    await page.goto(`${node.url}/ui/changes`);
+    await page.goto(`${node.url}/ui/history?every=1`);
     await sees(page, "b/new");
     await page.getByRole("searchbox").fill("OLD");
     await page.getByText("b/new").waitFor({ state: "detached" });

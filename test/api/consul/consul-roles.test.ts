@@ -1,11 +1,9 @@
 // Roles, templated policies, auth methods, binding rules and logins in Consul's API, through a client agent.
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cleanUp } from "../../e2e/agent-process.ts";
 import { startJwtProvider } from "../../jwt-provider.ts";
-import { unpackFolders } from "../../released/old-folders.ts";
 import { until } from "../../until.ts";
-import { startAgent, startCluster, startMachine, stopAgents } from "../agent.ts";
+import { startCluster, startMachine, stopAgents } from "../agent.ts";
 
 let cluster, machine, provider;
 
@@ -283,23 +281,4 @@ describe("login", () => {
     expect(await outcome(`PUT ${path}/clone`)).toEqual([500, "Cannot clone a token created from an auth method"]);
     expect(await done("POST acl/logout", undefined, SecretID)).toBe(true);
   });
-});
-
-test("before an upgrade is finalized, the lists are empty, and a write names the command that is missing", async () => {
-  const old = await startAgent({ data_dir: join(unpackFolders(), "one-killed"), "acl.enabled": true });
-  const { secret } = (await old.call("POST /acl/bootstrap")).body;
-  const Config = { JWKSURL: provider.jwksUrl, BoundAudiences: ["konsul"] };
-  for (const path of ["roles", "auth-methods", "binding-rules"])
-    expect(await done(`GET acl/${path}`, undefined, secret, old)).toEqual([]);
-  for (const [request, body] of [
-    ["PUT acl/role", { Name: "r" }],
-    ["PUT acl/auth-method", { Name: "m", Type: "jwt", Config }],
-    ["PUT acl/binding-rule", { AuthMethod: "m", BindType: "role", BindName: "r" }],
-    ["POST acl/login", { AuthMethod: "m", BearerToken: provider.sign() }],
-  ])
-    expect([request, ...(await outcome(request, body, secret, old))]).toEqual([
-      request,
-      409,
-      expect.stringContaining("upgrade finalize"),
-    ]);
 });

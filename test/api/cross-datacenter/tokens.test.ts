@@ -186,24 +186,6 @@ test("a proof counts only for its challenge, from the datacenter that was asked,
   expect(await proofAt(west, tap.linkToken, last)).toBeNull();
 });
 
-test("a datacenter of release 0.6.0 gets a global token without a proof, and the status says so", async () => {
-  const old = await startDatacenter("old", { "acl.enabled": true });
-  const toOld = await startTap(old.url);
-  toOld.insteadOfLink = async (incoming, outgoing) => {
-    if (incoming.method !== "GET") return toOld.pass(incoming, outgoing);
-    const poll = call(old.url, "GET /link", undefined, as(toOld.linkToken)).catch(() => ({}));
-    return outgoing.end(JSON.stringify({ ...(await poll).body, proofs: undefined }));
-  };
-  await link(old, east, { addresses: [toOld.url] });
-  const { SecretID } = await tokenWith(east, KEYS);
-  await tokenWith(old, KEYS, { SecretID });
-  expect((await east.call("PUT /v1/kv/a?dc=old", "1", as(SecretID))).body).toBe(true);
-  const { items } = (await asAdmin(east, "GET /cluster/attention")).body;
-  expect(items.filter(({ kind }) => kind === "datacenter_unverified_tokens")).toMatchObject([
-    { subject: { datacenter: "old" } },
-  ]);
-});
-
 test("a bootstrap token of Consul's API stays, also after an edit", async () => {
   const north = await startAgent({ datacenter: "north", "acl.enabled": true });
   const { SecretID: token, AccessorID } = (await north.call("PUT /v1/acl/bootstrap")).body;

@@ -3,8 +3,6 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { freePorts } from "../../e2e/free-ports.ts";
-import { unpackFolders } from "../../released/old-folders.ts";
-import { RELEASES } from "../../released/releases.ts";
 import { until } from "../../until.ts";
 import { openAgent, startCluster, startMachine, stopAgents, temporaryFolder, untilBody } from "../agent.ts";
 import { asAdmin, link, linkAt, startDatacenter, untilLink } from "../linked.ts";
@@ -94,15 +92,6 @@ test("a link outlives a restart, and an invitation expires after a day", async (
   await untilBody(later, "GET /datacenters", (body) => body?.datacenters?.[0]?.invitation_expires_at);
   expect((await asAdmin(later, "GET /v1/catalog/services?dc=west")).status).toBe(200);
   expect((await asAdmin(west, "POST /datacenters", { invitation })).text).toContain("The invitation expired at");
-});
-
-test("before an upgrade is finalized, neither side can link", async () => {
-  const old = await startDatacenter("west", { data_dir: join(unpackFolders(RELEASES[4]), "one-killed") });
-  const east = await startDatacenter("east");
-  const { invitation } = (await asAdmin(east, "POST /datacenters/west/invitation")).body;
-  for (const [request, body] of [["POST /datacenters", { invitation }], ["POST /datacenters/east/invitation"]])
-    expect((await asAdmin(old, request, body)).text).toContain("konsul cluster upgrade finalize");
-  expect((await linkAt(east, "west")).state).toBe("invited");
 });
 
 test("federation and peering are rejected with a pointer to links", async () => {

@@ -63,7 +63,7 @@ test("a refused attempt names its cause, leaves nothing behind, and can be repea
     [west, invitation, `east cannot reach west at http://${nowhere}: connection refused`, { addresses: [nowhere] }],
     [west, invitation, "it belongs to another cluster", { addresses: [north.url] }],
     [west, withFrom({ addresses: [`http://${nowhere}`] }), "west cannot reach east"],
-    [west, withFrom({ addresses: [older.url.origin] }), "before 0.6.0"],
+    [west, withFrom({ addresses: [older.url.origin] }), "not Konsul 1.0"],
   ];
   for (const [site, text, words, more] of attempts) await expectRefused(redeem(site, text, more), words, east, site);
   await older.stop(true);

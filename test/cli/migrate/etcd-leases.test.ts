@@ -1,9 +1,6 @@
-import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { stopAgents } from "../../api/agent.ts";
 import { ETCD } from "../../conformance/etcd/server.ts";
-import { unpackFolders } from "../../released/old-folders.ts";
-import { RELEASES } from "../../released/releases.ts";
 import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
 import { hasSwitches, holding, startPair, withPort } from "./etcd.ts";
@@ -165,27 +162,6 @@ test(
     expect(queueOf("free/")).toEqual(["free/1", "free/2"]);
   },
   3 * TIMEOUT_MS,
-);
-
-test.each([
-  ["with etcd's port", withPort],
-  ["without it", () => ({})],
-])(
-  "plain keys are copied to a cluster whose version is too low for etcd's writes, %s",
-  async (_, settings) => {
-    await using pair = await startPair({ ...settings(), data_dir: join(unpackFolders(RELEASES[1]), "one-killed") });
-    await pair.etcd.grant("1", 600);
-    for (const key of ["from-etcd/a", "from-etcd/b"]) await pair.etcd.put(key, "1");
-    expect(await pair.migrate()).toMatchObject({ code: 0, written: 2 });
-    expect((await pair.agent.call("GET /kv/from-etcd/b")).body.value).toBe("1");
-    await pair.etcd.put("leased", "1", "1");
-    await pair.etcd.put("bin\0ary", "1");
-    const failures = [/cluster version 6.*"bin\uFFFD00ary"$/, /cluster version 3.*"leased"$/].map((one) =>
-      expect.stringMatching(one),
-    );
-    expect(await pair.migrate()).toMatchObject({ code: 1, same: 2, failures });
-  },
-  TIMEOUT_MS,
 );
 
 test(

@@ -1,12 +1,8 @@
 // The numbers that etcd's clients compare, and what a run does where it cannot keep them.
-import { join } from "node:path";
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { stopAgents } from "../../api/agent.ts";
-import { unpackFolders } from "../../released/old-folders.ts";
-import { RELEASES } from "../../released/releases.ts";
-import { until } from "../../until.ts";
 import { konsul } from "../command.ts";
-import { afterCopy, hold, startPair, withPort } from "./etcd.ts";
+import { hold, startPair } from "./etcd.ts";
 
 afterEach(stopAgents);
 setDefaultTimeout(120_000);
@@ -85,29 +81,4 @@ test("Konsul's waiter does not get a lock whose new holder in etcd was left out"
   await hold(pair.etcd, "2", ["job/2"]);
   expect(await pair.migrate()).toMatchObject(failingFor(/overtake\): "job\/2"$/));
   expect(await queueAt(pair.next)).toEqual(["job/1", "job/3"]);
-});
-
-test("at cluster version 6 only waiters fail the run, and a run at version 7 corrects the unused copies", async () => {
-  await using pair = await startPair({ ...withPort(), data_dir: join(unpackFolders(RELEASES[5]), "one-killed") });
-  await hold(pair.etcd, "1", ["job/1", "job/leader", "job/leader"]);
-  await hold(pair.etcd, "3", ["used/3"]);
-  const differences = expect.arrayContaining([expect.stringMatching(/do not keep .* upgrade finalize/)]);
-  expect(await pair.migrate()).toMatchObject({ code: 0, written: 3, differences });
-  await hold(pair.etcd, "2", ["job/2"]);
-  expect(await pair.migrate()).toMatchObject({ ...failingFor(/upgrade finalize.*: "job\/2"$/), written: 0, same: 3 });
-
-  await until(
-    "the upgrade is finalized",
-    async () => (await pair.agent.call("POST /cluster/upgrade/finalize")).status,
-    { equals: 200 },
-  );
-  await hold(pair.etcd, "4", ["used/4"]);
-  await afterCopy();
-  await pair.next.renew("3");
-  const used = await keysUnder(pair.next, "used/");
-  expect(await pair.migrate()).toMatchObject(failingFor(/overtake\): .*"used\/3", "used\/4"$/));
-  expect(await keysUnder(pair.next, "used/")).toEqual(used);
-  // With this flag no holder counts as switched, which all do after a stall of the agent.
-  expect(await pair.migrate("--overwrite")).toMatchObject({ code: 0 });
-  expect(await keysUnder(pair.next)).toEqual(await keysUnder(pair.etcd));
 });

@@ -104,8 +104,6 @@ test.each([
   ["PUT", 400, "Connect is not supported"],
   ["PUT", 403, "Permission denied"],
   ["PUT", 404, "404 page not found"],
-  ["PUT", 500, "This needs cluster version 6, and the cluster is at 5"],
-  ["PUT", 501, "Konsul has no prepared queries"],
   ["GET", 403, "Permission denied"],
 ])("a query is named as left behind, with exit code 0, after %s gets %d: %s", async (method, status, text) => {
   const [old, target] = [await startAgent({ datacenter: "east" }), await startAgent({ datacenter: "east" })];

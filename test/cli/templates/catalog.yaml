@@ -20,7 +20,7 @@
 '{{ range service "web~host2" "any" }}{{ .ID }} {{ end }}': "web1 web2 web3 web4 web5 "
 '{{ range service "my-api_v2" }}{{ .ID }} {{ end }}': "api-1 "
 '{{ range service "x.my-api_v2" }}{{ .ID }} {{ end }}': "api-1 "
-'{{ range service "WEB" }}{{ .ID }} {{ end }}': ""
+'{{ range service "WEB" }}{{ .ID }} {{ end }}': "web1 web5 "
 '{{ range service " web" }}{{ .ID }} {{ end }}': null
 '{{ service "" }}': "[]"
 '{{ service "a b.db" | len }}': null

@@ -1,10 +1,8 @@
 // What etcd's Go client relies on beyond single requests.
 import { afterEach, expect, test } from "bun:test";
 import { startKonsul } from "../../bench/systems.ts";
-import { cleanUp, KONSUL, SHORT_TIMEOUTS } from "../../e2e/agent-process.ts";
+import { cleanUp, SHORT_TIMEOUTS } from "../../e2e/agent-process.ts";
 import { freePorts } from "../../e2e/free-ports.ts";
-import { buildReleased, RELEASE_HISTORY } from "../../e2e/released-build.ts";
-import { startThreeNodes } from "../../e2e/three-nodes.ts";
 import { requires } from "../../requires.ts";
 import { until, untilLogged } from "../../until.ts";
 import { goCase, startGoCase } from "./go-client.ts";
@@ -65,35 +63,3 @@ test.if(requires("go", "--long"))("4,000 leases on one stream of a follower live
   await cluster.kill(leader);
   expect(await client.finish()).toEqual({ alive: 4000, lost: 0 });
 });
-
-test.if(requires("go", "--long", RELEASE_HISTORY))(
-  "renewals and large values work in a cluster with 0.3.0",
-  async () => {
-    const ports = freePorts(3);
-    const flags = (at: number) => [`--etcd-port=${ports[at]}`];
-    const { nodes, urls, restart } = await startThreeNodes(flags, undefined, buildReleased({ commit: "49935f7" }));
-    await nodes[1].end("SIGKILL");
-    await restart(1, KONSUL);
-    for (const [leader, follower] of [
-      [0, 1],
-      [1, 0],
-    ]) {
-      await until(`node-${leader} is the leader`, async () => {
-        await fetch(`${urls[leader]}/cluster/transfer`, {
-          method: "POST",
-          body: `{"to":"node-${leader}"}`,
-          headers: { "content-type": "application/json" },
-        });
-        return (await (await fetch(`${urls[follower]}/cluster/leader`)).json()).id === `node-${leader}`;
-      });
-      // A follower of 0.3.0 renews one lease at a time.
-      const many = follower === 1 ? 1000 : 50;
-      expect(await goCase("keep-leases", { endpoints: urlOf(ports[follower]), many })).toMatchObject({ lost: 0 });
-      const pair = { key: btoa(`large/${leader}`), value: btoa("x".repeat(1_000_000)) };
-      const larger = { ...pair, value: btoa("x".repeat(1_100_000)) };
-      expect(await post(urlOf(ports[1]), "kv/put", larger)).toMatchObject({ code: 3 });
-      expect(await post(urlOf(ports[1]), "kv/put", pair)).toHaveProperty("header");
-      expect((await post(urlOf(ports[2]), "kv/range", { key: pair.key })).kvs[0].value === pair.value).toBe(true);
-    }
-  },
-);

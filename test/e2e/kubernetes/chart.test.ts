@@ -48,18 +48,13 @@ async function stopServers(release: Release, pods: string): Promise<() => Promis
     release.sh("kubectl delete quota no-pods; kubectl annotate statefulset konsul --overwrite at=$SECONDS-$RANDOM");
 }
 
-scenario("upgrade: a release of 0.5.0 keeps its volumes and services, also in a rollback", async (release) => {
-  const { commit } = RELEASES.find(({ version }) => version === "0.5.0");
+scenario("upgrade: a release of 1.0.0 keeps its volumes and services, also in a rollback", async (release) => {
+  const { commit } = RELEASES[0];
   await release.sh(`mkdir old; git -C '${TOP}' archive ${commit} deploy/helm | tar -x -C old`);
-  // That release has neither the record limits of today's `konsul init` nor the agents' directory.
-  const install = release
-    .block("reference/kubernetes.md", "install")
-    .replace("deploy/helm", "old/deploy/helm")
-    .replace("kubectl create secret", "sed -i '/max_addresses:/d; /max_srv_records:/d' prod/*.yaml; $&");
-  const { dataDirectory, ...agents } = release.agents;
+  const install = release.block("reference/kubernetes.md", "install").replace("deploy/helm", "old/deploy/helm");
   const { repository, tag } = PREVIOUS_IMAGE;
   await release.install(
-    { image: { repository, tag }, agents, dns: { enabled: true }, extraEnvironment: TIMEOUTS },
+    { image: { repository, tag }, agents: release.agents, dns: { enabled: true }, extraEnvironment: TIMEOUTS },
     install,
   );
   await release.registerService({ Name: "db", Port: 5432 });
@@ -68,8 +63,6 @@ scenario("upgrade: a release of 0.5.0 keeps its volumes and services, also in a 
 
   // The new chart with the old image, and without its own defaults.
   await release.sh(`helm upgrade konsul deploy/helm/konsul --reuse-values; ${ROLLED_OUT}`);
-  await release.expectService("db");
-  await release.sh(`helm upgrade konsul deploy/helm/konsul --reuse-values --set agents.dataDirectory=${dataDirectory}`);
   await release.expectService("db");
   await release.register();
   await release.sh(

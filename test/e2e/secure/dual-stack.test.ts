@@ -48,9 +48,9 @@ describe.if(requires(...HOST_NEEDS, "ip6tables"))("with IPv6 addresses that drop
     await untilWritten(exposedApiOf(client), files, "joined");
   });
 
-  test.if(requires(RELEASE_HISTORY))("a rolling upgrade from 0.10.0 loses no write", async () => {
+  test.if(requires(RELEASE_HISTORY))("a rolling upgrade from 1.0.0 loses no write", async () => {
     const { servers, client, files, start } = await createSite("fd00:1");
-    const old = buildReleased({ commit: "3ab48fe1" });
+    const old = buildReleased();
     for (const host of hosts.all) start(host, old);
     await untilWhole(files, servers, [client]);
     await untilWritten(exposedApiOf(client), files, "before");

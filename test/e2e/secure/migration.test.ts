@@ -13,7 +13,7 @@ const LIMIT_MS = 900_000;
 /** The settings under `raft.tls` of a host. */
 type PeerTls = (host: Host) => object;
 
-/** Three servers, a client agent, and one of release 0.4.0 that keeps running. Writes go through both. */
+/** Three servers, a client agent, and one of release 1.1.0 that keeps running. Writes go through both. */
 class Cluster {
   readonly hosts = new Hosts(["server-1", "server-2", "server-3", "app", "released"]);
   readonly servers = this.hosts.all.slice(0, 3);
@@ -24,7 +24,7 @@ class Cluster {
 
   async start(tls: PeerTls): Promise<void> {
     for (const host of [...this.servers, this.client]) host.start(this.#config(host, tls));
-    const as = ["sh", "-c", 'shift; exec "$0" "$@"', buildReleased(RELEASES[3])];
+    const as = ["sh", "-c", 'shift; exec "$0" "$@"', buildReleased(RELEASES[1])];
     this.released.launch(["--config", this.#config(this.released, tls)], {}, as);
     await untilWhole({}, this.servers, [this.client, this.released]);
     for (const client of [this.client, this.released]) await this.#startWriters(client);

@@ -7,7 +7,7 @@ import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
 import { cleanUp, KONSUL, stopAtCleanUp, temporaryFolder, tracked } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
-import { buildReleased, RELEASE_HISTORY, RELEASES } from "../released-build.ts";
+import { buildReleased, RELEASE_HISTORY } from "../released-build.ts";
 import { ACL_STALE_MS, startCluster } from "./cluster.ts";
 
 const NEEDS = ["--long", "network namespaces", "sick disks"];
@@ -99,8 +99,7 @@ async function begin({ disk, kill }: Awaited<ReturnType<typeof startCluster>>, f
 }
 
 function executableOf(build: string): string {
-  const release = RELEASES.find(({ version }) => build.startsWith(version));
-  return release === undefined ? KONSUL : buildReleased(release);
+  return build === BUILDS[0] ? KONSUL : buildReleased({ commit: "3df04641" });
 }
 
 /** Returns its address. */

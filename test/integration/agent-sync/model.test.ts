@@ -111,7 +111,7 @@ if (HAS_USUAL_SEEDS) SEEDS.push(...RARE_SEEDS);
 
 test.each(SEEDS)("the catalog and the agent's caches converge after any faults (seed %d)", async (seed) => {
   const random = createPrng(seed);
-  using world = new World(random, { size: random.pick([1, 2, 3]), isEarlier: seed % 2 === 0 });
+  using world = new World(random, { size: random.pick([1, 2, 3]) });
   createPolicies(world, random);
   const services = new Map();
   const [own, ...others] = [atAgent, atServers, faults, disasters].map((steps) => steps(world, random, services));

@@ -24,16 +24,13 @@ async function missListing(world) {
   expect([world.isReady, held.down.to.isClosed]).toEqual([true, false]);
 }
 
-test.each([
-  ["this release", false],
-  ["an earlier release", true],
-])("an agent syncs after it has resumed a connection to a server of %s", async (_, isEarlier) => {
-  using world = new World(createPrng(1), { size: 1, isEarlier });
+test("an agent syncs after it has resumed a connection", async () => {
+  using world = new World(createPrng(1), { size: 1 });
   await missListing(world);
   expect(world.catalog).toEqual(["service:web=critical", "web:1"]);
 });
 
-test("a server repeats the listing after each welcome, as an agent of an earlier release needs it", async () => {
+test("a server repeats the listing after each welcome", async () => {
   using world = new World(createPrng(1), { size: 1 });
   await missListing(world);
   const sent = world.cluster.leader.sent.filter((kind) => kind === "welcome" || kind === "listed");

@@ -43,9 +43,8 @@ export class Cluster {
   removedLateAt = new Map();
   #epochs = 1;
 
-  /** `isEarlier`: the servers send `listed` only when it changes, as releases up to 0.5.0 do. */
-  constructor(clock, network, { size, isEarlier }) {
-    Object.assign(this, { clock, network, isEarlier });
+  constructor(clock, network, { size }) {
+    Object.assign(this, { clock, network });
     this.commit({ kind: "registry-convert" });
     this.servers = Array.from({ length: size }, (_, at) => new Server(this, `10.0.0.${at + 1}`));
     this.setMembers("10.0.0.9");
@@ -270,14 +269,11 @@ class Server {
 
   #observed(connection) {
     const sendFrame = connection.sendFrame.bind(connection);
-    let said;
     connection.sendFrame = (kind, write, options) => {
       if (kind !== "agent") return sendFrame(kind, write, options);
       const out = new ByteWriter();
       write(out);
       const message = readMessage(out.finish());
-      if (message.kind === "listed" && message.refusal === said && this.#cluster.isEarlier) return true;
-      if (message.kind === "listed") said = message.refusal;
       this.sent.push(message.kind);
       return sendFrame(kind, write, options);
     };

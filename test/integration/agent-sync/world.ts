@@ -43,7 +43,7 @@ export class World {
   #process;
   #app;
 
-  constructor(random, { size = 3, isEarlier = false, serviceFiles = [] } = {}) {
+  constructor(random, { size = 3, serviceFiles = [] } = {}) {
     this.#serviceFiles = serviceFiles;
     this.#spies = [
       this.#watch,
@@ -55,7 +55,7 @@ export class World {
         spyOn(fs, name).mockImplementation((...args) => args.at(-1)(null, fs[`${name}Sync`](...args.slice(0, -1)))),
       ),
     ];
-    this.cluster = new Cluster(this.clock, this.network, { size, isEarlier });
+    this.cluster = new Cluster(this.clock, this.network, { size });
     this.cluster.commit(tokenCreation("admin", [MANAGEMENT_POLICY]));
     this.startAgent();
   }

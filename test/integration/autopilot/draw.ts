@@ -5,7 +5,7 @@ import { seedsOf } from "../../fuzz.ts";
 import { ModelCluster, type Server } from "./model-cluster.ts";
 
 /** Clusters begin with the second. As text, the third would sort before it. */
-export const RELEASES = ["0.8.0", "0.9.0", "0.10.0"];
+export const RELEASES = ["1.8.0", "1.9.0", "1.10.0"];
 const [, SAME] = RELEASES;
 const SEEDS = seedsOf(process.env["KONSUL_LONG"] === "1" ? 10_000 : 150);
 export const SEEDS_MS_MAX = 3_600_000;

@@ -48,6 +48,7 @@ function contextOf(cluster, server) {
       status: () => statusOf(cluster, server),
       leader: () => cluster.leader,
       hasCaughtUp: () => true,
+      clusterVersion: () => 8,
       isBehind: () => false,
       mayAwaitRestore: () => false,
       pendingRestore: () => undefined,

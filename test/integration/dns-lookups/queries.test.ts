@@ -156,13 +156,6 @@ test("junk names cost a client agent's server few calls", async () => {
   expect(connection.callCount).toBe(101);
 });
 
-test("before cluster version 6 a client agent makes no call, and no such name exists", async () => {
-  const { client, connection } = createWorld();
-  connection.isSupported = false;
-  for (const name of ["web.query.consul", "web.service.east.consul"]) expect(await client.ask(name)).toBe("NXDOMAIN");
-  expect(connection.callCount).toBe(0);
-});
-
 test("a server that cannot handle the call gives an error", async () => {
   const { client, link } = createWorld();
   link.server.call = async () => ({ kind: "answer", body: new Uint8Array(0) });

@@ -46,7 +46,7 @@ export function createWorld(rows = [], dns = {}) {
   const context = { replica, clock, logger, access: { isEnabled: false }, datacenter: "west", random: Math.random };
   const settings = { permissions: "anonymous", onlyPassing: dns.onlyPassing ?? false, staleMsMax: 60_000 };
   const lookups = new ServerLookups(() => ({ ...context, datacenters: east.links }), settings);
-  const connection = { callCount: 0, bytes: 0, isSupported: true };
+  const connection = { callCount: 0, bytes: 0 };
   const call = async (method, body) => {
     if (method === "dns-change") return { kind: "answer", body: await lookups.untilChange() };
     connection.callCount += 1;
@@ -55,7 +55,7 @@ export function createWorld(rows = [], dns = {}) {
     return { kind: "answer", body: response };
   };
   const link = { server: { call }, watch: () => never };
-  const ofClient = new ClientLookups({ clock, settings, link, isSupported: () => connection.isSupported });
+  const ofClient = new ClientLookups({ clock, settings, link });
   const common = { clock, logger, registry: fsm.registry, ...dns };
   const apply = (command) =>
     fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data: encodeCommand(command) });

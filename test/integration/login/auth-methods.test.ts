@@ -159,11 +159,3 @@ test("the type of a method is immutable, and its deletion takes its rules and to
   expect([server.acl.token(accessor), server.acl.bindingRules()]).toEqual([undefined, []]);
   expect(await outcomeOf(server.login(jwt))).toBe("not_found: There is no auth method m");
 });
-
-test("before the upgrade is finalized, every operation names that", async () => {
-  const server = createServer();
-  server.context.replica.clusterVersion = () => 4;
-  const { putMethod, deleteMethod, putRule, deleteRule, login, logout, dryRun } = server;
-  for (const work of [putMethod, deleteMethod, putRule, deleteRule, login, logout, dryRun])
-    expect(await outcomeOf(work("m"))).toEndWith("run konsul cluster upgrade finalize");
-});

@@ -12,12 +12,10 @@ const [CLIENT_SECRET, CODE, DEVICE_CODE, ACCESS_TOKEN] = ["Kq7~x/Zp+3mW", "Jd83h
 const DISCOVERY = "/.well-known/openid-configuration";
 const REDIRECT_URI = "http://localhost/";
 
-async function setUp({ version = 6, config = {} } = {}) {
+async function setUp({ config = {} } = {}) {
   const provider = await startJwtProvider({ alg: "ES256" });
   const { url } = provider;
   const server = createServer();
-  const cluster = { version };
-  server.context.replica.clusterVersion = () => cluster.version;
   /** The last parameters, and the responses that replace the usual ones, by path. */
   const received: Record<string, Record<string, string>> = {};
   const responses = {};
@@ -74,7 +72,6 @@ async function setUp({ version = 6, config = {} } = {}) {
   return {
     provider,
     server,
-    cluster,
     received,
     responses,
     claims,
@@ -205,14 +202,6 @@ test("the device flow takes verification_url, and proves its challenge", async (
   expect(received["/device"]).toMatchObject({ code_challenge: challenge, code_challenge_method: "S256" });
 });
 
-test("a device flow that starts while older servers may get its polls has no PKCE, also after the upgrade", async () => {
-  const { cluster, received, start, poll } = await setUp({ version: 5 });
-  const started = await start();
-  cluster.version = 6;
-  expect(await poll(started)).toMatchObject({ kind: "issued" });
-  expect(Object.keys({ ...received["/device"], ...received["/token"] }).join(" ")).not.toMatch(/challenge|verifier/);
-});
-
 test("a disabled device flow sends nothing to the provider, ends those in progress, and leaves the browser's", async () => {
   const { provider, putMethod, byBrowser, byDevice, start, poll } = await setUp();
   const started = await start();
@@ -224,10 +213,4 @@ test("a disabled device flow sends nothing to the provider, ends those in progre
   expect(await outcomeOf(byBrowser())).toBe("ok");
   await putMethod({ OIDCDisableDeviceFlow: false });
   expect(await byDevice()).toMatchObject({ kind: "issued" });
-});
-
-test("the device flow cannot be disabled while an older server would still offer it", async () => {
-  const { putMethod } = await setUp({ version: 5 });
-  expect(await outcomeOf(putMethod({ OIDCDisableDeviceFlow: true }))).toContain("needs cluster version 6");
-  expect(await outcomeOf(putMethod({ OIDCDisableDeviceFlow: false }))).toBe("ok");
 });

@@ -40,7 +40,6 @@ export function createServer() {
   const replica = {
     fsm,
     isSettledLeader: () => true,
-    clusterVersion: () => 5,
     isOlderThan: () => false,
     pendingRestore: () => undefined,
     /** A test replaces it to lose or precede a write. */

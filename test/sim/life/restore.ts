@@ -37,8 +37,12 @@ export function restoreBackup(world: World, afterMs: number): Fate {
 export function backupOf(fsm: KonsulFsm, clusterVersion: number): readonly RowBatch[] {
   const frozen = fsm.freeze();
   const { bytes, hash } = drain(frozen);
-  const rows = new BackupRows(readState, clusterVersion);
-  return [...rows.part(bytes), ...rows.end({ ...frozen.moment, stateHash: hash, hashVersion: frozen.hashVersion })];
+  const rows = new BackupRows(readState);
+  const batches = [
+    ...rows.part(bytes),
+    ...rows.end({ ...frozen.moment, stateHash: hash, hashVersion: frozen.hashVersion }),
+  ];
+  return clusterVersion < 4 ? batches.map((batch) => ({ ...batch, kind: "restore-rows" })) : batches;
 }
 
 export function restoreCommands(
