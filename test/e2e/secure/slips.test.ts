@@ -136,13 +136,23 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
     await expectNothingServed(0, OPEN);
     await start(0, { ...OPEN, "acl.enabled": false });
     await untilReady(0);
-    expect(await statusOf(`${urlOf(0)}/kv/a`)).toBe(200);
+    expect([await statusOf(`${urlOf(0)}/kv/a`), await statusOf(`${urlOf(0)}/kv/b`)]).toEqual([200, 404]);
   },
   "a server joins a secured cluster without acl.enabled, and restarts": async () => {
     await startSecured(leading());
     const settings = { ...OPEN, ...following(), "raft.non_voter": true };
     await expectNothingServed(1, settings);
     await expectNothingServed(1, settings);
+    expect(await statusOf(`${urlOf(0)}/kv/b`, "GET", { "x-konsul-token": TOKEN })).toBe(404);
+  },
+  "a server joins a secured cluster without acl.enabled, and its snapshot is slow": async () => {
+    await startSecured({ ...leading(), "raft.trailing_logs": 1, "snapshots.max_bytes_per_second": "32KiB" });
+    const headers = { "x-konsul-token": TOKEN };
+    const body = crypto.getRandomValues(new Uint8Array(65_536));
+    await fetch(`${urlOf(0)}/kv/large`, { method: "PUT", headers, body });
+    expect(await statusOf(`${urlOf(0)}/cluster/snapshot`, "POST", headers)).toBe(200);
+    await expectNothingServed(1, { ...OPEN, ...following(), "raft.non_voter": true });
+    expect(await statusOf(`${urlOf(0)}/kv/b`, "GET", headers)).toBe(404);
   },
   "a client agent has acl.enabled, and its server has none": async () => {
     const server = await start(0, leading());
