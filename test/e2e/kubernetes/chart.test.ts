@@ -192,7 +192,7 @@ scenario("install: without konsul init, in a strict namespace, and through an ou
   const api = async () => (await release.ask("call", { path: "/health/live" })).status;
   await until("the API's Service has no server", api, { ...SLOWLY, equals: 0 });
   await untilResolved("konsul-dns");
-  expect(await release.konsul("kv get writes/2")).toBe("1");
+  expect(await release.konsul("kv get writes/2 --stale")).toBe("1");
   await resume();
   await release.sh(ROLLED_OUT);
 
