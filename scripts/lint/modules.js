@@ -59,7 +59,7 @@ export const MODULES = {
   "api/consul": [...UNDER_APIS, "api/http"],
   "api/etcd": [...UNDER_APIS, "api/http", "http2"],
   "api/dns": ["base", "fsm", "telemetry"],
-  ui: ["base"],
+  ui: ["base", "client"],
   "agent/protocol": ["base", "fsm", "replica", "transport"],
   "agent/client": [...UNDER_AGENT, "agent", "agent/protocol"],
   "agent/server": [...UNDER_AGENT, "backup", "datacenter", "agent", "agent/protocol"],

@@ -293,7 +293,7 @@ function useHits(searchText: string): AllHits {
       hits: serviceHits.slice(0, EACH_MAX).map(({ name, state, passing, instances: all }) => ({
         text: name,
         note: `${passing} of ${all} passing`,
-        status: { down: "critical", hurt: "warning", warning: "notice" }[state] ?? state,
+        status: state === "down" ? "critical" : state === "hurt" ? "warning" : state === "warning" ? "notice" : state,
         open: to("service", { name }),
       })),
     },

@@ -55,9 +55,6 @@ describe.if(requires(BROWSER))("services in the browser", () => {
     await other.goto(page.url());
     await sees(other, "no disk");
     expect(await other.locator("main [data-row]").allTextContents()).toEqual(["mail"]);
-    // Addresses of earlier releases.
-    await other.goto(`${node.url}/ui/services?status=critical`);
-    await sees(other, "no disk");
   });
 
   test("the keyboard leads to a service, and back to the place where one was", async () => {

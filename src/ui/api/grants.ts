@@ -1,12 +1,15 @@
-import { list, object, or, text } from "./decode.ts";
+import type { Token } from "../../client/api-types.ts";
 
-/** The fields of a token or role that give it permissions. A role has no roles. */
-export const GRANTS = {
-  policies: list(text),
-  roles: or(list(text), []),
-  service_identities: or(list(object({ name: text, datacenters: list(text) })), []),
-  node_identities: or(list(object({ name: text, datacenter: text })), []),
-  templated_policies: or(list(object({ template: text, name: text, datacenters: list(text) })), []),
+/** The fields of a token that give it permissions. A role has all but `roles`. */
+export type Grants = Pick<
+  Token,
+  "policies" | "roles" | "service_identities" | "node_identities" | "templated_policies"
+>;
+
+export const NO_GRANTS: Grants = {
+  policies: [],
+  roles: [],
+  service_identities: [],
+  node_identities: [],
+  templated_policies: [],
 };
-
-export type Grants = { readonly [Field in keyof typeof GRANTS]: ReturnType<(typeof GRANTS)[Field]> };

@@ -33,7 +33,6 @@ export type UndoFunction = () => Promise<unknown>;
  */
 const CHANGES_MAX = 64;
 const CHARACTERS_MAX = 256 * 1024;
-const DONE = object({ modify_index: number });
 const ERRORS = or(list(object({ operation: number })), []);
 
 /**
@@ -70,13 +69,13 @@ function batchAt(changes: readonly Change[], from: number): readonly Change[] {
   return batch;
 }
 
-async function write(batch: readonly Change[]): Promise<ReturnType<typeof DONE>> {
+async function write(batch: readonly Change[]): Promise<{ readonly modify_index: number }> {
   const [first] = batch;
   if (first?.now?.ttl !== undefined) {
     const { value, value_base64: encoded = "", flags, ttl } = first.now;
     const bytes = value ?? Uint8Array.from(atob(encoded), (byte) => byte.charCodeAt(0));
     const body = new Blob([bytes], { type: "application/octet-stream" });
-    return requestJson(withQuery("/kv", { key: urlKey(first.key), flags, ttl, cas: first.index }), DONE, {
+    return requestJson(withQuery("/kv", { key: urlKey(first.key), flags, ttl, cas: first.index }), {
       method: "PUT",
       body,
     });
@@ -86,7 +85,7 @@ async function write(batch: readonly Change[]): Promise<ReturnType<typeof DONE>>
     operationOf(change),
   ]);
   const body = new Blob([`{"operations":[${operations.join(",")}]}`], { type: "application/json" });
-  return requestJson("/kv/txn", DONE, { method: "POST", body });
+  return requestJson("/kv/txn", { method: "POST", body });
 }
 
 function operationOf({ key, now }: Change): string {

@@ -1,64 +1,40 @@
+import type * as Api from "../../client/api-types.ts";
 import { urlKey } from "../../base/url-key.ts";
-import { authored, CHANGE_TIME, flag, list, nullable, number, object, or, text } from "./decode.ts";
 import { maxAge } from "../state/own-changes.ts";
 import { requestJson, send, withQuery } from "./request.ts";
 
-const ROW = object({
-  key: text,
-  size: number,
-  /** The beginning of the value, or the text around a match. Null: the value is binary. */
-  text: nullable(text),
-  modify_index: number,
-  session: or(text, ""),
-  found_in: or(text, ""),
-  /** When the key expires unless it is renewed. Null: at an unknown time. */
-  expires: or(nullable(text), undefined),
-});
-export type KeyRow = ReturnType<typeof ROW>;
+export type KeyRow = Api.KeyPreview;
+export type Folders = Api.KeyTreeLevel;
+export type KeyRows = Api.KeyPreviewPage;
+export type Found = Api.KeySearch;
+export type Version = Api.KeyVersion;
+export type Versions = Api.KeyVersions;
 
 /** A row's text, for `Secret`. The text around a match may begin anywhere in the value, which an ellipsis marks. */
 export function excerptsOf({ text: shown, found_in: where }: KeyRow): readonly (string | null)[] {
   return [shown !== null && where === "value" ? `…${shown}` : shown];
 }
 
-const FOLDERS = object({ keys: number, folders: list(object({ prefix: text, keys: number })), names: list(text) });
-export type Folders = ReturnType<typeof FOLDERS>;
-
 export async function readFolders(prefix: string, signal: AbortSignal): Promise<Folders> {
-  return requestJson(withQuery("/kv/", { prefix, folders: true, readable: true, ...maxAge() }), FOLDERS, { signal });
+  return requestJson<Folders>(withQuery("/kv/", { prefix, folders: true, readable: true, ...maxAge() }), { signal });
 }
-
-const ROWS = object({ total: number, rows: list(ROW) });
-export type KeyRows = ReturnType<typeof ROWS>;
 
 /** `limit` keys under the prefix, starting at `offset`. */
 export async function readRows(
   { prefix, offset, limit }: { readonly prefix: string; readonly offset: number; readonly limit: number },
   signal: AbortSignal,
 ): Promise<KeyRows> {
-  return requestJson(withQuery("/kv/", { prefix, rows: true, offset, limit, readable: true, ...maxAge() }), ROWS, {
+  return requestJson<KeyRows>(withQuery("/kv/", { prefix, rows: true, offset, limit, readable: true, ...maxAge() }), {
     signal,
   });
 }
 
 /** Keys with a TTL, the next to expire first. */
 export async function readExpiring(prefix: string, signal: AbortSignal): Promise<KeyRows> {
-  return requestJson(withQuery("/kv/", { prefix, ending: true, limit: 1000, readable: true, ...maxAge() }), ROWS, {
+  return requestJson<KeyRows>(withQuery("/kv/", { prefix, ending: true, limit: 1000, readable: true, ...maxAge() }), {
     signal,
   });
 }
-
-const FOUND = object({
-  rows: list(ROW),
-  by_name: number,
-  by_value: number,
-  searched: number,
-  total: number,
-  truncated: or((value) => value === true, false),
-  /** The key after which to continue. Empty: all were searched. */
-  next: or(text, ""),
-});
-export type Found = ReturnType<typeof FOUND>;
 
 /** Keys whose name or value contains the text, name matches first. The server stops after a second. */
 export async function searchKeys(
@@ -67,9 +43,8 @@ export async function searchKeys(
   signal: AbortSignal,
   after?: string,
 ): Promise<Found> {
-  return requestJson(
+  return requestJson<Found>(
     withQuery("/kv/", { prefix, search: searchText, limit: 500, after, readable: true, ...maxAge() }),
-    FOUND,
     {
       signal,
     },
@@ -84,7 +59,7 @@ export async function searchAllKeys(
   onPart?: (found: Found) => void,
 ): Promise<Found> {
   let all = await searchKeys(prefix, searchText, signal);
-  while (all.next !== "") {
+  while (all.next !== undefined) {
     onPart?.(all);
     const more = await searchKeys(prefix, searchText, signal, all.next);
     const rows = [...all.rows, ...more.rows];
@@ -98,15 +73,6 @@ export async function searchAllKeys(
   return all;
 }
 
-const KEY = object({
-  key: text,
-  value: or(nullable(text), null),
-  value_base64: or(text, ""),
-  modify_index: number,
-  session: or(text, ""),
-  expires: or(nullable(text), undefined),
-});
-
 export interface Key {
   readonly key: string;
   /** Null: it is binary. */
@@ -117,41 +83,22 @@ export interface Key {
   readonly flags: string;
   /** The id of the session that holds a lock on it. Empty: there is no lock. */
   readonly session: string;
-  /** As in `KeyRow`. */
+  /** When the key expires unless it is renewed. Null: at an unknown time. */
   readonly expires: string | null | undefined;
 }
 
 /** Reads a key, at the index `at` if given. @throws RequestError `not_found` or `forgotten` */
 export async function readKey(name: string, signal?: AbortSignal, at?: number): Promise<Key> {
-  const response = await send(withQuery("/kv", { key: name, at }), signal === undefined ? {} : { signal });
-  const body = await response.text();
-  const { key, value, value_base64: encoded, modify_index, session, expires } = KEY(JSON.parse(body), "the key");
+  const entry = await requestJson<Api.KeyEntry>(withQuery("/kv", { key: name, at }), signal && { signal });
+  const { key, value = null, value_base64: encoded = "", modify_index, flags, session = "", expires } = entry;
   const size = value === null ? atob(encoded).length : new TextEncoder().encode(value).length;
-  // Quotation marks inside a JSON string are escaped, so this matches only the field.
-  const flags = /"flags":(\d+)/.exec(body)?.[1] ?? "0";
-  return { key, value, size, modify_index, flags, session, expires };
+  return { key, value, size, modify_index, flags: String(flags), session, expires };
 }
-
-const VERSION = authored({
-  modify_index: number,
-  kind: text,
-  ...CHANGE_TIME,
-  was: or(nullable(text), null),
-  now: or(nullable(text), null),
-  lines: or(number, 1),
-  erased: or(flag, false),
-  dropped: or(flag, false),
-  binary: or((value) => value === true, false),
-});
-const VERSIONS = object({ versions: list(VERSION), more: or(flag, false), complete: or(flag, true) });
-export type Version = ReturnType<typeof VERSION>;
-export type Versions = ReturnType<typeof VERSIONS>;
 
 /** Who changed a key, when, and the first line that changed; newest first. */
 export async function readVersions(name: string, signal: AbortSignal): Promise<Versions> {
-  const { versions, ...rest } = await requestJson(
+  const { versions, ...rest } = await requestJson<Versions>(
     withQuery("/kv", { key: name, versions: true, brief: true, limit: 50 }),
-    VERSIONS,
     {
       signal,
     },
@@ -159,8 +106,6 @@ export async function readVersions(name: string, signal: AbortSignal): Promise<V
   // Acquiring or releasing a lock changes no value.
   return { versions: versions.filter(({ kind }) => kind === "set" || kind === "delete"), ...rest };
 }
-
-const STORED = object({ modify_index: number });
 
 export interface Write {
   readonly name: string;
@@ -176,12 +121,14 @@ export interface Write {
 export async function writeKey({ name, value, flags, cas, ttl }: Write): Promise<number> {
   const path = withQuery("/kv", { key: urlKey(name), flags, cas, ttl });
   const body = new Blob([value], { type: "application/octet-stream" });
-  return (await requestJson(path, STORED, { method: "PUT", body })).modify_index;
+  return (await requestJson<Pick<Api.KeyWritten, "modify_index">>(path, { method: "PUT", body })).modify_index;
 }
 
 /** Returns the index of the change. @throws RequestError `cas_conflict` if the key has changed */
 export async function deleteKey(name: string, cas: number): Promise<number> {
-  return (await requestJson(withQuery("/kv", { key: name, cas }), STORED, { method: "DELETE" })).modify_index;
+  return (
+    await requestJson<Pick<Api.KeyWritten, "modify_index">>(withQuery("/kv", { key: name, cas }), { method: "DELETE" })
+  ).modify_index;
 }
 
 /**
@@ -192,7 +139,11 @@ export async function revertKey(
   name: string,
   { to, cas }: { readonly to: number; readonly cas: number },
 ): Promise<number> {
-  return (await requestJson(withQuery("/kv", { key: name, revert: to, cas }), STORED, { method: "PUT" })).modify_index;
+  return (
+    await requestJson<Pick<Api.KeyWritten, "modify_index">>(withQuery("/kv", { key: name, revert: to, cas }), {
+      method: "PUT",
+    })
+  ).modify_index;
 }
 
 /** The raw value, for a download. */

@@ -1,33 +1,11 @@
-import { flag, list, nullable, number, object, or, text } from "./decode.ts";
+import type * as Api from "../../client/api-types.ts";
+import type { Instance } from "./services.ts";
 import { requestJson, send } from "./request.ts";
-import { EVENTS, INSTANCE } from "./services.ts";
 
-const FIELDS = {
-  name: text,
-  address: text,
-  /** `here`, `absent`, `away`, `held`, `critical` or `unknown`. */
-  state: text,
-  server: nullable(text),
-  version: nullable(text),
-  since: nullable(text),
-  zone: or(nullable(text), null),
-  /** The reason for its maintenance. Null: it is not in maintenance. */
-  maintenance: or(nullable(text), null),
-  /** Services that have no usable instance while this node is in maintenance. */
-  last_instance_of: or(list(text), []),
+export type Machine = Api.MachineList["machines"][number];
+export type MachineDetail = Omit<Api.Machine, "instances"> & {
+  readonly instances: readonly (Instance & { readonly service: string })[];
 };
-const MACHINES = object({
-  machines: list(
-    object({
-      ...FIELDS,
-      instances: number,
-      critical: or(number, 0),
-      warning: or(number, 0),
-      services: or(list(text), []),
-    }),
-  ),
-});
-export type Machine = ReturnType<typeof MACHINES>["machines"][number];
 
 const STATE_LABELS: Readonly<Record<string, string>> = {
   here: "connected",
@@ -47,24 +25,12 @@ export function isUnreachable({ state }: Pick<Machine, "state">): boolean {
 
 /** The hosts of client agents. */
 export async function readMachines(signal: AbortSignal): Promise<readonly Machine[]> {
-  return (await requestJson("/machines", MACHINES, { signal })).machines;
+  return (await requestJson<Api.MachineList>("/machines", { signal })).machines;
 }
-
-const MACHINE = object({
-  ...FIELDS,
-  has_agent: flag,
-  /** Node-level checks. */
-  checks: list(object({ id: text, name: text, status: text, output: text })),
-  instances: list((value, at) => ({ ...INSTANCE(value, at), ...object({ service: text })(value, at) })),
-  /** The token cannot read all services, so the lists may be incomplete. */
-  services_filtered: or(flag, false),
-  events: EVENTS,
-});
-export type MachineDetail = ReturnType<typeof MACHINE>;
 
 /** A node by name or address, with or without an agent. @throws RequestError `not_found` */
 export async function readMachine(name: string, signal: AbortSignal): Promise<MachineDetail> {
-  return requestJson(`/machines/${encodeURIComponent(name)}`, MACHINE, { signal });
+  return requestJson<MachineDetail>(`/machines/${encodeURIComponent(name)}`, { signal });
 }
 
 const MAINTENANCE = "_node_maintenance";

@@ -1,33 +1,11 @@
-import { RECENT_CHANGE, STALE_SINCE } from "./cluster.ts";
-import { flag, list, nullable, number, object, or, text } from "./decode.ts";
+import type * as Api from "../../client/api-types.ts";
 import type { TimeRange } from "./history.ts";
 import { requestJson, withQuery } from "./request.ts";
 
+export type Outages = Api.Outages;
 /** All failures with one cause. While it lasts, the lists name the services that are affected now. */
-const OUTAGE = object({
-  cause: object({ kind: text, name: text }),
-  output: text,
-  stale_since: STALE_SINCE,
-  /** Null: before the oldest retained change. */
-  from: nullable(text),
-  /** Null: it is ongoing. */
-  to: nullable(text),
-  down: list(text),
-  hurt: list(text),
-  /** Services without a usable instance during a maintenance. */
-  unavailable: list(text),
-  /** The number of affected services, including those that have recovered. */
-  all: number,
-  before: or(list(RECENT_CHANGE), undefined),
-  during: or(list(RECENT_CHANGE), undefined),
-  changes_truncated: or(flag, false),
-});
-const SERVER_OUTAGE = object({ server: text, from: nullable(text), to: nullable(text) });
-const OUTAGES = object({ incidents: list(OUTAGE), servers: or(list(SERVER_OUTAGE), []), is_complete: flag });
-
-export type Outage = ReturnType<typeof OUTAGE>;
-export type ServerOutage = ReturnType<typeof SERVER_OUTAGE>;
-export type Outages = ReturnType<typeof OUTAGES>;
+export type Outage = Outages["incidents"][number];
+export type ServerOutage = NonNullable<Outages["servers"]>[number];
 
 interface OutageQuery extends TimeRange {
   /** Only outages that affected this service. */
@@ -52,16 +30,14 @@ export async function readOutages({ withChanges, ...range }: OutageQuery, signal
       setTimeout(resolve, waitMs);
     });
   const start = performance.now();
-  const outages = await requestJson(path, OUTAGES, { signal });
+  const outages = await requestJson<Outages>(path, { signal });
   const end = performance.now();
   for (const [other, until] of pausedUntil) if (until < end) pausedUntil.delete(other);
   pausedUntil.set(path, end + Math.min(PAUSE_MS_MAX, (end - start) * PAUSE_FACTOR));
   return outages;
 }
 
-const CHANGES = object({ changes: list(RECENT_CHANGE), is_complete: or(flag, true) });
-
 /** The last day's changes of keys that have the service's name in theirs, newest first. */
-export async function readServiceChanges(service: string, signal: AbortSignal): Promise<ReturnType<typeof CHANGES>> {
-  return requestJson(withQuery("/changes", { service, since: "24h" }), CHANGES, { signal });
+export async function readServiceChanges(service: string, signal: AbortSignal): Promise<Api.ServiceKeyChanges> {
+  return requestJson<Api.ServiceKeyChanges>(withQuery("/changes", { service, since: "24h" }), { signal });
 }

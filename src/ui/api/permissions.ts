@@ -1,18 +1,8 @@
+import type * as Api from "../../client/api-types.ts";
 import { impersonation } from "../state/token.ts";
-import { flag, list, map, object, or, text } from "./decode.ts";
 import { requestJson, withQuery } from "./request.ts";
 
-const MAY = object({
-  allowed: flag,
-  /** Longer names with this prefix for which the token has the capability. */
-  below: or(list(text), []),
-});
-const PERMISSIONS = object({
-  /** Whether ACLs are enabled. If not, everything is allowed. */
-  enabled: flag,
-  may: or(map(MAY), new Map<string, ReturnType<typeof MAY>>()),
-});
-export type Permissions = ReturnType<typeof PERMISSIONS>;
+export type Permissions = Api.Permissions;
 
 export interface PermissionQuery {
   readonly resource: "kv" | "service" | "session" | "cluster" | "acl";
@@ -26,15 +16,14 @@ export async function readPermissions(
   { resource, name, accessor }: PermissionQuery,
   signal?: AbortSignal,
 ): Promise<Permissions> {
-  return requestJson(
+  return requestJson<Permissions>(
     withQuery("/acl/may", { resource, name, accessor }),
-    PERMISSIONS,
     signal === undefined ? {} : { signal },
   );
 }
 
 export function isAllowed(permissions: Permissions, capability: string): boolean {
-  return !permissions.enabled || permissions.may.get(capability)?.allowed === true;
+  return !permissions.enabled || permissions.may?.[capability]?.allowed === true;
 }
 
 /**
@@ -47,5 +36,5 @@ export function mayDo(permissions: Permissions | undefined, capability: string):
 
 /** The first longer name for which the user has the capability, if any. */
 export function allowedSubprefix(permissions: Permissions | undefined, capability: string): string | undefined {
-  return impersonation.value === undefined ? permissions?.may.get(capability)?.below[0] : undefined;
+  return impersonation.value === undefined ? permissions?.may?.[capability]?.below?.[0] : undefined;
 }

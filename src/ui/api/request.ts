@@ -1,6 +1,7 @@
+import { parseExact } from "../../base/exact-json.ts";
+import type { ErrorResponse } from "../../client/api-types.ts";
 import { recordOwnChange } from "../state/own-changes.ts";
 import { impersonation, token } from "../state/token.ts";
-import { object, or, text, DecodeError, type Decoder } from "./decode.ts";
 import { notePasswordDemand, tokenHeader } from "./token-header.ts";
 
 /** An error response, or with the code `unreachable`, no response. */
@@ -33,7 +34,6 @@ export type RequestOptions = { readonly body?: BodyInit; readonly json?: unknown
 );
 
 const TIMEOUT_MS = 15_000;
-const FAILURE = object({ error: or(text, "internal"), message: or(text, "The server gave no reason") });
 
 const stateIndexes = new WeakMap<AbortSignal, number>();
 
@@ -64,17 +64,15 @@ export async function send(path: string, options: RequestOptions = {}): Promise<
   throw await errorOf(response);
 }
 
-/** @throws RequestError, DecodeError */
-export async function requestJson<T>(path: string, decode: Decoder<T>, options: RequestOptions = {}): Promise<T> {
+/** The agent's JSON is trusted to match the schema of its route. Large `flags` are text. @throws RequestError */
+export async function requestJson<Body>(path: string, options: RequestOptions = {}): Promise<Body> {
   const response = await send(path, options);
-  const body: unknown = await response.json().catch(() => {
+  try {
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion
+    return parseExact(await response.text()) as Body;
+  } catch {
     options.signal?.throwIfAborted();
     throw new RequestError("unreachable", "The response was interrupted");
-  });
-  try {
-    return decode(body, "the response");
-  } catch (cause) {
-    throw cause instanceof DecodeError ? new DecodeError(`${path}: ${cause.message}`) : cause;
   }
 }
 
@@ -99,8 +97,8 @@ async function fetchWithToken(path: string, options: RequestOptions, signal: Abo
 
 async function errorOf(response: Response): Promise<RequestError> {
   const body: unknown = await response.json().catch(() => ({}));
-  const { error, message } = FAILURE(body, "the response");
-  const fields = typeof body === "object" && body !== null ? Object.fromEntries(Object.entries(body)) : {};
+  const fields: Partial<ErrorResponse> = typeof body === "object" && body !== null ? body : {};
+  const { error = "internal", message = "The server gave no reason" } = fields;
   return new RequestError(error, message, { status: response.status, fields });
 }
 

@@ -1,13 +1,12 @@
-import { flag, list, object, text } from "./decode.ts";
-import { GRANTS, type Grants } from "./grants.ts";
+import type * as Api from "../../client/api-types.ts";
+import type { Grants } from "./grants.ts";
 import { requestJson, send } from "./request.ts";
 
-const ROLE = object({ name: text, description: text, ...GRANTS });
-const ROLES = object({ roles: list(ROLE) });
-export type Role = ReturnType<typeof ROLE>;
+export type Role = Pick<Api.Role, "name" | "description"> & Grants;
+export type Template = Api.TemplatedPolicyList["templated_policies"][number];
 
 export async function readRoles(signal: AbortSignal): Promise<readonly Role[]> {
-  return (await requestJson("/acl/roles", ROLES, { signal })).roles;
+  return (await requestJson<Api.RoleList>("/acl/roles", { signal })).roles.map((role) => ({ ...role, roles: [] }));
 }
 
 /** Creates or replaces a role. */
@@ -22,10 +21,6 @@ export async function deleteRole(name: string): Promise<void> {
   await send(`/acl/roles/${encodeURIComponent(name)}`, { method: "DELETE" });
 }
 
-const TEMPLATE = object({ template: text, description: text, takes_name: flag });
-const TEMPLATES = object({ templated_policies: list(TEMPLATE) });
-export type Template = ReturnType<typeof TEMPLATE>;
-
 export async function readTemplates(signal: AbortSignal): Promise<readonly Template[]> {
-  return (await requestJson("/acl/templated-policies", TEMPLATES, { signal })).templated_policies;
+  return (await requestJson<Api.TemplatedPolicyList>("/acl/templated-policies", { signal })).templated_policies;
 }

@@ -1,23 +1,10 @@
-import { list, nullable, number, object, text } from "./decode.ts";
+import type * as Api from "../../client/api-types.ts";
 import { requestJson, send } from "./request.ts";
 
-const SESSIONS = object({
-  sessions: list(
-    object({
-      id: text,
-      name: text,
-      ttl: nullable(text),
-      behavior: text,
-      lock_delay: text,
-      create_index: number,
-      keys: list(text),
-    }),
-  ),
-});
-export type Session = ReturnType<typeof SESSIONS>["sessions"][number];
+export type Session = Api.Session;
 
 export async function readSessions(signal: AbortSignal): Promise<readonly Session[]> {
-  return (await requestJson("/sessions", SESSIONS, { signal })).sessions;
+  return (await requestJson<Api.SessionList>("/sessions", { signal })).sessions;
 }
 
 export async function destroySession(id: string): Promise<void> {

@@ -7,7 +7,14 @@ import { duration } from "../text/times.tsx";
 
 /** How far continuous backup has come, in a few words. */
 export function BackupState({ of: status }: { readonly of: BackupStatus }): JSX.Element {
-  const { state, index, shipped_at: at, state_index: newest, waiting_for: waitingFor, partial } = status;
+  const {
+    state,
+    index,
+    shipped_at: at,
+    state_index: newest = Infinity,
+    waiting_for: waitingFor,
+    partial = false,
+  } = status;
   if (partial || unreachableSince.value !== 0) return <>Unknown without the leader</>;
   const failing = <b class="red">Failing</b>;
   if (at === null || index === null || state === "starting")
@@ -16,7 +23,7 @@ export function BackupState({ of: status }: { readonly of: BackupStatus }): JSX.
     <>
       {state === "failing" ? <>{failing}. Uploaded</> : "Backed"} up to index <GroupedNumber of={index} />,{" "}
       {duration(serverTime() - Date.parse(at))} ago
-      {state !== "failing" && newest !== null && index >= newest && "; no writes since"}
+      {state !== "failing" && index >= newest && "; no writes since"}
     </>
   );
 }

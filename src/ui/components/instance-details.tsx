@@ -8,16 +8,17 @@ import { StaleResult } from "./stale-result.tsx";
 
 /** An opened instance: its metadata, and all of its checks. */
 export function InstanceDetails({ of: instance }: { readonly of: Instance }): JSX.Element {
-  const { id, machine, meta, checks } = instance;
+  const { id, machine = "", checks } = instance;
+  const meta = Object.entries(instance.meta);
   return (
     <div class="instance-details" role="group" aria-label={`Details of ${id}`}>
       <div>
         <h3>Metadata</h3>
-        {meta.size === 0 ? (
+        {meta.length === 0 ? (
           <p class="muted">None</p>
         ) : (
           <PropertyList
-            of={[...meta].map(([name, value]) => [
+            of={meta.map(([name, value]) => [
               name,
               <Secret key={name} name={name} texts={[value]}>
                 {value}
@@ -38,11 +39,11 @@ export function InstanceDetails({ of: instance }: { readonly of: Instance }): JS
           <div key={check.id}>
             <p>
               <b>{check.name}</b>: {check.status}
-              {check.http + check.tcp !== "" && (
+              {(check.http ?? check.tcp) !== undefined && (
                 <span class="muted">
                   .{" "}
                   <Secret name="" texts={[check.http]}>
-                    {check.http || check.tcp}
+                    {check.http ?? check.tcp}
                   </Secret>
                   , every {check.interval}
                 </span>

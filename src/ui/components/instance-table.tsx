@@ -53,7 +53,8 @@ export function InstanceTable(options: InstanceTableOptions): JSX.Element {
   const [opened, setOpened] = useState("");
   const usable = Map.groupBy(instances.filter(isUsable), ({ service }) => service);
   const isMaintainable = mayDo(permissions, "register");
-  const hasMachineColumn = machine === undefined && instances.some((one) => !["", one.address].includes(one.machine));
+  const hasMachineColumn =
+    machine === undefined && instances.some((one) => !["", one.address].includes(one.machine ?? ""));
   const span = currentSpan(instances);
   const columns = { wide: hasMachineColumn ? 7 : 6, medium: 5, narrow: 2 }[width.value];
   return (
@@ -140,7 +141,7 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
   const { instance, row, isLast, isOneLine, isMaintainable, isOnMachine, hasMachineColumn, columns, reload } = options;
   /** The instance whose dialog is open. */
   const [dialogFor, setDialog] = useState("");
-  const { service, id, address, port, machine, status, day } = instance;
+  const { service, id, address, port, machine = "", status, day } = instance;
   const since = instance.since === null ? undefined : Date.parse(instance.since);
   const isInMaintenance = status === "maintenance";
   const endpoint = port === 0 ? address : `${address}:${port}`;

@@ -30,7 +30,7 @@ export function KeyLink({ name }: { readonly name: string }): JSX.Element {
 /** A change in one line: the old and the new value. */
 export function ChangeSummary({
   name,
-  of: { was, now, lines, binary, erased, dropped },
+  of: { was = null, now = null, lines = 1, binary = false, erased = false, dropped = false },
 }: {
   readonly name: string;
   readonly of: Sides;
@@ -77,7 +77,7 @@ export function useRevert(
   { to: target = change.index - 1 }: RevertOptions = {},
 ): { readonly button: JSX.Element | null; readonly dialog: JSX.Element | null } {
   const [isDialogOpen, setDialog] = useState(false);
-  const { key: name, was, now, lines, index } = change;
+  const { key: name, was = null, now = null, lines = 1, index } = change;
   const mayWrite = mayDo(usePermissions({ resource: "kv", name }), "write");
   const isShort = was !== null && was !== "" && lines === 1 && was.length <= SHORT_MAX && !looksSecret(name, was);
 
@@ -86,7 +86,7 @@ export function useRevert(
   const key = <span class="code">{name}</span>;
   return {
     button:
-      mayWrite && !(change.erased && was === "") ? (
+      mayWrite && !(change.erased === true && was === "") ? (
         <button
           type="button"
           class="text-button"

@@ -172,7 +172,7 @@ export function KeyLine({ row: read, prefix, searchText }: KeyRowOptions): JSX.E
   last.current = read ?? last.current;
   const row = last.current;
   if (row === undefined) return <li />;
-  const { key, size, text, modify_index: index, session, expires } = row;
+  const { key, size, text, modify_index: index, session = "", expires } = row;
   const rest = key.slice(prefix.length) || key;
   // A key may end in a slash: its last segment is then the one before it.
   const cut = rest.lastIndexOf("/", rest.length - 2) + 1;

@@ -75,7 +75,7 @@ export function Maintenance({
   const write = async (reason: string | undefined): Promise<void> => {
     try {
       // At a client agent, an ID without its node may mean that agent's own instance.
-      for (const { id, machine } of instances)
+      for (const { id, machine = "" } of instances)
         await setInstanceMaintenance({ service, instance: machine === "" ? id : `${id}@${machine}` }, reason);
     } finally {
       reload();

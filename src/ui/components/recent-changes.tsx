@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { changedKeys, hasUndo, type ChangedKey } from "../../base/changed-keys.ts";
-import type { RecentChange } from "../api/cluster.ts";
+import { authorOf, type RecentChange } from "../api/cluster.ts";
 import { to } from "../router.ts";
 import { changedWordsOfRows } from "../text/changed-words.ts";
 import { plural } from "../text/numbers.tsx";
@@ -20,7 +20,7 @@ interface RecentChangesOptions {
   /** The start of the outage. Null: there is none, or it is unknown. */
   readonly since: string | null;
   /** The server omitted some changes. */
-  readonly isTruncated: boolean;
+  readonly isTruncated?: boolean | undefined;
   /** The changes followed the start of the outage, so none is its cause, and none gets an undo. */
   readonly isDuring?: boolean;
 }
@@ -28,7 +28,7 @@ interface RecentChangesOptions {
 /** One row for each changed key. All but the likely causes are collapsed. */
 export function RecentChanges({ title, changes, ...list }: RecentChangesOptions): JSX.Element | null {
   if (changes.length === 0) return null;
-  const { since, isTruncated } = list;
+  const { since, isTruncated = false } = list;
   const keys = changedKeys(changes).toSorted((a, b) => rankOf(b) - rankOf(a));
   const suspects = keys.filter(({ last }) => last.is_suspect === true);
   const shown = suspects.slice(0, suspects.filter(({ isEdited }) => isEdited).length + CREATIONS_MAX);
@@ -71,9 +71,10 @@ interface KeyRowOptions extends Omit<RecentChangesOptions, "title" | "changes"> 
 }
 
 /** A key's last change, and the number of its earlier ones. */
-function KeyRow({ changed, since, isTruncated, isDuring = false }: KeyRowOptions): JSX.Element {
+function KeyRow({ changed, since, isTruncated = false, isDuring = false }: KeyRowOptions): JSX.Element {
   const { last: change, count } = changed;
-  const { key, time, author: by, diff, is_latest: isLatest } = change;
+  const { key, time, diff, is_latest: isLatest } = change;
+  const by = authorOf(change);
   const { button, dialog } = useRevert(change);
   const earlyMs = since === null || time === null ? -1 : Date.parse(since) - Date.parse(time);
   return (
@@ -114,9 +115,9 @@ function Diff({ change, lines }: { readonly change: RecentChange; readonly lines
           </div>
         ))}
       </Secret>
-      {change.diff_omitted > 0 && (
+      {(change.diff_omitted ?? 0) > 0 && (
         <p>
-          <a href={to("key", { name: change.key })}>{plural(change.diff_omitted, "more line")}</a>
+          <a href={to("key", { name: change.key })}>{plural(change.diff_omitted ?? 0, "more line")}</a>
         </p>
       )}
     </div>

@@ -7,7 +7,7 @@ interface SecretOptions {
   /** The key, or whatever else names the value. */
   readonly name: string;
   /** The texts that the children show. */
-  readonly texts: readonly (string | null)[];
+  readonly texts: readonly (string | null | undefined)[];
   /** It is within a link to the key's page, which the keyboard follows instead: controls must not be nested. */
   readonly isInLink?: boolean;
   readonly children: ComponentChildren;
@@ -22,7 +22,7 @@ export function Secret({ name, texts, isInLink = false, children }: SecretOption
   if (
     isOwnPage ||
     revealed === identity ||
-    !texts.some((text) => text !== null && text !== "" && looksSecret(name, text))
+    !texts.some((text) => typeof text === "string" && text !== "" && looksSecret(name, text))
   )
     return <>{children}</>;
   const reveal = (event: Event): void => {

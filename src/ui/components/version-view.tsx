@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { authorOf } from "../api/cluster.ts";
 import { revertKey, readKey, writeKey, type Key, type Version } from "../api/keys.ts";
 import { go, to } from "../router.ts";
 import { recordKeyAction, type Action } from "../state/undo.ts";
@@ -36,7 +37,9 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
   const [failure, setFailure] = useState("");
   if (error !== undefined && version?.erased === true && version.now === "")
     return (
-      <EmptyState title={version.dropped ? "This version was dropped from the history" : "This version was erased"} />
+      <EmptyState
+        title={version.dropped === true ? "This version was dropped from the history" : "This version was erased"}
+      />
     );
   if (old === undefined) return <Placeholder error={error} />;
   const [then, now, before] = [old.value, latest?.value ?? "", seen?.value ?? ""];
@@ -57,7 +60,7 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
     <>
       <p class="description">
         {version === undefined ? `Version at index ${index}` : `Version from ${changeTime(version)}`}
-        {version !== undefined && version.author !== "" && `, saved by ${version.author}`}.
+        {version !== undefined && authorOf(version) !== "" && `, saved by ${authorOf(version)}`}.
       </p>
       {isChanged && <ConcurrentChange before={before} now={now} />}
       <div class="actions">

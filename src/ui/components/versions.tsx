@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { authorOf } from "../api/cluster.ts";
 import { readVersions, type Version, type Versions } from "../api/keys.ts";
 import { to } from "../router.ts";
 import { useLive, type Live } from "../state/live.ts";
@@ -33,12 +34,12 @@ export function VersionList({
         <span class="muted">
           {isWide
             ? `${versions.length}${hasMore ? "+" : ""}`
-            : `since ${changeTime(last)}${last.author === "" ? "" : `, ${last.author}`}`}
+            : `since ${changeTime(last)}${authorOf(last) === "" ? "" : `, ${authorOf(last)}`}`}
         </span>
       </summary>
       <ol>
         {versions.map((version, position) => {
-          const { modify_index: index, author: by } = version;
+          const [index, by] = [version.modify_index, authorOf(version)];
           const isShown = shown === undefined ? position === 0 : shown === index;
           const at = changeTime(version);
           return (
@@ -48,7 +49,7 @@ export function VersionList({
                 {...(isShown ? { "aria-current": "true" } : {})}
               >
                 <span title={version.time === null ? undefined : exactTime(Date.parse(version.time))}>
-                  {position === 0 && version.now !== null ? `Current, since ${at}` : at}
+                  {position === 0 && typeof version.now === "string" ? `Current, since ${at}` : at}
                 </span>
                 <span class="muted">{by}</span>
                 <small class="truncate">
@@ -67,7 +68,7 @@ export function VersionList({
 
 /** A version in one line. It omits the previous text, which is in the next row. */
 function VersionSummary({ of: version }: { readonly of: Version }): JSX.Element {
-  const { was, now, lines, time, binary, erased, dropped } = version;
+  const { was = null, now = null, lines = 1, time, binary = false, erased = false, dropped = false } = version;
   if (now === null) return <>deleted</>;
   if (erased && now === "") return <>{dropped ? "dropped" : "erased"}</>;
   if (binary) return <>binary value</>;

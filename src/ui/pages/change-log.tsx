@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { authorOf } from "../api/cluster.ts";
 import { readChangeLog, type LoggedChange, type ChangeLogQuery } from "../api/history.ts";
 import { ChangeSummary, KeyLink } from "../components/key-change.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
@@ -23,12 +24,12 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
   const [failure, setFailure] = useState("");
   useEffect(() => setOlder(undefined), [name]);
   if (data === undefined) return <Placeholder error={error} />;
-  const next = older === undefined ? data.next : older.next;
+  const next = older === undefined ? (data.next ?? null) : older.next;
   const rows = [...data.changes, ...(older?.rows ?? [])];
   const more = async (): Promise<void> => {
     try {
       const page = await readChangeLog({ ...query, until: String(next) }, new AbortController().signal);
-      setOlder({ rows: [...(older?.rows ?? []), ...page.changes], next: page.next });
+      setOlder({ rows: [...(older?.rows ?? []), ...page.changes], next: page.next ?? null });
     } catch (cause) {
       setFailure(errorMessage(cause));
     }
@@ -69,7 +70,7 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
 }
 
 function ChangeRow({ change }: { readonly change: LoggedChange }): JSX.Element {
-  const { of, author: by } = change;
+  const [{ of }, by] = [change, authorOf(change)];
   const kind = change.kind === "back" ? "maintenance ended" : change.kind;
   const what = of === "keys" ? <ChangeSummary name={change.name} of={change} /> : <Text change={change} />;
   return (
@@ -92,7 +93,7 @@ function ChangeRow({ change }: { readonly change: LoggedChange }): JSX.Element {
   );
 }
 
-function Name({ change: { of, name, instance } }: { readonly change: LoggedChange }): JSX.Element {
+function Name({ change: { of, name, instance = "" } }: { readonly change: LoggedChange }): JSX.Element {
   if (of === "keys") return <KeyLink name={name} />;
   if (of !== "services") return <bdi>{name}</bdi>;
   return (
@@ -102,7 +103,7 @@ function Name({ change: { of, name, instance } }: { readonly change: LoggedChang
   );
 }
 
-function Text({ change: { was, now, text, of } }: { readonly change: LoggedChange }): JSX.Element {
+function Text({ change: { was = null, now = null, text, of } }: { readonly change: LoggedChange }): JSX.Element {
   if (was !== null || now !== null) {
     return (
       <>

@@ -50,7 +50,7 @@ function Facts({ of: status }: { readonly of: BackupStatus }): JSX.Element {
         ["State", <BackupState key="state" of={status} />],
         ["Store", status.url ?? "–"],
         ["Last snapshot", time(status.snapshot_at)],
-        ["Last read back", time(status.proven_at)],
+        ["Last read back", time(status.proven_at ?? null)],
         ["Last check for gaps", time(status.checked_at)],
       ]}
     />

@@ -186,8 +186,7 @@ function Preview({ rules }: { readonly rules: readonly PrefixRule[] }): JSX.Elem
   return (
     <div role="status">
       <p class="answer">
-        The token may <b>{describeRules(rules.map((rule) => ({ ...rule, exact: null, glob: null })))}</b>, including
-        those created later.
+        The token may <b>{describeRules(rules)}</b>, including those created later.
       </p>
       {data !== undefined && (
         <div class="token-preview">

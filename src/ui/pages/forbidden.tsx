@@ -49,7 +49,7 @@ export function Forbidden(): JSX.Element | null {
 /** The permissions in words: `read and write keys with the prefix config/web/`. Empty: none. */
 function permissionsText(permissions: Permissions, what: string, change: string): string {
   const prefixes = (capability: string): string =>
-    isAllowed(permissions, capability) ? "" : (permissions.may.get(capability)?.below.join(", ") ?? "");
+    isAllowed(permissions, capability) ? "" : (permissions.may?.[capability]?.below?.join(", ") ?? "");
   const [read, write] = [prefixes("read"), prefixes(change)];
   if (!isAllowed(permissions, "read") && read === "") return "";
   const isChanged = (isAllowed(permissions, change) || write !== "") && write === read;

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { KeyChange } from "../api/cluster.ts";
+import { authorOf, type KeyChange } from "../api/cluster.ts";
 import {
   readDifferences,
   readOtherDifferences,
@@ -80,7 +80,7 @@ function Outages(span: TimeRange): JSX.Element | null {
   if (data === undefined) return null;
   // A server that is still lost comes first: it may put the quorum at risk.
   const entries = [
-    ...data.servers.map((one) => ({
+    ...(data.servers ?? []).map((one) => ({
       order: one.to === null ? "now" : (one.from ?? ""),
       item: <ServerOutageItem key={`${one.server} ${one.from ?? ""}`} of={one} />,
     })),
@@ -127,7 +127,7 @@ function useDifferences({ since, until, prefix }: TimeRange & { readonly prefix:
       for (let from: string | undefined; from !== "" && rows.length < ROWS_MAX;) {
         const page = await readDifferences({ since, until, prefix, from }, abort.signal);
         rows.push(...page.differences);
-        from = page.next;
+        from = page.next ?? "";
         setRead({ rows: [...rows], since: page.since, until: page.until, isComplete: from === "" });
       }
     };
@@ -155,7 +155,7 @@ function Differences(options: TimeRange & { readonly prefix: string; readonly fr
   const isPartial = omittedOf(["kv", "service"]).length > 0;
   const shown = prefix === "" ? (others ?? []) : [];
   const count = rows.length > 1 && isComplete ? rows.length : 0;
-  const createdCount = rows.filter(({ was }) => was === null).length;
+  const createdCount = rows.filter(({ was = null }) => was === null).length;
   return (
     <>
       {rows.length === 0 && shown.length === 0 && isComplete ? (
@@ -255,7 +255,7 @@ const COLUMNS = { wide: 5, medium: 4, narrow: 2 } as const;
 
 function DifferenceRow({ change, target }: { readonly change: KeyChange; readonly target: number }): JSX.Element {
   const { button, dialog } = useRevert(change, { to: target });
-  const { key, time, author: by } = change;
+  const [{ key, time }, by] = [change, authorOf(change)];
   return (
     <>
       <tr>

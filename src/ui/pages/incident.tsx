@@ -37,7 +37,7 @@ export function IncidentItem({ incident }: { readonly incident: Incident }): JSX
 
 /** What is registered at the address that the failing checks name. */
 function Dependency({ cause }: Pick<Incident, "cause">): JSX.Element {
-  const { service, instance, machine, status, output } = cause;
+  const { service, instance = "", machine = "", status, output = "" } = cause;
   if (instance === "")
     return (
       <p>{machine === "" ? "No instance is registered at this address." : `The address is on node ${machine}.`}</p>

@@ -11,7 +11,7 @@ export function instanceFilter(filter: string): (instance: Filtered) => boolean 
     return (
       words.names.every((word) => text.includes(word)) &&
       words.tags.every((word) => tags.some((tag) => tag.toLowerCase() === word)) &&
-      words.meta.every((word) => [...meta].some(([name, value]) => `${name}:${value}` === word))
+      words.meta.every((word) => Object.entries(meta).some(([name, value]) => `${name}:${value}` === word))
     );
   };
 }

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
+import { authorOf } from "../api/cluster.ts";
 import { deleteKey, readBytes, readKey, writeKey, type Key, type Version } from "../api/keys.ts";
 import { RequestError } from "../api/request.ts";
 import { mayDo, type Permissions } from "../api/permissions.ts";
@@ -135,7 +136,7 @@ function Deletion({ found: { key: name, modify_index: cas }, onDone, onClose }: 
 }
 
 function Deleted({ last }: { readonly last: Version }): JSX.Element {
-  const { author: by } = last;
+  const by = authorOf(last);
   return (
     <p class="description">
       Deleted {changeTime(last, timeText)}

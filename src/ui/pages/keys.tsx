@@ -138,7 +138,7 @@ function List({ prefix, total }: { readonly prefix: string; readonly total: numb
 function NoKey({ permissions }: { readonly permissions: Permissions | undefined }): JSX.Element {
   const [planned, setPlanned] = useState<PlannedImport | Error | undefined>(undefined);
   // Keys may exist under prefixes that the token cannot read.
-  const [readable, writable] = [permissions?.may.get("read")?.below[0], allowedSubprefix(permissions, "write")];
+  const [readable, writable] = [permissions?.may?.["read"]?.below?.[0], allowedSubprefix(permissions, "write")];
   return (
     <>
       <h1>Keys</h1>

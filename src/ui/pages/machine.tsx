@@ -21,6 +21,11 @@ import { timeOfDay } from "../text/times.tsx";
 import { ServiceLinks } from "../components/service-names.tsx";
 
 /** A node with its instances and their status changes, by name or address. */
+const WHY_SILENT: Readonly<Record<string, string>> = {
+  away: "Restarting",
+  held: "Suspected partition: many machines disconnected at once",
+};
+
 export function MachinePage(): JSX.Element {
   const name = query.value.get("name") ?? "";
   const { data, error, reload } = useMachine(name);
@@ -185,7 +190,7 @@ function agentText({ has_agent: hasAgent, state, since, server }: Machine): stri
     return `Unreachable${time}. Its instances are critical, and not returned by service discovery.`;
   if (state === "unknown") return "Its state is unknown while there is no leader.";
   // In these states `since` is still the time at which the node became healthy.
-  const why = { away: "Restarting", held: "Suspected partition: many machines disconnected at once" }[state];
+  const why = WHY_SILENT[state];
   return `${why ?? "Disconnected"}. Its instances keep their status for now.`;
 }
 

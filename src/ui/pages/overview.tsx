@@ -55,7 +55,7 @@ export function Overview(): JSX.Element {
 
 /** User-chosen names are isolated, whatever their writing direction. */
 function Headline(): JSX.Element {
-  const { title, names } = verdict.value;
+  const { title, names = [] } = verdict.value;
   return (
     <>
       {title.split(", ").map((part, position, { length }) => (
@@ -84,8 +84,8 @@ const DOWN_NAMED_MAX = 12;
 
 /** Names the services that are down, whatever their causes, unless the headline does. */
 function DownServices({ items }: { readonly items: readonly AttentionItem[] }): JSX.Element | null {
-  const names = items.flatMap(({ state, subject }) => (state === "down" ? [subject.service] : []));
-  if (names.length === 0 || verdict.value.names.length > 0) return null;
+  const names = items.flatMap(({ state, subject }) => (state === "down" ? [subject.service ?? ""] : []));
+  if (names.length === 0 || (verdict.value.names ?? []).length > 0) return null;
   const more = serviceCounts.value.down - DOWN_NAMED_MAX;
   return (
     <p class="down-services lead">
@@ -110,7 +110,7 @@ interface ProblemsOptions {
 
 /** One entry per cause: a quorum at risk, services that are down, the cluster's other problems, degraded services. */
 function Problems({ incidents, items }: ProblemsOptions): JSX.Element {
-  const separate = items.filter((item) => !item.quorum_at_risk && item.in_incident !== true);
+  const separate = items.filter((item) => item.quorum_at_risk !== true && item.in_incident !== true);
   const degraded = separate.filter(({ state }) => state === "hurt" || state === "warning");
   const incidentItems = (isDown: boolean): JSX.Element[] =>
     incidents
@@ -123,7 +123,7 @@ function Problems({ incidents, items }: ProblemsOptions): JSX.Element {
         <h2>Needs attention</h2>
       </header>
       <ul class="items">
-        {listItems(items.filter((item) => item.quorum_at_risk))}
+        {listItems(items.filter((item) => item.quorum_at_risk === true))}
         {incidentItems(true)}
         {listItems(separate.filter(({ state }) => state === "down"))}
         {listItems(separate.filter((item) => item.state !== "down" && !degraded.includes(item)))}
@@ -148,8 +148,8 @@ function listItems(items: readonly AttentionItem[]): JSX.Element[] {
 const ICONS: Readonly<Record<string, string>> = { down: "critical", hurt: "warning", warning: "notice" };
 
 function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
-  const { kind, level, title, text, since, command, subject, state, before } = item;
-  const { service } = subject;
+  const { kind, level, title, text, since, command, subject, state = "", before } = item;
+  const { service = "" } = subject;
   return (
     <li class="with-icon">
       <StatusIcon of={kind.endsWith("maintenance") ? "maintenance" : (ICONS[state] ?? level)} />
@@ -184,7 +184,7 @@ function NextStep({ item: { kind, subject } }: { readonly item: AttentionItem })
       <p>
         Is the host or its disk permanently lost?{" "}
         <a href={to("replace", { id: subject.server })}>
-          Replace <ServerName id={subject.server} />
+          Replace <ServerName id={subject.server ?? ""} />
         </a>
       </p>
     );

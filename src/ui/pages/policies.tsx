@@ -22,7 +22,7 @@ const EXAMPLE = [{ resource: "kv", prefix: "config/", capabilities: ["read", "li
 const NEW_POLICY: PolicyDraft = { isNew: true, isConsul: false, name: "", description: "", rules: linesOf(EXAMPLE) };
 
 function draftOf({ name, description, rules, consul_rules: text }: Policy): PolicyDraft {
-  return { isNew: false, isConsul: text !== null, name, description, rules: text ?? linesOf(rules) };
+  return { isNew: false, isConsul: text !== undefined, name, description, rules: text ?? linesOf(rules) };
 }
 
 export function Policies(): JSX.Element {

@@ -75,7 +75,7 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
       </header>
       <Comparison checked={checked} />
       <Effects checked={checked} />
-      {checked.foreign && <p class="red">This backup is of another cluster.</p>}
+      {checked.foreign === true && <p class="red">This backup is of another cluster.</p>}
       {!checked.token_stays && (
         <p class="red">Your token is not in this backup: after the restore you need one of the backup's.</p>
       )}
@@ -106,8 +106,10 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
 
 function Effects({ checked }: { readonly checked: CheckedBackup }): JSX.Element {
   const lines = [
-    ...CHANGES.map(([label, field]) => [`${label} that differ`, checked[field]] as const),
-    ...Array.from(checked.left_out, ([kind, named]) => [`Not restored: ${LEFT_OUT[kind] ?? kind}`, named] as const),
+    ...CHANGES.map(([label, field]) => [`${label} that differ`, checked[field] ?? { count: 0, names: [] }] as const),
+    ...Object.entries(checked.left_out).map(
+      ([kind, named]) => [`Not restored: ${LEFT_OUT[kind] ?? kind}`, named] as const,
+    ),
   ].filter(([, { count }]) => count > 0);
   return (
     <>

@@ -66,7 +66,7 @@ function ServerRow({ server, span, columns }: ServerRowOptions): JSX.Element {
   const isGone = state === "unreachable" || state === "unknown";
   const lag = server.lag_entries ?? 0;
   const isBehind = !isGone && server.day.at(-1)?.[0] === "behind";
-  const isStalled = !isGone && server.stalled !== null;
+  const isStalled = !isGone && typeof server.stalled === "string";
   const isCritical = isStalled || state === "unreachable";
   const role = `${ROLES[state] ?? state}${isStalled ? ", stalled" : ""}`;
   return (

@@ -11,7 +11,7 @@ export function ServiceSidebar({ data: { instances, events } }: { readonly data:
     ...new Set(instances.flatMap((one) => one.checks.filter(({ name }) => !name.startsWith("_")).map(checkText))),
   ];
   const meta = new Map<string, Set<string>>();
-  for (const [name, value] of instances.flatMap((one) => [...one.meta]))
+  for (const [name, value] of instances.flatMap((one) => Object.entries(one.meta)))
     meta.set(name, (meta.get(name) ?? new Set()).add(value));
   return (
     <div>
@@ -41,7 +41,7 @@ export function ServiceSidebar({ data: { instances, events } }: { readonly data:
   );
 }
 
-function checkText({ name, http, tcp, interval }: Check): string {
+function checkText({ name, http = "", tcp = "", interval }: Check): string {
   const target = http === "" ? tcp : http;
   if (target === "") return name;
   const path = URL.canParse(http) ? `GET ${new URL(http).pathname}` : `tcp`;

@@ -168,7 +168,7 @@ function byIncident(services: readonly Service[], latest: Attention | undefined)
     const names = new Set(outage.hurt.map(({ name }) => name));
     // A service that also fails for a reason of its own is listed with that reason.
     for (const item of latest?.items ?? [])
-      if (item.kind === "service" && item.in_incident === false) names.delete(item.subject.service);
+      if (item.kind === "service" && item.in_incident === false) names.delete(item.subject.service ?? "");
     const own = others.filter(({ name }) => names.has(name));
     others = others.filter(({ name }) => !names.has(name));
     return { title: `Degraded. ${causeText(outage.cause)}`, services: own, outage };

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { authorOf } from "../api/cluster.ts";
 import { readDifferences, readOtherDifferences, presenceText } from "../api/history.ts";
 import { readOutages } from "../api/outages.ts";
 import { OutageItem, outageKey } from "../components/outages.tsx";
@@ -31,7 +32,7 @@ export function SinceLastVisit(): JSX.Element | null {
   const outages = failed.incidents.filter(({ to: end }) => end !== null);
   if (keys.length === 0 && others.length === 0 && outages.length === 0) return null;
   const prefixes = Map.groupBy(keys, ({ key }) => key.slice(0, key.indexOf("/") + 1));
-  const authors = [...new Set(keys.flatMap(({ author: by }) => (by === "" ? [] : [by])))];
+  const authors = [...new Set(keys.map(authorOf).filter((by) => by !== ""))];
   return (
     <section>
       <header>
@@ -48,7 +49,7 @@ export function SinceLastVisit(): JSX.Element | null {
           <li>
             <b>
               <a href={to("history", { since })} data-row>
-                {next === "" ? "" : "More than "}
+                {next === undefined ? "" : "More than "}
                 {plural(keys.length, "key")} {keys.length === 1 ? "differs" : "differ"}
               </a>
             </b>

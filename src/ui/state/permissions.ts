@@ -15,7 +15,7 @@ export function mayView(kinds: readonly ResourceKind[]): boolean {
 
 /** Those of these resources that the token may not read completely. */
 export function omittedOf(kinds: readonly ResourceKind[]): readonly ResourceKind[] {
-  return kinds.filter((kind) => !mayView([kind]) || attention.value?.limited.includes(kind) === true);
+  return kinds.filter((kind) => !mayView([kind]) || attention.value?.limited?.includes(kind) === true);
 }
 
 /** This tab's permissions on a name. Undefined while loading. */

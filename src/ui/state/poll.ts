@@ -34,10 +34,10 @@ const lineages = signal(0);
 
 /** The index of the last change of the kinds, which are separated by spaces. Views reload when it changes. */
 export function changeIndexOf(kinds: string): number {
-  const changed = attention.value?.changed;
+  const changed: Readonly<Record<string, number>> | undefined = attention.value?.changed;
   // Which keys and services a token sees also depends on its permissions.
   const names = kinds.split(" ").flatMap((kind) => (kind === "kv" || kind === "services" ? [kind, "acl"] : [kind]));
-  return Math.max(...names.map((name) => changed?.get(name) ?? 0)) + lineages.value / 1024;
+  return Math.max(...names.map((name) => changed?.[name] ?? 0)) + lineages.value / 1024;
 }
 
 let timer: ReturnType<typeof setTimeout> | undefined;

@@ -1,9 +1,8 @@
 import { batch, signal } from "@preact/signals";
-import { list, number, object, or, record, text } from "../api/decode.ts";
-import { completeOidcLogin, readAuthUrl } from "../api/login.ts";
+import { completeOidcLogin, readAuthUrl, type OidcLogin } from "../api/login.ts";
 import { errorMessage } from "../api/request.ts";
 import { BASE, OIDC_CALLBACK, redirect } from "../router.ts";
-import { drafts } from "./drafts.ts";
+import { drafts, type Draft } from "./drafts.ts";
 import { formDrafts } from "./form-drafts.ts";
 import { attention, authError } from "./poll.ts";
 import { impersonation, isLoginOpen, storeToken } from "./token.ts";
@@ -11,21 +10,11 @@ import { impersonation, isLoginOpen, storeToken } from "./token.ts";
 const STORAGE_KEY = "konsul-login";
 
 /** What the tab keeps in session storage while it is at the provider. */
-const PENDING = object({
-  method: text,
-  nonce: text,
-  returnTo: text,
-  drafts: list(
-    object({
-      key: text,
-      text,
-      name: or<string | undefined>(text, undefined),
-      base: object({ value: text, index: number, flags: text }),
-    }),
-  ),
-  forms: record,
-});
-type Pending = ReturnType<typeof PENDING>;
+interface Pending extends OidcLogin {
+  readonly returnTo: string;
+  readonly drafts: readonly (readonly [key: string, draft: Draft])[];
+  readonly forms: Readonly<Record<string, unknown>>;
+}
 
 /** Why the last attempt failed. Empty: it did not. */
 export const signOnError = signal("");
@@ -68,11 +57,11 @@ export async function finishSignOn(): Promise<void> {
 }
 
 /** Moves the drafts to session storage: leaving the page would lose them. */
-function suspend(login: Pick<Pending, "method" | "nonce">): void {
+function suspend(login: OidcLogin): void {
   const pending: Pending = {
     ...login,
     returnTo: `${location.pathname}${location.search}`,
-    drafts: Array.from(drafts.peek(), ([key, draft]) => ({ key, name: undefined, ...draft })),
+    drafts: [...drafts.peek()],
     forms: formDrafts.peek(),
   };
   try {
@@ -89,8 +78,9 @@ export function resume(): Pending | undefined {
   const stored = sessionStorage.getItem(STORAGE_KEY);
   if (stored === null) return undefined;
   sessionStorage.removeItem(STORAGE_KEY);
-  const pending = PENDING(JSON.parse(stored), "the login");
-  drafts.value = new Map(pending.drafts.map(({ key, ...draft }) => [key, draft]));
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `suspend` wrote it
+  const pending = JSON.parse(stored) as Pending;
+  drafts.value = new Map(pending.drafts);
   formDrafts.value = pending.forms;
   return pending;
 }

@@ -11,8 +11,8 @@ const NAMES: Readonly<Record<string, string>> = {
 
 /** Rules in words: `read and write keys with the prefix config/; read all services`. */
 export function describeRules(rules: readonly Rule[]): string {
-  const parts = rules.map(({ resource, exact, prefix, glob, capabilities }) => {
-    const target = targetOf({ resource, exact, prefix, glob });
+  const parts = rules.map(({ capabilities, ...scope }) => {
+    const target = targetOf(scope);
     if (capabilities.includes("deny")) return `no access to ${target}`;
     // `list` nearly always comes with `read`.
     const verbs = capabilities.filter((one) => one !== "list" || !capabilities.includes("read"));
@@ -27,10 +27,10 @@ export function isScoped(resource: string): boolean {
   return ["kv", "service", "health"].includes(resource);
 }
 
-function targetOf({ resource, exact, prefix, glob }: Omit<Rule, "capabilities">): string {
+function targetOf({ resource, exact, prefix = "", glob }: Omit<Rule, "capabilities">): string {
   const name = NAMES[resource] ?? resource;
-  if (exact !== null) return `${name} named ${exact === "" ? '""' : exact}`;
-  if (glob !== null) return `${name} matching ${glob}`;
-  if (prefix !== null && prefix !== "") return `${name} with the prefix ${prefix}`;
+  if (exact !== undefined) return `${name} named ${exact === "" ? '""' : exact}`;
+  if (glob !== undefined) return `${name} matching ${glob}`;
+  if (prefix !== "") return `${name} with the prefix ${prefix}`;
   return isScoped(resource) ? `all ${name}` : name;
 }

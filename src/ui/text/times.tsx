@@ -72,7 +72,7 @@ export function at(ms: number): string {
 
 /** The time of a change in the given form; if that is not known, `before 22:00` or `unknown time`. */
 export function changeTime(
-  { time, before }: { readonly time: string | null; readonly before: string | null },
+  { time, before = null }: { readonly time: string | null; readonly before?: string | null },
   form: (ms: number) => string = when,
 ): string {
   if (time !== null) return form(Date.parse(time));
