@@ -4,7 +4,7 @@ import { untilConnected } from "./asked-agents.ts";
 import { uncorrected } from "./corrections.ts";
 import { openOldClientAgent, openOldFolder } from "./old-folders.ts";
 import { recorded, RELEASES } from "./releases.ts";
-import { readerOf, storedAt, storedAtClientAgent, storedDifferences, withoutExpired } from "./stored.ts";
+import { storedAt, storedAtClientAgent, storedDifferences, withoutExpired } from "./stored.ts";
 
 /** Declares a test for each recorded data folder with a wanted name. */
 export function describeFolders(isWanted: (name: string) => boolean) {
@@ -26,7 +26,6 @@ export function describeFolders(isWanted: (name: string) => boolean) {
         if (client !== undefined) await untilConnected(url, 1, token);
         const is = await storedAt({ url, token, hasEtcd: release.recordedOn !== undefined }, release);
         expect(uncorrected(release, storedDifferences(was, is))).toEqual([]);
-        expect(await readerOf({ url, token })("/cluster/upgrade")).toMatchObject({ cluster_version: 8 });
       }
     });
   });

@@ -289,7 +289,12 @@ function withoutTtlResults(was: Record<string, any>, node: string) {
   return left;
 }
 
-export function storedDifferences(was: Record<string, any>, is: Record<string, any>) {
+export function storedDifferences(recorded: Record<string, any>, is: Record<string, any>) {
+  // The first leader raises the cluster version.
+  const was = {
+    ...recorded,
+    ...(recorded.membership && { membership: { ...recorded.membership, cluster_version: 8 } }),
+  };
   const changed = Object.entries(was).filter(([name, value]) => {
     return !contains(is[name], name.startsWith("instance ") ? settled(value) : value);
   });

@@ -31,7 +31,6 @@ test("a login's token shows its method, subject, node and time, and keeps them t
   const own = async (request) => machine.call(request, undefined, { "x-konsul-token": secret });
   expect((await own("GET /acl/tokens/self")).body).toMatchObject({
     ...token,
-    description: "",
     modify_index: expect.any(Number),
   });
   expect((await own("POST /acl/logout")).body.accessor_id).toBe(token.accessor_id);

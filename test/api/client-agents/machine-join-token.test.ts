@@ -64,7 +64,7 @@ test("an agent takes over a node with a token for its services, and gets no secr
   );
   const file = join(data_dir, "services.json");
   await machine.stop();
-  const stored = /"commands":\s*(\[[^\]]*\])/.exec(readFileSync(file, "utf8"))[1];
+  const stored = /"entries":\s*(\[[^\]]*\])/.exec(readFileSync(file, "utf8"))[1];
   const commands = JSON.parse(stored)
     .map((text) => Buffer.from(text, "base64").toString("latin1"))
     .join();
