@@ -2,6 +2,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
+import { periodStart } from "../../src/cli/lock/once-per.ts";
 import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder, useClock } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
@@ -62,7 +63,10 @@ test("a waiter repeats a failed job, and the next period has its run", async () 
   expect((await konsul([...WORDS, "true"], { url: agent.url })).code).toBe(0);
 });
 
-test("the waiters of several periods run once", async () => {
+test.each([
+  ["succeeds", 0],
+  ["fails", 3],
+])("after a job that takes several periods and %s, their waiters run once", async (_name, code) => {
   const agent = await agentWithClock();
   const first = await holder(agent);
   const others = [];
@@ -70,8 +74,16 @@ test("the waiters of several periods run once", async () => {
     agent.skip(24);
     others.push(await waiter(agent));
   }
-  await first.end(3);
+  agent.skip(6);
+  await first.end(code);
   expect((await Promise.all(others.map(async ({ exited }) => exited))).toSorted((a, b) => a - b)).toEqual([0, 75, 75]);
+  agent.skip(18);
+  expect((await konsul([...WORDS, "true"], { url: agent.url })).code).toBe(0);
+});
+
+test("a waiter that is late by a moment stands for the period that has just begun", () => {
+  const start = (waitedHours) => periodStart(24 * HOUR_MS, new Date(0), new Date(waitedHours * HOUR_MS));
+  expect([0, 6, 23, 30, 47.9].map((hours) => start(hours).getTime() / HOUR_MS)).toEqual([0, 0, 23, 24, 47.9]);
 });
 
 test("a job that ends while its agent is away is recorded when that is back", async () => {

@@ -8,7 +8,7 @@ import { readInheritance } from "../processes/inheritance.ts";
 import { say } from "../terminal/messages.ts";
 import { ownLabel, replaceOldLabel } from "./label.ts";
 import { runUnderLock } from "./locked-command.ts";
-import { LastRun } from "./once-per.ts";
+import { LastRun, periodStart } from "./once-per.ts";
 import { stopTimes } from "./stop-times.ts";
 import { uptimeMs } from "./uptime.ts";
 
@@ -49,7 +49,7 @@ async function runLocked(args: ParsedArgs): Promise<number> {
   const content = args.one("name") === undefined ? { label: bytes } : { value: bytes };
   const { lostAfterMs } = times;
   const last = new LastRun(client, key);
-  const arrival = periodMs === undefined ? undefined : await last.arrival();
+  const arrival = periodMs === undefined ? undefined : await last.now();
   const held = await acquire(client, { key, ...content, name, ttlMs, lockDelayMs, lostAfterMs, uptimeMs, waitMs });
   try {
     if ("label" in content) await replaceOldLabel(client, key, name);
@@ -61,13 +61,13 @@ async function runLocked(args: ParsedArgs): Promise<number> {
     };
     const work = async (): Promise<number> =>
       runUnderLock(command, environment, { key, session, times, inheritance, untilTakenAway: async () => takenAway });
-    if (periodMs === undefined) return await work();
+    if (periodMs === undefined || arrival === undefined) return await work();
     const now = await last.now();
     const doneAt = await last.covering(periodMs, arrival, now);
     if (doneAt !== undefined) throw new Conflict(`Nothing to do: the job of ${key} was done at ${doneAt}`);
     // A failed job is not recorded, so a waiter repeats it.
     const code = await work();
-    if (code === 0) await last.store(arrival?.time ?? now, session.lost);
+    if (code === 0) await last.store(periodStart(periodMs, arrival, now), session.lost);
     return code;
   } finally {
     await held.release();

@@ -1,5 +1,5 @@
 import { messageOf, urlKey } from "../../base/index.ts";
-import { failure, type ApiResponse, type Client } from "../agent-api/client.ts";
+import { failure, type Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
@@ -14,11 +14,13 @@ export function isLastRun(key: string, value: string): boolean {
   return key.endsWith("/last-run") && new Date(value).toJSON() === value;
 }
 
-/** What a job finds when it is started, before it waits for the lock. */
-export interface Arrival {
-  readonly time: Date;
-  /** The value of the key; undefined: it is missing. */
-  readonly lastRun: string | undefined;
+/**
+ * The time to record for a job that arrived, waited for the lock, and begins `now`. It stands for the latest period that
+ * has begun meanwhile, so all present waiters skip the job, and the next period is due as if nobody had waited.
+ */
+export function periodStart(periodMs: number, arrival: Date, now: Date): Date {
+  const periods = Math.floor((now.getTime() - arrival.getTime()) / periodMs + SLACK);
+  return new Date(Math.min(now.getTime(), arrival.getTime() + periods * periodMs));
 }
 
 /**
@@ -44,27 +46,18 @@ export class LastRun {
     return new Date(Number.isNaN(ms) ? Date.now() : ms);
   }
 
-  /** One attempt to read the time and the key. Undefined: it failed, and the wait for the lock will say why. */
-  async arrival(): Promise<Arrival | undefined> {
-    const time = await this.now();
-    const response = await this.#client.attempt("GET", `${this.#path}&consistent=true`).catch(() => undefined);
-    return response?.status === 200 || response?.status === 404 ? { time, lastRun: valueOf(response) } : undefined;
-  }
-
   /**
-   * When the job last began, if that run stands for this one: it ended during the wait, or began less than a period
-   * before the arrival. The wait does not count, or a long job would seem due again at its end. @throws CommandFailed
+   * When the job last began, if that is less than a period before this one's arrival. The wait for the lock does not
+   * count, or a long job would seem due again at its end. @throws CommandFailed
    */
-  async covering(periodMs: number, arrival: Arrival | undefined, now: Date): Promise<string | undefined> {
+  async covering(periodMs: number, arrival: Date, now: Date): Promise<string | undefined> {
     const response = await this.#client.request("GET", `${this.#path}&consistent=true`);
-    if (response.status >= 300 && response.status !== 404) throw failure(response);
-    const began = valueOf(response);
-    if (began === undefined) return undefined;
+    if (response.status === 404) return undefined;
+    if (response.status >= 300) throw failure(response);
+    const began = String(toRecord(response.bytes)["value"]);
     const beganMs = Date.parse(began);
-    if (beganMs <= now.getTime() + AHEAD_MS_MAX) {
-      const hasChanged = arrival !== undefined && arrival.lastRun !== began;
-      return hasChanged || (arrival?.time ?? now).getTime() - beganMs < periodMs * (1 - SLACK) ? began : undefined;
-    }
+    if (beganMs <= now.getTime() + AHEAD_MS_MAX)
+      return arrival.getTime() - beganMs < periodMs * (1 - SLACK) ? began : undefined;
     const why = Number.isNaN(beganMs) ? "which is not a time" : "which is in the future: a clock was wrong";
     say.warn(`The key ${this.#lock}/last-run says ${began}, ${why}. The job runs`);
     return undefined;
@@ -82,8 +75,4 @@ export class LastRun {
       );
     });
   }
-}
-
-function valueOf({ status, bytes }: ApiResponse): string | undefined {
-  return status === 404 ? undefined : String(toRecord(bytes)["value"]);
 }
