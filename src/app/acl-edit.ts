@@ -44,6 +44,14 @@ export async function editAcl(
   });
 }
 
+/** The `?cas=` of an ACL object. The row must come from `look`, so that the check is atomic. @throws ApiError */
+export function checkUnchanged(cas: number | undefined, row: { readonly modifyIndex: number } | undefined): void {
+  const index = row?.modifyIndex ?? 0;
+  if (cas === undefined || cas === index) return;
+  const why = index === 0 ? "it was deleted" : cas === 0 ? "it already exists" : "somebody else has changed it";
+  throw new ApiError("cas_conflict", `Nothing was changed, because ${why}`, { fields: { modify_index: index } });
+}
+
 /** Only a link makes a token with such an accessor, and nothing changes it. @throws ApiError */
 export function refuseLinkToken(accessor: string): void {
   if (isLinkAccessor(accessor))

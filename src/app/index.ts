@@ -1,5 +1,12 @@
 export { isLinkAccessor, type LeftOut } from "../fsm/index.ts";
-export { editAcl, refuseLinkToken, type AclEditView, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
+export {
+  checkUnchanged,
+  editAcl,
+  refuseLinkToken,
+  type AclEditView,
+  type AclView,
+  type ComputeAclChanges,
+} from "./acl-edit.ts";
 export type { ApiRequest, RequestHeaders } from "./api-request.ts";
 export { AUDIT_HEADER, AuditTrail, type AuditFacts } from "./audit/trail.ts";
 export { BackupKeys, type BackupKey } from "./backup/backup-keys.ts";

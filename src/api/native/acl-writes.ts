@@ -1,5 +1,6 @@
 import {
   ApiError,
+  checkUnchanged,
   editAcl,
   unexpectedResult,
   withoutIdempotency,
@@ -13,10 +14,11 @@ import type { AclCommand, AclResult } from "../../fsm/index.ts";
 import { WRITE_FAILURES } from "./route.ts";
 
 export const ACLS_DISABLED = "ACLs are disabled";
+export const CAS_OR_DISABLED = "`cas` does not match, or ACLs are disabled";
 
 /** The errors of the writes of `app/login`, which a follower forwards instead of redirecting. */
 export const LOGIN_WRITE_FAILURES = {
-  409: "the cluster version is below 5, or ACLs are disabled",
+  409: ACLS_DISABLED,
   503: WRITE_FAILURES[503],
   504: WRITE_FAILURES[504],
 } as const;
@@ -27,12 +29,24 @@ export function requireEnabled({ access }: Context): void {
     throw new ApiError("conflict", "ACLs are disabled on this server: set acl.enabled on all servers");
 }
 
-/** Changes tokens or policies, and returns the index of the change. @throws ApiError for every other outcome */
-export async function changeAcl(context: Context, call: WriteCall, command: AclCommand): Promise<LogIndex> {
-  return indexOf(await write(context, call, command));
+/**
+ * Deletes a token or policy, and returns the index of the change. Without `cas`, an `Idempotency-Key` applies.
+ * @throws ApiError for every other outcome
+ */
+export async function deleteAcl(
+  context: Context,
+  call: WriteCall,
+  command: AclCommand<"acl-token-delete" | "acl-policy-delete">,
+  cas: number | undefined,
+): Promise<LogIndex> {
+  if (cas === undefined) return indexOf(await write(context, call, command));
+  return changeAclFromState(context, call, (look) => {
+    checkUnchanged(cas, "name" in command ? look.policy(command.name) : look.token(command.accessor));
+    return [command];
+  });
 }
 
-/** The same for changes that are computed from the current state: see `editAcl`. @throws ApiError */
+/** Makes changes that are computed from the current state: see `editAcl`. @throws ApiError */
 export async function changeAclFromState(
   context: Context,
   call: WriteCall,

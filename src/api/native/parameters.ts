@@ -31,6 +31,12 @@ export const CAS = parameter(
   "compare-and-set: only if the key has this modify_index; 0: only if it does not exist",
 );
 
+export const ACL_CAS = parameter(
+  "cas",
+  "integer",
+  "compare-and-set: only if the object has this modify_index; 0: only if it does not exist",
+);
+
 export const INSTANCE = parameter("id", "string", "the instance ID, or `ID@NODE`; by default the service's name");
 
 export const PASSING = parameter("passing", "boolean", "only passing instances");

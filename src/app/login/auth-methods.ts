@@ -1,6 +1,6 @@
 import { formatDuration } from "../../base/index.ts";
 import { ACL_LIMITS, type AclAuthMethodRow, type AclCommand, type AclResult } from "../../fsm/index.ts";
-import { editAcl } from "../acl-edit.ts";
+import { checkUnchanged, editAcl, type ComputeAclChanges } from "../acl-edit.ts";
 import type { Context } from "../context.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import { unexpectedResult, type WriteCall } from "../write.ts";
@@ -25,6 +25,7 @@ export interface AuthMethodInput {
   readonly config: unknown;
   readonly casing: Casing;
   readonly mustBeNew?: boolean | undefined;
+  readonly cas?: number | undefined;
 }
 
 const TTL_MS_MIN = 60_000;
@@ -67,9 +68,20 @@ function notShown(name: string): ApiError {
 }
 
 /** Deletes its binding rules and tokens, too. False: there was no such method. @throws ApiError */
-export async function deleteAuthMethod(context: Context, call: WriteCall, name: string): Promise<boolean> {
+export async function deleteAuthMethod(
+  context: Context,
+  call: WriteCall,
+  name: string,
+  cas?: number,
+): Promise<boolean> {
   await untilCurrent(context);
-  return METHOD_NAME.test(name) && isDeleted(await writeAcl(context, call, { kind: "acl-method-delete", name }));
+  const compute: ComputeAclChanges = (look) => {
+    if (cas !== undefined) checkUnchanged(cas, look.authMethod(name));
+    return [{ kind: "acl-method-delete", name }];
+  };
+  return (
+    METHOD_NAME.test(name) && isDeleted(await editAcl(context, compute, async (edit) => writeAcl(context, call, edit)))
+  );
 }
 
 export function isDeleted(result: AclResult): boolean {
@@ -79,6 +91,7 @@ export function isDeleted(result: AclResult): boolean {
 
 function commandFor(input: AuthMethodInput, before: AclAuthMethodRow | undefined): AclCommand<"acl-method-set"> {
   const { name, displayName = "", description = "", maxTokenTtlMs = 0, isGlobal = false, casing } = input;
+  checkUnchanged(input.cas, before);
   if (before !== undefined && input.mustBeNew === true)
     throw new ApiError("conflict", `The auth method ${name} already exists`);
   const type = typeOf(input, before);

@@ -1,6 +1,6 @@
 import { TEMPLATES } from "../../acl/index.ts";
 import { ACL_LIMITS, type AclAuthMethodRow, type AclBindingRuleRow, type AclCommand } from "../../fsm/index.ts";
-import { editAcl, type AclEditView } from "../acl-edit.ts";
+import { checkUnchanged, editAcl, type AclEditView, type ComputeAclChanges } from "../acl-edit.ts";
 import type { Context } from "../context.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import { parseExpression } from "../expression/expression.ts";
@@ -22,6 +22,7 @@ export interface BindingRuleInput {
   readonly id?: string | undefined;
   /** Creates a rule with the given ID, as a migration does. */
   readonly mustBeNew?: boolean | undefined;
+  readonly cas?: number | undefined;
   /** Empty: that of the existing rule. */
   readonly method: string;
   readonly description?: string | undefined;
@@ -67,9 +68,13 @@ export async function putBindingRule(
 }
 
 /** Tokens that it has bound stay. False: there was no such rule. @throws ApiError */
-export async function deleteBindingRule(context: Context, call: WriteCall, id: string): Promise<boolean> {
+export async function deleteBindingRule(context: Context, call: WriteCall, id: string, cas?: number): Promise<boolean> {
   await untilCurrent(context);
-  return ID.test(id) && isDeleted(await writeAcl(context, call, { kind: "acl-binding-delete", id }));
+  const compute: ComputeAclChanges = (look) => {
+    if (cas !== undefined) checkUnchanged(cas, look.bindingRule(id));
+    return [{ kind: "acl-binding-delete", id }];
+  };
+  return ID.test(id) && isDeleted(await editAcl(context, compute, async (edit) => writeAcl(context, call, edit)));
 }
 
 interface Plan {
@@ -82,6 +87,7 @@ interface Plan {
 function plan(look: AclEditView, id: string, input: BindingRuleInput): Plan {
   const { description = "", selector = "", bindName, bindVariable = "", casing } = input;
   const before = look.bindingRule(id);
+  checkUnchanged(input.cas, before);
   const isNew = input.id === undefined || input.mustBeNew === true;
   if (before === undefined && !isNew) throw new ApiError("not_found", `There is no binding rule ${id}`);
   if (before !== undefined && isNew) throw new ApiError("conflict", `The binding rule ${id} already exists`);

@@ -19,7 +19,7 @@ export function advanceIndexRoute(router: Router): void {
     responses: {
       200: INDEX_ADVANCED,
       ...WRITE_FAILURES,
-      409: "a restore is running, or the cluster version is below 4",
+      409: "a restore is running",
     },
   });
 }

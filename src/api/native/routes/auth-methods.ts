@@ -1,12 +1,12 @@
 import { ApiError, formatDuration, loadLogin, visibleConfig, type Context } from "../../../app/index.ts";
 import type { AclAuthMethodRow } from "../../../fsm/index.ts";
-import { ACLS_DISABLED, LOGIN_WRITE_FAILURES, requireEnabled } from "../acl-writes.ts";
+import { ACLS_DISABLED, CAS_OR_DISABLED, LOGIN_WRITE_FAILURES, requireEnabled } from "../acl-writes.ts";
 import { readMethod } from "../bodies/login-body.ts";
 import { METHOD_BODY } from "../bodies/login-schemas.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { listResponse } from "../lists.ts";
-import { NON_BLOCKING_READ } from "../parameters.ts";
+import { ACL_CAS, NON_BLOCKING_READ } from "../parameters.ts";
 import { ACL_ADMIN } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
@@ -35,15 +35,17 @@ export function authMethodRoutes(router: Router): void {
     .put("/acl/auth-methods/:name", putMethod, {
       needs: ACL_ADMIN,
       summary: "Creates or replaces an auth method, after fetching its provider's keys",
+      query: [ACL_CAS],
       name: NAME,
       body: jsonBody(METHOD_BODY),
-      responses: { 200: AUTH_METHOD_STORED, ...LOGIN_WRITE_FAILURES },
+      responses: { 200: AUTH_METHOD_STORED, ...LOGIN_WRITE_FAILURES, 409: CAS_OR_DISABLED },
     })
     .delete("/acl/auth-methods/:name", deleteMethod, {
       needs: ACL_ADMIN,
       summary: "Deletes an auth method with its binding rules and tokens",
+      query: [ACL_CAS],
       name: NAME,
-      responses: { 200: AUTH_METHOD_DELETED, ...LOGIN_WRITE_FAILURES, 404: NO_METHOD },
+      responses: { 200: AUTH_METHOD_DELETED, ...LOGIN_WRITE_FAILURES, 404: NO_METHOD, 409: CAS_OR_DISABLED },
     });
 }
 
@@ -66,18 +68,20 @@ async function getMethod(context: Context, call: Call, query: Query): Promise<Re
   return call.respond.json(methodFields(name, row));
 }
 
-async function putMethod(context: Context, call: Call): Promise<Response> {
+async function putMethod(context: Context, call: Call, query: Query): Promise<Response> {
   requireEnabled(context);
   const name = decodeName(call.rawName);
   const input = await readMethod(call.request);
-  const { modifyIndex } = await (await loadLogin()).putAuthMethod(context, call, { ...input, name });
+  const { modifyIndex } = await (
+    await loadLogin()
+  ).putAuthMethod(context, call, { ...input, name, cas: query.index("cas") });
   return call.respond.json({ message: "Stored", name, modify_index: modifyIndex });
 }
 
-async function deleteMethod(context: Context, call: Call): Promise<Response> {
+async function deleteMethod(context: Context, call: Call, query: Query): Promise<Response> {
   requireEnabled(context);
   const name = decodeName(call.rawName);
-  if (!(await (await loadLogin()).deleteAuthMethod(context, call, name))) throw noMethod(name);
+  if (!(await (await loadLogin()).deleteAuthMethod(context, call, name, query.index("cas")))) throw noMethod(name);
   return call.respond.json({ message: "Deleted", name });
 }
 

@@ -1,13 +1,13 @@
 import { ApiError, bindingRuleWarning, loadLogin, missingLinkWarning, type Context } from "../../../app/index.ts";
 import type { AclBindingRuleRow } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
-import { ACLS_DISABLED, LOGIN_WRITE_FAILURES, requireEnabled } from "../acl-writes.ts";
+import { ACLS_DISABLED, CAS_OR_DISABLED, LOGIN_WRITE_FAILURES, requireEnabled } from "../acl-writes.ts";
 import { readBindingRule } from "../bodies/login-body.ts";
 import { BINDING_BODY } from "../bodies/login-schemas.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { listResponse } from "../lists.ts";
-import { NON_BLOCKING_READ } from "../parameters.ts";
+import { ACL_CAS, NON_BLOCKING_READ } from "../parameters.ts";
 import { ACL_ADMIN } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
@@ -27,7 +27,7 @@ export function bindingRuleRoutes(router: Router): void {
       query: [parameter("auth_method", "string", "only rules of this auth method"), ...NON_BLOCKING_READ],
       responses: { 200: BINDING_RULE_LIST, 409: ACLS_DISABLED },
     })
-    .post("/acl/binding-rules", async (context: Context, call: Call) => putRule(context, call, undefined), {
+    .post("/acl/binding-rules", async (context: Context, call: Call) => putRule(context, call, {}), {
       needs: ACL_ADMIN,
       summary: "Creates a binding rule",
       body: jsonBody(BINDING_BODY),
@@ -42,20 +42,23 @@ export function bindingRuleRoutes(router: Router): void {
     })
     .put(
       "/acl/binding-rules/:id",
-      async (context: Context, call: Call) => putRule(context, call, decodeName(call.rawName)),
+      async (context: Context, call: Call, query: Query) =>
+        putRule(context, call, { id: decodeName(call.rawName), cas: query.index("cas") }),
       {
         needs: ACL_ADMIN,
         summary: "Replaces a binding rule. Tokens of earlier logins keep what they have",
+        query: [ACL_CAS],
         name: ID,
         body: jsonBody(BINDING_BODY),
-        responses: { 200: BINDING_RULE, ...LOGIN_WRITE_FAILURES, 404: NO_RULE },
+        responses: { 200: BINDING_RULE, ...LOGIN_WRITE_FAILURES, 404: NO_RULE, 409: CAS_OR_DISABLED },
       },
     )
     .delete("/acl/binding-rules/:id", deleteRule, {
       needs: ACL_ADMIN,
       summary: "Deletes a binding rule. Tokens of earlier logins keep what they have",
+      query: [ACL_CAS],
       name: ID,
-      responses: { 200: BINDING_RULE_DELETED, ...LOGIN_WRITE_FAILURES, 404: NO_RULE },
+      responses: { 200: BINDING_RULE_DELETED, ...LOGIN_WRITE_FAILURES, 404: NO_RULE, 409: CAS_OR_DISABLED },
     });
 }
 
@@ -85,18 +88,22 @@ async function getRule(context: Context, call: Call, query: Query): Promise<Resp
   return call.respond.json(ruleFields(context, id, rule));
 }
 
-/** `given` undefined: the rule is new. */
-async function putRule(context: Context, call: Call, given: string | undefined): Promise<Response> {
+/** Without an ID, the rule is new. */
+async function putRule(
+  context: Context,
+  call: Call,
+  given: { readonly id?: string; readonly cas?: number | undefined },
+): Promise<Response> {
   requireEnabled(context);
   const input = await readBindingRule(call.request);
-  const { id, rule } = await (await loadLogin()).putBindingRule(context, call, { ...input, id: given });
+  const { id, rule } = await (await loadLogin()).putBindingRule(context, call, { ...input, ...given });
   return call.respond.json(ruleFields(context, id, rule));
 }
 
-async function deleteRule(context: Context, call: Call): Promise<Response> {
+async function deleteRule(context: Context, call: Call, query: Query): Promise<Response> {
   requireEnabled(context);
   const id = decodeName(call.rawName);
-  if (!(await (await loadLogin()).deleteBindingRule(context, call, id))) throw noRule(id);
+  if (!(await (await loadLogin()).deleteBindingRule(context, call, id, query.index("cas")))) throw noRule(id);
   return call.respond.json({ message: "Deleted", id });
 }
 

@@ -80,7 +80,6 @@ export function datacenterRoutes(router: Router): void {
       responses: {
         200: UNLINKED,
         404: "there is no such link or invitation",
-        409: "the cluster version is below 6",
         503: NOT_WRITTEN,
         504: UNKNOWN,
       },

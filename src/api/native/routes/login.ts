@@ -24,7 +24,7 @@ export function loginRoutes(router: Router): void {
         401: "the JWT is not valid",
         403: "no binding rule grants anything",
         404: NO_METHOD,
-        409: "the method has too many tokens, the cluster version is below 5, or ACLs are disabled",
+        409: "the method has too many tokens, or ACLs are disabled",
         503: "no token was created, as the provider or a leader cannot be reached",
       },
     })

@@ -13,7 +13,7 @@ import { loginResponse } from "./login.ts";
 
 const START_FAILURES = {
   404: NO_METHOD,
-  409: "the provider rejects the method's client, the cluster version is below 5, or ACLs are disabled",
+  409: "the provider rejects the method's client, or ACLs are disabled",
   503: "the provider or a leader cannot be reached",
 } as const;
 

@@ -3,18 +3,19 @@ import { policyDetail, policyId, type PolicyDetail } from "../../../acl/index.ts
 import {
   ApiError,
   badRequest,
+  checkUnchanged,
   consulPolicyChange,
   isElsewhere,
   type AclView,
   type Context,
 } from "../../../app/index.ts";
 import type { AclChange, AclPolicyRow, AclRule } from "../../../fsm/index.ts";
-import { ACLS_DISABLED, changeAcl, changeAclFromState, requireEnabled } from "../acl-writes.ts";
+import { ACLS_DISABLED, changeAclFromState, deleteAcl, requireEnabled } from "../acl-writes.ts";
 import { checkAclName, readPolicy, type PolicyBody } from "../bodies/acl-body.ts";
 import { jsonBody, POLICY_BODY } from "../bodies/request-schemas.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { listResponse } from "../lists.ts";
-import { NON_BLOCKING_READ } from "../parameters.ts";
+import { ACL_CAS, NON_BLOCKING_READ } from "../parameters.ts";
 import { ACL_ADMIN } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
@@ -43,23 +44,25 @@ export function policyRoutes(router: Router): void {
     .put("/acl/policies/:name", putPolicy, {
       needs: ACL_ADMIN,
       summary: "Creates or replaces a policy",
+      query: [ACL_CAS],
       name: NAME,
       body: jsonBody(POLICY_BODY),
       responses: {
         200: POLICY_CHANGED,
         ...WRITE_FAILURES,
-        409: "the policy is built in, or in Consul's format and `rules` was edited, or ACLs are disabled",
+        409: "`cas` does not match, the policy is built in, or in Consul's format and `rules` was edited, or ACLs are disabled",
       },
     })
     .delete("/acl/policies/:name", deletePolicy, {
       needs: ACL_ADMIN,
       summary: "Deletes a policy that no token or role uses",
+      query: [ACL_CAS],
       name: NAME,
       responses: {
         200: POLICY_CHANGED,
         ...WRITE_FAILURES,
         404: "the policy does not exist",
-        409: "a token or role uses it, it is built in, or ACLs are disabled",
+        409: "`cas` does not match, a token or role uses it, it is built in, or ACLs are disabled",
       },
     });
 }
@@ -89,12 +92,15 @@ async function getPolicy(context: Context, call: Call, query: Query): Promise<Re
   return respond.json(policyFields(name, row, policyDetail(acl, name)));
 }
 
-async function putPolicy(context: Context, call: Call): Promise<Response> {
+async function putPolicy(context: Context, call: Call, query: Query): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   const name = nameOf(call);
   const body = await readPolicy(request);
-  const modifyIndex = await changeAclFromState(context, call, (view) => [changeOf(context, view, name, body)]);
+  const modifyIndex = await changeAclFromState(context, call, (view) => {
+    checkUnchanged(query.index("cas"), view.policy(name));
+    return [changeOf(context, view, name, body)];
+  });
   return respond.json({ message: "Stored", name, modify_index: modifyIndex });
 }
 
@@ -138,11 +144,11 @@ function unordered(rule: AclRule): object {
   return { ...rule, capabilities: new Set(rule.capabilities) };
 }
 
-async function deletePolicy(context: Context, call: Call): Promise<Response> {
+async function deletePolicy(context: Context, call: Call, query: Query): Promise<Response> {
   const { respond } = call;
   requireEnabled(context);
   const name = nameOf(call);
-  const modifyIndex = await changeAcl(context, call, { kind: "acl-policy-delete", name });
+  const modifyIndex = await deleteAcl(context, call, { kind: "acl-policy-delete", name }, query.index("cas"));
   return respond.json({ message: "Deleted", name, modify_index: modifyIndex });
 }
 

@@ -1,14 +1,21 @@
 import { NO_GRANTS, problemOfVariable, TEMPLATES, type Template } from "../../../acl/index.ts";
-import { ApiError, badRequest, roleChange, type AclEditView, type Context } from "../../../app/index.ts";
+import {
+  ApiError,
+  badRequest,
+  checkUnchanged,
+  roleChange,
+  type AclEditView,
+  type Context,
+} from "../../../app/index.ts";
 import type { AclRole } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
-import { ACLS_DISABLED, changeAclFromState, requireEnabled } from "../acl-writes.ts";
+import { ACLS_DISABLED, CAS_OR_DISABLED, changeAclFromState, requireEnabled } from "../acl-writes.ts";
 import { ROLE_BODY } from "../bodies/grant-schemas.ts";
 import { readRole } from "../bodies/grants-body.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { listResponse } from "../lists.ts";
-import { NON_BLOCKING_READ } from "../parameters.ts";
+import { ACL_CAS, NON_BLOCKING_READ } from "../parameters.ts";
 import { ACL_ADMIN } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
@@ -39,19 +46,21 @@ export function roleRoutes(router: Router): void {
     .put("/acl/roles/:name", putRole, {
       needs: ACL_ADMIN,
       summary: "Creates or replaces a role",
+      query: [ACL_CAS],
       name: NAME,
       body: jsonBody(ROLE_BODY),
       responses: {
         200: ROLE_CHANGED,
         ...WRITE_FAILURES,
-        409: "a role has this name in another case, the cluster version is below 5, or ACLs are disabled",
+        409: "`cas` does not match, a role has this name in another case, or ACLs are disabled",
       },
     })
     .delete("/acl/roles/:name", deleteRole, {
       needs: ACL_ADMIN,
       summary: "Deletes a role, and removes it from its tokens",
+      query: [ACL_CAS],
       name: NAME,
-      responses: { 200: ROLE_CHANGED, ...WRITE_FAILURES, 404: NO_ROLE, 409: ACLS_DISABLED },
+      responses: { 200: ROLE_CHANGED, ...WRITE_FAILURES, 404: NO_ROLE, 409: CAS_OR_DISABLED },
     })
     .get("/acl/templated-policies", listTemplates, {
       needs: ACL_ADMIN,
@@ -89,12 +98,13 @@ async function getRole(context: Context, call: Call, query: Query): Promise<Resp
   return call.respond.json(roleFields(existingRole(context.replica.fsm.acl, call)));
 }
 
-async function putRole(context: Context, call: Call): Promise<Response> {
+async function putRole(context: Context, call: Call, query: Query): Promise<Response> {
   requireEnabled(context);
   const name = decodeName(call.rawName);
   const { description, grants } = await readRole(call.request, context.datacenter);
   const modifyIndex = await changeAclFromState(context, call, (look) => {
     const before = look.roleNamed(name);
+    checkUnchanged(query.index("cas"), before);
     // A name in another case is a conflict, not the same role.
     const isNew = before?.name !== name;
     const id = isNew ? crypto.randomUUID() : before.id;
@@ -103,11 +113,13 @@ async function putRole(context: Context, call: Call): Promise<Response> {
   return call.respond.json({ message: "Stored", name, modify_index: modifyIndex });
 }
 
-async function deleteRole(context: Context, call: Call): Promise<Response> {
+async function deleteRole(context: Context, call: Call, query: Query): Promise<Response> {
   requireEnabled(context);
-  const modifyIndex = await changeAclFromState(context, call, (look) => [
-    { kind: "acl-role-delete", id: existingRole(look, call).id },
-  ]);
+  const modifyIndex = await changeAclFromState(context, call, (look) => {
+    const role = existingRole(look, call);
+    checkUnchanged(query.index("cas"), role);
+    return [{ kind: "acl-role-delete", id: role.id }];
+  });
   return call.respond.json({ message: "Deleted", name: decodeName(call.rawName), modify_index: modifyIndex });
 }
 

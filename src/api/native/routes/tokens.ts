@@ -3,6 +3,7 @@ import {
   ApiError,
   canForward,
   checkBootstrapOrigin,
+  checkUnchanged,
   forwardToLeader,
   hashSecret,
   hasInitialToken,
@@ -18,14 +19,21 @@ import {
 import { messageOf } from "../../../base/index.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY } from "../../../fsm/index.ts";
 import { bodyOf } from "../../http/index.ts";
-import { ACLS_DISABLED, changeAcl, changeAclFromState, failureOf, requireEnabled } from "../acl-writes.ts";
+import {
+  ACLS_DISABLED,
+  CAS_OR_DISABLED,
+  changeAclFromState,
+  deleteAcl,
+  failureOf,
+  requireEnabled,
+} from "../acl-writes.ts";
 import { checkAclName, readBootstrapSecret } from "../bodies/acl-body.ts";
 import { TOKEN_BODY, TOKEN_CHANGE_BODY } from "../bodies/grant-schemas.ts";
 import { readToken, readTokenChange } from "../bodies/grants-body.ts";
 import { BOOTSTRAP_BODY, jsonBody } from "../bodies/request-schemas.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { listResponse } from "../lists.ts";
-import { NON_BLOCKING_READ } from "../parameters.ts";
+import { ACL_CAS, NON_BLOCKING_READ } from "../parameters.ts";
 import { ACL_ADMIN, ANY_TOKEN } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
@@ -86,15 +94,17 @@ export function tokenRoutes(router: Router): void {
     .put("/acl/tokens/:id", updateToken, {
       needs: ACL_ADMIN,
       summary: "Replaces the fields of a token that the body has",
+      query: [ACL_CAS],
       name: ACCESSOR,
       body: jsonBody(TOKEN_CHANGE_BODY),
-      responses: { 200: TOKEN_CHANGED, ...WRITE_FAILURES, 404: NO_TOKEN, 409: ACLS_DISABLED },
+      responses: { 200: TOKEN_CHANGED, ...WRITE_FAILURES, 404: NO_TOKEN, 409: CAS_OR_DISABLED },
     })
     .delete("/acl/tokens/:id", deleteToken, {
       needs: ACL_ADMIN,
       summary: "Deletes a token",
+      query: [ACL_CAS],
       name: ACCESSOR,
-      responses: { 200: TOKEN_CHANGED, ...WRITE_FAILURES, 404: NO_TOKEN, 409: ACLS_DISABLED },
+      responses: { 200: TOKEN_CHANGED, ...WRITE_FAILURES, 404: NO_TOKEN, 409: CAS_OR_DISABLED },
     });
 }
 
@@ -215,12 +225,13 @@ async function ownToken(context: Context, call: Call, query: Query): Promise<Res
   return respond.json(tokenFields(context.replica.fsm.acl, caller.actor));
 }
 
-async function updateToken(context: Context, call: Call): Promise<Response> {
+async function updateToken(context: Context, call: Call, query: Query): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   const accessor = nameOf(call);
   const { description, grants } = await readTokenChange(request, context.datacenter);
   const modifyIndex = await changeAclFromState(context, call, (look) => {
+    checkUnchanged(query.index("cas"), look.token(accessor));
     const before = grantsOfToken(look, accessor);
     return tokenChanges(context, look, {
       accessor,
@@ -233,11 +244,11 @@ async function updateToken(context: Context, call: Call): Promise<Response> {
   return respond.json({ message: "Updated", accessor_id: accessor, modify_index: modifyIndex });
 }
 
-async function deleteToken(context: Context, call: Call): Promise<Response> {
+async function deleteToken(context: Context, call: Call, query: Query): Promise<Response> {
   const { respond } = call;
   requireEnabled(context);
   const accessor = nameOf(call);
-  const modifyIndex = await changeAcl(context, call, { kind: "acl-token-delete", accessor });
+  const modifyIndex = await deleteAcl(context, call, { kind: "acl-token-delete", accessor }, query.index("cas"));
   return respond.json({ message: "Deleted", accessor_id: accessor, modify_index: modifyIndex });
 }
 
