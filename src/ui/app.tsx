@@ -11,6 +11,7 @@ import { Overview } from "./pages/overview.tsx";
 import { Services } from "./pages/services.tsx";
 import { resourcesOf, type PageName } from "./page-resources.ts";
 import { OIDC_CALLBACK, redirect, page, query, to } from "./router.ts";
+import { isHandingOver } from "./state/owned.ts";
 import { mayView } from "./state/permissions.ts";
 import { hasPolled, authError, pollError } from "./state/poll.ts";
 import { isLoginOpen } from "./state/token.ts";
@@ -71,9 +72,7 @@ export function App(): JSX.Element {
   return (
     <Layout isLoggedIn={hasPolled.value}>
       {!hasPolled.value && <Placeholder error={pollError.value} />}
-      <div hidden={!hasPolled.value}>
-        <Component key={page.value} />
-      </div>
+      <div hidden={!hasPolled.value}>{!isHandingOver.value && <Component key={page.value} />}</div>
     </Layout>
   );
 }

@@ -8,7 +8,7 @@ import { Secret } from "./components/secret.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
 import { go, to } from "./router.ts";
 import { omittedOf } from "./state/permissions.ts";
-import { actions, removeAction } from "./state/undo.ts";
+import { actions, undoAction } from "./state/undo.ts";
 import { isPaletteOpen, takeBufferedKeys } from "./state/command-palette.ts";
 import { useLive } from "./state/live.ts";
 import { useDebounced } from "./state/debounce.ts";
@@ -278,10 +278,7 @@ function useHits(searchText: string): AllHits {
   const undo = actions.value.map((action): Hit => ({
     text: `Undo: ${action.text.toLowerCase()} ${action.name}`,
     note: clock(action.at),
-    open: async () => {
-      await action.undo();
-      removeAction(action);
-    },
+    open: async () => undoAction(action),
   }));
   const actionHits = [...undo, ...ACTIONS, ...maintenanceHits(services ?? [], words)].filter(
     ({ text, keywords = "" }) => has(`${text} ${keywords}`, words),

@@ -1,14 +1,16 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { ConfirmDialog } from "./components/confirm-dialog.tsx";
-import { actions, removeAction } from "./state/undo.ts";
+import { actions, undoAction, type Action } from "./state/undo.ts";
 import { clock } from "./text/times.tsx";
+import { owned } from "./state/owned.ts";
 import { isPaletteOpen, bufferKey } from "./state/command-palette.ts";
 import { go, page, query, to } from "./router.ts";
 
 const STORAGE_KEY = "konsul-letters";
 export const isHelpShown = signal(false);
-const isUndoOpen = signal(false);
+/** The action that `z` offers to undo. */
+const offered = owned<Action | undefined>(undefined);
 /** Single-letter shortcuts can be disabled: screen readers and voice control need those keys. */
 export const hasLetterShortcuts = signal(localStorage.getItem(STORAGE_KEY) !== "off");
 
@@ -72,7 +74,7 @@ function letter(event: KeyboardEvent): void {
     go(to(target));
   } else if (key === "/") press(event, () => document.querySelector<HTMLElement>("main input[type=search]")?.focus());
   else if (key === "e") press(event, () => document.querySelector<HTMLElement>("[data-edit]")?.click());
-  else if (key === "z") isUndoOpen.value = actions.value.length > 0;
+  else if (key === "z") offered.value = actions.value[0];
   else if (key === "u") go(parentPage());
   else if (key === "j" || key === "k") press(event, () => moveTo(key === "j" ? 1 : -1));
 }
@@ -107,19 +109,14 @@ function moveTo(step: 1 | -1): void {
 
 /** Opened by `z`. It asks first, because the user may have moved on to another page. */
 export function UndoDialog(): JSX.Element | null {
-  const [last] = actions.value;
-  if (!isUndoOpen.value || last === undefined) return null;
+  const last = offered.value;
+  if (last === undefined || !actions.value.includes(last)) return null;
   return (
     <aside class="bottom-panel" aria-label="Undo">
       <ConfirmDialog
         confirmLabel="Undo"
-        onConfirm={async () => {
-          await last.undo();
-          // Close first, or the dialog would offer the previous action.
-          isUndoOpen.value = false;
-          removeAction(last);
-        }}
-        onClose={() => (isUndoOpen.value = false)}
+        onConfirm={async () => undoAction(last)}
+        onClose={() => (offered.value = undefined)}
       >
         {last.text} {last.name} at {clock(last.at, true)}
       </ConfirmDialog>

@@ -1,12 +1,15 @@
 import { computed } from "@preact/signals";
 import type { ComponentChildren, JSX } from "preact";
 import { lazy } from "./components/lazy.tsx";
+import { ResultNotice } from "./components/result-notice.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
 import { isHelpShown, UndoDialog } from "./keyboard.tsx";
 import { resourcesOf } from "./page-resources.ts";
 import { go, page, to } from "./router.ts";
 import { isPaletteOpen } from "./state/command-palette.ts";
 import { impersonation, isLoginOpen, token } from "./state/token.ts";
+import { isHandingOver } from "./state/owned.ts";
+import { result } from "./state/result.ts";
 import { hasAcls, mayView, omittedOf } from "./state/permissions.ts";
 import { attention, lastResponseAt, serviceCounts, unreachableSince } from "./state/poll.ts";
 import { toggleTimeZone, clock, isUtc, zone } from "./text/times.tsx";
@@ -130,6 +133,8 @@ export function Layout({
   const isBannerShown = isLoggedIn && page.value !== "" && level === "unknown" && text !== "";
   const { needs, alsoShows = [] } = resourcesOf(page.value);
   const omitted = isLoggedIn && mayView(needs) ? omittedOf([...needs, ...alsoShows]) : [];
+  const isOwner = isLoggedIn && !isHandingOver.value;
+  const last = result.value;
   return (
     <>
       <header class="top">
@@ -178,9 +183,10 @@ export function Layout({
         </aside>
       )}
       <main tabIndex={-1}>{children}</main>
-      {isLoggedIn && isPaletteOpen.value && <CommandPalette />}
+      {last !== undefined && (isOwner || last.isPublic === true) && <ResultNotice key={last} of={last} />}
+      {isOwner && isPaletteOpen.value && <CommandPalette />}
       {isHelpShown.value && <KeyboardHelp />}
-      <UndoDialog />
+      {isOwner && <UndoDialog />}
     </>
   );
 }

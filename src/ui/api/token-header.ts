@@ -12,7 +12,9 @@ export async function tokenHeader(secret: string): Promise<Readonly<Record<strin
   if (secret === "") return {};
   probe ??= probeForPassword();
   await probe;
-  return hasProxyPassword ? { "X-Konsul-Token": secret } : { Authorization: `Bearer ${secret}` };
+  // `fetch` throws at other characters, which would look like an agent that is down. This way the agent rejects them.
+  const text = secret.replaceAll(/[^ -~\xA0-\xFF]/g, "?");
+  return hasProxyPassword ? { "X-Konsul-Token": text } : { Authorization: `Bearer ${text}` };
 }
 
 /** Returns whether the response is a proxy's demand for a Basic password. If so, later tokens leave `Authorization` to it. */

@@ -1,11 +1,13 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { nameOf, readOwnToken, type Token } from "../api/acl.ts";
 import { deleteOwnToken } from "../api/login.ts";
 import { errorMessage, RequestError } from "../api/request.ts";
 import { page } from "../router.ts";
+import { handOver } from "../state/hand-over.ts";
 import { useLive, type Live } from "../state/live.ts";
-import { impersonation, storeToken } from "../state/token.ts";
+import { attention } from "../state/poll.ts";
+import { forgetToken, impersonation, token } from "../state/token.ts";
 import { Time } from "../text/times.tsx";
 
 export function useOwnToken(): Live<Token> {
@@ -15,6 +17,12 @@ export function useOwnToken(): Live<Token> {
 /** In the header: who has logged in through an auth method. */
 export function Account(): JSX.Element | null {
   const { data: own } = useOwnToken();
+  const secret = token.value;
+  // It runs again after each poll, which repeats a hand-over that failed.
+  useEffect(() => {
+    const isOwn = own !== undefined && impersonation.peek() === undefined && secret === token.peek();
+    if (isOwn) handOver(own).catch(() => undefined);
+  }, [own, attention.value]);
   if (own === undefined || own.auth_method === null || impersonation.value !== undefined) return null;
   return (
     <details class="account" key={page.value}>
@@ -34,10 +42,10 @@ export function LoginState({ own }: { readonly own: Token }): JSX.Element {
     try {
       // Only a token from a login can be logged out. Any other is in use elsewhere too.
       if (method !== null) await deleteOwnToken();
-      storeToken("");
+      forgetToken();
     } catch (cause) {
       const isGone = cause instanceof RequestError && cause.code === "unauthenticated";
-      if (isGone) storeToken("");
+      if (isGone) forgetToken();
       else setError(errorMessage(cause));
     }
   };
@@ -54,8 +62,8 @@ export function LoginState({ own }: { readonly own: Token }): JSX.Element {
       {error !== "" && (
         <span class="block red" role="alert">
           The token may still be valid. {error}.{" "}
-          <button type="button" class="text-button" onClick={() => storeToken("")}>
-            Remove it from this tab
+          <button type="button" class="text-button" onClick={forgetToken}>
+            Remove it from this browser
           </button>
         </span>
       )}

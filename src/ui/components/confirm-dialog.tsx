@@ -1,8 +1,8 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Action } from "../state/undo.ts";
-import { errorMessage } from "../api/request.ts";
-import { UndoNotice } from "./undo-notice.tsx";
+import { useAttempt } from "../state/attempt.ts";
+import { showResult } from "../state/result.ts";
 
 export interface ConfirmDialogOptions {
   /** The consequences. */
@@ -11,8 +11,8 @@ export interface ConfirmDialogOptions {
   readonly confirmLabel: string;
   /** Input fields. */
   readonly fields?: ComponentChildren;
-  /** If it returns an action, an undo notice replaces the dialog. */
-  readonly onConfirm: () => Promise<Action | void>;
+  /** Returns the result to show, if any. Cancel aborts the signal: work of several steps must then stop. */
+  readonly onConfirm: (cancelled: AbortSignal) => Promise<Action | string | void>;
   readonly onClose: () => void;
 }
 
@@ -38,15 +38,16 @@ export function ConfirmDialog({
   onClose,
 }: ConfirmDialogOptions): JSX.Element {
   const box = useRef<HTMLFormElement>(null);
-  const [error, setError] = useState("");
-  const [isBusy, setBusy] = useState(false);
+  const { isBusy, error, run } = useAttempt();
   const [opener] = useState(pressed);
-  const [done, setDone] = useState<Action | undefined>(undefined);
+  const [cancellation] = useState(() => new AbortController());
   useLayoutEffect(() => {
     box.current?.querySelector<HTMLElement>("input, textarea, button")?.focus({ preventScroll: true });
     return () => {
       // The button is hidden until the page has rendered without the dialog.
-      queueMicrotask(() => opener?.focus({ preventScroll: true }));
+      queueMicrotask(() => {
+        if (document.activeElement?.closest(".result") === null) opener?.focus({ preventScroll: true });
+      });
     };
   }, []);
   useEffect(() => {
@@ -54,32 +55,27 @@ export function ConfirmDialog({
     if ((box.current?.getBoundingClientRect().bottom ?? 0) > innerHeight)
       box.current?.scrollIntoView({ block: "nearest" });
   }, []);
-  const submit = async (event: Event): Promise<void> => {
+  const submit = (event: Event): void => {
     event.preventDefault();
-    setBusy(true);
-    // Closing the tab would leave an import half done.
-    addEventListener("beforeunload", confirmUnload);
-    try {
-      const action = await onConfirm();
-      if (action === undefined) onClose();
-      else setDone(action);
-    } catch (cause) {
-      setError(errorMessage(cause));
-      setBusy(false);
-    } finally {
-      removeEventListener("beforeunload", confirmUnload);
-    }
+    run(async () => {
+      const done = await onConfirm(cancellation.signal);
+      if (done !== undefined) showResult(done);
+      if (!cancellation.signal.aborted) onClose();
+    });
   };
-  if (done !== undefined) return <UndoNotice action={done} onClose={onClose} />;
+  const cancel = (): void => {
+    cancellation.abort();
+    onClose();
+  };
   return (
     <form
       ref={box}
       class="dialog"
-      onSubmit={(event) => void submit(event)}
+      onSubmit={submit}
       onKeyDown={(event) => {
         if (event.key !== "Escape") return;
         event.stopPropagation();
-        onClose();
+        cancel();
       }}
     >
       <p>{children}</p>
@@ -88,7 +84,7 @@ export function ConfirmDialog({
         <button class="primary" disabled={isBusy}>
           {confirmLabel}
         </button>
-        <button type="button" onClick={onClose}>
+        <button type="button" onClick={cancel}>
           Cancel
         </button>
       </div>
@@ -99,8 +95,4 @@ export function ConfirmDialog({
       )}
     </form>
   );
-}
-
-function confirmUnload(event: Event): void {
-  event.preventDefault();
 }

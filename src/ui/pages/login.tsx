@@ -5,7 +5,7 @@ import { lazy } from "../components/lazy.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { clearCache } from "../state/live.ts";
 import { attention, poll, authError, rejectedIdentity } from "../state/poll.ts";
-import { identity, impersonation, isLoginOpen, storeToken, token } from "../state/token.ts";
+import { identity, isLoginOpen, storeToken, token } from "../state/token.ts";
 
 const SingleSignOn = lazy(async () => (await import("../components/single-sign-on.tsx")).SingleSignOn, true);
 
@@ -20,8 +20,8 @@ export function Login(): JSX.Element {
     event.preventDefault();
     setEntered(true);
     clearCache();
-    impersonation.value = undefined;
-    storeToken(field.current?.value.trim() ?? "");
+    // A token copied from a chat or a document may contain invisible characters.
+    storeToken(field.current?.value.replaceAll(/\p{Cf}/gu, "").trim() ?? "");
     poll();
   };
   return (
@@ -41,6 +41,7 @@ export function Login(): JSX.Element {
             autocomplete="off"
             spellcheck={false}
             autofocus
+            maxLength={2048}
             aria-invalid={isRejected}
             aria-describedby={isRejected ? "rejected" : undefined}
           />

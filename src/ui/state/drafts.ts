@@ -1,4 +1,4 @@
-import { signal } from "@preact/signals";
+import { owned } from "./owned.ts";
 
 /** An unsaved edit, and the version that it is based on. */
 export interface Draft {
@@ -8,8 +8,8 @@ export interface Draft {
   readonly base: { readonly value: string; readonly index: number; readonly flags: string };
 }
 
-/** By key. Drafts survive navigation and a new login, but not the tab. */
-export const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
+/** By key. Drafts survive navigation and a new login of their owner, but not the tab. */
+export const drafts = owned<ReadonlyMap<string, Draft>>(new Map());
 
 export function saveDraft(name: string, draft: Draft): void {
   drafts.value = new Map(drafts.value).set(name, draft);

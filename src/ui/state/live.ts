@@ -1,6 +1,6 @@
 import { effect, signal, untracked, type Signal } from "@preact/signals";
 import { useLayoutEffect, useMemo } from "preact/hooks";
-import { stateIndexOf } from "../api/request.ts";
+import { isDenial, stateIndexOf } from "../api/request.ts";
 import { identity } from "./token.ts";
 import { ownChanges } from "./own-changes.ts";
 import { changeIndexOf } from "./poll.ts";
@@ -54,7 +54,7 @@ export function clearCache(): void {
 identity.subscribe(clearCache);
 
 export interface Live<T> {
-  /** Undefined until the first response. It is kept during a reload, and if that fails. */
+  /** Undefined until the first response. It is kept during a reload, and if that fails, unless it is denied. */
   readonly data: T | undefined;
   readonly error: Error | undefined;
   readonly reload: () => void;
@@ -150,7 +150,9 @@ class Reader {
         entry.found.value = found;
         entry.isWanted ||= !isBehind && this.#isOld(untracked(() => throttledIndexOf(this.#kind)));
       } catch (cause) {
-        if (!abort.aborted) entry.error.value = cause instanceof Error ? cause : new Error(String(cause));
+        if (abort.aborted) break;
+        entry.error.value = cause instanceof Error ? cause : new Error(String(cause));
+        if (isDenial(cause)) entry.found.value = undefined;
       }
     }
     if (!abort.aborted) this.#leave();

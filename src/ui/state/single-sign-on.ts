@@ -4,14 +4,17 @@ import { errorMessage } from "../api/request.ts";
 import { BASE, OIDC_CALLBACK, redirect } from "../router.ts";
 import { drafts, type Draft } from "./drafts.ts";
 import { formDrafts } from "./form-drafts.ts";
+import { owner } from "./owned.ts";
 import { attention, authError } from "./poll.ts";
-import { impersonation, isLoginOpen, storeToken } from "./token.ts";
+import { isLoginOpen, storeToken } from "./token.ts";
 
 const STORAGE_KEY = "konsul-login";
 
 /** What the tab keeps in session storage while it is at the provider. */
 interface Pending extends OidcLogin {
   readonly returnTo: string;
+  /** Whose drafts these are. */
+  readonly owner: string;
   readonly drafts: readonly (readonly [key: string, draft: Draft])[];
   readonly forms: Readonly<Record<string, unknown>>;
 }
@@ -43,7 +46,6 @@ export async function finishSignOn(): Promise<void> {
     if (pending === undefined) throw new Error("This tab did not start the login, or has already completed it");
     const secret = await completeOidcLogin(pending, response);
     batch(() => {
-      impersonation.value = undefined;
       // Both are results for the previous token.
       attention.value = undefined;
       authError.value = undefined;
@@ -61,6 +63,7 @@ function suspend(login: OidcLogin): void {
   const pending: Pending = {
     ...login,
     returnTo: `${location.pathname}${location.search}`,
+    owner: owner.peek(),
     drafts: [...drafts.peek()],
     forms: formDrafts.peek(),
   };
@@ -80,6 +83,7 @@ export function resume(): Pending | undefined {
   sessionStorage.removeItem(STORAGE_KEY);
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `suspend` wrote it
   const pending = JSON.parse(stored) as Pending;
+  owner.value = pending.owner;
   drafts.value = new Map(pending.drafts);
   formDrafts.value = pending.forms;
   return pending;

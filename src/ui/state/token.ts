@@ -1,4 +1,4 @@
-import { signal, computed } from "@preact/signals";
+import { batch, signal, computed } from "@preact/signals";
 
 const STORAGE_KEY = "konsul-token";
 
@@ -11,22 +11,35 @@ export const token = signal(sessionStorage.getItem(STORAGE_KEY) ?? "");
 /** A broadcast channel reaches only tabs of the same origin. */
 const tabs = new BroadcastChannel(STORAGE_KEY);
 
-tabs.addEventListener("message", ({ data }: MessageEvent<unknown>) => {
-  if (data === "" && token.peek() !== "") tabs.postMessage(token.peek());
-  // A tab that has a token keeps it: it may differ on purpose.
-  else if (typeof data === "string" && data !== "" && token.peek() === "" && !isLoggedOut) storeToken(data);
+/** An empty message asks for a token, a text offers one, and a list names one that has logged out. */
+tabs.addEventListener("message", ({ data }: MessageEvent<string | readonly [string]>) => {
+  if (typeof data !== "string") {
+    if (data[0] === token.peek()) storeToken("");
+  } else if (data === "") {
+    if (token.peek() !== "") tabs.postMessage(token.peek());
+  } else if (acceptsToken()) storeToken(data);
 });
 
-let isLoggedOut = false;
+/** A tab that has a token keeps it: it may differ on purpose. One that has logged out stores an empty one. */
+function acceptsToken(): boolean {
+  return sessionStorage.getItem(STORAGE_KEY) === null;
+}
 
-if (token.peek() === "") tabs.postMessage("");
+if (acceptsToken()) tabs.postMessage("");
 
 export function storeToken(secret: string): void {
-  token.value = secret;
-  isLoggedOut = secret === "";
-  isLoginOpen.value = false;
-  if (secret === "") sessionStorage.removeItem(STORAGE_KEY);
-  else sessionStorage.setItem(STORAGE_KEY, secret);
+  sessionStorage.setItem(STORAGE_KEY, secret);
+  batch(() => {
+    token.value = secret;
+    impersonation.value = undefined;
+    isLoginOpen.value = false;
+  });
+}
+
+/** Removes this tab's token from all tabs. */
+export function forgetToken(): void {
+  tabs.postMessage([token.peek()]);
+  storeToken("");
 }
 
 /** An anonymous user has asked for the login form. */

@@ -1,13 +1,14 @@
-import { signal } from "@preact/signals";
 import { revertKey } from "../api/keys.ts";
+import { owned } from "./owned.ts";
+import { showResult } from "./result.ts";
 import { serverTime } from "./server-time.ts";
-import { token } from "./token.ts";
 
 /** An action of the user that can be undone. */
 export interface Action {
   /** Such as `Reverted`; the time follows it. */
   readonly text: string;
   readonly at: number;
+  /** If it returns a text, that is shown in place of `Undone`. */
   readonly undo: () => Promise<unknown>;
   /** The affected key. Empty: `text` names it. */
   readonly name: string;
@@ -20,13 +21,9 @@ export interface Action {
 const KEPT_MAX = 20;
 
 /** The last actions of this tab, newest first. */
-export const actions = signal<readonly Action[]>([]);
+export const actions = owned<readonly Action[]>([]);
 
-// After a logout, the next user must not see key names.
-token.subscribe((secret) => {
-  if (secret === "") actions.value = [];
-});
-
+/** Adds an action to those that can be undone. `showResult` shows it. */
 export function recordAction(action: Omit<Action, "at">): Action {
   const recorded = { ...action, at: serverTime() };
   actions.value = [recorded, ...actions.peek()].slice(0, KEPT_MAX);
@@ -35,6 +32,12 @@ export function recordAction(action: Omit<Action, "at">): Action {
 
 export function removeAction(action: Action): void {
   actions.value = actions.peek().filter((one) => one !== action);
+}
+
+export async function undoAction(action: Action): Promise<void> {
+  const text = await action.undo();
+  removeAction(action);
+  showResult(typeof text === "string" ? text : "Undone");
 }
 
 export interface Written {

@@ -1,0 +1,25 @@
+import { owned } from "./owned.ts";
+import { serverTime } from "./server-time.ts";
+import type { Action } from "./undo.ts";
+
+/** What an action did, or why it failed. */
+export interface Result extends Omit<Action, "undo"> {
+  readonly action?: Action;
+  readonly isFailure?: boolean;
+  /** It names nothing in the cluster, so the login page may show it too. */
+  readonly isPublic?: boolean;
+}
+
+/** The last result. `Layout` shows it, so it outlives the row or page that caused it. */
+export const result = owned<Result | undefined>(undefined);
+
+/** Shows a text such as `Saved policy web`, or a recorded action with its Undo button. */
+export function showResult(done: Action | string, isPublic = false): void {
+  result.value =
+    typeof done === "string" ? { text: done, at: serverTime(), name: "", isPublic } : { ...done, action: done };
+}
+
+/** `action`: the part that was done before the failure, which can be undone. */
+export function showFailure(text: string, action?: Action): void {
+  result.value = { text, at: serverTime(), name: "", isFailure: true, ...(action && { action }) };
+}
