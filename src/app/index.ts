@@ -203,6 +203,7 @@ export { skippedRangeAround } from "./past/skipped-range.ts";
 export { planKeyRevert } from "./past/revert-key.ts";
 export { ttlOf, type SkipReason } from "./past/revert-plan.ts";
 export { writeStep } from "./past/revert-write.ts";
+export { holderOf, isEphemeralHolder, keyStateOf } from "./past/past-holder.ts";
 export { revertKeys, RevertReport } from "./past/revert.ts";
 export { diffServices } from "./past/service-diff.ts";
 export { diffValues } from "./past/value-diff.ts";

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { isUtf8 } from "node:buffer";
 import { utf8 } from "./bytes.ts";
-import { isBinaryKey, isValidUtf8, keyBytes, keyText, prefixBytes, prefixText } from "./key-text.ts";
+import { keyBytes } from "./key-bytes.ts";
+import { isBinaryKey, isValidUtf8, keyText, prefixBytes, prefixText } from "./key-text.ts";
 import { createPrng } from "./prng.ts";
 import { arbitraryKey } from "./testing/arbitrary-key.ts";
 

@@ -1,8 +1,7 @@
 // Keys are bytes. Wherever one is shown or named as text, it has the form of this file.
-import { copySpan, fromUtf8, spanText, utf8, type ByteSpan } from "./bytes.ts";
+import { copySpan, fromUtf8, spanText, type ByteSpan } from "./bytes.ts";
+import { KEY_ESCAPE, keyBytes } from "./key-bytes.ts";
 
-/** U+FFFD and two upper-case hexadecimal digits stand for one byte. */
-export const KEY_ESCAPE = /\uFFFD(00|[89A-F][0-9A-F])/g;
 const ESCAPE_BEGUN = /\uFFFD[089A-F]?$/;
 
 /**
@@ -26,16 +25,6 @@ export function keyTextOfSpan(key: ByteSpan): string {
     if (byte === 0 || byte >= 0x80) return keyText(copySpan(key));
   }
   return spanText(key, "utf8");
-}
-
-/**
- * The inverse of `keyText`. Other spellings give the same bytes, such as a character with its bytes escaped, so judge a
- * key by `keyText` of the result, never by the given text.
- */
-export function keyBytes(text: string): Uint8Array {
-  if (!text.includes("\uFFFD")) return utf8(text);
-  const parts = text.split(KEY_ESCAPE).map((part, at) => (at % 2 === 0 ? [...utf8(part)] : Number.parseInt(part, 16)));
-  return Uint8Array.from(parts.flat());
 }
 
 /** The text form of the key that this text spells. */

@@ -1412,6 +1412,8 @@ export interface KeyEntry {
   readonly ttl?: string;
   /** The key is attached to an etcd lease. */
   readonly leased?: boolean;
+  /** With `session`: the key is deleted when that session ends. */
+  readonly ephemeral?: boolean;
 }
 
 /** With `keys`: a page of keys without values. */
@@ -1454,6 +1456,8 @@ export interface KeyPreview {
   readonly ttl?: string;
   /** The key is attached to an etcd lease. */
   readonly leased?: boolean;
+  /** With `session`: the key is deleted when that session ends. */
+  readonly ephemeral?: boolean;
 }
 
 /** With `rows` or `ending`: a page of previews. */
@@ -2126,8 +2130,10 @@ export interface PrefixReverted {
   readonly skipped: ReadonlyArray<{
     /** The key. */
     readonly key: string;
-    /** A lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased or dropped, or `history.exclude` covers the key. */
-    readonly reason: "locked" | "leased" | "changed" | "erased" | "dropped" | "excluded";
+    /** A lock is involved, an etcd lease is involved, it is a job's last run, the key changed meanwhile, the version was erased or dropped, or `history.exclude` covers the key. */
+    readonly reason: "locked" | "leased" | "lock_record" | "changed" | "erased" | "dropped" | "excluded";
+    /** With `locked`: a value that is data, or may be, was not brought back. */
+    readonly data?: boolean;
   }>;
   /** The keys of `skipped`. */
   readonly left: ReadonlyArray<string>;
@@ -2455,6 +2461,8 @@ export interface RevertUndo {
   readonly until: number;
   /** The number of log entries that the revert wrote. */
   readonly writes: number;
+  /** Pass it as `only`; absent if no other entry lies between those of the revert. */
+  readonly only?: string;
 }
 
 /** An ACL role. */
@@ -2914,6 +2922,8 @@ export interface TransactionPreview {
     readonly effect: "created" | "changed" | "unchanged" | "deleted";
     /** A session holds the key's lock. */
     readonly locked?: boolean;
+    /** It would disturb a semaphore, or set back the last run of a job. */
+    readonly record?: "locked" | "lock_record";
     /** The key is attached to an etcd lease. */
     readonly leased?: boolean;
   }>;

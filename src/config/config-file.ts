@@ -1,8 +1,7 @@
-import { err, isObject, ok, type Result } from "../base/index.ts";
+import { err, isObject, ok, suggestion, type Result } from "../base/index.ts";
 import { splitValue, type RawValue } from "./raw-value.ts";
 import { flagOf, type ConfigError, type Setting } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
-import { suggestion } from "./suggestion.ts";
 import { looksLikeHcl, parseYaml } from "./yaml-text.ts";
 
 export interface FileValues {

@@ -1,6 +1,6 @@
 import { variableOf, type ConfigError } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
-import { closest, suggestion } from "./suggestion.ts";
+import { closest, suggestion } from "../base/index.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -18,7 +18,7 @@ export { flagOf, variableOf, type ConfigError, type Setting } from "./setting.ts
 export { settingsBySection } from "./sections.ts";
 export { datacenterProblem, SETTINGS } from "./settings.ts";
 export type { Sources } from "./sources.ts";
-export { suggestion } from "./suggestion.ts";
+export { suggestion } from "../base/index.ts";
 export { fetchWithSystemCas } from "./system-cas.ts";
 export {
   decodeText,

@@ -32,7 +32,8 @@ export class RowPages {
   }
 
   *find(query: OldRowsQuery): Generator<undefined, OldRowsPage> {
-    if (query.limit > PAGE_MAX || isSameBytes(query.from, query.prefix)) return yield* this.#rows(query);
+    if (query.limit > PAGE_MAX || query.only !== undefined || isSameBytes(query.from, query.prefix))
+      return yield* this.#rows(query);
     const windows = this.#windows;
     const at = windows.findIndex((one) => covers(one, query));
     // Other searches run between the steps, and must not see a window that is being updated.

@@ -1,4 +1,4 @@
-import type { LogIndex } from "../base/index.ts";
+import { isInRuns, type IndexRun, type LogIndex } from "../base/index.ts";
 import {
   cutBatch,
   readBatch,
@@ -38,6 +38,8 @@ export interface OldRowsQuery extends IndexRange {
   readonly bytesMax?: number;
   /** Old rows of keys get their `ttlMs`. */
   readonly wantsTtls?: boolean;
+  /** Only rows that these entries changed, each as it was before the last of them and those directly before it. */
+  readonly only?: readonly IndexRun[] | undefined;
 }
 
 /** A row that has changed since an index, with its value at that index; undefined: it did not exist. */
@@ -116,8 +118,10 @@ class FirstRows {
   #rows = new Map<string, OldRow>();
   #size = 0;
   #next: Uint8Array | undefined;
+  readonly #only: OldRowsQuery["only"];
 
-  constructor({ limit, bytesMax = FOUND_BYTES_MAX }: PageLimits) {
+  constructor({ limit, bytesMax = FOUND_BYTES_MAX, only }: OldRowsQuery) {
+    this.#only = only;
     this.#limits = { limit, bytesMax };
   }
 
@@ -125,7 +129,12 @@ class FirstRows {
     const { key } = change;
     if (this.#next !== undefined && Buffer.compare(key, this.#next) >= 0) return;
     const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
-    const known = this.#rows.get(name);
+    let known = this.#rows.get(name);
+    if (this.#only !== undefined) {
+      const isListed = isInRuns(this.#only, change.index);
+      if (!isListed && known === undefined) return;
+      if (isListed && known !== undefined && !isInRuns(this.#only, known.last.index)) known = undefined;
+    }
     const row = withChange(known, change);
     this.#rows.set(name, row);
     if (known === undefined) this.#size += rowSize(row);

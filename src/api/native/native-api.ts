@@ -3,7 +3,7 @@ import { OutputGate } from "../../fsm/index.ts";
 import { bearerOf, type Api, type RejectedRequest } from "../http/index.ts";
 import { addRoutes } from "./all-routes.ts";
 import { errorAsEvent, EVENT_HEADERS, EVENTS } from "./event-stream.ts";
-import { keyFields } from "./keys/key-fields.ts";
+import { keyFields, withEphemeral } from "./keys/key-fields.ts";
 import { isKeyPath } from "./keys/key-path.ts";
 import { Responder } from "./respond.ts";
 import { Router } from "./router.ts";
@@ -37,7 +37,7 @@ export function nativeApi(options: NativeApiOptions): Api {
       staleQuery: "?consistent=false",
       show: (name, row, { context: { replica }, requestId, isStale }) =>
         isStale || replica.isSoleServer()
-          ? new Responder(replica, requestId).json(keyFields(name, row, OutputGate.OPEN))
+          ? new Responder(replica, requestId).json(withEphemeral(replica.fsm, keyFields(name, row, OutputGate.OPEN)))
           : undefined,
     },
   };

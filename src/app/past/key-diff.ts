@@ -1,4 +1,4 @@
-import { compareBytes, type LogIndex } from "../../base/index.ts";
+import { compareBytes, type IndexRun, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE } from "../../fsm/index.ts";
 import type { DatedEntry } from "../../history/index.ts";
 import type { ServerContext } from "../context.ts";
@@ -26,6 +26,8 @@ export interface DiffQuery {
   readonly from?: Uint8Array;
   /** The number of changed keys to examine. */
   readonly limit: number;
+  /** Only keys that these entries changed; `before` is then the version that they replaced. */
+  readonly only?: readonly IndexRun[] | undefined;
 }
 
 /**
@@ -34,14 +36,14 @@ export interface DiffQuery {
  */
 export async function diffKeys(
   context: ServerContext,
-  { since, until, prefix, from = prefix, limit }: DiffQuery,
+  { since, until, prefix, from = prefix, limit, only }: DiffQuery,
 ): Promise<{ readonly found: readonly KeyDiff[]; readonly next: Uint8Array | undefined }> {
   const { fsm } = context.replica;
   const [present, now] = [fsm.kv.moment(), fsm.stateIndex];
   const end = Math.min(until ?? now, now);
   const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, afterIndex: since, until: end };
   const { rows, next } = await whileKnown(context, since, async () =>
-    historyOf(context).rows({ ...query, wantsTtls: true }),
+    historyOf(context).rows({ ...query, wantsTtls: true, only }),
   );
   const found: KeyDiff[] = [];
   let size = 0;

@@ -3,6 +3,7 @@ import type { KvRow } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
 import { idempotencyKeyOf } from "../idempotency.ts";
 import type { WriteCall } from "../write.ts";
+import { wasEphemeral } from "./past-holder.ts";
 import { keyAt } from "./past-keys.ts";
 import { currentHolder, currentLease, planRevert, ttlOf, type RevertStep, type SkipReason } from "./revert-plan.ts";
 
@@ -25,10 +26,11 @@ export async function planKeyRevert(
   const { fsm } = context.replica;
   const old = await keyAt(context, key, to);
   const ttlMs = await ttlOf(context, old, to);
+  const ephemeral = await wasEphemeral(context, key, old);
   const onceKey = idempotencyKeyOf(call);
   const writtenAt = onceKey === undefined ? undefined : fsm.writeIndexOf(onceKey);
   const replaced = writtenAt === undefined ? fsm.kv.get(key) : await keyAt(context, key, writtenAt - 1);
-  const one = { key, old, ttlMs, current: typeof replaced === "string" ? undefined : replaced };
+  const one = { key, old, ttlMs, ephemeral, current: typeof replaced === "string" ? undefined : replaced };
   const step = planRevert(context, one);
   const holder = keepsLock(step, one.current) ? currentLease(context, one) : currentHolder(context, one);
   return { step: writtenAt === undefined ? (holder ?? step) : step, current: one.current };

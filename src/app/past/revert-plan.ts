@@ -1,12 +1,13 @@
-import { keyText, utf8, type LogIndex } from "../../base/index.ts";
+import { keyText, sourceHold, targetHold, utf8, type LogIndex } from "../../base/index.ts";
 import { leaseNumber, readRecorded, RECORDED_TABLES, type KvRow } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
 import { isExcluded } from "./excluded.ts";
+import { holderOf, keyStateOf } from "./past-holder.ts";
 import type { PastRow } from "./past-row.ts";
 import { historyOf } from "./point-in-time.ts";
 
 /** Why a revert skips a key. */
-export type SkipReason = "locked" | "leased" | "changed" | "erased" | "dropped" | "excluded";
+export type SkipReason = "locked" | "leased" | "lock_record" | "changed" | "erased" | "dropped" | "excluded";
 
 /** How one key is reverted. */
 export type RevertStep =
@@ -22,16 +23,43 @@ export interface RevertedKey {
   readonly old: PastRow;
   /** The TTL of the old version, if its lease has ended. */
   readonly ttlMs: number | undefined;
+  /** As `wasEphemeral` gives it for the old version. */
+  readonly ephemeral: boolean | undefined;
   readonly current: KvRow | undefined;
 }
 
+export interface RevertSkip {
+  readonly reason: SkipReason;
+  /** For `locked`: a value that is data, or may be, was not brought back. */
+  readonly hasData?: boolean;
+}
+
+/** Decides how a key under a prefix is reverted. `isLater`: its last change is not to be reverted. */
+export function planBulkRevert(context: Context, one: RevertedKey, isLater: boolean): RevertStep | RevertSkip {
+  const { key, old, current, ephemeral } = one;
+  const was = typeof old === "object" ? { ...keyStateOf(key, old), ephemeral } : undefined;
+  const [source, target] = [was && sourceHold(was), current && targetHold(keyStateOf(key, current), was)];
+  if (target !== undefined) {
+    // A lock that was taken later is the holder's change, and no failure.
+    const isSameHold = was?.session !== undefined && was.session === holderOf(current);
+    return { reason: target.reason, hasData: isSameHold && source === undefined && !isLater };
+  }
+  const reason = currentLease(context, one) ?? (isLater ? "changed" : undefined);
+  if (reason !== undefined) return { reason };
+  if (source !== undefined) return { reason: source.reason, hasData: source.isFailure };
+  const step = planRevert(context, one);
+  return typeof step === "string" ? { reason: step } : step;
+}
+
 /** Decides how a key is reverted. An expiring key never becomes permanent, and no lock is revived. */
-export function planRevert(context: Context, { key, old, current, ttlMs }: RevertedKey): RevertStep | SkipReason {
+export function planRevert(context: Context, one: RevertedKey): RevertStep | SkipReason {
+  const { key, old, current, ttlMs, ephemeral } = one;
   // To delete only its new keys would leave the prefix in a state that it never had.
   if (isExcluded(context, key)) return "excluded";
   if (old === undefined) return { kind: "delete" };
   if (typeof old === "string") return old;
-  if (holderOf(old) !== "" && holderOf(old) !== holderOf(current)) return "locked";
+  const hasLostHolder = holderOf(old) !== undefined && holderOf(old) !== holderOf(current);
+  if (hasLostHolder && sourceHold({ ...keyStateOf(key, old), ephemeral }) !== undefined) return "locked";
   const { lease } = old;
   if (lease === undefined) return { kind: "set", row: old };
   const existing = context.replica.fsm.leases.get(lease);
@@ -45,7 +73,7 @@ export function planRevert(context: Context, { key, old, current, ttlMs }: Rever
 
 /** Why a revert must skip this key: it belongs to a client that is still running. */
 export function currentHolder(context: Context, one: RevertedKey): SkipReason | undefined {
-  return holderOf(one.current) === "" ? currentLease(context, one) : "locked";
+  return holderOf(one.current) === undefined ? currentLease(context, one) : "locked";
 }
 
 /** Whether the key is on an etcd lease that its old version was not on. */
@@ -53,10 +81,6 @@ export function currentLease({ replica }: Context, { old, current }: RevertedKey
   const lease = current?.lease;
   if (lease === undefined || (typeof old === "object" && old.lease === lease)) return undefined;
   return replica.fsm.leases.get(lease)?.isOfKey === true ? undefined : "leased";
-}
-
-function holderOf(row: KvRow | undefined): string {
-  return row?.lock?.session ?? "";
 }
 
 /**

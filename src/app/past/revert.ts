@@ -1,10 +1,11 @@
-import { batches, type LogIndex } from "../../base/index.ts";
+import { batches, formatIndexRuns, indexRunsOf, isInRuns, type IndexRun, type LogIndex } from "../../base/index.ts";
 import type { KvOperation } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
 import { uncancellable, unexpectedResult, write, type WriteCall } from "../write.ts";
 import { diffKeys } from "./key-diff.ts";
-import { currentHolder, planRevert, type SkipReason } from "./revert-plan.ts";
+import { wasEphemeral } from "./past-holder.ts";
+import { planBulkRevert, type RevertSkip } from "./revert-plan.ts";
 import { writeStep, type KeyStep } from "./revert-write.ts";
 
 export interface RevertQuery {
@@ -12,6 +13,8 @@ export interface RevertQuery {
   readonly to: LogIndex;
   /** A key that changed after this index is skipped. */
   readonly until: LogIndex | undefined;
+  /** Only the writes with these indexes are reverted, each to the version that it replaced. */
+  readonly only: readonly IndexRun[] | undefined;
   readonly isDryRun: boolean;
   /** The first key and the size of the page. */
   readonly from: Uint8Array;
@@ -23,7 +26,7 @@ export class RevertReport {
   created = 0;
   changed = 0;
   deleted = 0;
-  readonly skipped: { readonly key: Uint8Array; readonly reason: SkipReason }[] = [];
+  readonly skipped: ({ readonly key: Uint8Array } & RevertSkip)[] = [];
   /** The indexes of the writes. */
   readonly #written = new Set<LogIndex>();
 
@@ -35,15 +38,13 @@ export class RevertReport {
     if (index !== undefined) this.#written.add(index);
   }
 
-  /**
-   * For responses. A revert with `undo.to` and `undo.until` undoes this one, and whatever else was written to the prefix
-   * in between. `undo.writes` tells whether there can be any such entry.
-   */
+  /** For responses. A revert with the parameters of `undo` undoes this one. */
   get fields(): Readonly<Record<string, unknown>> {
     const { created, changed, deleted } = this;
-    const indexes = [...this.#written].toSorted((a, b) => a - b);
-    const undo =
-      indexes[0] === undefined ? undefined : { to: indexes[0] - 1, until: indexes.at(-1), writes: indexes.length };
+    const runs = indexRunsOf(this.#written);
+    const [first] = runs;
+    const only = runs.length > 1 ? formatIndexRuns(runs) : undefined;
+    const undo = first && { to: first[0] - 1, until: runs.at(-1)?.[1], writes: this.#written.size, only };
     return { reverted: created + changed + deleted, created, changed, deleted, undo };
   }
 }
@@ -92,14 +93,15 @@ export async function revertKeys(
 async function planPage(
   context: ServerContext,
   report: RevertReport,
-  { to, until = Infinity, prefix, from, limit }: RevertQuery,
+  { to, until = Infinity, only, prefix, from, limit }: RevertQuery,
 ): Promise<{ readonly steps: readonly CheckedStep[]; readonly next: Uint8Array | undefined }> {
-  const { found, next } = await diffKeys(context, { since: to, prefix, from, limit });
+  const { found, next } = await diffKeys(context, { since: to, prefix, from, limit, only });
   const steps: CheckedStep[] = [];
   for (const { key, before, after, index, beforeTtlMs: ttlMs } of found) {
-    const one = { key, old: before, current: typeof after === "string" ? undefined : after, ttlMs };
-    const step = currentHolder(context, one) ?? (index > until ? "changed" : planRevert(context, one));
-    if (typeof step === "string") report.skipped.push({ key, reason: step });
+    const ephemeral = await wasEphemeral(context, key, before);
+    const one = { key, old: before, current: typeof after === "string" ? undefined : after, ttlMs, ephemeral };
+    const step = planBulkRevert(context, one, index > until || (only !== undefined && !isInRuns(only, index)));
+    if ("reason" in step) report.skipped.push({ key, ...step });
     else steps.push({ key, step, cas: one.current?.modifyIndex ?? 0 });
   }
   return { steps, next };

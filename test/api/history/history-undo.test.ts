@@ -78,7 +78,11 @@ describe("a revert", () => {
     await call(`DELETE /sessions/${id}`);
     await call("DELETE /kv/held/?recurse");
     const { body } = await call(`PUT /kv/?prefix=held/&revert=${to}`);
-    expect(body.skipped).toEqual(["held/leader", lock].map((key) => ({ key, reason: "locked" })));
+    // Nothing tells any more whether the first key was to end with its session.
+    expect(body.skipped).toEqual([
+      { key: "held/leader", reason: "locked", data: true },
+      { key: lock, reason: "locked" },
+    ]);
     expect((await call("GET /kv/?prefix=held/")).body.entries).toMatchObject([
       { key: "held/member", leased: true },
       { key: "held/otp", ttl: "90s" },

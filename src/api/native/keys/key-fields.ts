@@ -1,6 +1,14 @@
 import { isUtf8 } from "node:buffer";
-import { formatDuration, type PastRow } from "../../../app/index.ts";
-import { copySpan, exactNumber, keyTextOfSpan, spanOf, spanText, type ByteSpan } from "../../../base/index.ts";
+import { formatDuration, isEphemeralHolder, type PastRow } from "../../../app/index.ts";
+import {
+  copySpan,
+  exactNumber,
+  keyBytes,
+  keyTextOfSpan,
+  spanOf,
+  spanText,
+  type ByteSpan,
+} from "../../../base/index.ts";
 import type { KonsulFsm, KvRow, KvView, OutputGate } from "../../../fsm/index.ts";
 
 /** The fields of a key in responses and events. */
@@ -40,6 +48,15 @@ export function expiryFields(fsm: Pick<KonsulFsm, "leases" | "dateOf">, { lease 
   const date = fsm.dateOf(row.endsAt);
   const expires = date === undefined ? null : new Date(date).toISOString();
   return row.isOfKey ? { expires, ttl: formatDuration(row.ttlMs) } : { expires, leased: true };
+}
+
+/** Tells the reader of a held key whether it ends with its holder, as few tokens may read sessions. */
+export function withEphemeral(fsm: Pick<KonsulFsm, "sessions" | "kv">, fields: KeyFields): KeyFields {
+  const { session } = fields;
+  if (typeof session !== "string") return fields;
+  // A later page may show a hold that has ended since.
+  const isGone = (): boolean => fsm.kv.get(keyBytes(String(fields["key"])))?.createIndex !== fields["create_index"];
+  return { ...fields, ephemeral: isEphemeralHolder(fsm, session) ?? isGone() };
 }
 
 export type KeyFields = Readonly<Record<string, unknown>>;

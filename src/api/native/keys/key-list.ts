@@ -13,7 +13,7 @@ import {
 import { ageMsMaxOf, type IncrementalFields, type List } from "../lists.ts";
 import type { Query } from "../query.ts";
 import { ReadableNames } from "../readable.ts";
-import { expiryFields, keyFields, listedFields, pastFields, type KeyFields } from "./key-fields.ts";
+import { expiryFields, keyFields, listedFields, pastFields, withEphemeral, type KeyFields } from "./key-fields.ts";
 import { expiringKeys, previews, search, treeLevel } from "./kv-browse.ts";
 import { prefixSizes } from "./prefix-sizes.ts";
 import { visibleKeys, type VisibleKeys } from "./visible-keys.ts";
@@ -111,7 +111,7 @@ function* pageOf(
   let next: Uint8Array | undefined;
   const entryOf = (view: KvView): KeyFields | null => {
     const mayBeErased = at !== undefined && at > 0 && retractions.hasErasure(at);
-    if (view.lease === undefined && !mayBeErased) return listedFields(view, gate);
+    if (view.lease === undefined && !mayBeErased) return withEphemeral(fsm, listedFields(view, gate));
     const pair = pairOfView(view);
     if (mayBeErased && retractions.affectsRow(at, pair)) return pastFields(keyText(pair.key), "erased", gate);
     return entryFields(fsm, pair, gate);
@@ -152,7 +152,7 @@ function* inBatches<Item>(
 }
 
 function entryFields(fsm: KonsulFsm, { key, row }: KvPair, gate: OutputGate): KeyFields {
-  const fields = keyFields(keyText(key), row, gate);
+  const fields = withEphemeral(fsm, keyFields(keyText(key), row, gate));
   if (row.lease === undefined) return fields;
   // A later page may show a row whose lease has expired since, or was replaced by a new write of the key.
   const current = fsm.leases.get(row.lease) === undefined ? fsm.kv.get(key) : row;

@@ -1,5 +1,5 @@
-import { badRequest, type Caller } from "../../../app/index.ts";
-import { compareBytes, keyText } from "../../../base/index.ts";
+import { badRequest, holderOf, keyStateOf, type Caller } from "../../../app/index.ts";
+import { compareBytes, keyText, targetHold } from "../../../base/index.ts";
 import type { KonsulFsm, KvOperation, KvRow } from "../../../fsm/index.ts";
 import type { KeyFields } from "./key-fields.ts";
 
@@ -29,11 +29,14 @@ export function previewOf(
       old.lease === undefined &&
       old.flags === one.flags &&
       compareBytes(old.value, one.value) === 0;
+    const hold = targetHold(keyStateOf(one.key, old), one.op === "set" ? keyStateOf(one.key, one) : undefined);
+    const isRecord = hold !== undefined && !hold.isFailure && (one.op === "set" || holderOf(old) === undefined);
     return {
       op: one.op,
       key,
+      ...(isRecord && { record: hold.reason }),
       effect: isSame ? "unchanged" : effect,
-      ...((old.lock?.session ?? "") === "" ? {} : { locked: true }),
+      ...(holderOf(old) === undefined ? {} : { locked: true }),
       ...(old.lease !== undefined && fsm.leases.get(old.lease)?.isOfKey === false ? { leased: true } : {}),
     };
   });

@@ -16,7 +16,7 @@ import {
   type SkipReason,
   type WriteCall,
 } from "../../../app/index.ts";
-import { compareBytes, EMPTY_BYTES, messageOf, type LogIndex } from "../../../base/index.ts";
+import { compareBytes, EMPTY_BYTES, messageOf, parseIndexRuns, type LogIndex } from "../../../base/index.ts";
 import { type OutputGate } from "../../../fsm/index.ts";
 import { rejectBody } from "../bodies/body.ts";
 import { failureOf } from "../keys/key-failure.ts";
@@ -34,6 +34,7 @@ const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
   locked: "that would end the lock that a session holds on it, or that version was a lock that has been released",
   leased:
     "it is attached to an etcd lease that it did not have then, or that version had a lease that has expired. Write the value instead",
+  lock_record: "it records the last run of a job",
   changed: "it was changed concurrently",
   erased: "that version was erased",
   dropped: "that version was dropped from the history, which had no room for it",
@@ -101,17 +102,24 @@ export async function revertPrefix(context: ServerContext, call: Call, query: Qu
   const isDryRun = query.flag("dry_run");
   const target = await targetOf(context, call, query);
   const until = await indexParameter(context, query, "until");
+  const only = query.has("only") ? parseIndexRuns(query.raw("only") ?? "") : undefined;
+  if (query.has("only") && only === undefined) throw badRequest("only", "must be ascending indexes, such as 12-15,17");
   const wanted = {
     prefix,
     from: compareBytes(from, prefix) < 0 ? prefix : from,
     limit,
     to: target.to,
     until,
+    only,
     isDryRun,
   };
   const { report, next } = await revertKeys(context, call, wanted);
   const { gate } = call.caller;
-  const skipped = report.skipped.map(({ key, reason }) => ({ key: gate.keyName(key), reason }));
+  const skipped = report.skipped.map(({ key, reason, hasData }) => ({
+    key: gate.keyName(key),
+    reason,
+    ...(hasData === true && { data: true }),
+  }));
   return call.respond.json({
     message: isDryRun ? "Dry run" : "Reverted",
     ...report.fields,

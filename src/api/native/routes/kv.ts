@@ -22,7 +22,7 @@ import { parameter, type QueryParameter } from "../../http/index.ts";
 import { contentTypeHint, parseFlags, readValue } from "../bodies/body.ts";
 import { KEY_REQUEST } from "../bodies/request-schemas.ts";
 import { failureOf } from "../keys/key-failure.ts";
-import { expiryFields, keyFields } from "../keys/key-fields.ts";
+import { expiryFields, keyFields, withEphemeral } from "../keys/key-fields.ts";
 import { keyList } from "../keys/key-list.ts";
 import { parseKey, rawParameter, rejectAmbiguous, type NamedKey } from "../keys/key-path.ts";
 import { prepareQueuedRead, QUEUE } from "../keys/queued-read.ts";
@@ -118,6 +118,7 @@ export function keyRoutes(router: Router): void {
         parameter("prefix", "string", "only keys with this prefix"),
         { ...parameter("revert", "string", `the point in time to revert to: ${POINT_IN_TIME}`), required: true },
         parameter("until", "string", `keys that changed after this point in time are skipped: ${POINT_IN_TIME}`),
+        parameter("only", "string", "reverts only the writes with these indexes, such as `12-15,17`"),
         DRY_RUN,
         parameter("limit", "integer", "at most this many keys; the response then has `next`"),
         parameter("from", "string", "the `next` of the previous response"),
@@ -320,7 +321,7 @@ function rowResponse({ replica }: Context, call: KvCall, row: KvRow | undefined,
     const headers = { "X-Konsul-Modify-Index": String(row.modifyIndex), "X-Konsul-Flags": String(row.flags) };
     return respond.bytes(row.value, { type: "application/octet-stream", headers });
   }
-  const fields = keyFields(keyText, row, gate);
+  const fields = withEphemeral(replica.fsm, keyFields(keyText, row, gate));
   return respond.json(row.lease === undefined ? fields : { ...fields, ...expiryFields(replica.fsm, row) });
 }
 

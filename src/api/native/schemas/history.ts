@@ -82,6 +82,7 @@ export const REVERT_COUNTS = {
     to: integer("pass it as `revert`"),
     until: integer("pass it as `until`"),
     writes: integer("the number of log entries that the revert wrote"),
+    "only?": string("pass it as `only`; absent if no other entry lies between those of the revert"),
   }),
 };
 
@@ -105,9 +106,10 @@ export const PREFIX_REVERTED = model("PrefixReverted", "the keys were reverted, 
     object("a key that was not reverted", {
       key: KEY,
       reason: choice(
-        ["locked", "leased", "changed", "erased", "dropped", "excluded"],
-        "a lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased or dropped, or `history.exclude` covers the key",
+        ["locked", "leased", "lock_record", "changed", "erased", "dropped", "excluded"],
+        "a lock is involved, an etcd lease is involved, it is a job's last run, the key changed meanwhile, the version was erased or dropped, or `history.exclude` covers the key",
       ),
+      "data?": boolean("with `locked`: a value that is data, or may be, was not brought back"),
     }),
     "the keys that were left as they are",
   ),

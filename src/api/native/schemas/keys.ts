@@ -33,6 +33,7 @@ const EXPIRY_FIELDS = {
   "expires?": nullable(time("the earliest time at which the key expires; null: not known")),
   ...TTL_FIELD,
   "leased?": boolean("the key is attached to an etcd lease"),
+  "ephemeral?": boolean("with `session`: the key is deleted when that session ends"),
 };
 
 export const KEY_ENTRY = model("KeyEntry", "a key with its value", { ...ENTRY_FIELDS, ...EXPIRY_FIELDS });
@@ -167,6 +168,7 @@ export const TRANSACTION_PREVIEW = model("TransactionPreview", "with `dry_run`: 
       key: KEY,
       effect: choice(["created", "changed", "unchanged", "deleted"], "what would happen to the key"),
       "locked?": boolean("a session holds the key's lock"),
+      "record?": choice(["locked", "lock_record"], "it would disturb a semaphore, or set back the last run of a job"),
       "leased?": EXPIRY_FIELDS["leased?"],
     }),
     "in the order of the operations",
