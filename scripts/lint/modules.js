@@ -24,6 +24,7 @@ const UNDER_CLI = [
   "disk",
   "pki",
   "client",
+  "bulk",
   "config",
   "config/consul",
   "app",
@@ -59,28 +60,29 @@ export const MODULES = {
   "api/consul": [...UNDER_APIS, "api/http"],
   "api/etcd": [...UNDER_APIS, "api/http", "http2"],
   "api/dns": ["base", "fsm", "telemetry"],
-  ui: ["base", "client"],
+  ui: ["base", "client", "bulk"],
   "agent/protocol": ["base", "fsm", "replica", "transport"],
   "agent/client": [...UNDER_AGENT, "agent", "agent/protocol"],
   "agent/server": [...UNDER_AGENT, "backup", "datacenter", "agent", "agent/protocol"],
   "agent/offline": [...CORE, "history", "agent"],
   agent: [...UNDER_AGENT, "agent/protocol", "agent/client", "agent/server", "agent/offline"],
   client: ["base"],
+  bulk: ["base"],
   cli: [...UNDER_CLI, "backup"],
   "cli/consul": [...UNDER_CLI, "cli"],
   main: ["cli", "cli/consul"],
 };
 
 /**
- * `main` imports single files to load no more than it needs, and `ui` and `client` because parts of `base` are no web
+ * `main` imports single files to load no more than it needs, and `ui`, `client` and `bulk` because parts of `base` are no web
  * standard. The parts of `agent` share the files at its top.
  */
 function importsByFile(from, to) {
-  return from === "main" || from === "ui" || from === "client" || (from.startsWith("agent") && to.startsWith("agent"));
+  return ["main", "ui", "client", "bulk"].includes(from) || to === "bulk" || (from.startsWith("agent") && to.startsWith("agent"));
 }
 
 /** What these modules may import from outside the project; other modules are free in it, and so are unit tests. */
-const PACKAGES = { base: [], raft: [], fsm: [], client: [] };
+const PACKAGES = { base: [], raft: [], fsm: [], client: [], bulk: [] };
 
 /** Unit tests wait and declare their requirements as all other tests do. */
 const IS_TEST = /\.test\.ts$|[\\/]testing[\\/]/;

@@ -29,8 +29,6 @@ export {
 } from "./errors.ts";
 export { readBytes, readText, spoolToTempFile } from "./input.ts";
 export { checkKeyArgument } from "./key-argument.ts";
-export { isNativeLine, readEntry, SEMAPHORE_FLAGS, type Entry } from "./kv/entry.ts";
-export { jsonObjects } from "./kv/json-values.ts";
 export { runUnderLock, type LockedCommand } from "./lock/locked-command.ts";
 export { RETRY_MS, retryUntilLeader, unlessUnreachable } from "./lock/retry.ts";
 export { stopTimes } from "./lock/stop-times.ts";

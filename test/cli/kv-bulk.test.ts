@@ -205,7 +205,7 @@ test("without a history, no undo is offered", async () => {
 
 describe("keys that end", () => {
   beforeAll(async () => {
-    const session = (await agent.call("POST /sessions", { ttl: "1h" })).body.id;
+    const session = (await agent.call("POST /sessions", { ttl: "1h", behavior: "delete" })).body.id;
     await put("ends/lock", "me", `&acquire=${session}`);
     await put("ends/ttl", "1", "&ttl=90m&flags=7");
     const { ID } = (await agent.call("POST /v3/lease/grant", { TTL: 3600 })).body;

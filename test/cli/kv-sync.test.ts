@@ -92,7 +92,7 @@ test("random trees and keys agree after a sync, round-trip, and the undo restore
   });
 });
 
-test("keys that cannot be files, locks and keys with a TTL are named, not exported and never changed", async () => {
+test("keys that cannot be files, ephemeral keys and those with a TTL are named, not exported and never changed", async () => {
   const odd = [
     "",
     "../out",
@@ -109,15 +109,21 @@ test("keys that cannot be files, locks and keys with a TTL are named, not export
   ];
   for (const name of [...odd, "a/b"]) await put(`odd/${name}`, "1");
   await put("odd/ttl", "1", "&ttl=1h");
-  await put("odd/lock", "1", `&acquire=${(await agent.call("POST /sessions", { ttl: "1h" })).body.id}`);
+  const { id } = (await agent.call("POST /sessions", { ttl: "1h", behavior: "delete" })).body;
+  await put("odd/lock", "1", `&acquire=${id}`);
   const [root, before] = [tree(), await values("odd/")];
   for (const line of [`kv export odd --dir ${root}/in`, `kv sync ${root}/in odd --prune --yes`]) {
     const { skipped } = JSON.parse((await konsul(`${line} --json`)).out);
     expect(skipped.map(({ key }) => key.slice(4)).toSorted()).toEqual([...odd, "ttl", "lock"].toSorted());
   }
   expect(readdirSync(root, { recursive: true, encoding: "utf8" }).toSorted()).toEqual(["in", "in/a", "in/a/b"]);
-  for (const files of [{ a: "1" }, { ttl: "2", lock: "2", ".env": "2" }])
-    expect((await konsul(`kv sync ${tree(files)} odd --prune --yes`)).code).toBe(0);
+  for (const [code, files] of [
+    [0, { a: "1" }],
+    [0, { ttl: "1", lock: "1", ".env": "2" }],
+    [1, { ttl: "2" }],
+    [1, { lock: "2" }],
+  ] as const)
+    expect((await konsul(`kv sync ${tree(files)} odd --prune --yes`)).code).toBe(code);
   expect(await values("odd/")).toEqual(before);
   for (const name of ["ttl", "lock"]) {
     const check = async (value) => konsul(`kv sync ${tree({ [name]: value })} odd --check --trim-newline`);

@@ -63,16 +63,19 @@ describe("kv import", () => {
     expect(await stored()).toEqual({ "q/a": "base64 test" });
   });
 
-  test("doubts lines with sorted fields only if a value is the base64 of a text", async () => {
+  test("doubts a rewritten file if all its values could be base64", async () => {
     const sorted = (...values) =>
       values.map((value, at) => JSON.stringify({ flags: 0, key: `s/${at}`, value })).join("\n");
-    for (const values of [["dGVzdA=="], ["AP8=", "YQpiCg==", "AAAA"]])
+    for (const values of [["dGVzdA=="], ["AP8=", "", "AAAA"], ["8080", "prod"]])
       expect(await importing(sorted(...values))).toMatchObject({
         code: 1,
         problems: expect.stringContaining("--consul"),
       });
-    expect((await importing(sorted("8080", "prod", "true", "AAAA"))).code).toBe(0);
-    expect(await stored()).toEqual({ "s/0": "8080", "s/1": "prod", "s/2": "true", "s/3": "AAAA" });
+    for (const list of ['[{"key":"s/0","value":"ODA4MA==","flags":0}]', '[{"key":"s/0","value":"8080"}]'])
+      expect((await importing(list)).problems).toContain("--consul");
+    expect(await stored()).toEqual({});
+    expect((await importing(sorted("8080", "prod", "yes", "AAAA"))).code).toBe(0);
+    expect(await stored()).toEqual({ "s/0": "8080", "s/1": "prod", "s/2": "yes", "s/3": "AAAA" });
   });
 
   test("announces its retries, and waits for an agent that starts late", async () => {

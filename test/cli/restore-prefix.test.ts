@@ -60,22 +60,28 @@ test("a prefix becomes as in the backup, other keys stay, and the printed comman
   });
 });
 
-test("sessions, locks and services stay, and a lock of the backup does not return", async () => {
+test("sessions, locks and services stay, and a held key of the backup returns as data, unless it was ephemeral", async () => {
   const { id } = (await agent.call("POST /sessions", { ttl: "1h" })).body;
   await agent.call(`PUT /kv/lock/old?acquire=${id}`, "old");
+  const ephemeral = (await agent.call("POST /sessions", { ttl: "1h", behavior: "delete" })).body.id;
+  await agent.call(`PUT /kv/lock/alive?acquire=${ephemeral}`, "me");
   await agent.call("PUT /kv/lock/taken", "free");
   const file = await save();
   await agent.call(`PUT /kv/lock/old?release=${id}`, "");
   await agent.call("DELETE /kv/lock/old");
+  await agent.call(`DELETE /sessions/${ephemeral}`);
   for (const key of ["taken", "new"]) await agent.call(`PUT /kv/lock/${key}?acquire=${id}`, "held");
   await konsul(["service", "register", "web", "--address", "127.0.0.1", "--port", "80"]);
-  const { skipped, restored } = await restore(file, "", "--yes");
-  expect([restored, skipped]).toEqual([
-    0,
-    ["new", "taken", "old"].map((key) => ({ key: `lock/${key}`, reason: "locked" })),
+  const { code, out } = await konsul(["snapshot", "restore", file, "--prefix", "", "--yes", "--json"]);
+  const { skipped, restored } = JSON.parse(out);
+  expect([code, restored, skipped]).toEqual([
+    1,
+    1,
+    ["new", "taken", "alive"].map((key) => ({ key: `lock/${key}`, reason: "locked" })),
   ]);
   expect((await agent.call("GET /kv/lock/taken")).body).toMatchObject({ session: id, value: "held" });
-  expect((await agent.call("GET /kv/lock/old")).status).toBe(404);
+  const old = (await agent.call("GET /kv/lock/old")).body;
+  expect([old.value, old.session]).toEqual(["old", undefined]);
   expect((await konsul(["service", "list"])).out).toContain("web");
 });
 
@@ -123,8 +129,10 @@ test("a key that is written during the restore keeps that write", async () => {
     for (const key of ["a", "ttl", "gone"]) await agent.call(`PUT /kv/race/${key}`, "newest");
     return this.write(...request);
   });
-  const { restored, skipped } = await restore(file, "race/", "--yes");
-  expect([restored, skipped]).toEqual([
+  const { code, out } = await konsul(["snapshot", "restore", file, "--prefix", "race/", "--yes", "--json"]);
+  const { restored, skipped } = JSON.parse(out);
+  expect([code, restored, skipped]).toEqual([
+    1,
     1,
     ["a", "gone", "ttl"].map((key) => ({ key: `race/${key}`, reason: "changed" })),
   ]);

@@ -113,8 +113,9 @@ export class Client {
     method: M,
     path: P,
     body?: unknown,
+    headers: Readonly<Record<string, string>> = {},
   ): Promise<ApiResponse<ResponseOf<M, P>>> {
-    return this.#send({ method, path, body: encoded(body), shouldRetry: this.retryPolicy() });
+    return this.#send({ method, path, headers, body: encoded(body), shouldRetry: this.retryPolicy() });
   }
 
   /** Like `request`, with an idempotency key, so that it also retries after an unknown outcome. */

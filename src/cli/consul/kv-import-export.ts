@@ -1,15 +1,6 @@
 import { messageOf } from "../../base/index.ts";
-import {
-  CommandFailed,
-  failedResponseOf,
-  isNativeLine,
-  jsonObjects,
-  keyPath,
-  readEntry,
-  withErrorContext,
-  type ConsulClient,
-  type Entry,
-} from "../index.ts";
+import { isNativeLine, jsonObjects, readEntry, type Entry } from "../../bulk/index.ts";
+import { CommandFailed, failedResponseOf, keyPath, withErrorContext, type ConsulClient } from "../index.ts";
 import { apiCommand } from "./api-command.ts";
 import { string, type Command } from "./declaration.ts";
 import { argumentText } from "./argument-data.ts";
@@ -57,7 +48,7 @@ async function exportedIn(data: string): Promise<readonly Entry[]> {
       throw new CommandFailed(
         `Line ${object.line} of ${file} has the format of konsul kv export: use konsul kv import`,
       );
-    entries.push(readEntry(object, { file, isConsul: true }));
+    entries.push(readEntry(object, { file, isConsul: true }).entry);
   }
   return entries;
 }

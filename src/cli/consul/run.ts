@@ -1,4 +1,5 @@
 import { suggestion } from "../../config/index.ts";
+import { BulkError } from "../../bulk/error.ts";
 import { CommandFailed, isSystemError, UsageError } from "../index.ts";
 import { SettingsError } from "../../config/consul/index.ts";
 import { unsupportedCommand } from "./unsupported.ts";
@@ -83,6 +84,7 @@ export async function runConsul(given: readonly string[]): Promise<number> {
     if (
       !(
         cause instanceof CommandFailed ||
+        cause instanceof BulkError ||
         cause instanceof UsageError ||
         cause instanceof SettingsError ||
         isSystemError(cause)

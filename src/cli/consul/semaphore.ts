@@ -1,14 +1,6 @@
 import { posix } from "node:path";
-import { isObject } from "../../base/index.ts";
-import {
-  CommandFailed,
-  keyPath,
-  requireBody,
-  SEMAPHORE_FLAGS,
-  toRecord,
-  type ConsulClient,
-  type KeptSession,
-} from "../index.ts";
+import { isObject, SEMAPHORE_FLAGS } from "../../base/index.ts";
+import { CommandFailed, keyPath, requireBody, toRecord, type ConsulClient, type KeptSession } from "../index.ts";
 import type { Pair } from "./kv.ts";
 import { REQUEST_TIMEOUT_MS, lockKey, checkLockFlags, deleteUnused, type Lock, type LockState } from "./mutex.ts";
 

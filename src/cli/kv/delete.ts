@@ -38,7 +38,7 @@ async function removeTree(args: ParsedArgs, prefix: string): Promise<number> {
     if (response.status >= 300) throw failure(response);
     last = toRecord(response.bytes);
     change.keyCount = change.counts.deleted += Number(last["deleted"]);
-    if (last["deleted"] !== 0) change.undo.wrote(Number(last["modify_index"]));
+    if (last["deleted"] !== 0) change.indexes.push(Number(last["modify_index"]));
     // An interrupted command cannot ask any more.
     if (last["more"] === true) await change.checkUndo(client);
     change.stopIfInterrupted();

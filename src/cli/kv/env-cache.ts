@@ -5,7 +5,7 @@ import { ConnectionError, isTlsFailure, isTransient, KonsulError } from "../../c
 import { CertificateRejected } from "../agent-api/client-certificate.ts";
 import type { Client } from "../agent-api/client.ts";
 import { say } from "../terminal/messages.ts";
-import { toEntry, type Entry } from "./entry.ts";
+import { toEntry, type Entry } from "../../bulk/entry.ts";
 
 const FORMAT = 1;
 const OUTAGE_MS = 5_000;

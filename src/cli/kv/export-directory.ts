@@ -2,6 +2,7 @@ import { lstatSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { messageOf, printable } from "../../base/index.ts";
+import { toEntry, toStored, uncarried, valueBytes } from "../../bulk/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
@@ -9,15 +10,24 @@ import { say } from "../terminal/messages.ts";
 import { plural, printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { replaceFile } from "../watch/replace-file.ts";
-import { skippedFields, warnAllSkipped, type Skipped } from "./bulk-change.ts";
-import { toEntry, valueBytes } from "./entry.ts";
-import { directoriesOf, directoryPrefix, readFileKeys } from "./file-keys.ts";
+import { failureLines, keysText, skippedFields, warnAllSkipped, type Skipped } from "./bulk-change.ts";
+import { directoriesOf, directoryPrefix, pathProblem, readFileKeys } from "./file-keys.ts";
 import { FILES_PER_TURN, pathBytes, realDirectory } from "./read-directory.ts";
 
 /** Writes a file for each key under a prefix, for `kv sync`. */
 export async function exportDirectory(args: ParsedArgs, directory: string): Promise<number> {
   const prefix = directoryPrefix(args.positionals[0] ?? "");
-  const { keys, parents, skipped: unfit } = await readFileKeys(new Client(args), prefix);
+  const found = await readFileKeys(new Client(args), prefix);
+  const [keys, { parents }] = [new Map(found.keys), found];
+  // A sync leaves a held key alone, but its value is data.
+  const unfit = found.skipped.flatMap((skip) => {
+    const fields = found.leftAlone.get(skip.key) ?? {};
+    if (skip.reason !== "locked" || "expires" in fields || pathProblem(skip.key.slice(prefix.length)) !== undefined)
+      return [skip];
+    const hold = uncarried(toStored(fields));
+    if (hold === undefined) keys.set(skip.key, fields);
+    return hold ?? [];
+  });
   if (keys.size + unfit.length === 0) say.warn(printable(`There are no keys under "${prefix}"`));
   writeOrFail(directory, () => mkdirSync(directory, { recursive: true }));
   const root = realDirectory(directory);
@@ -35,11 +45,17 @@ export async function exportDirectory(args: ParsedArgs, directory: string): Prom
   await withProgress(() => `Exporting: ${exported} of ${keys.size} keys`, writeAll);
   const skipped = [...unfit, ...Array.from(parents, (key) => ({ key, reason: "file_and_directory" })), ...blocked];
   if (!args.has("json")) warnAllSkipped(skipped);
+  const files = [...new Bun.Glob("**/*").scanSync({ cwd: root })].toSorted();
+  const leftover = files.filter((path) => !keys.has(prefix + path) && !found.leftAlone.has(prefix + path));
+  if (leftover.length > 0)
+    say.warn(printable(`These files have no key, which a sync would create: ${keysText(leftover)}`));
   printResult(
     args,
     { prefix, exported, skipped: skippedFields(skipped) },
     { note: `Exported ${plural(exported, "key")} to ${directory}` },
   );
+  const [incomplete] = failureLines(unfit);
+  if (incomplete !== undefined) throw new CommandFailed(incomplete);
   if (blocked.length === 0) return 0;
   throw new CommandFailed(`The export lacks ${plural(blocked.length, "key")}, as existing files are in the way`);
 }
@@ -48,7 +64,7 @@ export async function exportDirectory(args: ParsedArgs, directory: string): Prom
 function writeFile(
   root: string,
   path: string,
-  value: Buffer,
+  value: Uint8Array,
   mayOverwrite: boolean,
 ): "written" | "file_differs" | "path_taken" {
   for (const directory of directoriesOf(path).map((one) => pathBytes(join(root, one)))) {

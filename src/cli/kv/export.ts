@@ -1,13 +1,13 @@
+import { lineOf, toFields, toStored, uncarried, valueBytes, type Entry } from "../../bulk/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
-import { UsageError } from "../errors.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { stdout, write } from "../terminal/standard-output.ts";
-import { warnSkipped } from "./bulk-change.ts";
-import { consulTextOf, lineOf } from "./entry.ts";
+import { failureLines, warnSkipped, type Skipped } from "./bulk-change.ts";
 import { exportDirectory } from "./export-directory.ts";
+import { KeyPages } from "./key-pages.ts";
 import { consistencyOf } from "./keys.ts";
-import { portableKeys } from "./portable-keys.ts";
 
 /** All keys under a prefix as of one point in time, page by page. */
 export async function exportKeys(args: ParsedArgs): Promise<number> {
@@ -18,14 +18,21 @@ export async function exportKeys(args: ParsedArgs): Promise<number> {
   if (directory !== undefined && args.has("stale")) throw new UsageError("Use either --dir or --stale");
   if (directory !== undefined) return exportDirectory(args, directory);
   if (args.has("overwrite")) throw new UsageError("--overwrite needs --dir");
-  const reading = { prefix, isConsistent: consistencyOf(args) === "true", onSkip: warnSkipped };
+  const failures: Skipped[] = [];
+  const consistent = consistencyOf(args);
   let count = 0;
   const print = async (): Promise<void> => {
     if (isConsul) await write("[\n");
-    for await (const page of portableKeys(new Client(args), reading)) {
-      const entries = page.flatMap(({ entry }) => {
-        if (!isConsul || entry.ttl === undefined) return [entry];
-        warnSkipped({ key: entry.key, reason: "consul_ttl" });
+    for await (const page of new KeyPages(new Client(args)).all({ prefix, consistent })) {
+      const entries = page.flatMap((listed) => {
+        const stored = toStored(toFields(listed));
+        const { entry } = stored;
+        const skip: Skipped | undefined =
+          uncarried(stored) ??
+          (isConsul && entry.ttl !== undefined ? { key: entry.key, reason: "consul_ttl" } : undefined);
+        if (skip === undefined) return [entry];
+        warnSkipped(skip);
+        if (skip.isFailure === true) failures.push(skip);
         return [];
       });
       const text = isConsul ? entries.map(consulTextOf).join(",\n") : entries.map((one) => `${lineOf(one)}\n`).join("");
@@ -36,5 +43,15 @@ export async function exportKeys(args: ParsedArgs): Promise<number> {
   };
   // On a terminal the keys themselves show the progress.
   await (stdout.isTerminal ? print() : withProgress(() => `Exporting: ${count} keys`, print));
-  return 0;
+  const [incomplete] = failureLines(failures);
+  if (incomplete === undefined) return 0;
+  throw new CommandFailed(
+    `${incomplete}. The agent does not tell whether they end with their holders: upgrade it, or release the locks`,
+  );
+}
+
+/** An entry as an element of Consul's list. */
+function consulTextOf(entry: Entry): string {
+  const encoded = entry.value_base64 ?? Buffer.from(valueBytes(entry)).toString("base64");
+  return `\t{\n\t\t"key": ${JSON.stringify(entry.key)},\n\t\t"flags": ${entry.flags},\n\t\t"value": "${encoded}"\n\t}`;
 }

@@ -1,16 +1,14 @@
 // Which keys correspond to files. Export and sync share this rule, so a sync never prunes what an export left out.
-import { canonicalKey, keyBytes, printable, urlKey } from "../../base/index.ts";
+import { canonicalKey, keyBytes, LOCK_LABEL, printable, targetHold, urlKey } from "../../base/index.ts";
+import { toStored } from "../../bulk/index.ts";
 import { failure, type Client } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import { UsageError } from "../errors.ts";
-import { LABEL } from "../lock/label.ts";
-import { isLastRun } from "../lock/once-per.ts";
 import { say } from "../terminal/messages.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { Skipped } from "./bulk-change.ts";
-import { holderOf } from "./entry.ts";
+import { currentKeys } from "./key-pages.ts";
 import { pathOf } from "./keys.ts";
-import { currentKeys, semaphoreOf } from "./restore-plan.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -82,7 +80,10 @@ async function* readableKeys(client: Client, prefix: string): AsyncGenerator<Fie
 }
 
 function skipOf(key: string, prefix: string, fields: Fields): Omit<Skipped, "key"> | undefined {
-  const holder = holderOf(fields) ?? semaphoreOf(fields["flags"]) ?? lockRecordOf(key, fields["value"]);
+  const { state } = toStored(fields);
+  // `konsul lock` leaves its label in a key that no session holds.
+  const holder =
+    targetHold(state, undefined)?.reason ?? (LOCK_LABEL.test(state.value ?? "") ? "lock_record" : undefined);
   const reason = holder ?? ("expires" in fields ? "ttl" : pathProblem(key.slice(prefix.length)));
   const isFolder = reason === "file_name" && key.endsWith("/") && fields["value"] === "";
   if (isFolder)
@@ -110,12 +111,7 @@ export function directoriesOf(path: string): readonly string[] {
   return Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
 }
 
-/** `konsul lock` leaves keys that no session holds. Without its last run, a job would run twice in a period. */
-function lockRecordOf(key: string, value: unknown): "lock_record" | undefined {
-  return typeof value === "string" && (isLastRun(key, value) || LABEL.test(value)) ? "lock_record" : undefined;
-}
-
-function pathProblem(path: string): "file_name" | "dot_file" | undefined {
+export function pathProblem(path: string): "file_name" | "dot_file" | undefined {
   const [bytes, names] = [keyBytes(path), path.split("/")];
   const hasBadName = names.some((name) => ["", ".", ".."].includes(name) || keyBytes(name).length > NAME_BYTES_MAX);
   if (hasBadName || bytes.includes(0) || bytes.length > PATH_BYTES_MAX) return "file_name";

@@ -1,3 +1,4 @@
+import { toFields, toStored, type Fields, type Stored } from "../../bulk/entry.ts";
 import { keyPages } from "../../client/index.ts";
 import { withCommandErrors, type Client } from "../agent-api/client.ts";
 
@@ -22,4 +23,13 @@ export class KeyPages {
       policy = this.#client.retryPolicy();
     }
   }
+}
+
+/** The keys under a prefix as the API lists them, with every acknowledged write. @throws CommandFailed */
+export async function* currentKeys(client: Client, prefix: string, limit?: number): AsyncGenerator<Fields> {
+  for await (const page of new KeyPages(client).all({ prefix, consistent: "true" }, limit)) yield* page.map(toFields);
+}
+
+export async function* storedKeys(client: Client, prefix: string, limit?: number): AsyncGenerator<Stored> {
+  for await (const fields of currentKeys(client, prefix, limit)) yield toStored(fields);
 }

@@ -1,15 +1,16 @@
 import type { BackupKey } from "../../app/index.ts";
-import { printable } from "../../base/index.ts";
+import { formatDuration, printable } from "../../base/index.ts";
+import { compare, foundOf, toStored, type Comparison, type Found, type Stored } from "../../bulk/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
 import { plural } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { keysText, type BulkChange } from "./bulk-change.ts";
-import { PlanWriter } from "./plan-writer.ts";
+import { currentKeys } from "./key-pages.ts";
+import { PlannedChange } from "./planned-change.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
-import { currentKeys, hasTtl, planRestore, type RestorePlan } from "./restore-plan.ts";
-import { showDifferences } from "./sync-differences.ts";
+import { showDifferences, valueFields } from "./sync-differences.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -28,17 +29,17 @@ export async function restoreKeys(args: ParsedArgs, { prefix, keys }: PrefixBack
   const client = new Client(args);
   const showsDiff = args.has("dry-run") && !args.has("json");
   const current = new Map<string, Fields>();
-  const read = async function* (): AsyncGenerator<Fields> {
+  const read = async function* (): AsyncGenerator<Stored> {
     for await (const fields of currentKeys(client, prefix)) {
       if (showsDiff) current.set(String(fields["key"]), fields);
-      yield fields;
+      yield toStored(fields);
     }
   };
   const plan = await withProgress(
     () => "Comparing the keys",
-    async () => planRestore(read(), keys),
+    async () => compare(read(), keys.map(foundInBackup)),
   );
-  const writer = new PlanWriter(args, client, { verb: "restore", prefix, plan });
+  const writer = new PlannedChange(args, client, { verb: "restore", prefix, plan });
   const report = async (change: BulkChange, notes: readonly string[]): Promise<number> =>
     change.report(client, { ...more, prefix, restored: change.keyCount }, notes);
   await writer.check();
@@ -53,11 +54,16 @@ export async function restoreKeys(args: ParsedArgs, { prefix, keys }: PrefixBack
   );
 }
 
-function planLines({ steps }: RestorePlan): readonly string[] {
+function foundInBackup({ key, value, flags, ttlMs, ...holder }: BackupKey): Found {
+  const ttl = ttlMs === undefined ? {} : { ttl: formatDuration(ttlMs) };
+  return foundOf({ key, ...valueFields(value), flags: String(flags), ...ttl }, holder);
+}
+
+function planLines({ steps }: Comparison): readonly string[] {
   const lines = Object.entries(EFFECTS).flatMap(([effect, verb]) => {
     const names = steps.filter((step) => step.effect === effect).map(({ key }) => key);
     return names.length === 0 ? [] : [`Would ${verb}: ${keysText(names)}`];
   });
-  const expiring = steps.filter(hasTtl).length;
+  const expiring = steps.filter(({ wanted }) => wanted?.ttl !== undefined).length;
   return expiring === 0 ? lines : [...lines, `The TTL of ${plural(expiring, "key")} would start again`];
 }

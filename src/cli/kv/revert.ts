@@ -1,11 +1,10 @@
-import { printable } from "../../base/index.ts";
+import { formatIndexRuns, indexRunsOf, isInRuns, parseIndexRuns, printable, type IndexRun } from "../../base/index.ts";
 import {
   asDeclared,
   type KeyReverted,
   type KeyVersion,
   type KeyVersions,
   type PrefixReverted,
-  type RevertUndo,
 } from "../../client/index.ts";
 import { Client, failure, jsonOf, type ApiResponse } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
@@ -32,9 +31,13 @@ const PAGE = "2000";
 /** Values may be large, so more versions are read only when needed. */
 const VERSION_LIMITS = ["2", "30", "1000"];
 
+/** The reasons for which an old value cannot be brought back. */
+const LOST: ReadonlySet<string> = new Set(["erased", "dropped", "excluded"]);
+
 interface Times {
   readonly to: TimeFlag | undefined;
   readonly until: TimeFlag | undefined;
+  readonly only: readonly IndexRun[] | undefined;
 }
 
 interface Range extends Times {
@@ -46,16 +49,22 @@ interface Range extends Times {
 export async function revert(args: ParsedArgs): Promise<number> {
   const scope = scopeOf(args);
   const [to, until] = [timeFlag(args, "to"), timeFlag(args, "keep-since")];
-  if ("key" in scope) return revertKey(args, scope.key, { to, until });
+  const only = args.has("only") ? parseIndexRuns(args.one("only") ?? "") : undefined;
+  if (args.has("only") && (only === undefined || to === undefined))
+    throw new UsageError("--only needs --to, and ascending indexes such as 12-15,17");
+  if ("key" in scope) return revertKey(args, scope.key, { to, until, only });
   if (to === undefined) throw new UsageError(`--prefix needs --to.${prefixHint(args, scope.prefix)}`);
-  return revertPrefix(args, { prefix: scope.prefix, to, until });
+  return revertPrefix(args, { prefix: scope.prefix, to, until, only });
 }
 
 async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<number> {
   const [client, change] = [new Client(args), new BulkChange(args, "revert")];
-  let parameters = await revertParameters(args, client, key, times);
-  if (parameters === undefined) {
-    change.skipped.push({ key, reason: "changed" });
+  const { only } = times;
+  let parameters = await (only === undefined
+    ? revertParameters(args, client, key, times)
+    : undoParameters(client, key, only));
+  if (parameters === undefined || parameters === "untouched") {
+    if (parameters === undefined) change.skipped.push({ key, reason: "changed" });
     return change.report(client, { key, ...fieldsOf(change) });
   }
   const bodyOf = (response: ApiResponse): Readonly<KeyReverted> => {
@@ -63,8 +72,8 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
     const hint = key.endsWith("/") && response.status === 404 ? `.${prefixHint(args, key)}` : "";
     throw new CommandFailed(`${failure(response).message}${hint}`);
   };
-  const preview = async (): Promise<ApiResponse> =>
-    client.request("PUT", pathOf(key, { ...parameters, dry_run: "true" }));
+  const dryRun = pathOf(key, { ...parameters, dry_run: "true" });
+  const preview = async (): Promise<ApiResponse> => client.request("PUT", dryRun);
   if (shouldPrompt(args)) {
     const plan = bodyOf(await preview());
     if (plan.deleted === 1) {
@@ -138,6 +147,21 @@ async function revertParameters(
   return { revert: revertTo, cas: String(newest.kind === "delete" ? 0 : index) };
 }
 
+/** The parameters that undo the writes of `only` to a key. Undefined: it changed after them. @throws CommandFailed */
+async function undoParameters(
+  client: Client,
+  key: string,
+  only: readonly IndexRun[],
+): Promise<Record<string, string> | "untouched" | undefined> {
+  const path = pathOf(key, { versions: "true", brief: "true", limit: VERSION_LIMITS.at(-1), consistent: "true" });
+  const { versions, more } = asDeclared<KeyVersions>(await client.json("GET", path));
+  const isListed = ({ modify_index: index }: KeyVersion): boolean => isInRuns(only, index);
+  const end = versions.findIndex((version) => !isListed(version));
+  const [newest, oldest] = [versions[0], versions.slice(0, end === -1 ? undefined : end).at(-1)];
+  if (newest === undefined || oldest === undefined) return more || versions.some(isListed) ? undefined : "untouched";
+  return { revert: String(oldest.modify_index - 1), cas: String(newest.kind === "delete" ? 0 : newest.modify_index) };
+}
+
 /** Newest first. `wantsOther`: up to one that differs from the newest and is not locked, if the API lists that many. */
 async function newestVersions(
   client: Client,
@@ -184,7 +208,8 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
     const fields = await pass(plan, start);
     start = { to: String(fields.to), total: plan.keyCount };
     const notes = prefix.endsWith("/") ? [] : ((await surveyIfAllowed(client, prefix))?.notes ?? []);
-    if (args.has("dry-run") ? plan.keyCount > 0 : plan.counts.deleted > 0)
+    // The diff would also have the changes that `only` spares.
+    if (range.only === undefined && (args.has("dry-run") ? plan.keyCount > 0 : plan.counts.deleted > 0))
       await showPlan(args, async () => printPrefixPlan(client, prefix, start.to, plan));
     if (args.has("dry-run")) return plan.report(client, fields, notes);
     const question = `Delete ${plural(plan.counts.deleted, "key")} that did not exist then?`;
@@ -198,13 +223,13 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
 async function revertPages(client: Client, change: BulkChange, range: Range, start: string): Promise<Summary> {
   let to: number | undefined;
   let from: string | undefined;
-  let undo: RevertUndo | undefined;
   do {
     change.stopIfInterrupted();
     const parameters = {
       prefix: range.prefix,
       revert: String(to ?? start),
       until: range.until?.parameter(),
+      only: range.only && formatIndexRuns(range.only),
       limit: PAGE,
       from,
     };
@@ -212,12 +237,13 @@ async function revertPages(client: Client, change: BulkChange, range: Range, sta
     const response = await client.request("PUT", path);
     const page = asDeclared<Partial<PrefixReverted>>(jsonOf(response));
     // An error has counts, too, if the page was partly written.
-    if (page.reverted !== undefined) add(change, page);
+    if (page.reverted !== undefined) add(change, page, range.until !== undefined || range.only !== undefined);
     if (response.status >= 300) throw failure(response);
-    if (page.undo !== undefined)
-      undo = { to: (undo ?? page.undo).to, until: page.undo.until, writes: (undo?.writes ?? 0) + page.undo.writes };
     ({ to, next: from } = page);
   } while (from !== undefined);
+  const runs = indexRunsOf(change.indexes);
+  const [first, only] = [runs[0], runs.length > 1 ? { only: formatIndexRuns(runs) } : {}];
+  const undo = first && { to: first[0] - 1, until: runs.at(-1)?.[1] ?? 0, writes: change.indexes.length, ...only };
   return { ...fieldsOf(change), ...(to !== undefined && { to }), ...(undo && { undo }) };
 }
 
@@ -225,11 +251,21 @@ function fieldsOf({ keyCount, skipped }: BulkChange): Summary {
   return { message: "Reverted", reverted: keyCount, left: skipped.map(({ key }) => key) };
 }
 
-function add(change: BulkChange, { skipped = [], undo, ...counts }: Counts): void {
+/** `sparesChanged`: the user has asked to leave later changes alone. */
+function add(change: BulkChange, { skipped = [], undo, ...counts }: Counts, sparesChanged = false): void {
   for (const effect of ["created", "changed", "deleted"] as const) {
     change.counts[effect] += counts[effect] ?? 0;
     change.keyCount += counts[effect] ?? 0;
   }
-  for (const { key, reason } of skipped) change.skipped.push({ key, reason });
-  if (undo !== undefined) change.undo.wrote(undo.until, undo.to, undo.writes);
+  for (const { key, reason, data = false } of skipped) {
+    const isFailure = data || LOST.has(reason) || (reason === "changed" && !sparesChanged);
+    change.skipped.push({ key, reason, isFailure });
+  }
+  if (undo === undefined) return;
+  for (const [first, last] of parseIndexRuns(undo.only ?? "") ?? [[undo.to + 1, undo.until]])
+    for (let index = first; index <= last; index += 1) change.indexes.push(index);
+  // A leader of 1.1.0 does not say which of the entries are its own.
+  if (undo.only === undefined && undo.until - undo.to > undo.writes)
+    change.noUndo =
+      "No undo is offered: other clients wrote meanwhile, and the leader does not tell their writes apart";
 }

@@ -1,13 +1,13 @@
 import { isUtf8 } from "node:buffer";
-import { formatDuration, printable, urlKey } from "../../base/index.ts";
+import { fromUtf8, printable, urlKey } from "../../base/index.ts";
+import type { Entry, PlannedStep } from "../../bulk/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { print } from "../terminal/output.ts";
 import { columnsOf } from "./history.ts";
-import { printKeyDiff, type Side } from "./key-diff.ts";
+import { printKeyDiff } from "./key-diff.ts";
 import { pathOf } from "./keys.ts";
-import type { KeyStep } from "./restore-plan.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -18,19 +18,17 @@ const LAST_CHANGES_MAX = 200;
 export async function showDifferences(
   args: ParsedArgs,
   client: Client,
-  steps: readonly KeyStep[],
+  steps: readonly PlannedStep[],
   keys: ReadonlyMap<string, Fields>,
 ): Promise<readonly Fields[]> {
   const differences: Fields[] = [];
   for (const { key, effect, wanted } of steps.toSorted((a, b) => (a.key < b.key ? -1 : 1))) {
-    const [before, after] = [
-      keys.get(key) ?? null,
-      wanted === undefined ? null : valueFields(Buffer.from(wanted.value)),
-    ];
+    const before = keys.get(key) ?? null;
+    const after = wanted === undefined ? null : { value: wanted.value, value_base64: wanted.value_base64 };
     const last = args.has("check") && differences.length < LAST_CHANGES_MAX ? await lastChange(client, key) : undefined;
     differences.push({ key, effect, before, after, last_change: last });
     if (args.has("json")) continue;
-    printKeyDiff(key, before, wantedSide(wanted));
+    printKeyDiff(key, before, wanted === undefined ? null : { ...wanted });
     if (last === undefined) continue;
     const [time, index, kind, author] = columnsOf(last);
     print(printable(`  last change: ${kind}${author === "-" ? "" : ` by ${author}`}, ${time}, index ${index}`));
@@ -38,14 +36,9 @@ export async function showDifferences(
   return differences;
 }
 
-function wantedSide(wanted: KeyStep["wanted"]): Side {
-  if (wanted === undefined) return null;
-  const ttl = wanted.ttlMs === undefined ? undefined : formatDuration(wanted.ttlMs);
-  return { ...valueFields(Buffer.from(wanted.value)), flags: String(wanted.flags), ttl };
-}
-
-function valueFields(value: Buffer): Fields {
-  return isUtf8(value) ? { value: value.toString() } : { value_base64: value.toString("base64") };
+/** Text if the value is UTF-8, else base64. */
+export function valueFields(value: Uint8Array): Pick<Entry, "value" | "value_base64"> {
+  return isUtf8(value) ? { value: fromUtf8(value) } : { value_base64: Buffer.from(value).toString("base64") };
 }
 
 /** Undefined: the history is off, or knows no change of the key. */

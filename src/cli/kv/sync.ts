@@ -1,18 +1,26 @@
 import { isUtf8 } from "node:buffer";
 import { join } from "node:path";
-import { printable } from "../../base/index.ts";
+import { printable, SEMAPHORE_FLAGS } from "../../base/index.ts";
+import {
+  compare,
+  foundOf,
+  isSameValue,
+  toEntry,
+  toStored,
+  valueBytes,
+  type Comparison,
+  type PlannedStep,
+} from "../../bulk/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { hasHistory, keysText, type BulkChange, type Skipped } from "./bulk-change.ts";
-import { toEntry, valueBytes } from "./entry.ts";
 import { directoriesOf, directoryPrefix, exclusionOf, readFileKeys, type FileKeys } from "./file-keys.ts";
-import { PlanWriter } from "./plan-writer.ts";
+import { PlannedChange } from "./planned-change.ts";
 import { readDirectory, type Directory } from "./read-directory.ts";
-import { planRestore, type KeyStep, type RestorePlan } from "./restore-plan.ts";
-import { showDifferences } from "./sync-differences.ts";
+import { showDifferences, valueFields } from "./sync-differences.ts";
 import { syncWarnings } from "./sync-warnings.ts";
 import { NO_UNDO } from "./undo.ts";
 
@@ -35,7 +43,7 @@ export async function sync(args: ParsedArgs): Promise<number> {
     );
   for (const warning of await syncWarnings(args, { prefix, plan, files: found.files, keys: current.keys }))
     say.warn(printable(warning));
-  const writer = new PlanWriter(args, client, { verb: "sync", prefix, plan });
+  const writer = new PlannedChange(args, client, { verb: "sync", prefix, plan });
   const report = async (change: BulkChange, fields: object, more: readonly string[] = []): Promise<number> =>
     change.report(client, { prefix, synced: change.keyCount, ...fields }, [...notes, ...more]);
   const show = async (): Promise<unknown> => showDifferences(args, client, plan.steps, current.keys);
@@ -62,8 +70,12 @@ export async function sync(args: ParsedArgs): Promise<number> {
   const conflicts = change.skipped.filter(({ reason }) => reason === "changed").map(({ key }) => key);
   const unwritten = new Set(conflicts);
   const applied = change.keyCount === 0 ? [] : plan.steps.filter(({ key }) => !unwritten.has(key));
-  await report(change, { atomic: isAtomic, applied: applied.map(({ key, effect }) => ({ key, effect })) }, needs);
-  if (conflicts.length === 0) return 0;
+  const code = await report(
+    change,
+    { atomic: isAtomic, applied: applied.map(({ key, effect }) => ({ key, effect })) },
+    needs,
+  );
+  if (conflicts.length === 0) return code;
   const outcome = isAtomic ? "Nothing was changed" : "The other keys are synced";
   throw new CommandFailed(
     `Conflict: ${keysText(conflicts)} changed after the plan was made. ${outcome}. --check shows who changed what`,
@@ -76,24 +88,34 @@ async function planSync(
   prefix: string,
   { files, empty }: Directory,
   { keys, parents, skipped, leftAlone }: FileKeys,
-): Promise<{ readonly plan: RestorePlan; readonly unwritable: readonly KeyStep[]; readonly notes: readonly string[] }> {
+): Promise<{
+  readonly plan: Comparison;
+  readonly unwritable: readonly PlannedStep[];
+  readonly notes: readonly string[];
+}> {
   const all = Array.from(files, ([path, content]) => {
     const key = prefix + path;
     const value = args.has("trim-newline") ? withoutFinalNewline(content) : content;
-    const flags = keys.has(key) ? BigInt(toEntry(keys.get(key)).flags) : 0n;
-    return { key, value, flags, ttlMs: undefined, holder: undefined };
+    return { key, ...valueFields(value), flags: keys.has(key) ? toEntry(keys.get(key)).flags : "0" };
   });
   const wanted = all.filter(({ key }) => !leftAlone.has(key));
-  const blocked = all.flatMap((file): KeyStep[] => {
+  const blocked = all.flatMap((file): PlannedStep[] => {
     const found = leftAlone.get(file.key);
-    if (found === undefined || valueBytes(toEntry(found)).equals(file.value)) return [];
+    if (found === undefined || isSameValue(toEntry(found), file)) return [];
     return [{ key: file.key, effect: "changed", index: Number(found["modify_index"]), wanted: file }];
   });
-  const { steps, unchanged } = await planRestore(keys.values(), wanted);
+  const { steps, unchanged } = await compare(
+    Array.from(keys.values(), toStored),
+    wanted.map((entry) => foundOf(entry, {})),
+  );
+  const differing = new Set(blocked.map(({ key }) => key));
+  const isRecord = ({ key, reason }: Skipped): boolean =>
+    reason === "lock_record" || toEntry(leftAlone.get(key)).flags === SEMAPHORE_FLAGS;
+  const leftOut = skipped.map((one) => ({ ...one, isFailure: differing.has(one.key) && !isRecord(one) }));
   const writes = steps.filter(({ effect }) => effect !== "deleted");
   const directories = new Set(wanted.flatMap(({ key }) => directoriesOf(key)));
   // Of `a` and `a/b`, only one can be a file. `a/b` counts as removed only while `a` is a directory with other files.
-  const clashes = ({ key }: KeyStep): boolean =>
+  const clashes = ({ key }: PlannedStep): boolean =>
     parents.has(key) || directoriesOf(key).some((one) => parents.has(one) && !directories.has(one));
   const deletions = steps.filter(({ effect }) => effect === "deleted");
   const kept = deletions.filter(clashes).map(({ key }) => ({ key, reason: "file_and_directory" }));
@@ -112,7 +134,7 @@ async function planSync(
   return {
     plan: {
       steps: args.has("prune") ? inRepeatableOrder(writes, pruned) : writes,
-      skipped: [...skipped, ...kept, ...(args.has("prune") ? spared : [])],
+      skipped: [...leftOut, ...kept, ...(args.has("prune") ? spared : [])],
       unchanged,
     },
     unwritable: [...blocked, ...(args.has("prune") ? emptied : [])],
@@ -133,16 +155,16 @@ function sparedKey(args: ParsedArgs, key: string, path: string, empty: Directory
  * Deletions follow the writes, unless a file becomes a directory or the reverse: an interruption would leave both `a`
  * and `a/b`, which no later sync prunes.
  */
-function inRepeatableOrder(writes: readonly KeyStep[], deletions: readonly KeyStep[]): readonly KeyStep[] {
+function inRepeatableOrder(writes: readonly PlannedStep[], deletions: readonly PlannedStep[]): readonly PlannedStep[] {
   const files = new Set(deletions.map(({ key }) => key));
   const directories = new Set([...files].flatMap(directoriesOf));
-  const replaces = ({ key }: KeyStep): boolean =>
+  const replaces = ({ key }: PlannedStep): boolean =>
     directories.has(key) || directoriesOf(key).some((one) => files.has(one));
   return [...writes.filter((step) => !replaces(step)), ...deletions, ...writes.filter(replaces)];
 }
 
 /** Returns whether the plan fits one transaction. @throws CommandFailed if it cannot be applied */
-async function checkPlan(args: ParsedArgs, writer: PlanWriter): Promise<boolean> {
+async function checkPlan(args: ParsedArgs, writer: PlannedChange): Promise<boolean> {
   // The plan for a pull request is made with a token that can only read.
   const denials: string[] = [];
   await writer.check(args.has("dry-run") ? (reason) => void denials.push(reason) : undefined);
@@ -161,10 +183,12 @@ function withoutFinalNewline(content: Buffer): Buffer {
 }
 
 /** Some editors add one, and few readers of a value expect it. */
-function hasByteOrderMark({ wanted }: KeyStep): boolean {
-  return wanted !== undefined && /^(efbbbf|fffe|feff)/.test(Buffer.from(wanted.value.subarray(0, 3)).toString("hex"));
+function hasByteOrderMark({ wanted }: PlannedStep): boolean {
+  return (
+    wanted !== undefined && /^(efbbbf|fffe|feff)/.test(Buffer.from(valueBytes(wanted).subarray(0, 3)).toString("hex"))
+  );
 }
 
-function namedNote(text: string, steps: readonly KeyStep[]): readonly string[] {
+function namedNote(text: string, steps: readonly PlannedStep[]): readonly string[] {
   return steps.length === 0 ? [] : [`${text}: ${keysText(steps.map(({ key }) => key))}`];
 }

@@ -1,4 +1,4 @@
-import { keyText, prefixBytes } from "../../base/index.ts";
+import { formatIndexRuns, indexRunsOf, isInRuns, keyText, prefixBytes, type IndexRun } from "../../base/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -6,6 +6,8 @@ import { commandText, type Scope } from "./command-text.ts";
 
 /** With keys in more top-level prefixes than this, one command covers all of them. */
 const SCOPES_MAX = 8;
+/** A revert sends its indexes in the URL, whose length is limited. */
+const RUNS_MAX = 200;
 
 export const NO_UNDO = "This cannot be undone: the server retains no history";
 
@@ -13,12 +15,14 @@ export const NO_UNDO = "This cannot be undone: the server retains no history";
 export class Undo {
   /** By the first segment of their keys, unless the caller says otherwise; undefined: all in one. */
   readonly #scopes = new Map<string | undefined, Scope>();
-  #to = Infinity;
-  #until = 0;
-  #writeCount = 0;
-  readonly #ranges: (readonly [to: number, until: number])[] = [];
+  readonly #indexes: readonly number[];
   /** For a move, whose source is named first: its copies must stay unless every key of the source is back. */
   stopsAtSkipped = false;
+
+  /** `indexes`: of the command's writes. The list grows. */
+  constructor(indexes: readonly number[]) {
+    this.#indexes = indexes;
+  }
 
   /** Names keys that may be written. Scopes stay narrow, so that the undo needs few permissions and hits little else. */
   covers(scope: Scope, mergedBy = nameOf(scope).split("/", 1)[0]): void {
@@ -30,23 +34,18 @@ export class Undo {
     this.#scopes.set(undefined, all);
   }
 
-  /** So many writes happened after index `to`, up to `until`. */
-  wrote(until: number, to = until - 1, count = 1): void {
-    [this.#to, this.#until] = [Math.min(this.#to, to), Math.max(this.#until, until)];
-    this.#writeCount += count;
-    this.#ranges.push([to, until]);
-  }
-
   /** Asks the server why the undo cannot work. Undefined: no reason is known. */
   async obstacle(client: Client): Promise<string | undefined> {
-    if (this.#writeCount === 0) return undefined;
-    const isOwn = (index: number): boolean => this.#ranges.some(([to, until]) => index > to && index <= until);
+    const runs = indexRunsOf(this.#indexes);
+    if (runs.length === 0) return undefined;
+    const { to, until } = boundsOf(runs);
+    const isOwn = (index: number): boolean => isInRuns(runs, index);
     // An undo still reverts its other scopes if one is excluded.
     for (const scope of this.#scopes.values()) {
       const query = new URLSearchParams({
         counts: "true",
         since: "1s",
-        until: String(this.#until),
+        until: String(until),
         prefix: nameOf(scope),
       });
       const response = await client.attempt("GET", `/changes?${query.toString()}`).catch(() => undefined);
@@ -55,29 +54,40 @@ export class Undo {
       const { known_since: knownSince, oversized, excluded } = toFields(toRecord(response.bytes)["losses"]);
       if (Array.isArray(oversized) && oversized.map(Number).some(isOwn))
         return "This cannot be undone: the old values were too large for the history, and were dropped";
-      if (Number(knownSince) > this.#to) return "This cannot be undone: the history lacks these changes";
+      if (Number(knownSince) > to) return "This cannot be undone: the history lacks these changes";
       if (excluded !== true) return undefined;
     }
     return "This cannot be undone: history.exclude covers the keys";
   }
 
-  /** Whether other clients may have written between the first and the last write. */
-  get isInterleaved(): boolean {
-    return this.#until - this.#to > this.#writeCount;
-  }
-
   /** Undefined: nothing was written. */
   command(args: ParsedArgs): string | undefined {
-    if (this.#writeCount === 0) return undefined;
+    const runs = indexRunsOf(this.#indexes);
+    if (runs.length === 0) return undefined;
     const scopes = [...this.#scopes.values()].map(printableScope);
     const isCovered = (scope: Scope): boolean =>
       scopes.some((other) => other !== scope && "prefix" in other && isWithin(scope, other.prefix));
-    const flags = ["--to", String(this.#to), "--keep-since", String(this.#until)];
     const distinct = new Map(scopes.filter((scope) => !isCovered(scope)).map((one) => [JSON.stringify(one), one]));
-    const flagsAt = (at: number): string[] =>
-      this.stopsAtSkipped && at < distinct.size - 1 ? [...flags, "--strict"] : flags;
-    return [...distinct.values()].map((scope, at) => commandText(args, "revert", scope, flagsAt(at))).join(" && ");
+    const parts = Array.from({ length: Math.ceil(runs.length / RUNS_MAX) }, (_, at) =>
+      runs.slice(at * RUNS_MAX, (at + 1) * RUNS_MAX),
+    ).toReversed();
+    const commands = [...distinct.values()].flatMap((scope, at) => {
+      const strict = this.stopsAtSkipped && at < distinct.size - 1 ? ["--strict"] : [];
+      return parts.map((part) => commandText(args, "revert", scope, [...flagsOf(part, runs.length > 1), ...strict]));
+    });
+    return commands.join(" && ");
   }
+}
+
+/** If other entries lie between the command's own, the bounds alone would revert them too. */
+function flagsOf(runs: readonly IndexRun[], isInterleaved: boolean): readonly string[] {
+  const { to, until } = boundsOf(runs);
+  const only = isInterleaved ? ["--only", formatIndexRuns(runs)] : [];
+  return ["--to", String(to), "--keep-since", String(until), ...only];
+}
+
+function boundsOf(runs: readonly IndexRun[]): { readonly to: number; readonly until: number } {
+  return { to: (runs[0]?.[0] ?? 1) - 1, until: runs.at(-1)?.[1] ?? 0 };
 }
 
 function nameOf(scope: Scope): string {

@@ -1,10 +1,8 @@
-import { urlKey } from "../../base/index.ts";
+import { LOCK_LABEL, urlKey } from "../../base/index.ts";
 import { hostname } from "node:os";
 import { withQuery } from "../../client/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
-
-export const LABEL = /^konsul lock on \S+ \(pid \d+\)$/;
 
 /** The name of a holder without `--name`. */
 export function ownLabel(): string {
@@ -16,7 +14,7 @@ export async function replaceOldLabel({ transport }: Client, key: string, label:
   const path = withQuery("/kv", { key: urlKey(key) });
   const reply = await transport.attempt({ path }).catch(() => undefined);
   const { value, modify_index: cas, flags, expires } = reply === undefined ? {} : toRecord(reply.bytes);
-  if (typeof value !== "string" || value === label || !LABEL.test(value)) return;
+  if (typeof value !== "string" || value === label || !LOCK_LABEL.test(value)) return;
   // A write would also remove these.
   if (flags !== 0 || expires !== undefined) return;
   const body = new TextEncoder().encode(label);

@@ -9,11 +9,6 @@ const SLACK = 0.1;
 /** A run further in the future than this was recorded with a wrong clock. */
 const AHEAD_MS_MAX = 5 * 60_000;
 
-/** Whether a key and its value look like those that `LastRun` stores. */
-export function isLastRun(key: string, value: string): boolean {
-  return key.endsWith("/last-run") && new Date(value).toJSON() === value;
-}
-
 /**
  * The time to record for a job that arrived, waited for the lock, and begins `now`. It stands for the latest period that
  * has begun meanwhile, so all present waiters skip the job, and the next period is due as if nobody had waited.

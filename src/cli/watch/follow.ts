@@ -13,7 +13,7 @@ import {
 } from "../../client/index.ts";
 import { toCommandError, type Client } from "../agent-api/client.ts";
 import { CommandFailed, unreadable } from "../errors.ts";
-import { lineOf, toEntry } from "../kv/entry.ts";
+import { lineOf, toEntry } from "../../bulk/entry.ts";
 import { say } from "../terminal/messages.ts";
 import { checkAclFiltering } from "./acl-filtering.ts";
 import { pathOf, type RemoteSource, type Source, type State } from "./source.ts";

@@ -1,5 +1,5 @@
 import { toFields } from "../../agent-api/json-record.ts";
-import { toEntry } from "../../kv/entry.ts";
+import { toEntry } from "../../../bulk/entry.ts";
 import { compareStrings, fromBytes } from "../go-strings.ts";
 import { Dict, int, stringList, Struct, texts } from "../values.ts";
 

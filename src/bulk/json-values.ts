@@ -1,5 +1,6 @@
-import { copyBytes, foreignSyntax, fromUtf8, jsonProblem, utf8 } from "../../base/index.ts";
-import { CommandFailed } from "../errors.ts";
+import { foreignSyntax, jsonProblem } from "../base/syntax-problem.ts";
+import { BulkError } from "./error.ts";
+import type { Many } from "./plan.ts";
 
 /** One object of a file that holds many. */
 export interface JsonObject {
@@ -15,19 +16,20 @@ const [OPEN, CLOSE, BEGIN, END, COMMA] = [0x7b, 0x7d, 0x5b, 0x5d, 0x2c];
 const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];
 /** More than any key with its value may have. */
 const OBJECT_BYTES_MAX = 64 * 1024 * 1024;
+const STRICT = new TextDecoder("utf-8", { fatal: true });
 
 /**
  * Splits a stream into JSON objects: one per line, concatenated over several lines, or the elements of a list. It
- * buffers one object at a time and scans each byte once. @throws CommandFailed that names `file` and the line
+ * buffers one object at a time and scans each byte once. @throws BulkError that names `file` and the line
  */
-export async function* jsonObjects(chunks: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<JsonObject> {
+export async function* jsonObjects(chunks: Many<Uint8Array>, file: string): AsyncGenerator<JsonObject> {
   const splitter = new Splitter(file);
   for await (const chunk of asUtf8(chunks, file)) yield* splitter.take(chunk);
   splitter.end();
 }
 
 /** Windows editors may save UTF-16, which begins with a byte order mark. */
-async function* asUtf8(chunks: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<Uint8Array> {
+async function* asUtf8(chunks: Many<Uint8Array>, file: string): AsyncGenerator<Uint8Array> {
   let decoder: TextDecoder | undefined;
   let isFirst = true;
   for await (const chunk of chunks) {
@@ -36,9 +38,9 @@ async function* asUtf8(chunks: AsyncIterable<Uint8Array>, file: string): AsyncGe
     isFirst = false;
     let converted = chunk;
     try {
-      if (decoder !== undefined) converted = utf8(decoder.decode(chunk, { stream: true }));
+      if (decoder !== undefined) converted = new TextEncoder().encode(decoder.decode(chunk, { stream: true }));
     } catch {
-      throw new CommandFailed(`Cannot read ${file}: it begins as UTF-16, but has half a character`);
+      throw new BulkError(`Cannot read ${file}: it begins as UTF-16, but has half a character`);
     }
     yield converted;
   }
@@ -83,15 +85,16 @@ class Splitter {
       }
     }
     this.#position += chunk.length;
-    if (this.#depth > 0) this.#keep(copyBytes(chunk, from));
+    if (this.#depth > 0) this.#keep(new Uint8Array(chunk.subarray(from)));
   }
 
   end(): void {
     // A stray quote or bracket hides the end of its object.
-    const problem = this.#depth > 0 ? jsonProblem(Buffer.concat(this.#parts).toString(), this.#firstLine) : undefined;
-    if (problem !== undefined) throw new CommandFailed(`Error parsing ${this.#file}: ${problem}`);
+    const problem =
+      this.#depth > 0 ? jsonProblem(new TextDecoder().decode(joined(this.#parts)), this.#firstLine) : undefined;
+    if (problem !== undefined) throw new BulkError(`Error parsing ${this.#file}: ${problem}`);
     if (!this.#isListed && !this.#hasObjects)
-      throw new CommandFailed(`There is nothing in ${this.#file}: did the export fail?`);
+      throw new BulkError(`There is nothing in ${this.#file}: did the export fail?`);
     if (this.#isListed && !this.#isEnded) throw this.#error(this.#line, "ends inside a list: is the file truncated?");
   }
 
@@ -126,7 +129,7 @@ class Splitter {
     else if (byte === END && this.#isListed && !this.#isEnded) this.#isEnded = true;
     else if (byte !== COMMA || !this.#isListed || this.#isEnded) {
       const cause = foreignSyntax(new TextDecoder().decode(chunk.subarray(at, at + 7)));
-      if (cause !== undefined) throw new CommandFailed(`Error parsing ${this.#file}: line ${this.#line}: ${cause}`);
+      if (cause !== undefined) throw new BulkError(`Error parsing ${this.#file}: line ${this.#line}: ${cause}`);
       const isText = byte > 0x20 && byte < 0x7f;
       throw this.#error(
         this.#line,
@@ -144,16 +147,26 @@ class Splitter {
   }
 
   #finish(last: Uint8Array): JsonObject {
-    const bytes = this.#parts.length === 0 ? last : Buffer.concat([...this.#parts, last]);
+    const bytes = this.#parts.length === 0 ? last : joined([...this.#parts, last]);
     [this.#parts, this.#size, this.#hasObjects] = [[], 0, true];
     try {
-      return { text: fromUtf8(bytes), line: this.#firstLine, isListed: this.#isListed };
+      return { text: STRICT.decode(bytes), line: this.#firstLine, isListed: this.#isListed };
     } catch {
       throw this.#error(this.#firstLine, "is not UTF-8: convert it first, or its values would be corrupted");
     }
   }
 
-  #error(line: number, what: string): CommandFailed {
-    return new CommandFailed(`Line ${line} of ${this.#file} ${what}`);
+  #error(line: number, what: string): BulkError {
+    return new BulkError(`Line ${line} of ${this.#file} ${what}`);
   }
+}
+
+function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    all.set(part, at);
+    at += part.length;
+  }
+  return all;
 }

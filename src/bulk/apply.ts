@@ -1,0 +1,169 @@
+// Writes steps in batches, and records each write in the caller's `Run`.
+//
+// A batch is one transaction, with a compare-and-set for each step that has an index. A step whose key has changed
+// is skipped, and the others are sent again. A transaction has no TTLs, so those keys go one by one.
+import { urlKey } from "../base/url-key.ts";
+import { bodyOf, keyPath, listOf, type Agent, type AgentReply, type AgentRequest } from "./agent.ts";
+import { countStep, preview, stepBatches, writesOf, type CheckedStep } from "./check.ts";
+import { toStored, valueBytes, type Entry, type Fields } from "./entry.ts";
+import { BulkError } from "./error.ts";
+import type { Many } from "./plan.ts";
+import type { Run, Step } from "./run.ts";
+
+/** @throws BulkError, or what the agent throws. `run` then has what was done. */
+export async function apply(agent: Agent, steps: Many<Step>, run: Run): Promise<void> {
+  await run.settle();
+  const writer = new Writer(agent, run);
+  for await (const batch of stepBatches(steps)) await writer.batch(batch);
+}
+
+/** Writes all steps in one transaction, or none if a key has changed. @throws as `apply` */
+export async function applyAtomically(agent: Agent, steps: readonly CheckedStep[], run: Run): Promise<void> {
+  await new Writer(agent, run).together(steps, { maySplit: false });
+}
+
+class Writer {
+  readonly #agent: Agent;
+  readonly #run: Run;
+
+  constructor(agent: Agent, run: Run) {
+    [this.#agent, this.#run] = [agent, run];
+  }
+
+  async batch(batch: readonly Step[]): Promise<void> {
+    const checked = batch.every(hasEffect) ? batch : await preview(this.#agent, batch, this.#run);
+    for (const step of checked.filter(isIdle)) countStep(this.#run, step);
+    const writes = checked.filter((step) => !isIdle(step));
+    const steps =
+      this.#run.applied === undefined ? writes : await Promise.all(writes.map(async (one) => this.#withOld(one)));
+    let plain: readonly CheckedStep[] = steps.filter(({ wanted }) => wanted?.ttl === undefined);
+    while (plain.length > 0) plain = await this.together(plain);
+    this.#run.stopIfInterrupted();
+    const expiring = steps.filter(({ wanted }) => wanted?.ttl !== undefined).map(async (one) => this.#alone(one));
+    // The run must record every write that happened, also if another one fails.
+    await Promise.allSettled(expiring);
+    await Promise.all(expiring);
+  }
+
+  /** If keys have changed, it writes nothing, skips their steps, and returns the others. */
+  async together(steps: readonly CheckedStep[], { maySplit = true } = {}): Promise<readonly CheckedStep[]> {
+    this.#run.stopIfInterrupted();
+    const conditions = steps.flatMap((step) => conditionsOf(step).map((condition) => ({ step, condition })));
+    // A move onto an equal value only deletes its source.
+    const writes = steps.flatMap((step) => writesOf(step).slice(step.effect === "unchanged" ? 1 : 0));
+    const operations = [...conditions.map(({ condition }) => condition), ...writes];
+    const body = JSON.stringify({ operations });
+    const reply = await this.#write({ method: "POST", path: "/kv/txn", body }, (index) => {
+      for (const step of steps) this.#record(step, index);
+    });
+    if (reply.status < 300) return [];
+    const stale = listOf(bodyOf(reply)["errors"]).flatMap(({ operation }) => conditions[Number(operation)] ?? []);
+    for (const { condition } of stale) this.#skip(condition.key);
+    if (stale.length > 0) return steps.filter((step) => !stale.some((one) => one.step === step));
+    const [first] = steps;
+    if (!maySplit || reply.status !== 413) throw this.#failure(reply);
+    if (steps.length > 1) for (const step of steps) await this.together([step]);
+    else if (first?.wanted === undefined) throw this.#failure(reply);
+    else await this.#alone(first);
+    return [];
+  }
+
+  /** The copy is written before its source is deleted, so a failure in between loses nothing. */
+  async #alone(step: CheckedStep): Promise<void> {
+    const { key, wanted = { key, flags: "0" }, index: cas, source } = step;
+    const path = keyPath(urlKey(key), { flags: wanted.flags, ttl: wanted.ttl, cas });
+    const stored = await this.#write({ method: "PUT", path, body: valueBytes(wanted) }, (index) =>
+      this.#record({ ...step, source: undefined }, index, source?.entry.key),
+    );
+    if (bodyOf(stored)["error"] === "cas_conflict") return this.#skip(key);
+    if (stored.status >= 300) throw this.#failure(stored);
+    if (source === undefined) return;
+    const { entry } = source;
+    const deleted = await this.#write(
+      { method: "DELETE", path: keyPath(urlKey(entry.key), { cas: source.index }) },
+      () => {
+        this.#run.count("deleted", entry.key);
+        this.#retain(entry.key, { old: entry, oldIndex: source.index, index: 0 });
+      },
+    );
+    const { error, modify_index: index } = bodyOf(deleted);
+    const hasExpired = error === "not_found" || (error === "cas_conflict" && index === 0);
+    if (hasExpired) this.#run.count("deleted", entry.key);
+    else if (error === "cas_conflict") this.#skip(entry.key);
+    else if (deleted.status >= 300) throw this.#failure(deleted);
+  }
+
+  /** An undo needs the very version that a write replaces, so the write gets a condition. */
+  async #withOld(step: CheckedStep): Promise<CheckedStep> {
+    if (step.index !== undefined) return step;
+    if (step.effect === "created") return { ...step, index: 0 };
+    const reply = await this.#agent.send({ method: "GET", path: keyPath(urlKey(step.key), { consistent: "true" }) });
+    if (reply.status === 404) return { ...step, effect: "created", index: 0 };
+    if (reply.status >= 300) throw this.#failure(reply);
+    const { entry, index } = toStored(bodyOf(reply));
+    return { ...step, old: entry, index };
+  }
+
+  /** Sends a write. Until its outcome is known, the run can repeat it. */
+  async #write(request: AgentRequest, onWritten: (index: number) => void): Promise<AgentReply> {
+    const { unsettled, indexes } = this.#run;
+    // Without HTTPS, a browser has no `randomUUID`.
+    const onceKey = crypto.getRandomValues(new Uint32Array(4)).join("-");
+    const attempt = async (): Promise<AgentReply> => {
+      const reply = await this.#agent.send({ ...request, onceKey });
+      if (reply.status >= 500) throw this.#failure(reply);
+      unsettled.delete(attempt);
+      if (reply.status >= 300) return reply;
+      const index = Number(bodyOf(reply)["modify_index"]);
+      indexes.push(index);
+      onWritten(index);
+      return reply;
+    };
+    unsettled.add(attempt);
+    return attempt();
+  }
+
+  #record(step: CheckedStep, index: number, from = step.source?.entry.key): void {
+    const { key, wanted, old, source } = step;
+    countStep(this.#run, step);
+    if (step.effect !== "unchanged")
+      this.#retain(key, { old, oldIndex: step.index, index: wanted === undefined ? 0 : index, from });
+    if (source !== undefined) this.#retain(source.entry.key, { old: source.entry, oldIndex: source.index, index: 0 });
+  }
+
+  #retain(key: string, { old, oldIndex, index, from }: Write): void {
+    const earlier = this.#run.applied?.get(key);
+    const followsOwn = earlier !== undefined && earlier.index === oldIndex;
+    this.#run.applied?.set(key, { old: followsOwn ? earlier.old : old, index, from });
+  }
+
+  #skip(key: string): void {
+    this.#run.skipped.push({ key, reason: "changed", isFailure: true });
+  }
+
+  #failure(reply: AgentReply): BulkError {
+    return new BulkError(this.#agent.explain(reply));
+  }
+}
+
+interface Write {
+  readonly old: Entry | undefined;
+  readonly oldIndex: number | undefined;
+  readonly index: number;
+  readonly from?: string | undefined;
+}
+
+function isIdle({ effect, index, source }: CheckedStep): boolean {
+  return effect === "unchanged" && index === undefined && source === undefined;
+}
+
+function hasEffect(step: Step): step is CheckedStep {
+  return step.effect !== undefined;
+}
+
+function conditionsOf({ key, index, source }: Step): readonly (Fields & { readonly key: string })[] {
+  return [
+    ...(index === undefined ? [] : [{ op: "check-index", key, index }]),
+    ...(source === undefined ? [] : [{ op: "check-index", key: source.entry.key, index: source.index }]),
+  ];
+}

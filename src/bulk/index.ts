@@ -1,0 +1,10 @@
+export { allowingLargeValues, type Agent, type AgentReply, type AgentRequest } from "./agent.ts";
+export { apply, applyAtomically } from "./apply.ts";
+export { check, countStep, KeyExists, StepRejected, writesOf } from "./check.ts";
+export * from "./entry.ts";
+export * from "./error.ts";
+export { jsonObjects } from "./json-values.ts";
+export * from "./plan.ts";
+export { isNativeLine, readEntries, readEntry } from "./read-entry.ts";
+export * from "./run.ts";
+export { undo } from "./undo.ts";
