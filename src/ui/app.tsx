@@ -66,7 +66,8 @@ export function App(): JSX.Element {
   const isCallback = page.value === OIDC_CALLBACK;
   if (isCallback || authError.value !== undefined || isLoginOpen.value)
     return <Layout isLoggedIn={false}>{isCallback ? <OidcCallback /> : <Login />}</Layout>;
-  const isForbidden = page.value !== "access" && !mayView(resourcesOf(page.value).needs);
+  // These two pages have parts for other tokens, too.
+  const isForbidden = !["access", "backups"].includes(page.value) && !mayView(resourcesOf(page.value).needs);
   const Component = isForbidden ? Forbidden : (VIEWS.get(page.value)?.Component ?? NotFound);
   // Until the first response it is unknown whether a token is needed: the view is hidden, but already loads its data.
   return (

@@ -10,7 +10,7 @@ import { isPaletteOpen } from "./state/command-palette.ts";
 import { impersonation, isLoginOpen, token } from "./state/token.ts";
 import { isHandingOver } from "./state/owned.ts";
 import { result } from "./state/result.ts";
-import { hasAcls, mayView, omittedOf } from "./state/permissions.ts";
+import { hasAcls, mayView, omittedOf, useMayBackUp } from "./state/permissions.ts";
 import { attention, lastResponseAt, serviceCounts, unreachableSince } from "./state/poll.ts";
 import { toggleTimeZone, clock, isUtc, zone } from "./text/times.tsx";
 import { verdict } from "./state/cluster-status.ts";
@@ -73,7 +73,8 @@ const failing = computed(() => {
 });
 
 function Tabs(): JSX.Element {
-  const tabs = TABS.filter(isShown);
+  const mayBackUp = useMayBackUp() === true;
+  const tabs = TABS.filter((tab) => isShown(tab) || (mayBackUp && tab.name === "backups"));
   const overflow = tabs.filter(({ isOverflow }) => isOverflow === true);
 
   return (

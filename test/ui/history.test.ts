@@ -54,7 +54,7 @@ describe.if(requires(BROWSER))("history and TTLs in the browser", () => {
     await page.getByRole("button", { name: "Undo" }).click();
     await sees(page, /^Undone at/);
     expect([await under("old/"), await under("new/")]).toEqual([before, []]);
-    await page.getByRole("button", { name: "Close" }).click();
+    await page.getByRole("button", { name: "Dismiss" }).click();
     const buffer = Buffer.from('{"key":"old/a","value":"1","flags":0,"ttl":"2h"}\n{"key":"old/lock","value":"x"}');
     await page.locator("input[type=file]").setInputFiles({ name: "f", mimeType: "application/json", buffer });
     await sees(page, /Skipped: old\/lock/);

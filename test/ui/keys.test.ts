@@ -288,6 +288,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     expect(await Bun.file(await (await download).path()).bytes()).toEqual(bytes);
     const buffer = Buffer.from([1, 255]);
     await page.locator("input[type=file]").setInputFiles({ name: "b", mimeType: "application/octet-stream", buffer });
+    await page.getByRole("button", { name: "Upload", exact: true }).click();
     await sees(page, /^Binary, 2 B/);
   });
 
@@ -404,9 +405,9 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     // Late in the evening it ends "on" the next day.
     const end = page.getByText(/Expires .*, in \d+ (h|min)/);
     await end.waitFor();
-    await page.getByRole("button", { name: "Change TTL…" }).click();
-    await page.getByLabel("TTL").selectOption("No expiry");
-    await page.getByRole("button", { name: "Set TTL" }).click();
+    await page.getByRole("button", { name: "TTL and flags…" }).click();
+    await page.getByLabel("TTL").fill("");
+    await page.getByRole("button", { name: "Set", exact: true }).click();
     await end.waitFor({ state: "detached" });
     const { body } = await node.call("GET /kv/few/soon");
     expect([body.value, body.expires]).toEqual(["still here", undefined]);

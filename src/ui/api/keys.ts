@@ -85,26 +85,21 @@ export interface Key {
   readonly session: string;
   /** When the key expires unless it is renewed. Null: at an unknown time. */
   readonly expires: string | null | undefined;
+  /** Such as `1h`. Undefined: it is permanent, or attached to an etcd lease. */
+  readonly ttl: string | undefined;
 }
 
 /** Reads a key, at the index `at` if given. @throws RequestError `not_found` or `forgotten` */
 export async function readKey(name: string, signal?: AbortSignal, at?: number): Promise<Key> {
   const entry = await requestJson<Api.KeyEntry>(withQuery("/kv", { key: name, at }), signal && { signal });
-  const { key, value = null, value_base64: encoded = "", modify_index, flags, session = "", expires } = entry;
+  const { key, value = null, value_base64: encoded = "", modify_index, flags, session = "", expires, ttl } = entry;
   const size = value === null ? atob(encoded).length : new TextEncoder().encode(value).length;
-  return { key, value, size, modify_index, flags: String(flags), session, expires };
+  return { key, value, size, modify_index, flags: String(flags), session, expires, ttl };
 }
 
 /** Who changed a key, when, and the first line that changed; newest first. */
 export async function readVersions(name: string, signal: AbortSignal): Promise<Versions> {
-  const { versions, ...rest } = await requestJson<Versions>(
-    withQuery("/kv", { key: name, versions: true, brief: true, limit: 50 }),
-    {
-      signal,
-    },
-  );
-  // Acquiring or releasing a lock changes no value.
-  return { versions: versions.filter(({ kind }) => kind === "set" || kind === "delete"), ...rest };
+  return requestJson<Versions>(withQuery("/kv", { key: name, versions: true, brief: true, limit: 50 }), { signal });
 }
 
 export interface Write {
@@ -119,9 +114,20 @@ export interface Write {
 
 /** A compare-and-set write. Returns the index of the change. @throws RequestError `cas_conflict` */
 export async function writeKey({ name, value, flags, cas, ttl }: Write): Promise<number> {
-  const path = withQuery("/kv", { key: urlKey(name), flags, cas, ttl });
+  return putKey(value, { key: urlKey(name), flags, cas, ttl });
+}
+
+/** Like `writeKey`, for a key that exists. It keeps its flags, and its TTL or lease, which goes on running. */
+export async function replaceValue(
+  { key, flags, expires, modify_index: cas }: Pick<Key, "key" | "flags" | "expires" | "modify_index">,
+  value: string | Blob,
+): Promise<number> {
+  return putKey(value, { key: urlKey(key), ...(expires === undefined ? { flags } : { keep_lease: true }), cas });
+}
+
+async function putKey(value: string | Blob, query: Parameters<typeof withQuery>[1]): Promise<number> {
   const body = new Blob([value], { type: "application/octet-stream" });
-  return (await requestJson<Pick<Api.KeyWritten, "modify_index">>(path, { method: "PUT", body })).modify_index;
+  return (await requestJson<Api.KeyWritten>(withQuery("/kv", query), { method: "PUT", body })).modify_index;
 }
 
 /** Returns the index of the change. @throws RequestError `cas_conflict` if the key has changed */

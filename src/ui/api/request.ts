@@ -117,7 +117,9 @@ export function withQuery(path: string, parameters: Readonly<Record<string, Para
 /** The message to show for an error. */
 export function errorMessage(cause: unknown): string {
   if (cause instanceof RequestError && cause.code === "cas_conflict")
-    return "The key has changed in the meantime, so nothing was written";
+    return cause.fields["modify_index"] === 0
+      ? "It was deleted in the meantime, so nothing was written"
+      : "It has changed in the meantime, so nothing was written";
   return cause instanceof Error ? cause.message : String(cause);
 }
 

@@ -9,6 +9,16 @@ export type Instance = WithDay<Api.ServiceInstance> & { readonly since: string |
 export type ServiceDetail = Omit<Required<Api.Service>, "instances"> & { readonly instances: readonly Instance[] };
 export type Check = Api.Check;
 
+/** Whether the instance itself is in maintenance, and not only its node. */
+export function hasOwnMaintenance({ checks }: Pick<Instance, "checks">): boolean {
+  return checks.some(({ name }) => name.startsWith("_service_maintenance:"));
+}
+
+/** Whether service discovery returns the instance. */
+export function isUsable({ status }: Pick<Instance, "status">): boolean {
+  return status === "passing" || status === "warning";
+}
+
 /** All services, counting only the instances that have each `NAME:VALUE` of `meta`. */
 export async function readServices(meta: readonly string[], signal: AbortSignal): Promise<readonly Service[]> {
   return (

@@ -6,7 +6,7 @@ import type { Draft } from "../state/drafts.ts";
 import { timeOf } from "../state/index-times.ts";
 import { GroupedNumber } from "../text/numbers.tsx";
 import { at } from "../text/times.tsx";
-import { Panel, type Actions } from "./change-panel.tsx";
+import { Panel, type Actions, type Outcome } from "./change-panel.tsx";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 import { Hunks } from "./hunks.tsx";
 import { StatusIcon } from "./status-icon.tsx";
@@ -14,6 +14,7 @@ import { StatusIcon } from "./status-icon.tsx";
 export interface ConflictOptions extends Actions {
   readonly draft: Draft;
   readonly mine: readonly Hunk[];
+  readonly outcome: Outcome;
   /** The current key; undefined: it was deleted. */
   readonly latest: Key | undefined;
 }
@@ -22,7 +23,7 @@ export interface ConflictOptions extends Actions {
  * Shown when the key changed during the edit, with both diffs and the choices. Overwriting needs a confirmation. Give
  * it the other change's index as its `key`, so that a confirmation never applies to a later change.
  */
-export function Conflict({ draft, mine, latest, onSave, onClose }: ConflictOptions): JSX.Element {
+export function Conflict({ draft, mine, latest, outcome, onSave, onClose }: ConflictOptions): JSX.Element {
   const [isDialogOpen, setDialog] = useState(false);
   const { base, text } = draft;
   const theirs = latest?.value ?? undefined;
@@ -50,6 +51,11 @@ export function Conflict({ draft, mine, latest, onSave, onClose }: ConflictOptio
       <h2>Your change</h2>
       <Hunks of={mine} whose="mine" />
       {theirs !== undefined && <p>{both === undefined ? "The changes conflict." : "The changes can be merged."}</p>}
+      {outcome.kind === "failed" && (
+        <p class="red" role="alert">
+          {outcome.message}.
+        </p>
+      )}
       <div class="actions" data-choices>
         {both !== undefined && (
           <button type="button" class="primary" onClick={() => onSave(both)}>

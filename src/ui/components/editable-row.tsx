@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useState } from "preact/hooks";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
+import { useDialog } from "./use-dialog.tsx";
 import { width } from "./virtual-list.ts";
 
 export interface EditableRowOptions {
@@ -22,8 +22,17 @@ export interface EditableRowOptions {
 /** A table row with Edit and Delete, whose dialogs open below it. */
 export function EditableRow(options: EditableRowOptions): JSX.Element {
   const { children, columns, label, moreActions, form, onEdit, warning, onDelete } = options;
-  const [isDeleting, setDeleting] = useState(false);
-  const isOpen = isDeleting || form !== false;
+  const dialog = useDialog();
+  const isOpen = dialog.isOpen || form !== false;
+  const deletion = (onClose: () => void): JSX.Element => (
+    <ConfirmDialog
+      confirmLabel="Delete"
+      onConfirm={async () => onDelete().then(() => `Deleted ${label}`)}
+      onClose={onClose}
+    >
+      {warning}
+    </ConfirmDialog>
+  );
   return (
     <>
       <tr>
@@ -34,7 +43,12 @@ export function EditableRow(options: EditableRowOptions): JSX.Element {
             <button type="button" class="text-button" aria-label={`Edit ${label}`} onClick={onEdit}>
               Edit…
             </button>
-            <button type="button" class="text-button" aria-label={`Delete ${label}`} onClick={() => setDeleting(true)}>
+            <button
+              type="button"
+              class="text-button"
+              aria-label={`Delete ${label}`}
+              onClick={() => dialog.open(deletion)}
+            >
               Delete…
             </button>
           </div>
@@ -42,15 +56,7 @@ export function EditableRow(options: EditableRowOptions): JSX.Element {
       </tr>
       {isOpen && (
         <tr class="attached">
-          <td colSpan={columns[width.value === "narrow" ? 0 : 1]}>
-            {isDeleting ? (
-              <ConfirmDialog confirmLabel="Delete" onConfirm={onDelete} onClose={() => setDeleting(false)}>
-                {warning}
-              </ConfirmDialog>
-            ) : (
-              form
-            )}
-          </td>
+          <td colSpan={columns[width.value === "narrow" ? 0 : 1]}>{dialog.element ?? form}</td>
         </tr>
       )}
     </>

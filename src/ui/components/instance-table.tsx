@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { mayDo, type Permissions } from "../api/permissions.ts";
-import type { Instance } from "../api/services.ts";
+import { hasOwnMaintenance, isUsable, type Instance } from "../api/services.ts";
 import { to } from "../router.ts";
 import type { Span } from "../text/timeline-span.ts";
 import { Time, when } from "../text/times.tsx";
@@ -9,7 +9,8 @@ import { naturalKey } from "../text/natural-order.ts";
 import { Output } from "./check-output.tsx";
 import { lazy } from "./lazy.tsx";
 import { currentSpan, Timeline, TimelineHeader } from "./timeline.tsx";
-import { hasOwnMaintenance, isUsable, Maintenance } from "./maintenance.tsx";
+import { Maintenance } from "./maintenance.tsx";
+import { useDialog } from "./use-dialog.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 import { ReadOnly } from "./read-only.tsx";
 import { StaleResult } from "./stale-result.tsx";
@@ -139,13 +140,14 @@ interface InstanceRowsOptions {
 
 function InstanceRows(options: InstanceRowsOptions): JSX.Element {
   const { instance, row, isLast, isOneLine, isMaintainable, isOnMachine, hasMachineColumn, columns, reload } = options;
-  /** The instance whose dialog is open. */
-  const [dialogFor, setDialog] = useState("");
+  const dialog = useDialog(nameOf(instance));
   const { service, id, address, port, machine = "", status, day } = instance;
   const since = instance.since === null ? undefined : Date.parse(instance.since);
   const isInMaintenance = status === "maintenance";
   const endpoint = port === 0 ? address : `${address}:${port}`;
-  const isDialogOpen = dialogFor === nameOf(instance);
+  const confirmation = (onClose: () => void): JSX.Element => (
+    <Maintenance {...{ service, isInMaintenance, isLast, reload, onClose }} instances={[instance]} />
+  );
   return (
     <>
       <tr class={isOneLine ? "one-line" : ""} aria-rowindex={row}>
@@ -154,8 +156,8 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
           {isOnMachine ? <ServiceLink instance={instance} /> : <Opener {...options} />}
           {instance.tags.length > 0 && <Tags text={instance.tags.join(", ")} />}
           <span class="narrow-detail">
-            {status}
-            {since !== undefined && ` since ${when(since)}`} <span class="code block">{endpoint}</span>
+            {!isOneLine && `${status}${since === undefined ? "" : ` since ${when(since)}`} `}
+            <span class="code block">{endpoint}</span>
           </span>
         </th>
         <td class="code medium">{endpoint}</td>
@@ -175,25 +177,18 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
             <button
               type="button"
               class="text-button"
-              hidden={isDialogOpen}
+              hidden={dialog.isOpen}
               aria-label={`${isInMaintenance ? "End maintenance" : "Maintenance"} of ${id}`}
-              onClick={() => setDialog(nameOf(instance))}
+              onClick={() => dialog.open(confirmation)}
             >
               {isInMaintenance ? "End…" : "Maintenance…"}
             </button>
           )}
         </td>
       </tr>
-      {isDialogOpen && (
+      {dialog.isOpen && (
         <tr class="attached">
-          <td colSpan={columns}>
-            <Maintenance
-              {...{ service, isInMaintenance, reload }}
-              instances={[instance]}
-              isLast={isLast}
-              onClose={() => setDialog("")}
-            />
-          </td>
+          <td colSpan={columns}>{dialog.element}</td>
         </tr>
       )}
       <CheckRows {...options} />

@@ -1,5 +1,4 @@
 import { type JSX, Fragment } from "preact";
-import { useState } from "preact/hooks";
 import type { KeyChange } from "../api/cluster.ts";
 import { revertKey } from "../api/keys.ts";
 import { mayDo } from "../api/permissions.ts";
@@ -11,6 +10,7 @@ import { looksSecret } from "../text/secrets.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 import { Marked } from "./marked.tsx";
 import { Secret } from "./secret.tsx";
+import { useDialog } from "./use-dialog.tsx";
 
 type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased" | "dropped">;
 
@@ -47,6 +47,7 @@ export function ChangeSummary({
       </>
     );
   }
+  if (lines === 0 && was !== null && !erased) return <>same value</>;
   if (binary) return <>binary value changed</>;
   if (lines > 1 && !dropped) return <>{was === null ? `new, ${lines} lines` : `${lines} lines changed`}</>;
   // The summary has only the beginning of a line, without its spacing.
@@ -76,7 +77,7 @@ export function useRevert(
   change: KeyChange,
   { to: target = change.index - 1 }: RevertOptions = {},
 ): { readonly button: JSX.Element | null; readonly dialog: JSX.Element | null } {
-  const [isDialogOpen, setDialog] = useState(false);
+  const dialog = useDialog();
   const { key: name, was = null, now = null, lines = 1, index } = change;
   const mayWrite = mayDo(usePermissions({ resource: "kv", name }), "write");
   const isShort = was !== null && was !== "" && lines === 1 && was.length <= SHORT_MAX && !looksSecret(name, was);
@@ -84,38 +85,39 @@ export function useRevert(
   const verb = was === null ? "Delete" : "Revert";
   const what = isShort ? <span class="code">{was}</span> : "its previous value";
   const key = <span class="code">{name}</span>;
+  const confirmation = (onClose: () => void): JSX.Element => (
+    <ConfirmDialog
+      confirmLabel={verb}
+      onConfirm={async () => {
+        const done = await revertKey(name, { to: target, cas: now === null ? 0 : index });
+        return recordKeyAction(was === null ? "Deleted" : "Reverted", { name, index: done, isDeleted: was === null });
+      }}
+      onClose={onClose}
+    >
+      {was === null ? (
+        <>Delete {key}, which did not exist before?</>
+      ) : (
+        <>
+          Revert {key} to {what}?
+        </>
+      )}{" "}
+      If the key has changed again since, nothing is written.
+    </ConfirmDialog>
+  );
   return {
     button:
       mayWrite && !(change.erased === true && was === "") ? (
         <button
           type="button"
           class="text-button"
-          hidden={isDialogOpen}
+          hidden={dialog.isOpen}
           aria-label={`${verb} ${name}`}
-          onClick={() => setDialog(true)}
+          onClick={() => dialog.open(confirmation)}
         >
           {verb}…
         </button>
       ) : null,
-    dialog: isDialogOpen ? (
-      <ConfirmDialog
-        confirmLabel={verb}
-        onConfirm={async () => {
-          const done = await revertKey(name, { to: target, cas: now === null ? 0 : index });
-          return recordKeyAction(was === null ? "Deleted" : "Reverted", { name, index: done, isDeleted: was === null });
-        }}
-        onClose={() => setDialog(false)}
-      >
-        {was === null ? (
-          <>Delete {key}, which did not exist before?</>
-        ) : (
-          <>
-            Revert {key} to {what}?
-          </>
-        )}{" "}
-        If the key has changed again since, nothing is written.
-      </ConfirmDialog>
-    ) : null,
+    dialog: dialog.element,
   };
 }
 

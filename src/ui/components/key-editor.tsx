@@ -1,13 +1,14 @@
 import type { JSX } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
-import { revertKey, writeKey, type Key } from "../api/keys.ts";
-import { RequestError, errorMessage } from "../api/request.ts";
-import { removeAction, recordKeyAction, type Action } from "../state/undo.ts";
-import { discardDraft, saveDraft, type Draft } from "../state/drafts.ts";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { replaceValue, revertKey, writeKey, type Key } from "../api/keys.ts";
+import { errorMessage } from "../api/request.ts";
+import { removeAction, recordKeyAction } from "../state/undo.ts";
+import { discardDraft, draftOf, drafts, saveDraft, type Draft } from "../state/drafts.ts";
+import { showFailure } from "../state/result.ts";
 import { serverTime } from "../state/server-time.ts";
 import { checkSyntax, type SyntaxProblem } from "../text/check-syntax.ts";
 import { syntaxOf, type Syntax } from "../text/highlight.tsx";
-import { difference } from "../../base/line-diff.ts";
+import { difference, mergeChanges } from "../../base/line-diff.ts";
 import { ChangePanel, type Outcome } from "./change-panel.tsx";
 import { lazy } from "./lazy.tsx";
 import { TextEditor } from "./text-editor.tsx";
@@ -24,85 +25,102 @@ export interface KeyEditorOptions {
 }
 
 /** Edits the value of a key that exists, or did when the edit began. */
-export function KeyEditor({ name, draft, latest, reload }: KeyEditorOptions): JSX.Element {
+export function KeyEditor(options: KeyEditorOptions): JSX.Element {
+  const { name, draft, latest } = options;
   const { text, base } = draft;
-  const [outcome, setOutcome] = useState<Outcome>({ kind: "none" });
+  const { outcome, isChanged, onSave } = useSaving(options);
   const mine = useMemo(() => difference(base.value, text), [base.value, text]);
   const syntax = syntaxOf(name, base.value);
   const syntaxError = useSyntaxCheck(text, syntax);
-  const isChanged = isChangedByOthers(draft, latest);
-  // Another client wrote the same value, or the response to a save was lost. Neither is a conflict.
-  const isSame = latest !== undefined && latest.modify_index > base.index && latest.value === text;
-  useEffect(() => {
-    if (!isSame) return;
-    saveDraft(name, { text, base: { value: text, index: latest.modify_index, flags: latest.flags } });
-    setOutcome({ kind: "saved", ms: serverTime(), index: latest.modify_index });
-  }, [isSame]);
-
-  const save = async (value: string): Promise<void> => {
-    setOutcome({ kind: "busy" });
-    const cas = isChanged ? (latest?.modify_index ?? 0) : Math.max(base.index, latest?.modify_index ?? 0);
-    const flags = latest?.flags ?? base.flags;
-    try {
-      const index = await writeKey({ name, value, flags, cas });
-      saveDraft(name, { text: value, base: { value, index, flags } });
-      const action = recordKeyAction("Saved", { name, index, isDeleted: false });
-      // After a quick second save, `latest` may not have been reloaded yet.
-      const before = latest !== undefined && latest.modify_index > base.index ? latest.value : base.value;
-      const undo = (): void => void undoSave(action, { value: before ?? "", index, flags });
-      const isUndoable = latest !== undefined && before !== null;
-      const change = isUndoable ? { change: { lines: difference(before, value), undo } } : {};
-      setOutcome({ kind: "saved", ms: serverTime(), index, ...change });
-    } catch (cause) {
-      // The reload fetches the current key, which shows the conflict.
-      const isConflict = cause instanceof RequestError && cause.code === "cas_conflict";
-      setOutcome(isConflict ? { kind: "none" } : { kind: "failed", message: errorMessage(cause) });
-    }
-    reload();
-  };
-  /** `before`: the value before the change with this index. */
-  const undoSave = async (action: Action, before: Draft["base"]): Promise<void> => {
-    try {
-      const index = await revertKey(name, { to: before.index - 1, cas: before.index });
-      removeAction(action);
-      saveDraft(name, { text: before.value, base: { ...before, index } });
-      setOutcome({ kind: "undone", ms: serverTime() });
-    } catch (cause) {
-      setOutcome({ kind: "failed", message: errorMessage(cause) });
-    }
-    reload();
-  };
-  const actions = { onSave: (value: string) => void save(value), onClose: () => discardDraft(name) };
+  const panel = { draft, mine, outcome, onSave, onClose: () => discardDraft(name) };
   return (
     <div class="editing">
       <TextEditor
         label={`Value of ${name}`}
         text={text}
+        stored={base.value}
         syntax={syntax}
         changed={new Set(mine.flatMap(({ to, now }) => now.map((_, line) => to + line + 1)))}
         errorLine={syntaxError?.line}
         onInput={(next) => saveDraft(name, { text: next, base })}
       />
       {isChanged ? (
-        <Conflict key={latest?.modify_index} draft={draft} mine={mine} latest={latest} {...actions} />
+        <Conflict key={latest?.modify_index} latest={latest} {...panel} />
       ) : (
-        <ChangePanel
-          draft={draft}
-          mine={mine}
-          {...{ syntax, syntaxError }}
-          outcome={outcome}
-          isNew={false}
-          {...actions}
-        />
+        <ChangePanel {...{ syntax, syntaxError }} isNew={false} {...panel} />
       )}
     </div>
   );
 }
 
-/** Another client's change is a conflict if its value differs from both the draft and the draft's base. */
-function isChangedByOthers({ text, base }: Draft, latest: Key | undefined): boolean {
-  if (latest === undefined) return true;
-  return latest.modify_index > base.index && latest.value !== base.value && latest.value !== text;
+interface Saving {
+  readonly outcome: Outcome;
+  /** Another client's change conflicts with the draft. */
+  readonly isChanged: boolean;
+  readonly onSave: (value: string) => void;
+}
+
+function useSaving({ name, draft, latest, reload }: KeyEditorOptions): Saving {
+  const { text, base } = draft;
+  const [outcome, setOutcome] = useState<Outcome>({ kind: "none" });
+  /** `sent`: the value of the write in flight. */
+  const { current } = useRef<{ sent?: string | undefined; isGone?: true }>({});
+  useLayoutEffect(() => () => void (current.isGone = true), []);
+  const isNewer = latest === undefined || latest.modify_index > base.index;
+  const isEdited = text !== base.value;
+  const isChanged =
+    isNewer && isEdited && ![base.value, text, current.sent ?? text].some((one) => one === latest?.value);
+  // An editor without an edit follows the key. So does one with the key's value: a save's response may have been lost.
+  useEffect(() => {
+    if (!isNewer || current.sent !== undefined || (isEdited && latest?.value !== text)) return;
+    if (typeof latest?.value !== "string") discardDraft(name);
+    else {
+      saveDraft(name, draftOf(latest, latest.value));
+      setOutcome(isEdited ? { kind: "saved", ms: serverTime(), index: latest.modify_index } : { kind: "none" });
+    }
+  }, [latest, latest?.value === text]);
+
+  const attempt = async (value: string, write: () => Promise<Outcome>): Promise<void> => {
+    if (current.sent !== undefined) return;
+    current.sent = value;
+    setOutcome({ kind: "busy" });
+    const next = await write().catch((cause: unknown): Outcome => {
+      if (current.isGone === true) showFailure(`${name}: ${errorMessage(cause)}`);
+      return { kind: "failed", message: errorMessage(cause) };
+    });
+    current.sent = undefined;
+    setOutcome(next);
+    reload();
+  };
+  const save = async (value: string): Promise<Outcome> => {
+    // After a quick second save, `latest` may not have been reloaded yet.
+    const before = latest !== undefined && isNewer ? latest.value : base.value;
+    const index = await (latest === undefined
+      ? writeKey({ name, value, flags: base.flags, ttl: base.ttl, cas: 0 })
+      : replaceValue({ ...latest, modify_index: Math.max(base.index, latest.modify_index) }, value));
+    rebase(name, text, { ...base, value, index });
+    const action = recordKeyAction("Saved", { name, index, isDeleted: false });
+    const saved = { kind: "saved", ms: serverTime(), index } as const;
+    if (latest === undefined || before === null) return saved;
+    const undo = async (): Promise<Outcome> => {
+      rebase(name, value, { ...base, value: before, index: await revertKey(name, { to: index - 1, cas: index }) });
+      removeAction(action);
+      return { kind: "undone", ms: serverTime() };
+    };
+    return { ...saved, change: { lines: difference(before, value), undo: () => void attempt(before, undo) } };
+  };
+  return { outcome, isChanged, onSave: (value) => void attempt(value, async () => save(value)) };
+}
+
+/**
+ * Moves the draft onto a version that was just written, and keeps what was typed since it had the text `from`. If that
+ * cannot be merged, the draft keeps its base, and so shows a conflict.
+ */
+function rebase(name: string, from: string, base: Draft["base"]): void {
+  const typed = drafts.peek().get(name)?.text;
+  if (typed === undefined) return;
+  const text = typed === from ? base.value : base.value === from ? typed : mergeChanges(from, typed, base.value);
+  if (text !== undefined) saveDraft(name, { text, base });
 }
 
 const DEBOUNCE_MS = 250;

@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
+import { errorMessage } from "../api/request.ts";
 import { setInstanceMaintenance, type Instance } from "../api/services.ts";
 import { plural } from "../text/numbers.tsx";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
@@ -9,8 +10,8 @@ interface MaintenanceDialogOptions {
   readonly isInMaintenance: boolean;
   /** The consequences. */
   readonly children: ComponentChildren;
-  /** Starts the maintenance with a reason, or ends it without one. */
-  readonly write: (reason: string | undefined) => Promise<void>;
+  /** Starts the maintenance with a reason, or ends it without one. Returns the result. */
+  readonly write: (reason: string | undefined, cancelled: AbortSignal) => Promise<string>;
   readonly onClose: () => void;
 }
 
@@ -34,22 +35,12 @@ export function MaintenanceDialog({
           />
         )
       }
-      onConfirm={async () => write(isInMaintenance ? undefined : reason)}
+      onConfirm={async (cancelled) => write(isInMaintenance ? undefined : reason, cancelled)}
       onClose={onClose}
     >
       {children}
     </ConfirmDialog>
   );
-}
-
-/** Whether the instance itself is in maintenance, and not only its node. */
-export function hasOwnMaintenance({ checks }: Pick<Instance, "checks">): boolean {
-  return checks.some(({ name }) => name.startsWith("_service_maintenance:"));
-}
-
-/** Whether service discovery returns the instance. */
-export function isUsable({ status }: Pick<Instance, "status">): boolean {
-  return status === "passing" || status === "warning";
 }
 
 export interface MaintenanceOptions {
@@ -72,17 +63,26 @@ export function Maintenance({
   reload,
   onClose,
 }: MaintenanceOptions): JSX.Element {
-  const write = async (reason: string | undefined): Promise<void> => {
+  const first = instances[0]?.id;
+  const isOne = instances.length === 1;
+  const write = async (reason: string | undefined, cancelled: AbortSignal): Promise<string> => {
+    let count = 0;
+    const done = (): string =>
+      `${isInMaintenance ? "Ended" : "Started"} the maintenance of ${isOne ? first : `${count} of ${instances.length} instances`}`;
     try {
-      // At a client agent, an ID without its node may mean that agent's own instance.
-      for (const { id, machine = "" } of instances)
+      for (const { id, machine = "" } of instances) {
+        if (cancelled.aborted) break;
+        // At a client agent, an ID without its node may mean that agent's own instance.
         await setInstanceMaintenance({ service, instance: machine === "" ? id : `${id}@${machine}` }, reason);
+        count += 1;
+      }
+    } catch (cause) {
+      throw count === 0 ? cause : new Error(`${done()}, and then stopped: ${errorMessage(cause)}`);
     } finally {
       reload();
     }
+    return done();
   };
-  const first = instances[0]?.id;
-  const isOne = instances.length === 1;
   const target = isOne ? <b>{first}</b> : plural(instances.length, "instance");
   return (
     <MaintenanceDialog {...{ isInMaintenance, write, onClose }}>

@@ -6,6 +6,8 @@ import { withLineEnds } from "../text/line-ends.ts";
 export interface TextEditorOptions {
   readonly label: string;
   readonly text: string;
+  /** The stored value, if there is one. */
+  readonly stored?: string;
   readonly syntax: Syntax;
   /** The lines that differ from the stored value, numbered from 1 like `errorLine`. */
   readonly changed: ReadonlySet<number>;
@@ -18,7 +20,7 @@ const IS_GROWING = CSS.supports("field-sizing", "content");
 
 /** A textarea over a highlighted copy of its text. */
 export function TextEditor(options: TextEditorOptions): JSX.Element {
-  const { label, text, syntax, changed, errorLine, onInput } = options;
+  const { label, text, stored, syntax, changed, errorLine, onInput } = options;
   const field = useRef<HTMLTextAreaElement>(null);
   // A layout effect, so that the next keystroke goes into the text.
   useLayoutEffect(() => {
@@ -44,7 +46,7 @@ export function TextEditor(options: TextEditorOptions): JSX.Element {
             spellcheck={false}
             autocapitalize="off"
             autocomplete="off"
-            onInput={(event) => onInput(withLineEnds(text, event.currentTarget.value))}
+            onInput={(event) => onInput(withLineEnds(text, event.currentTarget.value, stored))}
           />
         </div>
       </div>

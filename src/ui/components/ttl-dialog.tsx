@@ -1,38 +1,36 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { readBytes, writeKey, type Key } from "../api/keys.ts";
+import { recordKeyAction } from "../state/undo.ts";
+import { lifetimeIn } from "../text/lifetime.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
+import { FieldRow, TextField } from "./form-fields.tsx";
 
-const TIMES = [
-  ["1h", "1 hour"],
-  ["24h", "1 day"],
-  ["168h", "7 days"],
-  ["", "No expiry"],
-] as const;
-
-/** Sets or removes the TTL of a key, and keeps its value. */
+/** Sets the TTL and flags of a key, and keeps its value. */
 export function TtlDialog({ found, onClose }: { readonly found: Key; readonly onClose: () => void }): JSX.Element {
-  const [ttl, setTtl] = useState<string>(TIMES[1][0]);
-  const { key: name, value, flags, modify_index: cas } = found;
+  const [ttl, setTtl] = useState(found.ttl ?? "");
+  const [flags, setFlags] = useState(found.flags);
+  const { key: name, value, modify_index: cas } = found;
+  const isLeased = found.expires !== undefined && found.ttl === undefined;
   return (
     <ConfirmDialog
-      confirmLabel="Set TTL"
+      confirmLabel="Set"
       fields={
-        <select aria-label="TTL" value={ttl} onChange={(event) => setTtl(event.currentTarget.value)}>
-          {TIMES.map(([time, label]) => (
-            <option key={time} value={time}>
-              {label}
-            </option>
-          ))}
-        </select>
+        <FieldRow>
+          <TextField label="TTL" placeholder="none, or such as 1h" value={ttl} onChange={setTtl} />
+          <TextField label="Flags" isRequired value={flags} onChange={setFlags} />
+        </FieldRow>
       }
-      onConfirm={async () => {
+      onConfirm={async (cancelled) => {
         const same = value ?? (await readBytes(name));
-        await writeKey({ name, value: same, flags, cas, ttl: ttl === "" ? undefined : ttl });
+        cancelled.throwIfAborted();
+        const index = await writeKey({ name, value: same, flags: flags.trim(), cas, ttl: lifetimeIn(ttl) });
+        return recordKeyAction("Set the TTL and flags", { name, index, isDeleted: false });
       }}
       onClose={onClose}
     >
-      The new TTL starts now.
+      The TTL starts now. Without one, the key does not expire.
+      {isLeased && <b> This detaches the key from its etcd lease.</b>}
     </ConfirmDialog>
   );
 }

@@ -1,13 +1,14 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { authorOf } from "../api/cluster.ts";
-import { revertKey, readKey, writeKey, type Key, type Version } from "../api/keys.ts";
+import { readKey, replaceValue, revertKey, type Key, type Version } from "../api/keys.ts";
 import { go, to } from "../router.ts";
-import { recordKeyAction, type Action } from "../state/undo.ts";
+import { recordKeyAction } from "../state/undo.ts";
 import { useLive } from "../state/live.ts";
 import { syntaxOf } from "../text/highlight.tsx";
 import { mergeChanges, difference, linesOf } from "../../base/line-diff.ts";
-import { errorMessage } from "../api/request.ts";
+import { useAttempt } from "../state/attempt.ts";
+import { showResult } from "../state/result.ts";
 import { plural } from "../text/numbers.tsx";
 import { changeTime } from "../text/times.tsx";
 import { UnifiedDiff } from "./unified-diff.tsx";
@@ -22,11 +23,10 @@ export interface VersionViewOptions {
   /** The current key; undefined: it is deleted. */
   readonly latest: Key | undefined;
   readonly mayWrite: boolean;
-  readonly onDone: (action: Action) => void;
 }
 
 /** An old version of a key, its diff against the current value, and the button that reverts to it. */
-export function VersionView({ name, version, index, latest, mayWrite, onDone }: VersionViewOptions): JSX.Element {
+export function VersionView({ name, version, index, latest, mayWrite }: VersionViewOptions): JSX.Element {
   const { data: old, error } = useLive({
     name: `key ${index} ${name}`,
     kind: "past",
@@ -34,7 +34,7 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
   });
   /** The key as it was when the user opened this version. */
   const [seen] = useState(latest);
-  const [failure, setFailure] = useState("");
+  const { error: failure, run } = useAttempt();
   if (error !== undefined && version?.erased === true && version.now === "")
     return (
       <EmptyState
@@ -43,17 +43,14 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
     );
   if (old === undefined) return <Placeholder error={error} />;
   const [then, now, before] = [old.value, latest?.value ?? "", seen?.value ?? ""];
-  const finish = (write: () => Promise<number>): void => {
-    setFailure("");
-    const attempt = async (): Promise<void> => {
-      const done = await write();
-      onDone(recordKeyAction("Reverted", { name, index: done, isDeleted: false }));
-      go(to("key", { name }));
-    };
-    attempt().catch((cause: unknown) => setFailure(errorMessage(cause)));
-  };
+  const finish = (write: () => Promise<number>): void =>
+    run(async () => {
+      const url = location.href;
+      showResult(recordKeyAction("Reverted", { name, index: await write(), isDeleted: false }));
+      if (url === location.href) go(to("key", { name }));
+    });
   const all = (): void => finish(async () => revertKey(name, { to: index, cas: latest?.modify_index ?? 0 }));
-  const isChanged = seen !== undefined && latest?.modify_index !== seen.modify_index && latest?.value !== seen.value;
+  const isChanged = latest?.modify_index !== seen?.modify_index && latest?.value !== seen?.value;
   const both = then === null || !isChanged ? undefined : mergeChanges(before, then, now);
   const lines = then === null ? 1 : linesOf(difference(now, then));
   return (
@@ -64,17 +61,12 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
       </p>
       {isChanged && <ConcurrentChange before={before} now={now} />}
       <div class="actions">
-        {mayWrite && both !== undefined && (
-          <button
-            type="button"
-            onClick={() =>
-              finish(async () => writeKey({ name, value: both, flags: old.flags, cas: latest?.modify_index ?? 0 }))
-            }
-          >
+        {mayWrite && both !== undefined && latest !== undefined && (
+          <button type="button" onClick={() => finish(async () => replaceValue(latest, both))}>
             Revert, but keep this change
           </button>
         )}
-        {mayWrite && (lines > 0 || latest === undefined) && (
+        {mayWrite && (lines > 0 || latest?.flags !== old.flags) && (
           <button type="button" class={isChanged ? "" : "primary"} onClick={all}>
             {isChanged
               ? `Revert ${plural(lines, "line")}`

@@ -1,13 +1,29 @@
 import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
 import { authorOf } from "../api/cluster.ts";
 import { readVersions, type Version, type Versions } from "../api/keys.ts";
 import { to } from "../router.ts";
-import { useLive, type Live } from "../state/live.ts";
+import { useLive } from "../state/live.ts";
 import { changeTime, exactTime } from "../text/times.tsx";
 import { width } from "./virtual-list.ts";
 
-export function useVersions(name: string): Live<Versions> {
-  return useLive({ name: `versions ${name}`, kind: "kv", load: async (abort) => readVersions(name, abort) });
+/**
+ * The list is expensive, so it follows only the key's own index: 0 if the key does not exist, undefined while unknown.
+ */
+export function useVersions(name: string, index: number | undefined): Versions | undefined {
+  const { data, reload } = useLive({
+    name: `versions ${name}`,
+    kind: "acl",
+    load: async (abort) => readVersions(name, abort),
+  });
+  const newest = data?.versions[0];
+  const listed = newest === undefined || newest.kind === "delete" ? 0 : newest.modify_index;
+  // A cached list may have versions that were erased since.
+  useEffect(() => void (data !== undefined && reload()), []);
+  useEffect(() => {
+    if (data !== undefined && index !== undefined && index !== listed) reload();
+  }, [index, data === undefined]);
+  return data;
 }
 
 export interface VersionListOptions extends Versions {
@@ -66,6 +82,8 @@ export function VersionList({
   );
 }
 
+const LOCK_CHANGES: Readonly<Record<string, string>> = { lock: "locked", unlock: "unlocked" };
+
 /** A version in one line. It omits the previous text, which is in the next row. */
 function VersionSummary({ of: version }: { readonly of: Version }): JSX.Element {
   const { was = null, now = null, lines = 1, time, binary = false, erased = false, dropped = false } = version;
@@ -77,7 +95,7 @@ function VersionSummary({ of: version }: { readonly of: Version }): JSX.Element 
   if (was === null && time === null) return text;
   if (was === null) return lines > 1 ? <>new, {lines} lines</> : <>new: {text}</>;
   if (lines > 1 && !dropped) return <>{lines} lines changed</>;
-  if (lines === 0) return <>same value</>;
+  if (lines === 0) return <>{LOCK_CHANGES[version.kind] ?? "same value"}</>;
   // The summary has only the beginning of a line, without its spacing.
   if (was === now) return <>1 line changed</>;
   return now === "" ? <>1 line removed</> : text;

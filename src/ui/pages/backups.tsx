@@ -1,36 +1,43 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { checkBackup, readBackups, takeBackup, type Backup, type CheckedBackup } from "../api/backups.ts";
+import { checkBackup, readBackups, takeBackup, type Backup } from "../api/backups.ts";
 import { mayDo } from "../api/permissions.ts";
 import { Placeholder } from "../components/empty-state.tsx";
 import { ReadOnly } from "../components/read-only.tsx";
+import { useDialog } from "../components/use-dialog.tsx";
+import { useAttempt } from "../state/attempt.ts";
 import { useLive } from "../state/live.ts";
 import { attention } from "../state/poll.ts";
-import { usePermissions } from "../state/permissions.ts";
+import { mayView, useMayBackUp, usePermissions } from "../state/permissions.ts";
 import { bytes, GroupedNumber } from "../text/numbers.tsx";
 import { download } from "../text/download.ts";
 import { at, Time } from "../text/times.tsx";
 import { ContinuousBackup } from "./continuous-backup.tsx";
+import { Forbidden } from "./forbidden.tsx";
 import { Restore } from "./restore.tsx";
 
 const CLUSTER = { resource: "cluster", name: "" } as const;
 
-interface Chosen {
-  readonly file: File;
-  readonly checked: CheckedBackup;
+export function Backups(): JSX.Element | null {
+  const mayBackUp = useMayBackUp();
+  if (mayView(["cluster"]) || mayBackUp === true) return <BackupsPage mayList={mayView(["cluster"])} />;
+  return mayBackUp === undefined ? null : <Forbidden />;
 }
 
-export function Backups(): JSX.Element {
+function BackupsPage({ mayList }: { readonly mayList: boolean }): JSX.Element {
   const { data, error, reload } = useLive({ name: "backups", kind: "cluster", load: readBackups });
-  const [busy, setBusy] = useState("");
-  const [failure, setFailure] = useState("");
-  const [chosen, setChosen] = useState<Chosen | undefined>(undefined);
-  const attempt = (doing: string, work: () => Promise<void>): void => {
-    setBusy(doing);
-    setFailure("");
-    void work()
-      .catch((cause: unknown) => setFailure(cause instanceof Error ? cause.message : String(cause)))
-      .finally(() => setBusy(""));
+  const [doing, setDoing] = useState("");
+  const { isBusy, error: failure, run } = useAttempt();
+  const dialog = useDialog();
+  const attempt = (text: string, work: () => Promise<void>): void =>
+    run(async () => {
+      setDoing(text);
+      await work();
+    });
+  const check = async (file: File): Promise<void> => {
+    dialog.close();
+    const checked = await checkBackup(file);
+    dialog.open((onClose) => <Restore {...{ file, checked, onClose }} />);
   };
   const save = async (): Promise<void> => {
     const day = new Date().toISOString().slice(0, 16).replace(":", "");
@@ -44,31 +51,32 @@ export function Backups(): JSX.Element {
         <div>
           <h1>Backups</h1>
           <p class="description">
-            {last === undefined
-              ? "No backup file has been saved."
-              : `The last backup file was saved ${at(Date.parse(last.time))}.`}{" "}
+            {data !== undefined &&
+              (last === undefined
+                ? "No backup file has been saved. "
+                : `The last backup file was saved ${at(Date.parse(last.time))}. `)}
             The servers keep no copy of a downloaded backup.
           </p>
         </div>
         <Actions
-          isBusy={busy !== ""}
-          onFile={(file) =>
-            attempt("Validating the backup…", async () => setChosen({ file, checked: await checkBackup(file) }))
-          }
+          isBusy={isBusy}
+          onFile={(file) => attempt("Validating the backup…", async () => check(file))}
           onSave={() => attempt("Downloading the backup…", save)}
         />
       </div>
       <p class="muted" role="status">
-        {busy}
+        {isBusy && doing}
       </p>
       {failure !== "" && (
         <p class="red" role="alert">
           {failure}.
         </p>
       )}
-      {chosen !== undefined && <Restore {...chosen} onClose={() => setChosen(undefined)} />}
-      <ContinuousBackup />
-      {data === undefined ? <Placeholder error={error} /> : data.length > 0 && <BackupTable backups={data} />}
+      {dialog.element}
+      {mayList && <ContinuousBackup />}
+      {data === undefined
+        ? mayList && <Placeholder error={error} />
+        : data.length > 0 && <BackupTable backups={data} />}
     </>
   );
 }

@@ -1,11 +1,10 @@
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
 import { authorOf } from "../api/cluster.ts";
-import { deleteKey, readBytes, readKey, writeKey, type Key, type Version } from "../api/keys.ts";
+import { deleteKey, readKey, type Key, type Version } from "../api/keys.ts";
 import { RequestError } from "../api/request.ts";
 import { mayDo, type Permissions } from "../api/permissions.ts";
 import { Copy } from "../components/copy.tsx";
-import { UndoNotice } from "../components/undo-notice.tsx";
+import { useDialog, type Dialog } from "../components/use-dialog.tsx";
 import { KeyEditor } from "../components/key-editor.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
@@ -16,17 +15,17 @@ import { VersionList, useVersions } from "../components/versions.tsx";
 import { lazy } from "../components/lazy.tsx";
 import { TtlDialog, MoveDialog } from "./keys-header.tsx";
 import { query, to } from "../router.ts";
-import { recordKeyAction, type Action } from "../state/undo.ts";
-import { drafts, discardDraft, saveDraft } from "../state/drafts.ts";
+import { recordKeyAction } from "../state/undo.ts";
+import { draftOf, drafts, discardDraft, saveDraft } from "../state/drafts.ts";
 import { timeOf } from "../state/index-times.ts";
 import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { serverTime } from "../state/server-time.ts";
 import { syntaxOf } from "../text/highlight.tsx";
 import { bytes, GroupedNumber, plural } from "../text/numbers.tsx";
-import { download } from "../text/download.ts";
 import { at as timeText, changeTime, duration } from "../text/times.tsx";
 
+const BinaryValue = lazy(async () => (await import("../components/binary-value.tsx")).BinaryValue);
 const VersionView = lazy(async () => (await import("../components/version-view.tsx")).VersionView);
 
 function prefixOf(name: string): string {
@@ -43,8 +42,6 @@ export function KeyPage(): JSX.Element {
   );
 }
 
-type Dialog = "delete" | "move" | "ttl";
-
 function KeyView({ name }: { readonly name: string }): JSX.Element {
   const { data, error, reload } = useLive({
     name: `key ${name}`,
@@ -53,16 +50,17 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
   });
   // Requested together with the value, so that the buttons appear with it.
   const permissions = usePermissions({ resource: "kv", name });
-  const { data: past } = useVersions(name);
-  const [dialog, setDialog] = useState<Dialog | undefined>(undefined);
-  const [done, setDone] = useState<Action | undefined>(undefined);
+  const dialog = useDialog();
   const isGone = error instanceof RequestError && error.status === 404;
   const found = isGone ? undefined : data;
+  const past = useVersions(name, isGone ? 0 : data?.modify_index);
   const draft = drafts.value.get(name);
   const at = Number(query.value.get("at") ?? 0);
   const versions = past?.versions ?? [];
+  const deletion = isGone && versions[0]?.kind === "delete" ? versions[0] : undefined;
   // A deleted key shows its last value.
-  const shown = at !== 0 ? at : isGone ? versions[1]?.modify_index : undefined;
+  const shown = at !== 0 ? at : deletion && versions[1] && deletion.modify_index - 1;
+  const version = versions.find(({ modify_index: index }) => index <= (shown ?? 0));
   const isKnown = data !== undefined || isGone;
   return (
     <div>
@@ -71,19 +69,14 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
           <h1 class="path">
             <Breadcrumbs name={name} />
           </h1>
-          {found !== undefined && shown === undefined && <About found={found} isEdited={draft !== undefined} />}
-          {isGone && versions[0] !== undefined && <Deleted last={versions[0]} />}
+          {found !== undefined && shown === undefined && <About found={found} />}
+          {deletion !== undefined && at === 0 && <Deleted last={deletion} />}
         </div>
         {found !== undefined && shown === undefined && draft === undefined && permissions !== undefined && (
-          <Actions found={found} permissions={permissions} onOpen={setDialog} />
+          <Actions found={found} permissions={permissions} open={dialog.open} />
         )}
       </div>
-      {dialog === "move" && <MoveDialog from={name} onClose={() => setDialog(undefined)} />}
-      {done !== undefined && <UndoNotice key={done.at} action={done} onClose={() => setDone(undefined)} />}
-      {dialog === "ttl" && found !== undefined && <TtlDialog found={found} onClose={() => setDialog(undefined)} />}
-      {dialog === "delete" && found !== undefined && (
-        <Deletion found={found} onDone={setDone} onClose={() => setDialog(undefined)} />
-      )}
+      {isKnown && dialog.element}
       {draft !== undefined && isKnown ? (
         <KeyEditor name={name} draft={draft} latest={found} reload={reload} />
       ) : (
@@ -94,19 +87,17 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
             ) : shown === undefined && found === undefined ? (
               <NotFound wasSeen={data !== undefined} name={name} />
             ) : shown === undefined ? (
-              found !== undefined && <Value found={found} reload={reload} />
+              found !== undefined && <Value found={found} mayWrite={mayDo(permissions, "write")} />
             ) : (
               <VersionView
                 key={shown}
-                {...{ name, latest: found }}
+                {...{ name, version, latest: found }}
                 index={shown}
-                version={versions.find(({ modify_index: index }) => index === shown)}
                 mayWrite={mayDo(permissions, "write")}
-                onDone={setDone}
               />
             )}
           </div>
-          {past !== undefined && <VersionList name={name} {...past} shown={shown} />}
+          {past !== undefined && <VersionList name={name} {...past} shown={version?.modify_index ?? shown} />}
         </div>
       )}
     </div>
@@ -115,18 +106,17 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
 
 interface DeletionOptions {
   readonly found: Key;
-  readonly onDone: (action: Action) => void;
   readonly onClose: () => void;
 }
 
-function Deletion({ found: { key: name, modify_index: cas }, onDone, onClose }: DeletionOptions): JSX.Element {
+function Deletion({ found: { key: name, modify_index: cas }, onClose }: DeletionOptions): JSX.Element {
   return (
     <ConfirmDialog
       confirmLabel="Delete"
       onConfirm={async () => {
         const index = await deleteKey(name, cas);
         discardDraft(name);
-        onDone(recordKeyAction("Deleted", { name, index, isDeleted: true }));
+        return recordKeyAction("Deleted", { name, index, isDeleted: true });
       }}
       onClose={onClose}
     >
@@ -156,14 +146,15 @@ function NotFound({ wasSeen, name }: { readonly wasSeen: boolean; readonly name:
   );
 }
 
-function About({ found, isEdited }: { readonly found: Key; readonly isEdited: boolean }): JSX.Element {
-  const { key, value, size, modify_index: index, session, expires } = found;
+function About({ found }: { readonly found: Key }): JSX.Element {
+  const { key, value, size, modify_index: index, session, expires, ttl, flags } = found;
   const time = timeOf(index);
   const what = value === null ? "Binary" : `${syntaxOf(key, value)}, ${plural(value.split("\n").length, "line")}`;
   return (
     <p class="description">
       {what}, {bytes(size)}. Modified {time === undefined ? "at " : `${timeText(time)}, `}index{" "}
-      <GroupedNumber of={index} />.
+      <GroupedNumber of={index} />.{flags !== "0" && ` Flags ${flags}.`}
+      {ttl !== undefined && ` TTL ${ttl}.`}
       {session !== "" && (
         <>
           {" "}
@@ -177,7 +168,7 @@ function About({ found, isEdited }: { readonly found: Key; readonly isEdited: bo
           {expires === null
             ? " at an unknown time"
             : ` ${timeText(Date.parse(expires))}, in ${duration(Date.parse(expires) - serverTime())}`}
-          , unless it is renewed.{isEdited && " Saving removes the TTL."}
+          , unless it is renewed.
         </>
       )}
     </p>
@@ -187,21 +178,17 @@ function About({ found, isEdited }: { readonly found: Key; readonly isEdited: bo
 interface ActionsOptions {
   readonly found: Key;
   readonly permissions: Permissions;
-  readonly onOpen: (what: Dialog) => void;
+  readonly open: Dialog["open"];
 }
 
-function Actions({ found, permissions, onOpen }: ActionsOptions): JSX.Element {
-  const { key: name, value, modify_index: index, flags } = found;
+function Actions({ found, permissions, open }: ActionsOptions): JSX.Element {
+  const { key: name, value } = found;
   const mayWrite = mayDo(permissions, "write");
   return (
     <div class="actions">
       {mayWrite ? (
         value !== null && (
-          <button
-            type="button"
-            data-edit
-            onClick={() => saveDraft(name, { text: value, base: { value, index, flags } })}
-          >
+          <button type="button" data-edit onClick={() => saveDraft(name, draftOf(found, value))}>
             Edit
           </button>
         )
@@ -209,18 +196,18 @@ function Actions({ found, permissions, onOpen }: ActionsOptions): JSX.Element {
         <ReadOnly of={{ resource: "kv", name }} />
       )}
       {value !== null && <Copy text={value} />}
-      {mayWrite && found.expires !== undefined && (
-        <button type="button" onClick={() => onOpen("ttl")}>
-          Change TTL…
+      {mayWrite && (
+        <button type="button" onClick={() => open((onClose) => <TtlDialog {...{ found, onClose }} />)}>
+          TTL and flags…
         </button>
       )}
       {mayWrite && (
-        <button type="button" onClick={() => onOpen("move")}>
+        <button type="button" onClick={() => open((onClose) => <MoveDialog from={name} onClose={onClose} />)}>
           Move or copy…
         </button>
       )}
       {mayDo(permissions, "delete") && (
-        <button type="button" onClick={() => onOpen("delete")}>
+        <button type="button" onClick={() => open((onClose) => <Deletion {...{ found, onClose }} />)}>
           Delete…
         </button>
       )}
@@ -228,54 +215,13 @@ function Actions({ found, permissions, onOpen }: ActionsOptions): JSX.Element {
   );
 }
 
-function Value({ found, reload }: { readonly found: Key; readonly reload: () => void }): JSX.Element {
+function Value({ found, mayWrite }: { readonly found: Key; readonly mayWrite: boolean }): JSX.Element {
   const { key, value } = found;
-  if (value === null) return <Binary found={found} reload={reload} />;
+  if (value === null) return <BinaryValue found={found} mayWrite={mayWrite} />;
   if (value !== "") return <TextReader text={value} syntax={syntaxOf(key, value)} />;
   return (
     <EmptyState title="The value is empty">
       <p>The key exists and has 0 bytes.</p>
-    </EmptyState>
-  );
-}
-
-function Binary({ found, reload }: { readonly found: Key; readonly reload: () => void }): JSX.Element {
-  const { key: name, flags, modify_index: cas } = found;
-  const mayWrite = mayDo(usePermissions({ resource: "kv", name }), "write");
-  const field = useRef<HTMLInputElement>(null);
-  const [error, setError] = useState("");
-  const attempt = (work: () => Promise<unknown>): void => {
-    setError("");
-    work().then(reload, (cause: unknown) => setError(cause instanceof Error ? cause.message : String(cause)));
-  };
-  const replace = (): void => {
-    const file = field.current?.files?.[0];
-    if (file !== undefined) attempt(async () => writeKey({ name, value: file, flags, cas }));
-  };
-  return (
-    <EmptyState title="The value is binary">
-      <p>Download it to view it.</p>
-      <div class="actions">
-        <button
-          type="button"
-          onClick={() =>
-            attempt(async () => download(await readBytes(name), name.split("/").findLast(Boolean) ?? "value"))
-          }
-        >
-          Download
-        </button>
-        {mayWrite && (
-          <button type="button" onClick={() => field.current?.click()}>
-            Upload a new value…
-          </button>
-        )}
-        <input ref={field} type="file" hidden aria-label="File with the new value" onChange={replace} />
-      </div>
-      {error !== "" && (
-        <p class="red" role="alert">
-          {error}.
-        </p>
-      )}
     </EmptyState>
   );
 }

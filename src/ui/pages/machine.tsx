@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { findInstances } from "../api/find-instances.ts";
 import { isUnreachable, setMachineMaintenance, readMachine, type MachineDetail as Machine } from "../api/machines.ts";
 import { RequestError } from "../api/request.ts";
 import { mayDo } from "../api/permissions.ts";
@@ -11,6 +11,7 @@ import { MaintenanceDialog } from "../components/maintenance.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { StatusChanges } from "../components/status-changes.tsx";
+import { useDialog } from "../components/use-dialog.tsx";
 import { query, to } from "../router.ts";
 import { useLive, type Live } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
@@ -35,15 +36,7 @@ export function MachinePage(): JSX.Element {
     return (
       <>
         <h1>{name}</h1>
-        {isGone ? (
-          <EmptyState title="Machine not found">
-            <p>
-              No node has this name or address. <a href={to("machines")}>Show all machines</a>
-            </p>
-          </EmptyState>
-        ) : (
-          <Placeholder error={error} />
-        )}
+        {isGone ? <NoMachine name={name} /> : <Placeholder error={error} />}
       </>
     );
   }
@@ -93,6 +86,30 @@ export function MachinePage(): JSX.Element {
   );
 }
 
+/** An instance may have an address of its own, which is no node's. */
+function NoMachine({ name }: { readonly name: string }): JSX.Element {
+  const { data, error } = useLive({
+    name: `find ${name}`,
+    kind: "services",
+    load: async (abort) => findInstances(name, abort),
+  });
+  if ((data ?? error) === undefined) return <Placeholder error={undefined} />;
+  const found = (data?.instances ?? []).filter(({ address }) => [address, address.replace(/:\d+$/, "")].includes(name));
+  return (
+    <EmptyState title={found.length === 0 ? "Machine not found" : "Instances at this address"}>
+      {found.map(({ service, id, address, status }) => (
+        <p key={`${service} ${id}`}>
+          <a href={to("service", { name: service, q: id })}>{id}</a> of {service}, <span class="code">{address}</span>:{" "}
+          {status}
+        </p>
+      ))}
+      <p>
+        No node has this name or address. <a href={to("machines")}>Show all machines</a>
+      </p>
+    </EmptyState>
+  );
+}
+
 /** Its `server` is the server's name. */
 function useMachine(name: string): Live<Machine> {
   const nameOf = useServerNames();
@@ -110,8 +127,8 @@ interface MachineOptions {
 }
 
 function Header({ machine, reload }: MachineOptions & { readonly reload: () => void }): JSX.Element {
-  const { name, maintenance, instances, last_instance_of: last, services_filtered: isFiltered } = machine;
-  const [isDialogOpen, setDialog] = useState(false);
+  const { name, maintenance, last_instance_of: last } = machine;
+  const dialog = useDialog();
   const mayMaintain = mayDo(usePermissions({ resource: "cluster", name: "" }), "admin");
   const isInMaintenance = maintenance !== null;
   return (
@@ -131,38 +148,52 @@ function Header({ machine, reload }: MachineOptions & { readonly reload: () => v
         </div>
         {mayMaintain && (
           <div class="actions">
-            <button type="button" hidden={isDialogOpen} onClick={() => setDialog(true)}>
+            <button
+              type="button"
+              hidden={dialog.isOpen}
+              onClick={() => dialog.open((onClose) => <MachineMaintenance {...{ machine, reload, onClose }} />)}
+            >
               {isInMaintenance ? "End maintenance…" : "Start maintenance…"}
             </button>
           </div>
         )}
       </div>
-      {isDialogOpen && (
-        <MaintenanceDialog
-          isInMaintenance={isInMaintenance}
-          write={async (reason) => setMachineMaintenance(name, reason).finally(reload)}
-          onClose={() => setDialog(false)}
-        >
-          {isInMaintenance ? (
-            <>
-              End the maintenance of <b>{name}</b>? Its instances return to service discovery as soon as their checks
-              pass.
-            </>
-          ) : (
-            <>
-              Start maintenance of <b>{name}</b>? Its {isFiltered ? "instances" : plural(instances.length, "instance")}{" "}
-              will be removed from service discovery until you end it.{" "}
-              {(last.length > 0 || !isFiltered) && <Impact services={last} />}
-              {isFiltered && (
-                <b class="block">
-                  Your token cannot read all services. One that it cannot see may lose its last usable instance.
-                </b>
-              )}
-            </>
-          )}
-        </MaintenanceDialog>
-      )}
+      {dialog.element}
     </>
+  );
+}
+
+interface MachineMaintenanceOptions extends MachineOptions {
+  readonly reload: () => void;
+  readonly onClose: () => void;
+}
+
+function MachineMaintenance({ machine, reload, onClose }: MachineMaintenanceOptions): JSX.Element {
+  const { name, maintenance, instances, last_instance_of: last, services_filtered: isFiltered } = machine;
+  const isInMaintenance = maintenance !== null;
+  const write = async (reason: string | undefined): Promise<string> => {
+    await setMachineMaintenance(name, reason).finally(reload);
+    return `${isInMaintenance ? "Ended" : "Started"} the maintenance of ${name}`;
+  };
+  return (
+    <MaintenanceDialog {...{ isInMaintenance, write, onClose }}>
+      {isInMaintenance ? (
+        <>
+          End the maintenance of <b>{name}</b>? Its instances return to service discovery as soon as their checks pass.
+        </>
+      ) : (
+        <>
+          Start maintenance of <b>{name}</b>? Its {isFiltered ? "instances" : plural(instances.length, "instance")} will
+          be removed from service discovery until you end it.{" "}
+          {(last.length > 0 || !isFiltered) && <Impact services={last} />}
+          {isFiltered && (
+            <b class="block">
+              Your token cannot read all services. One that it cannot see may lose its last usable instance.
+            </b>
+          )}
+        </>
+      )}
+    </MaintenanceDialog>
   );
 }
 

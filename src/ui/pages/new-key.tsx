@@ -7,7 +7,7 @@ import { ChangePanel, type Outcome } from "../components/change-panel.tsx";
 import { useSyntaxCheck } from "../components/key-editor.tsx";
 import { TextEditor } from "../components/text-editor.tsx";
 import { Tree } from "../components/tree.tsx";
-import { go, query, to } from "../router.ts";
+import { go, page, query, to } from "../router.ts";
 import { hasPolled } from "../state/poll.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { discardDraft, drafts, saveDraft } from "../state/drafts.ts";
@@ -33,9 +33,12 @@ function useAttempt(): Attempt {
     setOutcome({ kind: "busy" });
     try {
       if (name === "") throw new Error("The key needs a name");
-      await writeKey({ name, value, flags: "0", cas: 0 });
+      const index = await writeKey({ name, value, flags: "0", cas: 0 });
+      // What was typed meanwhile becomes an edit of the new key.
+      const text = drafts.peek().get(DRAFT)?.text ?? value;
+      if (text !== value) saveDraft(name, { text, base: { value, index, flags: "0" } });
       discardDraft(DRAFT);
-      go(to("key", { name }));
+      if (page.peek() === "new-key") go(to("key", { name }));
     } catch (cause) {
       const isTaken = cause instanceof RequestError && cause.code === "cas_conflict";
       if (isTaken) setTaken(name);

@@ -1,8 +1,10 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { restoreBackup, type CheckedBackup } from "../api/backups.ts";
+import { useAttempt } from "../state/attempt.ts";
 import { clearCache } from "../state/live.ts";
 import { attention } from "../state/poll.ts";
+import { showResult } from "../state/result.ts";
 import { GroupedNumber } from "../text/numbers.tsx";
 import { at } from "../text/times.tsx";
 
@@ -41,32 +43,18 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
 export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element {
   const cluster = attention.value?.cluster ?? "";
   const [typed, setTyped] = useState("");
-  const [state, setState] = useState<"confirming" | "busy" | "done">("confirming");
-  const [failure, setFailure] = useState("");
-
-  const restore = async (event: Event): Promise<void> => {
+  const { isBusy, error: failure, run } = useAttempt();
+  const restore = (event: Event): void => {
     event.preventDefault();
-    if (typed !== cluster || state === "busy") return;
-    setState("busy");
-    try {
+    if (typed !== cluster) return;
+    run(async () => {
       await restoreBackup(file);
       clearCache();
-      setState("done");
-    } catch (cause) {
-      setFailure(cause instanceof Error ? cause.message : String(cause));
-      setState("confirming");
-    }
+      // The restore may have removed the user's token, so the login page shows this too.
+      showResult(`Restored ${file.name}`, true);
+      onClose();
+    });
   };
-  if (state === "done") {
-    return (
-      <div class="dialog" role="status">
-        <p>Restored {file.name}.</p>
-        <button type="button" onClick={onClose}>
-          Close
-        </button>
-      </div>
-    );
-  }
   return (
     <section>
       <header>
@@ -79,7 +67,7 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
       {!checked.token_stays && (
         <p class="red">Your token is not in this backup: after the restore you need one of the backup's.</p>
       )}
-      <form class="bar" onSubmit={(event) => void restore(event)}>
+      <form class="bar" onSubmit={restore}>
         <label for="confirmation">
           Type <b class="code">{cluster}</b> to replace everything
         </label>
@@ -90,8 +78,8 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
           spellcheck={false}
           onInput={(event) => setTyped(event.currentTarget.value)}
         />
-        <button disabled={typed !== cluster || state === "busy"}>Replace everything</button>
-        <button type="button" onClick={onClose}>
+        <button disabled={typed !== cluster || isBusy}>Replace everything</button>
+        <button type="button" disabled={isBusy} onClick={onClose}>
           Cancel
         </button>
         {failure !== "" && (

@@ -1,10 +1,11 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { RequestError } from "../api/request.ts";
 import { mayDo, type Permissions } from "../api/permissions.ts";
-import { readService, type Instance } from "../api/services.ts";
+import { hasOwnMaintenance, isUsable, readService, type Instance } from "../api/services.ts";
 import { InstanceTable, worstFirst } from "../components/instance-table.tsx";
-import { hasOwnMaintenance, isUsable, Maintenance } from "../components/maintenance.tsx";
+import { Maintenance } from "../components/maintenance.tsx";
+import { useDialog } from "../components/use-dialog.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { query, updateQuery, to } from "../router.ts";
@@ -40,7 +41,7 @@ export function ServicePage(): JSX.Element {
   const words = query.value.get("q") ?? "";
   return (
     <>
-      <Header key={`${name} ${query.value.get("ask") ?? ""}`} {...{ service: name, instances, permissions, reload }} />
+      <Header key={name} {...{ service: name, instances, permissions, reload }} />
       {(instances.length > 1 || words !== "") && (
         <FilterBar label="Filter instances" placeholder="ID, address, machine, tag:v2 or zone=a" />
       )}
@@ -69,10 +70,23 @@ interface HeaderOptions {
 }
 
 function Header({ service, instances, permissions, reload }: HeaderOptions): JSX.Element {
-  const [isDialogOpen, setDialog] = useState(query.value.get("ask") === "maintenance");
-
-  const isInMaintenance = instances.every(({ status }) => status === "maintenance");
-  const affected = instances.filter((one) => hasOwnMaintenance(one) === isInMaintenance);
+  const dialog = useDialog();
+  const filtered = mayDo(permissions, "register") ? instances.filter(instanceFilter(query.value.get("q") ?? "")) : [];
+  const affectedBy = (isEnd: boolean): readonly Instance[] =>
+    filtered.filter((one) => hasOwnMaintenance(one) === isEnd);
+  const open = (isInMaintenance: boolean): void => {
+    const affected = affectedBy(isInMaintenance);
+    const isLast = affected.filter(isUsable).length === instances.filter(isUsable).length;
+    dialog.open((onClose) => (
+      <Maintenance {...{ service, isInMaintenance, isLast, reload, onClose }} instances={affected} />
+    ));
+  };
+  const asked = query.value.get("ask");
+  useEffect(() => {
+    if (asked === null || permissions === undefined) return;
+    updateQuery({ ask: "" });
+    if (affectedBy(asked === "end").length > 0) open(asked === "end");
+  }, [asked, permissions]);
   return (
     <>
       <div class="head">
@@ -83,25 +97,20 @@ function Header({ service, instances, permissions, reload }: HeaderOptions): JSX
           </h1>
           <p class="description">{healthText(instances)}</p>
         </div>
-        {instances.length > 1 && affected.length > 0 && mayDo(permissions, "register") && (
+        {instances.length > 1 && (
           <div class="actions">
-            <button type="button" hidden={isDialogOpen} onClick={() => setDialog(true)}>
-              {isInMaintenance ? "End maintenance…" : "Start maintenance…"}
-            </button>
+            {[false, true].map(
+              (isEnd) =>
+                affectedBy(isEnd).length > 0 && (
+                  <button key={isEnd} type="button" hidden={dialog.isOpen} onClick={() => open(isEnd)}>
+                    {isEnd ? "End" : "Start"} maintenance…
+                  </button>
+                ),
+            )}
           </div>
         )}
       </div>
-      {isDialogOpen && affected.length > 0 && mayDo(permissions, "register") && (
-        <Maintenance
-          {...{ service, isInMaintenance, reload }}
-          instances={affected}
-          isLast
-          onClose={() => {
-            setDialog(false);
-            updateQuery({ ask: "" });
-          }}
-        />
-      )}
+      {dialog.element}
     </>
   );
 }
@@ -124,7 +133,9 @@ function healthText(instances: readonly Instance[]): string {
       ? "Degraded"
       : counts.has("warning")
         ? "Warning"
-        : "Healthy"
+        : counts.has("maintenance")
+          ? "Partly in maintenance"
+          : "Healthy"
     : `${isCritical ? "Down" : "Unavailable"}: no usable instance`;
   return `${state}. ${plural(instances.length, "instance")}: ${parts.join(", ")}.`;
 }

@@ -1,5 +1,4 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { mayDo, type Permissions } from "../api/permissions.ts";
 import { destroySession, readSessions, type Session } from "../api/sessions.ts";
 import { Command } from "../components/copy.tsx";
@@ -8,6 +7,7 @@ import { IndexTime } from "../components/index-time.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
 import { ReadOnly } from "../components/read-only.tsx";
+import { useDialog } from "../components/use-dialog.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
 import { width } from "../components/virtual-list.ts";
 import { query, updateQuery, to } from "../router.ts";
@@ -18,9 +18,11 @@ import { Path } from "../components/key-change.tsx";
 import type { KeyFilterOptions } from "../components/key-list.tsx";
 
 const SESSION_PERMISSIONS = { resource: "session", name: "" } as const;
+/** Acquiring or releasing a lock changes its key, and not its session. */
+const SESSIONS = { name: "sessions", kind: "sessions kv", load: readSessions };
 
 export function Sessions(): JSX.Element {
-  const { data, error, reload } = useLive({ name: "sessions", kind: "sessions", load: readSessions });
+  const { data, error, reload } = useLive(SESSIONS);
   const permissions = usePermissions(SESSION_PERMISSIONS);
   const filter = (query.value.get("q") ?? "").toLowerCase();
   const found = (data ?? []).filter((one) =>
@@ -68,13 +70,14 @@ export function Sessions(): JSX.Element {
 
 /** The locks under a prefix, each with its holder. */
 export function Locks({ prefix, searchText }: KeyFilterOptions): JSX.Element {
-  const { data, error, reload } = useLive({ name: "sessions", kind: "sessions", load: readSessions });
+  const { data, error, reload } = useLive(SESSIONS);
   const permissions = usePermissions(SESSION_PERMISSIONS);
   if (data === undefined) return <Placeholder error={error} />;
   const isWanted = (text: string): boolean => text.toLowerCase().includes(searchText.toLowerCase());
-  const found = data
-    .map((one) => ({ ...one, keys: one.keys.filter((key) => key.startsWith(prefix)) }))
-    .filter(({ id, name, keys }) => keys.length > 0 && [id, name, ...keys].some(isWanted));
+  // A session keeps its locks under other prefixes in the list: destroying it releases them too.
+  const found = data.filter(({ id, name, keys }) =>
+    keys.some((key) => key.startsWith(prefix) && [id, name, key].some(isWanted)),
+  );
   return (
     <>
       {found.length === 0 ? (
@@ -147,9 +150,7 @@ interface SessionRowOptions {
 
 function SessionRow({ session, row, isOneLine, mayDestroy, reload }: SessionRowOptions): JSX.Element {
   const { id, name, keys, ttl, create_index: index } = session;
-  /** The session whose dialog is open. */
-  const [dialogFor, setDialog] = useState("");
-  const isDialogOpen = dialogFor === id;
+  const dialog = useDialog(id);
   const shown = isOneLine ? keys.slice(0, 1) : keys;
   return (
     <>
@@ -183,32 +184,44 @@ function SessionRow({ session, row, isOneLine, mayDestroy, reload }: SessionRowO
             <button
               type="button"
               class="text-button"
-              hidden={isDialogOpen}
+              hidden={dialog.isOpen}
               aria-label={`Destroy session ${name}`}
-              onClick={() => setDialog(id)}
+              onClick={() => dialog.open((onClose) => <Destruction {...{ session, reload, onClose }} />)}
             >
               Destroy…
             </button>
           )}
         </td>
       </tr>
-      {isDialogOpen && (
+      {dialog.isOpen && (
         <tr class="attached">
-          <td colSpan={width.value === "narrow" ? 3 : 6}>
-            <ConfirmDialog
-              confirmLabel="Destroy session"
-              onConfirm={async () => {
-                await destroySession(id);
-                reload();
-              }}
-              onClose={() => setDialog("")}
-            >
-              Destroy session <b>{name === "" ? id : name}</b>? {consequences(session)}
-            </ConfirmDialog>
-          </td>
+          <td colSpan={width.value === "narrow" ? 3 : 6}>{dialog.element}</td>
         </tr>
       )}
     </>
+  );
+}
+
+interface DestructionOptions extends Pick<SessionRowOptions, "session" | "reload"> {
+  readonly onClose: () => void;
+}
+
+function Destruction({ session, reload, onClose }: DestructionOptions): JSX.Element {
+  const { id, name, keys } = session;
+  const label = name === "" ? id : name;
+  const destroy = async (cancelled: AbortSignal): Promise<string> => {
+    const held = (await readSessions(cancelled)).find((one) => one.id === id)?.keys;
+    if (held === undefined) return `Session ${label} had already ended`;
+    const unseen = held.find((key) => !keys.includes(key));
+    if (unseen !== undefined) throw new Error(`The session has acquired ${unseen} meanwhile, and was not destroyed`);
+    await destroySession(id);
+    reload();
+    return `Destroyed session ${label}`;
+  };
+  return (
+    <ConfirmDialog confirmLabel="Destroy session" onConfirm={destroy} onClose={onClose}>
+      Destroy session <b>{label}</b>? {consequences(session)}
+    </ConfirmDialog>
   );
 }
 

@@ -22,7 +22,11 @@ export function useAttempt(): Attempt {
     // Closing the tab would leave an import half done.
     const confirmUnload = (event: Event): void => void (current.isBusy && event.preventDefault());
     addEventListener("beforeunload", confirmUnload);
-    const error = await work().then(() => "", errorMessage);
+    const error = await work().then(
+      () => "",
+      // The user has cancelled it.
+      (cause: unknown) => (cause instanceof DOMException && cause.name === "AbortError" ? "" : errorMessage(cause)),
+    );
     removeEventListener("beforeunload", confirmUnload);
     current.isBusy = false;
     if (!current.isGone) setShown({ isBusy: false, error });

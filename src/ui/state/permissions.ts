@@ -1,4 +1,4 @@
-import { readPermissions, type PermissionQuery, type Permissions } from "../api/permissions.ts";
+import { isAllowed, readPermissions, type PermissionQuery, type Permissions } from "../api/permissions.ts";
 import type { ResourceKind } from "../page-resources.ts";
 import { useLive } from "./live.ts";
 import { attention } from "./poll.ts";
@@ -16,6 +16,17 @@ export function mayView(kinds: readonly ResourceKind[]): boolean {
 /** Those of these resources that the token may not read completely. */
 export function omittedOf(kinds: readonly ResourceKind[]): readonly ResourceKind[] {
   return kinds.filter((kind) => !mayView([kind]) || attention.value?.limited?.includes(kind) === true);
+}
+
+/** Whether a token that may not read the cluster may take a backup. Undefined while loading. */
+export function useMayBackUp(): boolean | undefined {
+  const isAsked = !mayView(["cluster"]);
+  return useLive({
+    name: `may back up ${isAsked}`,
+    kind: "acl",
+    load: async (abort) =>
+      isAsked && isAllowed(await readPermissions({ resource: "cluster", name: "" }, abort), "backup"),
+  }).data;
 }
 
 /** This tab's permissions on a name. Undefined while loading. */

@@ -12,3 +12,7 @@ test("each line keeps its own end, and a new one ends like the line before it", 
   expect(withLineEnds("a\r\nb", "a\nb\nc")).toBe("a\r\nb\r\nc");
   expect(withLineEnds("a\rb\r", "a\nb\n")).toBe("a\rb\r");
 });
+
+test("a text that is cut and pasted gets its stored line ends back", () => {
+  expect(withLineEnds("", "a\nb\nc", "a\r\nb\nc")).toBe("a\r\nb\nc");
+});

@@ -2,9 +2,10 @@ const LINE_END = /\r\n?|\n/g;
 
 /**
  * Restores the line endings that a textarea normalises. Existing lines keep theirs, and new lines get that of the line
- * before.
+ * before. While the text has no line end, as after cutting all of it, those of the `stored` text apply.
  */
-export function withLineEnds(before: string, typed: string): string {
+export function withLineEnds(last: string, typed: string, stored = ""): string {
+  const before = /[\r\n]/.test(last) ? last : stored;
   const ends = before.match(LINE_END) ?? [];
   const old = before.split(LINE_END);
   const lines = typed.split("\n");
