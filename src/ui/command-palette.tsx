@@ -1,4 +1,4 @@
-import type { JSX } from "preact";
+import type { JSX, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { findInstances, type FoundInstances } from "./api/find-instances.ts";
 import { readServices, type Service } from "./api/services.ts";
@@ -13,7 +13,7 @@ import { isPaletteOpen, takeBufferedKeys } from "./state/command-palette.ts";
 import { useLive } from "./state/live.ts";
 import { useDebounced } from "./state/debounce.ts";
 import { useFullSearch } from "./state/full-search.ts";
-import { errorMessage } from "./api/request.ts";
+import { useAttempt } from "./state/attempt.ts";
 import { GroupedNumber, plural } from "./text/numbers.tsx";
 import { clock } from "./text/times.tsx";
 import { isHelpShown } from "./keyboard.tsx";
@@ -92,26 +92,8 @@ function close(): void {
   isPaletteOpen.value = false;
 }
 
-/**
- * Enter may be pressed before the results are there: it waits for them, and never opens a result of an earlier text.
- */
-function useEarlyEnter(searchText: string, openFirst: () => void): { current: boolean } {
-  const isEntered = useRef(false);
-  useEffect(() => {
-    if (isEntered.current) openFirst();
-    isEntered.current = false;
-  }, [searchText]);
-  return isEntered;
-}
-
-/** Searches services, machines, keys and actions. */
-export function CommandPalette(): JSX.Element {
-  const [typed, setTyped] = useState(takeBufferedKeys);
-  const [chosen, setChosen] = useState(0);
-  const [error, setError] = useState("");
-  const searchText = useDebounced(typed.trim());
-  const { groups, summary, isComplete } = useHits(searchText);
-  const hits = groups.flatMap((group) => group.hits);
+/** Focuses the field in the element that gets this ref, and gives the focus back when that unmounts. */
+function useFocusedBox(): RefObject<HTMLDivElement> {
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     const opener = document.activeElement;
@@ -120,19 +102,39 @@ export function CommandPalette(): JSX.Element {
       if (opener instanceof HTMLElement) opener.focus({ preventScroll: true });
     };
   }, []);
+  return box;
+}
+
+/** Searches services, machines, keys and actions. */
+export function CommandPalette(): JSX.Element {
+  const [buffered] = useState(takeBufferedKeys);
+  const [typed, setTyped] = useState(buffered.replaceAll("\n", ""));
+  // Enter may be pressed before the results are there: it waits for them, and never opens one of an earlier text.
+  const [isEntered, setEntered] = useState(buffered.endsWith("\n"));
+  const [chosen, setChosen] = useState(0);
+  const searchText = useDebounced(typed.trim());
+  const { groups, summary, isComplete, isFirstKnown } = useHits(searchText);
+  const hits = groups.flatMap((group) => group.hits);
+  const box = useFocusedBox();
+  const { error, run } = useAttempt();
   const open = ({ open: target }: Hit): void => {
     if (typeof target === "string") {
       close();
       go(target);
-    } else target().then(close, (cause: unknown) => setError(errorMessage(cause)));
+    } else run(async () => target().then(close));
   };
-  const isEntered = useEarlyEnter(searchText, () => hits[0] !== undefined && open(hits[0]));
+  const isReady = typed.trim() === searchText && isFirstKnown;
+  useEffect(() => {
+    if (!isEntered || !isReady) return;
+    setEntered(false);
+    if (hits[0] !== undefined) open(hits[0]);
+  }, [isEntered, isReady]);
   useEffect(() => setChosen(0), [searchText]);
   const press = (event: KeyboardEvent): void => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     const hit = hits[chosen];
     if (event.key === "Escape") close();
-    else if (event.key === "Enter" && typed.trim() !== searchText) isEntered.current = true;
+    else if (event.key === "Enter" && !isReady && (chosen === 0 || typed.trim() !== searchText)) setEntered(true);
     else if (event.key === "Enter" && hit !== undefined) open(hit);
     else if (step !== undefined && hits.length > 0) setChosen((chosen + step + hits.length) % hits.length);
     else return;
@@ -155,7 +157,7 @@ export function CommandPalette(): JSX.Element {
             spellcheck={false}
             value={typed}
             onInput={(event) => {
-              isEntered.current = false;
+              setEntered(false);
               setTyped(event.currentTarget.value);
             }}
           />
@@ -221,11 +223,11 @@ function Hits({ searchText, isComplete, groups, chosen, onOpen }: HitsOptions): 
 /** Offered only once the user starts typing "maintenance" or "drain": otherwise every service would list it. */
 function maintenanceHits(services: readonly Service[], words: readonly string[]): readonly Hit[] {
   if (!words.some((word) => word.length > 2 && ["maintenance", "drain"].some((one) => one.startsWith(word)))) return [];
-  return services.map(({ name, state, instances }) => ({
-    text: `${state === "maintenance" ? "End" : "Start"} maintenance of ${name}…`,
+  return services.map(({ name, state, passing, instances }) => ({
+    text: `${state === "maintenance" && passing === 0 ? "End" : "Start"} maintenance of ${name}…`,
     note: plural(instances, "instance"),
     keywords: "drain",
-    open: to("service", { name, ask: "maintenance" }),
+    open: to("service", { name, ask: state === "maintenance" && passing === 0 ? "end" : "maintenance" }),
   }));
 }
 
@@ -257,24 +259,23 @@ function machineHits(
 
 interface AllHits extends Pick<HitsOptions, "groups" | "isComplete"> {
   readonly summary: JSX.Element | string;
+  /** No search that is still running can change the first hit. */
+  readonly isFirstKnown: boolean;
 }
 
 function useHits(searchText: string): AllHits {
   const words = searchText.toLowerCase().split(/\s+/).filter(Boolean);
   const hasQuery = words.length > 0;
-  const services = useLive({
-    name: "services ",
-    kind: "services",
-    load: async (abort) => readServices([], abort),
-  }).data;
-  const machines = useLive({ name: "machines", kind: "cluster", load: readMachines }).data;
-  const instances = useLive({
+  const serviceList = useLive({ name: "services ", kind: "services", load: async (abort) => readServices([], abort) });
+  const machineList = useLive({ name: "machines", kind: "cluster", load: readMachines });
+  const instanceSearch = useLive({
     name: `find ${searchText}`,
     kind: "services",
     load: async (abort) => (hasQuery ? findInstances(searchText, abort) : undefined),
-  }).data;
+  });
   // If the key search fails, the other results stay.
-  const keys = useFullSearch("", searchText).found;
+  const { found: keys, error: keysError } = useFullSearch("", searchText);
+  const [services, machines, instances] = [serviceList.data, machineList.data, instanceSearch.data];
   const undo = actions.value.map((action): Hit => ({
     text: `Undo: ${action.text.toLowerCase()} ${action.name}`,
     note: clock(action.at),
@@ -300,7 +301,7 @@ function useHits(searchText: string): AllHits {
         text: `${id}, ${address}`,
         note: status,
         status,
-        open: to("service", { name: service }),
+        open: to("service", { name: service, q: id }),
       })),
     },
     {
@@ -310,7 +311,21 @@ function useHits(searchText: string): AllHits {
     { title: "Actions", hits: actionHits.slice(0, hasQuery ? EACH_MAX : 12) },
     { title: "Keys", hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map(keyHit) },
   ];
+  // In the order of the groups.
+  const searches = [
+    serviceList,
+    instanceSearch,
+    machineList,
+    { data: ACTIONS, error: undefined },
+    { data: keys, error: keysError },
+  ];
+  const first = groups.findIndex(({ hits }) => hits.length > 0);
+  const deciding = first === -1 ? searches : searches.slice(0, first + 1);
   return {
+    isFirstKnown:
+      !hasQuery ||
+      (deciding.every(({ data, error }) => (data ?? error) !== undefined) &&
+        (first !== -1 || keys?.next === undefined)),
     groups: groups.filter(({ hits }) => hits.length > 0),
     summary: hasQuery ? <Searched keys={keys} /> : "",
     isComplete: keys !== undefined && keys.searched === keys.total,

@@ -11,8 +11,10 @@ export function ResultNotice({ of: shown }: { readonly of: Result }): JSX.Elemen
   const { isBusy, error, run } = useAttempt();
   const button = useRef<HTMLButtonElement>(null);
   useLayoutEffect(() => button.current?.focus({ preventScroll: true }), []);
+  const box = useRef<HTMLElement>(null);
+  useLayoutEffect(() => document.body.style.setProperty("--result-height", `${box.current?.offsetHeight}px`));
   return (
-    <aside class="dialog result" aria-label="Result">
+    <aside ref={box} class="dialog result" aria-label="Result">
       <p role={isFailure ? "alert" : "status"}>
         <b class={isFailure ? "red" : ""}>{isFailure ? text : `${text} at ${clock(at, true)}`}.</b>{" "}
         <span class="code">{name}</span> {note}

@@ -8,7 +8,7 @@ interface Words {
 }
 
 function isMeta(word: string): boolean {
-  return /^[^=]+=/.test(word);
+  return !word.startsWith("tag:") && /^[^=]+=/.test(word);
 }
 
 /** Parses a filter: `tag:v2` is a tag, `zone=a` metadata, and any other word a substring of the name. */

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { parsePointInTime } from "../../base/point-in-time.ts";
 import { err, ok, type Result } from "../../base/result.ts";
 import { readCounts, type TimeRange } from "../api/history.ts";
@@ -208,21 +208,13 @@ function TimeRangeFields({ begun }: { readonly begun: string | null }): JSX.Elem
   };
   return (
     <form class="bar" onSubmit={(event) => event.preventDefault()}>
-      <input
-        type="datetime-local"
-        aria-label="From"
-        value={inputValueOf(from)}
-        onChange={(event) =>
-          take(event.currentTarget.value, (ms) => set(ms ?? from, until === undefined ? undefined : to))
-        }
+      <TimeField
+        label="From"
+        ms={from}
+        onChange={(text) => take(text, (ms) => set(ms ?? from, until === undefined ? undefined : to))}
       />
       <span class="muted">to</span>
-      <input
-        type="datetime-local"
-        aria-label="Until"
-        value={inputValueOf(to)}
-        onChange={(event) => take(event.currentTarget.value, (ms) => set(from, ms))}
-      />
+      <TimeField label="Until" ms={to} onChange={(text) => take(text, (ms) => set(from, ms))} />
       <div class="counts" role="group" aria-label="Time">
         {PRESETS.map(([label, span]) => {
           const ready = span();
@@ -240,5 +232,34 @@ function TimeRangeFields({ begun }: { readonly begun: string | null }): JSX.Elem
       )}
       {begun !== null && <span class="muted">History is retained since {when(Date.parse(begun))}</span>}
     </form>
+  );
+}
+
+interface TimeFieldOptions {
+  readonly label: string;
+  readonly ms: number;
+  readonly onChange: (text: string) => void;
+}
+
+/** Keeps its own value while it has the focus: setting one would restart the part that is being typed. */
+function TimeField({ label, ms, onChange }: TimeFieldOptions): JSX.Element {
+  const field = useRef<HTMLInputElement>(null);
+  const value = inputValueOf(ms);
+  const show = (): void => {
+    if (field.current !== null && field.current !== document.activeElement) field.current.value = value;
+  };
+  useLayoutEffect(show);
+  return (
+    <input
+      ref={field}
+      type="datetime-local"
+      aria-label={label}
+      max="9999-12-31T23:59"
+      onBlur={show}
+      onChange={({ currentTarget: { value: text, validity } }) => {
+        // A year that begins with 0 is only partly typed.
+        if (!validity.badInput && !text.startsWith("0")) onChange(text);
+      }}
+    />
   );
 }

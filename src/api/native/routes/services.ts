@@ -243,7 +243,8 @@ async function listServices(context: Context, call: Call, query: Query): Promise
 }
 
 async function getService(context: Context, call: Call, query: Query): Promise<Response> {
-  const name = nameOf(call);
+  // Consul's API accepts names that a registration here does not, such as one with a slash.
+  const name = decodeName(call.rawName);
   const server = serverForDetail(context, query);
   let day: Day | undefined;
   const show = (entry: ServiceEntry): object => ({
