@@ -173,6 +173,8 @@ describe.if(requires(BROWSER))("roles and auth methods in the browser", () => {
     await page.addInitScript((secret) => sessionStorage.setItem("konsul-token", secret), root);
     const { tokens } = (await asAdmin("GET /acl/tokens")).body;
     const logins = Array.from({ length: 20_000 }, (_, at) => ({
+      ...tokens[0],
+      description: "",
       accessor_id: crypto.randomUUID(),
       policies: [],
       auth_method: "nomad",

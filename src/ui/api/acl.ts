@@ -3,7 +3,7 @@ import { NO_GRANTS, type Grants } from "./grants.ts";
 import { readPermissions, type PermissionQuery } from "./permissions.ts";
 import { requestJson, send, withQuery } from "./request.ts";
 
-export type Token = Omit<Api.Token, "node" | "create_index" | "modify_index">;
+export type Token = Omit<Api.Token, "node" | "create_index">;
 export type Policy = Api.Policy;
 export type Rule = Omit<Policy["rules"][number], "resource"> & { readonly resource: string };
 export type Explanation = Api.Explanation & { readonly capability: string };
@@ -26,6 +26,7 @@ export async function readOwnToken(signal: AbortSignal): Promise<Token> {
     created_at: null,
     auth_method: null,
     subject: null,
+    modify_index: 0,
     ...NO_GRANTS,
     ...own,
   };
@@ -42,12 +43,19 @@ export async function createToken({ ttl, ...fields }: TokenChange & { readonly t
 }
 
 /** A list that the change omits stays as it is. */
-export async function updateToken(accessor: string, change: TokenChange): Promise<void> {
-  await send(`/acl/tokens/${encodeURIComponent(accessor)}`, { method: "PUT", json: change });
+export async function updateToken(accessor: string, change: TokenChange, cas: number): Promise<void> {
+  await send(aclPath("tokens", accessor, cas), { method: "PUT", json: change });
 }
 
-export async function deleteToken(accessor: string): Promise<void> {
-  await send(`/acl/tokens/${encodeURIComponent(accessor)}`, { method: "DELETE" });
+/** The path for a write that applies only while the object has the index `cas`. 0: it must not exist. */
+export function aclPath(kind: AclKind, name: string, cas: number): string {
+  return withQuery(`/acl/${kind}/${encodeURIComponent(name)}`, { cas });
+}
+
+type AclKind = "tokens" | "policies" | "roles" | "auth-methods" | "binding-rules";
+
+export async function deleteAclObject(kind: AclKind, name: string, cas: number): Promise<void> {
+  await send(aclPath(kind, name, cas), { method: "DELETE" });
 }
 
 export type PolicyToWrite = { readonly name: string; readonly description: string } & (
@@ -55,9 +63,9 @@ export type PolicyToWrite = { readonly name: string; readonly description: strin
   | { readonly consul_rules: string }
 );
 
-/** Creates or replaces a policy. The server validates the rules. */
-export async function writePolicy({ name, ...json }: PolicyToWrite): Promise<void> {
-  await send(`/acl/policies/${encodeURIComponent(name)}`, { method: "PUT", json });
+/** Creates or replaces a policy, and returns its index. The server validates the rules. */
+export async function writePolicy({ name, ...json }: PolicyToWrite, cas: number): Promise<number> {
+  return (await requestJson<Policy>(aclPath("policies", name, cas), { method: "PUT", json })).modify_index;
 }
 
 /** What the rules, given as JSON, would give access to now. Changes nothing. */

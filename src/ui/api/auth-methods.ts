@@ -1,7 +1,9 @@
 import type * as Api from "../../client/api-types.ts";
+import { aclPath } from "./acl.ts";
 import { requestJson, send } from "./request.ts";
 
-type Written<Row> = Omit<Row, "create_index" | "modify_index">;
+/** A write applies only while the object has its `modify_index`, which is 0 for a new one. */
+type Written<Row> = Omit<Row, "create_index">;
 
 /** `config` has a placeholder for each secret. */
 export type AuthMethod = Omit<Written<Api.AuthMethod>, "type" | "token_locality" | "config"> & {
@@ -20,12 +22,8 @@ export async function readAuthMethods(signal: AbortSignal): Promise<readonly Aut
 }
 
 /** Creates or replaces a method. The placeholder of a secret keeps it. */
-export async function writeAuthMethod({ name, ...json }: AuthMethod): Promise<void> {
-  await send(`/acl/auth-methods/${encodeURIComponent(name)}`, { method: "PUT", json, timeoutMs: PROVIDER_TIMEOUT_MS });
-}
-
-export async function deleteAuthMethod(name: string): Promise<void> {
-  await send(`/acl/auth-methods/${encodeURIComponent(name)}`, { method: "DELETE" });
+export async function writeAuthMethod({ name, modify_index: cas, ...json }: AuthMethod): Promise<void> {
+  await send(aclPath("auth-methods", name, cas), { method: "PUT", json, timeoutMs: PROVIDER_TIMEOUT_MS });
 }
 
 export async function readBindingRules(signal: AbortSignal): Promise<readonly BindingRule[]> {
@@ -33,14 +31,10 @@ export async function readBindingRules(signal: AbortSignal): Promise<readonly Bi
 }
 
 /** Replaces a rule, or with an empty ID creates one. */
-export async function writeBindingRule({ id, ...rule }: BindingRule): Promise<void> {
+export async function writeBindingRule({ id, modify_index: cas, ...rule }: BindingRule): Promise<void> {
   const json = { ...rule, warning: undefined };
   if (id === "") await send("/acl/binding-rules", { method: "POST", json });
-  else await send(`/acl/binding-rules/${encodeURIComponent(id)}`, { method: "PUT", json });
-}
-
-export async function deleteBindingRule(id: string): Promise<void> {
-  await send(`/acl/binding-rules/${encodeURIComponent(id)}`, { method: "DELETE" });
+  else await send(aclPath("binding-rules", id, cas), { method: "PUT", json });
 }
 
 /** What a login with a JWT, or with claims that are taken as verified, would get. Creates no token. */

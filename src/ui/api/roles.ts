@@ -1,8 +1,9 @@
 import type * as Api from "../../client/api-types.ts";
+import { aclPath } from "./acl.ts";
 import type { Grants } from "./grants.ts";
 import { requestJson, send } from "./request.ts";
 
-export type Role = Pick<Api.Role, "name" | "description"> & Grants;
+export type Role = Pick<Api.Role, "name" | "description" | "modify_index"> & Grants;
 export type Template = Api.TemplatedPolicyList["templated_policies"][number];
 
 export async function readRoles(signal: AbortSignal): Promise<readonly Role[]> {
@@ -13,12 +14,9 @@ export async function readRoles(signal: AbortSignal): Promise<readonly Role[]> {
 export async function writeRole(
   name: string,
   fields: Partial<Grants> & { readonly description: string },
+  cas: number,
 ): Promise<void> {
-  await send(`/acl/roles/${encodeURIComponent(name)}`, { method: "PUT", json: fields });
-}
-
-export async function deleteRole(name: string): Promise<void> {
-  await send(`/acl/roles/${encodeURIComponent(name)}`, { method: "DELETE" });
+  await send(aclPath("roles", name, cas), { method: "PUT", json: fields });
 }
 
 export async function readTemplates(signal: AbortSignal): Promise<readonly Template[]> {

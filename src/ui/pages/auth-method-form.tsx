@@ -5,6 +5,7 @@ import { ChoiceField, CodeField, FieldRow, TextField } from "../components/form-
 import { BASE, go, OIDC_CALLBACK, to } from "../router.ts";
 import { useAuthMethods } from "../state/access.ts";
 import { parseJsonObject } from "../text/json-object.ts";
+import { lifetimeIn } from "../text/lifetime.ts";
 
 export interface MethodDraft extends Omit<AuthMethod, "config" | "max_token_ttl"> {
   readonly isNew: boolean;
@@ -35,7 +36,15 @@ function textOf(config: object | undefined): string {
 
 export function newMethod(): MethodDraft {
   const texts = { name: "", display_name: "", description: "" };
-  return { isNew: true, ...texts, type: "oidc", token_locality: "local", ttl: "8h", config: textOf(SKELETONS["oidc"]) };
+  return {
+    isNew: true,
+    modify_index: 0,
+    ...texts,
+    type: "oidc",
+    token_locality: "local",
+    ttl: "8h",
+    config: textOf(SKELETONS["oidc"]),
+  };
 }
 
 export function draftOf({ config, max_token_ttl: ttl, ...fields }: AuthMethod): MethodDraft {
@@ -52,13 +61,14 @@ export function AuthMethodForm({ draft, setDraft }: AuthMethodFormOptions): JSX.
   const { isNew, ttl, config, ...method } = draft;
   const { data: methods = [] } = useAuthMethods();
   const change = (fields: Partial<MethodDraft>): void => setDraft({ ...draft, ...fields });
-  const write = async (): Promise<void> => {
+  const write = async (): Promise<string> => {
     const name = method.name.trim();
     if (isNew && methods.some((one) => one.name === name)) throw new Error(`The auth method ${name} already exists`);
     const parsed = parseJsonObject(config, "The configuration");
-    await writeAuthMethod({ ...method, name, max_token_ttl: ttl.trim() === "" ? null : ttl.trim(), config: parsed });
+    await writeAuthMethod({ ...method, name, max_token_ttl: lifetimeIn(ttl) ?? null, config: parsed });
     // Nobody can log in until it has a binding rule.
     if (isNew) go(to("access", { view: "methods", method: name }));
+    return `Saved auth method ${name}`;
   };
   const changeType = (type: string): void =>
     change({ type, config: config === textOf(SKELETONS[method.type]) ? textOf(SKELETONS[type]) : config });

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
-import { deleteAuthMethod, type AuthMethod } from "../api/auth-methods.ts";
+import { deleteAclObject } from "../api/acl.ts";
+import type { AuthMethod } from "../api/auth-methods.ts";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
 import { EmptyState } from "../components/empty-state.tsx";
 import { TokenCount, useTokenCounts } from "../components/token-count.tsx";
@@ -29,7 +30,7 @@ export function AuthMethods(): JSX.Element {
         <MethodTable methods={[method]} />
       </section>
       <BindingRules method={name} />
-      <DryRun key={name} method={name} />
+      <DryRun key={name} method={method} />
       <section>
         <header>
           <h2>Configuration</h2>
@@ -51,7 +52,9 @@ function MethodList({ methods }: { readonly methods: readonly AuthMethod[] }): J
           New auth method…
         </button>
       </header>
-      {draft?.isNew === true && <AuthMethodForm draft={draft} setDraft={setDraft} />}
+      {draft !== undefined && (draft.isNew || !methods.some(({ name }) => name === draft.name)) && (
+        <AuthMethodForm draft={draft} setDraft={setDraft} />
+      )}
       {methods.length === 0 ? (
         <EmptyState title="No auth methods yet">
           <p>With an auth method, people log in by single sign-on, and workloads with a JWT that they already have.</p>
@@ -108,7 +111,7 @@ function MethodRow({ method, tokenCount }: MethodRowOptions): JSX.Element {
           out immediately.
         </>
       }
-      onDelete={async () => deleteAuthMethod(name)}
+      onDelete={async () => deleteAclObject("auth-methods", name, method.modify_index)}
     >
       <td>
         <a class="link" href={to("access", { view: "methods", method: name })}>

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
-import { deleteBindingRule, writeBindingRule, type BindingRule } from "../api/auth-methods.ts";
+import { deleteAclObject } from "../api/acl.ts";
+import { writeBindingRule, type BindingRule } from "../api/auth-methods.ts";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
@@ -16,7 +17,7 @@ export function BindingRules({ method }: { readonly method: string }): JSX.Eleme
   const rules = data?.filter((rule) => rule.auth_method === method);
   const [draft, setDraft] = formDraft<BindingRule>(`binding rule ${method}`);
   const form = draft !== undefined && <RuleForm draft={draft} setDraft={setDraft} />;
-  const open = (): void => setDraft({ ...NEW_RULE, auth_method: method, warning: null });
+  const open = (): void => setDraft({ ...NEW_RULE, auth_method: method, warning: null, modify_index: 0 });
   return (
     <section>
       <header>
@@ -25,7 +26,7 @@ export function BindingRules({ method }: { readonly method: string }): JSX.Eleme
           New binding rule…
         </button>
       </header>
-      {draft?.id === "" && form}
+      {rules?.some(({ id }) => id === draft?.id) === false && form}
       {rules === undefined ? (
         <Placeholder error={error} />
       ) : rules.length === 0 ? (
@@ -71,7 +72,7 @@ function RuleRow({ rule, form, onEdit }: RuleRowOptions): JSX.Element {
       form={form}
       onEdit={onEdit}
       warning="Delete this binding rule? Existing tokens keep what it granted them."
-      onDelete={async () => deleteBindingRule(id)}
+      onDelete={async () => deleteAclObject("binding-rules", id, rule.modify_index)}
     >
       <td>
         <Selector text={selector} />
@@ -141,7 +142,7 @@ function RuleForm({ draft, setDraft }: RuleFormOptions): JSX.Element {
     <ConfirmDialog
       confirmLabel="Save binding rule"
       fields={fields}
-      onConfirm={async () => writeBindingRule(draft)}
+      onConfirm={async () => writeBindingRule(draft).then(() => "Saved the binding rule")}
       onClose={() => setDraft(undefined)}
     >
       An empty selector matches every login. A name may contain a mapped claim, as <code>{"${value.NAME}"}</code>.

@@ -1,9 +1,20 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { createToken, previewRules, writePolicy } from "../api/acl.ts";
-import { errorMessage } from "../api/request.ts";
+import {
+  createToken,
+  deleteAclObject,
+  previewRules,
+  readTokens,
+  writePolicy,
+  type Policy,
+  type Token,
+} from "../api/acl.ts";
+import { readBindingRules } from "../api/auth-methods.ts";
+import { RequestError } from "../api/request.ts";
+import { readRoles } from "../api/roles.ts";
 import { Command } from "../components/copy.tsx";
 import { to } from "../router.ts";
+import { useAttempt } from "../state/attempt.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { formDraft } from "../state/form-drafts.ts";
 import { useLive } from "../state/live.ts";
@@ -73,11 +84,33 @@ interface Created {
   readonly url: string;
 }
 
+/** The policy that this form created for the token, if it is among these. */
+export function ownPolicyOf(token: Token, policies: readonly Policy[]): Policy | undefined {
+  return policies.find(
+    ({ name, description }) => token.policies.includes(name) && description === `For ${token.description}`,
+  );
+}
+
+/** Deletes the policy of a deleted token, unless something else has come to use it. */
+export async function deleteOwnPolicy({ name, modify_index: cas }: Policy): Promise<void> {
+  const { signal } = new AbortController();
+  const [tokens, roles, rules] = await Promise.all([readTokens(signal), readRoles(signal), readBindingRules(signal)]);
+  const isUsed =
+    [...tokens, ...roles].some(({ policies }) => policies.includes(name)) ||
+    rules.some((rule) => rule.bind_type === "policy" && rule.bind_name === name);
+  if (isUsed) throw new Error("It is in use elsewhere");
+  await deleteAclObject("policies", name, cas);
+}
+
 async function createWithPolicy(description: string, rules: readonly PrefixRule[], ttl: string): Promise<Created> {
   const suffix = crypto.getRandomValues(new Uint32Array(1))[0]?.toString(36) ?? "";
   const name = `${description.replaceAll(/[^\w.-]+/g, "-")}-${suffix}`;
-  await writePolicy({ name, description: `For ${description}`, rules });
-  const secret = await createToken({ description, policies: [name], ttl });
+  const index = await writePolicy({ name, description: `For ${description}`, rules }, 0);
+  const secret = await createToken({ description, policies: [name], ttl }).catch(async (cause: unknown) => {
+    const isRejected = cause instanceof RequestError && cause.status >= 400 && cause.status < 500;
+    if (isRejected) await deleteAclObject("policies", name, index).catch(() => undefined);
+    throw cause;
+  });
   const { resource, prefix } = rules[0] ?? {};
   return {
     name: description,
@@ -92,22 +125,19 @@ export function CreateToken(): JSX.Element {
   const { name, grants, expiry } = draft;
   const setGrants = (next: readonly Grant[]): void => setDraft({ ...draft, grants: next });
   const [created, setCreated] = useState<Created | undefined>(undefined);
-  const [error, setError] = useState("");
+  const { isBusy, error, run } = useAttempt();
   const rules = rulesOf(grants);
-  const submit = async (event: Event): Promise<void> => {
+  const submit = (event: Event): void => {
     event.preventDefault();
-    setError("");
-    try {
+    run(async () => {
       if (rules === undefined) throw new Error("Enter a prefix, or choose all keys or all services");
       setCreated(await createWithPolicy(name, rules, expiry.ttl));
       setDraft(undefined);
-    } catch (cause) {
-      setError(errorMessage(cause));
-    }
+    });
   };
   if (created !== undefined) return <CreatedToken {...created} onClose={() => setCreated(undefined)} />;
   return (
-    <form onSubmit={(event) => void submit(event)}>
+    <form onSubmit={submit}>
       <div class="inline-form token-rule">
         <label for="token-name">Token name</label>
         <input
@@ -138,7 +168,9 @@ export function CreateToken(): JSX.Element {
       ))}
       {rules !== undefined && <Preview rules={rules} />}
       <div class="bar">
-        <button class="primary">Create token</button>
+        <button class="primary" disabled={isBusy}>
+          Create token
+        </button>
         <button type="button" class="text-button" onClick={() => setGrants([...grants, DEFAULT_GRANT])}>
           Add rule
         </button>

@@ -1,17 +1,25 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { dryRunLogin, type DryRunResult } from "../api/auth-methods.ts";
+import { dryRunLogin, type AuthMethod, type DryRunResult } from "../api/auth-methods.ts";
 import { errorMessage } from "../api/request.ts";
 import { CodeField } from "../components/form-fields.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
+import { useBindingRules } from "../state/access.ts";
 import { describeGrants } from "../text/grants.ts";
 import { parseJsonObject } from "../text/json-object.ts";
 import { Selector } from "./binding-rules.tsx";
 
+type Outcome = DryRunResult | "busy" | Error;
+
 /** Shows what a login would get, and why. Its input is no draft: a JWT must not reach the browser's storage. */
-export function DryRun({ method }: { readonly method: string }): JSX.Element {
+export function DryRun({ method }: { readonly method: AuthMethod }): JSX.Element {
   const [input, setInput] = useState("");
-  const [outcome, setOutcome] = useState<DryRunResult | "busy" | Error | undefined>(undefined);
+  const rules = useBindingRules().data?.filter((rule) => rule.auth_method === method.name) ?? [];
+  // An answer holds only for the input, the method and the rules that were tested.
+  const question = [input, ...[method, ...rules].map((one) => one.modify_index)].join(" ");
+  const [answer, setAnswer] = useState<{ readonly question: string; readonly outcome: Outcome } | undefined>();
+  const outcome = answer?.question === question ? answer.outcome : undefined;
+  const setOutcome = (next: Outcome): void => setAnswer({ question, outcome: next });
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     if (outcome === "busy") return;
@@ -19,7 +27,7 @@ export function DryRun({ method }: { readonly method: string }): JSX.Element {
     const text = input.trim();
     try {
       const given = text.startsWith("{") ? { claims: parseJsonObject(text, "The claims") } : { bearer_token: text };
-      setOutcome(await dryRunLogin(method, given));
+      setOutcome(await dryRunLogin(method.name, given));
     } catch (cause) {
       setOutcome(new Error(errorMessage(cause)));
     }

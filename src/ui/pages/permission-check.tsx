@@ -64,7 +64,7 @@ export function PermissionCheck({ isAdmin = true }: { readonly isAdmin?: boolean
         )}
       </form>
       <div class="answer" role="status">
-        {data === undefined ? error?.message : <Decisions of={data} />}
+        {data === undefined || error !== undefined ? error?.message : <Decisions of={data} />}
       </div>
     </section>
   );

@@ -1,16 +1,19 @@
-import { Fragment, type JSX } from "preact";
-import { writePolicy, type Policy, type Rule } from "../api/acl.ts";
+import type { JSX } from "preact";
+import { deleteAclObject, nameOf, writePolicy, type Policy, type Rule } from "../api/acl.ts";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
-import { ActionsHeader } from "../components/editable-row.tsx";
+import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
 import { CodeField, FieldRow, TextField } from "../components/form-fields.tsx";
 import { TokenCount, useTokenCounts } from "../components/token-count.tsx";
-import { width } from "../components/virtual-list.ts";
-import { usePolicies } from "../state/access.ts";
+import { usePolicies, useRoles, useTokens } from "../state/access.ts";
 import { formDraft } from "../state/form-drafts.ts";
+import { policiesOf } from "../text/grants.ts";
+import { plural } from "../text/numbers.tsx";
 import { isScoped } from "../text/rules.ts";
 
 interface PolicyDraft {
   readonly isNew: boolean;
+  /** The index of the policy when the form was opened. */
+  readonly cas: number;
   readonly name: string;
   readonly description: string;
   readonly isConsul: boolean;
@@ -19,10 +22,17 @@ interface PolicyDraft {
 }
 
 const EXAMPLE = [{ resource: "kv", prefix: "config/", capabilities: ["read", "list"] }];
-const NEW_POLICY: PolicyDraft = { isNew: true, isConsul: false, name: "", description: "", rules: linesOf(EXAMPLE) };
+const NEW_POLICY: PolicyDraft = {
+  isNew: true,
+  cas: 0,
+  isConsul: false,
+  name: "",
+  description: "",
+  rules: linesOf(EXAMPLE),
+};
 
-function draftOf({ name, description, rules, consul_rules: text }: Policy): PolicyDraft {
-  return { isNew: false, isConsul: text !== undefined, name, description, rules: text ?? linesOf(rules) };
+function draftOf({ name, description, rules, consul_rules: text, modify_index: cas }: Policy): PolicyDraft {
+  return { isNew: false, cas, isConsul: text !== undefined, name, description, rules: text ?? linesOf(rules) };
 }
 
 export function Policies(): JSX.Element {
@@ -39,54 +49,80 @@ export function Policies(): JSX.Element {
           New policy…
         </button>
       </header>
-      {draft?.isNew === true && form}
+      {!policies.some(({ name }) => name === edited) && form}
       <table>
         <thead>
           <tr>
             <th class="w-18">Policy</th>
             <th>Rules</th>
             <th class="w-5 right medium">Tokens</th>
-            <ActionsHeader size="w-5" />
+            <ActionsHeader />
           </tr>
         </thead>
         <tbody>
           {policies.map((policy) => (
-            <Fragment key={policy.name}>
-              <tr>
-                <th>{policy.name}</th>
-                <td>
-                  <div class="rules">
-                    {policy.rules.map((rule, position) => (
-                      <RuleView key={position} rule={rule} />
-                    ))}
-                    {policy.rules.length === 0 && <span class="muted">none</span>}
-                  </div>
-                </td>
-                <td class="right medium">
-                  <TokenCount link="policy" name={policy.name} count={tokenCountOf(policy.name)} />
-                </td>
-                <td class="right">
-                  <button
-                    type="button"
-                    class="text-button"
-                    hidden={edited === policy.name}
-                    aria-label={`Edit policy ${policy.name}`}
-                    onClick={() => setDraft(draftOf(policy))}
-                  >
-                    Edit…
-                  </button>
-                </td>
-              </tr>
-              {edited === policy.name && (
-                <tr class="attached">
-                  <td colSpan={width.value === "narrow" ? 3 : 4}>{form}</td>
-                </tr>
-              )}
-            </Fragment>
+            <EditableRow
+              key={policy.name}
+              columns={[3, 4]}
+              label={`policy ${policy.name}`}
+              form={edited === policy.name && form}
+              onEdit={() => setDraft(draftOf(policy))}
+              warning={<DeletionWarning name={policy.name} />}
+              onDelete={async () => deleteAclObject("policies", policy.name, policy.modify_index)}
+            >
+              <th>{policy.name}</th>
+              <td>
+                <Rules of={policy} />
+                <span class="block muted">{policy.description}</span>
+              </td>
+              <td class="right medium">
+                <TokenCount link="policy" name={policy.name} count={tokenCountOf(policy.name)} />
+              </td>
+            </EditableRow>
           ))}
         </tbody>
       </table>
     </section>
+  );
+}
+
+const NAMES_SHOWN = 10;
+
+function DeletionWarning({ name }: { readonly name: string }): JSX.Element {
+  const { data: tokens } = useTokens();
+  const { data: roles = [] } = useRoles();
+  const users = [
+    ["token", tokens?.filter((token) => policiesOf(token, roles).includes(name)).map(nameOf) ?? []],
+    ["role", roles.filter(({ policies }) => policies.includes(name)).map((role) => role.name)],
+  ] as const;
+  const texts = users
+    .filter(([, names]) => names.length > 0)
+    .map(([kind, names]) => {
+      const shown = [...names.slice(0, NAMES_SHOWN), ...(names.length > NAMES_SHOWN ? ["…"] : [])];
+      return `${plural(names.length, kind)} (${shown.join(", ")})`;
+    });
+  return (
+    <>
+      Delete policy <b>{name}</b>?{" "}
+      {texts.length > 0
+        ? `${texts.join(" and ")} will lose its rules.`
+        : tokens !== undefined && "No token or role has it."}
+    </>
+  );
+}
+
+/** A policy in Consul's format is shown as its text, which its `rules` only approximate. */
+function Rules({ of: { rules, consul_rules: text, datacenters = [] } }: { readonly of: Policy }): JSX.Element {
+  return (
+    <div class="rules">
+      {text === undefined ? (
+        rules.map((rule, position) => <RuleView key={position} rule={rule} />)
+      ) : (
+        <code>{text}</code>
+      )}
+      {(text ?? rules).length === 0 && <span class="muted">none</span>}
+      {datacenters.length > 0 && <span>Only in {datacenters.join(", ")}</span>}
+    </div>
   );
 }
 
@@ -111,17 +147,26 @@ interface PolicyFormOptions {
 function PolicyForm({ draft, setDraft }: PolicyFormOptions): JSX.Element {
   const { isNew, isConsul, name, description, rules } = draft;
   const { data: policies = [] } = usePolicies();
-  const write = async (): Promise<void> => {
+  const write = async (): Promise<string> => {
     if (isNew && policies.some((policy) => policy.name === name)) throw new Error(`The policy ${name} already exists`);
-    await writePolicy({ name, description, ...(isConsul ? { consul_rules: rules } : { rules: rulesIn(rules) }) });
+    await writePolicy(
+      { name, description, ...(isConsul ? { consul_rules: rules } : { rules: rulesIn(rules) }) },
+      draft.cas,
+    );
+    return `Saved policy ${name}`;
   };
   const fields = (
     <>
-      {isNew && (
-        <FieldRow>
+      <FieldRow>
+        {isNew && (
           <TextField label="Name" isRequired value={name} onChange={(next) => setDraft({ ...draft, name: next })} />
-        </FieldRow>
-      )}
+        )}
+        <TextField
+          label="Description"
+          value={description}
+          onChange={(next) => setDraft({ ...draft, description: next })}
+        />
+      </FieldRow>
       <CodeField label="Rules" value={rules} onChange={(next) => setDraft({ ...draft, rules: next })} />
     </>
   );

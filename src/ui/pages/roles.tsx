@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
-import { deleteRole, writeRole, type Role } from "../api/roles.ts";
+import { deleteAclObject } from "../api/acl.ts";
+import { writeRole, type Role } from "../api/roles.ts";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
 import { EmptyState } from "../components/empty-state.tsx";
@@ -15,12 +16,14 @@ import { plural } from "../text/numbers.tsx";
 
 interface RoleDraft {
   readonly isNew: boolean;
+  /** The index of the role when the form was opened. */
+  readonly cas: number;
   readonly name: string;
   readonly description: string;
   readonly grants: readonly Grant[];
 }
 
-const NEW_ROLE: RoleDraft = { isNew: true, name: "", description: "", grants: [NEW_GRANT] };
+const NEW_ROLE: RoleDraft = { isNew: true, cas: 0, name: "", description: "", grants: [NEW_GRANT] };
 
 export function Roles(): JSX.Element {
   const { data: roles, error } = useRoles();
@@ -35,7 +38,9 @@ export function Roles(): JSX.Element {
           New role…
         </button>
       </header>
-      {draft?.isNew === true && <RoleForm draft={draft} setDraft={setDraft} />}
+      {draft !== undefined && (draft.isNew || !roles.some(({ name }) => name === draft.name)) && (
+        <RoleForm draft={draft} setDraft={setDraft} />
+      )}
       {roles.length === 0 ? (
         <EmptyState title="No roles yet">
           <p>A role is a named set of policies and identities, for tokens and binding rules to share.</p>
@@ -69,14 +74,14 @@ function RoleRow({ role, tokenCount }: { readonly role: Role; readonly tokenCoun
       columns={[3, 4]}
       label={`role ${name}`}
       form={draft?.isNew === false && draft.name === name && <RoleForm draft={draft} setDraft={setDraft} />}
-      onEdit={() => setDraft({ isNew: false, name, description, grants: grantListOf(role) })}
+      onEdit={() => setDraft({ isNew: false, cas: role.modify_index, name, description, grants: grantListOf(role) })}
       warning={
         <>
           Delete role <b>{name}</b>? {tokenCount === undefined ? "Its tokens" : plural(tokenCount, "token")} will lose
           its permissions, and new logins will not get them.
         </>
       }
-      onDelete={async () => deleteRole(name)}
+      onDelete={async () => deleteAclObject("roles", name, role.modify_index)}
     >
       <th>{name}</th>
       <td>
@@ -99,12 +104,13 @@ function RoleForm({ draft, setDraft }: RoleFormOptions): JSX.Element {
   const { isNew, description, grants } = draft;
   const { data: roles = [] } = useRoles();
   const change = (fields: Partial<RoleDraft>): void => setDraft({ ...draft, ...fields });
-  const write = async (): Promise<void> => {
+  const write = async (): Promise<string> => {
     const name = draft.name.trim();
-    // The write would replace it: the names of roles ignore case.
+    // The names of roles ignore case.
     const taken = roles.find((role) => role.name.toLowerCase() === name.toLowerCase());
     if (isNew && taken !== undefined) throw new Error(`The role ${taken.name} already exists`);
-    await writeRole(name, { description, ...changedGrants([], grants, attention.peek()?.cluster ?? "") });
+    await writeRole(name, { description, ...changedGrants([], grants, attention.peek()?.cluster ?? "") }, draft.cas);
+    return `Saved role ${name}`;
   };
   const fields = (
     <>

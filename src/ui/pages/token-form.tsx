@@ -6,10 +6,13 @@ import { FieldRow, TextField } from "../components/form-fields.tsx";
 import { GrantFields } from "../components/grant-fields.tsx";
 import { attention } from "../state/poll.ts";
 import { changedGrants, grantListOf, NEW_GRANT, type Grant } from "../text/grants.ts";
+import { lifetimeIn } from "../text/lifetime.ts";
 
 export interface TokenDraft {
   /** Empty: a new token. */
   readonly accessor: string;
+  /** The index of the token when the form was opened. */
+  readonly cas: number;
   readonly description: string;
   readonly ttl: string;
   readonly grants: readonly Grant[];
@@ -17,11 +20,25 @@ export interface TokenDraft {
   readonly base: readonly Grant[];
 }
 
-export const NEW_TOKEN: TokenDraft = { accessor: "", description: "", ttl: "12h", grants: [NEW_GRANT], base: [] };
+export const NEW_TOKEN: TokenDraft = {
+  accessor: "",
+  cas: 0,
+  description: "",
+  ttl: "12h",
+  grants: [NEW_GRANT],
+  base: [],
+};
 
 export function draftOf(token: Token): TokenDraft {
   const grants = grantListOf(token);
-  return { accessor: token.accessor_id, description: token.description, ttl: "", grants, base: grants };
+  return {
+    accessor: token.accessor_id,
+    cas: token.modify_index,
+    description: token.description,
+    ttl: "",
+    grants,
+    base: grants,
+  };
 }
 
 export interface TokenFormOptions {
@@ -35,10 +52,10 @@ export function TokenForm({ draft, setDraft, onCreated }: TokenFormOptions): JSX
   const { accessor, description, ttl, grants, base } = draft;
   const isNew = accessor === "";
   const change = (fields: Partial<TokenDraft>): void => setDraft({ ...draft, ...fields });
-  const write = async (): Promise<void> => {
+  const write = async (): Promise<string | void> => {
     const fields = { description, ...changedGrants(base, grants, attention.peek()?.cluster ?? "") };
-    if (!isNew) return updateToken(accessor, fields);
-    const secret = await createToken({ ...fields, ttl: ttl.trim() });
+    if (!isNew) return updateToken(accessor, fields, draft.cas).then(() => `Saved token ${description}`);
+    const secret = await createToken({ ...fields, ttl: lifetimeIn(ttl) ?? "" });
     return onCreated?.(secret);
   };
   const fields = (

@@ -1,25 +1,29 @@
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { deleteToken, nameOf, type Policy, type Token } from "../api/acl.ts";
+import { deleteAclObject, nameOf, type Policy, type Token } from "../api/acl.ts";
+import { errorMessage } from "../api/request.ts";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
+import { useTokenCounts } from "../components/token-count.tsx";
 import { width } from "../components/virtual-list.ts";
 import { go, query, to } from "../router.ts";
-import { LIVE_TOKENS_MAX, usePolicies, useTokens } from "../state/access.ts";
+import { LIVE_TOKENS_MAX, usePolicies, useRoles, useTokens } from "../state/access.ts";
 import { formDraft } from "../state/form-drafts.ts";
 import { lastResponseAt } from "../state/poll.ts";
+import { showFailure } from "../state/result.ts";
 import { impersonation } from "../state/token.ts";
 import { describeGrant, grantListOf } from "../text/grants.ts";
 import { plural } from "../text/numbers.tsx";
 import { describeRules } from "../text/rules.ts";
 import { duration, Time } from "../text/times.tsx";
-import { CreateToken } from "./create-token.tsx";
+import { CreateToken, deleteOwnPolicy, ownPolicyOf } from "./create-token.tsx";
 import { filterTokens } from "./token-filter.ts";
 import { draftOf, NEW_TOKEN, SecretNotice, TokenForm, type TokenDraft } from "./token-form.tsx";
 
 /** Rows wrap and open dialogs, so their heights differ: the list has pages instead of virtual rows. */
 const PAGE_ROWS = 50;
+const DESCRIBED_RULES_MAX = 2;
 
 export function Tokens({ own }: { readonly own: Token }): JSX.Element {
   const { data: tokens, error } = useTokens();
@@ -36,7 +40,7 @@ export function Tokens({ own }: { readonly own: Token }): JSX.Element {
             Token from roles or policies…
           </button>
         </header>
-        {isCreating && (
+        {draft !== undefined && !tokens.some(({ accessor_id: id }) => id === draft.accessor) && (
           <TokenForm
             draft={draft}
             setDraft={setDraft}
@@ -56,7 +60,11 @@ export function Tokens({ own }: { readonly own: Token }): JSX.Element {
 function TokenList({ tokens, own }: { readonly tokens: readonly Token[]; readonly own: Token }): JSX.Element {
   const words = query.value.get("q") ?? "";
   const origin = query.value.get("status") ?? "";
-  const found = useMemo(() => filterTokens(tokens, { words, origin }), [tokens, words, origin]);
+  const { data: roles } = useRoles();
+  const found = useMemo(
+    () => filterTokens(tokens, { words, origin, roles: roles ?? [] }),
+    [tokens, words, origin, roles],
+  );
   const logins = useMemo(() => tokens.filter(({ auth_method: method }) => method !== null).length, [tokens]);
   const options = [
     { value: "", label: `All ${tokens.length}` },
@@ -86,6 +94,11 @@ function TokenList({ tokens, own }: { readonly tokens: readonly Token[]; readonl
 
 function TokenTable({ tokens, own }: { readonly tokens: readonly Token[]; readonly own: Token }): JSX.Element {
   const { data: policies = [] } = usePolicies();
+  const { data: roles = [] } = useRoles();
+  const tokenCountOf = useTokenCounts("policy");
+  const unshared = policies.filter(
+    ({ name }) => tokenCountOf(name) === 1 && !roles.some((role) => role.policies.includes(name)),
+  );
   const [wanted, setPage] = useState(0);
   const pageCount = Math.ceil(tokens.length / PAGE_ROWS);
   const page = Math.min(wanted, pageCount - 1);
@@ -108,7 +121,7 @@ function TokenTable({ tokens, own }: { readonly tokens: readonly Token[]; readon
       <table>
         <thead>
           <tr>
-            <th>Token</th>
+            <th class="w-10">Token</th>
             <th class="w-6 wide">Accessor</th>
             <th class="w-8 medium">Auth method</th>
             <th>Permissions</th>
@@ -119,7 +132,13 @@ function TokenTable({ tokens, own }: { readonly tokens: readonly Token[]; readon
         </thead>
         <tbody>
           {shown.map((row) => (
-            <TokenRow key={row.accessor_id} row={row} policies={policies} own={own} />
+            <TokenRow
+              key={row.accessor_id}
+              row={row}
+              policies={policies}
+              own={own}
+              ownPolicy={ownPolicyOf(row, unshared)}
+            />
           ))}
         </tbody>
       </table>
@@ -132,9 +151,11 @@ interface TokenRowOptions {
   readonly policies: readonly Policy[];
   /** The user's own token. */
   readonly own: Token;
+  /** The policy that was created for this token, if nothing else uses it. */
+  readonly ownPolicy: Policy | undefined;
 }
 
-function TokenRow({ row, policies, own }: TokenRowOptions): JSX.Element {
+function TokenRow({ row, policies, own, ownPolicy }: TokenRowOptions): JSX.Element {
   const id = row.accessor_id;
   const [draft, setDraft] = formDraft<TokenDraft>("token");
   const cells = <TokenCells row={row} policies={policies} />;
@@ -176,16 +197,26 @@ function TokenRow({ row, policies, own }: TokenRowOptions): JSX.Element {
       warning={
         <>
           Delete token <b>{nameOf(row)}</b>? Requests with this token will be denied.
+          {ownPolicy !== undefined && ` Its policy ${ownPolicy.name}, which nothing else uses, is deleted too.`}
         </>
       }
-      onDelete={async () => deleteToken(id)}
+      onDelete={async () => {
+        await deleteAclObject("tokens", id, row.modify_index);
+        if (ownPolicy === undefined) return;
+        await deleteOwnPolicy(ownPolicy).catch((cause: unknown) => {
+          const text = `The token was deleted, but not its policy ${ownPolicy.name}. ${errorMessage(cause)}`;
+          // The dialog is about to vanish with the token's row.
+          showFailure(text);
+          throw new Error(text);
+        });
+      }}
     >
       {cells}
     </EditableRow>
   );
 }
 
-function TokenCells({ row, policies }: Omit<TokenRowOptions, "own">): JSX.Element {
+function TokenCells({ row, policies }: Pick<TokenRowOptions, "row" | "policies">): JSX.Element {
   const { accessor_id: id, auth_method: method, created_at: created, expires_at: expires } = row;
   const now = lastResponseAt.value;
   const age = created === null ? "" : duration(now - Date.parse(created));
@@ -220,13 +251,15 @@ function TokenCells({ row, policies }: Omit<TokenRowOptions, "own">): JSX.Elemen
   );
 }
 
-/** A token's permissions: the rules of its own policies in words, and everything else by name. */
+/** A token's permissions: the rules of its short policies in words, and everything else by name. */
 function permissionsText(row: Token, policies: readonly Policy[]): string {
   const texts = grantListOf(row).map((grant) => {
     if (grant.kind !== "policy") return describeGrant(grant);
     if (grant.name === "global-management") return "everything";
-    const rules = policies.find(({ name }) => name === grant.name)?.rules ?? [];
-    return rules.length === 0 ? describeGrant(grant) : describeRules(rules);
+    const { rules = [], consul_rules: text } = policies.find(({ name }) => name === grant.name) ?? {};
+    // `rules` only approximates a policy in Consul's format.
+    const isNamed = text !== undefined || rules.length === 0 || rules.length > DESCRIBED_RULES_MAX;
+    return isNamed ? describeGrant(grant) : describeRules(rules);
   });
   return texts.length === 0 ? "nothing" : texts.join("; ");
 }

@@ -73,3 +73,12 @@ export function describeGrants(grants: Grants): string {
   const list = grantListOf(grants);
   return list.length === 0 ? "nothing" : list.map(describeGrant).join("; ");
 }
+
+/** The policies that a token has itself or through a role. */
+export function policiesOf(
+  token: Pick<Grants, "policies" | "roles">,
+  roles: readonly { readonly name: string; readonly policies: readonly string[] }[],
+): readonly string[] {
+  const inherited = roles.filter(({ name }) => token.roles.includes(name)).flatMap(({ policies }) => policies);
+  return [...new Set([...token.policies, ...inherited])];
+}

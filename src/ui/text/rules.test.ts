@@ -1,14 +1,7 @@
 import { expect, test } from "bun:test";
 import { describeRules } from "./rules.ts";
 
-const rule = (resource, capabilities, scope = {}) => ({
-  resource,
-  capabilities,
-  exact: null,
-  prefix: null,
-  glob: null,
-  ...scope,
-});
+const rule = (resource, capabilities, scope = {}) => ({ resource, capabilities, ...scope });
 
 test("rules are described in words, and an unlimited scope is named", () => {
   expect(
