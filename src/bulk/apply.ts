@@ -14,7 +14,8 @@ import type { Run, Step } from "./run.ts";
 export async function apply(agent: Agent, steps: Many<Step>, run: Run): Promise<void> {
   await run.settle();
   const writer = new Writer(agent, run);
-  for await (const batch of stepBatches(steps)) await writer.batch(batch);
+  const hasConditions = (step: Step): boolean => run.applied !== undefined || conditionsOf(step).length > 0;
+  for await (const batch of stepBatches(steps, hasConditions)) await writer.batch(batch);
 }
 
 /** Writes all steps in one transaction, or none if a key has changed. @throws as `apply` */

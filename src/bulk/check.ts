@@ -24,7 +24,7 @@ const BATCH_BYTES_MAX = 256 * 1024;
  */
 export async function check(agent: Agent, steps: Many<Step>, run: Run, options: CheckOptions = {}): Promise<void> {
   const created = new Set<string>();
-  for await (const batch of stepBatches(steps)) {
+  for await (const batch of stepBatches(steps, () => false)) {
     for (const step of await preview(agent, batch, run, options)) {
       const { key, index, isFreed = false } = step;
       const isInTheWay = index === 0 && step.effect !== "created" && !isFreed;
@@ -49,7 +49,17 @@ export class StepRejected extends BulkError {
 }
 
 /** Each batch fits a transaction, and names no key twice, so that its steps do not depend on their order. */
-export async function* stepBatches(steps: Many<Step>): AsyncGenerator<readonly Step[]> {
+export async function* stepBatches(
+  steps: Many<Step>,
+  hasConditions: (step: Step) => boolean,
+): AsyncGenerator<readonly Step[]> {
+  // The size also limits the operations, as each counts as its share of a batch.
+  const sizeOf = (step: Step): number => {
+    const { key, wanted, source } = step;
+    const operationCount = (source === undefined ? 1 : 2) * (hasConditions(step) ? 2 : 1);
+    const bytes = 2 * key.length + (wanted?.value ?? wanted?.value_base64 ?? "").length;
+    return Math.max((operationCount * BATCH_BYTES_MAX) / OPERATIONS_MAX, bytes);
+  };
   for await (const batch of batches(steps, { countMax: OPERATIONS_MAX, sizeMax: BATCH_BYTES_MAX, sizeOf })) {
     let [part, keys]: [Step[], Set<string>] = [[], new Set()];
     for (const step of batch) {
@@ -63,12 +73,6 @@ export async function* stepBatches(steps: Many<Step>): AsyncGenerator<readonly S
     }
     yield part;
   }
-}
-
-/** The size also limits the count: a step has two operations, and a move four. */
-function sizeOf({ key, wanted, source }: Step): number {
-  const share = ((source === undefined ? 2 : 4) * BATCH_BYTES_MAX) / OPERATIONS_MAX;
-  return Math.max(share, 2 * key.length + (wanted?.value ?? wanted?.value_base64 ?? "").length);
 }
 
 /** The steps with their effects, by a dry run, without those that would disturb a lock. @throws BulkError */

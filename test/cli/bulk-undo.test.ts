@@ -9,7 +9,7 @@ import { KONSUL } from "../executable.ts";
 import { SEED } from "../fuzz.ts";
 import { konsul } from "./command.ts";
 
-const ROUNDS = Number(process.env["BULK_ROUNDS"] ?? 12);
+const ROUNDS = 12;
 const VERBS = ["import", "copy", "move", "delete"] as const;
 
 let agent: TestAgent;
@@ -144,6 +144,31 @@ test(`the web UI's undo does the same, also after a lost response and a failure 
     expect(await dataOf(root), verb).toEqual(expected);
   }
 }, 600_000);
+
+test("an undo of several pages and commands keeps all keys that another client wrote meanwhile", async () => {
+  const theirs: Record<string, string> = {};
+  let turn: Promise<unknown> = Promise.resolve();
+  const forward = async (request: Request) => {
+    const { pathname, search } = new URL(request.url);
+    const key = `long/${Object.keys(theirs).length}-theirs`;
+    await put(key, (theirs[key] = "theirs"));
+    return fetch(new Request(agent.url + pathname + search, request));
+  };
+  using proxy = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: async (request) => (turn = turn.then(async () => forward(request))) as Promise<Response>,
+  });
+  const file = Array.from({ length: 2500 }, (_, at) => ({
+    key: `long/${at}`,
+    value: "",
+    ...(at < 210 && { ttl: "1h" }),
+  }));
+  const { problems } = await konsul(["kv", "import"], { url: proxy.url.origin, input: linesOf(file) });
+  expect(undoIn(problems).split(" && ")).toHaveLength(2);
+  expect(await paste(undoIn(problems))).toBe(0);
+  expect(await values("long/")).toEqual(theirs);
+}, 300_000);
 
 test("a repeated import writes nothing, so the first undo still works", async () => {
   await put("twice/a", "right");

@@ -163,7 +163,7 @@ test("after Ctrl-C during a write, the undo includes that write", async () => {
       stderr: "pipe",
     });
     for await (const chunk of child.stderr) problems += Buffer.from(chunk).toString();
-    expect([await child.exited, problems]).toEqual([130, expect.stringMatching(/Interrupted. \w+ (32|64) keys/)]);
+    expect([await child.exited, problems]).toEqual([130, expect.stringMatching(/Interrupted. \w+ (32|128) keys/)]);
     await paste(/^Undo: (.*)$/m.exec(problems)![1]);
     expect(await state("stop/")).toEqual(before);
   }
