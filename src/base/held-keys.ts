@@ -8,7 +8,7 @@ export const LOCK_LABEL = /^konsul lock on \S+ \(pid \d+\)$/;
 
 export interface KeyState {
   readonly key: string;
-  /** Missing: the value is binary. */
+  /** The value as text; missing: it is binary. */
   readonly value?: string | undefined;
   readonly flags: string;
   /** The holder of its lock; missing: none. */

@@ -17,7 +17,7 @@ export function formatIndexRuns(runs: readonly IndexRun[]): string {
   return runs.map(([first, last]) => (first === last ? first : `${first}-${last}`)).join(",");
 }
 
-/** Undefined: the text is not an ascending list such as `12-15,17`. */
+/** The runs of an ascending list such as `12-15,17`. Undefined: the text is no such list. */
 export function parseIndexRuns(text: string): readonly IndexRun[] | undefined {
   const runs: IndexRun[] = [];
   for (const part of text.split(",")) {

@@ -28,7 +28,8 @@ class Writer {
   readonly #run: Run;
 
   constructor(agent: Agent, run: Run) {
-    [this.#agent, this.#run] = [agent, run];
+    this.#agent = agent;
+    this.#run = run;
   }
 
   async batch(batch: readonly Step[]): Promise<void> {

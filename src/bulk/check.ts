@@ -44,7 +44,8 @@ export class StepRejected extends BulkError {
 
   constructor(step: Step, why: string) {
     super(printable(`${nameOf(step)}: ${why}`));
-    [this.key, this.why] = [step.key, why];
+    this.key = step.key;
+    this.why = why;
   }
 }
 
@@ -66,7 +67,8 @@ export async function* stepBatches(
       const own = [step.key, step.source?.entry.key ?? step.key];
       if (own.some((key) => keys.has(key))) {
         yield part;
-        [part, keys] = [[], new Set()];
+        part = [];
+        keys = new Set();
       }
       part.push(step);
       for (const key of own) keys.add(key);

@@ -5,11 +5,11 @@ export type Effect = "created" | "changed" | "unchanged" | "deleted";
 /** The change of one key. */
 export interface Step {
   readonly key: string;
-  /** Undefined: the key is deleted. */
+  /** The entry to store; undefined: the key is deleted. */
   readonly wanted: Entry | undefined;
   /** The `modify_index` that the key must still have; 0: it must not exist. Missing: any. */
   readonly index?: number | undefined;
-  /** Missing: a dry run finds it out, and whether a lock is in the way. */
+  /** What the step does to the key. Missing: a dry run finds it out, and whether a lock is in the way. */
   readonly effect?: Effect;
   /** The entry that the step replaces, if the plan has read it. */
   readonly old?: Entry | undefined;
@@ -46,7 +46,7 @@ export class Run {
   keyCount = 0;
   /** The log indexes of the writes. */
   readonly indexes: number[] = [];
-  /** By key, for `undo`. Undefined: they are not retained, as they take memory and reads. */
+  /** The changes by key, for `undo`. Undefined: they are not retained, as they take memory and reads. */
   applied: Map<string, Applied> | undefined;
   /** The undo of this run, once it has begun. */
   inverse: Run | undefined;

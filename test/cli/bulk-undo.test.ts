@@ -101,6 +101,7 @@ test(`the CLI's undo leaves the start plus a second writer's changes (seed ${SEE
 }, 600_000);
 
 test(`the web UI's undo does the same, also after a lost response and a failure of its own (seed ${SEED})`, async () => {
+  let undoneCount = 0;
   const random = createPrng(SEED);
   for (let round = 0; round < ROUNDS; round += 1) {
     const [root, verb, hasTargets] = [`ui${round}/`, VERBS[round % 4], random.chance(0.6)];
@@ -140,9 +141,10 @@ test(`the web UI's undo does the same, also after a lost response and a failure 
     control.failsAt = Infinity;
     await bulk.undo(through, run);
     await proxy.stop(true);
-    expect(run.keyCount).toBeGreaterThan(0);
+    undoneCount += run.inverse?.keyCount ?? 0;
     expect(await dataOf(root), verb).toEqual(expected);
   }
+  expect(undoneCount).toBeGreaterThan(100);
 }, 600_000);
 
 test("an undo of several pages and commands keeps all keys that another client wrote meanwhile", async () => {

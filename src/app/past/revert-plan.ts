@@ -23,7 +23,7 @@ export interface RevertedKey {
   readonly old: PastRow;
   /** The TTL of the old version, if its lease has ended. */
   readonly ttlMs: number | undefined;
-  /** As `wasEphemeral` gives it for the old version. */
+  /** Whether the old version was to end with its holder; undefined: not known. */
   readonly ephemeral: boolean | undefined;
   readonly current: KvRow | undefined;
 }

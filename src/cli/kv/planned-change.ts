@@ -39,7 +39,9 @@ export class PlannedChange {
   readonly #agent: Agent;
 
   constructor(args: ParsedArgs, client: Client, options: PlanOptions) {
-    [this.#args, this.#client, this.#options] = [args, client, options];
+    this.#args = args;
+    this.#client = client;
+    this.#options = options;
     // A backup has values that a cluster has accepted before, whereas files are new input.
     this.#agent = options.verb === "restore" ? allowingLargeValues(agentOf(client)) : agentOf(client);
   }
