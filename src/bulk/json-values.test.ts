@@ -17,18 +17,6 @@ test("objects are the same wherever the stream is cut into chunks", async () => 
   }
 });
 
-test("a file in UTF-16 gives the same objects as one in UTF-8", async () => {
-  const text = '\uFEFF{"ä":1}\r\n{"b":2}';
-  const little = Buffer.from(text, "utf16le");
-  for (const bytes of [little, Buffer.from(little).swap16()]) {
-    const chunks = async function* () {
-      for (let at = 0; at < bytes.length; at += 3) yield bytes.subarray(at, at + 3);
-    };
-    const found = await Array.fromAsync(jsonObjects(chunks(), "f"));
-    expect(found.map((object) => object.text)).toEqual(['{"ä":1}', '{"b":2}']);
-  }
-});
-
 test("a file that is cut off, or holds something else, is rejected with its line", async () => {
   for (const [text, wanted] of [
     ['{"a":1}\n{"b":"}', "f: line 2: a string has no closing quote"],
@@ -43,7 +31,8 @@ test("a file that is cut off, or holds something else, is rejected with its line
   expect(await Array.fromAsync(jsonObjects(latin1, "f")).catch(String)).toContain("is not UTF-8");
 });
 
-test("UTF-16 with half a character is rejected", async () => {
-  const chunks = new Blob([Buffer.from('\uFEFF{"key":"\uD800AB"}', "utf16le")]).stream();
-  expect(await Array.fromAsync(jsonObjects(chunks, "file")).catch(String)).toContain("half a character");
+test("UTF-16 is rejected by its name, in either byte order", async () => {
+  const little = Buffer.from('\uFEFF{"key":"a"}', "utf16le");
+  for (const bytes of [little, Buffer.from(little).swap16()])
+    expect(await Array.fromAsync(jsonObjects([bytes], "f")).catch(String)).toContain("is UTF-16: convert it to UTF-8");
 });

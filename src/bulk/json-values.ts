@@ -24,26 +24,8 @@ const STRICT = new TextDecoder("utf-8", { fatal: true });
  */
 export async function* jsonObjects(chunks: Many<Uint8Array>, file: string): AsyncGenerator<JsonObject> {
   const splitter = new Splitter(file);
-  for await (const chunk of asUtf8(chunks, file)) yield* splitter.take(chunk);
+  for await (const chunk of chunks) yield* splitter.take(chunk);
   splitter.end();
-}
-
-/** Windows editors may save UTF-16, which begins with a byte order mark. */
-async function* asUtf8(chunks: Many<Uint8Array>, file: string): AsyncGenerator<Uint8Array> {
-  let decoder: TextDecoder | undefined;
-  let isFirst = true;
-  for await (const chunk of chunks) {
-    if (isFirst && chunk[0] === 0xff && chunk[1] === 0xfe) decoder = new TextDecoder("utf-16le", { fatal: true });
-    if (isFirst && chunk[0] === 0xfe && chunk[1] === 0xff) decoder = new TextDecoder("utf-16be", { fatal: true });
-    isFirst = false;
-    let converted = chunk;
-    try {
-      if (decoder !== undefined) converted = new TextEncoder().encode(decoder.decode(chunk, { stream: true }));
-    } catch {
-      throw new BulkError(`Cannot read ${file}: it begins as UTF-16, but has half a character`);
-    }
-    yield converted;
-  }
 }
 
 class Splitter {
@@ -125,6 +107,8 @@ class Splitter {
   #between(chunk: Uint8Array, at: number): void {
     const [byte = 0, position] = [chunk[at], this.#position + at];
     if (byte === 0x20 || byte === 0x09 || byte === 0x0d || byte === BYTE_ORDER_MARK[position]) return;
+    // Windows editors may save UTF-16, which begins with a byte order mark.
+    if (position === 0 && byte >= 0xfe) throw new BulkError(`${this.#file} is UTF-16: convert it to UTF-8 first`);
     if (byte === BEGIN && !this.#isListed) this.#isListed = true;
     else if (byte === END && this.#isListed && !this.#isEnded) this.#isEnded = true;
     else if (byte !== COMMA || !this.#isListed || this.#isEnded) {

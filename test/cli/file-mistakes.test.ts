@@ -83,7 +83,9 @@ for (const [command, ...formats] of READERS)
         const environment = { CONSUL_HTTP_ADDR: url };
         const { code, out, problems } = await konsul(words, { argv0, url, environment, cwd: directory });
         const said = out + problems;
-        if (code === 0 || !cause.test(said) || !said.includes(file)) wrong.push([String(text), code, said]);
+        const isUtf16Import = command === "konsul kv import FILE" && text[0] === 0xff;
+        if (code === 0 || !(isUtf16Import ? /is UTF-16/ : cause).test(said) || !said.includes(file))
+          wrong.push([String(text), code, said]);
       }
     expect(wrong).toEqual([]);
   });
