@@ -113,14 +113,27 @@ export class Client {
     method: M,
     path: P,
     body?: unknown,
-    headers: Readonly<Record<string, string>> = {},
   ): Promise<ApiResponse<ResponseOf<M, P>>> {
-    return this.#send({ method, path, headers, body: encoded(body), shouldRetry: this.retryPolicy() });
+    return this.#send({ method, path, body: encoded(body), shouldRetry: this.retryPolicy() });
   }
 
   /** Like `request`, with an idempotency key, so that it also retries after an unknown outcome. */
   async write(method: string, path: string, body?: unknown): Promise<ApiResponse> {
     return this.#send({ method, path, body: encoded(body), retry: "with-key", shouldRetry: this.retryPolicy(true) });
+  }
+
+  /** Like `write`, but retries every transient failure for `timeoutMs`, also if no agent has responded yet. */
+  async writePatiently(
+    request: Pick<AgentRequest, "method" | "path" | "body">,
+    timeoutMs: number,
+  ): Promise<ApiResponse> {
+    let isFirst = true;
+    const shouldRetry = (error: KonsulError): boolean => {
+      if (isFirst) say.warn(`Retrying for up to ${timeoutMs / 1000} s: ${toCommandError(error).message}`);
+      isFirst = false;
+      return true;
+    };
+    return this.#send({ ...request, retry: "with-key", timeoutMs, shouldRetry });
   }
 
   /** The successful response of `request`. */
