@@ -6,5 +6,6 @@ export * from "./error.ts";
 export { jsonObjects } from "./json-values.ts";
 export * from "./plan.ts";
 export { isNativeLine, readEntries, readEntry } from "./read-entry.ts";
+export * from "./revert.ts";
 export * from "./run.ts";
 export { undo } from "./undo.ts";

@@ -48,6 +48,8 @@ export class Run {
   readonly indexes: number[] = [];
   /** The changes by key, for `undo`. Undefined: they are not retained, as they take memory and reads. */
   applied: Map<string, Applied> | undefined;
+  /** Why the run cannot be undone, if that is known. */
+  noUndo: string | undefined;
   /** The undo of this run, once it has begun. */
   inverse: Run | undefined;
   /** Each repeats a write whose outcome is not known, and records it. */

@@ -1,4 +1,5 @@
 import { formatIndexRuns, indexRunsOf, isInRuns, parseIndexRuns, printable, type IndexRun } from "../../base/index.ts";
+import { addReverted, revertPages } from "../../bulk/index.ts";
 import {
   asDeclared,
   type KeyReverted,
@@ -13,6 +14,7 @@ import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { plural } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
+import { agentOf } from "./agent.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { differencePages, lossOf, prefixHint, sideOf } from "./history.ts";
 import { printKeyDiff, type Side } from "./key-diff.ts";
@@ -23,16 +25,8 @@ import { timeFlag, type TimeFlag } from "./time-flag.ts";
 /** What `--json` prints of a revert: the fields of the API's response, summed over all pages. */
 type Summary = Pick<PrefixReverted, "message" | "reverted" | "left" | "undo"> & { readonly to?: number };
 
-type Counts = Partial<Pick<PrefixReverted, "created" | "changed" | "deleted" | "skipped" | "undo">>;
-
-/** Keys of one request, which stays well below the timeout. */
-const PAGE = "2000";
-
 /** Values may be large, so more versions are read only when needed. */
 const VERSION_LIMITS = ["2", "30", "1000"];
-
-/** The reasons for which an old value cannot be brought back. */
-const LOST: ReadonlySet<string> = new Set(["erased", "dropped", "excluded"]);
 
 interface Times {
   readonly to: TimeFlag | undefined;
@@ -85,7 +79,7 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
   const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, parameters)));
   if (change.isDryRun) await showPlan(args, async () => printKeyPlan(client, key, body));
   change.undo.covers({ key });
-  add(change, body);
+  addReverted(change, body);
   const isGone = body.deleted === 1;
   return change.report(client, body, [
     ...(isGone ? [`${printable(key)} did not exist then, so it ${change.isDryRun ? "would be" : "is"} deleted`] : []),
@@ -199,7 +193,7 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
   const pass = async (change: BulkChange, { to, total }: { to: string; total?: number }): Promise<Partial<Summary>> => {
     let fields: Partial<Summary> = {};
     change.undo.covers({ prefix });
-    await change.run(async () => void (fields = await revertPages(client, change, range, to)), total);
+    await change.run(async () => void (fields = await revertAll(client, change, range, to)), total);
     return fields;
   };
   let start: { to: string; total?: number } = { to: range.to.parameter() };
@@ -220,52 +214,15 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
 }
 
 /** @throws CommandFailed */
-async function revertPages(client: Client, change: BulkChange, range: Range, start: string): Promise<Summary> {
-  let to: number | undefined;
-  let from: string | undefined;
-  do {
-    change.stopIfInterrupted();
-    const parameters = {
-      prefix: range.prefix,
-      revert: String(to ?? start),
-      until: range.until?.parameter(),
-      only: range.only && formatIndexRuns(range.only),
-      limit: PAGE,
-      from,
-    };
-    const path = pathOf(undefined, { ...parameters, dry_run: change.isDryRun ? "true" : undefined });
-    const response = await client.request("PUT", path);
-    const page = asDeclared<Partial<PrefixReverted>>(jsonOf(response));
-    // An error has counts, too, if the page was partly written.
-    if (page.reverted !== undefined) add(change, page, range.until !== undefined || range.only !== undefined);
-    if (response.status >= 300) throw failure(response);
-    ({ to, next: from } = page);
-  } while (from !== undefined);
+async function revertAll(client: Client, change: BulkChange, range: Range, start: string): Promise<Summary> {
+  const wanted = { ...range, to: start, until: range.until?.parameter(), isDryRun: change.isDryRun };
+  const to = await revertPages(agentOf(client), wanted, change);
   const runs = indexRunsOf(change.indexes);
   const [first, only] = [runs[0], runs.length > 1 ? { only: formatIndexRuns(runs) } : {}];
   const undo = first && { to: first[0] - 1, until: runs.at(-1)?.[1] ?? 0, writes: change.indexes.length, ...only };
-  return { ...fieldsOf(change), ...(to !== undefined && { to }), ...(undo && { undo }) };
+  return { ...fieldsOf(change), to, ...(undo && { undo }) };
 }
 
 function fieldsOf({ keyCount, skipped }: BulkChange): Summary {
   return { message: "Reverted", reverted: keyCount, left: skipped.map(({ key }) => key) };
-}
-
-/** `sparesChanged`: the user has asked to leave later changes alone. */
-function add(change: BulkChange, { skipped = [], undo, ...counts }: Counts, sparesChanged = false): void {
-  for (const effect of ["created", "changed", "deleted"] as const) {
-    change.counts[effect] += counts[effect] ?? 0;
-    change.keyCount += counts[effect] ?? 0;
-  }
-  for (const { key, reason, data = false } of skipped) {
-    const isFailure = data || LOST.has(reason) || (reason === "changed" && !sparesChanged);
-    change.skipped.push({ key, reason, isFailure });
-  }
-  if (undo === undefined) return;
-  for (const [first, last] of parseIndexRuns(undo.only ?? "") ?? [[undo.to + 1, undo.until]])
-    for (let index = first; index <= last; index += 1) change.indexes.push(index);
-  // A leader of 1.1.0 does not say which of the entries are its own.
-  if (undo.only === undefined && undo.until - undo.to > undo.writes)
-    change.noUndo =
-      "No undo is offered: other clients wrote meanwhile, and the leader does not tell their writes apart";
 }

@@ -1,4 +1,5 @@
-import { formatIndexRuns, indexRunsOf, isInRuns, keyText, prefixBytes, type IndexRun } from "../../base/index.ts";
+import { formatIndexRuns, indexRunsOf, isInRuns, keyText, prefixBytes } from "../../base/index.ts";
+import { undoRanges, type RevertRange } from "../../bulk/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -6,8 +7,6 @@ import { commandText, type Scope } from "./command-text.ts";
 
 /** With keys in more top-level prefixes than this, one command covers all of them. */
 const SCOPES_MAX = 8;
-/** A revert sends its indexes in the URL, whose length is limited. */
-const RUNS_MAX = 200;
 
 export const NO_UNDO = "This cannot be undone: the server retains no history";
 
@@ -38,7 +37,7 @@ export class Undo {
   async obstacle(client: Client): Promise<string | undefined> {
     const runs = indexRunsOf(this.#indexes);
     if (runs.length === 0) return undefined;
-    const { to, until } = boundsOf(runs);
+    const [to, until] = [(runs[0]?.[0] ?? 1) - 1, runs.at(-1)?.[1]];
     const isOwn = (index: number): boolean => isInRuns(runs, index);
     // An undo still reverts its other scopes if one is excluded.
     for (const scope of this.#scopes.values()) {
@@ -62,32 +61,22 @@ export class Undo {
 
   /** Undefined: nothing was written. */
   command(args: ParsedArgs): string | undefined {
-    const runs = indexRunsOf(this.#indexes);
-    if (runs.length === 0) return undefined;
+    if (this.#indexes.length === 0) return undefined;
     const scopes = [...this.#scopes.values()].map(printableScope);
     const isCovered = (scope: Scope): boolean =>
       scopes.some((other) => other !== scope && "prefix" in other && isWithin(scope, other.prefix));
     const distinct = new Map(scopes.filter((scope) => !isCovered(scope)).map((one) => [JSON.stringify(one), one]));
-    const parts = Array.from({ length: Math.ceil(runs.length / RUNS_MAX) }, (_, at) =>
-      runs.slice(at * RUNS_MAX, (at + 1) * RUNS_MAX),
-    ).toReversed();
+    const parts = undoRanges(this.#indexes);
     const commands = [...distinct.values()].flatMap((scope, at) => {
       const strict = this.stopsAtSkipped && at < distinct.size - 1 ? ["--strict"] : [];
-      return parts.map((part) => commandText(args, "revert", scope, [...flagsOf(part, runs.length > 1), ...strict]));
+      return parts.map((part) => commandText(args, "revert", scope, [...flagsOf(part), ...strict]));
     });
     return commands.join(" && ");
   }
 }
 
-/** If other entries lie between the command's own, the bounds alone would revert them too. */
-function flagsOf(runs: readonly IndexRun[], isInterleaved: boolean): readonly string[] {
-  const { to, until } = boundsOf(runs);
-  const only = isInterleaved ? ["--only", formatIndexRuns(runs)] : [];
-  return ["--to", String(to), "--keep-since", String(until), ...only];
-}
-
-function boundsOf(runs: readonly IndexRun[]): { readonly to: number; readonly until: number } {
-  return { to: (runs[0]?.[0] ?? 1) - 1, until: runs.at(-1)?.[1] ?? 0 };
+function flagsOf({ to, until, only }: RevertRange): readonly string[] {
+  return ["--to", String(to), "--keep-since", String(until), ...(only ? ["--only", formatIndexRuns(only)] : [])];
 }
 
 function nameOf(scope: Scope): string {
