@@ -24,9 +24,10 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     await sees(page, "No keys yet");
     const buffer = Buffer.from('[{ "key": "web/port", "flags": 0, "value": "ODA=" }]');
     await page.locator("input[type=file]").setInputFiles({ name: "consul.json", mimeType: "text/plain", buffer });
-    await sees(page, /a Consul export, adds 1 key/);
+    await sees(page, /consul.json adds 1 key/);
     await page.getByRole("button", { name: "Import", exact: true }).click();
     await sees(page, "1 key in total");
+    await sees(page, /^80$/);
     await page.getByRole("button", { name: "Locked" }).click();
     await page.getByRole("link", { name: "All sessions" }).click();
     await sees(page, "No sessions");

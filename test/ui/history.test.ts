@@ -59,7 +59,7 @@ describe.if(requires(BROWSER))("history and TTLs in the browser", () => {
     await page.locator("input[type=file]").setInputFiles({ name: "f", mimeType: "application/json", buffer });
     await sees(page, /Skipped: old\/lock/);
     await page.getByRole("button", { name: "Import", exact: true }).click();
-    await sees(page, /^Imported 1 key at/);
+    await sees(page, "Imported 1 key. Skipped: old/lock (a lock).");
     expect(await under("old/")).toEqual(["old/a 1 2h", ...before.slice(1)]);
   });
 

@@ -336,8 +336,8 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await sees(page, /^Undone at/);
     await sees(page, "2 keys in total");
     expect(await valueOf("undo/a")).toBe("value a");
-    await page.getByRole("button", { name: "Close" }).click();
-    const buffer = Buffer.from('{"undo/a":"new","undo/c":"new"}');
+    await page.getByRole("button", { name: "Dismiss" }).click();
+    const buffer = Buffer.from('{"key":"undo/a","value":"new"}\n{"key":"undo/c","value":"new"}');
     await page.locator("input[type=file]").setInputFiles({ name: "f", mimeType: "application/json", buffer });
     await page.getByRole("button", { name: "Import", exact: true }).click();
     await sees(page, /^Imported 2 keys at/);
@@ -351,7 +351,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await page.getByRole("button", { name: "Move or copy…" }).click();
     await page.getByLabel("New name").fill("undone/");
     await page.getByRole("button", { name: "Move", exact: true }).click();
-    await sees(page, /^Moved to undone\/ at/);
+    await sees(page, /^Moved 2 keys to undone\/ at/);
     expect([await valueOf("undo/a"), await valueOf("undone/a")]).toEqual([
       expect.stringContaining("not_found"),
       "value a",
@@ -373,11 +373,11 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await page.getByLabel("Keep the original").check();
     await page.getByLabel("New name").fill("copy/b");
     await page.getByRole("button", { name: "Copy", exact: true }).last().click();
-    await sees(page, "0 of 1 keys were copied, then: copy/b already exists.");
+    await sees(page, "copy/b already exists.");
     expect(await valueOf("copy/b")).toBe("theirs");
     await page.getByLabel("New name").fill("copy/c");
     await page.getByRole("button", { name: "Copy", exact: true }).last().click();
-    await sees(page, /^Copied to copy\/c at/);
+    await sees(page, /^Copied 1 key to copy\/c at/);
     expect([await valueOf("copy/a"), await valueOf("copy/c")]).toEqual(["mine", "mine"]);
   });
 

@@ -4,10 +4,6 @@ import { requestJson, withQuery } from "./request.ts";
 export type Differences = Api.BriefKeyDifferences;
 export type OtherDifference = Api.CatalogDifferences["differences"][number];
 export type LoggedChange = Api.ChangePage["changes"][number];
-export type Reverted = Pick<Api.PrefixReverted, "reverted" | "created" | "changed" | "deleted" | "skipped"> & {
-  readonly undo?: Pick<Api.RevertUndo, "to" | "until"> | undefined;
-  readonly next?: string | undefined;
-};
 
 export interface Counts {
   readonly counts: readonly (readonly [at: number, kind: string, count: number])[];
@@ -62,29 +58,4 @@ export async function readChangeLog(
 /** The number of changes per ten minutes. */
 export async function readCounts(since: string, signal: AbortSignal): Promise<Counts> {
   return requestJson<Counts>(withQuery("/changes", { counts: true, since }), { signal });
-}
-
-/** Reverts all keys under a prefix to the index `to`, page by page. Those that changed after `until` are skipped. */
-export async function revertPrefix(
-  { prefix, to, until }: { readonly prefix: string; readonly to: number; readonly until: number },
-  isDryRun = false,
-): Promise<Reverted> {
-  const read = async (from: string | undefined): Promise<Reverted> => {
-    const query = { prefix, revert: to, until, limit: 2000, from, dry_run: isDryRun || undefined };
-    return requestJson<Reverted>(withQuery("/kv/", query), { method: "PUT", timeoutMs: 120_000 });
-  };
-  let all = await read(undefined);
-  while (all.next !== undefined) {
-    const page = await read(all.next);
-    all = {
-      reverted: all.reverted + page.reverted,
-      created: all.created + page.created,
-      changed: all.changed + page.changed,
-      deleted: all.deleted + page.deleted,
-      skipped: [...all.skipped, ...page.skipped],
-      undo: all.undo && page.undo ? { to: all.undo.to, until: page.undo.until } : (all.undo ?? page.undo),
-      next: page.next,
-    };
-  }
-  return all;
 }

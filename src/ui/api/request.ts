@@ -27,7 +27,13 @@ export class RequestError extends Error {
  * Only a read takes a `signal`, as the loaders of views do. Each write makes the views reload, so a loader whose request
  * counted as a write would repeat it without a pause while it fails.
  */
-export type RequestOptions = { readonly body?: BodyInit; readonly json?: unknown; readonly timeoutMs?: number } & (
+export type RequestOptions = {
+  readonly body?: BodyInit;
+  readonly json?: unknown;
+  readonly timeoutMs?: number;
+  /** The `Idempotency-Key` of a write. */
+  readonly onceKey?: string | undefined;
+} & (
   | { readonly method?: "GET"; readonly isRead?: never; readonly signal?: AbortSignal }
   | { readonly method: "PUT" | "POST"; readonly isRead: true; readonly signal?: AbortSignal }
   | { readonly method: "PUT" | "POST" | "DELETE"; readonly isRead?: never; readonly signal?: never }
@@ -48,7 +54,8 @@ export async function send(path: string, options: RequestOptions = {}): Promise<
   const isRead = method === "GET" || options.isRead === true;
   const timeout = AbortSignal.timeout(timeoutMs);
   // Operators must see keys without a quorum, too. `max_age` has that effect already, and excludes `consistent`.
-  const target = isRead && /^\/kv(?!.*max_age=)/.test(path) ? `${path}&consistent=false` : path;
+  const target =
+    isRead && /^\/kv(?!.*[?&](max_age|consistent|dry_run)=)/.test(path) ? `${path}&consistent=false` : path;
   const pending = fetchWithToken(target, options, signal === undefined ? timeout : AbortSignal.any([signal, timeout]));
   if (!isRead) pending.finally(recordOwnChange).catch(() => undefined);
   const response = await pending.catch((cause: unknown) => {
@@ -84,6 +91,7 @@ async function fetchWithToken(path: string, options: RequestOptions, signal: Abo
     // The agent accepts a POST with this header even if a proxy has changed `Host`.
     "X-Konsul-UI": "true",
     ...(impersonation.value === undefined ? {} : { "X-Konsul-As": impersonation.value.accessor }),
+    ...(options.onceKey === undefined ? {} : { "Idempotency-Key": options.onceKey }),
     ...(json === undefined ? {} : { "Content-Type": "application/json" }),
   };
   const fetchWith = async (credentials: Readonly<Record<string, string>>): Promise<Response> =>

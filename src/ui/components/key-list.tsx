@@ -3,7 +3,9 @@ import type { JSX, RefObject } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { excerptsOf, readRows, type KeyRow, type KeyRows } from "../api/keys.ts";
 import { cached, useLive, type Live, type LiveSource } from "../state/live.ts";
-import { selectedKeys, isSelected, setSelected } from "../state/selected-keys.ts";
+import { errorMessage } from "../api/request.ts";
+import { showFailure } from "../state/result.ts";
+import { clearSelection, selectedKeys, isSelected, setSelected } from "../state/selected-keys.ts";
 import { useRowKeys, useScrollAnchor, useVisibleRange, width } from "./virtual-list.ts";
 import { to } from "../router.ts";
 import { bytes } from "../text/numbers.tsx";
@@ -13,6 +15,8 @@ import { Secret } from "./secret.tsx";
 
 /** Rows per request. */
 const CHUNK = 100;
+/** The most that one request may have. */
+const ROWS_MAX = 10_000;
 
 export interface KeyFilterOptions {
   readonly prefix: string;
@@ -20,10 +24,33 @@ export interface KeyFilterOptions {
   readonly searchText: string;
 }
 
-export function KeyListHeader({ last = "Modified" }: { readonly last?: string }): JSX.Element {
+interface KeyListHeaderOptions {
+  /** The rows of the list, or the prefix whose keys it has. */
+  readonly listed: readonly KeyRow[] | string;
+  readonly last?: string;
+}
+
+export function KeyListHeader({ listed, last = "Modified" }: KeyListHeaderOptions): JSX.Element {
+  const selectAll = async (): Promise<void> => {
+    const rows = typeof listed === "string" ? await allRows(listed) : listed;
+    setSelected(
+      rows.map(({ key }) => key),
+      true,
+    );
+  };
+  const toggle = (): void =>
+    selectedKeys.value.size > 0
+      ? clearSelection()
+      : void selectAll().catch((cause: unknown) => showFailure(errorMessage(cause)));
   return (
-    <div class="keys-head" aria-hidden="true">
-      <div class="key-columns">
+    <div class="keys-head">
+      <input
+        type="checkbox"
+        aria-label="Select all listed keys"
+        checked={selectedKeys.value.size > 0}
+        onChange={toggle}
+      />
+      <div class="key-columns" aria-hidden="true">
         <span>Key</span>
         <span class="medium">Value</span>
         <span class="right wide">Size</span>
@@ -31,6 +58,11 @@ export function KeyListHeader({ last = "Modified" }: { readonly last?: string })
       </div>
     </div>
   );
+}
+
+async function allRows(prefix: string, offset = 0): Promise<readonly KeyRow[]> {
+  const { rows } = await readRows({ prefix, offset, limit: ROWS_MAX }, new AbortController().signal);
+  return rows.length < ROWS_MAX ? rows : [...rows, ...(await allRows(prefix, offset + ROWS_MAX))];
 }
 
 function rowHeight(): number {
@@ -181,10 +213,9 @@ export function KeyLine({ row: read, prefix, searchText }: KeyRowOptions): JSX.E
     <li class={read === undefined ? "unread" : isSelected(key) ? "picked" : ""}>
       <input
         type="checkbox"
-        class="medium"
         aria-label={`Select ${key}`}
         checked={isSelected(key)}
-        onChange={(event) => setSelected(key, event.currentTarget.checked)}
+        onChange={(event) => setSelected([key], event.currentTarget.checked)}
       />
       <a class="key-columns" href={to("key", { name: key })} title={key} data-row>
         <span class="name code">

@@ -24,7 +24,7 @@ export function ExpiringKeys({ prefix, searchText }: KeyFilterOptions): JSX.Elem
   }
   return (
     <>
-      <KeyListHeader last="Expires" />
+      <KeyListHeader listed={rows} last="Expires" />
       <FoundKeys rows={rows} prefix={prefix} searchText={searchText} />
       {data.rows.length < data.total && <p class="muted">The first {data.rows.length} are shown.</p>}
     </>

@@ -154,6 +154,7 @@ function Differences(options: TimeRange & { readonly prefix: string; readonly fr
   if (error !== undefined) return <Placeholder error={error} />;
   const isPartial = omittedOf(["kv", "service"]).length > 0;
   const shown = prefix === "" ? (others ?? []) : [];
+  const isTruncated = !isComplete && rows.length >= ROWS_MAX;
   const count = rows.length > 1 && isComplete ? rows.length : 0;
   const createdCount = rows.filter(({ was = null }) => was === null).length;
   return (
@@ -169,7 +170,8 @@ function Differences(options: TimeRange & { readonly prefix: string; readonly fr
       )}
       <RevertPrefix
         key={`${prefix} ${since}`}
-        {...{ prefix, from, count, createdCount }}
+        {...{ prefix, from, createdCount }}
+        count={isTruncated ? undefined : count}
         since={read.since}
         until={read.until}
       />

@@ -1,15 +1,15 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { allowedSubprefix, isAllowed, mayDo, type Permissions } from "../api/permissions.ts";
-import { ExportButton, ImportButton, type PlannedImport } from "../components/import-export.tsx";
+import { ExportButton, ImportButton } from "../components/import-export.tsx";
 import { lazy } from "../components/lazy.tsx";
 import { ReadOnly } from "../components/read-only.tsx";
 import { Breadcrumbs } from "../components/tree.tsx";
+import { useDialog } from "../components/use-dialog.tsx";
 import { to } from "../router.ts";
 
-export const ImportDialog = lazy(async () => (await import("../components/bulk-key-actions.tsx")).ImportDialog, true);
+const DeleteDialog = lazy(async () => (await import("../components/delete-dialog.tsx")).DeleteDialog, true);
 export const TtlDialog = lazy(async () => (await import("../components/ttl-dialog.tsx")).TtlDialog, true);
-export const MoveDialog = lazy(async () => (await import("../components/bulk-key-actions.tsx")).MoveDialog, true);
+export const MoveDialog = lazy(async () => (await import("../components/move-dialog.tsx")).MoveDialog, true);
 
 /** The heading of a prefix, and the actions on it. */
 export function KeysHeader({
@@ -20,8 +20,9 @@ export function KeysHeader({
   /** Undefined while loading. */
   readonly permissions: Permissions | undefined;
 }): JSX.Element {
-  const [planned, setPlanned] = useState<PlannedImport | Error | undefined>(undefined);
-  const [isMoving, setMoving] = useState(false);
+  const dialog = useDialog();
+  const move = (): void => dialog.open((onClose) => <MoveDialog from={prefix} isPrefix onClose={onClose} />);
+  const remove = (): void => dialog.open((onClose) => <DeleteDialog prefix={prefix} onClose={onClose} />);
   return (
     <>
       <div class="head">
@@ -29,10 +30,15 @@ export function KeysHeader({
         {permissions !== undefined && (
           <div class="actions">
             {isAllowed(permissions, "read") && <ExportButton prefix={prefix} />}
-            {mayDo(permissions, "write") && <ImportButton onPlan={setPlanned} />}
+            {mayDo(permissions, "write") && <ImportButton dialog={dialog} />}
             {mayDo(permissions, "write") && prefix !== "" && (
-              <button type="button" onClick={() => setMoving(true)}>
+              <button type="button" onClick={move}>
                 Move or copy…
+              </button>
+            )}
+            {mayDo(permissions, "delete") && prefix !== "" && (
+              <button type="button" onClick={remove}>
+                Delete prefix…
               </button>
             )}
             {mayDo(permissions, "write") || allowedSubprefix(permissions, "write") !== undefined ? (
@@ -45,8 +51,7 @@ export function KeysHeader({
           </div>
         )}
       </div>
-      {isMoving && <MoveDialog from={prefix} onClose={() => setMoving(false)} />}
-      {planned !== undefined && <ImportDialog planned={planned} onClose={() => setPlanned(undefined)} />}
+      {dialog.element}
     </>
   );
 }

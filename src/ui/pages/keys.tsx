@@ -6,19 +6,21 @@ import { allowedSubprefix, mayDo, type Permissions } from "../api/permissions.ts
 import { Command } from "../components/copy.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
-import { ImportButton, type PlannedImport } from "../components/import-export.tsx";
+import { ImportButton } from "../components/import-export.tsx";
 import { AllKeys, FoundKeys, KeyListHeader, totalOf, useRows, type KeyFilterOptions } from "../components/key-list.tsx";
 import { lazy } from "../components/lazy.tsx";
 import { Tree } from "../components/tree.tsx";
+import { useDialog } from "../components/use-dialog.tsx";
 import { query, to, updateQuery } from "../router.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { useFullSearch } from "../state/full-search.ts";
 import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
+import { selectedKeys } from "../state/selected-keys.ts";
 import { GroupedNumber } from "../text/numbers.tsx";
-import { ImportDialog, KeysHeader } from "./keys-header.tsx";
+import { KeysHeader } from "./keys-header.tsx";
 
-const Selection = lazy(async () => (await import("../components/bulk-key-actions.tsx")).Selection, true);
+const Selection = lazy(async () => (await import("../components/selection.tsx")).Selection, true);
 
 /** The view for each value of the `status` filter. */
 const FILTERED_VIEWS: ReadonlyMap<string, FunctionComponent<KeyFilterOptions>> = new Map([
@@ -80,7 +82,7 @@ export function Keys(): JSX.Element {
         ) : (
           <List prefix={prefix} total={total} />
         )}
-        <Selection prefix={prefix} />
+        {selectedKeys.value.size > 0 && <Selection prefix={prefix} />}
       </div>
     </div>
   );
@@ -129,14 +131,14 @@ function List({ prefix, total }: { readonly prefix: string; readonly total: numb
   }
   return (
     <>
-      <KeyListHeader />
+      <KeyListHeader listed={prefix} />
       <AllKeys key={prefix} prefix={prefix} total={total} />
     </>
   );
 }
 
 function NoKey({ permissions }: { readonly permissions: Permissions | undefined }): JSX.Element {
-  const [planned, setPlanned] = useState<PlannedImport | Error | undefined>(undefined);
+  const dialog = useDialog();
   // Keys may exist under prefixes that the token cannot read.
   const [readable, writable] = [permissions?.may?.["read"]?.below?.[0], allowedSubprefix(permissions, "write")];
   return (
@@ -150,9 +152,9 @@ function NoKey({ permissions }: { readonly permissions: Permissions | undefined 
               <a class="button primary" href={to("new-key")}>
                 New key
               </a>
-              {writable === undefined && <ImportButton onPlan={setPlanned} />}
+              {writable === undefined && <ImportButton dialog={dialog} />}
             </div>
-            {planned !== undefined && <ImportDialog planned={planned} onClose={() => setPlanned(undefined)} />}
+            {dialog.element}
             <Command text={`konsul kv put ${shellWord(`${writable ?? "web/"}port`)} 80`} />
           </>
         )}
@@ -202,7 +204,7 @@ function FoundList({ prefix, searchText, found, error }: FoundListOptions): JSX.
   }
   return (
     <>
-      <KeyListHeader />
+      <KeyListHeader listed={rows} />
       <FoundKeys rows={rows} prefix={prefix} searchText={searchText} />
     </>
   );

@@ -1,12 +1,12 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { revertPrefix, type Reverted } from "../api/history.ts";
+import { revertPages, undoRanges } from "../../bulk/revert.ts";
+import { Run, type Skipped } from "../../bulk/run.ts";
+import { agent } from "../api/bulk-keys.ts";
 import { mayDo } from "../api/permissions.ts";
-import { UndoNotice } from "../components/undo-notice.tsx";
-import { ConfirmDialog } from "../components/confirm-dialog.tsx";
-import { recordAction, type Action } from "../state/undo.ts";
+import { PlannedDialog, type Plan } from "../components/planned-dialog.tsx";
+import { useDialog } from "../components/use-dialog.tsx";
+import { perform } from "../state/bulk-action.ts";
 import { usePermissions } from "../state/permissions.ts";
-import { errorMessage } from "../api/request.ts";
 import { plural } from "../text/numbers.tsx";
 import { skippedText } from "../text/skipped.ts";
 import { when } from "../text/times.tsx";
@@ -18,74 +18,64 @@ interface RevertPrefixOptions {
   readonly until: number;
   /** The time of `since`. */
   readonly from: number;
-  /**
-   * The number of keys that differ; 0 hides the button. The result of a revert stays visible, although nothing differs
-   * after it.
-   */
-  readonly count: number;
+  /** The number of keys that differ; 0 hides the button. Undefined: there are more than are listed. */
+  readonly count: number | undefined;
   /** How many of them did not exist at `since`: the revert deletes these. */
   readonly createdCount: number;
 }
 
 /** Reverts all keys that differ. The dialog shows the counts of a dry run, and the revert uses its indexes. */
-export function RevertPrefix({
-  prefix,
-  since,
-  until,
-  from,
-  count,
-  createdCount,
-}: RevertPrefixOptions): JSX.Element | null {
+export function RevertPrefix(options: RevertPrefixOptions): JSX.Element | null {
+  const { prefix, count, createdCount } = options;
   const mayWrite = mayDo(usePermissions({ resource: "kv", name: prefix }), "write");
-  const [plan, setPlan] = useState<(Reverted & { readonly run: () => Promise<Reverted> }) | undefined>(undefined);
-  const [done, setDone] = useState<Action | undefined>(undefined);
-  const [error, setError] = useState("");
-  if (!mayWrite || (count === 0 && done === undefined && plan === undefined)) return null;
-  const range = { prefix, to: since, until };
-  const preview = (): void => {
-    setError("");
-    setDone(undefined);
-    revertPrefix(range, true).then(
-      (found) => setPlan({ ...found, run: async () => revertPrefix(range) }),
-      (cause: unknown) => setError(errorMessage(cause)),
-    );
-  };
-  const run = async (): Promise<void> => {
-    if (plan === undefined) return;
-    const result = await plan.run();
-    const undo = async (): Promise<unknown> => result.undo && revertPrefix({ prefix, ...result.undo });
-    const text = `Reverted ${plural(result.reverted, "key")} (${countsText(result)})`;
-    setDone(recordAction({ text, name: "", undo, note: skippedText(result.skipped) }));
-  };
+  const dialog = useDialog();
+  if (!mayWrite || (count === 0 && !dialog.isOpen)) return null;
+  const open = (): void =>
+    dialog.open((onClose) => <PlannedDialog plan={async () => planRevert(options)} onClose={onClose} />);
   return (
     <div class="bar">
-      <button type="button" hidden={plan !== undefined || count === 0} onClick={preview}>
-        {createdCount === count
-          ? `Delete all ${count} new keys…`
-          : `Revert all ${count} keys${createdCount > 0 ? `, deleting ${createdCount}` : ""}…`}
+      <button type="button" hidden={dialog.isOpen} onClick={open}>
+        {count === undefined
+          ? "Revert all keys…"
+          : createdCount === count
+            ? `Delete all ${count} new keys…`
+            : `Revert all ${count} keys${createdCount > 0 ? `, deleting ${createdCount}` : ""}…`}
       </button>
-      {plan !== undefined && (
-        <ConfirmDialog
-          confirmLabel={`${plan.deleted === plan.reverted ? "Delete" : "Revert"} ${plural(plan.reverted, "key")}`}
-          onConfirm={run}
-          onClose={() => setPlan(undefined)}
-        >
-          {plan.deleted === plan.reverted
-            ? `Delete ${plural(plan.deleted, "key")}, which did not exist at ${when(from)}?`
-            : `Revert ${plural(plan.reverted, "key")} to their state at ${when(from)}? Result: ${countsText(plan)}.`}{" "}
-          {skippedText(plan.skipped)}
-        </ConfirmDialog>
-      )}
-      {done !== undefined && <UndoNotice key={done.at} action={done} onClose={() => setDone(undefined)} />}
-      {error !== "" && (
-        <span class="red" role="alert">
-          {error}.
-        </span>
-      )}
+      {dialog.element}
     </div>
   );
 }
 
-function countsText({ created, changed, deleted }: Reverted): string {
+async function planRevert({ prefix, since: to, until, from }: RevertPrefixOptions): Promise<Plan> {
+  const plan = new Run();
+  await revertPages(agent, { prefix, to, until, isDryRun: true }, plan);
+  const [keys, skipped] = [plural(plan.keyCount, "key"), skippedText(plan.skipped)];
+  if (plan.keyCount === 0) throw new Error(`No key can be reverted. ${skipped}`.trim().slice(0, -1));
+  const onlyDeletes = plan.counts.deleted === plan.keyCount;
+  return {
+    confirmLabel: `${onlyDeletes ? "Delete" : "Revert"} ${keys}`,
+    children: onlyDeletes
+      ? `Delete ${keys}, which did not exist at ${when(from)}? ${skipped}`
+      : `Revert ${keys} to their state at ${when(from)}? Result: ${countsText(plan)}. ${skipped}`,
+    onConfirm: async (cancelled) => {
+      const run = new Run();
+      const what = {
+        run,
+        verb: "Reverted",
+        detail: () => ` (${countsText(run)})`,
+        takeBack: async () => undo(prefix, run),
+      };
+      await perform(what, cancelled, async () => revertPages(agent, { prefix, to, until, isDryRun: false }, run));
+    },
+  };
+}
+
+async function undo(prefix: string, { indexes }: Run): Promise<readonly Skipped[]> {
+  const back = new Run();
+  for (const range of undoRanges(indexes)) await revertPages(agent, { ...range, prefix, isDryRun: false }, back);
+  return back.skipped;
+}
+
+function countsText({ counts: { created, changed, deleted } }: Run): string {
   return `${created} created, ${changed} changed, ${deleted} deleted`;
 }

@@ -1,17 +1,19 @@
-import { signal } from "@preact/signals";
+import { owned } from "./owned.ts";
 import { identity } from "./token.ts";
 
 /** In the order of selection. The selection survives searching and scrolling. */
-export const selectedKeys = signal<ReadonlySet<string>>(new Set());
+export const selectedKeys = owned<ReadonlySet<string>>(new Set());
 
 export function isSelected(key: string): boolean {
   return selectedKeys.value.has(key);
 }
 
-export function setSelected(key: string, isOn: boolean): void {
+export function setSelected(keys: readonly string[], isOn: boolean): void {
   const next = new Set(selectedKeys.value);
-  if (isOn) next.add(key);
-  else next.delete(key);
+  for (const key of keys) {
+    if (isOn) next.add(key);
+    else next.delete(key);
+  }
   selectedKeys.value = next;
 }
 

@@ -1,0 +1,51 @@
+import type { JSX } from "preact";
+import { apply } from "../../bulk/apply.ts";
+import { check } from "../../bulk/check.ts";
+import { deleteSteps } from "../../bulk/plan.ts";
+import { Run, type Skipped } from "../../bulk/run.ts";
+import { agent, readKeys, readPrefix } from "../api/bulk-keys.ts";
+import { perform } from "../state/bulk-action.ts";
+import { clearSelection } from "../state/selected-keys.ts";
+import { plural } from "../text/numbers.tsx";
+import { namedText, skippedText } from "../text/skipped.ts";
+import { PlannedDialog, type Plan } from "./planned-dialog.tsx";
+
+interface DeleteDialogOptions {
+  /** The prefix that the page shows. */
+  readonly prefix: string;
+  /** The selected keys. Default: all keys under the prefix. */
+  readonly names?: ReadonlySet<string>;
+  readonly onClose: () => void;
+}
+
+/** Deletes keys as they were when it opened. It names them, as they may not be on screen. */
+export function DeleteDialog(options: DeleteDialogOptions): JSX.Element {
+  return <PlannedDialog plan={async () => planDeletion(options)} onClose={options.onClose} />;
+}
+
+async function planDeletion({ prefix, names }: DeleteDialogOptions): Promise<Plan> {
+  const found = await (names === undefined ? readPrefix(prefix) : readKeys(names, prefix));
+  if (found.length === 0) throw new Error("The keys do not exist any more");
+  const final: Skipped[] = [];
+  const steps = deleteSteps(found, final);
+  await check(agent, steps, new Run());
+  const keys = steps.map(({ key }) => key);
+  const { here = [], elsewhere = [] } = Object.groupBy(keys, (key) => (key.startsWith(prefix) ? "here" : "elsewhere"));
+  const locked = found.filter(({ state }) => state.session !== undefined).map(({ entry }) => entry.key);
+  const sentences = [
+    `Delete ${plural(keys.length, "key")}?`,
+    namedText(`Outside ${prefix}`, elsewhere),
+    namedText(prefix === "" ? "Keys" : `Under ${prefix}`, here),
+    namedText("These locks end", locked),
+    skippedText(final, "Undo cannot bring back"),
+  ];
+  return {
+    confirmLabel: "Delete",
+    children: sentences.join(" "),
+    onConfirm: async (cancelled) => {
+      const run = Run.undoable();
+      if (await perform({ run, verb: "Deleted", final }, cancelled, async () => apply(agent, steps, run)))
+        clearSelection();
+    },
+  };
+}

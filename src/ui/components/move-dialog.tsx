@@ -1,0 +1,86 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { apply } from "../../bulk/apply.ts";
+import { check } from "../../bulk/check.ts";
+import { transferProblem, transferSteps, type Transfer } from "../../bulk/plan.ts";
+import { Run, type Step } from "../../bulk/run.ts";
+import { agent, readKey, readPrefix } from "../api/bulk-keys.ts";
+import { to as addressOf } from "../router.ts";
+import { perform } from "../state/bulk-action.ts";
+import { owned } from "../state/owned.ts";
+import { skippedText } from "../text/skipped.ts";
+import { ConfirmDialog } from "./confirm-dialog.tsx";
+
+interface MoveDialogOptions {
+  readonly from: string;
+  /** A key may end with a slash, too. */
+  readonly isPrefix?: boolean;
+  readonly onClose: () => void;
+}
+
+/** The last move or copy that stopped halfway. The same one continues it, so that one Undo takes back all of it. */
+const stopped = owned<{ readonly name: string; readonly run: Run } | undefined>(undefined);
+
+/** Moves or copies a key or a prefix. It never overwrites a key. */
+export function MoveDialog({ from, isPrefix = false, onClose }: MoveDialogOptions): JSX.Element {
+  const [to, setTo] = useState(from);
+  const [keepsOld, setKeepsOld] = useState(false);
+  return (
+    <ConfirmDialog
+      confirmLabel={keepsOld ? "Copy" : "Move"}
+      fields={
+        <>
+          <input
+            class="code"
+            aria-label="New name"
+            value={to}
+            spellcheck={false}
+            autocomplete="off"
+            onInput={(event) => setTo(event.currentTarget.value)}
+          />
+          <label class="field">
+            <input type="checkbox" checked={keepsOld} onChange={(event) => setKeepsOld(event.currentTarget.checked)} />
+            Keep the original
+          </label>
+        </>
+      }
+      onConfirm={async (cancelled) =>
+        transfer({ from, to, isPrefix, isMove: !keepsOld, mayOverwrite: false }, cancelled)
+      }
+      onClose={onClose}
+    >
+      {keepsOld
+        ? `The copy has the same ${isPrefix ? "keys" : "value"}, without locks.`
+        : `The original ${isPrefix ? "keys are" : "key is"} deleted. Locked keys are skipped.`}{" "}
+      TTLs restart. Keys that end with a session or lease are skipped.
+    </ConfirmDialog>
+  );
+}
+
+async function transfer(wanted: Transfer, cancelled: AbortSignal): Promise<void> {
+  const { from, to, isPrefix, isMove } = wanted;
+  const problem = isPrefix && !to.endsWith("/") ? "The new name must end with /" : transferProblem(wanted);
+  if (problem !== undefined) throw new Error(problem);
+  const [name, last] = [JSON.stringify(wanted), stopped.peek()];
+  const run = last?.name === name && last.run.inverse === undefined ? last.run : Run.undoable();
+  const isWritten = (key: string): boolean => (run.applied?.get(key)?.index ?? 0) > 0;
+  const open = isPrefix ? addressOf("kv", { prefix: to }) : addressOf("key", { name: to });
+  const what = { run, verb: isMove ? "Moved" : "Copied", detail: () => ` to ${to}`, open };
+  const isDone = await perform(what, cancelled, async () => {
+    await run.settle();
+    // What an earlier attempt has written is not moved on, or copied again.
+    const sources = (await (isPrefix ? readPrefix(from) : readKey(from))).filter(
+      ({ entry: { key } }) => !isWritten(isMove ? key : to + key.slice(from.length)),
+    );
+    const steps = ({ skipped }: Run): AsyncGenerator<Step> => transferSteps(sources, wanted, skipped);
+    const plan = new Run();
+    await check(agent, steps(plan), plan);
+    if (plan.keyCount + run.keyCount === 0)
+      throw new Error(
+        `There is nothing to ${isMove ? "move" : "copy"}. ${skippedText(plan.skipped)}`.trim().slice(0, -1),
+      );
+    run.skipped.length = 0;
+    await apply(agent, steps(run), run);
+  });
+  stopped.value = isDone ? undefined : { name, run };
+}
