@@ -16,6 +16,8 @@ export interface PolicyDetail {
 export interface TokenDetail {
   /** This API returns it to clients that may change the ACLs. */
   readonly secret: string;
+  /** Only a user of etcd's API has this field, which no API returns. Empty: the user has no password. */
+  readonly passwordHash?: string;
   readonly createTime: string;
   readonly isLocal: boolean;
   /** It is never sent to another datacenter, although it is not local. */
@@ -52,6 +54,7 @@ export function tokenDetail(acl: Pick<AclRows, "detail">, accessor: string): Tok
   if (fields === undefined) return undefined;
   return {
     secret: textOf(fields["secret"]),
+    ...("passwordHash" in fields ? { passwordHash: textOf(fields["passwordHash"]) } : {}),
     createTime: textOf(fields["createTime"]),
     isLocal: fields["isLocal"] === true,
     ...(fields["isBootstrap"] === true ? { isBootstrap: true } : {}),

@@ -1,3 +1,4 @@
+export { storedEtcdName } from "../acl/index.ts";
 export { isLinkAccessor, type LeftOut } from "../fsm/index.ts";
 export {
   checkUnchanged,
@@ -27,7 +28,7 @@ export { RestoreByRows, RestoreWriteFailed } from "./backup/restore-by-rows.ts";
 export { damagedBackupError, leftOutCounts, restore, toRestoreError } from "./backup/restore.ts";
 export { takeBackup } from "./backup/take-backup.ts";
 export { writeBackup } from "./backup/write-backup.ts";
-export type { CallerContext } from "./caller-token.ts";
+export { MANAGEMENT, type CallerContext } from "./caller-token.ts";
 export { Caller, TOKEN_SOURCE_HEADER } from "./caller.ts";
 export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
 export { autopilotTags, changeAutopilot } from "./cluster/autopilot.ts";

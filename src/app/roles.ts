@@ -50,8 +50,9 @@ export interface TokenEdit extends Grants {
     readonly secretHash: string;
     /** 0: never. */
     readonly expiresAt: number;
-    /** Only for Consul's API, which returns it later. */
+    /** Only for Consul's API and etcd's users, which return it later. */
     readonly secret?: string;
+    readonly passwordHash?: string;
     readonly isLocal?: boolean;
   };
 }
@@ -187,7 +188,7 @@ function storedPolicies({ policies }: AclGrants): readonly string[] {
 }
 
 type KeptDetail = Partial<
-  Pick<TokenDetail, "secret" | "createTime" | "isLocal" | "isBootstrap" | "expiryOffset" | "rules">
+  Pick<TokenDetail, "secret" | "passwordHash" | "createTime" | "isLocal" | "isBootstrap" | "expiryOffset" | "rules">
 >;
 
 function editedDetail(kept: KeptDetail | undefined, { becomesLocal, expiryOffset }: TokenEdit): KeptDetail | undefined {
@@ -213,7 +214,8 @@ function detailOf({ clock, datacenter }: Cluster, grants: AclGrants, kept: KeptD
   const rules = distinct([...granted, ...loginDenialsIn(kept.rules ?? [])]);
   const isReadOnly = grants.policies.includes(READ_ONLY_POLICY);
   const detail: TokenDetail = { secret, createTime, isLocal, ...identitiesToConsul(grants), rules, isReadOnly };
-  const text = JSON.stringify({ ...detail, isBootstrap: kept.isBootstrap, expiryOffset: kept.expiryOffset });
+  const { isBootstrap, expiryOffset, passwordHash } = kept;
+  const text = JSON.stringify({ ...detail, isBootstrap, expiryOffset, passwordHash });
   if (Buffer.byteLength(text) > ACL_LIMITS.detailBytesMax)
     throw new ApiError("bad_request", "The token has too many identities and templated policies: use a policy");
   return text;

@@ -53,6 +53,7 @@ test.each([
   ["optional_certificates", { ...MUTUAL, ...ETCD }],
   ["shared_client_ca", { ...MAPPED, "raft.tls.ca_file": CA, "etcd.ca_file": CA }],
   ["shared_client_ca", { ...MAPPED, "raft.tls.ca_file": CA, "tls.ca_file": CA }],
+  ["shared_client_ca", { ...MAPPED, "etcd.certificate_tokens": [], "raft.tls.ca_file": CA, "etcd.ca_file": CA }],
   ["default_allow", { ...ACL, "acl.default_policy": "allow" }],
   ["weak_bootstrap_token", { ...ACL, "acl.initial_management_token": "root" }],
   ["unused_bootstrap_token", { ...CLIENT, "acl.initial_management_token_file": TOKEN }],

@@ -55,12 +55,13 @@ function* apiTlsFindings({ tls, hosts }: Config): Generator<Finding> {
   yield { code: "plain_port", setting: "tls.plain_port", message };
 }
 
-function* etcdClientFindings({ etcd, tls, raft, autoTls }: Config): Generator<Finding> {
+function* etcdClientFindings({ etcd, tls, raft, autoTls, acl, isClient }: Config): Generator<Finding> {
   if (etcd.clientAuth === "optional" && tls.areClientsChecked) {
     const message = "is optional, so etcd's API needs no certificate, although tls.client_auth does. Set it to require";
     yield { code: "optional_certificates", setting: "etcd.client_auth", message };
   }
-  if (Object.keys(etcd.certificateTokenFiles).length === 0) return;
+  const hasUsers = etcd.clientAuth !== "inherit" && acl.isEnabled && !isClient;
+  if (!hasUsers && Object.keys(etcd.certificateTokenFiles).length === 0) return;
   const [setting, file] = etcd.caFile === "" ? ["tls.ca_file", tls.caFile] : ["etcd.ca_file", etcd.caFile];
   const ofPeers = certificatesOf(`${autoTls.ca}\n${raft.tls.isEnabled ? textOf(raft.tls.caFile) : ""}`);
   if (certificatesOf(textOf(file)).some((one) => ofPeers.includes(one))) {

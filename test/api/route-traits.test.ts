@@ -136,7 +136,8 @@ test("the native and Consul routes that only read, although they have a body", (
 test("the calls of etcd's API that write", () => {
   const writes = routesWith((endpoint, method) => effectOf(endpoint, method) === "write");
   const names = `kv/put kv/deleterange kv/txn kv/compaction lease/grant lease/revoke kv/lease/revoke lock/lock lock/unlock
-    election/campaign election/proclaim election/resign kv/copy`;
+    election/campaign election/proclaim election/resign kv/copy auth/user/add auth/user/delete auth/user/changepw
+    auth/user/grant auth/user/revoke auth/role/add auth/role/delete auth/role/grant auth/role/revoke`;
   expectRoutes(
     "etcd's writes",
     [...writes].filter((route) => route.includes(" /v3/")),

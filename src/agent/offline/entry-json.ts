@@ -19,7 +19,7 @@ type Encoding = "utf8" | "base64" | "bigint" | "command" | "hidden";
 /** The byte fields of commands that are shown as text. */
 const NAMES = new Set(["key", "prefix"]);
 /** `rows` and `bytes` are parts of a backup that is restored, which has the tokens. `config` is an auth method's. */
-const SECRETS = new Set(["secret", "secretHash", "config", "rows", "bytes"]);
+const SECRETS = new Set(["secret", "secretHash", "passwordHash", "config", "rows", "bytes"]);
 
 /**
  * An entry as an object for JSON. With values, it also has what `entryFromJson` needs: the `encodings` of a command's

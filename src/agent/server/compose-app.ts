@@ -1,7 +1,7 @@
 import { createApp, type App, type AuditLog, type RequestMetrics } from "../../api/http/index.ts";
 import { FROM_PEER, handleForwarded, registrationDenial, type ServerContext } from "../../app/index.ts";
 import type { Config } from "../../config/index.ts";
-import { apisOf, etcdApiOf, forOwnHosts, guardsOf } from "../compose-http.ts";
+import { apisOf, certificateUsersOf, etcdApiOf, forOwnHosts, guardsOf } from "../compose-http.ts";
 import type { UnsetAclGuard } from "./acl/unset-acl-guard.ts";
 import type { ClientAgents } from "./client-agents/accept.ts";
 import type { Peers } from "./peers.ts";
@@ -43,5 +43,5 @@ export function composeHttp(
     (node) => (request) => app.fetchForwarded(request, { kind: "client-agent", node }),
     async (secret, command) => registrationDenial(context, secret, command),
   );
-  return forOwnHosts(app, apis, config);
+  return { ...forOwnHosts(app, apis, config), ...certificateUsersOf(context, config) };
 }

@@ -7,6 +7,9 @@ import type { Client } from "./client.ts";
 /** Where any API takes a token, or etcd's gateway does. */
 const TOKEN_HEADERS = ["token", "authorization", "grpc-metadata-token", "x-konsul-token", "x-consul-token"];
 
+/** Logins, probes and metrics do not wait until a server has asked the leader about the user of a certificate. */
+export const ANONYMOUS_PATH = /\/(?:health|version$|metrics$|auth\/authenticate$)/;
+
 export interface ClientCertificate {
   /** As in etcd, the last of several. */
   readonly commonName: string | undefined;

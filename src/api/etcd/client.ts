@@ -19,6 +19,8 @@ export interface Client extends Holder {
   fetchLight(request: LightRequest): ApiResponse | Promise<ApiResponse>;
   /** The secret of the token for which the client's certificate stands now. */
   certificateToken(): string | undefined;
+  /** Precedes `certificateToken` for a request without a token. Undefined: there is nothing to wait for. @throws EtcdError */
+  prepareCertificateToken(): Promise<void> | undefined;
 }
 
 /** Calls that may last indefinitely, such as watches. A connection that closes ends them instead of waiting for them. */

@@ -144,7 +144,13 @@ export class EtcdConnection implements Client {
 
   certificateToken(): string | undefined {
     const name = this.#certificate?.commonName;
-    return name === undefined ? undefined : this.#parts.tokenOf(name);
+    if (name === undefined) return undefined;
+    return this.#parts.tokenOf(name) ?? this.#parts.app().certificateUsers?.secretOf(name);
+  }
+
+  prepareCertificateToken(): Promise<void> | undefined {
+    const name = this.#certificate?.commonName;
+    return name === undefined ? undefined : this.#parts.app().certificateUsers?.prepare(name);
   }
 
   async onHttp1Request(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {

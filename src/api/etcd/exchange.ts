@@ -3,7 +3,7 @@ import { EMPTY_BYTES } from "../../base/index.ts";
 import type { Http2Stream } from "../../http2/index.ts";
 import { LightRequest, PROBES, type ApiResponse } from "../http/index.ts";
 import { BODY_BYTES_MAX } from "./body.ts";
-import { certificateHeaders, followToken, hasOwnToken } from "./certificate.ts";
+import { ANONYMOUS_PATH, certificateHeaders, followToken, hasOwnToken } from "./certificate.ts";
 import type { Client } from "./client.ts";
 import { bodyTooLarge, EtcdError } from "./errors.ts";
 import { JSON_ROUTES, type GrpcRoute } from "./grpc-routes.ts";
@@ -42,6 +42,13 @@ export async function serve(exchange: Exchange, client: Client): Promise<void> {
   if (url === null) return exchange.send(plainText(400, "The host or the path is invalid"));
   const isProbe = PROBE_PATHS.has(url.pathname);
   const path = PROBE_PATHS.get(url.pathname) ?? PATHS.get(url.pathname) ?? url.pathname.replace(/^\/v3beta\//, "/v3/");
+  const hasOwn = hasOwnToken(headers, url.searchParams);
+  try {
+    if (!hasOwn && !isProbe && !ANONYMOUS_PATH.test(path)) await client.prepareCertificateToken();
+  } catch (cause) {
+    if (!(cause instanceof EtcdError)) throw cause;
+    return exchange.send(plainText(cause.status, cause.message));
+  }
   const token = client.certificateToken();
   // The other ports cannot see a client's certificate, so a client that has an identity by it gets all APIs here.
   const isServed = isProbe || path.startsWith("/v3/") || path === "/metrics" || token !== undefined;
@@ -50,7 +57,7 @@ export async function serve(exchange: Exchange, client: Client): Promise<void> {
   // etcd's `verbose` and `exclude` concern checks that do not exist here.
   if (isProbe) url.search = "";
   if (client.isForwarding) headers.set(AUTHORITY_HEADER, host);
-  const isByCertificate = token !== undefined && !hasOwnToken(headers, url.searchParams);
+  const isByCertificate = token !== undefined && !hasOwn;
   if (isByCertificate) for (const [name, value] of Object.entries(certificateHeaders(token))) headers.set(name, value);
   const forget = JSON_ROUTES.get(path)?.waits === true ? client.waiting.add(() => abort.abort()) : undefined;
   try {

@@ -1,19 +1,11 @@
 import { connect, type IncomingHttpHeaders, type SecureClientSessionOptions } from "node:http2";
 import { assert, isObject } from "../../base/index.ts";
 import { fromJson, toJson } from "./json.ts";
-import { list, message, text } from "./message.ts";
-import type { Method } from "./method.ts";
 import { METHODS } from "./methods.ts";
 import { decode, encode } from "./protobuf.ts";
 
 /** A compression flag and the length. */
 const PREFIX_BYTES = 5;
-
-/** etcd's responses to calls that Konsul does not serve. */
-const RESPONSES: Readonly<Record<string, Method["response"]>> = {
-  "Auth/UserList": message({ users: list(text(2)) }),
-  "Auth/RoleList": message({ roles: list(text(2)) }),
-};
 
 export interface GrpcClient {
   /** `path`: that of the JSON gateway. A failed call gives `{ message }`. Rejects if the connection fails. */
@@ -54,7 +46,7 @@ export function grpcClient(url: string, tls: SecureClientSessionOptions): GrpcCl
       const response = Buffer.concat(await Array.fromAsync<Uint8Array>(stream));
       if (status["grpc-status"] !== "0")
         return { ok: false, body: { message: decodeURIComponent(String(status["grpc-message"] ?? "no gRPC status")) } };
-      const type = RESPONSES[method.name] ?? method.response;
+      const type = method.response;
       return { ok: true, body: toJson(type, decode(type, response.subarray(PREFIX_BYTES))) };
     },
   };

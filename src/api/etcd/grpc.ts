@@ -3,7 +3,7 @@ import { EMPTY_BYTES, freeBuffer, messageOf, type Rejection } from "../../base/i
 import { encodeHeaders, type HeaderBlock, type Http2Stream } from "../../http2/index.ts";
 import { LightRequest, LightResponse } from "../http/index.ts";
 import { frame, GRPC, isGrpcType } from "./body.ts";
-import { certificateHeaders, followToken, ownTokenOf } from "./certificate.ts";
+import { ANONYMOUS_PATH, certificateHeaders, followToken, ownTokenOf } from "./certificate.ts";
 import type { Client } from "./client.ts";
 import { CODE, EtcdError, overLimit, toRefusal } from "./errors.ts";
 import { sendToStream } from "./flow.ts";
@@ -41,6 +41,9 @@ export async function serveGrpc(stream: Http2Stream, client: Client): Promise<vo
   if (timeoutMs !== undefined) deadlines.add(call, timeoutMs);
   const forget = route.waits ? waiting.add(() => call.fail(STOPPED)) : undefined;
   try {
+    const needsUser = ownTokenOf(stream) === undefined && !ANONYMOUS_PATH.test(route.url);
+    const prepared = needsUser ? client.prepareCertificateToken() : undefined;
+    if (prepared !== undefined) await prepared;
     await (route.isStream ? call.serveStream() : call.serveUnary());
   } catch (cause) {
     call.fail(statusOf(cause));
@@ -124,7 +127,7 @@ class GrpcCall {
   }
 
   async serveStream(): Promise<void> {
-    if (this.#isEnded) return;
+    if (this.#isEnded || this.#stream.isCancelled) return;
     const controller = new AbortController();
     this.#request = controller;
     const { signal } = controller;

@@ -1,4 +1,5 @@
 export { etcdApi } from "./api.ts";
+export { certificateUsers } from "./authentication.ts";
 export type { GrpcClient } from "./grpc-client.ts";
 
 // Every server of a cluster loads this module for forwarded calls. Only these two need the runtime's network modules.

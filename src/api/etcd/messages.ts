@@ -224,6 +224,28 @@ export const HealthCheckResponse = message({
 export const AuthenticateRequest = message({ name: text(1), password: text(2) });
 export const AuthenticateResponse = message({ header, token: text(2) });
 export const AuthStatusResponse = message({ header, enabled: flag(2), authRevision: number(3) });
+export const NameRequest = message({ name: text(1) });
+export const RoleRequest = message({ role: text(1) });
+const UserOptions = message({ no_password: flag(1) });
+export const UserAddRequest = message({
+  name: text(1),
+  password: text(2),
+  options: inner(3, () => UserOptions),
+  hashedPassword: text(4),
+});
+export const UserPasswordRequest = message({ name: text(1), password: text(2), hashedPassword: text(3) });
+export const UserGrantRequest = message({ user: text(1), role: text(2) });
+export const UserRevokeRequest = message({ name: text(1), role: text(2) });
+export const UsersResponse = message({ header, users: list(text(2)) });
+export const RolesResponse = message({ header, roles: list(text(2)) });
+export const Permission = message({
+  permType: named(1, ["READ", "WRITE", "READWRITE"]),
+  key: bytes(2),
+  range_end: bytes(3),
+});
+export const RoleGrantRequest = message({ name: text(1), perm: inner(2, () => Permission) });
+export const RoleRevokeRequest = message({ role: text(1), key: bytes(2), range_end: bytes(3) });
+export const RoleGetResponse = message({ header, perm: list(inner(2, () => Permission)) });
 
 export const LockRequest = message({ name: bytes(1), lease: long(2) });
 export const LockResponse = message({ header, key: bytes(2) });

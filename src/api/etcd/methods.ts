@@ -1,4 +1,4 @@
-import { authenticate, authStatus } from "./authentication.ts";
+import { AUTH_METHODS } from "./auth-methods.ts";
 import { alarms, hashOfKeys, listMembers, noOperation, status } from "./cluster.ts";
 import { checkHealth } from "./health.ts";
 import { compact } from "./compaction.ts";
@@ -13,10 +13,6 @@ import * as M from "./messages.ts";
 import { method, type Method } from "./method.ts";
 import { SOME_KEYS } from "./screening.ts";
 import { txn } from "./txn.ts";
-
-const NO_USERS =
-  "Konsul has ACL tokens instead of etcd's users and roles. Set acl.enabled, grant keys with konsul acl policy and " +
-  "konsul acl role, and use the secret from konsul acl token create as the password of any user name";
 
 /** Calls that are not implemented. `how` names the replacement. */
 function unimplemented(how: string, calls: Readonly<Record<string, string>>): readonly Method[] {
@@ -201,36 +197,9 @@ export const METHODS: readonly Method[] = [
     needs: undefined,
     effect: "read",
   }),
-  method("Auth/Authenticate", ["auth/authenticate"], {
-    request: M.AuthenticateRequest,
-    response: M.AuthenticateResponse,
-    handle: authenticate,
-    needs: undefined,
-    effect: "read",
-  }),
-  method("Auth/AuthStatus", ["auth/status"], {
-    request: M.Empty,
-    response: M.AuthStatusResponse,
-    handle: authStatus,
-    needs: undefined,
-    effect: "read",
-  }),
-  ...unimplemented(NO_USERS, {
-    "Auth/AuthEnable": "auth/enable",
+  ...AUTH_METHODS,
+  ...unimplemented("Only the setting acl.enabled of the servers disables authentication", {
     "Auth/AuthDisable": "auth/disable",
-    "Auth/UserAdd": "auth/user/add",
-    "Auth/UserGet": "auth/user/get",
-    "Auth/UserList": "auth/user/list",
-    "Auth/UserDelete": "auth/user/delete",
-    "Auth/UserChangePassword": "auth/user/changepw",
-    "Auth/UserGrantRole": "auth/user/grant",
-    "Auth/UserRevokeRole": "auth/user/revoke",
-    "Auth/RoleAdd": "auth/role/add",
-    "Auth/RoleGet": "auth/role/get",
-    "Auth/RoleList": "auth/role/list",
-    "Auth/RoleDelete": "auth/role/delete",
-    "Auth/RoleGrantPermission": "auth/role/grant",
-    "Auth/RoleRevokePermission": "auth/role/revoke",
   }),
   ...unimplemented("Konsul manages its membership itself: use konsul cluster", {
     "Cluster/MemberAdd": "cluster/member/add",

@@ -45,7 +45,7 @@ export { Cors } from "./guard/cors.ts";
 export { allowOrigins, type Guards } from "./guard/guard.ts";
 export { rejectUnknownHosts } from "./guard/known-hosts.ts";
 export { fullResponse, LightRequest, LightResponse, type ApiResponse } from "./light.ts";
-export type { App } from "./listener.ts";
+export type { App, CertificateUsers } from "./listener.ts";
 export { RequestMetrics } from "./request-metrics.ts";
 export { RouteTable } from "./route-table.ts";
 export { isCaRemoved } from "./ca-bundle.ts";

@@ -23,4 +23,14 @@ export interface App {
   readonly fetchLight?: (request: LightRequest, listener: Listener) => ApiResponse | Promise<ApiResponse>;
   /** It serves only probes, as the node is not running yet. */
   readonly isStarting?: true;
+  /** Only a server with ACLs and `etcd.client_auth` has them. */
+  readonly certificateUsers?: CertificateUsers;
+}
+
+/** The users for which client certificates on etcd's port stand, by their common name. */
+export interface CertificateUsers {
+  /** The secret of the user with this name, if this server knows it. */
+  readonly secretOf: (commonName: string) => string | undefined;
+  /** Brings `secretOf` up to date for a name without a secret. Undefined: there is nothing to wait for. */
+  readonly prepare: (commonName: string) => Promise<void> | undefined;
 }

@@ -1,5 +1,6 @@
-import { ByteReader } from "../../base/index.ts";
+import { ByteReader, ByteWriter } from "../../base/index.ts";
 import type { CopiedRow } from "../state/copied-row.ts";
+import { detailRowFormat } from "./acl-detail.ts";
 import type { AclTables } from "./acl-tables.ts";
 import { decidingRowsOf, ownRowsOf, type AclRowKey } from "./resolve-token.ts";
 
@@ -24,5 +25,12 @@ export function takeAclRows(tables: AclTables, rows: readonly CopiedRow[]): void
 }
 
 function copyOf(tables: AclTables, { table, key }: AclRowKey): CopiedRow {
+  const json = table === "details" ? tables.details.get(key)?.json : undefined;
+  // Only servers verify passwords, so a hash never leaves them.
+  if (json?.includes('"passwordHash":') === true) {
+    const out = new ByteWriter();
+    detailRowFormat.write(out, { json: JSON.stringify({ ...JSON.parse(json), passwordHash: undefined }) });
+    return { section: tables.details.number, key, row: out.finish() };
+  }
   return { section: tables[table].number, key, row: tables[table].getPart(key, (row) => row.rest()) };
 }

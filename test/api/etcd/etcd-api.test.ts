@@ -37,17 +37,6 @@ test("both ends of a key: etcd's clients and the other APIs see the same", async
   expect([Buffer.from(kvs[0].value).toString(), kvs[0].version]).toEqual(["81", 2]);
 });
 
-test("the management of users and roles is rejected, with the commands to use instead", async () => {
-  const { url } = await start();
-  for (const path of ["enable", "user/add", "role/grant"]) {
-    const response = await fetch(`${url}/v3/auth/${path}`, { method: "POST", body: JSON.stringify({ name: "ada" }) });
-    expect(await response.json()).toMatchObject({
-      code: 12,
-      message: expect.stringMatching(/acl role.*acl token create/),
-    });
-  }
-});
-
 test("rights are those of Konsul's tokens, whose secret is the password", async () => {
   const { agent, client, as } = await start({ "acl.enabled": true, log_level: "info" });
   const root = { "x-konsul-token": (await agent.call("POST /acl/bootstrap")).body.secret };

@@ -20,8 +20,9 @@ const PUT = [M.PutRequest, M.PutResponse];
 const RANGE = [M.RangeRequest, M.RangeResponse];
 const HEALTH = [M.HealthCheckRequest, M.HealthCheckResponse];
 const MIB = 1024 * 1024;
-/** They say nothing about the data, or only name their replacement. */
-const FOR_ANYBODY = /^(Auth|Cluster|Health)\/|^Maintenance\/(?!Hash)/;
+/** They say nothing about the data, only name their replacement, or depend on the name in the request. */
+const FOR_ANYBODY =
+  /^Auth\/(Authenticate|AuthStatus|AuthDisable|UserGet|RoleGet)|^(Cluster|Health)\/|^Maintenance\/(?!Hash)/;
 
 const start = async (settings = {}) => startAgent({ "etcd.port": freePorts(1)[0], ...settings });
 const compressed = (bytes) => Object.assign(frame(gzipSync(bytes)), { 0: 1 });

@@ -134,6 +134,15 @@ const ofLogout = (request: string) =>
   ofLogin(({ accessor, token }) => at([request], "/acl/tokens", { mark: accessor, token }));
 
 const consulTxn = (...operations: object[]): Request => ["PUT /v1/txn", operations];
+/** A case about an etcd user and its role, which have the same name. */
+const ofUser =
+  (request: string, shownBy: (name: string) => string, mark: (name: string) => string): Case =>
+  async (send, name) => {
+    for (const kind of ["user", "role"]) await send(`POST /v3/auth/${kind}/add`, { name });
+    await send("POST /v3/auth/user/grant", { user: name, role: name });
+    return at([request, { name, role: name }], shownBy(name), { mark: mark(name) });
+  };
+
 const etcdTxn = (txn: object): Request => ["POST /v3/kv/txn", txn];
 const etcdDelete = (name: string) => ({ request_delete_range: { key: btoa(name), prev_kv: true } });
 const etcdPut = (name: string) => ({ request_put: { key: btoa(`${name}/new`), value: btoa("1") } });
@@ -231,6 +240,27 @@ export const DELETING: Readonly<Record<string, readonly Case[]>> = {
       }),
     ),
   ],
+  "POST /v3/auth/user/delete": [
+    ofUser(
+      "POST /v3/auth/user/delete",
+      () => "/acl/tokens",
+      (name) => `etcd user ${name}`,
+    ),
+  ],
+  "POST /v3/auth/user/revoke": [
+    ofUser(
+      "POST /v3/auth/user/revoke",
+      (name) => `/v1/acl/token/etcd-${name}`,
+      (name) => `"Name":"etcd-${name}"`,
+    ),
+  ],
+  "POST /v3/auth/role/delete": [
+    ofUser(
+      "POST /v3/auth/role/delete",
+      () => "/acl/roles",
+      (name) => `etcd role ${name}`,
+    ),
+  ],
   "POST /v3/lease/revoke": [ofLease((_, ID) => ["POST /v3/lease/revoke", { ID }])],
   "POST /v3/kv/lease/revoke": [ofLease((_, ID) => ["POST /v3/kv/lease/revoke", { ID }])],
   "POST /v3/lock/unlock": [ofLease((name) => ["POST /v3/lock/unlock", { key: btoa(name) }])],
@@ -267,7 +297,8 @@ export const OTHERS = linesOf(`
   PUT /v1/acl/role/{id}; PUT /v1/acl/auth-method; PUT /v1/acl/auth-method/{name}; PUT /v1/acl/binding-rule
   PUT /v1/acl/binding-rule/{id}; POST /v1/acl/login; POST /v1/acl/oidc/callback
   POST /v1/query; PUT /v1/query/{id}
-  POST /v3/kv/copy
+  POST /v3/kv/copy; POST /v3/auth/user/add; POST /v3/auth/user/changepw; POST /v3/auth/user/grant
+  POST /v3/auth/role/add; POST /v3/auth/role/grant; POST /v3/auth/role/revoke
   POST /v3/kv/put; POST /v3/kv/compaction; POST /v3/lease/grant; POST /v3/lock/lock; POST /v3/election/campaign
   POST /v3/election/proclaim
 `);

@@ -1,4 +1,4 @@
-// etcd itself, to compare with. `ETCD` names another one than that on the path.
+// etcd itself, to compare with. `ETCD` and `ETCDCTL` name other programs than those on the path.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,6 +6,7 @@ import { freePorts } from "../../e2e/free-ports.ts";
 import { until } from "../../until.ts";
 
 export const ETCD = process.env["ETCD"] ?? Bun.which("etcd");
+export const ETCDCTL = process.env["ETCDCTL"] ?? Bun.which("etcdctl");
 
 export async function startEtcd(...flags: string[]) {
   const [port, peers] = freePorts(2);

@@ -1,4 +1,4 @@
-import { weaknessOfSecret, type TokenGrants } from "../../../acl/index.ts";
+import { etcdNameOf, weaknessOfSecret, type TokenGrants } from "../../../acl/index.ts";
 import { hashSecret, type AclEditView } from "../../../app/index.ts";
 import { isPlaceholder } from "../../../base/index.ts";
 import { ANONYMOUS } from "../../../fsm/index.ts";
@@ -26,6 +26,8 @@ export function readCredentials(fields: Fields): { readonly accessor: string; re
   const accessor = fields.text("AccessorID") || crypto.randomUUID();
   if (!ACCESSOR.test(accessor)) throw serverError("Invalid Token: AccessorID is not a valid UUID");
   if (accessorOf(accessor) === ANONYMOUS) throw serverError("Invalid Token: AccessorID is already in use");
+  if (etcdNameOf(accessor) !== undefined)
+    throw serverError("Invalid Token: AccessorID is reserved for a user of etcd's API");
   const secret = chosenSecret(fields, "SecretID");
   if (secret === accessor) throw serverError("Invalid Token: SecretID must differ from AccessorID, which is public");
   return { accessor, secret };
