@@ -1,5 +1,4 @@
 // Moves the keys of a running etcd by `konsul migrate --from-etcd`. Where none is installed, another agent stands in.
-import { connect } from "node:http2";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { grpcClient } from "../../src/api/etcd/index.ts";
 import { startAgent, stopAgents } from "../api/agent.ts";
@@ -113,12 +112,8 @@ test.if(requires(["etcd", ETCD !== null])).each([
   const etcd = await startEtcd(...flags);
   const client = grpcClient(etcd.url, {});
   try {
-    // Konsul has no messages for these calls. Their first field is the name, as in Authenticate.
-    for (const [call, name] of [
-      ["UserAdd", "ada"],
-      ["RoleAdd", "reader"],
-    ])
-      await addNamed(etcd.url, call, name);
+    await client.call("auth/user/add", { name: "ada" }, undefined);
+    await client.call("auth/role/add", { name: "reader" }, undefined);
     await client.call("lease/grant", { ID: 255, TTL: 1000 }, undefined);
     const { url } = await startAgent();
     const { code, problems } = await konsul(["migrate", "--from-etcd", etcd.url], { url });
@@ -131,15 +126,6 @@ test.if(requires(["etcd", ETCD !== null])).each([
     await etcd.stop();
   }
 });
-
-async function addNamed(url: string, call: string, name: string) {
-  const session = connect(url);
-  const headers = { ":method": "POST", ":path": `/etcdserverpb.Auth/${call}`, "content-type": "application/grpc" };
-  const stream = session.request({ ...headers, te: "trailers" });
-  stream.end(Buffer.from([0, 0, 0, 0, name.length + 2, 0x0a, name.length, ...Buffer.from(name)]));
-  await Array.fromAsync(stream);
-  session.destroy();
-}
 
 test("alarms and keys of the v2 API are named, and so are the lists that etcd denies", async () => {
   const denied = () => Response.json({ message: "etcdserver: permission denied" }, { status: 403 });

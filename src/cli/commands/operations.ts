@@ -48,7 +48,7 @@ export const OPERATIONS_COMMANDS: readonly Command[] = [
     ],
     load: async () => (await import("../operations/debug.ts")).debugLog,
   }),
-  agentCommand("migrate", "Copy keys, services, queries and ACLs from Consul, or keys and leases from etcd", {
+  agentCommand("migrate", "Copy keys, services, queries and ACLs from Consul, or keys, leases and users from etcd", {
     flags: [
       { name: "from", value: "URL", help: "Consul's HTTP API; its TLS variables, such as CONSUL_CACERT, apply" },
       { name: "from-token", value: "TOKEN", help: "a Consul token that can read everything (CONSUL_HTTP_TOKEN)" },
@@ -60,7 +60,7 @@ export const OPERATIONS_COMMANDS: readonly Command[] = [
       {
         name: "from-user",
         value: "NAME:PASSWORD",
-        help: "an etcd user that can read all keys (ETCDCTL_USER, ETCDCTL_PASSWORD)",
+        help: "an etcd user with the role root (ETCDCTL_USER, ETCDCTL_PASSWORD)",
       },
       { name: "overwrite", help: "also copy what has been changed or deleted in Konsul since the last run" },
       { name: "skip-acls", help: "copy only keys and services, even if Konsul protects them less than the source" },

@@ -1,6 +1,5 @@
 import type { ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
-import type { EtcdConnection } from "./etcd-connection.ts";
 import type { Migration } from "./run.ts";
 
 /** What decides permissions besides the ACL objects. */
@@ -46,10 +45,10 @@ async function protectionOf(to: ConsulClient): Promise<"off" | "allow" | "deny">
   return headers.get(DEFAULT_POLICY) === "allow" ? "allow" : "deny";
 }
 
-/** Why etcd's keys would be less protected in Konsul. */
-export async function refusalOfEtcd(etcd: EtcdConnection, to: ConsulClient): Promise<string | undefined> {
+/** Why the keys of an etcd with authentication would be less protected in Konsul. */
+export async function refusalOfEtcd(to: ConsulClient): Promise<string | undefined> {
   const own = await protectionOf(to);
-  if (own === "deny" || !(await etcd.hasAuthentication())) return undefined;
+  if (own === "deny") return undefined;
   return own === "off" ? `etcd has authentication, and ${DISABLED}` : allowsOnlyInKonsul("etcd");
 }
 

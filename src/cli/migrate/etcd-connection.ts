@@ -21,6 +21,7 @@ const REMEDIES = [
   [/not trusted/, "Set ETCDCTL_CACERT to etcd's CA, and use a name from its certificate"],
   [/was closed|no TLS/, "Check the scheme, and whether etcd requires a certificate in ETCDCTL_CERT and ETCDCTL_KEY"],
   [/user name is empty/, "Give one with --from-user NAME:PASSWORD"],
+  [/permission denied/, "etcd's user must have the permission to read all keys"],
 ] as const;
 
 /** A running etcd. etcdctl's environment variables, such as `ETCDCTL_CACERT`, apply. */
@@ -76,6 +77,11 @@ export class EtcdConnection {
   /** @throws Unreachable, CommandFailed */
   async timeToLive(id: string): Promise<Json> {
     return this.#bodyOf(await this.#call("lease/timetolive", { ID: id }));
+  }
+
+  /** @throws Unreachable, CommandFailed */
+  async call(path: string, request: object): Promise<Json> {
+    return this.#bodyOf(await this.#call(path, request));
   }
 
   /** The list in a field of the response, or why etcd rejects the call. @throws Unreachable, CommandFailed */

@@ -7,6 +7,7 @@ import { EtcdCopy } from "./etcd-copy.ts";
 import { EtcdKeys, ZERO } from "./etcd-keys.ts";
 import { LeaseCopies } from "./etcd-leases.ts";
 import { ConsulApiTarget, EtcdApiTarget } from "./etcd-target.ts";
+import { copyUsers, type CopiedUsers } from "./etcd-users.ts";
 import { ExactPuts } from "./exact-puts.ts";
 import type { CopiedKeys } from "./keys.ts";
 import { nameLeftInEtcd } from "./left-in-etcd.ts";
@@ -23,12 +24,13 @@ export interface CopiedLeases {
 /** etcd's revision still rises after the last copy, for example when leases expire. */
 const REVISION_MARGIN = 1_000_000;
 
-/** Copies the keys and leases of a running etcd, at revisions above etcd's own. @throws CommandFailed */
+/** Copies the users, keys and leases of a running etcd, at revisions above etcd's own. @throws CommandFailed */
 export async function copyFromEtcd(
   args: ParsedArgs,
   run: Run,
   etcd: EtcdConnection,
-): Promise<CopiedKeys & CopiedLeases> {
+  copiesUsers: boolean,
+): Promise<CopiedKeys & CopiedLeases & Partial<CopiedUsers>> {
   const header = toFields((await etcd.range({ key: ZERO, count_only: true }))["header"]);
   const [cluster, revision] = [`etcd ${String(header["cluster_id"])}`, Number(header["revision"] ?? 0)];
   if (header["cluster_id"] === undefined)
@@ -36,7 +38,8 @@ export async function copyFromEtcd(
   const api = await EtcdApiTarget.open(run.to);
   if (api !== undefined && api.clusterId === header["cluster_id"])
     throw new CommandFailed(`${etcd.address} is this Konsul cluster itself. Give the address of etcd`);
-  await nameLeftInEtcd(run, etcd);
+  await nameLeftInEtcd(run, etcd, copiesUsers);
+  const users = copiesUsers && api !== undefined ? await copyUsers(run, etcd, api) : {};
   const agent = new Client(args);
   const isAdvanced = await advanceRevision(agent, run, revision);
   const exact = await exactPutsOrRemedy(run, api, isAdvanced);
@@ -53,7 +56,7 @@ export async function copyFromEtcd(
   if (!source.mayHaveLostKeys) await leases.revokeEnded();
   const ttls = await leases.finish();
   const shortest = ttls.length === 0 ? null : ttls.reduce((a, b) => Math.min(a, b));
-  return { ...keys, leases: ttls.length, shortest_ttl_seconds: shortest };
+  return { ...users, ...keys, leases: ttls.length, shortest_ttl_seconds: shortest };
 }
 
 async function exactPutsOrRemedy(

@@ -5,15 +5,16 @@ import { Unlisted } from "./unlisted.ts";
 
 /** What etcd stores besides keys and leases: the field of the response that lists it, the call, and what to do about it. */
 const KINDS = [
-  ["users", "auth/user/list", "create ACL tokens instead"],
-  ["roles", "auth/role/list", "create ACL policies and roles instead"],
+  ["users", "auth/user/list", "they need authentication in etcd, and no --skip-acls"],
+  ["roles", "auth/role/list", "they need authentication in etcd, and no --skip-acls"],
   ["alarms", "maintenance/alarm", "after CORRUPT, verify the copy"],
 ] as const;
 
 /** Names what stays in etcd, and the kinds that cannot be listed. @throws Unreachable, CommandFailed */
-export async function nameLeftInEtcd(run: Run, etcd: EtcdConnection): Promise<void> {
+export async function nameLeftInEtcd(run: Run, etcd: EtcdConnection, copiesUsers: boolean): Promise<void> {
   const unlisted = new Unlisted();
   for (const [plural, path, advice] of KINDS) {
+    if (copiesUsers && path.startsWith("auth/")) continue;
     const noun = `${plural.slice(0, -1)}{|s}`;
     const listed = await etcd.list(path, plural);
     const sentence = `${noun} {was|were} not copied (${advice})`;

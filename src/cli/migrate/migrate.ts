@@ -11,6 +11,7 @@ import { refusalOfEtcd } from "./acl-settings.ts";
 import { copyAcls, NO_ACLS } from "./acls.ts";
 import { CopyRecord } from "./copy-record.ts";
 import { EtcdConnection } from "./etcd-connection.ts";
+import { refusalOfUsers } from "./etcd-users.ts";
 import { copyFromEtcd, type CopiedLeases } from "./etcd.ts";
 import { copyKeys } from "./keys.ts";
 import { nameLeftBehind } from "./left-behind.ts";
@@ -19,7 +20,7 @@ import { counted, type Migration, type Run } from "./run.ts";
 import { copyServices } from "./services.ts";
 
 /**
- * Copies keys, services, prepared queries and ACLs from a running Consul, or keys and leases from a running etcd,
+ * Copies keys, services, prepared queries and ACLs from a running Consul, or keys, leases and users from a running etcd,
  * through its API. It can run several times before the clients switch over.
  */
 export async function migrate(args: ParsedArgs): Promise<number> {
@@ -36,8 +37,10 @@ export async function migrate(args: ParsedArgs): Promise<number> {
     const origin =
       source instanceof ConsulClient ? { from: source, datacenter: await datacenterOf(source, to) } : source;
     const record = await CopyRecord.open(to, args.has("overwrite"));
+    const copiesUsers =
+      origin instanceof EtcdConnection && !args.has("skip-acls") && (await origin.hasAuthentication());
     if (origin instanceof EtcdConnection) {
-      const refusal = args.has("skip-acls") ? undefined : await refusalOfEtcd(origin, to);
+      const refusal = copiesUsers ? ((await refusalOfEtcd(to)) ?? (await refusalOfUsers(origin, to))) : undefined;
       if (refusal !== undefined) {
         advice = "Correct that, or use --skip-acls";
         throw new CommandFailed(`No keys were copied, because ${refusal}`);
@@ -50,7 +53,7 @@ export async function migrate(args: ParsedArgs): Promise<number> {
       () => run.progress,
       async () =>
         origin instanceof EtcdConnection
-          ? { ...NOTHING, ...(await copyFromEtcd(args, run, origin)) }
+          ? { ...NOTHING, ...(await copyFromEtcd(args, run, origin, copiesUsers)) }
           : copyFromConsul(Object.assign(run, origin), args.has("skip-acls")),
     ).catch(async (cause: unknown) => {
       await record.save("failed");
@@ -84,8 +87,11 @@ function summaryOf(copied: Awaited<ReturnType<typeof copyFromConsul>>): string {
     ...ifAny(copied.auth_methods, "auth method{|s}"),
     ...ifAny(copied.binding_rules, "binding rule{|s}"),
   ];
+  const ofEtcd = [kinds[0], ...ifAny(copied.roles, "role{|s}"), ...ifAny(copied.tokens, "user{|s}")];
   return [
-    "leases" in copied ? `Copied ${kinds[0]}` : `Copied ${kinds.join(", ")} and ${counted(copied.tokens, "token{|s}")}`,
+    "leases" in copied
+      ? `Copied ${ofEtcd.join(", ")}`
+      : `Copied ${kinds.join(", ")} and ${counted(copied.tokens, "token{|s}")}`,
     counted(copied.same, "{key was|keys were} the same already"),
     ...ifAny(copied.deleted, "key{|s} that the source no longer has").map((keys) => `deleted ${keys}`),
   ].join("; ");

@@ -1,6 +1,7 @@
 // `konsul migrate` from an etcd with authentication.
 import { afterAll, expect, test } from "bun:test";
 import { startAgent, stopAgents } from "../../api/agent.ts";
+import { gateway, prefix } from "../../api/etcd/users.ts";
 import { ETCD, startEtcd } from "../../conformance/etcd/server.ts";
 import { requires } from "../../requires.ts";
 import { konsul } from "../command.ts";
@@ -42,6 +43,94 @@ test.if(requires(["etcd", ETCD !== null]))(
     );
     expect(await migrate({}, ...user, "--skip-acls")).toMatchObject(copied);
     expect(await migrate(ACLS, ...user)).toMatchObject(copied);
+  },
+  60_000,
+);
+
+test.if(requires(["etcd", ETCD !== null]))(
+  "its users and roles are copied, and a later run keeps passwords and what was changed in Konsul",
+  async () => {
+    const server = await startEtcd("--bcrypt-cost=4");
+    await using _ = { [Symbol.asyncDispose]: server.stop };
+    const agent = await startAgent({ ...withPort(), ...ACLS });
+    const [open, own] = [gateway(server.url), gateway(agent.etcd, "root")];
+    for (const name of ["root", "app", "Web", "gone", "taken"]) await open.addUser(name, "pw");
+    await open.done("auth/role/grant", { name: "app", perm: { key: btoa("a"), range_end: btoa("c") } });
+    await open.done("auth/user/grant", { user: "Web", role: "taken" });
+    await open.done("auth/enable");
+    await own.done("auth/role/add", { name: "taken" });
+    await own.done("auth/user/add", { name: "taken", password: "own" });
+    const etcd = async (path, body) => gateway(server.url, await open.logIn("root", "pw")).done(path, body);
+    const run = async (user, token, ...words) =>
+      konsul(["migrate", "--from-etcd", server.url, "--from-user", user, "--token", token, ...words], {
+        url: agent.url,
+      });
+    const migrate = async (...words) => {
+      const { code, out } = await run("root:pw", "root", "--json", ...words);
+      return { code, ...JSON.parse(out) };
+    };
+    const lines = (...patterns) => patterns.map((pattern) => expect.stringMatching(pattern));
+    const grantsOf = async (role) => (await own.call("auth/role/get", { role })).perm;
+
+    const rules = [{ resource: "kv", prefix: "", capabilities: ["read", "list", "write", "delete"] }];
+    await agent.call("PUT /acl/policies/keys", { rules }, { "x-konsul-token": "root" });
+    const { secret } = (await agent.call("POST /acl/tokens", { policies: ["keys"] }, { "x-konsul-token": "root" }))
+      .body;
+    expect((await run("root:pw", secret)).problems).toMatch(/No keys were copied.*acl:admin.*--skip-acls/);
+    expect((await run("app:pw", "root")).problems).toMatch(/No keys were copied.*role root.*--skip-acls/);
+    expect((await run("app:pw", "root", "--skip-acls")).problems).toContain("permission to read all keys");
+    expect((await run("root:pw", secret, "--skip-acls")).code).toBe(0);
+    expect((await own.done("auth/user/list")).users).toEqual(["taken"]);
+
+    expect(await migrate()).toMatchObject({
+      code: 1,
+      roles: 3,
+      tokens: 4,
+      failures: lines(
+        /range from "a" to "c" of the role "app"/,
+        /"Web" did not get the role "taken"/,
+        /"taken" did not get/,
+      ),
+      differences: lines(/role already exists.*"taken"$/, /no password.*: "Web", "app", "gone", "root"$/),
+    });
+    expect(await grantsOf("app")).toEqual([{ permType: "READWRITE", ...prefix("app/") }]);
+    expect((await own.done("auth/user/get", { name: "root" })).roles).toEqual(["root"]);
+
+    await own.done("auth/user/changepw", { name: "app", password: "pw" });
+    const app = gateway(agent.etcd, await own.logIn("app", "pw"));
+    await own.done("auth/role/revoke", { role: "Web", ...prefix("Web/") });
+    await own.done("auth/role/delete", { role: "gone" });
+    await own.done("auth/user/delete", { name: "gone" });
+    await etcd("auth/role/revoke", { role: "app", key: btoa("a"), range_end: btoa("c") });
+    await etcd("auth/role/revoke", { role: "app", ...prefix("app/") });
+    await etcd("auth/role/grant", { name: "app", perm: { permType: "WRITE", key: btoa("new") } });
+    await etcd("auth/user/grant", { user: "app", role: "Web" });
+    expect((await migrate()).differences).toEqual(
+      lines(
+        /role was changed.*"Web"$/,
+        /role was deleted.*"gone"$/,
+        /"taken"$/,
+        /user was deleted.*"gone"$/,
+        /no password.*: "Web", "root"$/,
+      ),
+    );
+    expect([await app.put("new"), await app.put("app/a"), await app.put("Web/a")]).toEqual([0, 7, 7]);
+
+    await etcd("auth/user/delete", { name: "Web" });
+    expect(await migrate("--overwrite")).toMatchObject({
+      code: 0,
+      differences: lines(
+        /user already exists.*"taken"$/,
+        /no longer exists in etcd.*"Web"$/,
+        /no password/,
+        /only in Konsul/,
+      ),
+    });
+    expect([await app.put("Web/a"), (await own.done("auth/user/get", { name: "taken" })).roles]).toEqual([
+      0,
+      undefined,
+    ]);
+    expect(await migrate()).toMatchObject({ code: 0, roles: 0, tokens: 0 });
   },
   60_000,
 );

@@ -14,7 +14,7 @@ test.if(requires("--long", "go", ["etcd", ETCD !== null]))(
     const { folder, endpoints, urls } = await startEtcd(ETCD);
     const { url } = await startAgent(["--dev"]);
     const migrate = async (from: string, environment: object) =>
-      konsul(["migrate", "--from-etcd", from, "--json"], { url, cwd: folder, environment });
+      konsul(["migrate", "--from-etcd", from, "--json", "--skip-acls"], { url, cwd: folder, environment });
     const certificate = {
       ETCDCTL_CACERT: "konsul-ca.pem",
       ETCDCTL_CERT: `${CLIENT}.pem`,

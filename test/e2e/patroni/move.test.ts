@@ -5,8 +5,9 @@ import { afterAll, expect, test } from "bun:test";
 import { ETCD } from "../../conformance/etcd/server.ts";
 import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
-import { readPages, testedBlock } from "../runbooks/pages.ts";
+import { testedBlock } from "../runbooks/pages.ts";
 import { Runbook } from "../runbooks/run-runbook.ts";
+import { CLUSTER, onEtcd, writeConfig } from "./on-etcd.ts";
 import { PRIMARY, REPLICA, sampleRoles, settled, step, stopPostgres, UNIT, waitFor } from "./pair.ts";
 
 /** Not that of another runbook, whose addresses follow from it. */
@@ -16,44 +17,7 @@ afterAll(cleanUp);
 
 const manual = (name: string) => testedBlock("reference/etcd.md", `patroni-${name}`);
 
-const CONFIG = `scope: pg
-name: host-\${ADDRESS##*.}
-restapi: { listen: "$ADDRESS:8008", connect_address: "$ADDRESS:8008" }
-bootstrap:
-  dcs: { ttl: 60, loop_wait: 2, retry_timeout: 20 }
-postgresql:
-  listen: $ADDRESS:5432
-  connect_address: $ADDRESS:5432
-  data_dir: $MACHINE/patroni/data
-  bin_dir: $(dirname "$(realpath "$(command -v postgres)")")
-  authentication: { superuser: { username: postgres }, replication: { username: replicator, password: secret } }
-  pg_hba: [local all all trust, host all all all trust, host replication all all trust]
-  parameters: { unix_socket_directories: $MACHINE/patroni, shared_buffers: 16MB, fsync: "off" }`;
-
-const writeConfig = (section: string) => `cat > /etc/patroni/config.yml <<END\n${CONFIG}\n${section}\nEND`;
-
-const CLUSTER = [
-  ...readPages().filter(({ tags }) => tags.get("tested") === "scripts"),
-  step(`konsul init --servers 10.0.1.10,10.0.1.11,10.0.1.12 --etcd --out prod
-    sh push.sh prod/server.yaml restart 10.0.1.10 10.0.1.11 10.0.1.12
-    sh push.sh prod/client.yaml restart ${PRIMARY} ${REPLICA}
-    . prod/admin.env
-    konsul cluster wait --voters 3 --machines 2`),
-];
-
-const ON_ETCD = [
-  step(`${ETCD} --data-dir etcd --listen-client-urls http://10.0.1.5:2379 --advertise-client-urls http://10.0.1.5:2379 \\
-    --listen-peer-urls http://10.0.1.5:2380 > etcd.log 2>&1 &
-    echo $! > etcd.pid`),
-  step(
-    `mkdir -p /etc/patroni $MACHINE/patroni\n${writeConfig("etcd3: { host: 10.0.1.5:2379 }")}`,
-    `${PRIMARY},${REPLICA}`,
-  ),
-  step(`${UNIT} restart`, PRIMARY),
-  settled("the leader", PRIMARY),
-  step(`${UNIT} restart`, REPLICA),
-  settled("a secondary", REPLICA),
-];
+const ON_ETCD = onEtcd("etcd3: { host: 10.0.1.5:2379 }");
 
 const section = manual("config").replace("SECRET", () => "$(cat prod/patroni-token)");
 

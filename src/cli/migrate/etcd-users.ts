@@ -1,0 +1,195 @@
+// Copies etcd's roles and users through the same calls in Konsul. Setting a password replaces a user's token, so the
+// record holds a fingerprint of each copy's grants instead of an index.
+import { storedEtcdName } from "../../app/index.ts";
+import { toFields } from "../agent-api/json-record.ts";
+import type { ConsulClient } from "../consul-api/client.ts";
+import { CommandFailed } from "../errors.ts";
+import type { EtcdConnection, Json } from "./etcd-connection.ts";
+import { ZERO } from "./etcd-keys.ts";
+import { EtcdApiTarget, NO_PORT } from "./etcd-target.ts";
+import { addDifference, attempt, orRejection, type Run } from "./run.ts";
+import { Skipped } from "./skipped.ts";
+
+/** How many were written. A user is a token. */
+export interface CopiedUsers {
+  readonly roles: number;
+  readonly tokens: number;
+}
+
+type Side = Pick<EtcdApiTarget, "call">;
+
+/** The grants of a user or role, by their description. Each has the fields of the calls that grant and revoke it. */
+type Grants = ReadonlyMap<string, Json>;
+
+interface Kind {
+  readonly noun: "user" | "role";
+  readonly grantsOf: (side: Side, name: string) => Promise<Grants>;
+}
+
+const ROLES: Kind = {
+  noun: "role",
+  grantsOf: async (side, role) => {
+    const permissions = listOf((await side.call("auth/role/get", { role }))["perm"]).map(toFields);
+    return new Map(
+      permissions.map(({ permType = "READ", key = ZERO, range_end = "" }) => [
+        range_end === "" ? `The key ${quoted(key)}` : `The range from ${quoted(key)} to ${quoted(range_end)}`,
+        { name: role, role, key, range_end, perm: { permType, key, range_end } },
+      ]),
+    );
+  },
+};
+
+const USERS: Kind = {
+  noun: "user",
+  grantsOf: async (side, name) => {
+    const roles = listOf((await side.call("auth/user/get", { name }))["roles"]);
+    return new Map(roles.map((role) => [`The role ${JSON.stringify(role)}`, { name, user: name, role }]));
+  },
+};
+
+/** In place of a fingerprint: a run has begun to write the copy. */
+const UNFINISHED = 0;
+
+/** Why the users and roles of an etcd with authentication cannot be copied. @throws Unreachable */
+export async function refusalOfUsers(etcd: EtcdConnection, to: ConsulClient): Promise<string | undefined> {
+  const theirs = await etcd.list("auth/user/list", "users");
+  if (typeof theirs === "string")
+    return `etcd's users cannot be listed (${theirs}): give a user with the role root in --from-user`;
+  const api = await EtcdApiTarget.open(to);
+  if (api === undefined) return `etcd has users: ${NO_PORT}`;
+  const own = await orRejection(api.call("auth/user/list", {}));
+  if (!(own instanceof CommandFailed)) return undefined;
+  return `etcd's users and roles need a token with acl:admin, and servers of release 2.0 or later (${own.message})`;
+}
+
+/** @throws Unreachable, CommandFailed */
+export async function copyUsers(run: Run, from: Side, to: Side): Promise<CopiedUsers> {
+  const roles = new KindCopy(run, ROLES, from, to);
+  await roles.plan(() => true);
+  await roles.write();
+  const users = new KindCopy(run, USERS, from, to);
+  await users.plan((user, { role }) => {
+    if (roles.foreign.has(String(role)))
+      run.failures.push(
+        `The user ${JSON.stringify(user)} did not get the role ${JSON.stringify(role)}, which has other permissions in Konsul (--overwrite replaces them)`,
+      );
+    return !roles.foreign.has(String(role)) && !roles.missing.has(String(role));
+  });
+  await users.write();
+  await nameWithoutPassword(run, await namesOf(to, USERS));
+  return { roles: roles.writtenCount, tokens: users.writtenCount };
+}
+
+/** The copy of all roles, or of all users. */
+class KindCopy {
+  /** Those that Konsul has with other grants, and that no run created. */
+  readonly foreign = new Set<string>();
+  /** Those that were deleted in Konsul. */
+  readonly missing = new Set<string>();
+  writtenCount = 0;
+  readonly #planned: { readonly name: string; readonly theirs: Grants; readonly own: Grants | undefined }[] = [];
+  readonly #run: Run;
+  readonly #kind: Kind;
+  readonly #from: Side;
+  readonly #to: Side;
+
+  constructor(run: Run, kind: Kind, from: Side, to: Side) {
+    this.#run = run;
+    this.#kind = kind;
+    this.#from = from;
+    this.#to = to;
+  }
+
+  async plan(isWanted: (name: string, grant: Json) => boolean): Promise<void> {
+    const [{ record }, kind] = [this.#run, this.#kind];
+    const skipped = new Skipped(this.#run, `${kind.noun}{|s}`);
+    const [names, present] = [await namesOf(this.#from, kind), await namesOf(this.#to, kind)];
+    for (const name of names) {
+      const identity = [`etcd ${kind.noun}`, name] as const;
+      const theirs = new Map([...(await kind.grantsOf(this.#from, name))].filter(([, one]) => isWanted(name, one)));
+      const own = present.has(name) ? await kind.grantsOf(this.#to, name) : undefined;
+      const copied = record.sourceOf(identity);
+      if (own !== undefined && fingerprintOf(own) === fingerprintOf(theirs)) {
+        if (copied !== undefined || kind === ROLES) record.noteSource(identity, fingerprintOf(own));
+      } else if (own !== undefined && copied === undefined && (kind === USERS || !record.overwrites))
+        this.foreign.add(name);
+      else if (record.overwrites || copied === UNFINISHED || copied === (own && fingerprintOf(own))) {
+        record.noteSource(identity, UNFINISHED);
+        this.#planned.push({ name, theirs, own });
+      } else {
+        skipped.add(own === undefined ? "deleted" : "changed", name);
+        if (own === undefined) this.missing.add(name);
+      }
+    }
+    skipped.report();
+    addDifference(
+      this.#run,
+      [...this.foreign],
+      `${kind.noun}{|s} already exist{s|} in Konsul with other grants, and stay{s|}`,
+    );
+    const orphans = [...present.difference(names)].filter(
+      (name) => record.sourceOf([`etcd ${kind.noun}`, name]) !== undefined,
+    );
+    addDifference(
+      this.#run,
+      orphans,
+      `copied ${kind.noun}{|s} no longer exist{s|} in etcd, but stay{s|} in Konsul`,
+      Infinity,
+    );
+  }
+
+  async write(): Promise<void> {
+    const [run, to, { noun, grantsOf }] = [this.#run, this.#to, this.#kind];
+    if (this.#planned.length > 0) await run.record.save("running");
+    for (const { name, theirs, own } of this.#planned) {
+      const subject = `${noun} ${JSON.stringify(name)}`;
+      await attempt(run, `The ${subject}`, async () => {
+        if (own === undefined) await to.call(`auth/${noun}/add`, { name, options: { no_password: true } });
+        if (own === undefined && noun === "user")
+          run.record.note(["no password", name], await createIndexOf(run, name));
+        for (const [what, grant] of own ?? []) if (!theirs.has(what)) await to.call(`auth/${noun}/revoke`, grant);
+        for (const [what, grant] of theirs)
+          await attempt(run, `${what} of the ${subject}`, async () => to.call(`auth/${noun}/grant`, grant));
+        run.record.noteSource([`etcd ${noun}`, name], fingerprintOf(await grantsOf(to, name)));
+        this.writtenCount += 1;
+      });
+    }
+  }
+}
+
+/** A user has no password while it has the token with which it was copied. */
+async function nameWithoutPassword(run: Run, users: ReadonlySet<string>): Promise<void> {
+  const names: string[] = [];
+  for (const name of users) {
+    const copiedAt = run.record.indexOf(["no password", name]);
+    if (copiedAt !== undefined && copiedAt === (await createIndexOf(run, name))) names.push(name);
+  }
+  const remedy = "unless {it logs|they log} in by certificate, run etcdctl user passwd";
+  addDifference(run, names, `user{|s} {has|have} no password, because etcd reveals none (${remedy})`, Infinity);
+}
+
+async function createIndexOf({ to }: Run, user: string): Promise<number> {
+  return (await to.json<{ readonly CreateIndex: number }>(`acl/token/${storedEtcdName(user)}`)).CreateIndex;
+}
+
+/** Without the role `root`, which has no grants of its own, and is created when a user gets it. */
+async function namesOf(side: Side, { noun }: Kind): Promise<ReadonlySet<string>> {
+  const names = listOf((await side.call(`auth/${noun}/list`, {}))[`${noun}s`]).map(String);
+  return new Set(names.filter((name) => noun === "user" || name !== "root"));
+}
+
+function fingerprintOf(grants: Grants): number {
+  return Bun.hash.crc32(JSON.stringify(Array.from(grants.values(), (one) => JSON.stringify(one)).toSorted())) + 1;
+}
+
+/** A key in base64, with each byte that is no printable ASCII escaped. */
+function quoted(key: unknown): string {
+  return JSON.stringify(atob(String(key))).replaceAll(
+    /[\u007F-\u00FF]/g,
+    (byte) => `\\x${byte.codePointAt(0)?.toString(16)}`,
+  );
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
+}
