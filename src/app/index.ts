@@ -75,7 +75,7 @@ export {
 export { FORMING_ADVICE, QUORUM_LOSS_ADVICE, RECOVER_STEPS, RECOVERY_ADVICE } from "./cluster/advice.ts";
 export { serverLabel, serverNamed } from "./cluster/server-names.ts";
 export { SizeKeeper } from "./cluster/size-keeper.ts";
-export { isQuorumStalled, isUnreachable, quorumHealth } from "./cluster/reachability.ts";
+export { isQuorumStalled, isUnreachable, quorumHealth, type ReachabilityOptions } from "./cluster/reachability.ts";
 export { ConsulAccess, mayDoNothing, registrationDenial, type Permissions } from "./consul-access.ts";
 export {
   isServer,
@@ -119,7 +119,15 @@ export { ATTEMPT_HEADER, attemptHeader } from "./forward/attempts.ts";
 export { FORWARDED_BYTES_MAX, forwardedJsonOf, handleForwarded, toResponse } from "./forward/messages.ts";
 export { refuseIdempotencyKey } from "./idempotency.ts";
 export { backups, lastBackupAt, recordBackup } from "./insight/backup-records.ts";
-export { causeOf, LOOK_BACK_MS, oldestFirst, servicesFailingLike, type Cause } from "./insight/common-cause.ts";
+export {
+  causeOf,
+  consecutive,
+  endOf,
+  LOOK_BACK_MS,
+  oldestFirst,
+  servicesFailingLike,
+  type Cause,
+} from "./insight/common-cause.ts";
 export {
   conditionOf,
   firstLine,
@@ -188,6 +196,8 @@ export { entriesNewestFirst } from "./past/entries-newest-first.ts";
 export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
 export { diffKeys, type DiffQuery, type KeyDiff } from "./past/key-diff.ts";
 export { keyAt, keysAt, rowAfter } from "./past/past-keys.ts";
+export type { ClusterDates } from "./insight/cluster-dates.ts";
+export { leaderlessSince, WRITTEN_MS_MAX, type Leaderless } from "./past/leaderless.ts";
 export { pastOutages, type PastOutage, type ServerOutage } from "./past/past-outages.ts";
 export { leaseOf, rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
 export {

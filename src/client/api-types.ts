@@ -1970,6 +1970,13 @@ export interface Outages {
     /** Its end; null: it is ongoing. */
     readonly to: string | null;
   }>;
+  /** With `servers`: when the cluster had no leader for five seconds or more, newest first. */
+  readonly no_leader?: ReadonlyArray<{
+    /** Its start; null: before the oldest retained change. */
+    readonly from: string | null;
+    /** Its end; null: it is ongoing. */
+    readonly to: string | null;
+  }>;
   /** False: some were left out because of a limit, or are no longer retained. */
   readonly is_complete: boolean;
 }

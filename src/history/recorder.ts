@@ -2,6 +2,7 @@ import { runSlowly, type ByteReader, type Clock, type LogIndex, type Steps } fro
 import { KEYS_TABLE, type FollowedEntry, type RowFollower } from "../fsm/index.ts";
 import { BatchWriter, type Batch, type DatedEntry } from "./batch.ts";
 import { EntryDater, type CurrentTime } from "./entry-dater.ts";
+import { minuteOf } from "./times-table.ts";
 
 /** A batch of this size is flushed at once. It fills a segment. */
 const BATCH_BYTES = 512 * 1024;
@@ -83,7 +84,12 @@ export class Recorder implements RowFollower {
     this.#isOpen = false;
     if (entry.isTermStart) this.#undated = [];
     else if (entry.timeOfDay !== undefined) this.#dateEarlier();
-    if (entry.index > this.#options.known) this.#entry = this.#dater.date(entry);
+    if (entry.index > this.#options.known) {
+      const dated = this.#dater.date(entry);
+      // A flush dates its last index. A replay passes many minutes at once, and each needs its own.
+      if (minuteOf(dated.time) !== minuteOf(this.#entry.time) && this.#undated.length === 0) this.flush();
+      this.#entry = dated;
+    }
     this.#clusterTime = entry.clusterTime;
   }
 

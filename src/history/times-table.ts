@@ -6,6 +6,10 @@ export type IndexTime = readonly [index: LogIndex, time: number];
 
 const MINUTE_MS = 60_000;
 
+export function minuteOf(time: number): number {
+  return Math.floor(time / MINUTE_MS);
+}
+
 /** Maps time to index, with one pair for each minute. */
 export class TimesTable {
   readonly #database: Database;
@@ -20,7 +24,7 @@ export class TimesTable {
   }
 
   note(index: LogIndex, time: number): void {
-    this.#buffered.set(Math.floor(time / MINUTE_MS), [index, time]);
+    this.#buffered.set(minuteOf(time), [index, time]);
   }
 
   write(): void {

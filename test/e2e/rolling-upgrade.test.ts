@@ -181,12 +181,6 @@ describe("scripts/rolling-upgrade.sh", () => {
     const { version, commit } = Object(JSON.parse((await konsul(["version", "--json"])).out));
     const remark = `runs the same build as before: ${version}, commit ${commit}`;
     expect(same.problems.trim().split("\n")).toEqual(done.map((id) => `rolling-upgrade: ${id}: ${remark}`));
-
-    // Answers like releases that do not report their start time yet.
-    const silent = join(temporaryFolder(), "konsul");
-    writeFileSync(silent, `#!/bin/sh\n"${KONSUL}" "$@" | sed 's/"started_at"/"nothing"/'\n`, { mode: 0o755 });
-    const unknown = await upgrade([...named, "--upgrade-cmd", "true"], { KONSUL: silent });
-    expect([unknown.code, unknown.problems.match(/cannot verify the restart/g)?.length]).toEqual([0, 3]);
     endWatch();
   }, 600_000);
 

@@ -20,7 +20,8 @@ const MAKE_ROOM = /Delete keys/;
 const WAYS = {
   "cluster status": [/^0 .*^unavailable/ms, SEND_TOKEN, /^0 .*disk of .* is full.* Delete keys/s],
   health: [/no quorum of the voters/, SEND_TOKEN, /only deletes are accepted/],
-  "kv get kept": [WORKS, SEND_TOKEN, WORKS],
+  "kv get kept": [STALE, SEND_TOKEN, WORKS],
+  "kv get kept --stale": [WORKS, SEND_TOKEN, WORKS],
   "snapshot save FOLDER/a": [STALE, SEND_TOKEN, WORKS],
   "snapshot save FOLDER/b --stale": [WORKS, SEND_TOKEN, WORKS],
   "snapshot restore BACKUP --yes": [SEE_SILENT, SEND_TOKEN, MAKE_ROOM],
@@ -41,7 +42,7 @@ async function tryAll(missing, { agent, url = agent.url, data, token = "", gone 
     return `${code} ${out}${problems}`;
   };
   for (const [words, outcomes] of Object.entries(WAYS)) {
-    const more = /status|health|save|restore/.test(words) ? "" : " --timeout 1s";
+    const more = /status|health|save|restore|get/.test(words) ? "" : " --timeout 1s";
     expect([words, await run(words + more, { KONSUL_TOKEN: token })]).toEqual([
       words,
       expect.stringMatching(outcomes[missing]),

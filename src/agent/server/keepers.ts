@@ -25,7 +25,7 @@ import {
 import type { Logger, Metrics } from "../../telemetry/index.ts";
 import { ActiveChecks } from "../active-checks.ts";
 import { keepInitialToken } from "./acl/initial-token.ts";
-import { recordLeader } from "./history/record-leader.ts";
+import { recordLeadership } from "./history/record-leader.ts";
 
 export interface KeeperOptions {
   readonly clock: Clock;
@@ -68,7 +68,7 @@ export interface KeeperParts {
 }
 
 export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keepers {
-  const { node, replica, metrics } = parts;
+  const [{ node, replica, metrics }, { health }] = [parts, options.config];
   const hasFullDisk = parts.fullDisks.has.bind(parts.fullDisks);
   const leading = {
     fsm: replica.fsm,
@@ -94,7 +94,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     forgetAfterMs: () => options.config.agents.forgetAfterMs,
   });
   const stopInitialToken = keepInitialToken(options, replica);
-  const leader = recordLeader(options.clock, replica);
+  const stopRecording = recordLeadership(options.clock, replica, { ...parts, health, hasFullDisk });
   const restores = new RestoreKeeper(leading);
   const time = new TimeKeeper({ replica, clock: options.clock, isTimeAgreed });
   node.observe({ onApplied: () => time.onApplied() });
@@ -104,7 +104,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     status: node.status.bind(node),
     meta: () => options.config.nodeMeta,
     ip: options.config.nodeIp || undefined,
-    contactMsMax: options.config.health.lastContactMsMax,
+    contactMsMax: health.lastContactMsMax,
     hostTtlMs: () => options.config.agents.ttlMs,
     reportsDiskFault: (key) => hasFullDisk(key) || parts.stalls.of(key) === "disk",
   });
@@ -128,7 +128,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
       stopInitialToken();
       restores.leading.stop();
       time.stop();
-      leader.stop();
+      stopRecording();
       checks.stop();
       servers.stop();
       autopilot.stop();

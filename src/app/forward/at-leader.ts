@@ -85,5 +85,6 @@ export function lostWrite(reason: string): ApiError {
 
 function noLeader(why: string): ApiError {
   const headers = { "Retry-After": "1" };
-  return new ApiError("no_leader", `This write did not happen, because ${why}: try again`, { headers });
+  const advice = "try again. If it stays so, konsul cluster status shows the unreachable servers";
+  return new ApiError("no_leader", `This write did not happen, because ${why}: ${advice}`, { headers });
 }

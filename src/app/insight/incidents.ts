@@ -2,6 +2,7 @@ import type { Clock, Steps } from "../../base/index.ts";
 import { isMaintenance, SERVERS, type PlacedInstance, type RegistryQueries } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import { groupByCause, RECURRENCE_MS, type FailureGroup } from "./common-cause.ts";
+import type { ClusterDates } from "./cluster-dates.ts";
 import type { MaintenanceEnds } from "./maintenance-ends.ts";
 import { MaintenanceImpact, stateOf, worstFirst, type CurrentFailure, type ServiceState } from "./service-state.ts";
 import { SharedScan } from "./shared-scan.ts";
@@ -47,6 +48,7 @@ export interface HealthReporterOptions {
   readonly replica: Pick<Replica, "fsm" | "lists">;
   readonly clock: Pick<Clock, "now">;
   readonly ends: MaintenanceEnds;
+  readonly dates: ClusterDates;
 }
 
 /** Finds the failing services and their common causes. Concurrent requests share one scan. */
@@ -98,7 +100,12 @@ export class HealthReporter {
     const impact = new MaintenanceImpact(moment);
     const maintenance: NodeInMaintenance[] = [];
     for (const { node: name, notes: reason, statusAt } of maintenanceChecks)
-      maintenance.push({ name, reason, since: fsm.dateOf(statusAt), services: yield* impact.of(name, true) });
+      maintenance.push({
+        name,
+        reason,
+        since: this.#options.dates.dateOf(statusAt),
+        services: yield* impact.of(name, true),
+      });
     return { names, states, incidents: yield* this.#incidents(states), maintenance };
   }
 
@@ -127,7 +134,7 @@ export class HealthReporter {
         const from = Math.min(known?.from ?? Infinity, group.failures[0]?.from ?? 0);
         const names = new Set([...(known?.names ?? []), ...group.failures.map(({ service }) => service)]);
         this.#known.set(group.key, { from, seenAt: now, names });
-        return { ...group, since: replica.fsm.dateOf(from), names };
+        return { ...group, since: this.#options.dates.dateOf(from), names };
       });
   }
 }

@@ -7,6 +7,7 @@ import type { Replica } from "../../replica/index.ts";
 import type { ReachabilityOptions } from "../cluster/reachability.ts";
 import { Usage } from "../usage/usage.ts";
 import { CachedView } from "./cached-view.ts";
+import { ClusterDates } from "./cluster-dates.ts";
 import { ExpiringTokens } from "./expiring-tokens.ts";
 import { HealthReporter } from "./incidents.ts";
 import { lastDay } from "./last-day.ts";
@@ -15,6 +16,7 @@ import type { RecentChanges } from "./recent-changes.ts";
 import { ServiceLevels } from "./service-levels.ts";
 
 const INTERVAL_MS = 2000;
+const DATING_MS = 100;
 
 /** A change of the leader. */
 export interface Election {
@@ -50,6 +52,7 @@ export interface Backup {
 /** This server's observations of the cluster, for the web UI, the status and the metrics. */
 export class Insight {
   readonly day: ReturnType<typeof lastDay>;
+  readonly dates: ClusterDates;
   readonly health: HealthReporter;
   readonly levels: ServiceLevels;
   readonly maintenanceEnds: MaintenanceEnds;
@@ -86,8 +89,9 @@ export class Insight {
     this.#options = options;
     const { clock, replica } = options;
     this.day = lastDay(options);
+    this.dates = new ClusterDates(replica.fsm, options.history);
     this.maintenanceEnds = new MaintenanceEnds(replica.fsm, clock);
-    this.health = new HealthReporter({ replica, clock, ends: this.maintenanceEnds });
+    this.health = new HealthReporter({ replica, clock, dates: this.dates, ends: this.maintenanceEnds });
     this.levels = new ServiceLevels({ replica, clock, ends: this.maintenanceEnds });
     this.usage = new Usage(replica, clock, options.limits);
     this.expiringTokens = new ExpiringTokens(options);
@@ -101,6 +105,10 @@ export class Insight {
       this.maintenanceEnds.observe(change, replica.fsm.appliedTime),
     );
     void this.#measureSpace();
+    const stopDating = repeat(clock, DATING_MS, async () => this.dates.update(), {
+      changes: replica.changes,
+      isIdle: () => true,
+    });
     const stopTimer = repeat(clock, INTERVAL_MS, () => {
       this.#observeServers();
       void this.#measureSpace();
@@ -111,6 +119,7 @@ export class Insight {
     this.#stop = () => {
       unsubscribe();
       stopObserving();
+      stopDating();
       stopTimer();
       this.usage.stop();
     };

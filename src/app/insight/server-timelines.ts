@@ -2,6 +2,7 @@ import { isObject, parseMemberKey, utf8, type MemberKey } from "../../base/index
 import { LEADER, readRecorded, RECORDED_TABLES, SERF_HEALTH, SERVERS } from "../../fsm/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
 import type { ServerContext } from "../context.ts";
+import { leaderlessSince, type Leaderless, type Span } from "../past/leaderless.ts";
 import { StateTimeline, type Period } from "../past/state-timeline.ts";
 import type { Election } from "./insight.ts";
 
@@ -11,8 +12,6 @@ interface LeaderRecord {
   readonly at: number;
 }
 
-type State = Pick<Replica, "fsm" | "status">;
-
 function parseRecord(text: string | undefined): LeaderRecord | undefined {
   const record: unknown = text === undefined ? undefined : JSON.parse(text);
   if (!isObject(record)) return undefined;
@@ -21,7 +20,7 @@ function parseRecord(text: string | undefined): LeaderRecord | undefined {
 }
 
 /** What the current leader, or an earlier one, has recorded about its election. */
-export function leaderRecord({ fsm }: Pick<State, "fsm">): LeaderRecord | undefined {
+export function leaderRecord({ fsm }: Pick<Replica, "fsm">): LeaderRecord | undefined {
   return parseRecord(fsm.settings(LEADER));
 }
 
@@ -38,11 +37,14 @@ export function leadingSince(context: Pick<ServerContext, "replica" | "insight">
 }
 
 /** Since when a server is unreachable, according to the catalog; undefined: it is reachable. */
-export function unreachableSince(replica: State, server: MemberKey): number | undefined {
+export function unreachableSince(
+  { replica, insight }: Pick<ServerContext, "replica" | "insight">,
+  server: MemberKey,
+): number | undefined {
   const { fsm } = replica;
   const node = serverNodeNames(replica.status().core.membership.members).get(server) ?? "";
   const check = fsm.registry.checkOn(node, SERF_HEALTH);
-  return check?.status === "critical" ? fsm.dateOf(check.statusAt) : undefined;
+  return check?.status === "critical" ? insight.dates.dateOf(check.statusAt) : undefined;
 }
 
 const ELECTIONS_MAX = 20;
@@ -64,7 +66,7 @@ async function pastElections({ history, replica }: ServerContext): Promise<reado
     const [was, now] = [before, after].map((row) =>
       row instanceof Uint8Array ? parseRecord(readRecorded.settings(row).text) : undefined,
     );
-    return now === undefined || now.server === was?.server ? [] : [{ ...now, index, before: was?.server }];
+    return now === undefined || now.at === was?.at ? [] : [{ ...now, index, before: was?.server }];
   });
 }
 
@@ -115,5 +117,32 @@ export async function serverTimelines(
     }
     for (const day of days) day.line.back(kindOf(day), "server" in event ? event.at : event.time);
   }
-  return new Map(days.map(({ id, line }) => [id, line.stretches(from)]));
+  const outages = await leaderlessSince(context, afterIndex);
+  return new Map(days.map(({ id, line }) => [id, withOutages(id, line.stretches(from), outages)]));
+}
+
+/** A server's timeline from the log, corrected for the times in which nothing was committed. */
+function withOutages(id: string, logged: readonly Period[], outages: readonly Leaderless[]): readonly Period[] {
+  let periods = logged;
+  for (const outage of outages) {
+    periods = changeWithin(periods, outage, (kind) => (kind === "leads" ? "follows" : kind));
+    for (const away of outage.away) if (away.server === id) periods = changeWithin(periods, away, () => undefined);
+  }
+  return periods;
+}
+
+/** `change` gives the new kind of each part within the span; undefined: a gap. */
+function changeWithin(
+  periods: readonly Period[],
+  { from, to }: Span,
+  change: (kind: string) => string | undefined,
+): readonly Period[] {
+  return periods.flatMap(([kind, start, end]): readonly Period[] => {
+    const [changed, last] = [change(kind), end ?? Infinity];
+    if (changed === kind) return [[kind, start, end]];
+    const within: readonly Period[] =
+      changed === undefined ? [] : [[changed, Math.max(start, from), Math.min(last, to)]];
+    const parts: readonly Period[] = [[kind, start, Math.min(last, from)], ...within, [kind, Math.max(start, to), end]];
+    return parts.filter(([, a, b]) => a < (b ?? Infinity));
+  });
 }

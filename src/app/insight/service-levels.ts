@@ -17,11 +17,11 @@ type Readings = ReadonlyMap<string, ServiceReading>;
 
 /** The level of each service with a check that does not pass. A scan reads only the services that have changed. */
 export class ServiceLevels {
-  readonly #options: HealthReporterOptions;
+  readonly #options: Omit<HealthReporterOptions, "dates">;
   readonly #scan: SharedScan<Readings>;
   #last: { readonly readings: Readings; readonly index: LogIndex } = { readings: new Map(), index: 0 };
 
-  constructor(options: HealthReporterOptions) {
+  constructor(options: Omit<HealthReporterOptions, "dates">) {
     this.#options = options;
     this.#scan = new SharedScan(options.clock, async () => options.replica.lists.run(this.#readAll()));
   }

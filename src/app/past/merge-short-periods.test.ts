@@ -22,6 +22,16 @@ test("a short recovery within an outage is no recovery, and a short beginning be
   ]);
 });
 
+test("the first moments of a new service with one failing instance are no downtime", () => {
+  const merged = (...later) => mergeShortPeriods([["down", 60 * SECOND, 61 * SECOND], ...later]);
+  expect(merged(["hurt", 61 * SECOND, 63 * SECOND], ["passing", 63 * SECOND, null])[0]).toEqual([
+    "hurt",
+    60 * SECOND,
+    63 * SECOND,
+  ]);
+  expect(merged(["passing", 61 * SECOND, null])[0]).toEqual(["down", 60 * SECOND, 61 * SECOND]);
+});
+
 test("a short outage on its own is kept, and periods are not merged across a gap", () => {
   const stretches = [
     ["passing", 0, 100],

@@ -13,6 +13,12 @@ export function mergeShortPeriods(stretches: readonly Period<Level>[]): readonly
     for (;;) {
       const last = found.at(-1);
       if (last === undefined || last[2] !== next[1]) break;
+      // A new service is down until a first check passes. That says nothing about its other instances.
+      if (next[0] === "hurt" && isShort(last) && last[1] !== found.at(-2)?.[2] && last[0] === "down") {
+        next = ["hurt", last[1], next[2]];
+        found.pop();
+        break;
+      }
       const isWorse = RANK[next[0]] > RANK[last[0]];
       // A healthy period before an outage is not part of it.
       const isPart = isWorse ? last[0] === "hurt" && isShort(last) : isShort(next);

@@ -143,9 +143,9 @@ function periodsOf(steps: readonly Step[]): readonly Period[] {
   return periods;
 }
 
-/** A new instance's check is critical until its first run. If that passes, the check has not failed. */
+/** A check is critical until its first run, also after its agent's restart. If that passes, it has not failed. */
 function isFailure({ registeredAt, to, output }: BadCheck): boolean {
-  if (registeredAt === undefined || to === Infinity) return true;
+  if (to === Infinity) return true;
   // In Consul's API, a check that has not run has no output.
-  return output === "" ? to - registeredAt > NEW_MS_MAX : output !== UNCHECKED;
+  return output === "" ? to - (registeredAt ?? -Infinity) > NEW_MS_MAX : output !== UNCHECKED;
 }

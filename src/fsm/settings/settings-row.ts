@@ -29,6 +29,9 @@ export const ETCD_COMPACTED = "etcd-compacted";
 /** Who leads and since when, as JSON. Each leader writes it down. */
 export const LEADER = "leader";
 
+/** The last time without a leader, as JSON. The history has the earlier ones. */
+export const LEADERLESS = "leaderless";
+
 /** How many voters the cluster should have, as JSON. */
 export const CLUSTER_SIZE = "cluster-size";
 

@@ -55,8 +55,6 @@ export interface KnownMachine {
   readonly state: MachineState;
   /** The server that it is connected to. */
   readonly server: MemberKey | undefined;
-  /** The time since it turned passing or critical. */
-  readonly forMs: number | undefined;
 }
 
 interface ServerReport extends Pick<MachineReport, "isAvoided"> {
@@ -206,7 +204,6 @@ export class MachineKeeper {
     );
     const silent = new Map(this.#disconnected.entries());
     const late = new Set(this.#disconnected.expired(Infinity).map(([name]) => name));
-    const now = this.#time.now();
     return (given) => {
       const name = asciiLower(given);
       const health = this.#options.fsm.registry.checkOn(name, SERF_HEALTH);
@@ -217,8 +214,7 @@ export class MachineKeeper {
       const isDead = health?.status === "critical" && server === undefined;
       const state =
         server !== undefined || kind === "server" ? "here" : late.has(name) ? "held" : (silent.get(name) ?? "absent");
-      const forMs = health === undefined ? undefined : Math.max(0, now - health.statusAt);
-      return { state: isDead ? "critical" : state, server, forMs };
+      return { state: isDead ? "critical" : state, server };
     };
   }
 

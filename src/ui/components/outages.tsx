@@ -86,6 +86,16 @@ export function ServerOutageItem({ of: { server, from, to } }: { readonly of: Se
   );
 }
 
+export function NoLeaderItem({ of }: { readonly of: Pick<Outage, "from" | "to"> }): JSX.Element {
+  return (
+    <li class="with-icon">
+      <StatusIcon of="critical" />
+      <b>The cluster had no leader, and rejected writes</b>
+      <Period {...of} />
+    </li>
+  );
+}
+
 function Period({ from, to }: Pick<Outage, "from" | "to">): JSX.Element {
   const start = from === null ? "before the oldest retained change" : <Time of={Date.parse(from)} hasSeconds />;
   return (

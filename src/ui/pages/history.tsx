@@ -12,7 +12,7 @@ import { readOutages } from "../api/outages.ts";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
-import { OutageItem, outageKey, ServerOutageItem } from "../components/outages.tsx";
+import { NoLeaderItem, OutageItem, outageKey, ServerOutageItem } from "../components/outages.tsx";
 import { width } from "../components/virtual-list.ts";
 import { query, updateQuery, to } from "../router.ts";
 import { useLive, throttledIndexOf } from "../state/live.ts";
@@ -84,6 +84,7 @@ function Outages(span: TimeRange): JSX.Element | null {
       order: one.to === null ? "now" : (one.from ?? ""),
       item: <ServerOutageItem key={`${one.server} ${one.from ?? ""}`} of={one} />,
     })),
+    ...(data.no_leader ?? []).map((one) => ({ order: one.from ?? "", item: <NoLeaderItem key={one.from} of={one} /> })),
     ...data.incidents.map((one, position) => ({
       order: one.from ?? "",
       item: <OutageItem key={outageKey(one)} of={one} position={position} />,

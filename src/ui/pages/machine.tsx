@@ -220,7 +220,6 @@ function agentText({ has_agent: hasAgent, state, since, server }: Machine): stri
   if (state === "critical")
     return `Unreachable${time}. Its instances are critical, and not returned by service discovery.`;
   if (state === "unknown") return "Its state is unknown while there is no leader.";
-  // In these states `since` is still the time at which the node became healthy.
   const why = WHY_SILENT[state];
   return `${why ?? "Disconnected"}. Its instances keep their status for now.`;
 }

@@ -110,6 +110,32 @@ describe.each(["server", "client agent"])("at a %s", (place) => {
   });
 });
 
+test("a new service of which one instance fails its first run is degraded, in either order", async () => {
+  const agent = await startAgent(SETTINGS);
+  const { put, untilIs } = callsOf(agent);
+  let status = 500;
+  using target = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response("", { status }) });
+  const urls = [target.url.href, http.url.href];
+  for (const [name, ordered] of Object.entries({ a: urls, b: urls.toReversed() })) {
+    for (const [port, url] of ordered.entries())
+      await put("/register", { name, id: `${name}${port}`, port: port + 80, checks: [{ http: url, interval: "1s" }] });
+    await untilBody(agent, `GET /v1/health/checks/${name}`, (all) => all.every(({ Output }) => /200|500/.test(Output)));
+  }
+  status = 200;
+  for (const name of ["a", "b"]) await untilIs(name, "passing");
+  const { incidents } = (await agent.call("GET /changes?outages&since=1h")).body;
+  expect(incidents.flatMap(({ down }) => down)).toEqual([]);
+  expect(new Set(incidents.flatMap(({ hurt }) => hurt))).toEqual(new Set(["a", "b"]));
+});
+
+test("a check that passes once its agent has set it back to unchecked has not failed", async () => {
+  const { register, report, outages } = callsOf(await startAgent());
+  await register("web", { CheckID: "up", Name: "up", TTL: "1h", Status: "passing" });
+  await report("up", "critical", UNCHECKED);
+  await report("up", "passing");
+  expect(await outages()).toEqual([]);
+});
+
 describe("a check without an output", () => {
   const ttl = (CheckID, more = {}) => ({ CheckID, Name: CheckID, TTL: "1h", ...more });
 

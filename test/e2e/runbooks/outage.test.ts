@@ -46,7 +46,7 @@ const STEPS = [
     ssh root@${SERVER} 'systemctl start konsul'
     konsul cluster wait
     konsul kv put web/greeting welcome
-    konsul service register db --address 192.0.2.2 --port 5432
+    konsul service register db --id db --address 192.0.2.2 --port 5432
     ssh root@${HOST} 'kill -CONT $(cat $MACHINE/konsul.pid)'`),
   applicationSees("welcome", "192.0.2.2"),
 ];

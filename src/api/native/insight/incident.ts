@@ -53,7 +53,7 @@ export function iso(ms: number | undefined): string | null {
   return ms === undefined ? null : new Date(ms).toISOString();
 }
 
-function dependencyFields({ replica: { fsm } }: ServerContext, placed: PlacedInstance): CauseFields {
+function dependencyFields({ insight }: ServerContext, placed: PlacedInstance): CauseFields {
   const { instance, node, checks, status } = placed;
   const since = conditionSince(placed);
   return {
@@ -61,7 +61,7 @@ function dependencyFields({ replica: { fsm } }: ServerContext, placed: PlacedIns
     instance: instance.instance,
     machine: node.name,
     status,
-    since: iso(since === undefined ? undefined : fsm.dateOf(since)),
+    since: iso(since === undefined ? undefined : insight.dates.dateOf(since)),
     output: checks.find((check) => check.status === status && status !== "passing")?.output ?? "",
   };
 }

@@ -1,4 +1,4 @@
-import { healthOf, type Context, type Day, MaintenanceImpact } from "../../../app/index.ts";
+import { healthOf, type Day, type ServerContext, MaintenanceImpact } from "../../../app/index.ts";
 import type { OutputGate, RegistryQueries } from "../../../fsm/index.ts";
 import type { ReadableNames } from "../readable.ts";
 import { instanceFields } from "../services/instance-fields.ts";
@@ -17,7 +17,7 @@ interface MachineInstancesOptions {
 
 /** The instances on a node, their last status changes (newest first), and the impact of its maintenance. */
 export function* machineInstances(
-  context: Context,
+  context: ServerContext,
   { machine, day, names, gate }: MachineInstancesOptions,
 ): Generator<undefined, object> {
   const { registry, services } = context.replica.fsm;

@@ -1,5 +1,5 @@
 import type { HealthReport, ServerContext } from "../../../app/index.ts";
-import { SERF_HEALTH, type KonsulFsm } from "../../../fsm/index.ts";
+import { SERF_HEALTH } from "../../../fsm/index.ts";
 import { nameList, type AttentionItem } from "./attention-item.ts";
 
 /** The predicate for one machine, and for several. */
@@ -20,7 +20,7 @@ const HIDDEN = "the agent's log names the services and the cause.";
 
 /** Unreachable machines, and client agents that report a problem. `seesServices`: the caller may read all services. */
 export function* machineItems(
-  { machines, replica }: Pick<ServerContext, "machines" | "replica">,
+  { machines, replica, insight }: Pick<ServerContext, "machines" | "replica" | "insight">,
   { incidents }: HealthReport,
   seesServices: boolean,
 ): IterableIterator<AttentionItem> {
@@ -42,7 +42,7 @@ export function* machineItems(
       kind: "machine_silent",
       level: "warning",
       subject: {},
-      since: firstFailure(replica.fsm, dead),
+      since: firstFailure({ replica, insight }, dead),
       in_incident: dead.every((name) => explained.has(name)),
       title: `${counted(dead)} unreachable`,
       text: `All instances are critical on ${nameList(dead)}.`,
@@ -65,9 +65,12 @@ export function* machineItems(
 }
 
 /** When the first of the nodes became unreachable, in Unix ms. */
-export function firstFailure(fsm: KonsulFsm, nodes: readonly string[]): number | undefined {
+export function firstFailure(
+  { replica: { fsm }, insight }: Pick<ServerContext, "replica" | "insight">,
+  nodes: readonly string[],
+): number | undefined {
   const times = nodes.flatMap((node) => fsm.registry.checkOn(node, SERF_HEALTH)?.statusAt ?? []);
-  return times.length === 0 ? undefined : fsm.dateOf(times.reduce((a, b) => Math.min(a, b)));
+  return times.length === 0 ? undefined : insight.dates.dateOf(times.reduce((a, b) => Math.min(a, b)));
 }
 
 function counted({ length }: readonly string[]): string {

@@ -5,7 +5,11 @@ import {
   pastOutages,
   type PastOutage,
   badRequest,
+  consecutive,
+  endOf,
   historyOf,
+  leaderlessSince,
+  type Leaderless,
   lostNodeCheck,
   servicesFailingLike,
   type ServerOutage,
@@ -26,6 +30,8 @@ interface OutageRange {
 
 /** This many of the newest outages get their changes of keys. */
 const EXPLAINED_MAX = 50;
+/** A new leader reports a server within this time after the others have recorded that it was unreachable. */
+const ELECTION_MS = 2000;
 
 /** The outages of the services that the caller may read: `incidents` by cause, and `outages` by service and state. */
 export async function outageFields(
@@ -61,7 +67,7 @@ export async function outageFields(
       .map((row) => ({ ...row, service: caller.gate.service(row.service), ...periodFields(row) })),
     incidents,
     ...(service === undefined && CLUSTER_READ().every((need) => caller.may(need))
-      ? { servers: serverFields(context, servers.slice(0, limit)) }
+      ? serverFields(context, servers, (await leaderlessSince(context, range.since)).filter(overlaps), limit)
       : {}),
     is_complete: isComplete && Math.max(rows.length, wanted.length) <= limit,
   };
@@ -84,18 +90,36 @@ export async function serviceChangeFields(
 }
 
 /** A server that has left the cluster is named by its node. */
-function serverFields({ replica }: ServerContext, outages: readonly ServerOutage[]): readonly Fields[] {
+function serverFields(
+  { replica }: ServerContext,
+  logged: readonly ServerOutage[],
+  leaderless: readonly Leaderless[],
+  limit: number,
+): Fields {
   const names = serverNodeNames(replica.status().core.membership.members);
   const ids = new Map([...names].map(([key, node]) => [node, parseMemberKey(key).id]));
-  return outages.map((one) => Object.assign({ server: ids.get(one.node) ?? one.node }, periodFields(one)));
+  const all = [
+    ...logged.map(({ node, from, to }) => ({ server: ids.get(node) ?? node, from, to })),
+    ...leaderless.flatMap(({ away }) => away),
+  ].toSorted((a, b) => a.from - b.from);
+  const joined = [...Map.groupBy(all, ({ server }) => server)].flatMap(([server, same]) =>
+    consecutive(same, ELECTION_MS).map((run) => ({ server, from: run[0]?.from ?? 0, to: endOf(run) })),
+  );
+  return {
+    servers: joined
+      .toSorted((a, b) => b.from - a.from)
+      .slice(0, limit)
+      .map((one) => Object.assign({ server: one.server }, periodFields(one))),
+    no_leader: leaderless.slice(0, limit).map(periodFields),
+  };
 }
 
 /** For an ongoing outage whose output is the last result of a node that is unreachable now. */
-function staleFields({ replica: { fsm } }: ServerContext, { cause, reporter }: PastOutage): Fields {
+function staleFields({ replica: { fsm }, insight }: ServerContext, { cause, reporter }: PastOutage): Fields {
   const placed =
     cause.kind === "machine" ? undefined : reporter && fsm.registry.instance(reporter.service, reporter.instance);
   const lost = placed && lostNodeCheck(placed);
-  return lost === undefined ? {} : { stale_since: iso(fsm.dateOf(lost.statusAt)) };
+  return lost === undefined ? {} : { stale_since: iso(insight.dates.dateOf(lost.statusAt)) };
 }
 
 function periodFields({ from, to }: Pick<PastOutage, "from" | "to">): Fields {

@@ -5,7 +5,6 @@ import {
   healthOfEntry,
   lostNodeCheck,
   worse,
-  type Context,
   type Day,
   type Health,
   type ServerContext,
@@ -72,14 +71,14 @@ export class ServiceDetails {
 }
 
 /** The start of an instance's condition, from the catalog. Undefined: the state has no dates yet. */
-function sinceOf({ replica: { fsm } }: Pick<Context, "replica">, { name, id }: ServiceEntry): number | undefined {
+function sinceOf({ replica: { fsm }, insight }: ServerContext, { name, id }: ServiceEntry): number | undefined {
   const placed = fsm.registry.instance(name, id);
   const since = placed && conditionSince(placed);
-  return since === undefined ? undefined : fsm.dateOf(since);
+  return since === undefined ? undefined : insight.dates.dateOf(since);
 }
 
 /** An instance's status, and its timeline of the last 24 hours. */
-export function instanceDetail(context: Context, day: Day, entry: ServiceEntry): Fields {
+export function instanceDetail(context: ServerContext, day: Day, entry: ServiceEntry): Fields {
   const { condition: status } = healthOfEntry(context.replica.fsm, entry);
   const line = day.services.get(entry.name)?.instances.get(entry.id)?.line.stretches(day.from);
   const { fsm } = context.replica;
@@ -91,7 +90,9 @@ export function instanceDetail(context: Context, day: Day, entry: ServiceEntry):
     since: iso(currentStateSince(day, line ?? []) ?? sinceOf(context, entry) ?? line?.at(-1)?.[1] ?? undefined),
     day: line ?? [[status, day.from, null]],
     machine: placed?.node.name ?? "",
-    ...(lost === undefined ? {} : { node_unreachable_since: iso(fsm.dateOf(lost.statusAt) ?? context.clock.wall()) }),
+    ...(lost === undefined
+      ? {}
+      : { node_unreachable_since: iso(context.insight.dates.dateOf(lost.statusAt) ?? context.clock.wall()) }),
   };
 }
 

@@ -6,7 +6,8 @@ import {
   type HealthReport,
   type ServiceState,
 } from "../../../app/index.ts";
-import { SERF_HEALTH, type KonsulFsm } from "../../../fsm/index.ts";
+import { SERF_HEALTH } from "../../../fsm/index.ts";
+import type { ClusterDates } from "../../../app/index.ts";
 import { nameList, type AttentionItem } from "./attention-item.ts";
 
 const SERVICES_MAX = 100;
@@ -15,7 +16,7 @@ const SERVICES_MAX = 100;
  * An item for each failing service, the worst first, and then by their start. If some of its failures belong to no incident, the item reports
  * those, with their own start.
  */
-export function serviceItems(fsm: KonsulFsm, { states, incidents }: HealthReport): readonly AttentionItem[] {
+export function serviceItems(dates: ClusterDates, { states, incidents }: HealthReport): readonly AttentionItem[] {
   const grouped = new Set(incidents.flatMap(({ failures }) => failures));
   const failing = states
     .filter((state): state is typeof state & { level: AttentionItem["state"] } => state.level !== "maintenance")
@@ -39,8 +40,8 @@ export function serviceItems(fsm: KonsulFsm, { states, incidents }: HealthReport
         kind: "service",
         level: level === "warning" ? "warning" : "critical",
         subject: { service: name },
-        since: first && fsm.dateOf(startOf({ state, own })),
-        stale_since: lostAt === undefined ? undefined : fsm.dateOf(lostAt),
+        since: first && dates.dateOf(startOf({ state, own })),
+        stale_since: lostAt === undefined ? undefined : dates.dateOf(lostAt),
         title: isMixed ? `${name}: ${ownText(own)}` : titleOf(state),
         text: isMixed
           ? `${reason} The service is ${STATES[level]}: ${othersText(failures.filter((one) => grouped.has(one)))}.`
@@ -93,7 +94,7 @@ function reasonText({ check, checkName: name, node, output }: CurrentFailure): s
 }
 
 /** Services that have no usable instance because of a maintenance: by node, or else one by one. */
-export function maintenanceItems(fsm: KonsulFsm, { states, maintenance }: HealthReport): readonly AttentionItem[] {
+export function maintenanceItems(dates: ClusterDates, { states, maintenance }: HealthReport): readonly AttentionItem[] {
   const common = { level: "warning", command: null } as const;
   const ofNodes = maintenance
     .filter(({ services }) => services.length > 0)
@@ -115,7 +116,7 @@ export function maintenanceItems(fsm: KonsulFsm, { states, maintenance }: Health
         ...common,
         kind: "service_maintenance",
         subject: { service: name },
-        since: last && fsm.dateOf(last.from),
+        since: last && dates.dateOf(last.from),
         title: `${name} has no usable instance`,
         text:
           last?.isReturning === true

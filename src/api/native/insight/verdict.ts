@@ -116,7 +116,7 @@ function passingVerdict(
 }
 
 /** Undefined: no machine is unreachable. */
-function machinesVerdict({ machines, replica }: ServerContext): Verdict | undefined {
+function machinesVerdict({ machines, replica, insight }: ServerContext): Verdict | undefined {
   const { held, critical } = machines.silent();
   const count = held.length > 0 ? held.length : critical.length;
   if (count === 0) return undefined;
@@ -132,7 +132,7 @@ function machinesVerdict({ machines, replica }: ServerContext): Verdict | undefi
     };
   }
   const title = `${who} unreachable`;
-  const since = firstFailure(replica.fsm, critical);
+  const since = firstFailure({ replica, insight }, critical);
   return { level: "warning", title, short: title, text: since === undefined ? "" : "Since {since}.", since };
 }
 
@@ -232,7 +232,7 @@ function serversVerdict(context: ServerContext): Verdict & { readonly timelessTe
   const { healthyVoters: working, failureTolerance: tolerance } = quorumHealth(context, status);
   const unreachableKeys = voters.filter((key) => isUnreachable(context, status, key));
   const unreachable = unreachableKeys.map((key) => labelOf(context, key));
-  const first = Math.min(...unreachableKeys.map((key) => unreachableSince(context.replica, key) ?? Infinity));
+  const first = Math.min(...unreachableKeys.map((key) => unreachableSince(context, key) ?? Infinity));
   const since = Number.isFinite(first) ? first : undefined;
 
   const isOne = unreachable.length === 1;

@@ -154,14 +154,14 @@ async function ownView(context: ServerContext, call: Call): Promise<AttentionVie
   const registrations = registrationItems(context, caller, seesCluster);
   const ofCatalog = (seesCluster ? verdictOf : restrictedVerdictOf)(context, report, seesServices);
   const { since, ...verdict } = withUnsyncedServices(ofCatalog, registrations);
-  const { fsm } = context.replica;
+  const { dates } = context.insight;
   const items = [
     ...(seesCluster ? [...clusterItems(context, caller), ...machineItems(context, report, seesServices)] : []),
     ...ownTokenItems(context, caller),
-    ...serviceItems(fsm, report),
+    ...serviceItems(dates, report),
     ...registrations,
     ...(seesCluster ? clockSkewItems(context) : []),
-    ...maintenanceItems(fsm, report),
+    ...maintenanceItems(dates, report),
   ].toSorted((a, b) => Number(a.level === "warning") - Number(b.level === "warning"));
   const explained = new Map(
     items

@@ -12,6 +12,7 @@ import {
 import { addInSteps, isObject } from "../../../base/index.ts";
 import { asciiLower, isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
 import { drainLargeNode, revokeLoginsOf } from "../../../replica/index.ts";
+import { iso } from "../insight/incident.ts";
 import { lastInstanceOf, machineInstances, NODE_MAINTENANCE } from "../insight/machine-instances.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { withLeaderView } from "../leader-view.ts";
@@ -88,14 +89,16 @@ function* rows(
   return found;
 }
 
-function machineFields({ replica, clock, machines: keeper }: ServerContext): (node: NodeRow) => Fields {
+function machineFields({ replica, insight, machines: keeper }: ServerContext): (node: NodeRow) => Fields {
   const stateOf = keeper.states();
   const troubles = Map.groupBy(keeper.troubles, ({ name }) => asciiLower(name));
   const { members } = replica.status().core.membership;
   return ({ name, id, address, meta }) => {
     const health = replica.fsm.registry.checkOn(name, SERF_HEALTH);
     const isCritical = health?.status === "critical";
-    const { state = isCritical ? "critical" : "unknown", server = "", forMs } = stateOf(name) ?? {};
+    const { state = isCritical ? "critical" : "unknown", server = "" } = stateOf(name) ?? {};
+    // The catalog dates only the change between reachable and critical.
+    const isDated = health !== undefined && state === (isCritical ? "critical" : "here");
     return {
       name,
       id,
@@ -103,10 +106,7 @@ function machineFields({ replica, clock, machines: keeper }: ServerContext): (no
       state,
       server: members.get(server)?.id ?? null,
       version: new Map(meta).get("konsul_version") ?? null,
-      since:
-        forMs === undefined
-          ? null
-          : new Date((health && replica.fsm.dateOf(health.statusAt)) ?? clock.wall() - forMs).toISOString(),
+      since: iso(isDated ? insight.dates.dateOf(health.statusAt) : undefined),
       zone: new Map(meta).get("zone") ?? null,
       maintenance: replica.fsm.registry.checkOn(name, NODE_MAINTENANCE)?.notes ?? null,
       problems: [...new Set(troubles.get(asciiLower(name))?.map(({ kind }) => kind))],

@@ -205,6 +205,10 @@ const OUTAGES = model("Outages", "with `outages`: the periods in which services 
     object("a period", { server: string("the node ID"), from: PERIOD_FIELDS.from, to: PERIOD_FIELDS.to }),
     "with `cluster:read` and without `service`: when servers were unreachable, newest first",
   ),
+  "no_leader?": array(
+    object("a period", { from: PERIOD_FIELDS.from, to: PERIOD_FIELDS.to }),
+    "with `servers`: when the cluster had no leader for five seconds or more, newest first",
+  ),
   is_complete: IS_COMPLETE,
 });
 

@@ -103,7 +103,7 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
     costsVoter: true,
     ...memberFault("server_gone", ({ key, server, label }, context, status) => ({
       level: "critical",
-      since: unreachableSince(context.replica, key),
+      since: unreachableSince(context, key),
       title: `Server ${label} is unreachable`,
       text: [
         status.core.membership.voters.includes(key)

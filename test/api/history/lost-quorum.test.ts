@@ -1,0 +1,53 @@
+// Nothing is committed without a quorum, yet the history must show that time, and keep the dates before it.
+import { afterEach, expect, test } from "bun:test";
+import { until } from "../../until.ts";
+import { startCluster, stopAgents, temporaryFolder, untilBody } from "../agent.ts";
+
+afterEach(stopAgents);
+
+const idOf = (agent) => agent.replica().status().self.split("~")[0];
+const outagesAt = async (agent) => (await agent.call("GET /changes?outages&since=1h")).body;
+
+test("a lost quorum and its dead leader are outages, and the first server's time stays", async () => {
+  const timeouts = { "raft.heartbeat_timeout": "1s", "raft.election_timeout": "1s", "raft.leader_lease_timeout": "1s" };
+  const { leader: first, followers } = await startCluster({ data_dir: temporaryFolder(), ...timeouts });
+  const firstId = idOf(first);
+  await first.stop();
+  const sinceAt = async (agent) => (await agent.call("GET /cluster/attention")).body.verdict.since;
+  const since = await until("the first server has a time", async () => {
+    const { verdict } = (await followers[0].call("GET /cluster/attention")).body;
+    return verdict.quorum_at_risk && verdict.since;
+  });
+  const second = followers.find((one) => one.replica().leadingTerm() !== undefined);
+  const survivor = followers.find((one) => one !== second);
+  // An ordinary election is no outage.
+  expect((await outagesAt(survivor)).no_leader).toEqual([]);
+
+  const id = idOf(second);
+  await second.stop();
+  await until("the survivor has no leader", () => survivor.replica().status().core.leader === undefined);
+  await Bun.sleep(6000);
+  const inOutage = Date.now() - 2000;
+  await second.again();
+  const { no_leader: gaps, servers } = await untilBody(
+    survivor,
+    "GET /changes?outages&since=1h",
+    (body) => body.no_leader.length > 0,
+  );
+  const covers = ({ from, to }) => Date.parse(from) < inOutage && inOutage < Date.parse(to);
+  expect(gaps.map(covers)).toEqual([true]);
+  expect(
+    servers
+      .filter(({ server }) => server === id)
+      .slice(0, 1)
+      .map(covers),
+  ).toEqual([true]);
+  expect(servers.filter(({ server }) => server === firstId)[0].to).toBeNull();
+
+  const overview = await untilBody(survivor, "GET /cluster/servers", (body) => !body.partial);
+  const kinds = overview.servers.flatMap(({ day }) =>
+    day.filter(([, from, to]) => from < inOutage && inOutage < (to ?? Infinity)),
+  );
+  expect(kinds.map(([kind]) => kind)).toEqual(["follows"]);
+  await until("the first server has its time again", async () => sinceAt(survivor), { equals: since });
+});
