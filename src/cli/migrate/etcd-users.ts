@@ -76,6 +76,8 @@ export async function copyUsers(run: Run, from: Side, to: Side): Promise<CopiedU
     return !roles.foreign.has(String(role)) && !roles.missing.has(String(role));
   });
   await users.write();
+  // The run may be killed while it copies the keys. The next one must still know which copies are complete.
+  if (roles.writtenCount + users.writtenCount > 0) await run.record.save("running");
   await nameWithoutPassword(run, await namesOf(to, USERS));
   return { roles: roles.writtenCount, tokens: users.writtenCount };
 }

@@ -4,7 +4,7 @@ import { startAgent, stopAgents } from "../../api/agent.ts";
 import { gateway, prefix } from "../../api/etcd/users.ts";
 import { ETCD, startEtcd } from "../../conformance/etcd/server.ts";
 import { requires } from "../../requires.ts";
-import { konsul } from "../command.ts";
+import { konsul, startCommand } from "../command.ts";
 import { clientOf, withPort } from "./etcd.ts";
 
 afterAll(stopAgents);
@@ -131,6 +131,41 @@ test.if(requires(["etcd", ETCD !== null]))(
       undefined,
     ]);
     expect(await migrate()).toMatchObject({ code: 0, roles: 0, tokens: 0 });
+  },
+  60_000,
+);
+
+test.if(requires(["etcd", ETCD !== null]))(
+  "after a run that was killed among the keys, the next one names the users without a password, and restores no grant",
+  async () => {
+    const server = await startEtcd("--bcrypt-cost=4");
+    await using _ = { [Symbol.asyncDispose]: server.stop };
+    const agent = await startAgent({ ...withPort(), ...ACLS });
+    const [open, own] = [gateway(server.url), gateway(agent.etcd, "root")];
+    for (const name of ["root", "app"]) await open.addUser(name, "pw");
+    await open.put("app/a");
+    await open.done("auth/enable");
+    const words = ["migrate", "--from-etcd", server.url, "--from-user", "root:pw", "--token", "root", "--json"];
+    await using proxy = Bun.serve({
+      port: 0,
+      hostname: "127.0.0.1",
+      async fetch(request) {
+        const { pathname, search } = new URL(request.url);
+        const { method, headers } = request;
+        const body = method === "GET" ? undefined : await request.text();
+        if (body?.includes(btoa("app/a"))) child.kill("SIGKILL");
+        const response = await fetch(`${agent.url}${pathname}${search}`, { method, headers, body });
+        return new Response(await response.text(), response);
+      },
+    });
+    const child = startCommand(words, { url: `http://127.0.0.1:${proxy.port}` });
+    await child.exited;
+    expect(child.signalCode).toBe("SIGKILL");
+
+    await own.done("auth/user/revoke", { name: "app", role: "app" });
+    const { differences } = JSON.parse((await konsul(words, { url: agent.url })).out);
+    expect(differences).toContainEqual(expect.stringMatching(/no password.*: "app", "root"$/));
+    expect((await own.done("auth/user/get", { name: "app" })).roles).toBeUndefined();
   },
   60_000,
 );
