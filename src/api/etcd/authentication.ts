@@ -1,4 +1,5 @@
 // Logins: by a token's secret, by a user's password, or by a certificate with a user's name. Each yields a token's secret.
+import { storedEtcdName } from "../../acl/index.ts";
 import { Caller, Failure, resultOf, untilReadable, type ServerContext } from "../../app/index.ts";
 import { WITHHELD_SECRET } from "../../fsm/index.ts";
 import type { CertificateUsers } from "../http/index.ts";
@@ -21,8 +22,11 @@ export async function authenticate(
   call.caller.open();
   if (call.caller.isOff) throw new EtcdError(CODE.failedPrecondition, "authentication is not enabled");
   const token = (await isSecret(call, password)) ? password : await logIn(call, name, password);
-  if (token === undefined) throw invalid("authentication failed, invalid user ID or password");
-  return { header: call.header(), token };
+  if (token !== undefined) return { header: call.header(), token };
+  // An unknown name is not logged, because it may be a secret in the wrong field.
+  const isUser = credentialsOf(call.context.replica.fsm.acl, name) !== undefined;
+  call.incoming.trail?.noteWrongPassword(isUser ? storedEtcdName(name) : undefined);
+  throw invalid("authentication failed, invalid user ID or password");
 }
 
 export async function authStatus(call: Call): Promise<GivenOf<typeof M.AuthStatusResponse>> {

@@ -67,7 +67,7 @@ export class Audit {
     if (trail === undefined) return response;
     if (trail.isForwarded && response instanceof Response) takeForwardedFacts(trail, response.headers);
     const { status } = response;
-    if (!isLogged(routed.effect, status)) return response;
+    if (!isLogged(routed.effect, status) && !trail.hasWrongPassword) return response;
     trail.noteCaller(caller);
     if (this.#log !== undefined && !isFromServer(routed)) {
       const line = this.#lineOf(routed, requestId, status);

@@ -22,6 +22,7 @@ export interface AuditFacts extends Partial<Record<SubjectField, string[]>> {
 }
 
 const NO_SUBJECTS: readonly Subject[] = [];
+const WRONG_PASSWORD: AuditLogin = { method: "", result: "invalid_password" };
 
 /** Collects who made one request, and the names of what it changes, from the commands that it writes. */
 export class AuditTrail {
@@ -42,6 +43,11 @@ export class AuditTrail {
     return this.#isForwarded;
   }
 
+  /** A wrong password is a denial, although etcd's API responds to it with 400. */
+  get hasWrongPassword(): boolean {
+    return this.#login?.result === WRONG_PASSWORD.result;
+  }
+
   /** The header that asks the node to which the request is forwarded for its facts. */
   askForFacts(): [string, string] {
     this.#isForwarded = true;
@@ -56,6 +62,12 @@ export class AuditTrail {
   /** A name that was noted stays. */
   noteLogin(login: AuditLogin): void {
     this.#login = { ...this.#login, ...login };
+  }
+
+  /** `accessor`: that of the user. Undefined: there is no such user, which a client agent does not learn. */
+  noteWrongPassword(accessor: string | undefined): void {
+    this.noteLogin(WRONG_PASSWORD);
+    if (accessor !== undefined) this.#add(["tokens", accessor, true]);
   }
 
   /** The request is forwarded to this one, which its path need not name. */

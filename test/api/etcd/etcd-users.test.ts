@@ -6,7 +6,7 @@ import * as M from "../../../src/api/etcd/messages.ts";
 import { PasswordQueue } from "../../../src/api/etcd/passwords.ts";
 import { konsul } from "../../cli/command.ts";
 import { freePorts } from "../../e2e/free-ports.ts";
-import { until } from "../../until.ts";
+import { until, untilLines } from "../../until.ts";
 import {
   openAgent,
   startAgent,
@@ -216,6 +216,36 @@ test("every wrong login costs one hash and gets one error, and the clients of a 
   expect([...new Set(logins.map(({ token }) => token))]).toEqual([expect.any(String)]);
   expect(verify.mock.calls.length).toBeLessThanOrEqual(5);
 }, 30_000);
+
+test("the audit log has each wrong password, and only a server's line names the user", async () => {
+  const [ofServer, ofMachine] = [join(temporaryFolder(), "audit"), join(temporaryFolder(), "audit")];
+  const { leader, token, peers } = await startCluster({ ...secured(), "audit.file": ofServer }, 1);
+  const machine = await startMachine(peers, { "etcd.port": freePorts(1)[0], "audit.file": ofMachine });
+  await gateway(leader.etcd, token).addUser("app", "hidden-right");
+  await gateway(machine.etcd).logIn("app", "hidden-right");
+  await gateway(machine.etcd).logIn("app", "hidden-wrong");
+  await gateway(machine.etcd).logIn("hidden-name", "hidden-wrong");
+  const logins = async (file) => {
+    const isLogin = (line) => line.includes("auth/authenticate");
+    const lines = await untilLines(file, (all) => all.filter(isLogin).length >= 2);
+    expect(lines.join("")).not.toContain("hidden");
+    return lines.filter(isLogin).map((line) => [JSON.parse(line).login.result, JSON.parse(line).tokens]);
+  };
+  const unnamed = ["invalid_password", undefined];
+  expect(await logins(ofServer)).toEqual([["invalid_password", ["etcd-app"]], unnamed]);
+  expect(await logins(ofMachine)).toEqual([unnamed, unnamed]);
+}, 30_000);
+
+test("a deleted role leaves its users, and a new role of that name does not return to them", async () => {
+  const { admin, as } = await start();
+  await admin.addUser("app", "one");
+  await admin.done("auth/role/delete", { role: "app" });
+  await admin.done("auth/role/add", { name: "app" });
+  await admin.done("auth/role/grant", { name: "app", perm: { permType: "WRITE", ...prefix("app/") } });
+  expect(await (await as("app", "one")).put("app/a")).toBe(DENIED);
+  await admin.done("auth/user/changepw", { name: "app", password: "two" });
+  expect(await (await as("app", "two")).put("app/a")).toBe(DENIED);
+});
 
 test("a login that waits delays no other call, and fails if its password changes meanwhile", async () => {
   const { admin, anybody } = await start();
