@@ -4,7 +4,7 @@ import { keyBytes } from "../base/key-bytes.ts";
 import { printable } from "../base/user-text.ts";
 import { isSameEntry, type Found, type Stored } from "./entry.ts";
 import { BulkError } from "./error.ts";
-import type { Skipped, Step } from "./run.ts";
+import type { Effect, Skipped, Step } from "./run.ts";
 
 export type Many<Item> = AsyncIterable<Item> | Iterable<Item>;
 
@@ -50,6 +50,24 @@ export async function* carried<One extends Found>(
 /** An import has no conditions, as they need the permission to read. */
 export async function* importSteps(all: Many<Found & { place: string }>, skipped: Skipped[]): AsyncGenerator<Step> {
   for await (const { entry, place } of carried(all, skipped)) yield { key: entry.key, wanted: entry, place };
+}
+
+/**
+ * Ties the steps to what a user was shown, so that a key that changes afterwards is not written. `effects`: those of
+ * `check`, for each key's first step. `current`: the keys that it found to change.
+ */
+export async function* asShown(
+  steps: Many<Step>,
+  effects: ReadonlyMap<string, Effect>,
+  current: readonly Stored[],
+): AsyncGenerator<Step> {
+  const [stored, begun] = [new Map(current.map((one) => [one.entry.key, one])), new Set<string>()];
+  for await (const step of steps) {
+    const { index = 0, entry: old } = stored.get(step.key) ?? {};
+    if (begun.has(step.key)) yield step;
+    else yield effects.get(step.key) === "unchanged" ? { ...step, effect: "unchanged" } : { ...step, index, old };
+    begun.add(step.key);
+  }
 }
 
 /** The steps that turn the current keys into the wanted ones. */

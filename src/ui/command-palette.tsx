@@ -93,7 +93,7 @@ function close(): void {
 }
 
 /** Focuses the field in the element that gets this ref, and gives the focus back when that unmounts. */
-function useFocusedBox(): RefObject<HTMLDivElement> {
+function useFocusedBox(): RefObject<HTMLDivElement | null> {
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     const opener = document.activeElement;

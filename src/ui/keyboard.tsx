@@ -1,7 +1,8 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { ConfirmDialog } from "./components/confirm-dialog.tsx";
-import { actions, undoAction, type Action } from "./state/undo.ts";
+import { actions, undoAction } from "./state/undo.ts";
+import type { Action } from "./state/result.ts";
 import { clock } from "./text/times.tsx";
 import { owned } from "./state/owned.ts";
 import { isPaletteOpen, bufferKey } from "./state/command-palette.ts";

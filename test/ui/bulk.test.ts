@@ -4,6 +4,7 @@ import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { closeBrowser, closeTabs, BROWSER, faultsOf, INSECURE_HOST, openTab, sees } from "./browser.ts";
+import { holdWrites } from "./held-writes.ts";
 
 const press = async (page: Page, name: string | RegExp) =>
   page.getByRole("button", { name, exact: true }).last().click();
@@ -82,6 +83,96 @@ describe.if(requires(BROWSER))("changes of many keys in the browser", () => {
     expect(await under(`${verb}/`)).toEqual([...before, { key: `${verb}/b/k0100`, value: "theirs" }]);
   });
 
+  test("a copy starts again if the keys of its stopped attempt are gone", async () => {
+    await fill(numbered("again/a/", 200));
+    const page = await open("kv?prefix=again/a/");
+    await loseResponse(page, 2);
+    await move(page, "again/b/", "Copy");
+    await sees(page, /Stopped early/);
+    await node.call("DELETE /kv/again/b/k0000");
+    await move(page, "again/b/", "Copy");
+    await sees(page, "again/b/k0001 already exists.");
+    await node.call("DELETE /kv/again/b/?recurse");
+    await press(page, "Copy");
+    await sees(page, /^Copied 200 keys to \S+ at/);
+    expect(await under("again/b/")).toEqual(numbered("again/b/", 200));
+  });
+
+  test("an import spares the keys that changed after it was shown, and a key's last line wins", async () => {
+    const before = ["changed", "same", "twice"].map((name) => ({ key: `seen/${name}`, value: "old" }));
+    await fill([...before, ...numbered("seen/x/", 1100)]);
+    const page = await open("kv?prefix=seen/");
+    const mine = ["changed", "new", "twice"].map((name) => ({ key: `seen/${name}`, value: "mine" }));
+    const many = numbered("seen/x/", 1100).map(({ key }) => ({ key, value: "mine" }));
+    await choose(page, lines([...mine, ...before.slice(1), ...many]));
+    await sees(page, "adds 1 key");
+    const theirs = ["changed", "new", "same"].map((name) => ({ key: `seen/${name}`, value: "theirs" }));
+    await fill(theirs);
+    await press(page, "Import");
+    await sees(page, "Skipped: seen/changed (changed later), seen/new (changed later).");
+    expect(await under("seen/")).toEqual([...theirs, before[2], ...many]);
+    await press(page, "Undo");
+    await sees(page, /^Undone at/);
+    expect(await under("seen/")).toEqual([...theirs, before[2], ...numbered("seen/x/", 1100)]);
+  });
+
+  test("a running import shows its progress, keeps its format, and stops at Cancel", async () => {
+    const page = await open("kv?prefix=slow/");
+    await choose(page, lines(numbered("slow/", 300)));
+    let count = 0;
+    const second = Promise.withResolvers<void>();
+    await page.route("**/kv/txn", async (route) => ((count += 1) === 2 && (await second.promise), route.continue()));
+    await press(page, "Import");
+    await sees(page, "64 keys so far");
+    await until("the second write is sent", () => count, { equals: 2 });
+    expect(await page.getByLabel("All values are base64").isDisabled()).toBe(true);
+    await press(page, "Cancel");
+    second.resolve();
+    await sees(page, "Imported 128 keys. Stopped early: Cancelled");
+    expect(await under("slow/")).toHaveLength(128);
+  });
+
+  test("a narrow token deletes its selection among all keys, and a logout stops that without a trace", async () => {
+    const agent = await startAgent({ "acl.enabled": true });
+    const root = { "x-konsul-token": (await agent.call("POST /acl/bootstrap")).body.secret };
+    const rules = [{ resource: "kv", prefix: "own/", capabilities: ["read", "list", "write", "delete"] }];
+    await agent.call("PUT /acl/policies/own", { rules }, root);
+    await agent.call("PUT /acl/tokens/anonymous", { policies: ["own"] }, root);
+    const { secret } = (await agent.call("POST /acl/tokens", { policies: ["own"] }, root)).body;
+    await agent.call("POST /kv/txn", { operations: numbered("own/", 100).map((one) => ({ op: "set", ...one })) });
+    const page = await openTab();
+    await page.goto(`${agent.url}/ui/kv`);
+    await press(page, "Log in");
+    await page.getByLabel("Token", { exact: true }).fill(secret);
+    await page.keyboard.press("Enter");
+    await page.getByLabel("Select all listed keys").click();
+    await press(page, "Delete…");
+    await sees(page, "Delete 100 keys?");
+    const writes = await holdWrites(page);
+    await press(page, "Delete");
+    await writes.arrived();
+    await page.getByRole("link", { name: "Access", exact: true }).click();
+    await press(page, "Log out");
+    writes.release();
+    await sees(page, "A change of many keys stopped with its login");
+    expect(await page.getByRole("button", { name: "Undo" }).count()).toBe(0);
+    expect(await under("own/", agent)).toHaveLength(36);
+  });
+
+  test("the second click of a double click presses no button that the first has put there", async () => {
+    await fill(numbered("double/", 2));
+    const page = await open("kv?prefix=double/");
+    await page.getByLabel("Select double/k0000").check();
+    await press(page, "Delete…");
+    await press(page, "Delete");
+    await page.getByRole("button", { name: "Undo" }).hover();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    await node.call("PUT /kv/double/k0000?cas=0", "theirs");
+    await press(page, "Undo");
+    await sees(page, "Not brought back: double/k0000 (changed later).");
+  });
+
   test("an import into an empty store shows where it stopped, and can be undone", async () => {
     const [empty, page] = [await startAgent(), await openTab()];
     await page.goto(`${empty.url}/ui/kv`);
@@ -155,6 +246,7 @@ describe.if(requires(BROWSER))("changes of many keys in the browser", () => {
   test("a phone selects all listed keys, or those of a search", async () => {
     await fill(numbered("all/", 1200));
     const page = await open("kv?prefix=all/", 375);
+    await page.getByLabel("Select all/k0002").check();
     await page.getByLabel("Select all listed keys").click();
     await sees(page, /^1\D?200 keys selected/);
     await page.getByLabel("Select all/k0001").uncheck();

@@ -42,9 +42,9 @@ export async function readPrefix(prefix: string): Promise<readonly Stored[]> {
   return all;
 }
 
-/** Those of the keys that exist. Many are read by the list of `prefix`, if the token may list it. */
-export async function readKeys(names: ReadonlySet<string>, prefix: string): Promise<readonly Stored[]> {
-  const listed = names.size > PAGE ? await readPrefix(prefix).catch(unlessDenied) : [];
+/** Those of the keys that exist. Many are read by the list of their prefix, if the token may list it. */
+export async function readKeys(names: ReadonlySet<string>): Promise<readonly Stored[]> {
+  const listed = names.size > PAGE ? await readPrefix(commonPrefixOf([...names])).catch(unlessDenied) : [];
   const found = listed.filter(({ entry }) => names.has(entry.key));
   const known = new Set(found.map(({ entry }) => entry.key));
   const rest = [...names].filter((name) => !known.has(name));
@@ -61,6 +61,12 @@ export async function readKey(key: string): Promise<readonly Stored[]> {
     if (cause instanceof RequestError && cause.status === 404) return [];
     throw cause;
   }
+}
+
+function commonPrefixOf(names: readonly string[]): string {
+  let [prefix = ""] = names;
+  for (const name of names) while (!name.startsWith(prefix)) prefix = prefix.replace(/[^/]*\/?$/, "");
+  return prefix;
 }
 
 function unlessDenied(cause: unknown): readonly Stored[] {

@@ -1,8 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Action } from "../state/undo.ts";
 import { useAttempt } from "../state/attempt.ts";
-import { showResult } from "../state/result.ts";
+import { progress, showResult, type Action } from "../state/result.ts";
 
 export interface ConfirmDialogOptions {
   /** The consequences. */
@@ -18,10 +17,16 @@ export interface ConfirmDialogOptions {
 
 /** The last clicked button. The browser drops its focus as soon as it is hidden. */
 let pressed: HTMLElement | null = null;
-addEventListener(
+document.addEventListener(
   "click",
-  ({ target }) => {
-    if (target instanceof Element) pressed = target.closest("button") ?? pressed;
+  (event) => {
+    const button = event.target instanceof Element ? event.target.closest("button") : null;
+    if (button === null || button === pressed) return;
+    // The first click of a double click may put another button under the pointer, such as Undo after Delete.
+    if (event.detail > 1) {
+      event.preventDefault();
+      event.stopPropagation();
+    } else pressed = button;
   },
   { capture: true },
 );
@@ -87,6 +92,7 @@ export function ConfirmDialog({
         <button type="button" onClick={cancel}>
           Cancel
         </button>
+        {isBusy && <span class="muted tabular">{progress}</span>}
       </div>
       {error !== "" && (
         <p class="red" role="alert">

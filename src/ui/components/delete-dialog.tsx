@@ -24,7 +24,7 @@ export function DeleteDialog(options: DeleteDialogOptions): JSX.Element {
 }
 
 async function planDeletion({ prefix, names }: DeleteDialogOptions): Promise<Plan> {
-  const found = await (names === undefined ? readPrefix(prefix) : readKeys(names, prefix));
+  const found = await (names === undefined ? readPrefix(prefix) : readKeys(names));
   if (found.length === 0) throw new Error("The keys do not exist any more");
   const final: Skipped[] = [];
   const steps = deleteSteps(found, final);

@@ -2,10 +2,10 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { apply } from "../../bulk/apply.ts";
 import { check } from "../../bulk/check.ts";
-import { importSteps } from "../../bulk/plan.ts";
+import { asShown, importSteps } from "../../bulk/plan.ts";
 import { readEntries } from "../../bulk/read-entry.ts";
-import { Run, type Step } from "../../bulk/run.ts";
-import { agent } from "../api/bulk-keys.ts";
+import { Run, type Effect, type Step } from "../../bulk/run.ts";
+import { agent, readKeys } from "../api/bulk-keys.ts";
 import { perform } from "../state/bulk-action.ts";
 import { plural } from "../text/numbers.tsx";
 import { skippedText } from "../text/skipped.ts";
@@ -19,13 +19,20 @@ interface ImportDialogOptions {
 /** Shows the changes that a file would make, before anything is written. */
 export function ImportDialog({ file, onClose }: ImportDialogOptions): JSX.Element {
   const [isConsul, setConsul] = useState(false);
+  // Another format replaces the dialog, and with it the Cancel of a running import.
+  const [isStarted, setStarted] = useState(false);
   return (
     <PlannedDialog
       key={isConsul}
-      plan={async () => planImport(file, isConsul)}
+      plan={async () => planImport(file, isConsul, () => setStarted(true))}
       fields={
         <label class="field">
-          <input type="checkbox" checked={isConsul} onChange={(event) => setConsul(event.currentTarget.checked)} />
+          <input
+            type="checkbox"
+            checked={isConsul}
+            disabled={isStarted}
+            onChange={(event) => setConsul(event.currentTarget.checked)}
+          />
           All values are base64
         </label>
       }
@@ -34,19 +41,33 @@ export function ImportDialog({ file, onClose }: ImportDialogOptions): JSX.Elemen
   );
 }
 
-async function planImport(file: File, isConsul: boolean): Promise<Plan> {
+/** Retains the first effect on each key. */
+class Preview extends Run {
+  readonly effects = new Map<string, Effect>();
+
+  override count(effect: Effect, key: string): void {
+    super.count(effect, key);
+    if (!this.effects.has(key)) this.effects.set(key, effect);
+  }
+}
+
+async function planImport(file: File, isConsul: boolean, onStart: () => void): Promise<Plan> {
   const bytes = new Uint8Array(await file.arrayBuffer());
   const steps = ({ skipped }: Run): AsyncGenerator<Step> =>
     importSteps(readEntries([bytes], { file: file.name, isConsul }), skipped);
-  const plan = new Run();
+  const plan = new Preview();
   await check(agent, steps(plan), plan, { countsRepeats: true });
+  const current = await readKeys(new Set([...plan.effects].flatMap(([key, is]) => (is === "changed" ? [key] : []))));
   const { created, changed, unchanged } = plan.counts;
   return {
     confirmLabel: "Import",
     children: `${file.name} adds ${plural(created, "key")} and changes ${changed}. ${unchanged} ${unchanged === 1 ? "is" : "are"} unchanged. ${skippedText(plan.skipped)}`,
     onConfirm: async (cancelled) => {
+      onStart();
       const run = Run.undoable();
-      await perform({ run, verb: "Imported" }, cancelled, async () => apply(agent, steps(run), run));
+      await perform({ run, verb: "Imported" }, cancelled, async () =>
+        apply(agent, asShown(steps(run), plan.effects, current), run),
+      );
     },
   };
 }

@@ -31,6 +31,10 @@ interface KeyListHeaderOptions {
 }
 
 export function KeyListHeader({ listed, last = "Modified" }: KeyListHeaderOptions): JSX.Element {
+  const isAll =
+    typeof listed === "string"
+      ? [...selectedKeys.value].filter((key) => key.startsWith(listed)).length >= (totalOf(listed) ?? Infinity)
+      : listed.every(({ key }) => isSelected(key));
   const selectAll = async (): Promise<void> => {
     const rows = typeof listed === "string" ? await allRows(listed) : listed;
     setSelected(
@@ -39,17 +43,10 @@ export function KeyListHeader({ listed, last = "Modified" }: KeyListHeaderOption
     );
   };
   const toggle = (): void =>
-    selectedKeys.value.size > 0
-      ? clearSelection()
-      : void selectAll().catch((cause: unknown) => showFailure(errorMessage(cause)));
+    isAll ? clearSelection() : void selectAll().catch((cause: unknown) => showFailure(errorMessage(cause)));
   return (
     <div class="keys-head">
-      <input
-        type="checkbox"
-        aria-label="Select all listed keys"
-        checked={selectedKeys.value.size > 0}
-        onChange={toggle}
-      />
+      <input type="checkbox" aria-label="Select all listed keys" checked={isAll} onChange={toggle} />
       <div class="key-columns" aria-hidden="true">
         <span>Key</span>
         <span class="medium">Value</span>

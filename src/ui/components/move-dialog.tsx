@@ -4,7 +4,7 @@ import { apply } from "../../bulk/apply.ts";
 import { check } from "../../bulk/check.ts";
 import { transferProblem, transferSteps, type Transfer } from "../../bulk/plan.ts";
 import { Run, type Step } from "../../bulk/run.ts";
-import { agent, readKey, readPrefix } from "../api/bulk-keys.ts";
+import { agent, readKey, readKeys, readPrefix } from "../api/bulk-keys.ts";
 import { to as addressOf } from "../router.ts";
 import { perform } from "../state/bulk-action.ts";
 import { owned } from "../state/owned.ts";
@@ -62,12 +62,11 @@ async function transfer(wanted: Transfer, cancelled: AbortSignal): Promise<void>
   const problem = isPrefix && !to.endsWith("/") ? "The new name must end with /" : transferProblem(wanted);
   if (problem !== undefined) throw new Error(problem);
   const [name, last] = [JSON.stringify(wanted), stopped.peek()];
-  const run = last?.name === name && last.run.inverse === undefined ? last.run : Run.undoable();
+  const run = last?.name === name && (await isIntact(last.run)) ? last.run : Run.undoable();
   const isWritten = (key: string): boolean => (run.applied?.get(key)?.index ?? 0) > 0;
   const open = isPrefix ? addressOf("kv", { prefix: to }) : addressOf("key", { name: to });
   const what = { run, verb: isMove ? "Moved" : "Copied", detail: () => ` to ${to}`, open };
   const isDone = await perform(what, cancelled, async () => {
-    await run.settle();
     // What an earlier attempt has written is not moved on, or copied again.
     const sources = (await (isPrefix ? readPrefix(from) : readKey(from))).filter(
       ({ entry: { key } }) => !isWritten(isMove ? key : to + key.slice(from.length)),
@@ -83,4 +82,13 @@ async function transfer(wanted: Transfer, cancelled: AbortSignal): Promise<void>
     await apply(agent, steps(run), run);
   });
   stopped.value = isDone ? undefined : { name, run };
+}
+
+/** Whether all that a stopped run has written is still there. Only then does it count for the next attempt. */
+async function isIntact(run: Run): Promise<boolean> {
+  if (run.inverse !== undefined) return false;
+  await run.settle();
+  const written = new Map([...(run.applied ?? [])].filter(([, { index }]) => index > 0));
+  const found = await readKeys(new Set(written.keys()));
+  return found.filter(({ entry, index }) => written.get(entry.key)?.index === index).length === written.size;
 }

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { mayDo } from "../api/permissions.ts";
+import { allowedSubprefix, mayDo } from "../api/permissions.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { clearSelection, selectedKeys } from "../state/selected-keys.ts";
 import { plural } from "../text/numbers.tsx";
@@ -9,7 +9,9 @@ import { useDialog } from "./use-dialog.tsx";
 
 /** A bar at the bottom of the window while keys are selected. */
 export function Selection({ prefix }: { readonly prefix: string }): JSX.Element {
-  const mayDelete = mayDo(usePermissions({ resource: "kv", name: prefix }), "delete");
+  const permissions = usePermissions({ resource: "kv", name: prefix });
+  // The dialog checks each key before it deletes any.
+  const mayDelete = mayDo(permissions, "delete") || allowedSubprefix(permissions, "delete") !== undefined;
   const dialog = useDialog();
   const names = selectedKeys.value;
   const remove = (): void => dialog.open((onClose) => <DeleteDialog {...{ prefix, names, onClose }} />);

@@ -109,7 +109,7 @@ interface DeletionOptions {
   readonly onClose: () => void;
 }
 
-function Deletion({ found: { key: name, modify_index: cas }, onClose }: DeletionOptions): JSX.Element {
+function Deletion({ found: { key: name, modify_index: cas, session }, onClose }: DeletionOptions): JSX.Element {
   return (
     <ConfirmDialog
       confirmLabel="Delete"
@@ -120,7 +120,8 @@ function Deletion({ found: { key: name, modify_index: cas }, onClose }: Deletion
       }}
       onClose={onClose}
     >
-      Delete this key? You can restore it while history retains it.
+      Delete this key?{" "}
+      {session === "" ? "You can restore it while history retains it." : "That ends its lock for good."}
     </ConfirmDialog>
   );
 }

@@ -4,8 +4,9 @@ import { agent } from "../api/bulk-keys.ts";
 import { errorMessage } from "../api/request.ts";
 import { plural } from "../text/numbers.tsx";
 import { skippedText } from "../text/skipped.ts";
-import { showFailure, showResult } from "./result.ts";
-import { recordAction, removeAction, type Action } from "./undo.ts";
+import { progress, showFailure, showResult, type Action } from "./result.ts";
+import { token } from "./token.ts";
+import { recordAction, removeAction } from "./undo.ts";
 
 interface BulkAction {
   readonly run: Run;
@@ -25,7 +26,7 @@ const recorded = new WeakMap<Run, Action>();
 
 /**
  * Does a change of many keys, and shows what it did with its Undo, also if it fails or is cancelled halfway. Returns
- * whether it came to its end. @throws what `work` throws before its first write
+ * false if it can be continued. @throws what `work` throws before its first write
  */
 export async function perform(
   what: BulkAction,
@@ -33,14 +34,26 @@ export async function perform(
   work: () => Promise<unknown>,
 ): Promise<boolean> {
   const { run, verb, detail, open } = what;
-  run.stopIfInterrupted = () => cancelled.throwIfAborted();
-  const problem = await work().then(
-    () => undefined,
-    (cause: unknown) => {
-      if (!cancelled.aborted && !hasWritten(run)) throw cause;
-      return cause === cancelled.reason ? "Cancelled" : errorMessage(cause);
-    },
-  );
+  const secret = token.peek();
+  run.stopIfInterrupted = () => {
+    cancelled.throwIfAborted();
+    if (token.peek() !== secret) throw new DOMException("The login has ended", "AbortError");
+    progress.value = `${plural(run.keyCount, "key")} so far`;
+  };
+  const problem = await work()
+    .finally(() => (progress.value = ""))
+    .then(
+      () => undefined,
+      (cause: unknown) => {
+        if (!cancelled.aborted && !hasWritten(run)) throw cause;
+        return cause === cancelled.reason ? "Cancelled" : errorMessage(cause);
+      },
+    );
+  // The result names keys, and its Undo holds their values: neither is for the tab's next user.
+  if (token.peek() !== secret) {
+    if (problem !== undefined) showResult("A change of many keys stopped with its login", true);
+    return true;
+  }
   const text = `${verb} ${plural(run.keyCount, "key")}${detail?.() ?? ""}`;
   const note = `${skippedText(run.skipped)} ${run.noUndo === undefined ? "" : `${run.noUndo}.`}`.trim();
   const earlier = recorded.get(run);

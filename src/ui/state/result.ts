@@ -1,6 +1,20 @@
 import { owned } from "./owned.ts";
 import { serverTime } from "./server-time.ts";
-import type { Action } from "./undo.ts";
+
+/** An action of the user that can be undone. */
+export interface Action {
+  /** Such as `Reverted`; the time follows it. */
+  readonly text: string;
+  readonly at: number;
+  /** If it returns a text, that is shown in place of `Undone`. */
+  readonly undo: () => Promise<unknown>;
+  /** The affected key. Empty: `text` names it. */
+  readonly name: string;
+  /** Sentences that follow the time. */
+  readonly note?: string;
+  /** The URL of the result, if it is on another page. */
+  readonly open?: string;
+}
 
 /** What an action did, or why it failed. */
 export interface Result extends Omit<Action, "undo"> {
@@ -12,6 +26,9 @@ export interface Result extends Omit<Action, "undo"> {
 
 /** The last result. `Layout` shows it, so it outlives the row or page that caused it. */
 export const result = owned<Result | undefined>(undefined);
+
+/** How far a long action has come. Its dialog shows that. */
+export const progress = owned("");
 
 /** Shows a text such as `Saved policy web`, or a recorded action with its Undo button. */
 export function showResult(done: Action | string, isPublic = false): void {

@@ -1,22 +1,7 @@
 import { revertKey } from "../api/keys.ts";
 import { owned } from "./owned.ts";
-import { showResult } from "./result.ts";
+import { showResult, type Action } from "./result.ts";
 import { serverTime } from "./server-time.ts";
-
-/** An action of the user that can be undone. */
-export interface Action {
-  /** Such as `Reverted`; the time follows it. */
-  readonly text: string;
-  readonly at: number;
-  /** If it returns a text, that is shown in place of `Undone`. */
-  readonly undo: () => Promise<unknown>;
-  /** The affected key. Empty: `text` names it. */
-  readonly name: string;
-  /** Sentences that follow the time. */
-  readonly note?: string;
-  /** The URL of the result, if it is on another page. */
-  readonly open?: string;
-}
 
 const KEPT_MAX = 20;
 
