@@ -111,8 +111,10 @@ class Writer {
     const { unsettled, indexes } = this.#run;
     // Without HTTPS, a browser has no `randomUUID`.
     const onceKey = crypto.getRandomValues(new Uint32Array(4)).join("-");
-    const attempt = async (): Promise<AgentReply> => {
+    const attempt = async (isRepeat = true): Promise<AgentReply> => {
       const reply = await this.#agent.send({ ...request, onceKey });
+      // An agent's 503 means that this request was not applied, so an undo must not send it again.
+      if (reply.status === 503 && !isRepeat && "error" in bodyOf(reply)) unsettled.delete(attempt);
       if (reply.status >= 500) throw this.#failure(reply);
       unsettled.delete(attempt);
       if (reply.status >= 300) return reply;
@@ -122,7 +124,7 @@ class Writer {
       return reply;
     };
     unsettled.add(attempt);
-    return attempt();
+    return attempt(false);
   }
 
   #record(step: CheckedStep, index: number, from = step.source?.entry.key): void {

@@ -83,6 +83,27 @@ describe.if(requires(BROWSER))("changes of many keys in the browser", () => {
     expect(await under(`${verb}/`)).toEqual([...before, { key: `${verb}/b/k0100`, value: "theirs" }]);
   });
 
+  test("a phone shows the whole dialog of a deletion, whose undo does not touch the keys that it never reached", async () => {
+    const prefix = "production/eu-west/checkout-service/";
+    await fill(numbered(prefix, 100));
+    const last = async () => (await node.call(`GET /kv/${prefix}k0099`)).body;
+    const [before, page] = [await last(), await open(`kv?prefix=${prefix}`, 375)];
+    let count = 0;
+    const json = { error: "no_leader", message: "No leader" };
+    await page.route("**/kv/txn", async (route) =>
+      (count += 1) === 2 ? route.fulfill({ status: 503, json }) : route.continue(),
+    );
+    await press(page, "Delete prefix…");
+    await sees(page, `Delete 100 keys? Under ${prefix}: k0000, k0001,`);
+    expect((await page.locator(".dialog").boundingBox())!.height).toBeLessThan(400);
+    await press(page, "Delete");
+    await sees(page, "Deleted 64 keys. Stopped early: No leader");
+    await press(page, "Undo");
+    await sees(page, /^Undone at/);
+    expect(await under(prefix)).toEqual(numbered(prefix, 100));
+    expect(await last()).toEqual(before);
+  });
+
   test("a copy starts again if the keys of its stopped attempt are gone", async () => {
     await fill(numbered("again/a/", 200));
     const page = await open("kv?prefix=again/a/");

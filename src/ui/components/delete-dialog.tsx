@@ -35,9 +35,12 @@ async function planDeletion({ prefix, names }: DeleteDialogOptions): Promise<Pla
   const sentences = [
     `Delete ${plural(keys.length, "key")}?`,
     namedText(`Outside ${prefix}`, elsewhere),
-    namedText(prefix === "" ? "Keys" : `Under ${prefix}`, here),
     namedText("These locks end", locked),
     skippedText(final, "Undo cannot bring back"),
+    namedText(
+      prefix === "" ? "Keys" : `Under ${prefix}`,
+      here.map((key) => key.slice(prefix.length) || key),
+    ),
   ];
   return {
     confirmLabel: "Delete",

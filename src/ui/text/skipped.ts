@@ -1,6 +1,6 @@
 import type { Skipped } from "../../bulk/run.ts";
 
-const NAMED_MAX = 20;
+const NAMED_MAX = 10;
 const REASONS: Readonly<Record<string, string>> = {
   locked: "a lock",
   lock_record: "the last run of a job",
