@@ -78,7 +78,11 @@ export const MODULES = {
  * standard. The parts of `agent` share the files at its top.
  */
 function importsByFile(from, to) {
-  return ["main", "ui", "client", "bulk"].includes(from) || to === "bulk" || (from.startsWith("agent") && to.startsWith("agent"));
+  return (
+    ["main", "ui", "client", "bulk"].includes(from) ||
+    to === "bulk" ||
+    (from.startsWith("agent") && to.startsWith("agent"))
+  );
 }
 
 /** What these modules may import from outside the project; other modules are free in it, and so are unit tests. */

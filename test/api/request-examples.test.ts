@@ -65,6 +65,8 @@ test("every example succeeds, in the order of their list", async () => {
   const known = {
     "<node ID>": "node-0",
     "<duration>": "10m",
+    "<index>": 1,
+    "<size>": 1000,
     "<peer address>": peers[0],
     "<public key>": pemOf(key),
     "<JWT>": signJwt(key, { sub: "example", aud: "konsul", iat, exp: iat + 3600 }),

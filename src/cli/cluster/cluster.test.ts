@@ -11,7 +11,7 @@ afterEach(() => printed.mockClear());
 
 /** The fields that the status and the list of problems of every release have. */
 const STATUS = { leader: null, nodes: [], stats: {} };
-const ATTENTION = { cluster: "dc1", now: "2026-01-01T00:00:00.000Z" };
+const ATTENTION = { cluster: "dc1", now: "2026-01-01T00:00:00.000Z", incidents: [], maintenance: [] };
 
 /** An agent that names itself as the leader, and says this of the cluster. */
 async function healthOf(

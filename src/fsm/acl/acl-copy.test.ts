@@ -23,3 +23,13 @@ test("a copy knows a token with its rights until it is told to forget it, and ot
   take(source.acl.rowsWithout("a"));
   expect(known()).toEqual([undefined, [RULE]]);
 });
+
+test("a copy gets a token's details without the hash of its password", () => {
+  const source = createKonsulFsm();
+  const detail = JSON.stringify({ user: "app", passwordHash: "$argon2id$" });
+  const token = { accessor: "a", secretHash: "a".repeat(64), description: "", policies: [], expiresAt: 0, detail };
+  applyNext(source, { kind: "acl-token-write", ...token });
+  const copied = source.acl.rowsFor("a").map(({ row }) => new TextDecoder().decode(row));
+  expect(copied.join()).toContain('{"user":"app"}');
+  expect(copied.join()).not.toContain("argon2id");
+});

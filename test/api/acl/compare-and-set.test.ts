@@ -38,7 +38,7 @@ test.each(Object.entries(KINDS))("of several edits of one version of %s, one is 
   const edit = async (description, cas = seen.modify_index) =>
     send(`PUT ${path}?cas=${cas}`, { ...fields, description });
   const edits = await Promise.all(["a", "b", "c"].map(async (description) => edit(description)));
-  expect(edits.map(({ body }) => body.error ?? "stored").toSorted()).toEqual([
+  expect(edits.map(({ body }) => body.error ?? "stored").toSorted((a, b) => a.localeCompare(b))).toEqual([
     "cas_conflict",
     "cas_conflict",
     "stored",

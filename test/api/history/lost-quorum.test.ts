@@ -13,19 +13,18 @@ test("a lost quorum and its dead leader are outages, and the first server's time
   const { leader: first, followers } = await startCluster({ data_dir: temporaryFolder(), ...timeouts });
   const firstId = idOf(first);
   await first.stop();
-  const sinceAt = async (agent) => (await agent.call("GET /cluster/attention")).body.verdict.since;
-  const since = await until("the first server has a time", async () => {
-    const { verdict } = (await followers[0].call("GET /cluster/attention")).body;
-    return verdict.quorum_at_risk && verdict.since;
-  });
+  const isFirstOut = ({ servers }) => servers.some(({ server, to }) => server === firstId && to === null);
+  for (const agent of followers) await untilBody(agent, "GET /changes?outages&since=1h", isFirstOut);
   const second = followers.find((one) => one.replica().leadingTerm() !== undefined);
   const survivor = followers.find((one) => one !== second);
+  const sinceOf = async () => Date.parse((await survivor.call("GET /cluster/attention")).body.verdict.since);
+  const since = await until("the first server has a time", sinceOf);
   // An ordinary election is no outage.
   expect((await outagesAt(survivor)).no_leader).toEqual([]);
 
   const id = idOf(second);
   await second.stop();
-  await until("the survivor has no leader", () => survivor.replica().status().core.leader === undefined);
+  await until("the survivor stands for election", () => survivor.replica().status().core.role !== "follower");
   await Bun.sleep(6000);
   const inOutage = Date.now() - 2000;
   await second.again();
@@ -49,5 +48,6 @@ test("a lost quorum and its dead leader are outages, and the first server's time
     day.filter(([, from, to]) => from < inOutage && inOutage < (to ?? Infinity)),
   );
   expect(kinds.map(([kind]) => kind)).toEqual(["follows"]);
-  await until("the first server has its time again", async () => sinceAt(survivor), { equals: since });
+  // The cluster's own clock stood still meanwhile, which must not move earlier dates by the outage's length.
+  await until("the first server has its time again", sinceOf, { is: (time) => Math.abs(time - since) < 3000 });
 });

@@ -16,7 +16,7 @@ export function recordLeadership(clock: Clock, replica: Replica, reachability: R
 }
 
 /** Records in the state who is the leader since when, so that the history lists the elections on every server. */
-function recordLeader(clock: Clock, replica: Replica): LeaderLoop {
+export function recordLeader(clock: Clock, replica: Replica): LeaderLoop {
   let own: string | undefined;
   const poll = async (): Promise<void> => {
     if (own === undefined) {
