@@ -14,7 +14,6 @@ import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { indexAt, type IndexAt } from "./index-at.ts";
 import { RowPages } from "./row-pages.ts";
 import { findChanges, type ChangeQuery, type FoundChanges, type OldRowsPage, type OldRowsQuery } from "./scan.ts";
-import { hashOfKey } from "./segment-summary.ts";
 import { compress } from "./segment-table.ts";
 import type { Segments } from "./segments.ts";
 import type { ClockReading } from "./timeline.ts";
@@ -54,7 +53,7 @@ export class RetainedHistory {
     this.#pages = new RowPages(segments);
     // 0.3.0 wrote clock readings only among the changes.
     const unnoted = { afterIndex: Number(segments.file.fact("noted_until") ?? 0), until: segments.until };
-    for (const bytes of segments.read(unnoted, false, hashOfKey(utf8(TIME_OF_DAY))))
+    for (const bytes of segments.read(unnoted, false, [{ key: utf8(TIME_OF_DAY) }]))
       this.#note(readingsAndErasuresIn(bytes).readings);
     segments.file.setFact("noted_until", segments.until);
   }
@@ -213,8 +212,8 @@ export class RetainedHistory {
 
   #erase(erasures: readonly Erasure[]): void {
     if (erasures.length === 0) return;
-    const hashes = erasures.some(({ isPrefix }) => isPrefix) ? undefined : erasures.map(({ key }) => hashOfKey(key));
-    this.segments.rewrite((bytes) => withoutErased(bytes, erasures), hashes);
+    const filters = erasures.map(({ key, isPrefix }) => (isPrefix ? { prefix: key } : { key }));
+    this.segments.rewrite((bytes) => withoutErased(bytes, erasures), filters);
     for (const { index } of erasures) this.#erased.add(index);
     this.#changed();
   }

@@ -1,4 +1,4 @@
-import { fromUtf8, isSameBytes, type LogIndex } from "../base/index.ts";
+import { fromUtf8, isSameBytes, utf8, type LogIndex } from "../base/index.ts";
 import { readKvRow, readRecorded, RECORDED_TABLES } from "../fsm/index.ts";
 import { readBatch, type IndexRange } from "./batch.ts";
 import { findOldRows, firstRows, type OldRow, type OldRowsPage, type OldRowsQuery } from "./scan.ts";
@@ -107,7 +107,7 @@ function pageOf({ rows, next }: Window, query: OldRowsQuery): OldRowsPage {
 }
 
 /** The position of the first row whose key is not below this one. */
-function positionOf(rows: readonly OldRow[], key: Uint8Array): number {
+export function positionOf(rows: readonly OldRow[], key: Uint8Array): number {
   let [low, high] = [0, rows.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -129,7 +129,8 @@ export function* withTtls(
   const leases = rows.map(({ row }) => (row instanceof Uint8Array ? readKvRow(row).lease : undefined));
   const missing = new Set(leases.filter((lease) => lease !== undefined));
   const ttls = new Map<string | undefined, number>();
-  for (const bytes of missing.size === 0 ? [] : segments.read(range)) {
+  const filters = Array.from(missing, (lease) => ({ key: utf8(lease) }));
+  for (const bytes of missing.size === 0 ? [] : segments.read(range, false, filters)) {
     for (const { index, key, before } of readBatch(bytes, { table: RECORDED_TABLES.leases })) {
       if (index <= range.afterIndex || !(before instanceof Uint8Array) || !missing.delete(fromUtf8(key))) continue;
       const { isOfKey, ttlMs } = readRecorded.leases(before);

@@ -8,7 +8,6 @@ import {
   type IndexRange,
   type RowChange,
 } from "./batch.ts";
-import { hashOfKey } from "./segment-summary.ts";
 import type { Segments } from "./segments.ts";
 
 export interface ChangeQuery extends ChangeFilter, IndexRange {
@@ -59,8 +58,7 @@ export function* findChanges(segments: Segments, query: ChangeQuery): Generator<
   const { afterIndex, until, isNewestFirst = false, limit, bytesMax = FOUND_BYTES_MAX } = query;
   const changes: RowChange[] = [];
   let size = 0;
-  const hash = query.key === undefined ? undefined : hashOfKey(query.key);
-  for (const bytes of segments.read({ afterIndex, until }, isNewestFirst, hash)) {
+  for (const bytes of segments.read({ afterIndex, until }, isNewestFirst, [query])) {
     const batch = [...readBatch(bytes, query)].filter(({ index }) => index > afterIndex && index <= until);
     for (const change of isNewestFirst ? batch.toReversed() : batch) {
       if (changes.length >= limit || size >= bytesMax) return { changes, hasMore: true };
@@ -83,7 +81,7 @@ export interface OldRowsPage {
 export function* findOldRows(segments: Segments, query: OldRowsQuery): Generator<undefined, OldRowsPage> {
   const { afterIndex, until, table, prefix, from } = query;
   const found = new FirstRows(query);
-  for (const bytes of segments.read({ afterIndex, until })) {
+  for (const bytes of segments.read({ afterIndex, until }, false, [{ table, prefix }])) {
     for (const change of readBatch(bytes, { table, prefix })) {
       if (change.index > afterIndex && change.index <= until && Buffer.compare(change.key, from) >= 0)
         found.add(change);

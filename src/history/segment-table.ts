@@ -2,7 +2,7 @@ import type { Database, Statement } from "bun:sqlite";
 import { EMPTY_BYTES, type LogIndex } from "../base/index.ts";
 import { cutBatch, type Batch, type IndexRange } from "./batch.ts";
 import { countChanges, type ChangeCount } from "./change-counts.ts";
-import { hasKeyHash } from "./segment-summary.ts";
+import type { SegmentTest } from "./segment-summary.ts";
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS segments (
@@ -26,7 +26,7 @@ interface SegmentRow extends SegmentPosition {
   readonly keys: Uint8Array;
 }
 
-/** The segments on disk: compressed batches, each with the hashes of its keys. */
+/** The segments on disk: compressed batches, each with its summary. */
 export class SegmentTable {
   readonly #database: Database;
   readonly #insert: Statement<unknown, [number, number, number, number, number, Uint8Array, Uint8Array]>;
@@ -91,9 +91,9 @@ export class SegmentTable {
     return true;
   }
 
-  /** The segments that overlap the range and may have a key of this hash. Those added after this call are left out. */
-  read(range: IndexRange, isNewestFirst: boolean, hash?: number): Generator<Uint8Array, void> {
-    return this.#read({ ...range, lastRowId: this.#lastRowId }, isNewestFirst, hash);
+  /** The segments that overlap the range and pass the test. Those added after this call are left out. */
+  read(range: IndexRange, isNewestFirst: boolean, isWanted?: SegmentTest): Generator<Uint8Array, void> {
+    return this.#read({ ...range, lastRowId: this.#lastRowId }, isNewestFirst, isWanted);
   }
 
   /** The counts of the segments that end at or after this Unix time in ms. Yields after each one that is not cached. */
@@ -111,14 +111,14 @@ export class SegmentTable {
     return [...counted.values()].flat();
   }
 
-  /** Replaces the bytes for which `edit` returns new ones. Skips segments without a key of these hashes. */
-  rewrite(edit: (bytes: Uint8Array) => Uint8Array | undefined, hashes?: readonly number[]): void {
+  /** Replaces the bytes for which `edit` returns new ones. Skips segments that fail the test. */
+  rewrite(edit: (bytes: Uint8Array) => Uint8Array | undefined, isWanted: SegmentTest): void {
     const next = this.#database.query<SegmentRow, [number]>(
       "SELECT rowid, first, keys FROM segments WHERE rowid > ? ORDER BY rowid LIMIT 1",
     );
     for (let found = next.get(0); found !== null; found = next.get(found.rowid)) {
       const { rowid, keys } = found;
-      if (hashes?.some((hash) => hasKeyHash(keys, hash)) === false) continue;
+      if (!isWanted(keys)) continue;
       const bytes = edit(this.#bytesOf(rowid) ?? EMPTY_BYTES);
       if (bytes !== undefined)
         this.#database.run("UPDATE segments SET bytes = ? WHERE rowid = ?", [compress(bytes), rowid]);
@@ -146,7 +146,7 @@ export class SegmentTable {
   *#read(
     { afterIndex, until, lastRowId }: IndexRange & { readonly lastRowId: number },
     isNewestFirst: boolean,
-    hash?: number,
+    isWanted?: SegmentTest,
   ): Generator<Uint8Array, void> {
     const [than, order] = isNewestFirst ? ["<", "DESC"] : [">", "ASC"];
     // The bounds of `first` let each search begin where the previous one ended.
@@ -160,7 +160,7 @@ export class SegmentTable {
       const found = next.get(afterIndex, from, to, cursor.first, cursor.rowid, lastRowId);
       if (found === null) return;
       cursor = found;
-      if (hash !== undefined && !hasKeyHash(found.keys, hash)) continue;
+      if (isWanted?.(found.keys) === false) continue;
       const bytes = this.#bytesOf(found.rowid);
       if (bytes !== undefined) yield bytes;
     }
