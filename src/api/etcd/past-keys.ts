@@ -1,7 +1,14 @@
 import { historyOf, rejectErased, skippedRangeAround, whileKnown, type ServerContext } from "../../app/index.ts";
-import { ByteReader, compareBytes, type KeyRange, type LogIndex, type TableEntry } from "../../base/index.ts";
+import {
+  ByteReader,
+  compareBytes,
+  EMPTY_BYTES,
+  type KeyRange,
+  type LogIndex,
+  type TableEntry,
+} from "../../base/index.ts";
 import { keyAfter, KEYS_TABLE, readKvHead, type KeySource } from "../../fsm/index.ts";
-import type { OldRow } from "../../history/index.ts";
+import { positionOf, type OldRow } from "../../history/index.ts";
 import { compactedAt, restoredAt } from "./compaction.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
 import { commonPrefix, future, isOneKey, type Bounds } from "./requests.ts";
@@ -9,6 +16,18 @@ import { commonPrefix, future, isOneKey, type Bounds } from "./requests.ts";
 /** If more has changed since a revision, it counts as compacted. Clients then read the current one. */
 const CHANGED_MAX = 100_000;
 const CHANGED_BYTES_MAX = 256 * 1024 * 1024;
+const SEARCHES_MAX = 4;
+const SEARCH_KEPT_MS = 10_000;
+
+/** The result of a search. Clients read a revision in pages, and the first page's search has the rows of them all. */
+interface Search {
+  readonly revision: LogIndex;
+  readonly bounds: Bounds;
+  readonly shown: string;
+  readonly source: KeySource;
+}
+
+const recent = new WeakMap<object, Map<symbol, Search>>();
 
 /**
  * The keys within the bounds at a revision; 0 is the current one. Later writes do not affect them.
@@ -35,6 +54,28 @@ function rejectRestored(source: KeySource, revision: LogIndex, bounds: Bounds): 
 }
 
 async function fromHistory(context: ServerContext, revision: LogIndex, bounds: Bounds): Promise<KeySource> {
+  const { replica, clock } = context;
+  if (isOneKey(bounds)) return search(context, revision, bounds);
+  const searches = recent.getOrInsertComputed(replica, () => new Map());
+  // An erasure, an exclusion or a restore changes what the history may show.
+  const shown = JSON.stringify([
+    replica.fsm.erasures().at(-1)?.index,
+    context.retention?.exclude,
+    restoredAt(replica.fsm),
+  ]);
+  const known = searches
+    .values()
+    .find((one) => one.revision === revision && one.shown === shown && contains(one.bounds, bounds));
+  if (known !== undefined) return whileKnown(context, revision, async () => known.source);
+  const source = await search(context, revision, bounds);
+  const id = Symbol();
+  const [oldest = id] = searches.set(id, { revision, bounds, shown, source }).keys();
+  if (searches.size > SEARCHES_MAX) searches.delete(oldest);
+  clock.at(clock.now() + SEARCH_KEPT_MS, Map.prototype.delete.bind(searches, id));
+  return source;
+}
+
+async function search(context: ServerContext, revision: LogIndex, bounds: Bounds): Promise<KeySource> {
   const { fsm } = context.replica;
   if ((await skippedRangeAround(context, revision)) !== undefined) throw new EtcdError(CODE.outOfRange, COMPACTED);
   const { from, to } = bounds;
@@ -46,15 +87,18 @@ async function fromHistory(context: ServerContext, revision: LogIndex, bounds: B
   });
   if (found.next !== undefined && (to === undefined || compareBytes(found.next, to) < 0))
     throw new EtcdError(CODE.outOfRange, COMPACTED);
-  const old = found.rows.filter(({ key }) => isIn(key, bounds));
-  for (const { row } of old) if (typeof row === "string") rejectErased(row);
+  const old = found.rows.slice(...placesIn(found.rows, bounds));
+  // For each place, how many more of the keys before it existed then than now.
+  const surplus = [0];
+  for (const { row, last } of old) {
+    if (typeof row === "string") rejectErased(row);
+    surplus.push((surplus.at(-1) ?? 0) + Number(row !== undefined) - Number(last.after !== undefined));
+  }
   const source: KeySource = {
     entries: (range) => withOldRows(now, old, range),
     countIn: (range) => {
-      let count = now.countIn(range);
-      for (const { key, row, last } of old)
-        if (isIn(key, range)) count += Number(row !== undefined) - Number(last.after !== undefined);
-      return count;
+      const [first, end] = placesIn(old, range);
+      return now.countIn(range) + (surplus[end] ?? 0) - (surplus[first] ?? 0);
     },
   };
   if (revision < restoredAt(fsm)) rejectRestored(source, revision, bounds);
@@ -63,9 +107,10 @@ async function fromHistory(context: ServerContext, revision: LogIndex, bounds: B
 
 /** The present rows between the keys that have changed, and the old rows of those. */
 function* withOldRows(now: KeySource, old: readonly OldRow[], range: KeyRange): Generator<TableEntry> {
-  const changed = old.filter(({ key }) => isIn(key, range));
+  const [first, end] = placesIn(old, range);
   let rest = range;
-  for (const { key, row } of range.reverse === true ? changed.toReversed() : changed) {
+  for (let count = 0; count < end - first; count += 1) {
+    const { key = EMPTY_BYTES, row } = old[range.reverse === true ? end - 1 - count : first + count] ?? {};
     const below = { ...rest, to: key };
     const above = { ...rest, from: keyAfter(key) };
     yield* now.entries(range.reverse === true ? above : below);
@@ -75,6 +120,13 @@ function* withOldRows(now: KeySource, old: readonly OldRow[], range: KeyRange): 
   yield* now.entries(rest);
 }
 
-function isIn(key: Uint8Array, { from, to }: KeyRange): boolean {
-  return (from === undefined || compareBytes(key, from) >= 0) && (to === undefined || compareBytes(key, to) < 0);
+/** The place of the first of these sorted rows within the range, and the place behind the last one. */
+function placesIn(rows: readonly OldRow[], { from, to }: KeyRange): [first: number, end: number] {
+  const first = from === undefined ? 0 : positionOf(rows, from);
+  return [first, to === undefined ? rows.length : Math.max(first, positionOf(rows, to))];
+}
+
+function contains(outer: Bounds, { from, to }: Bounds): boolean {
+  const isEndWithin = outer.to === undefined || (to !== undefined && compareBytes(to, outer.to) <= 0);
+  return isEndWithin && compareBytes(outer.from, from) <= 0;
 }

@@ -1,7 +1,7 @@
 // Pages and counts at an earlier revision are the present rows, corrected by the changes since.
 import { afterEach, expect, test } from "bun:test";
 import * as M from "../../../src/api/etcd/messages.ts";
-import { createPrng, utf8 } from "../../../src/base/index.ts";
+import { createPrng, fromUtf8, utf8 } from "../../../src/base/index.ts";
 import { freePorts } from "../../e2e/free-ports.ts";
 import { startAgent, stopAgents } from "../agent.ts";
 import { connect } from "../etcd-client.ts";
@@ -38,5 +38,29 @@ test("a range at an earlier revision is what it was then, alone and in a transac
     expect(await range(request)).toMatchObject(found);
     expect((await txn({ request_range: request })).responses[0].response_range).toMatchObject(found);
   }
+  client.close();
+});
+
+test("later pages of a revision are exact beside writes, and show no value that was erased meanwhile", async () => {
+  const [port] = freePorts(1);
+  const agent = await startAgent({ "etcd.port": port });
+  const client = connect(`http://127.0.0.1:${port}`);
+  const put = async (key, value) => (await agent.call(`PUT /kv/k/${key}`, value)).status;
+  const range = async (request) => client.ask("KV/Range", [M.RangeRequest, M.RangeResponse], request);
+  for (const key of "abcde") await put(key, "old");
+  const { revision } = (await range({ key: utf8("k/a") })).header;
+  for (const key of "abdx") await put(key, "new");
+  const page = async (from) => {
+    const { kvs, count, more } = await range({ key: utf8(from), range_end: utf8("k0"), limit: 2, revision });
+    return [kvs.map(({ key, value }) => `${fromUtf8(key)}=${fromUtf8(value)}`).join(), count, more];
+  };
+  expect(await page("k/")).toEqual(["k/a=old,k/b=old", 5, true]);
+  await put("c", "new");
+  await agent.call("DELETE /kv/k/e");
+  expect(await page("k/c")).toEqual(["k/c=old,k/d=old", 3, true]);
+  expect(await page("k/e")).toEqual(["k/e=old", 1, false]);
+  expect((await agent.call("DELETE /kv/k/d?history")).status).toBe(200);
+  const erased = await range({ key: utf8("k/c"), range_end: utf8("k0"), limit: 2, revision });
+  expect(JSON.stringify(erased)).toContain("compacted");
   client.close();
 });
