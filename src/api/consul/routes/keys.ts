@@ -1,6 +1,12 @@
 import { lockLimitProblem, uncancellable, unexpectedResult, type Context } from "../../../app/index.ts";
 import { byteText, keyBytes, keyText, listText, prefixText, type Rows } from "../../../base/index.ts";
-import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvMoment, type OutputGate } from "../../../fsm/index.ts";
+import {
+  KEYS_DELETED_IN_STEP,
+  prefixEnd,
+  type KeyOperation,
+  type KvMoment,
+  type OutputGate,
+} from "../../../fsm/index.ts";
 import { keysUnder } from "../../../replica/index.ts";
 import { readBytes } from "../body.ts";
 import { badRequest, serverError, type ConsulError } from "../consul-error.ts";
@@ -104,15 +110,21 @@ async function readNames(call: ServerCall): Promise<Reply> {
   // Bytes, so that a separator is never found inside an escape.
   const separator = byteText(keyBytes(call.query.text("separator") ?? call.query.text("seperator") ?? ""));
   return readKeys(call, call.name === "" ? undefined : NONE, function* (keys, allows, gate) {
-    let last: string | undefined;
-    for (const key of keys.names({ prefix })) {
-      const name = keyText(key);
-      const at = separator === "" ? -1 : byteText(key).indexOf(separator, prefix.length);
-      const cut = at === -1 ? name : keyText(key.subarray(0, at + separator.length));
-      const isShown = cut !== last && allows({ resource: "key", level: "list", name });
-      if (isShown) gate.keyName(name);
-      yield isShown ? cut : undefined;
-      if (isShown) last = cut;
+    for (let from: Uint8Array | undefined = prefix; from !== undefined;) {
+      const rest = keys.keys({ ...keysUnder(prefix), from });
+      from = undefined;
+      for (const key of rest) {
+        const name = keyText(key);
+        const isShown = allows({ resource: "key", level: "list", name });
+        if (isShown) gate.keyName(name);
+        const at = isShown && separator !== "" ? byteText(key).indexOf(separator, prefix.length) : -1;
+        const folder = at === -1 ? undefined : key.subarray(0, at + separator.length);
+        yield folder === undefined ? (isShown ? name : undefined) : keyText(folder);
+        if (folder === undefined) continue;
+        // The other keys of a folder add nothing.
+        from = prefixEnd(folder);
+        break;
+      }
     }
   });
 }
