@@ -27,7 +27,7 @@ export {
   UsageError,
   valueOrFail,
 } from "./errors.ts";
-export { readBytes, readText, spoolToTempFile } from "./input.ts";
+export { readBytes, readLimited, readText, spoolToTempFile, streamInput } from "./input.ts";
 export { checkKeyArgument } from "./key-argument.ts";
 export { runUnderLock, type LockedCommand } from "./lock/locked-command.ts";
 export { RETRY_MS, retryUntilLeader, unlessUnreachable } from "./lock/retry.ts";

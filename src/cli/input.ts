@@ -1,4 +1,4 @@
-import { closeSync, createReadStream, openSync, readFileSync, writeFileSync } from "node:fs";
+import { closeSync, createReadStream, openSync, readSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { jsonProblem } from "../base/index.ts";
@@ -10,6 +10,8 @@ import { temporaryFileError } from "./system-error.ts";
 // Input arguments. In every command, `-` is standard input and `@FILE` is FILE.
 
 const STANDARD_INPUT = 0;
+/** More than any request may have, even as escaped JSON. Imports and restores stream their input. */
+const INPUT_BYTES_MAX = 16 * 1024 * 1024;
 
 /** The name of the given file: `@FILE` means FILE, unless a file with the name `@FILE` exists. */
 export function inputFileName(given: string): string {
@@ -19,9 +21,25 @@ export function inputFileName(given: string): string {
 /** @throws CommandFailed */
 export function readBytes(given: string): Uint8Array {
   try {
-    return readFileSync(given === "-" ? STANDARD_INPUT : inputFileName(given));
+    return readLimited(given === "-" ? STANDARD_INPUT : inputFileName(given));
   } catch (cause) {
     throw unreadable(given === "-" ? "standard input" : inputFileName(given), cause);
+  }
+}
+
+/** A pipe has no size, so the limit applies while the input is read. @throws Error */
+export function readLimited(file: string | number): Uint8Array {
+  const descriptor = typeof file === "number" ? file : openSync(file, "r");
+  try {
+    const bytes = Buffer.alloc(INPUT_BYTES_MAX + 1);
+    for (let size = 0; size <= INPUT_BYTES_MAX;) {
+      const count = readSync(descriptor, bytes, size, bytes.length - size, null);
+      if (count === 0) return Buffer.from(bytes.subarray(0, size));
+      size += count;
+    }
+    throw new Error("it has more than 16 MiB, the limit for the input of a command");
+  } finally {
+    if (descriptor !== file) closeSync(descriptor);
   }
 }
 
@@ -32,7 +50,7 @@ export function inputPath(given: string): string {
 
 /** The text of an input, in any supported encoding. @throws CommandFailed */
 export function readText(given: string): string {
-  return given === "-" ? textOfInput() : valueOrFail(readTextFile(inputFileName(given)));
+  return given === "-" ? textOfInput() : valueOrFail(readTextFile(inputFileName(given), undefined, readLimited));
 }
 
 function textOfInput(): string {

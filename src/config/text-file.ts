@@ -3,14 +3,16 @@ import { userInfo } from "node:os";
 import { err, messageOf, ok, type Result } from "../base/index.ts";
 import { readCall } from "../disk/index.ts";
 
+type Read = (file: string | number) => Uint8Array;
+
 const JWT = /^\s*eyJ[\w-]+\.[\w-]+\.[\w-]*\s*$/;
 
 /**
  * Reads a text file in UTF-8, with or without a byte order mark, or in UTF-16 with one. Line ends become line feeds.
  * The error is a sentence that names the file and its `source`, the flag or variable that referred to it.
  */
-export function readTextFile(path: string, source?: string): Result<string, string> {
-  const bytes = readBytes(path);
+export function readTextFile(path: string, source?: string, read: Read = readWhole): Result<string, string> {
+  const bytes = readBytes(path, read);
   // The usual message would put it in the log of a CI job.
   if (!bytes.ok && JWT.test(path)) return err(`${source ?? "The argument"} must name a file: it holds the JWT itself`);
   const text = bytes.ok ? decodeText(bytes.value) : bytes;
@@ -67,12 +69,16 @@ const REASONS: ReadonlyMap<string, () => string> = new Map([
   ["EACCES", () => `permission denied for user ${userName()}`],
 ]);
 
-function readBytes(file: string | number): Result<Uint8Array, string> {
+function readWhole(file: string | number): Uint8Array {
+  return readCall("readFile", file);
+}
+
+function readBytes(file: string | number, read: Read): Result<Uint8Array, string> {
   try {
-    return ok(readCall("readFile", file));
+    return ok(read(file));
   } catch (cause) {
     // A socket cannot be opened by its path, and Node.js and Bun give one to a child process as standard input.
-    if (file === "/dev/stdin" && codeOf(cause) === "ENXIO") return readBytes(0);
+    if (file === "/dev/stdin" && codeOf(cause) === "ENXIO") return readBytes(0, read);
     return err(readErrorReason(cause));
   }
 }

@@ -1,6 +1,6 @@
-import { accessSync, constants, readFileSync } from "node:fs";
+import { accessSync, constants } from "node:fs";
 import { readTextFile } from "../../config/index.ts";
-import { readBytes, readOrFail, readText, valueOrFail } from "../index.ts";
+import { readBytes, readLimited, readOrFail, readText, valueOrFail } from "../index.ts";
 
 // Consul's commands take `@FILE`, `-` for standard input, or the data itself.
 
@@ -18,7 +18,7 @@ export function argumentText(given: string): string {
 
 /** The text of a file, in any supported encoding. @throws CommandFailed */
 export function readTextOf(file: string): string {
-  return valueOrFail(readTextFile(file));
+  return valueOrFail(readTextFile(file, undefined, readLimited));
 }
 
 /** For data that may be large. @throws CommandFailed */
@@ -30,5 +30,5 @@ export function openBlob(file: string): Blob {
 }
 
 function bytesIn(file: string): Uint8Array {
-  return readOrFail(file, () => readFileSync(file));
+  return readOrFail(file, () => readLimited(file));
 }

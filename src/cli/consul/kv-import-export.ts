@@ -1,9 +1,15 @@
 import { messageOf } from "../../base/index.ts";
 import { isNativeLine, jsonObjects, readEntry, type Entry } from "../../bulk/index.ts";
-import { CommandFailed, failedResponseOf, keyPath, withErrorContext, type ConsulClient } from "../index.ts";
+import {
+  CommandFailed,
+  failedResponseOf,
+  keyPath,
+  streamInput,
+  withErrorContext,
+  type ConsulClient,
+} from "../index.ts";
 import { apiCommand } from "./api-command.ts";
 import { string, type Command } from "./declaration.ts";
-import { argumentText } from "./argument-data.ts";
 import { normalizeKey, validateNewKey } from "./key.ts";
 import { fetchPairs } from "./kv.ts";
 import { out } from "./output.ts";
@@ -43,7 +49,8 @@ async function exportKeys(client: ConsulClient, args: Args): Promise<void> {
 async function exportedIn(data: string): Promise<readonly Entry[]> {
   const file = data === "-" ? "standard input" : data.startsWith("@") ? data.slice(1) : "the data";
   const entries: Entry[] = [];
-  for await (const object of jsonObjects(new Blob([argumentText(data)]).stream(), file)) {
+  const input = data === "-" || data.startsWith("@") ? streamInput(data) : new Blob([data]).stream();
+  for await (const object of jsonObjects(input, file)) {
     if (isNativeLine(object))
       throw new CommandFailed(
         `Line ${object.line} of ${file} has the format of konsul kv export: use konsul kv import`,
