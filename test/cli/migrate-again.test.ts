@@ -262,3 +262,42 @@ test("copies of 0.3.0 are marked, or removed if their real registration has arri
     [["box real"]],
   ]);
 });
+
+test("a repeated run registers only the external nodes and services that have changed", async () => {
+  const { old, next, words, migrate } = await startBoth();
+  const register = async (Node, { Port = 80, Status = "passing", Meta = {} } = {}) => {
+    const Checks = [
+      { CheckID: "disk", Name: "disk" },
+      { CheckID: "db", Name: "db", ServiceID: "db", Status },
+    ];
+    await old.api("PUT catalog/register", {
+      Node,
+      Address: "127.10.0.2",
+      Service: { Service: "db", Port, Meta },
+      Checks,
+    });
+  };
+  for (const node of ["box1", "box2", "box3", "box4"]) await register(node);
+  const registered = [];
+  await using proxy = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: async (request) => {
+      const { pathname, search } = new URL(request.url);
+      const body = request.method === "GET" ? undefined : await request.text();
+      if (pathname === "/v1/catalog/register") registered.push(JSON.parse(body).Node);
+      return fetch(next.url + pathname + search, {
+        method: request.method,
+        headers: request.headers,
+        body,
+        decompress: false,
+      });
+    },
+  });
+  await migrate();
+  await register("box1", { Port: 81 });
+  await register("box2", { Status: "critical" });
+  await register("box3", { Meta: { empty: "" } });
+  expect((await konsul(words(old.url, proxy.url.origin))).code).toBe(0);
+  expect(registered).toEqual(["box1", "box2", "box3"]);
+});

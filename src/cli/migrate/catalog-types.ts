@@ -1,5 +1,5 @@
 // The parts of Consul's catalog that a migration reads, from either cluster.
-import { defaultPortOf } from "../../base/index.ts";
+import { defaultPortOf, isObject } from "../../base/index.ts";
 import type { OwnRow } from "./copy-record.ts";
 
 export interface Node extends OwnRow {
@@ -60,6 +60,24 @@ export function addressOf({ Node, Service }: Pick<Instance, "Node" | "Service">)
 export function isSameService(a: Service, b: Service): boolean {
   const hasSameTags = JSON.stringify(a.Tags ?? []) === JSON.stringify(b.Tags ?? []);
   return a.Address === b.Address && portOf(a) === portOf(b) && hasSameTags;
+}
+
+/** The fields that each cluster sets for itself. */
+const OWN_FIELDS = new Set(["CreateIndex", "ModifyIndex", "Datacenter"]);
+
+/** Whether registering the source's row would change nothing. */
+export function isSameRow(own: object | undefined, source: object): boolean {
+  const [a, b] = [own ?? {}, source].map((row) => Object.entries(row).filter(([name]) => !OWN_FIELDS.has(name)));
+  return Bun.deepEquals(setFields(a ?? []), setFields(b ?? []));
+}
+
+/** Each release writes an unset field in its own way, or omits it. */
+function setFields(fields: readonly (readonly [string, unknown])[]): object {
+  const isSet = (value: unknown): boolean =>
+    isObject(value) ? Object.values(value).some(isSet) : Array.isArray(value) ? value.length > 0 : Boolean(value);
+  return Object.fromEntries(
+    fields.filter(([name, value]) => isSet(name.endsWith("Meta") ? Object.keys(value ?? {}) : value)),
+  );
 }
 
 /** Consul lists a node's service with port 0 if it has only `Ports`, where Konsul has the default port. */

@@ -1,5 +1,5 @@
 import { requireBody } from "../consul-api/client.ts";
-import type { Check, Instance } from "./catalog-types.ts";
+import { isSameNode, isSameRow, type Check, type Instance } from "./catalog-types.ts";
 import type { Identity } from "./copy-record.ts";
 import type { Migration } from "./run.ts";
 import { Skipped } from "./skipped.ts";
@@ -39,6 +39,14 @@ export class OwnCatalog {
       if (exists || (await this.#skippedChecks.reason(candidate)) === undefined) kept.push(check);
     }
     return kept;
+  }
+
+  /** Whether Konsul has each of these checks as it is in the source. */
+  async hasChecks(checks: readonly Check[], path: string): Promise<boolean> {
+    const own = checks.length === 0 ? [] : await this.#read<readonly Check[]>(path);
+    return checks.every((check) =>
+      own.some((one) => one.CheckID === check.CheckID && isSameNode(one.Node, check.Node) && isSameRow(one, check)),
+    );
   }
 
   noteCopied(owner: Identity, checks: readonly Check[]): void {

@@ -1,6 +1,7 @@
 import { AgentServices } from "./agent-services.ts";
 import {
   isSameNode,
+  isSameRow,
   isSameService,
   SERF_HEALTH,
   type Check,
@@ -85,8 +86,9 @@ class ExternalNodes {
     if (reason !== undefined) return reason;
     const wanted = all.filter(({ ServiceID }) => ServiceID === "");
     const checks = own === undefined ? wanted : await this.#catalog.undeleted(identity, wanted, { path, isOwn });
+    const isCopy = isSameRow(own, node) && (await this.#catalog.hasChecks(checks, path));
     const copy = async (): Promise<void> => this.#register(node, { Checks: checks });
-    if (await attempt(this.#migration, `The node ${JSON.stringify(name)}`, copy))
+    if (isCopy || (await attempt(this.#migration, `The node ${JSON.stringify(name)}`, copy)))
       this.#catalog.noteCopied(identity, checks);
     return undefined;
   }
@@ -104,7 +106,9 @@ class ExternalNodes {
     const checks = own === undefined ? wanted : await this.#catalog.undeleted(identity, wanted, { path, isOwn });
     const copy = async (): Promise<void> =>
       this.#register(node, { Service: service, Checks: checks, SkipNodeUpdate: keepsNode });
-    const isCopied = await attempt(this.#migration, `The service ${JSON.stringify(id)}`, copy);
+    const isCopied =
+      (isSameRow(own, service) && (await this.#catalog.hasChecks(checks, path))) ||
+      (await attempt(this.#migration, `The service ${JSON.stringify(id)}`, copy));
     if (isCopied) this.#catalog.noteCopied(identity, checks);
     return isCopied;
   }
