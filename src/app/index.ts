@@ -195,6 +195,8 @@ export { describeChange, permissionToSee, withoutLoginTokens } from "./past/chan
 export { entriesNewestFirst } from "./past/entries-newest-first.ts";
 export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
 export { diffKeys, type DiffQuery, type KeyDiff } from "./past/key-diff.ts";
+export { pacer } from "./pacer.ts";
+export { writtenRows } from "./past/written-rows.ts";
 export { keyAt, keysAt, rowAfter } from "./past/past-keys.ts";
 export type { ClusterDates } from "./insight/cluster-dates.ts";
 export { leaderlessSince, WRITTEN_MS_MAX, type Leaderless } from "./past/leaderless.ts";
@@ -217,7 +219,7 @@ export { writeStep } from "./past/revert-write.ts";
 export { holderOf, isEphemeralHolder, keyStateOf } from "./past/past-holder.ts";
 export { revertKeys, RevertReport } from "./past/revert.ts";
 export { diffServices } from "./past/service-diff.ts";
-export { diffValues } from "./past/value-diff.ts";
+export { diffValues, isWholeDiff } from "./past/value-diff.ts";
 export {
   configuredTokenHash,
   hasInitialToken,

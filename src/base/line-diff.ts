@@ -20,11 +20,7 @@ export function difference(older: string, newer: string): readonly Hunk[] {
 
 /** A diff of lines or words in about linear time. It is always correct, and minimal up to `distanceMax` edits. */
 export function listDifference(a: Items, b: Items, distanceMax = linearDistance(a, b)): readonly Hunk[] {
-  let start = 0;
-  while (start < a.length && start < b.length && a[start] === b[start]) start += 1;
-  let end = 0;
-  while (end < a.length - start && end < b.length - start && a.at(-1 - end) === b.at(-1 - end)) end += 1;
-  const [was, now] = [a.slice(start, a.length - end), b.slice(start, b.length - end)];
+  const { start, was, now } = withoutEqualEnds(a, b);
   const runs = minimalRuns(was, now, distanceMax) ?? anchoredRuns(was, now);
   const hunks: Hunk[] = [];
   let [x, y] = [0, 0];
@@ -33,6 +29,18 @@ export function listDifference(a: Items, b: Items, distanceMax = linearDistance(
     [x, y] = [at + length, to + length];
   }
   return hunks;
+}
+
+/** The parts of two lists between their equal first and last items. Both begin at `start`. */
+export function withoutEqualEnds(
+  a: Items,
+  b: Items,
+): { readonly start: number; readonly was: Items; readonly now: Items } {
+  let start = 0;
+  while (start < a.length && start < b.length && a[start] === b[start]) start += 1;
+  let end = 0;
+  while (end < a.length - start && end < b.length - start && a.at(-1 - end) === b.at(-1 - end)) end += 1;
+  return { start, was: a.slice(start, a.length - end), now: b.slice(start, b.length - end) };
 }
 
 /** The search takes the square of the distance in steps. */

@@ -4,7 +4,7 @@ import type { Clock } from "./clock.ts";
 export type Steps = Generator<undefined, void, undefined>;
 
 /** Time for steps in one go, in ms. A leader must never be silent for long. */
-const GO_MS = 5;
+export const GO_MS = 5;
 
 /** Runs all steps at once. */
 export function runAll<Result>(steps: Iterator<unknown, Result>): Result {

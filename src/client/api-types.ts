@@ -564,6 +564,8 @@ export interface ChangePage {
     readonly erased?: boolean;
     /** With `erased`: the history had no room for the value. */
     readonly dropped?: boolean;
+    /** `was` and `now` are the whole values, or `lines` is 0, and nothing but the value differs. */
+    readonly whole?: boolean;
     /** The index of the change. */
     readonly modify_index: number;
     /** The time of the change; null: not known. */

@@ -23,6 +23,7 @@ import { logins } from "./logins.ts";
 import { machines } from "./machines.ts";
 import { newLeader } from "./new-leader.ts";
 import { mistakes, options, unknownFlags, type Flag } from "./options.ts";
+import { pastCosts } from "./past-costs.ts";
 import { past } from "./past.ts";
 import { reaction } from "./reaction.ts";
 import { requests } from "./requests.ts";
@@ -74,6 +75,7 @@ const ALL: readonly (readonly [Bench, readonly Flag[]])[] = [
   [expiry, []],
   [newLeader, ["rounds", "seconds"]],
   [past, ["rounds"]],
+  [pastCosts, ["rounds"]],
   [revert, []],
   [watchers, []],
   [sharedLists, ["rounds"]],

@@ -1,4 +1,4 @@
-import { characterStart } from "../../base/index.ts";
+import { characterStart, withoutEqualEnds } from "../../base/index.ts";
 import { CHARACTERS_BEFORE_MATCH, TEXT_MAX, textOf } from "../keys/value-text.ts";
 import type { PastRow } from "./past-row.ts";
 
@@ -21,7 +21,7 @@ export interface ValueDiff {
 export function diffValues(before: PastRow, after: PastRow): ValueDiff {
   const [old, young] = [textIn(before), textIn(after)];
   const binary = old === undefined || young === undefined;
-  const [gone, come] = binary ? [[], []] : [without(old, young), without(young, old)];
+  const [gone, come] = binary ? [[], []] : changedLines(old.split("\n"), young.split("\n"));
   const [was = "", now = ""] = [gone[0], come[0]].map((line = "") => line.replaceAll(/\s+/g, " "));
   const from = excerptStart(was, now);
   return {
@@ -32,6 +32,14 @@ export function diffValues(before: PastRow, after: PastRow): ValueDiff {
     ...(typeof before === "string" || typeof after === "string" ? { erased: true } : {}),
     ...(before === "dropped" || after === "dropped" ? { dropped: true } : {}),
   };
+}
+
+/** Whether the diff of an overwritten key omits nothing: its texts are the whole values, and only the value differs. */
+export function isWholeDiff({ was, now, lines }: ValueDiff, before: PastRow, after: PastRow): boolean {
+  if (typeof before !== "object" || typeof after !== "object") return false;
+  const isPlain =
+    before.flags === after.flags && (before.lock ?? after.lock ?? before.lease ?? after.lease) === undefined;
+  return isPlain && (lines === 0 || (was === textOf(before.value) && now === textOf(after.value)));
 }
 
 /** Where the excerpts of two lines begin, so that they show the first difference. */
@@ -53,11 +61,18 @@ function textIn(row: PastRow): string | undefined {
   return typeof row === "object" ? textOf(row.value) : "";
 }
 
-/** The lines of a text that the other one lacks. */
-function without(text: string, other: string): readonly string[] {
+type Lines = readonly string[];
+
+/** The lines that only the old text has, and those that only the new one has. */
+function changedLines(old: Lines, young: Lines): readonly [Lines, Lines] {
+  const { was, now } = withoutEqualEnds(old, young);
+  return [without(was, now), without(now, was)];
+}
+
+function without(lines: Lines, others: Lines): Lines {
   const left = new Map<string, number>();
-  for (const line of other.split("\n")) left.set(line, (left.get(line) ?? 0) + 1);
-  return text.split("\n").flatMap((line) => {
+  for (const line of others) left.set(line, (left.get(line) ?? 0) + 1);
+  return lines.flatMap((line) => {
     const rest = left.get(line) ?? 0;
     left.set(line, rest - 1);
     return rest > 0 ? [] : [line.trim()];

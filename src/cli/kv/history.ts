@@ -156,6 +156,7 @@ export function columnsOf({
 /** The API's summary has only the beginning of one line, so the values are read unless it is all that there is. */
 async function changeText(client: Client, change: Fields): Promise<string> {
   const { name, was, now, binary, lines, erased, dropped } = change;
+  if (change["whole"] === true) return changeCell({ value: was }, { value: now });
   const isWhole = (was === null || now === null) && Number(lines) <= 1 && text(was ?? now).length <= SUMMARY_MAX;
   const sides =
     (isWhole && binary !== true) || erased === true ? undefined : await sidesOf(client, String(name), change);

@@ -3,10 +3,12 @@ import {
   diffValues,
   entriesNewestFirst,
   historyOf,
+  isWholeDiff,
+  pacer,
   permissionToSee,
-  rowAfter,
   rowOf,
   withoutLoginTokens,
+  writtenRows,
   type Caller,
   type ServerContext,
 } from "../../../app/index.ts";
@@ -55,10 +57,12 @@ export async function listChanges(
   const tables = KINDS.get(kind);
   const changes: KeyFields[] = [];
   let count = 0;
+  const [pause, written] = [pacer(context.clock), writtenRows(context)];
   const range = { ...filter, ...(tables === undefined ? {} : { tables }), until };
   for await (const entry of entriesNewestFirst(historyOf(context), range)) {
     for (const change of withoutLoginTokens(entry)) {
-      const described = await changeFields(context, caller, change);
+      await pause();
+      const described = await changeFields(context, caller, change, written);
       if (described !== undefined && (kind === "all" || described["of"] === kind) && matches(described, change, text))
         changes.push(described);
     }
@@ -79,14 +83,22 @@ function matches(described: KeyFields, { subject }: RowChange, text: string): bo
   );
 }
 
-async function changeFields(context: ServerContext, caller: Caller, change: RowChange): Promise<KeyFields | undefined> {
+async function changeFields(
+  context: ServerContext,
+  caller: Caller,
+  change: RowChange,
+  written: ReturnType<typeof writtenRows>,
+): Promise<KeyFields | undefined> {
   const { gate } = caller;
   const about = { modify_index: change.index, ...authorOf(context, change) };
   if (change.table === KEYS_TABLE) {
     const name = keyText(change.key);
     if (!caller.may({ resource: "kv", capability: "read", scope: { exact: name } })) return undefined;
-    const [before, after] = [rowOf(change.before), await rowAfter(context, change)];
-    return { of: "keys", name: gate.key(name), kind: kindOf(before, after), ...diffValues(before, after), ...about };
+    const before = rowOf(change.before);
+    const after = await written(change, before);
+    const diff = diffValues(before, after);
+    const whole = isWholeDiff(diff, before, after) && { whole: true };
+    return { of: "keys", name: gate.key(name), kind: kindOf(before, after), ...diff, ...whole, ...about };
   }
   const described = describeChange(change);
   if (described === undefined || !caller.may(permissionToSee(described))) return undefined;

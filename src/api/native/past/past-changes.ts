@@ -8,6 +8,7 @@ import {
   historyOf,
   isoOf,
   knownSince,
+  pacer,
   permissionToSee,
   type Caller,
   type Context,
@@ -120,13 +121,12 @@ async function differenceFields(
   gate: OutputGate,
 ): Promise<KeyFields> {
   const { found, next } = await diffKeys(context, between);
-  const shown = isBrief
-    ? found.map((one) => briefFields(context, one, gate))
-    : found.map(({ key, before, after, beforeTtlMs, afterTtlMs }) => ({
-        key: gate.key(keyText(key)),
-        before: pastFields(keyText(key), before, gate, beforeTtlMs),
-        after: pastFields(keyText(key), after, gate, afterTtlMs),
-      }));
+  const shown: KeyFields[] = [];
+  const pause = pacer(context.clock);
+  for (const one of found) {
+    await pause();
+    shown.push(isBrief ? briefFields(context, one, gate) : wholeFields(one, gate));
+  }
   const { since, until } = between;
   return { differences: shown, ...(next === undefined ? {} : { next: gate.keyName(next) }), since, until };
 }
@@ -140,11 +140,21 @@ async function readableDifferenceFields(
   const { since, until, limit } = between;
   const { gate } = caller;
   const differences: KeyFields[] = [];
+  const pause = pacer(context.clock);
   for await (const one of readableDifferences(context, between, new ReadableNames(caller.reach("kv"), "kv"))) {
+    await pause();
     if (differences.length === limit) return { differences, next: gate.keyName(one.key), since, until };
     differences.push(briefFields(context, one, gate));
   }
   return { differences, since, until };
+}
+
+function wholeFields({ key, before, after, beforeTtlMs, afterTtlMs }: KeyDiff, gate: OutputGate): KeyFields {
+  return {
+    key: gate.key(keyText(key)),
+    before: pastFields(keyText(key), before, gate, beforeTtlMs),
+    after: pastFields(keyText(key), after, gate, afterTtlMs),
+  };
 }
 
 function briefFields(context: ServerContext, { key, before, after, ...change }: KeyDiff, gate: OutputGate): KeyFields {

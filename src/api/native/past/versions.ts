@@ -5,6 +5,7 @@ import {
   isCutByFullDisk,
   knownSince,
   leaseOf,
+  pacer,
   rowOf,
   ttlOf,
   type Context,
@@ -56,7 +57,9 @@ export async function versionsOf(
   const versions: KeyFields[] = [];
   let after: PastRow = now;
   let ttlMs = isBrief ? undefined : await ttlOf(context, now, until);
+  const pause = pacer(context.clock);
   for (const change of found.changes) {
+    await pause();
     const before = rowOf(change.before);
     const value = isBrief ? diffValues(before, after) : pastFields(name, after, gate, ttlMs);
     versions.push({ modify_index: change.index, ...value, kind: kindOf(before, after), ...authorOf(context, change) });

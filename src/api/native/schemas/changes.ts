@@ -50,6 +50,7 @@ const CHANGE_PAGE = model("ChangePage", "with `since`, `until`, `prefix`, `by` o
       kind: string("what happened, such as `set`, `delete`, `register` or `critical`"),
       "text?": string("details for operators"),
       ...DIFF_FIELDS,
+      "whole?": boolean("`was` and `now` are the whole values, or `lines` is 0, and nothing but the value differs"),
       modify_index: integer("the index of the change"),
       ...AUTHOR_FIELDS,
     }),
