@@ -13,7 +13,7 @@ const PAGES = [
   ["key?name=config/web.yaml", "YAML"],
   ["new-key", "Not saved yet"],
   ["history?since=2026-01-01T00:00:00Z", "keys differ"],
-  ["changes", "config/web.yaml"],
+  ["history?every=1", "config/web.yaml"],
   ["machines", "No client agents yet"],
   ["machine?name=127.10.0.1", "no disk"],
   ["key?name=gone", "This was its last value"],

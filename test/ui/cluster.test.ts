@@ -131,7 +131,7 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     await page.keyboard.press("Control+s");
     await page.getByRole("alert").waitFor();
     expect(await page.locator("textarea").inputValue()).toBe("not written");
-    expect((await followers[0].call("GET /kv/a?raw")).text).toBe("still here");
+    expect((await followers[0].call("GET /kv/a?raw&consistent=false")).text).toBe("still here");
   });
 
   test("the UI's server dies: the data stays visible, and updates resume when it is back", async () => {
