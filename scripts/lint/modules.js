@@ -86,7 +86,7 @@ function importsByFile(from, to) {
 }
 
 /** What these modules may import from outside the project; other modules are free in it, and so are unit tests. */
-const PACKAGES = { base: [], raft: [], fsm: [], client: [], bulk: [] };
+const PACKAGES = { base: [], raft: [], fsm: [], client: [], bulk: ["jsonc-parser"] };
 
 /** Unit tests wait and declare their requirements as all other tests do. */
 const IS_TEST = /\.test\.ts$|[\\/]testing[\\/]/;

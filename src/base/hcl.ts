@@ -1,6 +1,6 @@
 import { fromUtf8 } from "./bytes.ts";
 import { messageOf } from "./message-of.ts";
-import { foreignSyntax, OPEN_STRING, TRUNCATED } from "./syntax-problem.ts";
+import { OPEN_STRING, TRUNCATED } from "./syntax-problem.ts";
 import { foldName } from "./user-text.ts";
 
 /** A value of a settings text. */
@@ -164,7 +164,7 @@ class Parser {
     const word = this.#match(/(?:true|false|null)\b/y);
     if (word === "true" || word === "false") return word === "true";
     if (word === "null") return null;
-    throw this.#wrong("a value, with text in double quotes");
+    throw this.#wrong("a value, with text in plain double quotes");
   }
 
   #list(): readonly HclValue[] {
@@ -261,13 +261,13 @@ class Parser {
     const rest = this.#text.slice(this.#at, this.#at + 7);
     if (rest === "") return TRUNCATED;
     if (rest.startsWith("/*")) return "a comment has no closing */";
-    return /^(?:---|- )/.test(rest) ? "this is YAML, but HCL or JSON is expected" : foreignSyntax(rest);
+    return /^(?:---|- )/.test(rest) ? "this is YAML, but HCL or JSON is expected" : undefined;
   }
 
   #wrong(wanted: string): SyntaxError {
     const cause = this.#foreign();
     if (cause !== undefined) return new SyntaxError(`line ${this.#line()}: ${cause}`);
-    const rest = this.#text.slice(this.#at, this.#at + 20).split("\n")[0] ?? "";
-    return new SyntaxError(`line ${this.#line()} must have ${wanted}, not ${JSON.stringify(rest)}`);
+    // The text is not quoted, as it may be a secret.
+    return new SyntaxError(`line ${this.#line()} must have ${wanted}`);
   }
 }

@@ -1,5 +1,5 @@
-import { foreignSyntax, jsonProblem } from "../base/syntax-problem.ts";
 import { BulkError } from "./error.ts";
+import { jsonProblem } from "./json-problem.ts";
 import type { Many } from "./plan.ts";
 
 /** One object of a file that holds many. */
@@ -112,8 +112,6 @@ class Splitter {
     if (byte === BEGIN && !this.#isListed) this.#isListed = true;
     else if (byte === END && this.#isListed && !this.#isEnded) this.#isEnded = true;
     else if (byte !== COMMA || !this.#isListed || this.#isEnded) {
-      const cause = foreignSyntax(new TextDecoder().decode(chunk.subarray(at, at + 7)));
-      if (cause !== undefined) throw new BulkError(`Error parsing ${this.#file}: line ${this.#line}: ${cause}`);
       const isText = byte > 0x20 && byte < 0x7f;
       throw this.#error(
         this.#line,

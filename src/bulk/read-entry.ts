@@ -2,9 +2,9 @@ import { isBase64 } from "../base/base64.ts";
 import { formatDuration, parseDuration } from "../base/duration.ts";
 import { parseExact } from "../base/exact-json.ts";
 import { suggestion } from "../base/suggestion.ts";
-import { jsonProblem } from "../base/syntax-problem.ts";
 import { foundOf, toFields, type Entry, type Fields, type Found } from "./entry.ts";
 import { BulkError, UnclearFormat } from "./error.ts";
+import { jsonProblem } from "./json-problem.ts";
 import { jsonObjects, type JsonObject } from "./json-values.ts";
 import type { Many } from "./plan.ts";
 

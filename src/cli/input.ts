@@ -1,7 +1,7 @@
 import { closeSync, createReadStream, openSync, readSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { jsonProblem } from "../base/index.ts";
+import { jsonProblem } from "../bulk/json-problem.ts";
 import { decodeText, readTextFile } from "../config/index.ts";
 import { pathExists } from "../disk/index.ts";
 import { CommandFailed, unreadable, valueOrFail } from "./errors.ts";

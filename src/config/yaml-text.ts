@@ -1,5 +1,5 @@
 import type { Document, ErrorCode, YAMLError } from "yaml";
-import { err, jsonProblem, ok, OPEN_STRING, problemAt, strayCharacter, TRUNCATED, type Result } from "../base/index.ts";
+import { err, ok, problemAt, TOO_DEEP, type Result } from "../base/index.ts";
 
 /** Loaded at first use, to save memory and start time. */
 declare function require(name: "yaml"): typeof import("yaml");
@@ -32,11 +32,11 @@ export function parseYaml(text: string, isAllText = false): Result<ParsedYaml, s
     const value: unknown = document.toJS();
     return ok({
       value,
-      suspicion: () => suspicionIn(text, document)?.problem,
+      suspicion: () => suspicionIn(text, document),
       lineOf: (key) => lineOf(text, document, key),
     });
   } catch {
-    return err(TOO_DEEP);
+    return err(`${TOO_DEEP}, or has too many aliases`);
   }
 }
 
@@ -50,79 +50,52 @@ export function looksLikeHcl(text: string): boolean {
   return /^[ \t]*\w[\w-]*(?:[ \t]*=|(?:[ \t]+"[^"\n]*")*[ \t]*\{)/m.test(text);
 }
 
-const TOO_DEEP = "is nested too deeply, or has too many aliases";
 const NEEDS_QUOTES = "a value that begins with a special character, such as * @ % ` ! or &, must be in quotes";
-const INDENTATION = "the indentation does not match the lines around it, or a colon is missing or needs quotes";
+const NOT_YAML = "this is not valid YAML: check the indentation, colons and quotes";
+const NO_MAPPING = 'write "name: value", with a space after the colon: this file is read as YAML or JSON';
 
+/** By the parser's code, because its messages can quote a secret. */
 const CAUSES: Partial<Record<ErrorCode, string>> = {
   BAD_DQ_ESCAPE: String.raw`a backslash in double quotes must be written as \\`,
-  BAD_INDENT: INDENTATION,
+  BAD_INDENT: "a closing bracket is missing, or the indentation does not match the lines around it",
   BAD_SCALAR_START: NEEDS_QUOTES,
   BLOCK_AS_IMPLICIT_KEY: 'the next line is indented too far, or a value that contains ": " lacks quotes',
-  MULTILINE_IMPLICIT_KEY: INDENTATION,
+  DUPLICATE_KEY: "this name appears twice: keep one",
+  MISSING_CHAR: "a comma, colon, closing quote or closing bracket is missing",
+  MULTILINE_IMPLICIT_KEY: "a comma is missing, or the colon and space after a name",
   MULTIPLE_DOCS: "--- begins a second document, but the file may have only one",
+  RESOURCE_EXHAUSTION: TOO_DEEP,
   TAB_AS_INDENT: "a tab is used as indentation: use spaces",
 };
 
-function explained(text: string, document: Document, { code, message, pos: [at, end] }: YAMLError): string {
-  if (code === "RESOURCE_EXHAUSTION" || /call stack/i.test(message)) return TOO_DEEP;
-  const asJson = looksLikeJson(text) ? jsonProblem(text) : undefined;
-  if (asJson !== undefined) return asJson;
-  // The parser often fails only in the line after the mistake.
-  const suspicion = suspicionIn(text, document);
-  if (suspicion !== undefined && suspicion.at <= end) return suspicion.problem;
-  if (code === "DUPLICATE_KEY")
-    return problemAt(text, at, `${/^[^:\n]*/.exec(text.slice(at))?.[0]} appears twice: keep one`);
-  if (/closing .quote/.test(message)) return problemAt(text, openQuoteIn(document, at), OPEN_STRING);
-  if (/end with a [\]}]/.test(message)) return problemAt(text, Math.min(at, text.trimEnd().length), TRUNCATED);
-  if (message.startsWith("Missing ,")) return problemAt(text, at, "a comma is missing");
-  const cause = strayCharacter(text.slice(at, at + 7)) ?? CAUSES[code];
-  return problemAt(text, at, cause ?? "this is not valid YAML: check the indentation, colons and quotes");
+/** YAML reads these as part of a text without quotes. */
+const MISREAD = /^[\u2018-\u201F]|(?![ \t])[\p{Z}\p{Cf}]|(?<!\S)\/[/*]/mu;
+const MISREAD_CAUSE = "YAML reads a typographic quote, an invisible character or a // comment as text: remove it";
+
+function explained(text: string, document: Document, { code, pos: [at] }: YAMLError): string {
+  let start = at;
+  // The parser notices an open quote only where the string ends.
+  if (code === "MISSING_CHAR")
+    require("yaml").visit(document, {
+      Scalar: (_, { range }) => {
+        if (range?.[1] === at) [start] = range;
+      },
+    });
+  return problemAt(text, start, CAUSES[code] ?? NOT_YAML);
 }
 
-/** The start of the string that runs up to `end`. */
-function openQuoteIn(document: Document, end: number): number {
-  let start = end;
+function suspicionIn(text: string, document: Document): string | undefined {
+  let problem: string | undefined;
   require("yaml").visit(document, {
-    Scalar: (_, { range }) => {
-      if (range !== undefined && range !== null && range[0] < end && range[1] >= end) start = range[0];
-    },
-  });
-  return start;
-}
-
-/** YAML reads most mistakes as text without quotes. */
-function suspicionIn(text: string, document: Document): { readonly at: number; readonly problem: string } | undefined {
-  const { visit } = require("yaml");
-  let found: { readonly at: number; readonly problem: string } | undefined;
-  visit(document, {
     Scalar: (role, { type, range }) => {
-      if (type !== "PLAIN" || range === undefined || range === null) return undefined;
-      let [at] = range;
-      const isFirstInLine = typeof role !== "number" && text.slice(text.lastIndexOf("\n", at) + 1, at).trim() === "";
-      for (const line of text.slice(at, range[1]).split("\n")) {
-        const cause = plainTextMistake(line, isFirstInLine || at > range[0]);
-        if (cause !== undefined) {
-          found = { at, problem: problemAt(text, at, cause) };
-          return visit.BREAK;
-        }
-        at += line.length + 1;
-      }
-      return undefined;
+      const [start = 0, end = 0] = range ?? [];
+      if (type !== "PLAIN" || start === end) return;
+      const at = text.slice(start, end).search(MISREAD);
+      if (at !== -1) problem ??= problemAt(text, start + at, MISREAD_CAUSE);
+      else if (role === null) problem = problemAt(text, start, NO_MAPPING);
     },
   });
-  return found;
-}
-
-function plainTextMistake(line: string, isFirstInLine: boolean): string | undefined {
-  const written = line.replace(/^[ \t]+/, "");
-  const stray = strayCharacter(written) ?? strayCharacter(/(?![ \t])[\p{Z}\p{Cf}]/u.exec(written)?.[0] ?? "");
-  if (stray !== undefined) return stray;
-  if (/(?:^| )\/[/*]/.test(written)) return "// and /* begin no comment here: remove the comment, or use #";
-  if (!isFirstInLine) return undefined;
-  const [name] = /^[a-z_][\w.]*:(?=\S)/i.exec(written) ?? [];
-  if (name !== undefined) return `a space must follow "${name}"`;
-  return looksLikeHcl(written) ? 'write "name: value": this file is read as YAML or JSON, not as HCL' : undefined;
+  return problem;
 }
 
 function lineOf(text: string, document: Document, key: string): number | undefined {

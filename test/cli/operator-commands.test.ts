@@ -186,7 +186,7 @@ test("a transaction is applied whole or not at all, however its file was saved",
   expect(await txn(conflicting)).toMatchObject(failed(1, "nothing was changed: operation 1: "));
   expect(JSON.parse((await txn(conflicting, "--json")).out).errors).toMatchObject([{ error: "cas_conflict" }]);
   for (const [text, reason] of [
-    ["", "the text is empty"],
+    ["", "the file is empty"],
     ["[]", "at least one operation"],
     ['[{"op": "set", "key": "t/a", "value": "2", "cas": 1}]', "operations[0].cas"],
     ['[{"op": "delete", "key": "t/b", "key": "t/a"}]', "key"],

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { jsonProblem } from "./syntax-problem.ts";
+import { jsonProblem } from "./json-problem.ts";
 
 function isJson(text) {
   try {
@@ -20,4 +20,8 @@ test("after any change of one character, a text has a problem exactly if it is n
         if (isJson(text) !== (jsonProblem(text) === undefined)) wrong.push(text);
       }
   expect(wrong).toEqual([]);
+});
+
+test("a text of any depth gets an answer", () => {
+  expect(jsonProblem("[".repeat(1_000_000))).toBe("line 1: the text is nested too deeply");
 });
