@@ -15,11 +15,16 @@ const CHANGED_FLAGS = [
   /^konsul kv diff h\/ .*: printed "(.*"80")\n(.*"8o")\n", prints "\1 \(flags 3\)\n\2 \(flags 0\)\n"$/s,
   "the diff hid that the key's flags had changed",
 ] as const;
+const FORWARDED = [
+  /^follower (?:PUT|DELETE) \/kv\/c\/a\S*?(?:: status was 307, is 200|: header location was \*, is null|\.(?:error|request_id|leader): is missing)$/,
+  "`curl -f` took the redirect for a stored write: a follower forwards, unless `follower_writes` is `redirect`",
+] as const;
 
 /** Promises that no longer hold, by release: what the reported difference looks like, and the reason. */
 const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
-  "0.1.0": [[/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
+  "0.1.0": [FORWARDED, [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
   "0.2.0": [
+    FORWARDED,
     EXPANDED,
     [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
     [/^hcl GET \S+\.Services\.consul\.Meta: was =\{"konsul_version":"0\.2\.0"/, "it names the release that runs"],
@@ -32,6 +37,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     [/^consul members -status=failed: printed "Node Address .*", prints ""$/, AS_CONSUL],
   ],
   "0.3.0": [
+    FORWARDED,
     CHANGED_FLAGS,
     BINARY_KEY,
     EXPANDED,
@@ -43,6 +49,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     ],
   ],
   "0.4.0": [
+    FORWARDED,
     CHANGED_FLAGS,
     BINARY_KEY,
     EXPANDED,
@@ -50,15 +57,36 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
   ],
   "0.5.0": [
+    FORWARDED,
     CHANGED_FLAGS,
     [
       /^instance cache cache: was .*"status":"passing".*, is .*"status":"critical"/,
       "after a total loss, a dead client agent's instance came back as passing: it is critical until the agent connects",
     ],
   ],
-  "0.6.0": [CHANGED_FLAGS],
-  "0.7.0": [],
+  "0.6.0": [
+    FORWARDED,
+    CHANGED_FLAGS,
+    [
+      /^DELETE \/deregister\/det(?:: status was 200, is 404|\.(?:name|count|modify_index): is missing)$/,
+      "without an ID it removed other instances than the one of that ID: now `?all` does",
+    ],
+    [
+      /GET \/swagger\/json\.paths\.\/datacenters\/\{name\}\.delete\.statuses\.409: is missing$/,
+      "409 said that the cluster version is below 6, at which no server serves any more",
+    ],
+  ],
+  "0.7.0": [
+    [
+      /^east2 GET \/datacenters\.datacenters\[0\]\.unverified_tokens: is missing$/,
+      "it marked a link that sends secrets without a proof, which none does any more",
+    ],
+  ],
   "0.8.0": [
+    [
+      /^konsul kv (?:import: exit code was 0, is 1: .*"sorted": the values may be text, or base64|get sorted: )/,
+      "the format was guessed from what the values decode to: a doubtful file is rejected",
+    ],
     [
       /^(?:machine|hub) DELETE \/deregister\/web\?dry_run[.:]/,
       "without an ID it removed all instances: now `?all` does",
