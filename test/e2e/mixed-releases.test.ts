@@ -53,10 +53,11 @@ async function retrySessionAt(url: string, name: string) {
 }
 
 async function stateAt(url: string, names: readonly string[]) {
-  const entries = await done(url, "GET /kv/?consistent");
+  const keys = await done(url, "GET /kv/?consistent");
   const services = await Promise.all(names.map(async (name) => done(url, `GET /services/${name}?consistent`)));
   const sessions = await done(url, "GET /sessions?consistent");
   // Fields that only one of the releases knows are no part of the compared state.
+  const entries = keys.entries.map((entry) => ({ ...entry, ephemeral: undefined }));
   const instances = services.flatMap((service) =>
     service.instances.map(({ id, status, address, port, tags, meta, modify_index: index }) => [
       [id, status, address, port, tags, meta, index],

@@ -4,7 +4,6 @@ import { AclCache } from "../../src/agent/client/acl-cache.ts";
 import { AclFeed, TRACKED_MAX } from "../../src/agent/server/client-agents/acl-feed.ts";
 import { createPrng, utf8 } from "../../src/base/index.ts";
 import { ANONYMOUS, createKonsulFsm, MANAGEMENT_POLICY, READ_ONLY_POLICY } from "../../src/fsm/index.ts";
-import { TABLES } from "../../src/fsm/state/tables.ts";
 import { login, methodSet, roleSet } from "../../src/fsm/testing/acl-commands.ts";
 import { applyNext } from "../../src/fsm/testing/log.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
@@ -78,10 +77,6 @@ function decisionsOf({ acl }, secretHash) {
     .join("");
 }
 
-const LATER_SECTIONS = new Set(
-  Object.values(TABLES).flatMap(({ since, format }) => (since > 4 ? [format.section] : [])),
-);
-
 /** A server with client agents, which get its messages at once. */
 function startServer() {
   const fsm = createKonsulFsm();
@@ -92,22 +87,17 @@ function startServer() {
     replica: { fsm, prepareRead: async () => undefined },
     broadcast,
   });
-  /** Without `readsRoles`, it ignores what release 0.4.0 does. */
-  const connect = (readsRoles = true) => {
+  const connect = () => {
     const copy = createKonsulFsm({ watchWindow: 1 });
-    const takeRows = (copied) =>
-      copy.takeRows({
-        ...copied,
-        rows: copied.rows.filter(({ section }) => readsRoles || !LATER_SECTIONS.has(section)),
-      });
+    const takeRows = (copied) => copy.takeRows(copied);
     const server = { call: async (_, body) => ({ kind: "answer", body: await feed.fetch(agent, body) }) };
     const cache = new AclCache({ states: [{ acl: copy.acl, stateIndex: 0, takeRows }], link: { server } });
     const messages = [];
     const send = (message) => {
       messages.push(message);
-      cache.invalidate(readsRoles ? message.secretHashes : undefined);
+      cache.invalidate(message.secretHashes);
     };
-    const agent = { readsRoles, send, copy, cache, messages };
+    const agent = { send, copy, cache, messages };
     agents.push(agent);
     feed.add(agent);
     return agent;
@@ -115,10 +105,10 @@ function startServer() {
   return { fsm, feed, connect, apply: (command) => applyNext(fsm, command) };
 }
 
-test.each(seedsOf(5))("the caches of client agents, old ones too, decide as the servers do, seed %d", async (seed) => {
+test.each(seedsOf(5))("the caches of client agents decide as the servers do, seed %d", async (seed) => {
   const prng = createPrng(seed);
   const { fsm, feed, connect, apply } = startServer();
-  const agents = [connect(), connect(), connect(false)];
+  const agents = [connect(), connect(), connect()];
   const seen = new Set();
   for (let step = 0; step < 1000; step += 1) {
     apply(randomChange(prng, fsm));
@@ -166,20 +156,6 @@ test("a server tracks a limited number of tokens for an agent, and then outdates
   apply({ kind: "acl-token-delete", accessor: "t0" });
   feed.flush();
   expect(agent.messages).toEqual([{ kind: "rights" }]);
-});
-
-test("a token with more policies than an old agent can hold may do nothing there, and all at a new one", async () => {
-  const { fsm, connect, apply } = startServer();
-  for (const id of ["r1", "r2"]) {
-    const policies = Array.from({ length: 40 }, (_, at) => `${id}-${at}`);
-    for (const name of policies) apply({ kind: "acl-policy-set", name, description: "", rules: [] });
-    apply(roleSet(id, { policies }));
-  }
-  apply({ kind: "acl-token-roles", accessor: ANONYMOUS, roles: ["r1", "r2"] });
-  const [current, old] = [connect(), connect(false)];
-  for (const { cache } of [current, old]) await cache.resolve("");
-  expect(decisionsOf(current.copy, "")).toBe(decisionsOf(fsm, ""));
-  expect(decisionsOf(old.copy, "").slice(0, 2 * NEEDS.length)).not.toContain("1");
 });
 
 test("the rules of a token's identities count for their resources alone", () => {

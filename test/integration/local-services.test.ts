@@ -316,7 +316,7 @@ test("a restart keeps a result only while it is current, and needs no valid toke
   expect(await restart(true, 2000)).toEqual([]);
 });
 
-test("a journal that a crash cut off loses only its last change, and one from before a rollback is ignored", async () => {
+test("a journal that a crash cut off loses only its last change, and that of another snapshot is ignored", async () => {
   const { agent, directory, start, register } = begin();
   const [snapshot, journal] = ["services.json", "services.log"].map((name) => join(directory, name));
   await start();
@@ -327,9 +327,8 @@ test("a journal that a crash cut off loses only its last change, and one from be
   await start();
   expect([...agent.store.entries.keys()]).toEqual(["a"]);
   await register("c");
-  // What release 0.3.0 reads of the snapshot, and writes back.
-  const { commands, tokens, agreed } = Object.fromEntries(decodeCheckedRecord(readFileSync(snapshot, "utf8")));
-  writeFileSync(snapshot, encodeCheckedRecord({ commands, tokens, agreed }));
+  const fields = Object.fromEntries(decodeCheckedRecord(readFileSync(snapshot, "utf8")));
+  writeFileSync(snapshot, encodeCheckedRecord({ ...fields, generation: "other" }));
   await start();
   expect([...agent.store.entries.keys()]).toEqual(["a"]);
 });

@@ -1,20 +1,6 @@
 import type { Release } from "./releases.ts";
 
-const NEXT_VERSION = "null said that there is no later cluster version: now there is one";
 const AS_CONSUL = "scripts that are written for Consul read this text, and it is Consul's now";
-const EXPANDED = [
-  /\?expanded=true\.ExpandedPolicies\[1\].*(?:synthetic.policy|web-sidecar-proxy)/s,
-  "as in Consul, the rules of a token's identities follow its policies",
-] as const;
-const ROLES = [/^consul acl role list: /, "the command said that there are no roles: now it lists them"] as const;
-const BINARY_KEY = [
-  /^etcd_etcd POST \/v3\/kv\/put(?:: status was 400, is 200|\.(?:error|code|message): is missing)$/,
-  "the key 0xFF was rejected: as in etcd, a key may have any bytes",
-] as const;
-const CHANGED_FLAGS = [
-  /^konsul kv diff h\/ .*: printed "(.*"80")\n(.*"8o")\n", prints "\1 \(flags 3\)\n\2 \(flags 0\)\n"$/s,
-  "the diff hid that the key's flags had changed",
-] as const;
 const FORWARDED = [
   /^follower (?:PUT|DELETE) \/kv\/c\/a\S*?(?:: status was 307, is 200|: header location was \*, is null|\.(?:error|request_id|leader): is missing)$/,
   "`curl -f` took the redirect for a stored write: a follower forwards, unless `follower_writes` is `redirect`",
@@ -22,43 +8,19 @@ const FORWARDED = [
 
 /** Promises that no longer hold, by release: what the reported difference looks like, and the reason. */
 const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
-  "0.1.0": [FORWARDED, [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
+  "0.1.0": [FORWARDED],
   "0.2.0": [
     FORWARDED,
-    EXPANDED,
-    [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
-    [/^hcl GET \S+\.Services\.consul\.Meta: was =\{"konsul_version":"0\.2\.0"/, "it names the release that runs"],
     [/^v1 event .*"NodeFilter":"host".*, is undefined$/, "an agent lists the events that mean its node, and no others"],
-    [/^consul acl policy list: printed "(?:Name: \S+|Rules:)", prints "global-management:/, AS_CONSUL],
     [/^consul maint: printed "(?:Check Reason|\S+ disk)", prints "Service:\s+ID: +cli\s+Reason: disk/, AS_CONSUL],
     [/^consul operator autopilot get-config: printed "(\w+) = "#m?s"", prints .*\n\1 = \d+m?s\n/s, AS_CONSUL],
-    [/^consul acl token .*: printed "CreateTime: ~"/, AS_CONSUL],
     [/^consul kv get -recurse cli\/: printed "(.*)\n(cli\/d:[^"]*)", prints "\1\n\n\2"$/s, AS_CONSUL],
     [/^consul members -status=failed: printed "Node Address .*", prints ""$/, AS_CONSUL],
   ],
-  "0.3.0": [
-    FORWARDED,
-    CHANGED_FLAGS,
-    BINARY_KEY,
-    EXPANDED,
-    ROLES,
-    [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
-    [
-      /^past GET \/kv\/h\/port\?at=(?:2h|2000-)/,
-      "404 said that the key did not exist before the history begins: 410 says unknown",
-    ],
-  ],
-  "0.4.0": [
-    FORWARDED,
-    CHANGED_FLAGS,
-    BINARY_KEY,
-    EXPANDED,
-    ROLES,
-    [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
-  ],
+  "0.3.0": [FORWARDED],
+  "0.4.0": [FORWARDED],
   "0.5.0": [
     FORWARDED,
-    CHANGED_FLAGS,
     [
       /^instance cache cache: was .*"status":"passing".*, is .*"status":"critical"/,
       "after a total loss, a dead client agent's instance came back as passing: it is critical until the agent connects",
@@ -66,7 +28,10 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   ],
   "0.6.0": [
     FORWARDED,
-    CHANGED_FLAGS,
+    [
+      /^konsul kv diff h\/ .*: printed "(.*"80")\n(.*"8o")\n", prints "\1 \(flags 3\)\n\2 \(flags 0\)\n"$/s,
+      "the diff hid that the key's flags had changed",
+    ],
     [
       /^DELETE \/deregister\/det(?:: status was 200, is 404|\.(?:name|count|modify_index): is missing)$/,
       "without an ID it removed other instances than the one of that ID: now `?all` does",

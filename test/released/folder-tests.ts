@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { cleanUp } from "../e2e/agent-process.ts";
+import { until } from "../until.ts";
 import { untilConnected } from "./asked-agents.ts";
 import { uncorrected } from "./corrections.ts";
 import { openOldClientAgent, openOldFolder } from "./old-folders.ts";
@@ -22,11 +23,27 @@ export function describeFolders(isWanted: (name: string) => boolean) {
           [],
         );
       const was = withoutExpired(release, stored[folder.name]);
+      const isConverted = release.hasConsulApi && was.membership?.cluster_version === 1;
       for (const { url } of await openOldFolder(release, folder)) {
         if (client !== undefined) await untilConnected(url, 1, token);
-        const is = await storedAt({ url, token, hasEtcd: release.recordedOn !== undefined }, release);
-        expect(uncorrected(release, storedDifferences(was, is))).toEqual([]);
+        const read = async () => storedAt({ url, token, hasEtcd: release.recordedOn !== undefined }, release);
+        const server = `v1 node ${folder.name}-1`;
+        const is = isConverted
+          ? await until("the catalog is converted", read, { is: (all) => server in all })
+          : await read();
+        const expected = isConverted ? { ...withoutCatalogIndexes(was), [server]: {} } : was;
+        expect(uncorrected(release, storedDifferences(expected, is))).toEqual([]);
       }
     });
   });
+}
+
+/** The conversion of a catalog of cluster version 1 counts as a change of its rows in Consul's API. */
+function withoutCatalogIndexes(stored) {
+  const rows = Object.entries<any>(stored).map(([name, row]) => {
+    if (!/^v1 (?:node|instance|check) /.test(name)) return [name, row];
+    const { ModifyIndex: _, ...rest } = row;
+    return [name, rest];
+  });
+  return Object.fromEntries(rows);
 }
