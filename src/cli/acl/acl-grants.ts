@@ -13,7 +13,7 @@ const LISTS: readonly (readonly [string, string, (first: string, rest: string | 
   ["templated-policy", "templated_policies", (template, name) => ({ template, name })],
 ];
 
-/** Only the lists whose flag is given, as older servers reject these fields. */
+/** Only the lists whose flag is given, as an edit keeps the others. */
 export function identityFields(args: ParsedArgs): Fields {
   const isCleared = args.has("no-identities");
   const given = LISTS.filter(([flag]) => args.has(flag));

@@ -56,7 +56,7 @@ export async function tokenCreate(args: ParsedArgs): Promise<number> {
   return showSecret(args, await send(args, "POST", "/acl/tokens", body));
 }
 
-/** Only those that are given, as older servers reject these fields. */
+/** Only the grants that are given, as an edit keeps the others. */
 function grantFields(args: ParsedArgs): Body {
   if (args.has("no-roles") && args.has("role")) throw new UsageError("Use either --role or --no-roles");
   return { ...(args.has("role") || args.has("no-roles") ? { roles: args.all("role") } : {}), ...identityFields(args) };
@@ -198,7 +198,7 @@ function keyword(written: string): string {
   return written.trim().toLowerCase();
 }
 
-/** The request body for a policy in JSON or YAML. What `policy get` adds is left out, as older servers reject it. */
+/** The request body for a policy in JSON or YAML. What `policy get` adds is left out. */
 function readPolicy(file: string): Body {
   const content = readDocument(file);
   if (content !== undefined && ("rules" in content || "consul_rules" in content))
