@@ -1,6 +1,6 @@
 import { accessSync, closeSync, constants, existsSync, openSync, readSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { shellWord } from "../base/index.ts";
+import { codeOf, shellWord } from "../base/index.ts";
 import { userName } from "../config/index.ts";
 
 /**
@@ -25,7 +25,7 @@ export function dataDirectoryProblem(
       : undefined;
   } catch (cause) {
     // The storage reports all other errors.
-    if (!(cause instanceof Error && "code" in cause && cause.code === "EACCES")) return undefined;
+    if (!(cause instanceof Error) || codeOf(cause) !== "EACCES") return undefined;
     const user = userName();
     if ("path" in cause && cause.path !== existing)
       return `Cannot store data in ${directory}, as the user ${user} may not read ${String(cause.path)}: run the agent as that file's owner, or set another data_dir`;

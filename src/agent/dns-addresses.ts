@@ -1,5 +1,5 @@
 import type { DnsServer } from "../api/dns/index.ts";
-import { messageOf, type Clock, type Timer } from "../base/index.ts";
+import { codeOf, messageOf, type Clock, type Timer } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 
@@ -33,7 +33,7 @@ export function listenForDns(
         await server.listen(host);
         served.push(host);
       } catch (cause) {
-        const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
+        const code = codeOf(cause);
         const why = `Cannot listen for DNS on port ${port.value} of ${host}: ${reasonOf(code, cause)}`;
         if (port.isWritten) return failed(why);
         if (code !== "EADDRNOTAVAIL") logger.warn(`${why}. This node goes on without DNS at this address`);

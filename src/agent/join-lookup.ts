@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { isIP } from "node:net";
-import { err, messageOf, ok, type Result } from "../base/index.ts";
+import { codeOf, err, messageOf, ok, type Result } from "../base/index.ts";
 import type { JoinSource } from "../config/index.ts";
 import { parseHostPort, resolveService } from "../transport/index.ts";
 
@@ -53,7 +53,7 @@ async function querySrv(name: string): Promise<Result<readonly string[], string>
     const records = (await resolveService(name)).filter(({ host }) => host !== "" && host !== ".");
     return ok(records.map(({ host, port }) => `${host}:${port}`));
   } catch (cause) {
-    const code = cause instanceof Error && "code" in cause ? String(cause.code).replace(/^DNS_/, "") : "";
+    const code = codeOf(cause).replace(/^DNS_/, "");
     return err(DNS_FAILURES[code] ?? messageOf(cause));
   }
 }

@@ -1,5 +1,5 @@
 import { startHttpServer, STARTING, type HttpServer } from "../api/http/index.ts";
-import { err, messageOf, ok, type Result } from "../base/index.ts";
+import { codeOf, err, messageOf, ok, type Result } from "../base/index.ts";
 import { certificateTokens } from "./certificate-tokens.ts";
 import { etcdTls, httpTls, type CertificateFiles } from "./certificates.ts";
 import { composeStarting } from "./compose-http.ts";
@@ -56,7 +56,7 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
 }
 
 function reasonOf(cause: unknown): string {
-  const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
+  const code = codeOf(cause);
   if (code === "EADDRINUSE") return "another program uses this port. Stop it, or set another port";
   return messageOf(cause);
 }

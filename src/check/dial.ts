@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { codeOf } from "../base/index.ts";
 import { resolveName } from "../transport/index.ts";
 import type { AllowedNetworks } from "./allowed-networks.ts";
 
@@ -73,7 +74,7 @@ const WORDS: Readonly<Record<string, string>> = {
 /** Explains an error for operators, without the runtime's codes. */
 export function reasonOf(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
-  const code = "code" in cause && typeof cause.code === "string" ? cause.code : "";
+  const code = codeOf(cause);
   const words = WORDS[code];
   if (words !== undefined) return words;
   if (code.startsWith("HPE_")) return "its answer is no HTTP";

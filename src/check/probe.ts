@@ -1,6 +1,6 @@
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
-import { firstBytes } from "../base/index.ts";
+import { codeOf, firstBytes } from "../base/index.ts";
 import type { CheckDefinition } from "../fsm/index.ts";
 import type { AllowedNetworks } from "./allowed-networks.ts";
 import { NotAllowed, reasonOf, resolveForCheck, type Resolve } from "./dial.ts";
@@ -65,7 +65,7 @@ const LACKS: ReadonlyMap<unknown, string> = new Map([
 /** The resource that this server lacked to run the check; undefined: the check failed for another reason. */
 function lackOf(cause: unknown): string | undefined {
   if (!canOpenFiles()) return "this server can open no more files";
-  return cause instanceof Error && "code" in cause ? LACKS.get(cause.code) : undefined;
+  return LACKS.get(codeOf(cause));
 }
 
 /** The runtime reports a connection as refused if this process has no file descriptor left for it. */

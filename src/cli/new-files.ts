@@ -1,6 +1,6 @@
 import { closeSync, fsyncSync, mkdirSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { messageOf } from "../base/index.ts";
+import { codeOf, messageOf } from "../base/index.ts";
 import { CommandFailed } from "./errors.ts";
 
 export interface NewFile {
@@ -28,7 +28,7 @@ export function writeNewFiles(files: readonly NewFile[], remedy: string): void {
       }
     } catch (cause) {
       for (const file of created) rmSync(file, { force: true });
-      const exists = cause instanceof Error && "code" in cause && cause.code === "EEXIST";
+      const exists = codeOf(cause) === "EEXIST";
       const why = exists ? "it already exists and will not be overwritten" : messageOf(cause);
       throw new CommandFailed(`Cannot write ${path}: ${why}. ${remedy}`);
     }

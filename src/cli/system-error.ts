@@ -1,11 +1,12 @@
 import { constants, tmpdir } from "node:os";
+import { codeOf } from "../base/index.ts";
 import { CommandFailed } from "./errors.ts";
 
 /** The error of a system call, or of SQLite's access to a file. Its cause is on the host, and is no bug. */
 export function isSystemError(cause: unknown): cause is Error {
   if (!(cause instanceof Error)) return false;
   // An error from another thread has only its code.
-  const code = "code" in cause ? String(cause.code) : "";
+  const code = codeOf(cause);
   return "syscall" in cause || code in constants.errno || /^SQLITE_(?:CANTOPEN|FULL|IOERR|READONLY)/.test(code);
 }
 

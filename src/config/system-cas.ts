@@ -1,3 +1,5 @@
+import { codeOf } from "../base/index.ts";
+
 /** The runtime's codes for a chain that ends at no trusted CA. The handshake has failed, so nothing was sent. */
 const UNKNOWN_CA = /^UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED/;
 
@@ -9,7 +11,7 @@ export async function fetchWithSystemCas(url: string | URL, init: BunFetchReques
   try {
     return await fetch(url, init);
   } catch (cause) {
-    const isUnknownCa = cause instanceof Error && "code" in cause && UNKNOWN_CA.test(String(cause.code));
+    const isUnknownCa = UNKNOWN_CA.test(codeOf(cause));
     if (!isUnknownCa || init.tls?.ca !== undefined) throw cause;
     const { getCACertificates } = await import("node:tls");
     const ca = getCACertificates("system");

@@ -1,6 +1,6 @@
 import { constants } from "node:fs";
 import { userInfo } from "node:os";
-import { err, messageOf, ok, type Result } from "../base/index.ts";
+import { codeOf, err, messageOf, ok, type Result } from "../base/index.ts";
 import { readCall } from "../disk/index.ts";
 
 type Read = (file: string | number) => Uint8Array;
@@ -96,10 +96,6 @@ export function whyUnreadable(path: string): string | undefined {
 /** Why a file or directory could not be read, for an error message. */
 export function readErrorReason(cause: unknown): string {
   return REASONS.get(codeOf(cause))?.() ?? messageOf(cause);
-}
-
-function codeOf(cause: unknown): string {
-  return cause instanceof Error && "code" in cause ? String(cause.code) : "";
 }
 
 /** The name of this process's user, or its number if the system has no name for it, as in containers. */

@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { Socket } from "bun";
-import { err, ok, type Result, messageOf } from "../base/index.ts";
+import { codeOf, err, ok, type Result, messageOf } from "../base/index.ts";
 import { certificatesIn, machineNameIn } from "../pki/index.ts";
 import { trustEnd, type TrustEnd } from "./certificate-chain.ts";
 import { parseHostPort } from "./host-port.ts";
@@ -96,10 +96,6 @@ function peerCertificate(socket: Socket<unknown>): X509Certificate | undefined {
   const shown: unknown = socket.getPeerCertificate();
   const raw = typeof shown === "object" && shown !== null && "raw" in shown ? shown.raw : undefined;
   return raw instanceof Uint8Array ? new X509Certificate(raw) : undefined;
-}
-
-export function codeOf(cause: unknown): string {
-  return typeof cause === "object" && cause !== null && "code" in cause ? String(cause.code) : "";
 }
 
 /** A peer as it introduced itself. */

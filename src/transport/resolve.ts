@@ -2,8 +2,8 @@ import { getServers, setServers } from "node:dns";
 import { lookup, Resolver, resolveSrv } from "node:dns/promises";
 import { existsSync, readFileSync } from "node:fs";
 import { isIP } from "node:net";
+import { codeOf } from "../base/index.ts";
 import type { HostPort } from "./host-port.ts";
-import { codeOf } from "./peer-tls.ts";
 import { PresentAddresses } from "./present-addresses.ts";
 
 const SETTINGS = "/etc/resolv.conf";

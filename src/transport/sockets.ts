@@ -1,11 +1,11 @@
-import { messageOf } from "../base/index.ts";
+import { codeOf, messageOf } from "../base/index.ts";
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Socket, SocketHandler, TCPSocketListener } from "bun";
 import { AddressOrder } from "./address-order.ts";
 import type { Connection } from "./connection.ts";
 import type { HostPort } from "./host-port.ts";
-import { codeOf, judgeCertificate, tlsOptions, type PeerTls } from "./peer-tls.ts";
+import { judgeCertificate, tlsOptions, type PeerTls } from "./peer-tls.ts";
 import { resolveName } from "./resolve.ts";
 import { VERIFY_CLIENTS } from "./verify-clients.ts";
 

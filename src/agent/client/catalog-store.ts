@@ -2,6 +2,7 @@
 // change, only `catalog.json` is written, with the time of their last confirmation. No request waits for either file.
 import { join } from "node:path";
 import {
+  codeOf,
   decodeCheckedRecord,
   encodeCheckedRecord,
   inTime,
@@ -193,7 +194,7 @@ export class CatalogStore {
 
 async function readIfExists(path: string): Promise<Uint8Array | undefined> {
   return diskCall("readFile", path).catch((cause: unknown) => {
-    if (cause instanceof Error && "code" in cause && cause.code === "ENOENT") return undefined;
+    if (codeOf(cause) === "ENOENT") return undefined;
     throw cause;
   });
 }

@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdirSync, rmSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { err, messageOf, type LogIndex, type Result } from "../../base/index.ts";
+import { codeOf, err, messageOf, type LogIndex, type Result } from "../../base/index.ts";
 import type { Identity, LogStore, SnapshotStore, StoredState } from "../../node/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { lockFolder, openStores, storePaths, type StorePaths } from "../../storage/index.ts";
@@ -89,7 +89,7 @@ async function copyTo([place = "", ...others]: readonly string[], paths: StorePa
 }
 
 function isFull(cause: unknown): boolean {
-  return cause instanceof Error && "code" in cause && (cause.code === "ENOSPC" || cause.code === "EDQUOT");
+  return ["ENOSPC", "EDQUOT"].includes(codeOf(cause));
 }
 
 async function read<T>(

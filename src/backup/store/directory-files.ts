@@ -1,7 +1,7 @@
 // The steps of the directory store. They block, so they run in its thread. None leaves a file open.
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
-import { codeOf } from "./code-of.ts";
+import { codeOf } from "../../base/index.ts";
 import { namesIn } from "./directory-names.ts";
 import { DirectoryPages, type NameQuery } from "./directory-pages.ts";
 

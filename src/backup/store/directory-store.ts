@@ -1,8 +1,7 @@
 import { join } from "node:path";
-import { formatDuration, messageOf } from "../../base/index.ts";
+import { codeOf, formatDuration, messageOf } from "../../base/index.ts";
 import { userName } from "../../config/index.ts";
 import { partsOf, pieceBytesAt } from "./chunks.ts";
-import { codeOf } from "./code-of.ts";
 import { Deadline } from "./deadline.ts";
 import type { Entry } from "./directory-files.ts";
 import type { NameQuery } from "./directory-pages.ts";

@@ -1,6 +1,5 @@
-import { messageOf } from "../../base/index.ts";
+import { codeOf, messageOf } from "../../base/index.ts";
 import { collectOnRequest } from "../../storage/index.ts";
-import { codeOf } from "./code-of.ts";
 import * as steps from "./directory-files.ts";
 import type { StepReply, StepRequest, Steps } from "./directory-thread.ts";
 

@@ -1,4 +1,5 @@
 // An agent that rejects a client certificate only closes the connection, and the runtime reports nothing more.
+import { codeOf } from "../../base/index.ts";
 import { fetchWithSystemCas } from "../../config/index.ts";
 
 /** The certificate that a command presents. */
@@ -93,8 +94,4 @@ async function probe(origin: string, init: BunFetchRequestInit): Promise<string>
   } catch (cause) {
     return codeOf(cause);
   }
-}
-
-function codeOf(cause: unknown): string {
-  return cause instanceof Error && "code" in cause ? String(cause.code) : "";
 }

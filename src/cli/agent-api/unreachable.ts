@@ -1,3 +1,4 @@
+import { codeOf } from "../../base/index.ts";
 import type { ConnectionError } from "../../client/index.ts";
 import { Unreachable } from "../errors.ts";
 import { CertificateRejected } from "./client-certificate.ts";
@@ -77,7 +78,7 @@ export function shortReason(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   if (cause instanceof CertificateRejected) return cause.message;
   if (cause.name === "TimeoutError") return "timed out";
-  const code = "code" in cause ? String(cause.code) : "";
+  const code = codeOf(cause);
   if (code === "EPROTO") return "it has no TLS on this port, or requires a client certificate";
   if (/CERT|VERIFY|ALTNAME/.test(code)) return `its certificate is not trusted: ${certificateReason(code)}`;
   return REASONS.get(code) ?? cause.message;

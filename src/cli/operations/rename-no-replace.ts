@@ -1,4 +1,5 @@
 import { existsSync, linkSync, renameSync } from "node:fs";
+import { codeOf } from "../../base/index.ts";
 import { CommandFailed } from "../errors.ts";
 
 /**
@@ -9,7 +10,7 @@ export function renameNoReplace(part: string, file: string, link: (from: string,
   try {
     link(part, file);
   } catch (cause) {
-    const exists = cause instanceof Error && "code" in cause && cause.code === "EEXIST";
+    const exists = codeOf(cause) === "EEXIST";
     if (exists || existsSync(file)) {
       throw new CommandFailed(`${file} was created meanwhile and will not be overwritten: choose another name`);
     }

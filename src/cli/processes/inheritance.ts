@@ -2,6 +2,7 @@
 // signals when it starts a program, so `lock`, `watch` and `kv env` all start their commands here.
 import { readdirSync, readlinkSync } from "node:fs";
 import { constants } from "node:os";
+import { codeOf } from "../../base/index.ts";
 import type { ExecFailure } from "../exec-self.ts";
 import { say } from "../terminal/messages.ts";
 import { procFile } from "./process-list.ts";
@@ -79,7 +80,7 @@ export function spawnCommand(
   try {
     return spawn(ignoringPrefix(command[0] ?? "", ignored));
   } catch (cause) {
-    if (!(cause instanceof Error && "code" in cause && cause.code === "ENOEXEC")) throw cause;
+    if (codeOf(cause) !== "ENOEXEC") throw cause;
     // As for `env` and `flock`, a file without an interpreter line is a shell script.
     return spawn(["/bin/sh", "-c", 'exec "$@"', "sh"]);
   }

@@ -1,6 +1,6 @@
 // Keeps the rule in docs/reference/sessions.md, "Which processes are stopped".
 import { closeSync, openSync } from "node:fs";
-import { messageOf, printable } from "../../base/index.ts";
+import { codeOf, messageOf, printable } from "../../base/index.ts";
 import { execFailure } from "../exec-self.ts";
 import { spawnCommand, type SpawnOptions } from "./inheritance.ts";
 import { limitMarkOf, markTerminated, withLimitMark } from "./limit-mark.ts";
@@ -193,7 +193,7 @@ function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, signal);
   } catch (cause) {
-    return cause instanceof Error && "code" in cause && cause.code === "EPERM";
+    return codeOf(cause) === "EPERM";
   }
 }
 

@@ -1,5 +1,5 @@
 import { fstatSync, statSync, writeSync } from "node:fs";
-import { printable } from "../../base/index.ts";
+import { codeOf, printable } from "../../base/index.ts";
 
 /** A pipe takes this much in one piece. */
 const DIRECT_BYTES_MAX = 4096;
@@ -68,7 +68,7 @@ export const stderr = new OutputChannel(2, () => undefined);
 /** The process ends when standard output takes no more: its reader has ended, or the disk is full. */
 export const stdout = new OutputChannel(1, (cause) => {
   // A reader such as `head` closes the pipe when it has enough. That needs no message.
-  if (cause instanceof Error && !("code" in cause && cause.code === "EPIPE"))
+  if (cause instanceof Error && codeOf(cause) !== "EPIPE")
     stderr.write(`konsul: Cannot write to standard output: ${cause.message}\n`);
   process.exit(1);
 });

@@ -1,4 +1,5 @@
 import { closeSync, openSync } from "node:fs";
+import { codeOf } from "../../base/index.ts";
 import type { LeaderProblem } from "./plan-types.ts";
 
 /** Older samples are ignored. */
@@ -64,7 +65,7 @@ export function isDescriptorFree(): boolean {
     closeSync(openSync("/dev/null", "r"));
     return true;
   } catch (cause) {
-    return !(cause instanceof Error && "code" in cause && (cause.code === "EMFILE" || cause.code === "ENFILE"));
+    return !["EMFILE", "ENFILE"].includes(codeOf(cause));
   }
 }
 

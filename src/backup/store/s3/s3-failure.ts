@@ -1,6 +1,5 @@
-import { messageOf } from "../../../base/index.ts";
+import { codeOf, messageOf } from "../../../base/index.ts";
 import type { S3Credentials } from "../../../config/index.ts";
-import { codeOf } from "../code-of.ts";
 import type { StoreErrorKind, StoreOperation } from "../object-store.ts";
 import { rootOf, textOf } from "./s3-xml.ts";
 

@@ -1,5 +1,5 @@
 import { basename, dirname, extname, join } from "node:path";
-import { messageOf } from "../../../base/index.ts";
+import { codeOf, messageOf } from "../../../base/index.ts";
 import type { Settings } from "../../../config/consul/index.ts";
 import { diskCall, isDirectory, LineQueue, LOG_LENGTH_MAX, standardError } from "../../../disk/index.ts";
 import { unreadable } from "../../index.ts";
@@ -110,7 +110,7 @@ export class LogFile {
     const rotated = join(directory, `${start}${time}${ending === "" ? ".log" : ending}`);
     await diskCall("rename", this.#path, rotated).catch((cause: unknown) => {
       // An external tool has rotated the file.
-      if (!(cause instanceof Error && "code" in cause && cause.code === "ENOENT")) throw cause;
+      if (codeOf(cause) !== "ENOENT") throw cause;
     });
     const { filesMax } = this.#limits;
     const old = (await diskCall("readdir", directory)).filter(
