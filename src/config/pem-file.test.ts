@@ -11,7 +11,6 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
 const pem = String(privateKey.export({ type: "pkcs8", format: "pem" }));
 const der = privateKey.export({ type: "pkcs8", format: "der" });
-const short = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "sec1", format: "der" });
 
 function fileOf(content: string | Uint8Array) {
   const path = join(folder, "key.pem");
@@ -27,15 +26,14 @@ test("a key is read however its PEM was saved", () => {
   }
 });
 
-test("a file that is not PEM is named, with its form", () => {
+test("a file that is not PEM is named, with a remedy", () => {
   const encrypted = privateKey.export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase: "a" });
   const pkcs12 = Uint8Array.from([0x30, 0x82, 0x00, 0x04, 0x02, 0x01, 0x03, 0x30]);
   const refused = [
-    [der, "it is DER"],
-    [short, "it is DER"],
-    [pkcs12, "it is PKCS#12"],
+    [der, "convert it with openssl"],
+    [pkcs12, "convert it with openssl"],
     [String(encrypted), "is encrypted"],
-    ["", "it is empty"],
+    ["", "contains no PEM private key"],
     ["hello", "contains no PEM private key"],
   ] as const;
   for (const [content, why] of refused) {
@@ -44,5 +42,6 @@ test("a file that is not PEM is named, with its form", () => {
     expect(read.ok ? "" : read.error).toContain(join(folder, "key.pem"));
   }
   const read = readCertificates(fileOf(pem));
-  expect(read).toEqual({ ok: false, error: `${join(folder, "key.pem")} contains no PEM certificate` });
+  expect(read.error).toStartWith(`${join(folder, "key.pem")} contains no PEM certificate`);
+  expect(readCertificates(join(folder, "missing")).error).toEndWith("there is no such file");
 });

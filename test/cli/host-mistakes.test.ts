@@ -72,13 +72,12 @@ async function writeWith(days: number, { issuer = ca, isRequired = true, argv0 =
 }
 
 test.each([
-  ["konsul", -5, "expired at"],
-  ["konsul", 5, "is not valid until"],
-  ["consul", -5, "expired at"],
-])("%s names a client certificate of %d days from now, and no write may have happened", async (argv0, days, why) => {
+  ["konsul", -5],
+  ["konsul", 5],
+  ["consul", -5],
+])("%s names a client certificate of %d days from now", async (argv0, days) => {
   const { problems, writes } = await writeWith(days, { argv0 });
-  expect([writes, problems]).toEqual([0, expect.stringContaining(`client certificate in client.pem, which ${why}`)]);
-  expect(problems).not.toMatch(/try again|happened/i);
+  expect([writes, problems]).toEqual([0, expect.stringContaining("in client.pem: check that it is valid now")]);
 });
 
 test("a certificate of another CA is named as the likely cause", async () => {

@@ -120,6 +120,27 @@ test("an untrusted certificate fails, and keeps the cache", async () => {
   expect(existsSync(site.file)).toBe(true);
 });
 
+test.concurrent("a rejected client certificate fails, but an agent that stops during the read is an outage", async () => {
+  const [own, other] = [temporaryFolder(), temporaryFolder()];
+  for (const cwd of [own, other])
+    for (const words of ["ca create", "cert create --node n --host 127.0.0.1"])
+      await konsul(["tls", ...words.split(" ")], { cwd });
+  const [ca, cert, key] = ["konsul-ca.pem", "n.pem", "n-key.pem"].map((name) => join(own, name));
+  const tls = {
+    ca: Bun.file(ca),
+    cert: Bun.file(cert),
+    key: Bun.file(key),
+    requestCert: true,
+    rejectUnauthorized: true,
+  };
+  const as = (cwd) => [`--ca-cert=${ca}`, `--client-cert=${cwd}/n.pem`, `--client-key=${cwd}/n-key.pem`];
+  using site = await cached({ tls, flags: as(own) });
+  const problems = expect.stringContaining("probably rejects the client certificate");
+  expect(await site.env(as(other))).toMatchObject({ code: 1, out: "", problems });
+  site.respond = async () => new Promise(() => void site.server.stop(true));
+  expect(await site.env(as(own))).toMatchObject({ code: 0, problems: expect.stringContaining("cached keys") });
+});
+
 async function expectIgnored(site, why, words = []) {
   site.respond = failure(503, "stale");
   expect(await site.env(words)).toMatchObject({ code: 1, out: "", problems: expect.stringContaining(why) });

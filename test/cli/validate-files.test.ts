@@ -38,7 +38,7 @@ test("what cannot start is invalid", async () => {
     [{ tls: { ...TLS, key_file: "b-key.pem" } }, "does not belong"],
     [{ tls: { ...TLS, key_file: "encrypted.pem" } }, "is encrypted"],
     [{ tls: { ...TLS, cert_file: "text" } }, "no PEM certificate"],
-    [{ raft: { enabled: true, tls: { ...PEER_TLS, ca_file: "empty" } } }, "it is empty"],
+    [{ raft: { enabled: true, tls: { ...PEER_TLS, ca_file: "empty" } } }, "no PEM certificate"],
     [{ raft: { enabled: true, join_token_file: "empty" } }, "contains no token"],
     [{ acl: { enabled: true, initial_management_token_file: "text" } }, "one token"],
     [{ audit: { file: "none/audit.log" } }, "cannot be written"],

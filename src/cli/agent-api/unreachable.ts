@@ -32,7 +32,7 @@ export class NoResponse extends Unreachable {
 export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionError, method: string): NoResponse {
   const { url, probed, timeoutMs, cause } = failure;
   if (cause instanceof CertificateRejected) {
-    const outcome = mayHaveArrived && method !== "GET" ? ". If the cause is another, the write may have happened" : "";
+    const outcome = mayHaveArrived && method !== "GET" ? ". The write may or may not have happened" : "";
     return new NoResponse(`${cause.message}${outcome}`, mayHaveArrived);
   }
   const why =
@@ -40,7 +40,7 @@ export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionEr
       ? interruptedMessage(failure, mayHaveArrived && method !== "GET")
       : connectFailedMessage(failure, systemCode);
   const message = probed === undefined ? why : `None of ${probed.join(", ")} is reachable. ${why}`;
-  return new NoResponse(`${message}${proxyAdvice(probed ?? [url])}`, mayHaveArrived);
+  return new NoResponse(`${message}${proxyAdvice(url)}`, mayHaveArrived);
 }
 
 function interruptedMessage({ url, timeoutMs, hasBegun }: ConnectionError["failure"], isUnknown: boolean): string {

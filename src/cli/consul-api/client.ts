@@ -151,7 +151,7 @@ export class ConsulClient {
         ? ". If you started it with konsul agent: CONSUL_HTTP_ADDR=http://127.0.0.1:8888"
         : "";
       throw new Unreachable(
-        `Cannot reach the agent at ${this.base}: ${shortReason(cause)}${hint}${proxyAdvice([this.#origin])}`,
+        `Cannot reach the agent at ${this.base}: ${shortReason(cause)}${hint}${proxyAdvice(this.#origin)}`,
       );
     }
   }

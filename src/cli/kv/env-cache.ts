@@ -45,6 +45,7 @@ export class EnvCache {
     this.#isOwnFile = stored !== undefined;
     const signal = AbortSignal.timeout(OUTAGE_MS);
     let why = "no keys arrived within 5 s";
+    let lastFailure: unknown;
     do {
       try {
         return await read(stored === undefined ? undefined : signal);
@@ -52,11 +53,13 @@ export class EnvCache {
         if (cause instanceof KonsulError && ["unauthenticated", "permission_denied"].includes(cause.code))
           this.delete();
         if (cause !== signal.reason && !isOutage(cause)) throw cause;
-        if (cause instanceof KonsulError) why = cause.message;
+        if (cause instanceof KonsulError) [why, lastFailure] = [cause.message, cause];
         if (stored === undefined) return (await readStale(read, why)) ?? this.#failWithoutKeys(cause);
         await Bun.sleep(RETRY_MS);
       }
     } while (!signal.aborted);
+    // An agent that stops closes a connection once. One that rejects the client certificate does so every time.
+    if (lastFailure instanceof ConnectionError && lastFailure.cause instanceof CertificateRejected) throw lastFailure;
     const ageMs = Math.max(0, Date.now() - stored.readAt);
     const newer = await readStale(read, why, ageMs);
     if (newer !== undefined) return newer;
@@ -129,7 +132,7 @@ async function readStale(read: ReadLists, why: string, ageMsMax?: number): Promi
 /** A proxy's denial or a failed TLS handshake is a response: the cache would hide a wrong configuration or an impostor. */
 function isOutage(error: unknown): boolean {
   if (!(error instanceof ConnectionError)) return isTransient(error) && error.status !== 401 && error.status !== 403;
-  return !isTlsFailure(error.cause) && !(error.cause instanceof CertificateRejected) && error.systemCode !== "EPROTO";
+  return !isTlsFailure(error.cause) && error.systemCode !== "EPROTO";
 }
 
 function withOpen<T>(path: string, use: (descriptor: number) => T): T {

@@ -131,7 +131,7 @@ export class EtcdConnection {
       return { ok: response.ok, body: parsed(text) ?? `status ${response.status}, ${text.trim().slice(0, SHOWN)}` };
     } catch (cause) {
       // gRPC never uses a proxy.
-      const advice = this.#grpc === undefined ? proxyAdvice([this.address]) : "";
+      const advice = this.#grpc === undefined ? proxyAdvice(this.address) : "";
       throw new Unreachable(`Cannot reach etcd at ${this.address}: ${withRemedy(shortReason(cause))}${advice}`);
     }
   }

@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { afterAll, expect, test } from "bun:test";
 import { konsul } from "../command.ts";
 
-const ADVICE = "A proxy is set, and may be the cause: to connect directly, add";
+const ADVICE = "A proxy is set, and may be the cause: to connect directly, list the host in no_proxy";
 /** Nothing listens on port 1. */
 const AGENT = "https://agent.invalid:1";
 const PASSWORD = "pa55word";
@@ -35,39 +35,26 @@ test.each([
   const lines = ["konsul cluster leader", "consul kv get a", `konsul migrate --from-etcd ${AGENT}`];
   for (const line of lines) {
     const { code, problems } = await run(line, AGENT, { https_proxy });
-    expect([line, code, problems]).toEqual([line, 1, expect.stringContaining(`${ADVICE} agent.invalid to no_proxy`)]);
+    expect([line, code, problems]).toEqual([line, 1, expect.stringContaining(ADVICE)]);
     expect(problems).not.toMatch(new RegExp(`${PASSWORD}|127\\.0\\.0\\.1|proxy\\.invalid`));
   }
 });
 
-test("a write keeps its unknown outcome, and several agents are all named", async () => {
+test("a write keeps its unknown outcome, and several agents get the advice too", async () => {
   const { problems } = await run("konsul kv put a 1 --timeout 1s", AGENT, { https_proxy: REFUSING });
   expect(problems).toMatch(new RegExp(`may or may not have happened.*${ADVICE}`));
   const several = await run("konsul kv get a", `${AGENT},https://other.invalid:1`, { https_proxy: DOWN });
-  expect(several.problems).toContain(`${ADVICE} agent.invalid,other.invalid to no_proxy`);
+  expect(several.problems).toContain(ADVICE);
 });
-
-const exempting = (no_proxy: string) => ({ https_proxy: REFUSING, no_proxy });
-/** An address of this host that is not exempt as loopback. */
-const OWN = "https://0.0.0.0:1";
 
 test.each([
   [AGENT, {}, false],
   [AGENT, { HTTPS_PROXY: REFUSING, https_proxy: "" }, true],
   [AGENT, { ALL_PROXY: REFUSING }, true],
-  [AGENT, { all_proxy: REFUSING.replace("http", "socks5") }, false],
-  [AGENT, { http_proxy: REFUSING }, false],
-  [AGENT, { https_proxy: REFUSING, NO_PROXY: "other, AGENT.invalid" }, false],
-  [AGENT, exempting("*"), false],
-  [AGENT, exempting("*.invalid"), false],
-  [AGENT, exempting("agent.invalid:1"), false],
-  [AGENT, exempting("agent.invalid:2,valid,10.0.0.0/8,a/b,"), true],
-  [OWN, exempting("0.0.0.0/8"), false],
-  [OWN, exempting("10.0.0.0/8,fd00::/8"), true],
   ["https://localhost:1", { https_proxy: REFUSING }, false],
   ["https://127.0.0.1:1", { https_proxy: REFUSING }, false],
   ["https://[::1]:1", { https_proxy: REFUSING }, false],
-])("the advice is given only if the runtime uses the proxy: %s, case %#", async (url, variables, isProxied) => {
+])("a proxy is used and named if one is set, except for loopback: %s, case %#", async (url, variables, isProxied) => {
   const before = tunnelCount;
   const { problems } = await run("consul kv get a", url, variables);
   expect([tunnelCount > before, problems.includes(ADVICE)]).toEqual([isProxied, isProxied]);
