@@ -48,7 +48,7 @@ export function inputPath(given: string): string {
   return given === "-" ? "/dev/stdin" : inputFileName(given);
 }
 
-/** The text of an input, in any supported encoding. @throws CommandFailed */
+/** The text of an input in UTF-8. @throws CommandFailed */
 export function readText(given: string): string {
   return given === "-" ? textOfInput() : valueOrFail(readTextFile(inputFileName(given), undefined, readLimited));
 }

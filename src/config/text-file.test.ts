@@ -18,11 +18,10 @@ function utf16(text: string, isBigEndian: boolean) {
   return isBigEndian ? bytes.swap16() : bytes;
 }
 
-test("readTextFile() gives the same text for every encoding with a mark, and every line end", () => {
+test("readTextFile() gives the same text with and without a byte order mark, and for every line end", () => {
   const text = "geheim-für-uns\nb\n";
   const saved = [text, `\uFEFF${text}`, text.replaceAll("\n", "\r\n"), text.replaceAll("\n", "\r")];
-  for (const content of [...saved, utf16(text, false), utf16(text, true)])
-    expect(readTextFile(fileOf(content))).toEqual({ ok: true, value: text });
+  for (const content of saved) expect(readTextFile(fileOf(content))).toEqual({ ok: true, value: text });
 });
 
 test("readTextFile() rejects every other encoding, and names the file and the cause", () => {
@@ -30,7 +29,8 @@ test("readTextFile() rejects every other encoding, and names the file and the ca
     [Buffer.from("für", "latin1"), "it is not UTF-8"],
     [Buffer.from("für", "utf16le"), "it is not UTF-8"],
     [Buffer.from("a: b", "utf16le"), "it contains NUL bytes"],
-    [utf16("a", false).subarray(0, 3), "it is not UTF-16LE"],
+    [utf16("a", false), "it is not UTF-8: save it as UTF-8"],
+    [utf16("a", true), "it is not UTF-8: save it as UTF-8"],
   ] as const;
   for (const [content, why] of refused) {
     const path = fileOf(content);

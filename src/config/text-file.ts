@@ -8,7 +8,7 @@ type Read = (file: string | number) => Uint8Array;
 const JWT = /^\s*eyJ[\w-]+\.[\w-]+\.[\w-]*\s*$/;
 
 /**
- * Reads a text file in UTF-8, with or without a byte order mark, or in UTF-16 with one. Line ends become line feeds.
+ * Reads a text file in UTF-8, with or without a byte order mark. Line ends become line feeds.
  * The error is a sentence that names the file and its `source`, the flag or variable that referred to it.
  */
 export function readTextFile(path: string, source?: string, read: Read = readWhole): Result<string, string> {
@@ -25,14 +25,12 @@ export function named(path: string, source: string | undefined): string {
 
 /** Like `readTextFile`, for bytes that have been read already. The error completes "Cannot read FILE: …". */
 export function decodeText(bytes: Uint8Array): Result<string, string> {
-  const mark = [...bytes.subarray(0, 2)].join(" ");
-  const encoding = mark === "255 254" ? "utf-16le" : mark === "254 255" ? "utf-16be" : "utf-8";
   let text: string;
   try {
-    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
   } catch {
-    const line = new TextDecoder(encoding).decode(bytes).split("\uFFFD", 1).join("").split("\n").length;
-    return err(`it is not ${encoding.toUpperCase()}: save it as UTF-8 (line ${line})`);
+    const line = new TextDecoder().decode(bytes).split("\uFFFD", 1).join("").split("\n").length;
+    return err(`it is not UTF-8: save it as UTF-8 (line ${line})`);
   }
   if (text.includes("\0")) return err("it contains NUL bytes: save it as UTF-8 text");
   return ok(text.replaceAll(/\r\n?/g, "\n"));

@@ -17,7 +17,7 @@ export function invitationText(invitation: Invitation): string {
   return `${PREFIX}${VERSION}.${content}.${checksumOf(content)}`;
 }
 
-/** Ignores what editors, shells and mail add: line breaks, quotes, a BOM, the NULs of UTF-16. @throws ApiError */
+/** Ignores what editors, shells and mail add: line breaks, quotes, a BOM. @throws ApiError */
 export function readInvitation(text: string): Invitation {
   const [, found] = text.replaceAll(/[^\w.-]/g, "").split(PREFIX);
   if (found === undefined)

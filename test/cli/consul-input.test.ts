@@ -39,11 +39,11 @@ test("files in another encoding are rejected by name, as other data than theirs 
       `Cannot read ${name}: it is not UTF-8: save it as UTF-8 (line 1)\n`,
     ]);
   }
-  save("utf-16.json", Buffer.from(`\ufeff${keys}`, "utf16le"));
-  expect(await consul("kv", "import", "@utf-16.json")).toEqual([0, "Imported: für\n", ""]);
-  save("utf-16.hcl", Buffer.from(`\ufeff${service}`, "utf16le"));
-  expect(await consul("services", "register", "utf-16.hcl")).toEqual([0, "Registered service: für\n", ""]);
-  expect(await consul("services", "deregister", "utf-16.hcl")).toEqual([0, "Deregistered service: für\n", ""]);
+  save("marked.json", `\uFEFF${keys}`);
+  expect(await consul("kv", "import", "@marked.json")).toEqual([0, "Imported: für\n", ""]);
+  save("marked.hcl", `\uFEFF${service}`);
+  expect(await consul("services", "register", "marked.hcl")).toEqual([0, "Registered service: für\n", ""]);
+  expect(await consul("services", "deregister", "marked.hcl")).toEqual([0, "Deregistered service: für\n", ""]);
 });
 
 test("files that are missing, empty or broken are named with the cause", async () => {

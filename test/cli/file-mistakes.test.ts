@@ -16,7 +16,8 @@ const MISTAKES = {
     ['{"a": 1,\n"b": [2', /line 2: .*closing bracket/],
     ['{"a": 1,\n"b": "C:\\konsul"}', /line 2: a backslash/],
     ['{"a": 1,\n\u00A0"b": 2}', /line 2: .*(invisible character|plain spaces)/],
-    [Buffer.from('\uFEFF{"a": 1,\r\n"b": "x}', "utf16le"), /line 2: .*closing quote/],
+    ['\uFEFF{"a": 1,\r\n"b": "x}', /line 2: .*closing quote/],
+    [Buffer.from('\uFEFF{"a": 1}', "utf16le"), /(?:save it as|convert it to) UTF-8/],
     LATIN_1,
   ],
   // YAML allows these.
@@ -83,9 +84,7 @@ for (const [command, ...formats] of READERS)
         const environment = { CONSUL_HTTP_ADDR: url };
         const { code, out, problems } = await konsul(words, { argv0, url, environment, cwd: directory });
         const said = out + problems;
-        const isUtf16Import = command === "konsul kv import FILE" && text[0] === 0xff;
-        if (code === 0 || !(isUtf16Import ? /is UTF-16/ : cause).test(said) || !said.includes(file))
-          wrong.push([String(text), code, said]);
+        if (code === 0 || !cause.test(said) || !said.includes(file)) wrong.push([String(text), code, said]);
       }
     expect(wrong).toEqual([]);
   });

@@ -40,8 +40,8 @@ test("invite, link, list and unlink; the link outlives a rotation of the CA, and
     code: 1,
     problems: expect.stringContaining("truncated"),
   });
-  // As PowerShell saves it.
-  writeFileSync(join(west.cwd, "invitation"), Buffer.from(`\uFEFF${invited.out.trim()}\r\n`, "utf16le"));
+  // As an editor on Windows saves it.
+  writeFileSync(join(west.cwd, "invitation"), `\uFEFF${invited.out.trim()}\r\n`);
   expect(await west.run("datacenter link invitation")).toMatchObject({ code: 0, problems: "Linked with east\n" });
   expect((await west.run("datacenter list")).out).toMatch(/^east +up +\d+ +https:\S+ +Konsul CA \w+$/m);
   expect((await west.run("cluster status")).out).toContain("Links: east is up");
