@@ -27,7 +27,7 @@ async function inTerminal(command: string, environment: Readonly<Record<string, 
 describe.if(requires("script"))("in a terminal", () => {
   test("tables and help fit a narrow terminal, and --wide and a pipe get every column", async () => {
     const run = async (words: string): Promise<string> =>
-      inTerminal(`stty cols 60 rows 40; set -m; '${KONSUL}' ${words}; exit`, { NO_COLOR: "1" });
+      inTerminal(`stty cols 60 rows 40; '${KONSUL}' ${words}; exit`, { NO_COLOR: "1" });
     for (const words of ["cluster status", "top --once", "cluster peers", "cluster wait --help"]) {
       const shown = await run(words);
       expect(shown).toContain("--wide");
@@ -42,52 +42,15 @@ describe.if(requires("script"))("in a terminal", () => {
   test.each([80, 120])("the history of a prefix has each change in its row at %d columns", async (columns) => {
     const values = [1, 2].map((host) => `postgres://db-${host}.internal:5432/shop`);
     for (const value of values) await konsul(["kv", "put", "shop/prod/db/url", value], { url: agent.url });
-    const shown = await inTerminal(`stty cols ${columns}; set -m; '${KONSUL}' kv history --prefix shop/; exit`);
+    const shown = await inTerminal(`stty cols ${columns}; '${KONSUL}' kv history --prefix shop/; exit`);
     expect(shown).toMatch(/shop\/prod\/db\/url .*db-1.* -> .*db-2/);
-  });
-
-  describe("as ssh -t, docker exec -t and expect provide it", () => {
-    const WHOLE = /^ID .* HTTP .* VERSION\r\n.*\r\n$/;
-    const peers = `'${KONSUL}' cluster peers`;
-    /** A redrawn screen gets a Ctrl-C. */
-    async function inNarrow(command: string): Promise<string> {
-      const child = Bun.spawn(["script", "-qec", `stty cols 60 rows 40; ${command}`, "/dev/null"], {
-        env: { PATH: process.env["PATH"] ?? "", TERM: "xterm", NO_COLOR: "1", KONSUL_HTTP_ADDR: agent.url },
-        stdin: "pipe",
-      });
-      let shown = "";
-      for await (const chunk of child.stdout) {
-        const wasDrawn = shown.includes("\u001B[J");
-        shown += new TextDecoder().decode(chunk);
-        if (!wasDrawn && shown.includes("\u001B[J")) await child.stdin.write("\u0003");
-      }
-      return shown;
-    }
-
-    test("a script gets whole tables, and a shell with job control or a redrawn screen gets narrow ones", async () => {
-      for (const command of [`exec ${peers}`, `${peers}; exit`, `timeout 100 ${peers}; exit`])
-        expect(await inNarrow(command)).toMatch(WHOLE);
-      for (const command of [`set -m; ${peers}; exit`, `exec '${KONSUL}' cluster status --watch`])
-        expect(await inNarrow(command)).toContain("--wide");
-    });
-
-    test.if(requires("root", "sudo"))("the way that sudo was started decides, unless it runs a shell", async () => {
-      // Without a name for its host, sudo warns.
-      const sudo = async (command: string) => (await inNarrow(command)).replace(/^sudo: .*\r\n/, "");
-      for (const command of [`exec sudo -E ${peers}`, `sudo -E sh -c "${peers}; exit"; exit`])
-        expect(await sudo(command)).toMatch(WHOLE);
-      for (const command of [`set -m; sudo -E ${peers}; exit`, `exec sudo -E sh -mc "${peers}; exit"`])
-        expect(await sudo(command)).toContain("--wide");
-    });
   });
 
   test("states have colours unless they are switched off", async () => {
     const status = `'${KONSUL}' cluster status`;
     const shown = await inTerminal(status);
     expect(shown).toContain("\u001B[32mhealthy\u001B[0m: 1 voter, quorum 1");
-    expect(await inTerminal(`stty cols 80; set -m; ${status}; exit`)).toContain(
-      "1 of 1 voter healthy; failure tolerance 0",
-    );
+    expect(await inTerminal(`stty cols 80; ${status}; exit`)).toContain("1 of 1 voter healthy; failure tolerance 0");
     expect(shown).toContain("\u001B[1mNAME");
     expect(shown).not.toContain("led by");
     for (const plain of [

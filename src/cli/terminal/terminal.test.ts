@@ -1,9 +1,8 @@
 import { afterEach, expect, test } from "bun:test";
 import { ParsedArgs } from "../command.ts";
-import { layOutFor, layOutForScreen } from "./layout.ts";
+import { layOutFor } from "./layout.ts";
 import { table } from "./table.ts";
 
-layOutForScreen();
 afterEach(() => layOutFor(new ParsedArgs([], new Map())));
 
 const WIDTHS = Array.from({ length: 140 }, (_, at) => at + 20);
