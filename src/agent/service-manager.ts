@@ -1,5 +1,5 @@
 import { dlopen, FFIType, ptr } from "bun:ffi";
-import { messageOf, repeat, type Clock } from "../base/index.ts";
+import { LIBC, messageOf, repeat, type Clock } from "../base/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 
 /** Of Linux: `AF_UNIX`, `SOCK_DGRAM | SOCK_CLOEXEC`, `MSG_DONTWAIT | MSG_NOSIGNAL`, `CLOCK_MONOTONIC`. */
@@ -115,17 +115,15 @@ type Libc = Exclude<ReturnType<typeof openLibc>, string>;
 /** The runtime cannot send datagrams to Unix sockets. A text says why the C library cannot either. */
 function openLibc() {
   const { i32, u64, ptr: pointer } = FFIType;
-  for (const name of ["libc.so.6", `libc.musl-${process.arch === "x64" ? "x86_64" : "aarch64"}.so.1`]) {
-    try {
-      return dlopen(name, {
-        socket: { args: [i32, i32, i32], returns: i32 },
-        sendto: { args: [i32, pointer, u64, i32, pointer, i32], returns: FFIType.i64 },
-        clock_gettime: { args: [i32, pointer], returns: i32 },
-      }).symbols;
-    } catch (cause) {
-      if (messageOf(cause).includes("JIT"))
-        return "the runtime has no JIT, which notifications need: remove MemoryDenyWriteExecute=yes from the unit, or set Type=exec. With vm.overcommit_memory=2, too little free memory may be the cause: see docs/reference/memory.md";
-    }
+  try {
+    return dlopen(LIBC, {
+      socket: { args: [i32, i32, i32], returns: i32 },
+      sendto: { args: [i32, pointer, u64, i32, pointer, i32], returns: FFIType.i64 },
+      clock_gettime: { args: [i32, pointer], returns: i32 },
+    }).symbols;
+  } catch (cause) {
+    if (messageOf(cause).includes("JIT"))
+      return "the runtime has no JIT, which notifications need: remove MemoryDenyWriteExecute=yes from the unit, or set Type=exec. With vm.overcommit_memory=2, too little free memory may be the cause: see docs/reference/memory.md";
   }
   return "this system has no such sockets";
 }

@@ -27,6 +27,7 @@ export * from "./key-bytes.ts";
 export * from "./key-text.ts";
 export * from "./suggestion.ts";
 export * from "./url-key.ts";
+export * from "./libc.ts";
 export * from "./line-diff.ts";
 export * from "./diff-rows.ts";
 export * from "./message-of.ts";

@@ -1,5 +1,6 @@
 import { CString, dlopen, FFIType, read } from "bun:ffi";
 import { readFileSync, realpathSync } from "node:fs";
+import { LIBC } from "../base/index.ts";
 
 /** Constants of Linux. */
 const [AT_EXECFN, F_SETFD, FD_CLOEXEC] = [31, 2, 1];
@@ -93,8 +94,7 @@ function cString(bytes: string): Buffer {
 
 function openLibc() {
   const { i32, u64, ptr: pointer } = FFIType;
-  // The loader of musl takes this name for itself, too.
-  return dlopen("libc.so.6", {
+  return dlopen(LIBC, {
     getauxval: { args: [u64], returns: pointer },
     strdup: { args: [pointer], returns: u64 },
     setenv: { args: [pointer, pointer, i32], returns: i32 },

@@ -1,6 +1,7 @@
 // Reads a directory piece by piece. The runtime's own functions, also `opendir`, hold all of its names at once.
 import { dlopen, FFIType } from "bun:ffi";
 import { closeSync, constants, openSync, readdirSync } from "node:fs";
+import { LIBC } from "../../base/index.ts";
 
 const BUFFER_BYTES = 64 * 1024;
 /** In Linux's `linux_dirent64`. */
@@ -42,7 +43,7 @@ function loadReadEntries(): ReadEntries | undefined {
   if (process.platform !== "linux") return undefined;
   try {
     const getdents64 = { args: [FFIType.i32, FFIType.ptr, FFIType.u64], returns: FFIType.i64 } as const;
-    return dlopen("libc.so.6", { getdents64 }).symbols.getdents64;
+    return dlopen(LIBC, { getdents64 }).symbols.getdents64;
   } catch {
     return undefined;
   }

@@ -1,6 +1,7 @@
 // A unique, huge soft limit of file locks marks a command's processes. Linux does not enforce that limit, and shows it
 // to every user. Unlike a variable, a parent or a process group, it survives `env -i`, a double fork and `setsid`.
 import { dlopen, FFIType } from "bun:ffi";
+import { LIBC } from "../../base/index.ts";
 import { procFile } from "./process-list.ts";
 
 const RLIMIT_LOCKS = 10;
@@ -56,12 +57,9 @@ function swapSoftLimit(pid: number, soft: bigint): bigint | undefined {
 function openPrlimit(): Prlimit | undefined {
   if (process.platform !== "linux") return undefined;
   const call = { args: [FFIType.i32, FFIType.i32, FFIType.ptr, FFIType.ptr], returns: FFIType.i32 } as const;
-  for (const name of ["libc.so.6", `libc.musl-${process.arch === "x64" ? "x86_64" : "aarch64"}.so.1`]) {
-    try {
-      return dlopen(name, { prlimit: call }).symbols.prlimit;
-    } catch {
-      // The system has another C library.
-    }
+  try {
+    return dlopen(LIBC, { prlimit: call }).symbols.prlimit;
+  } catch {
+    return undefined;
   }
-  return undefined;
 }

@@ -1,4 +1,5 @@
 import { dlopen, FFIType } from "bun:ffi";
+import { LIBC } from "../../base/index.ts";
 
 const ATTRIBUTE = Buffer.from("system.posix_acl_access\0");
 /** The limit of Linux for an extended attribute. */
@@ -28,7 +29,7 @@ function cPath(path: string | Buffer): Buffer {
 function openLibc() {
   const { i32, i64, u64, ptr: pointer } = FFIType;
   try {
-    return dlopen("libc.so.6", {
+    return dlopen(LIBC, {
       getxattr: { args: [pointer, pointer, pointer, u64], returns: i64 },
       setxattr: { args: [pointer, pointer, pointer, u64, i32], returns: i32 },
       removexattr: { args: [pointer, pointer], returns: i32 },

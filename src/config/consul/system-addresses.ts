@@ -1,5 +1,6 @@
 import { dlopen, CString, FFIType, ptr, read, toArrayBuffer, type Pointer } from "bun:ffi";
 import { networkInterfaces } from "node:os";
+import { LIBC } from "../../base/index.ts";
 
 /** Linux's `IFF_*` flags of an interface. `running`: it has a carrier. */
 export const IFF = { up: 0x1, broadcast: 0x2, loopback: 0x8, pointToPoint: 0x10, running: 0x40, multicast: 0x1000 };
@@ -79,15 +80,12 @@ function addressText(bytes: Buffer): string {
 }
 
 function openLibc() {
-  for (const name of ["libc.so.6", `libc.musl-${process.arch === "x64" ? "x86_64" : "aarch64"}.so.1`]) {
-    try {
-      return dlopen(name, {
-        getifaddrs: { args: [FFIType.ptr], returns: FFIType.i32 },
-        freeifaddrs: { args: [FFIType.ptr], returns: FFIType.void },
-      }).symbols;
-    } catch {
-      // The other C library.
-    }
+  try {
+    return dlopen(LIBC, {
+      getifaddrs: { args: [FFIType.ptr], returns: FFIType.i32 },
+      freeifaddrs: { args: [FFIType.ptr], returns: FFIType.void },
+    }).symbols;
+  } catch {
+    return undefined;
   }
-  return undefined;
 }

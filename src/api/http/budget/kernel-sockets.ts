@@ -2,7 +2,7 @@
 // ADR 10 has the assumptions.
 import { dlopen, FFIType, ptr as pointerOf } from "bun:ffi";
 import { openSync, readdirSync, readSync, statSync } from "node:fs";
-import { err, messageOf, ok, type Result } from "../../../base/index.ts";
+import { err, LIBC, messageOf, ok, type Result } from "../../../base/index.ts";
 
 const [SOL_SOCKET, SO_LINGER, SO_COOKIE, SOL_TCP, TCP_INFO] = [1, 13, 57, 6, 11];
 const [SO_KEEPALIVE, TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_DEFER_ACCEPT] = [9, 4, 5, 9];
@@ -58,15 +58,11 @@ export function socketProblemAt(at: Address): string | undefined {
 }
 
 function open(): Result<KernelSockets, string> {
-  const causes = new Set<string>();
-  for (const name of ["libc.so.6", `libc.musl-${process.arch === "x64" ? "x86_64" : "aarch64"}.so.1`]) {
-    try {
-      return ok(new KernelSockets(openLibc(name)));
-    } catch (cause) {
-      causes.add(messageOf(cause));
-    }
+  try {
+    return ok(new KernelSockets(openLibc()));
+  } catch (cause) {
+    return err(messageOf(cause));
   }
-  return err([...causes].join("; "));
 }
 
 /** The sockets of this process. A descriptor stays with its owner, which closes it. */
@@ -241,9 +237,9 @@ export function canonicalAddress(address: string): string {
 
 type Libc = ReturnType<typeof openLibc>;
 
-function openLibc(name: string) {
+function openLibc() {
   const { i32, u64, ptr } = FFIType;
-  return dlopen(name, {
+  return dlopen(LIBC, {
     getsockopt: { args: [i32, i32, i32, ptr, ptr], returns: i32 },
     setsockopt: { args: [i32, i32, i32, ptr, i32], returns: i32 },
     getsockname: { args: [i32, ptr, ptr], returns: i32 },
