@@ -35,6 +35,7 @@ export * from "./placeholder.ts";
 export * from "./plain.ts";
 export * from "./point-in-time.ts";
 export * from "./prng.ts";
+export * from "./quantity-text.ts";
 export * as format from "./record.ts";
 export * from "./change-signal.ts";
 export * from "./repeat.ts";

@@ -1,9 +1,9 @@
-import { printable } from "../base/index.ts";
+import { plural, printable } from "../base/index.ts";
 import { Client, failure } from "./agent-api/client.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { readText } from "./input.ts";
-import { plural, printResult } from "./terminal/output.ts";
+import { printResult } from "./terminal/output.ts";
 import { withProgress } from "./terminal/progress.ts";
 
 /** Concurrent deletes share their rounds of Raft. */

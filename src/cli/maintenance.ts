@@ -1,9 +1,10 @@
+import { plural } from "../base/index.ts";
 import { Client, failure, warnIfPending, type ApiResponse } from "./agent-api/client.ts";
 import { listIn, toRecord } from "./agent-api/json-record.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { instanceLabel } from "./services.ts";
-import { plural, printResult, text } from "./terminal/output.ts";
+import { printResult, text } from "./terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "./terminal/prompt.ts";
 
 const NODE_CHECK = { CheckID: "_node_maintenance", Name: "Node Maintenance Mode", Type: "maintenance" };

@@ -1,4 +1,4 @@
-import { printable } from "../base/index.ts";
+import { plural, printable } from "../base/index.ts";
 import { withQuery } from "../client/index.ts";
 import { Client, failure, warnIfPending } from "./agent-api/client.ts";
 import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
@@ -8,7 +8,7 @@ import { metaOf } from "./arguments.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { changesBeforeFailure } from "./failure-changes.ts";
-import { namesText, plural, printResult, rowsOf, table, text } from "./terminal/output.ts";
+import { namesText, printResult, rowsOf, table, text } from "./terminal/output.ts";
 
 const NODES_TIMEOUT_MS = 3000;
 

@@ -1,8 +1,9 @@
+import { plural } from "../base/index.ts";
 import { Client } from "./agent-api/client.ts";
 import type { ParsedArgs } from "./command.ts";
 import { deleteListed } from "./delete-listed.ts";
 import { UsageError } from "./errors.ts";
-import { fieldTable, plural, printResult, rowsOf, table, text } from "./terminal/output.ts";
+import { fieldTable, printResult, rowsOf, table, text } from "./terminal/output.ts";
 
 export async function list(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", `/sessions${consistency(args)}`);

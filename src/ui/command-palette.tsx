@@ -1,5 +1,6 @@
 import type { JSX, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { plural } from "../base/quantity-text.ts";
 import { findInstances, type FoundInstances } from "./api/find-instances.ts";
 import { readServices, type Service } from "./api/services.ts";
 import { excerptsOf, type Found, type KeyRow } from "./api/keys.ts";
@@ -14,7 +15,7 @@ import { useLive } from "./state/live.ts";
 import { useDebounced } from "./state/debounce.ts";
 import { useFullSearch } from "./state/full-search.ts";
 import { useAttempt } from "./state/attempt.ts";
-import { GroupedNumber, plural } from "./text/numbers.tsx";
+import { GroupedNumber } from "./text/numbers.tsx";
 import { clock } from "./text/times.tsx";
 import { isHelpShown } from "./keyboard.tsx";
 

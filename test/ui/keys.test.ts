@@ -289,7 +289,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     const buffer = Buffer.from([1, 255]);
     await page.locator("input[type=file]").setInputFiles({ name: "b", mimeType: "application/octet-stream", buffer });
     await page.getByRole("button", { name: "Upload", exact: true }).click();
-    await sees(page, /^Binary, 2 B/);
+    await sees(page, /^Binary, 2 bytes/);
   });
 
   test("several keys are exported, deleted and imported again", async () => {

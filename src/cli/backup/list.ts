@@ -10,10 +10,9 @@ import {
   type RestorePoint,
   type Timeline,
 } from "../../backup/index.ts";
-import { printable } from "../../base/index.ts";
+import { plural, printable, sizeText } from "../../base/index.ts";
 import type { ParsedArgs } from "../command.ts";
-import { plural, printResult, table } from "../terminal/output.ts";
-import { sizeText } from "../terminal/progress.ts";
+import { printResult, table } from "../terminal/output.ts";
 import { withArchive } from "./with-archive.ts";
 
 const HEAD = ["TIMELINE", "STATE", "FROM", "TO", "FROM INDEX", "TO INDEX", "SIZE", "SERVERS"];

@@ -1,8 +1,8 @@
 import { archiveErrorOf, latestTimeline, timelineNamed, verifyTimeline, ArchiveError } from "../../backup/index.ts";
-import { printable } from "../../base/index.ts";
+import { plural, printable } from "../../base/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { say } from "../terminal/messages.ts";
-import { plural, printResult } from "../terminal/output.ts";
+import { printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { pointFields } from "./list.ts";
 import { withArchive } from "./with-archive.ts";

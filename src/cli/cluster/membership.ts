@@ -1,10 +1,10 @@
-import { printable } from "../../base/index.ts";
+import { plural, printable } from "../../base/index.ts";
 import type { MemberRemoved } from "../../client/index.ts";
 import { Client, jsonOf } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { plural, printConfirmation, printResult } from "../terminal/output.ts";
+import { printConfirmation, printResult } from "../terminal/output.ts";
 
 export async function leave(args: ParsedArgs): Promise<number> {
   const node = args.one("node") ?? args.positionals[0];

@@ -1,6 +1,5 @@
-import type { NamedServer } from "../../base/index.ts";
+import { plural, type NamedServer } from "../../base/index.ts";
 import type { ClusterStatus } from "../../client/index.ts";
-import { plural } from "../terminal/output.ts";
 import { serverLabel } from "./named-servers.ts";
 
 /** Lines that say how many voters a cluster lacks, and why each learner waits. */

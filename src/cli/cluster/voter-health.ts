@@ -1,5 +1,6 @@
+import { plural } from "../../base/index.ts";
 import type { ClusterStatus } from "../../client/index.ts";
-import { plural, text } from "../terminal/output.ts";
+import { text } from "../terminal/output.ts";
 
 /** The voters of the cluster's status, as the leader sees them. */
 export function voterHealth(status: ClusterStatus): string {

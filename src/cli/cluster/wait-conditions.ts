@@ -1,4 +1,4 @@
-import { printable, serversCalled, type NamedServer } from "../../base/index.ts";
+import { plural, printable, serversCalled, type NamedServer } from "../../base/index.ts";
 import type {
   BackupStatus,
   ClusterStatus,
@@ -12,7 +12,7 @@ import type { ResponseOf } from "../agent-api/response-of.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { instanceLabel } from "../services.ts";
-import { plural, text } from "../terminal/output.ts";
+import { text } from "../terminal/output.ts";
 import { namedServers, readServers, serverLabel } from "./named-servers.ts";
 import { backupLine } from "./backup-line.ts";
 import { brokenLinks } from "./broken-links.ts";

@@ -1,9 +1,9 @@
-import { printable } from "../../base/index.ts";
+import { plural, printable } from "../../base/index.ts";
 import { Client, failure, type ApiResponse } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
-import { plural, printResult } from "../terminal/output.ts";
+import { printResult } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { keyFailure, limitOf, pathOf } from "./keys.ts";

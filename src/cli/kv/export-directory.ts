@@ -1,13 +1,13 @@
 import { lstatSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { messageOf, printable } from "../../base/index.ts";
+import { messageOf, plural, printable } from "../../base/index.ts";
 import { toEntry, toStored, uncarried, valueBytes } from "../../bulk/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { plural, printResult } from "../terminal/output.ts";
+import { printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { replaceFile } from "../watch/replace-file.ts";
 import { failureLines, keysText, skippedFields, warnAllSkipped, type Skipped } from "./bulk-change.ts";

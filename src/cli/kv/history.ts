@@ -1,10 +1,10 @@
-import { isObject, printable } from "../../base/index.ts";
+import { isObject, plural, printable } from "../../base/index.ts";
 import { asDeclared, type ChangePage, type KeyDifferences } from "../../client/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
-import { plural, printResult, table, text } from "../terminal/output.ts";
+import { printResult, table, text } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { commandText } from "./command-text.ts";
 import { changeCell, printKeyDiff, valueCell, versionCell, type Side } from "./key-diff.ts";

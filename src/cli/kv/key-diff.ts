@@ -6,12 +6,13 @@ import {
   difference,
   diffSections,
   linesOf,
+  plural,
   printable,
   quotedText,
   WHOLE_LINE_MAX,
 } from "../../base/index.ts";
 import { isColoured, paint } from "../terminal/colours.ts";
-import { plural, print, text } from "../terminal/output.ts";
+import { print, text } from "../terminal/output.ts";
 import { hideProgress } from "../terminal/progress.ts";
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -1,10 +1,9 @@
 import type { BackupKey } from "../../app/index.ts";
-import { formatDuration, printable } from "../../base/index.ts";
+import { formatDuration, plural, printable } from "../../base/index.ts";
 import { compare, foundOf, toStored, type Comparison, type Found, type Stored } from "../../bulk/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
-import { plural } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { keysText, type BulkChange } from "./bulk-change.ts";
 import { currentKeys } from "./key-pages.ts";

@@ -1,4 +1,12 @@
-import { formatIndexRuns, indexRunsOf, isInRuns, parseIndexRuns, printable, type IndexRun } from "../../base/index.ts";
+import {
+  formatIndexRuns,
+  indexRunsOf,
+  isInRuns,
+  parseIndexRuns,
+  plural,
+  printable,
+  type IndexRun,
+} from "../../base/index.ts";
 import { addReverted, revertPages } from "../../bulk/index.ts";
 import {
   asDeclared,
@@ -12,7 +20,6 @@ import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { plural } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { agentOf } from "./agent.ts";
 import { BulkChange } from "./bulk-change.ts";

@@ -1,11 +1,12 @@
 import { resolve } from "node:path";
+import { plural } from "../../base/index.ts";
 import { inspectDirectory, recoverDirectory, type DirectorySummary } from "../../agent/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { parseJson, readText } from "../input.ts";
 import { say } from "../terminal/messages.ts";
-import { plural, printResult, table } from "../terminal/output.ts";
+import { printResult, table } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 
 function fieldsOf(found: DirectorySummary): Readonly<Record<string, unknown>> {

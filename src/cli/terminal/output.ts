@@ -57,11 +57,6 @@ export function text(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-/** `1 voter`, `3 voters`. */
-export function plural(count: unknown, one: string, many = `${one}s`): string {
-  return `${text(count)} ${count === 1 ? one : many}`;
-}
-
 /** A field of the rows of a list. Any name, if the list has no type. */
 type ColumnOf<List> = List extends readonly (infer Row)[]
   ? unknown extends Row

@@ -26,10 +26,3 @@ export function hideProgress(): void {
   if (isShown) stderr.write(CLEAR_LINE);
   isShown = false;
 }
-
-/** `1.2 GB`. */
-export function sizeText(bytes: number): string {
-  const units = ["bytes", "kB", "MB", "GB"];
-  const unit = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
-  return `${(bytes / 1000 ** unit).toFixed(unit === 0 ? 0 : 1)} ${units[unit]}`;
-}

@@ -1,10 +1,10 @@
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
+import { sizeText } from "../../base/quantity-text.ts";
 import { readBytes, replaceValue, type Key } from "../api/keys.ts";
 import { useAttempt } from "../state/attempt.ts";
 import { recordKeyAction } from "../state/undo.ts";
 import { download } from "../text/download.ts";
-import { bytes } from "../text/numbers.tsx";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 import { EmptyState } from "./empty-state.tsx";
 import { useDialog } from "./use-dialog.tsx";
@@ -28,7 +28,7 @@ export function BinaryValue({ found, mayWrite }: { readonly found: Key; readonly
         }
         onClose={onClose}
       >
-        Replace the value with {file.name}, which has {bytes(file.size)}?
+        Replace the value with {file.name}, which has {sizeText(file.size)}?
       </ConfirmDialog>
     ));
   };

@@ -1,9 +1,10 @@
 import type { ComponentChildren, JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import type { Draft } from "../state/drafts.ts";
 import { checkSyntax, type SyntaxProblem } from "../text/check-syntax.ts";
 import type { Syntax } from "../text/highlight.tsx";
 import { linesOf, type Hunk } from "../../base/line-diff.ts";
-import { GroupedNumber, plural } from "../text/numbers.tsx";
+import { GroupedNumber } from "../text/numbers.tsx";
 import { clock } from "../text/times.tsx";
 import { lazy } from "./lazy.tsx";
 import { StatusIcon } from "./status-icon.tsx";

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { apply } from "../../bulk/apply.ts";
 import { check } from "../../bulk/check.ts";
 import { deleteSteps } from "../../bulk/plan.ts";
@@ -6,7 +7,6 @@ import { Run, type Skipped } from "../../bulk/run.ts";
 import { agent, readKeys, readPrefix } from "../api/bulk-keys.ts";
 import { perform } from "../state/bulk-action.ts";
 import { clearSelection } from "../state/selected-keys.ts";
-import { plural } from "../text/numbers.tsx";
 import { namedText, skippedText } from "../text/skipped.ts";
 import { PlannedDialog, type Plan } from "./planned-dialog.tsx";
 

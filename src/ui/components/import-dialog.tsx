@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { plural } from "../../base/quantity-text.ts";
 import { apply } from "../../bulk/apply.ts";
 import { check } from "../../bulk/check.ts";
 import { asShown, importSteps } from "../../bulk/plan.ts";
@@ -7,7 +8,6 @@ import { readEntries } from "../../bulk/read-entry.ts";
 import { Run, type Effect, type Step } from "../../bulk/run.ts";
 import { agent, readKeys } from "../api/bulk-keys.ts";
 import { perform } from "../state/bulk-action.ts";
-import { plural } from "../text/numbers.tsx";
 import { skippedText } from "../text/skipped.ts";
 import { PlannedDialog, type Plan } from "./planned-dialog.tsx";
 

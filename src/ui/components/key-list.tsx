@@ -1,6 +1,7 @@
 import { signal } from "@preact/signals";
 import type { JSX, RefObject } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import { sizeText } from "../../base/quantity-text.ts";
 import { excerptsOf, readRows, type KeyRow, type KeyRows } from "../api/keys.ts";
 import { cached, useLive, type Live, type LiveSource } from "../state/live.ts";
 import { errorMessage } from "../api/request.ts";
@@ -8,7 +9,6 @@ import { showFailure } from "../state/result.ts";
 import { clearSelection, selectedKeys, isSelected, setSelected } from "../state/selected-keys.ts";
 import { useRowKeys, useScrollAnchor, useVisibleRange, width } from "./virtual-list.ts";
 import { to } from "../router.ts";
-import { bytes } from "../text/numbers.tsx";
 import { Time } from "../text/times.tsx";
 import { IndexTime } from "./index-time.tsx";
 import { Secret } from "./secret.tsx";
@@ -235,7 +235,7 @@ export function KeyLine({ row: read, prefix, searchText }: KeyRowOptions): JSX.E
             </Secret>
           )}
         </span>
-        <span class="right muted wide">{bytes(size)}</span>
+        <span class="right muted wide">{sizeText(size)}</span>
         <span class="right muted">
           {expires === undefined ? <IndexTime of={index} /> : <Time of={Date.parse(expires ?? "")} />}
         </span>

@@ -1,8 +1,8 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
+import { plural } from "../../base/quantity-text.ts";
 import { errorMessage } from "../api/request.ts";
 import { setInstanceMaintenance, type Instance } from "../api/services.ts";
-import { plural } from "../text/numbers.tsx";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 
 interface MaintenanceDialogOptions {

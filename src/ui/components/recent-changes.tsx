@@ -1,9 +1,9 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { changedKeys, hasUndo, type ChangedKey } from "../../base/changed-keys.ts";
 import { authorOf, type RecentChange } from "../api/cluster.ts";
 import { to } from "../router.ts";
 import { changedWordsOfRows } from "../text/changed-words.ts";
-import { plural } from "../text/numbers.tsx";
 import { changeTime, duration, timeOfDay } from "../text/times.tsx";
 import { ChangeSummary, KeyLink, useRevert } from "./key-change.tsx";
 import { Marked } from "./marked.tsx";

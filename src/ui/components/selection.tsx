@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { allowedSubprefix, mayDo } from "../api/permissions.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { clearSelection, selectedKeys } from "../state/selected-keys.ts";
-import { plural } from "../text/numbers.tsx";
 import { DeleteDialog } from "./delete-dialog.tsx";
 import { ExportButton } from "./import-export.tsx";
 import { useDialog } from "./use-dialog.tsx";

@@ -1,6 +1,6 @@
 import { Fragment, type JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { to } from "../router.ts";
-import { plural } from "../text/numbers.tsx";
 
 interface ServiceNamesOptions {
   /** Such as `down`. */

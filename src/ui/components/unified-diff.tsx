@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { diffSections, terminatedLines, type DiffRow } from "../../base/diff-rows.ts";
 import { changedWordsOfRows } from "../text/changed-words.ts";
-import { plural } from "../text/numbers.tsx";
 import { Marked } from "./marked.tsx";
 
 /** Lines of context around a change. */

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { plural } from "../../base/quantity-text.ts";
 import { authorOf } from "../api/cluster.ts";
 import { readKey, replaceValue, revertKey, type Key, type Version } from "../api/keys.ts";
 import { go, to } from "../router.ts";
@@ -9,7 +10,6 @@ import { syntaxOf } from "../text/highlight.tsx";
 import { mergeChanges, difference, linesOf } from "../../base/line-diff.ts";
 import { useAttempt } from "../state/attempt.ts";
 import { showResult } from "../state/result.ts";
-import { plural } from "../text/numbers.tsx";
 import { changeTime } from "../text/times.tsx";
 import { UnifiedDiff } from "./unified-diff.tsx";
 import { Hunks } from "./hunks.tsx";

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { deleteAclObject } from "../api/acl.ts";
 import type { AuthMethod } from "../api/auth-methods.ts";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
@@ -8,7 +9,6 @@ import { Unavailable } from "../components/unavailable.tsx";
 import { query, to } from "../router.ts";
 import { useAuthMethods, useBindingRules } from "../state/access.ts";
 import { formDraft } from "../state/form-drafts.ts";
-import { plural } from "../text/numbers.tsx";
 import { AuthMethodForm, draftOf, newMethod, type MethodDraft } from "./auth-method-form.tsx";
 import { BindingRules } from "./binding-rules.tsx";
 import { DryRun } from "./dry-run.tsx";

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
+import { sizeText } from "../../base/quantity-text.ts";
 import { checkBackup, readBackups, takeBackup, type Backup } from "../api/backups.ts";
 import { mayDo } from "../api/permissions.ts";
 import { Placeholder } from "../components/empty-state.tsx";
@@ -9,7 +10,7 @@ import { useAttempt } from "../state/attempt.ts";
 import { useLive } from "../state/live.ts";
 import { attention } from "../state/poll.ts";
 import { mayView, useMayBackUp, usePermissions } from "../state/permissions.ts";
-import { bytes, GroupedNumber } from "../text/numbers.tsx";
+import { GroupedNumber } from "../text/numbers.tsx";
 import { download } from "../text/download.ts";
 import { at, Time } from "../text/times.tsx";
 import { ContinuousBackup } from "./continuous-backup.tsx";
@@ -137,7 +138,7 @@ function BackupTable({ backups }: { readonly backups: readonly Backup[] }): JSX.
               <th>
                 <Time of={Date.parse(time)} />
               </th>
-              <td class="right">{bytes(size)}</td>
+              <td class="right">{sizeText(size)}</td>
               <td class="right medium">
                 <GroupedNumber of={index} />
               </td>

@@ -1,7 +1,8 @@
 import type { JSX } from "preact";
+import { sizeText } from "../../base/quantity-text.ts";
 import { readBusiest } from "../api/usage.ts";
 import { useLive } from "../state/live.ts";
-import { bytes, GroupedNumber } from "../text/numbers.tsx";
+import { GroupedNumber } from "../text/numbers.tsx";
 
 /** The first rows of `konsul top`. */
 export function Busiest(): JSX.Element | null {
@@ -36,8 +37,8 @@ export function Busiest(): JSX.Element | null {
               </th>
               <td class="medium">{row.host}</td>
               <td class="right">{row.requests_per_second.toFixed(row.requests_per_second < 10 ? 1 : 0)}</td>
-              <td class="right medium">{bytes(row.written_bytes_per_second)}</td>
-              <td class="right">{bytes(Math.max(0, row.added_bytes))}</td>
+              <td class="right medium">{sizeText(row.written_bytes_per_second)}</td>
+              <td class="right">{sizeText(Math.max(0, row.added_bytes))}</td>
               <td class="right medium">
                 <GroupedNumber of={row.watches} />
               </td>

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { plural } from "../../base/quantity-text.ts";
 import {
   createToken,
   deleteAclObject,
@@ -18,7 +19,6 @@ import { useAttempt } from "../state/attempt.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { formDraft } from "../state/form-drafts.ts";
 import { useLive } from "../state/live.ts";
-import { plural } from "../text/numbers.tsx";
 import { describeRules } from "../text/rules.ts";
 
 const LEVELS = [

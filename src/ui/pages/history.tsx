@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { plural } from "../../base/quantity-text.ts";
 import { authorOf, type KeyChange } from "../api/cluster.ts";
 import {
   readDifferences,
@@ -18,7 +19,6 @@ import { query, updateQuery, to } from "../router.ts";
 import { useLive, throttledIndexOf } from "../state/live.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { mayView, omittedOf } from "../state/permissions.ts";
-import { plural } from "../text/numbers.tsx";
 import { changeTime, Time, when } from "../text/times.tsx";
 import { ChangeLog } from "./change-log.tsx";
 import { TimeRangePicker, timeRangeOf } from "./time-range.tsx";

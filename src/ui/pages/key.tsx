@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { sizeText, plural } from "../../base/quantity-text.ts";
 import { authorOf } from "../api/cluster.ts";
 import { deleteKey, readKey, type Key, type Version } from "../api/keys.ts";
 import { RequestError } from "../api/request.ts";
@@ -22,7 +23,7 @@ import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { serverTime } from "../state/server-time.ts";
 import { syntaxOf } from "../text/highlight.tsx";
-import { bytes, GroupedNumber, plural } from "../text/numbers.tsx";
+import { GroupedNumber } from "../text/numbers.tsx";
 import { at as timeText, changeTime, duration } from "../text/times.tsx";
 
 const BinaryValue = lazy(async () => (await import("../components/binary-value.tsx")).BinaryValue);
@@ -153,7 +154,7 @@ function About({ found }: { readonly found: Key }): JSX.Element {
   const what = value === null ? "Binary" : `${syntaxOf(key, value)}, ${plural(value.split("\n").length, "line")}`;
   return (
     <p class="description">
-      {what}, {bytes(size)}. Modified {time === undefined ? "at " : `${timeText(time)}, `}index{" "}
+      {what}, {sizeText(size)}. Modified {time === undefined ? "at " : `${timeText(time)}, `}index{" "}
       <GroupedNumber of={index} />.{flags !== "0" && ` Flags ${flags}.`}
       {ttl !== undefined && ` TTL ${ttl}.`}
       {session !== "" && (

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { findInstances } from "../api/find-instances.ts";
 import { isUnreachable, setMachineMaintenance, readMachine, type MachineDetail as Machine } from "../api/machines.ts";
 import { RequestError } from "../api/request.ts";
@@ -16,7 +17,6 @@ import { query, to } from "../router.ts";
 import { useLive, type Live } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { useServerNames } from "../state/server-names.ts";
-import { plural } from "../text/numbers.tsx";
 import { shellWord } from "../../base/shell-word.ts";
 import { timeOfDay } from "../text/times.tsx";
 import { ServiceLinks } from "../components/service-names.tsx";

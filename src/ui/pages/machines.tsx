@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { isUnreachable, readMachines, stateLabel, type Machine } from "../api/machines.ts";
 import { Command } from "../components/copy.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
@@ -8,7 +9,6 @@ import { VirtualRows } from "../components/virtual-rows.tsx";
 import { query, to, updateQuery } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { useServerNames } from "../state/server-names.ts";
-import { plural } from "../text/numbers.tsx";
 import { Time } from "../text/times.tsx";
 
 /** By the value of `status` in the URL. */

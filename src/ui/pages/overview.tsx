@@ -1,4 +1,5 @@
 import { Fragment, type JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { readServers, type AttentionItem, type Incident, type Server } from "../api/cluster.ts";
 import { Command } from "../components/copy.tsx";
 import { Placeholder } from "../components/empty-state.tsx";
@@ -13,7 +14,7 @@ import { useLive } from "../state/live.ts";
 import { mayView } from "../state/permissions.ts";
 import { attention, serviceCounts, unreachableSince } from "../state/poll.ts";
 import { useServerNames } from "../state/server-names.ts";
-import { GroupedNumber, plural } from "../text/numbers.tsx";
+import { GroupedNumber } from "../text/numbers.tsx";
 import { Time, when } from "../text/times.tsx";
 import { ChangesBefore, IncidentItem } from "./incident.tsx";
 import { ClusterFacts, ServerTable } from "./servers.tsx";

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { deleteAclObject, nameOf, writePolicy, type Policy, type Rule } from "../api/acl.ts";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
@@ -7,7 +8,6 @@ import { TokenCount, useTokenCounts } from "../components/token-count.tsx";
 import { usePolicies, useRoles, useTokens } from "../state/access.ts";
 import { formDraft } from "../state/form-drafts.ts";
 import { policiesOf } from "../text/grants.ts";
-import { plural } from "../text/numbers.tsx";
 import { isScoped } from "../text/rules.ts";
 
 interface PolicyDraft {

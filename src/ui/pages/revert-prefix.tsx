@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { revertPages, undoRanges } from "../../bulk/revert.ts";
 import { Run, type Skipped } from "../../bulk/run.ts";
 import { agent } from "../api/bulk-keys.ts";
@@ -7,7 +8,6 @@ import { PlannedDialog, type Plan } from "../components/planned-dialog.tsx";
 import { useDialog } from "../components/use-dialog.tsx";
 import { perform } from "../state/bulk-action.ts";
 import { usePermissions } from "../state/permissions.ts";
-import { plural } from "../text/numbers.tsx";
 import { skippedText } from "../text/skipped.ts";
 import { when } from "../text/times.tsx";
 

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { deleteAclObject } from "../api/acl.ts";
 import { writeRole, type Role } from "../api/roles.ts";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
@@ -12,7 +13,6 @@ import { useRoles } from "../state/access.ts";
 import { formDraft } from "../state/form-drafts.ts";
 import { attention } from "../state/poll.ts";
 import { changedGrants, describeGrants, grantListOf, NEW_GRANT, type Grant } from "../text/grants.ts";
-import { plural } from "../text/numbers.tsx";
 
 interface RoleDraft {
   readonly isNew: boolean;

@@ -1,10 +1,11 @@
 import type { JSX } from "preact";
+import { sizeText } from "../../base/quantity-text.ts";
 import type { Server, Servers } from "../api/cluster.ts";
 import { BackupState } from "../components/backup-state.tsx";
 import { currentSpan, Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { attention, unreachableSince } from "../state/poll.ts";
-import { bytes, GroupedNumber } from "../text/numbers.tsx";
+import { GroupedNumber } from "../text/numbers.tsx";
 import type { Span } from "../text/timeline-span.ts";
 import { when, duration, Time } from "../text/times.tsx";
 import { PropertyList } from "../components/property-list.tsx";
@@ -97,7 +98,7 @@ function ServerRow({ server, span, columns }: ServerRowOptions): JSX.Element {
         )}
       </td>
       {columns.hasDisks && (
-        <td class="right medium">{server.disk_free_bytes === null ? "–" : bytes(server.disk_free_bytes)}</td>
+        <td class="right medium">{server.disk_free_bytes === null ? "–" : sizeText(server.disk_free_bytes)}</td>
       )}
     </tr>
   );
@@ -121,10 +122,10 @@ export function ClusterFacts({ data: { facts, servers } }: { readonly data: Serv
   const { backup, datacenters = [] } = attention.value ?? {};
   const rows: readonly (readonly [string, JSX.Element | string | undefined])[] = [
     ["Keys", keys === null ? undefined : <GroupedNumber of={keys} />],
-    ["State size", state === null ? undefined : `${bytes(state)}${limit === null ? "" : ` of ${bytes(limit)}`}`],
+    ["State size", state === null ? undefined : `${sizeText(state)}${limit === null ? "" : ` of ${sizeText(limit)}`}`],
     [
       "History",
-      since === null || past === null ? "none" : `${duration(serverTime() - Date.parse(since))}, ${bytes(past)}`,
+      since === null || past === null ? "none" : `${duration(serverTime() - Date.parse(since))}, ${sizeText(past)}`,
     ],
     backup === undefined || backup.state === "off"
       ? ["Last backup", facts.last_backup === null ? "none" : <Time of={Date.parse(facts.last_backup)} />]

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import { plural } from "../../base/quantity-text.ts";
 import { RequestError } from "../api/request.ts";
 import { mayDo, type Permissions } from "../api/permissions.ts";
 import { hasOwnMaintenance, isUsable, readService, type Instance } from "../api/services.ts";
@@ -14,7 +15,6 @@ import { usePermissions } from "../state/permissions.ts";
 import { lazy } from "../components/lazy.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { instanceFilter } from "./instance-filter.ts";
-import { plural } from "../text/numbers.tsx";
 
 const ServiceHistory = lazy(async () => (await import("./service-history.tsx")).ServiceHistory, true);
 const ServiceSidebar = lazy(async () => (await import("./service-sidebar.tsx")).ServiceSidebar, true);

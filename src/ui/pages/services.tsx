@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useMemo, useRef } from "preact/hooks";
+import { plural } from "../../base/quantity-text.ts";
 import type { Attention, Incident, Interval } from "../api/cluster.ts";
 import { readServices, type Service } from "../api/services.ts";
 import { Command } from "../components/copy.tsx";
@@ -13,7 +14,6 @@ import { useLive } from "../state/live.ts";
 import { omittedOf } from "../state/permissions.ts";
 import { attention } from "../state/poll.ts";
 import { causeText } from "../text/causes.ts";
-import { plural } from "../text/numbers.tsx";
 import type { Span } from "../text/timeline-span.ts";
 import { Time, when } from "../text/times.tsx";
 import { ServiceDirectory } from "./service-directory.tsx";

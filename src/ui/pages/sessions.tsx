@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { mayDo, type Permissions } from "../api/permissions.ts";
 import { destroySession, readSessions, type Session } from "../api/sessions.ts";
 import { Command } from "../components/copy.tsx";
@@ -13,7 +14,6 @@ import { width } from "../components/virtual-list.ts";
 import { query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { omittedOf, usePermissions } from "../state/permissions.ts";
-import { plural } from "../text/numbers.tsx";
 import { Path } from "../components/key-change.tsx";
 import type { KeyFilterOptions } from "../components/key-list.tsx";
 

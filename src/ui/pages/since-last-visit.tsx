@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { plural } from "../../base/quantity-text.ts";
 import { authorOf } from "../api/cluster.ts";
 import { readDifferences, readOtherDifferences, presenceText } from "../api/history.ts";
 import { readOutages } from "../api/outages.ts";
@@ -6,7 +7,6 @@ import { OutageItem, outageKey } from "../components/outages.tsx";
 import { to } from "../router.ts";
 import { lastVisit } from "../state/last-visit.ts";
 import { useLive } from "../state/live.ts";
-import { plural } from "../text/numbers.tsx";
 import { when } from "../text/times.tsx";
 
 /** What happened since this browser's last visit. Renders nothing if that is unknown, or nothing happened. */

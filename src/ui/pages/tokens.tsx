@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { plural } from "../../base/quantity-text.ts";
 import { deleteAclObject, nameOf, type Policy, type Token } from "../api/acl.ts";
 import { errorMessage } from "../api/request.ts";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
@@ -14,7 +15,6 @@ import { lastResponseAt } from "../state/poll.ts";
 import { showFailure } from "../state/result.ts";
 import { impersonation } from "../state/token.ts";
 import { describeGrant, grantListOf } from "../text/grants.ts";
-import { plural } from "../text/numbers.tsx";
 import { describeRules } from "../text/rules.ts";
 import { duration, Time } from "../text/times.tsx";
 import { CreateToken, deleteOwnPolicy, ownPolicyOf } from "./create-token.tsx";

@@ -1,8 +1,8 @@
+import { plural } from "../../base/quantity-text.ts";
 import { undo } from "../../bulk/undo.ts";
 import type { Run, Skipped } from "../../bulk/run.ts";
 import { agent } from "../api/bulk-keys.ts";
 import { errorMessage } from "../api/request.ts";
-import { plural } from "../text/numbers.tsx";
 import { skippedText } from "../text/skipped.ts";
 import { progress, showFailure, showResult, type Action } from "./result.ts";
 import { token } from "./token.ts";

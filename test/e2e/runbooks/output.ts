@@ -7,7 +7,7 @@ const VARYING_TEXT: Readonly<Record<string, RegExp>> = {
   index: /(?<=index":|index |term |fencing token |--to |--keep-since )\d+/g,
   release: /(?<![\d.])\d+\.\d+\.\d+(?![\d.])/g,
   // The limit of the state follows from the machine's memory.
-  limit: /(?<=^State: \d+ % of )[\d.]+ [MG]B/gm,
+  limit: /(?<=^State: \d+ % of )[\d.]+ [MG]iB/gm,
 };
 
 /** Columns of tables whose cells differ from run to run, with the form that a cell must have. */
@@ -24,7 +24,7 @@ const VARYING_COLUMNS: Readonly<Record<string, RegExp>> = {
   FROM: /^(?:[\d.]+|-)$/,
   TOKEN: /^(?:<id>|-)$/,
   // Small sizes include times and IDs.
-  ADDED: /^[\d.]+ (?:bytes|kB)$/,
+  ADDED: /^[\d.]+ (?:bytes|KiB)$/,
 };
 
 /** Lines that only some runs print. */
