@@ -75,7 +75,10 @@ export type RequestOutcome =
 
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader" | "learner" | "removed";
 
-/** Events for metrics, logs, autopilot and the simulator. The protocol does not depend on them. */
+/**
+ * Events of the core, none of which may be dropped. The driver must halt on `diverged` and `version-unknown`, fail the
+ * proposals that are `truncated`, and follow `membership` and `role`. Metrics, logs, autopilot and the simulator read them too.
+ */
 export type Observation =
   | { readonly kind: "role"; readonly role: Role; readonly term: Term; readonly reason: string }
   | { readonly kind: "leader"; readonly leader: MemberKey | undefined; readonly term: Term }
