@@ -343,10 +343,9 @@ describe("the guide", () => {
   });
 });
 
-test("the reference does not grow", () => {
-  const advice = "Move what gives the user nothing to decide to docs/internals";
-  const pages = filesOf("docs/reference/*.md");
-  expect(wordsIn(pages), advice).toBeLessThanOrEqual(106_470);
+test("the manual does not grow", () => {
+  const advice = "Say each fact once, and delete what restates the code";
+  expect(wordsIn(filesOf("docs/**/*.md")), advice).toBeLessThanOrEqual(153_000);
 });
 
 describe("commands in pages", () => {
