@@ -1,5 +1,6 @@
 // A unique, huge soft limit of file locks marks a command's processes. Linux does not enforce that limit, and shows it
 // to every user. Unlike a variable, a parent or a process group, it survives `env -i`, a double fork and `setsid`.
+// A subreaper cannot replace it: when the holder of a lock is killed, its orphans go to init.
 import { dlopen, FFIType } from "bun:ffi";
 import { LIBC } from "../../base/index.ts";
 import { procFile } from "./process-list.ts";
