@@ -193,10 +193,10 @@ async function expectShown(site: Site, other: Site, state: "up" | "down"): Promi
 
 async function rehearses(): Promise<void> {
   const [host] = sites.named("copy");
-  await east.untilPrinted(printed("reference/backup-rehearsal.md", "cluster wait --backup"));
+  await east.untilPrinted(printed("reference/continuous-backup.md", "rehearsal/marker production"));
   writeFileSync(sites.hosts.path("push.sh"), "");
   await east.shell(
-    printed("reference/backup-rehearsal.md", "--datacenter rehearsal").replaceAll("10.0.1.30", host.address),
+    printed("reference/continuous-backup.md", "--datacenter rehearsal").replaceAll("10.0.1.30", host.address),
   );
   await expectIsolatedCopy(host, "copy");
 }
