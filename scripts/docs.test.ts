@@ -345,7 +345,7 @@ describe("the guide", () => {
 
 test("the manual does not grow", () => {
   const advice = "Say each fact once, and delete what restates the code";
-  expect(wordsIn(filesOf("docs/**/*.md")), advice).toBeLessThanOrEqual(153_000);
+  expect(wordsIn(filesOf("docs/**/*.md")), advice).toBeLessThanOrEqual(143_769);
 });
 
 describe("commands in pages", () => {

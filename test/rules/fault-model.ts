@@ -67,9 +67,8 @@ export const FAULT_TESTS: Readonly<Record<string, readonly Proof[]>> = {
   "A sole voter's older copy has no peers, or they stay silent": [
     [OLDER_COPY, "whose peers stay silent serves old data"],
   ],
-  "An older copy writes past its recorded number of transactions, and restarts, before it meets a server that knows": [
-    [UNNOTICED, "an older copy that writes past its recorded number"],
-  ],
+  "An older copy makes as many disk transactions as it lacks, and restarts, before it meets a peer that has its count":
+    [[UNNOTICED, "an older copy that writes past its recorded number"]],
   "A server and its clone are each seen by different peers": [[UNNOTICED, "that different peers see make two quorums"]],
   "A leader is resumed from a VM snapshot with memory": [[UNNOTICED, "a leader that is resumed with its memory"]],
   "A follower is resumed from a VM snapshot with memory, and votes before a leader meets it": [
