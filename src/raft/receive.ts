@@ -68,7 +68,7 @@ function onRequest(s: State, message: Request): void {
       if (term === s.hard.term) onTimeoutNow(s, from, message);
       return;
     case "read-index":
-      return onReadIndex(s, { key: from, boot: fromBoot }, message.request);
+      return onReadIndex(s, { key: from, boot: fromBoot }, message);
     default:
       return unreachable(message);
   }

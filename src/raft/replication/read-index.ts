@@ -1,4 +1,4 @@
-import type { BootId, MemberKey } from "../../base/index.ts";
+import type { BootId, MemberKey, Term } from "../../base/index.ts";
 import { hasCommittedOwnTerm } from "./commit.ts";
 import type { RequestId } from "../event.ts";
 import type { ReadIndexReply } from "../message.ts";
@@ -34,7 +34,11 @@ export function onCancelRead(s: State, request: RequestId): void {
 }
 
 /** A follower asks for its reader. */
-export function onReadIndex(s: State, from: { readonly key: MemberKey; readonly boot: BootId }, request: number): void {
+export function onReadIndex(
+  s: State,
+  from: { readonly key: MemberKey; readonly boot: BootId },
+  { request, term }: { readonly request: number; readonly term: Term },
+): void {
   const { leading } = s;
   if (leading === undefined || leading.reads.length >= READS_MAX) {
     send(s, { to: from.key }, { kind: "read-index-reply", request, ok: false, index: 0, commit: 0 });
@@ -42,6 +46,8 @@ export function onReadIndex(s: State, from: { readonly key: MemberKey; readonly 
   }
   const name = nameOf(from, request);
   if (leading.remoteReads.has(name)) return;
+  if (term === s.hard.term && hasCommittedOwnTerm(s, leading) && isQuorumWith(s, from.key))
+    return answer(s, leading, { from, request, index: s.commit, round: 0 });
   leading.remoteReads.add(name);
   register(s, leading, { from, request });
 }
@@ -101,6 +107,15 @@ export function confirmReads(s: State, leading: Leading): void {
     answered += 1;
   }
   if (answered > 0) leading.reads.splice(0, answered);
+}
+
+/**
+ * A question of this term was sent after its reads arrived, so it proves as much as its sender's answer to a round. Of
+ * three voters, the two are a quorum.
+ */
+function isQuorumWith(s: State, asker: MemberKey): boolean {
+  const acked = (key: MemberKey): number => Number(key === s.self || (key === asker && isCounted(s, key)));
+  return committedIndex(s.members.effective.membership, acked) === 1;
 }
 
 function register(s: State, leading: Leading, read: Pick<PendingRead, "from" | "request">): void {

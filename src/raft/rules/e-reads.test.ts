@@ -3,6 +3,8 @@ import { Cluster, lonelyNode } from "../testing/cluster.ts";
 import { bootOf, bootstrappedDisk, keyOf, membershipOf } from "../testing/fixtures.ts";
 import { append, appendReply, lastOfKind, leaderOf, ofKind } from "../testing/messages.ts";
 
+const FIVE = ["a", "b", "c", "d", "e"];
+
 /** The leader a of {a,b,c}, its first entry committed. */
 function settledLeader(voters: readonly string[] = ["a", "b", "c"]): ReturnType<typeof leaderOf> {
   const made = leaderOf(voters);
@@ -61,12 +63,13 @@ describe("E. reads", () => {
   });
 
   test("rule 69: the same request number of two processes is two reads", () => {
-    const { node, sent, term } = settledLeader();
+    const { node, sent, term } = settledLeader(FIVE);
     node.hear("b", term, { kind: "read-index", request: 1 });
     node.hear("c", term, { kind: "read-index", request: 1 });
     node.hear("c", term, { kind: "read-index", request: 1 });
 
     node.hear("b", term, appendReply({ match: 2, round: node.lastRound }));
+    node.hear("c", term, appendReply({ match: 2, session: 2, round: node.lastRound }));
 
     expect(ofKind(sent, "read-index-reply").map(({ to, ok, index }) => ({ to, ok, index }))).toEqual([
       { to: keyOf("b"), ok: true, index: 2 },
@@ -123,7 +126,7 @@ describe("E. reads", () => {
   });
 
   test("rule 71: reads that wait are told to come again when leadership is lost", () => {
-    const { node, sent, term } = settledLeader();
+    const { node, sent, term } = settledLeader(FIVE);
     node.step({ kind: "read", request: 1 });
     node.hear("b", term, { kind: "read-index", request: 7 });
 
@@ -168,13 +171,31 @@ describe("E. reads", () => {
   });
 
   test("a read of a follower's former process is not answered to its new one, which may use the same number", () => {
-    const { node, sent, term } = settledLeader();
+    const { node, sent, term } = settledLeader(FIVE);
     node.hear("b", term, { kind: "read-index", request: 1 });
     node.hear("c", term, { kind: "read-index", request: 1 });
 
     node.step({ kind: "hello", key: keyOf("b"), boot: bootOf("b", 2), seq: 1, version: "1", commandVersion: 1 });
     node.hear("c", term, appendReply({ match: 2, session: 2, round: node.lastRound }));
+    node.hear("d", term, appendReply({ match: 2, session: 3, round: node.lastRound }));
 
     expect(ofKind(sent, "read-index-reply").map(({ to }) => to)).toEqual([keyOf("c")]);
+  });
+
+  test("a follower's question needs no round only if it and the leader are a quorum that counts, in this term", () => {
+    const repliesAtOnce = ({ node, sent, term }, laterTerms = 0) => {
+      node.hear("b", term + laterTerms, { kind: "read-index", request: 1 });
+      return ofKind(sent, "read-index-reply").filter(({ ok }) => ok).length;
+    };
+    const untrusted = settledLeader();
+    untrusted.node.step({ kind: "peer-disk-failed", key: keyOf("b"), boot: bootOf("b") });
+    const demoted = settledLeader();
+    demoted.node.step({ kind: "change", request: 1, changes: [{ kind: "demote", key: keyOf("b") }] });
+
+    expect(repliesAtOnce(settledLeader())).toBe(1);
+    expect(repliesAtOnce(settledLeader(), 1)).toBe(0);
+    expect([settledLeader(FIVE), leaderOf(), untrusted, demoted].map((made) => repliesAtOnce(made))).toEqual([
+      0, 0, 0, 0,
+    ]);
   });
 });
