@@ -47,6 +47,6 @@ export { TimeKeeper } from "./keepers/time-keeper.ts";
 export { TokenKeeper } from "./keepers/token-keeper.ts";
 export type { WatchHolder } from "./isolation/watch-slots.ts";
 export { LANE_TIMEOUTS } from "./isolation/write-lanes.ts";
-export { LEADER_CHANGE_MS, type WriteOptions } from "./writes/own-write.ts";
+export type { WriteOptions } from "./writes/own-write.ts";
 export { isLiteralKey } from "./writes/literal-keys.ts";
 export { keysUnder } from "./reads/retractions.ts";

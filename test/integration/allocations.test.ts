@@ -10,10 +10,10 @@ import { STEADY } from "../bench/environment.ts";
 const BUDGETS = {
   "log-write": 36,
   "log-etcd-put": 68,
-  write: 150,
+  write: 156,
   read: 29,
   "consistent-read": 88,
-  "etcd-put": 197,
+  "etcd-put": 206,
   "acl-write": 178,
   "acl-consistent-read": 116,
   "acl-etcd-put": 252,

@@ -1,15 +1,10 @@
-import {
-  isWithoutLeader,
-  retryWithoutLeader,
-  untilReadableBy,
-  type Context,
-  type RequestContext,
-} from "../../app/index.ts";
+import { untilReadableBy, type Context, type RequestContext } from "../../app/index.ts";
 import { utf8 } from "../../base/index.ts";
 import type { StateScope } from "../../fsm/index.ts";
-import { LEADER_CHANGE_MS, type Replica } from "../../replica/index.ts";
+import { type ReadOptions, type Replica } from "../../replica/index.ts";
 import type { Query } from "./query.ts";
 
+const CURRENT: ReadOptions = { isConsistent: true, awaitsElection: true };
 const EVERYTHING: StateScope = { prefix: utf8("") };
 
 /**
@@ -31,7 +26,7 @@ export function prepareRead(
  * for an election as long as a write does.
  */
 export function prepareKeyRead(
-  { replica, clock }: Pick<Context, "replica" | "clock">,
+  { replica }: Pick<Context, "replica">,
   { request, caller, startedAt }: Pick<RequestContext, "request" | "caller" | "startedAt">,
   query: Query,
   scope: StateScope,
@@ -39,19 +34,12 @@ export function prepareKeyRead(
   const options = query.readOptions(scope, request, startedAt);
   const needsLeader = options.isConsistent || !(namesState(query) || replica.isSoleServer());
   if (!needsLeader) return untilReadableBy(replica, caller, options);
-  const attempt = (): undefined | Promise<undefined> =>
-    untilReadableBy(replica, caller, { ...options, isConsistent: true });
-  // The wait counts from the first failure, as the first attempt may itself wait for a leader that has gone silent.
-  let end: number | undefined;
-  const isElecting = (cause: unknown): boolean => {
-    end ??= clock.now() + LEADER_CHANGE_MS;
-    return isWithoutLeader(cause) && clock.now() < end;
-  };
-  return retryWithoutLeader(clock, attempt, isElecting);
+  return untilReadableBy(replica, caller, query.isEmpty ? CURRENT : { ...options, ...CURRENT });
 }
 
 /** An `index` or `at` of 0 requests the current state, so it names none. */
 function namesState(query: Query): boolean {
+  if (query.isEmpty) return false;
   return (
     ["consistent", "max_stale", "max_age", "min_index"].some((name) => query.has(name)) ||
     ["index", "at"].some((name) => (query.raw(name) ?? "0") !== "0")

@@ -33,6 +33,10 @@ export class Query {
     }
   }
 
+  get isEmpty(): boolean {
+    return this.#parameters === undefined;
+  }
+
   has(name: string): boolean {
     return this.#parameters?.has(name) ?? false;
   }

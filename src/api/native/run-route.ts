@@ -90,10 +90,14 @@ function demand({ needs }: Pick<Route<Context>, "needs">, call: Call): undefined
 function handle<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
   const query = new Query(call.url, route.parameters, route.alternatives);
   const takesNoBody = call.effect !== "read" && route.body === undefined;
-  if (!takesNoBody || !announcesBody(call.request)) return route.handle(context, call, query);
+  return takesNoBody && announcesBody(call.request)
+    ? handleWithoutBody(route, context, call, query)
+    : route.handle(context, call, query);
+}
+
+async function handleWithoutBody<C>(route: Route<C>, context: C, call: Call, query: Query): Promise<Response> {
   const parameters = route.parameters?.join(", ") ?? "";
   const advice = parameters === "" ? "" : `. Its query parameters are ${parameters}`;
-  return rejectBody(call.request, `is not accepted by this route${advice}`).then(async () =>
-    route.handle(context, call, query),
-  );
+  await rejectBody(call.request, `is not accepted by this route${advice}`);
+  return route.handle(context, call, query);
 }

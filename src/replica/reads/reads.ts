@@ -8,12 +8,15 @@ import type { ReadFailure } from "../outcome.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { startChildSpan } from "../spans.ts";
 import type { WatchHolder, WatchSlots } from "../isolation/watch-slots.ts";
+import { LEADER_CHANGE_MS } from "../writes/own-write.ts";
 import { Watchers } from "./watchers.ts";
 
 /** The consistency that a read requests. By default it is a stale read, served at once from this node's state. */
 export interface ReadOptions {
   /** A linearizable read: it must reflect every write that was acknowledged before it. */
   readonly isConsistent: boolean;
+  /** Without a leader, a linearizable read waits for an election as long as a write does. */
+  readonly awaitsElection?: boolean;
   /** This node must have applied this index. */
   readonly minIndex?: LogIndex | undefined;
   /** The greatest age of the state. Within it, even a server that is behind serves a read that does not wait. */
@@ -184,7 +187,8 @@ export class Reads {
     // is the latest.
     const isBehind = blocking !== undefined && !this.#hasApplied(blocking.index);
     const unconfirmed = isConsistent || isBehind ? await this.#readPoint() : undefined;
-    if (unconfirmed !== undefined) return unconfirmed;
+    const failure = unconfirmed && (await this.#afterElection(unconfirmed, options));
+    if (failure !== undefined) return failure;
     // During the wait, this node may have lost its disk or begun to restore a snapshot.
     return this.#cannotRead(options) ?? (this.#hasApplied(minIndex) ? undefined : this.#waitApplied(options));
   }
@@ -201,6 +205,18 @@ export class Reads {
       if (this.#awake.now() >= HEARD_MS) return undefined;
       await pause(clock, ASK_AGAIN_MS);
     }
+  }
+
+  /** The wait counts from the first failure, as the first attempt may itself wait for a leader that has gone silent. */
+  async #afterElection(first: ReadFailure, { awaitsElection }: ReadOptions): Promise<ReadFailure | undefined> {
+    const { clock } = this.#options;
+    const end = awaitsElection === true ? clock.now() + LEADER_CHANGE_MS : 0;
+    let failure: ReadFailure | undefined = first;
+    while (failure?.kind === "no-leader" && clock.now() < end) {
+      await pause(clock, ASK_AGAIN_MS);
+      failure = await this.#readPoint();
+    }
+    return failure;
   }
 
   #readPoint(): Promise<ReadFailure | undefined> {
@@ -243,14 +259,16 @@ export class Reads {
 
   async #waitForChange(
     { scope, index, waitMs, since, onUnchanged }: NonNullable<ReadOptions["blocking"]>,
-    { signal, isConsistent, holder }: ReadOptions,
+    options: ReadOptions,
   ): Promise<ReadFailure | undefined> {
+    const { signal, isConsistent, holder } = options;
     const { clock, limits, fsm } = this.#options;
     if (!this.#hasApplied(index)) {
       // The client's index comes from a node that is ahead, so this one catches up. If the index is still ahead after
       // that, it comes from another cluster or from lost data: respond at once, since the lower index tells the client
       // to start again.
-      const failure = await this.#readPoint();
+      const first = await this.#readPoint();
+      const failure = first && (await this.#afterElection(first, options));
       if (failure === undefined && !this.#hasApplied(index)) return undefined;
       if (failure !== undefined && (isConsistent || failure.kind !== "no-leader")) return failure;
     }

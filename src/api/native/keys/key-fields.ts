@@ -55,8 +55,8 @@ export function withEphemeral(fsm: Pick<KonsulFsm, "sessions" | "kv">, fields: K
   const { session } = fields;
   if (typeof session !== "string") return fields;
   // A later page may show a hold that has ended since.
-  const isGone = (): boolean => fsm.kv.get(keyBytes(String(fields["key"])))?.createIndex !== fields["create_index"];
-  return { ...fields, ephemeral: isEphemeralHolder(fsm, session) ?? isGone() };
+  const isGone = fsm.kv.get(keyBytes(String(fields["key"])))?.createIndex !== fields["create_index"];
+  return { ...fields, ephemeral: isEphemeralHolder(fsm, session) ?? isGone };
 }
 
 export type KeyFields = Readonly<Record<string, unknown>>;
