@@ -130,6 +130,14 @@ const HEALTH = row("health", "Health of 1,000 instances", [1, 3], CHANGE, get(BI
 const KEYS = row("keys", "10,000 keys", [1, 1], KEY_CHANGE, get("/v1/kv/k/small/?recurse", '"Key"', 10_000));
 const DNS = row("dns", "Agent: DNS", [16, 1], LOOKUP);
 
+/** A key, as each system's own client reads it by default. Only Konsul's read asks a quorum. */
+const DEFAULT_READS = (["leader", "follower", "agent"] as const).flatMap((at) =>
+  [1, 64].map((clients) => ({
+    ...row(`read-${at}-${clients}`, `Default read at ${at}, ${clients}`, [clients, 1], { ...AGENT_GET, at }),
+    nativeSteps: [get("/kv/k/small/{n}", '"key"', 1, at)],
+  })),
+);
+
 export const CONSUL_ROWS: readonly Row[] = [
   HEALTH,
   row("tag", "The same by tag", [1, 3], CHANGE, get(`${BIG}&tag=v1`, '"Checks"', 1000)),
@@ -154,6 +162,7 @@ export const CONSUL_ROWS: readonly Row[] = [
   DNS,
   { ...DNS, id: "dns-cached", title: "The same, Consul caching", isCached: true },
   row("dns-tcp", "Agent: DNS over TCP", [16, 1], { ...LOOKUP, kind: "dns-tcp" }),
+  ...DEFAULT_READS,
   row("agent-get-1", "Agent: get, 1 client", [1, 1], AGENT_GET),
   row("agent-get-32", "Agent: get, 32 clients", [32, 1], AGENT_GET),
   row("agent-get", "Agent: consistent get", [64, 1], get("/v1/kv/k/small/{n}?consistent", '"Key"', 1, "agent")),

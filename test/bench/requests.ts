@@ -21,11 +21,9 @@ import {
   type Target,
 } from "./request-targets.ts";
 import { announce, BASELINE, canUseGrpc } from "./rivals.ts";
+import { singleServerReads } from "./single-server-reads.ts";
 
-const WANTED = choice(
-  "REQUESTS",
-  [...ETCD_ROWS, ...CONSUL_ROWS].map(({ id }) => id),
-);
+const WANTED = choice("REQUESTS", [...[...ETCD_ROWS, ...CONSUL_ROWS].map(({ id }) => id), "read-single"]);
 const SECONDS = seconds(loadSecondsMin(options));
 const SEEDING_CLIENTS = 32;
 /** Fewer writes would measure the compiler. A short `--warm-up` takes fewer. */
@@ -88,6 +86,7 @@ export const requests: Bench = {
       Object.assign(line, await measure(api, peer));
       await cleanUp();
     }
+    if (WANTED.includes("read-single")) Object.assign(line, await singleServerReads(SECONDS));
     record("requests", { ...line, consul: peer === undefined ? consulVersion() : undefined });
   },
 };
