@@ -264,17 +264,19 @@ export {
 } from "./request-context.ts";
 export { inTurnOfScans } from "./scan-turns.ts";
 export { isWithoutLeader, retryOnConflict, retryWithoutLeader } from "./retry.ts";
+export { checkFields, rejectUnknownFields } from "./check-fields.ts";
 export {
   duration,
+  HAS_PARSER,
   integer,
   list,
-  namesOf,
   object,
-  rejectUnknownFields,
+  orNull,
+  pairs,
   text,
-  unknownField,
   type ObjectSchema,
   type Schema,
+  type ValueOf,
 } from "./schema.ts";
 export { isExcluded, replaysExcluded } from "./past/excluded.ts";
 export { erasedMeanwhile, rechecked, recheckOfList, recheckOfState, whileAllowed, type Recheck } from "./retracted.ts";

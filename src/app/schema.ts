@@ -1,36 +1,54 @@
+// The declarations of request bodies. The OpenAPI document shows them, `checkFields` enforces them, and each carries the
+// type of a value that has passed.
 import { DURATION } from "./duration.ts";
-import { badRequest } from "./errors.ts";
 
 /** As much of OpenAPI's schemas as this API's bodies need. */
-export interface Schema {
+export interface Schema<Value = unknown> {
   readonly type: "string" | "integer" | "boolean" | "array" | "object";
   readonly description?: string;
-  readonly enum?: readonly string[];
+  readonly nullable?: true;
+  readonly enum?: readonly (string | null)[];
   readonly format?: string;
   readonly minimum?: number;
   readonly maximum?: number;
+  readonly minLength?: 1;
+  /** OpenAPI's `maxLength` counts characters. */
+  readonly "x-max-bytes"?: number;
   readonly maxItems?: number;
+  readonly maxProperties?: number;
   readonly items?: Schema | { readonly oneOf: readonly ObjectSchema[] };
+  readonly properties?: Fields;
+  readonly required?: readonly string[];
   readonly additionalProperties?: false | Schema;
   readonly example?: unknown;
+  readonly [HAS_PARSER]?: true;
+  /** Never set: it only carries the type. */
+  readonly value?: Value;
 }
 
-/** An object with exactly these fields. The OpenAPI document shows them, and a body with other fields is rejected. */
-export interface ObjectSchema extends Schema {
+/** An object with exactly these fields. */
+export interface ObjectSchema<Value = unknown> extends Schema<Value> {
   readonly type: "object";
-  readonly properties: Readonly<Record<string, Schema>>;
-  readonly required?: readonly string[];
+  readonly properties: Fields;
   readonly additionalProperties: false;
 }
 
+export type ValueOf<Declared> = Declared extends Schema<infer Value> ? Value : never;
+
+/** Marks a field with a parser of its own, such as a duration. The document does not show a symbol. */
+export const HAS_PARSER = Symbol("has a parser");
+
 type Fields = Readonly<Record<string, Schema>>;
-type More = Partial<Pick<Schema, "description" | "enum" | "minimum" | "maximum" | "format" | "maxItems">>;
+type More = Pick<Schema, "description" | "minimum" | "maximum" | "minLength" | "x-max-bytes" | "format">;
+type ObjectOf<Declared extends Fields, Needed extends keyof Declared> = {
+  readonly [Name in Needed]: ValueOf<Declared[Name]>;
+} & { readonly [Name in keyof Declared]?: ValueOf<Declared[Name]> };
 
 /** The rule `oneOf` becomes a description, because client generators mishandle that keyword beside `properties`. */
-export function object(
-  properties: Fields,
-  { required = [], oneOf = [] }: { readonly required?: readonly string[]; readonly oneOf?: readonly string[] } = {},
-): ObjectSchema {
+export function object<Declared extends Fields, Needed extends keyof Declared & string = never>(
+  properties: Declared,
+  { required = [], oneOf = [] }: { readonly required?: readonly Needed[]; readonly oneOf?: readonly string[] } = {},
+): ObjectSchema<ObjectOf<Declared, NoInfer<Needed>>> {
   return {
     type: "object",
     properties,
@@ -40,45 +58,47 @@ export function object(
   };
 }
 
-export function text(example: string, more: More = {}): Schema {
+export function text<const Value extends string = string>(
+  example: string,
+  more: More & { readonly enum?: readonly Value[] } = {},
+): Schema<NoInfer<Value>> {
   return { type: "string", ...more, example };
 }
 
+/** `durationOf` reads it. */
 export function duration(example: string, description: string): Schema {
-  return text(example, { description: `${description}; ${DURATION}` });
+  return { ...text(example, { description: `${description}; ${DURATION}` }), [HAS_PARSER]: true };
 }
 
-export function integer(example: number, more: More = {}): Schema {
+export function integer(example: number, more: More = {}): Schema<number> {
   return { type: "integer", minimum: 0, ...more, example };
 }
 
-export function flag(description: string): Schema {
+export function flag(description: string): Schema<boolean> {
   return { type: "boolean", description, example: true };
 }
 
-export function list(
-  items: NonNullable<Schema["items"]>,
+export function list<Item>(
+  items: Schema<Item> | { readonly oneOf: readonly ObjectSchema[] },
   example: readonly unknown[],
-  more: Pick<More, "description" | "maxItems"> = {},
-): Schema {
+  more: Pick<Schema, "description" | "maxItems"> = {},
+): Schema<readonly Item[]> {
   return { type: "array", items, ...more, example };
 }
 
-export function namesOf({ properties }: ObjectSchema): string {
+/** An object with any names. */
+export function pairs(
+  values: Schema<string>,
+  more: Pick<Schema, "description" | "example" | "maxProperties">,
+): Schema<Readonly<Record<string, string>>> {
+  return { type: "object", additionalProperties: values, ...more };
+}
+
+/** Null means the same as a missing field. */
+export function orNull<Value>(schema: Schema<Value>): Schema<Value | null> {
+  return { ...schema, nullable: true, ...(schema.enum && { enum: [...schema.enum, null] }) };
+}
+
+export function namesOf({ properties = {} }: Schema): string {
   return Object.keys(properties).join(", ");
-}
-
-/** A field that the schema does not have; undefined: there is none. */
-export function unknownField(
-  body: Readonly<Record<string, unknown>>,
-  { properties }: ObjectSchema,
-): string | undefined {
-  for (const field of Object.keys(body)) if (!Object.hasOwn(properties, field)) return field;
-  return undefined;
-}
-
-/** @throws ApiError that names a field which the body does not take */
-export function rejectUnknownFields(body: Readonly<Record<string, unknown>>, schema: ObjectSchema, advice = ""): void {
-  const field = unknownField(body, schema);
-  if (field !== undefined) throw badRequest(field, `is no field of this body; it takes ${namesOf(schema)}${advice}`);
 }

@@ -37,7 +37,7 @@ describe("checks that the cluster runs", () => {
       [{ name: "up", tcp: "127.0.0.1:1", interval: "1ms" }, "checks.interval"],
       [{ name: "up", tcp: "127.0.0.1:1", timeout: "1h" }, "checks.timeout"],
       [{ name: "up", tcp: "127.0.0.1:1", success_threshold: 0 }, "checks.success_threshold"],
-      [{ name: "up", tcp: "127.0.0.1:1", what: 0 }, "is not a field of a check"],
+      [{ name: "up", tcp: "127.0.0.1:1", what: 0 }, "is no field of this object"],
     ] as const) {
       const answer = await register(on.url, { ...WEB, checks: [check] });
       expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining(why)]);

@@ -90,6 +90,20 @@ function objectsOf(body: Shown) {
   return [{ schema: body, wrap: (fields) => fields }, ...inner];
 }
 
+/** A value just beyond each limit that a field declares. */
+function beyondLimits({ minimum, maximum, minLength, maxItems, maxProperties, example, ...more }) {
+  const many = (count, item) => Array.from({ length: count + 1 }, item);
+  return [
+    minimum !== undefined && minimum - 1,
+    maximum !== undefined && maximum + 1,
+    minLength !== undefined && "",
+    more.enum !== undefined && "nonsense",
+    more["x-max-bytes"] !== undefined && "é".repeat(more["x-max-bytes"] / 2 + 1),
+    maxItems !== undefined && more.items.oneOf === undefined && many(maxItems, () => example[0] ?? "a"),
+    maxProperties !== undefined && Object.fromEntries(many(maxProperties, (_, at) => [`k${at}`, "a"])),
+  ].filter((value) => value !== false);
+}
+
 async function send({ method, path }: (typeof OPERATIONS)[number], body) {
   const sent = JSON.stringify({ ...ALWAYS[path], ...body });
   const answer = await fetch(`${agent.url}${PLACES[path] ?? path.replace(/\{\w+\}/, "a")}`, {
@@ -137,6 +151,9 @@ describe("the body of", () => {
           // An object is a wrong value for every type but one, which gets a list.
           expectRefused(await send(operation, wrap({ ...body, [field]: type === "object" ? [] : {} })), "must");
         }
+        for (const [field, declared] of Object.entries(properties))
+          for (const value of beyondLimits(declared))
+            expectRefused(await send(operation, wrap({ ...least(part, field), [field]: value })), field);
         expectRefused(await send(operation, wrap({ ...least(part), nonsense: 1 })), "nonsense");
         for (const field of [...required, ...choicesOf(part).slice(0, 1)]) {
           expectRefused(await send(operation, wrap(without(least(part), field))), "must");

@@ -89,7 +89,7 @@ test("a policy that was printed can be stored again, in either dialect and under
   expect([edited.code, edited.problems]).toEqual([1, expect.stringContaining("edit consul_rules")]);
   expect((await set("theirs", { consul_rules: 'acl = "read"' })).code).toBe(0);
   expect(await consul("policy/name/theirs")).toMatchObject({ ID, Rules: 'acl = "read"' });
-  expect((await acl(["policy", "set", "own", "--rule", "kv:reed"])).problems).toContain('it has ["reed"]');
+  expect((await acl(["policy", "set", "own", "--rule", "kv:reed"])).problems).toContain('it is "reed"');
 });
 
 /** With a header by which the client tells an agent from a proxy. */

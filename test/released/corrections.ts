@@ -28,6 +28,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   ],
   "0.6.0": [
     FORWARDED,
+    [/^PUT \/register\.field: was ="address", is "port"/, "the address is optional, so the missing field is the port"],
     [
       /^konsul kv diff h\/ .*: printed "(.*"80")\n(.*"8o")\n", prints "\1 \(flags 3\)\n\2 \(flags 0\)\n"$/s,
       "the diff hid that the key's flags had changed",

@@ -25,13 +25,12 @@ const PORT_MAX = 65_535;
 export async function admitMember(
   context: ServerContext,
   { caller }: Pick<By, "caller">,
-  { address, id }: { readonly address: unknown; readonly id?: unknown },
+  { address, id }: { readonly address: string; readonly id?: string | undefined },
 ): Promise<MemberJoined> {
-  const port = typeof address === "string" ? Number(ADDRESS.exec(address)?.[1]) : NaN;
-  if (typeof address !== "string" || !(port > 0 && port <= PORT_MAX)) {
+  const port = Number(ADDRESS.exec(address)?.[1]);
+  if (!(port > 0 && port <= PORT_MAX)) {
     throw badRequest("address", "must be HOST:PORT of the peer port of the node that is to join");
   }
-  if (id !== undefined && typeof id !== "string") throw badRequest("node_id", "must be the id of a node");
   if (context.replica.status().core.role !== "leader") throw notLeaderError(context);
   caller.confirm();
   if (context.invite === undefined) {

@@ -1,7 +1,7 @@
 import {
   ApiError,
   badRequest,
-  namesOf,
+  checkFields,
   rejectUnknownFields,
   type ApiRequest,
   type ObjectSchema,
@@ -18,20 +18,19 @@ export interface WrittenValue {
   readonly cas: LogIndex | undefined;
 }
 
-/** Reads a JSON object, and rejects undeclared fields. @throws ApiError that names the field */
-export async function readFields(
+/** Reads a JSON object, and checks it against its declaration. @throws ApiError that names the field */
+export async function readFields<Value>(
   request: ApiRequest,
-  schema: ObjectSchema,
+  schema: ObjectSchema<Value>,
   sizeMax: number,
-): Promise<Readonly<Record<string, unknown>>> {
+): Promise<Value> {
   return fieldsOf(await readBytes(request, sizeMax), schema);
 }
 
 /** @throws ApiError that names the field */
-export function fieldsOf(bytes: Uint8Array, schema: ObjectSchema): Readonly<Record<string, unknown>> {
+export function fieldsOf<Value>(bytes: Uint8Array, schema: ObjectSchema<Value>): Value {
   const body = parseJson(bytes);
-  if (!isObject(body)) throw badRequest("body", `must be a JSON object with fields out of ${namesOf(schema)}`);
-  rejectUnknownFields(body, schema);
+  checkFields(body, schema);
   return body;
 }
 
@@ -58,7 +57,7 @@ export async function readValue(request: ApiRequest, valueBytesMax: number): Pro
   }
   const body = parseJson(await readBytes(request, valueBytesMax * JSON_GROWTH + 4096));
   if (!isObject(body)) throw badRequest("body", `must be an object such as {"value": "text"}${AS_DOCUMENT}`);
-  rejectUnknownFields(body, KEY_BODY, AS_DOCUMENT);
+  rejectUnknownFields(body, KEY_BODY, { advice: AS_DOCUMENT });
   return {
     value: checkSize(valueOf(body), valueBytesMax),
     flags: parseFlags(body["flags"]),

@@ -1,11 +1,14 @@
 // The request bodies of tokens and roles. See `request-schemas.ts`.
-import { duration, list, object, text } from "../../../app/index.ts";
+import { duration, list, object, orNull, text } from "../../../app/index.ts";
 import { ACL_LIMITS } from "../../../fsm/index.ts";
-import { ECHOED_INDEXES } from "./request-schemas.ts";
+import { descriptionField, ECHOED_INDEXES } from "./request-schemas.ts";
 
-const datacenters = list(text("dc1"), ["dc1"], { description: "where it counts; everywhere by default" });
+const maxItems = ACL_LIMITS.identitiesMax;
+const datacenters = orNull(
+  list(text("dc1"), ["dc1"], { maxItems, description: "where it counts; everywhere by default" }),
+);
 
-export const IDENTITY_BODIES = {
+const IDENTITY_BODIES = {
   service_identities: object(
     { name: text("web", { description: "the name of the service" }), datacenters },
     { required: ["name"] },
@@ -13,21 +16,19 @@ export const IDENTITY_BODIES = {
   node_identities: object(
     {
       name: text("app-1", { description: "the name of the node" }),
-      datacenter: text("dc1", { description: "where it counts; this datacenter by default" }),
+      datacenter: orNull(text("dc1", { description: "where it counts; this datacenter by default" })),
     },
     { required: ["name"] },
   ),
   templated_policies: object(
     {
       template: text("builtin/dns", { description: "the name of the template" }),
-      name: text("", { description: "the service, node or key prefix, if the template takes one" }),
+      name: orNull(text("", { description: "the service, node or key prefix, if the template takes one" })),
       datacenters,
     },
     { required: ["template"] },
   ),
 } as const;
-
-const maxItems = ACL_LIMITS.identitiesMax;
 
 const GRANTS = {
   policies: list(text("example"), ["example"], {
@@ -49,7 +50,7 @@ const GRANTS = {
 };
 
 const TOKEN_FIELDS = {
-  description: text("purpose of the token", { description: "a description for operators" }),
+  description: descriptionField("purpose of the token"),
   ...GRANTS,
   roles: list(text("deploy"), [], { maxItems: ACL_LIMITS.rolesMax, description: "the names of its roles" }),
 };
@@ -61,9 +62,9 @@ export const TOKEN_BODY = object({
 });
 
 export const ROLE_BODY = object({
-  description: text("purpose of the role", { description: "a description for operators" }),
+  description: descriptionField("purpose of the role"),
   ...GRANTS,
-  id: text("", { description: "has no effect; a role can be sent back as it was read" }),
-  name: text("deploy", { description: "has no effect: the path names the role" }),
+  id: orNull(text("", { description: "has no effect; a role can be sent back as it was read" })),
+  name: orNull(text("deploy", { description: "has no effect: the path names the role" })),
   ...ECHOED_INDEXES,
 });

@@ -1,7 +1,6 @@
 // The bodies of single sign-on. See `request-schemas.ts`.
 import { badRequest, object, text } from "../../../app/index.ts";
 import { META } from "./login-schemas.ts";
-import { textIn } from "./login-body.ts";
 
 const NONCE_LENGTH_MIN = 16;
 const NONCE_LENGTH_MAX = 256;
@@ -40,8 +39,7 @@ export const DEVICE_POLL_BODY = object(
 );
 
 /** @throws ApiError */
-export function clientNonceIn(body: Readonly<Record<string, unknown>>): string {
-  const nonce = textIn(body, "client_nonce");
+export function checkNonce(nonce: string): string {
   if (nonce.length >= NONCE_LENGTH_MIN && nonce.length <= NONCE_LENGTH_MAX) return nonce;
   throw badRequest("client_nonce", `must have ${NONCE_LENGTH_MIN} to ${NONCE_LENGTH_MAX} random characters`);
 }

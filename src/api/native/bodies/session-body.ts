@@ -1,5 +1,5 @@
 import { badRequest, durationOf, formatDuration, type ApiRequest } from "../../../app/index.ts";
-import { SESSION_LIMITS, type SessionTerms } from "../../../fsm/index.ts";
+import type { SessionTerms } from "../../../fsm/index.ts";
 import { readFields } from "./body.ts";
 import { SESSION_BODY } from "./request-schemas.ts";
 
@@ -14,16 +14,11 @@ const LOCK_DELAY_MS_MAX = 60_000;
 export async function readSession(request: ApiRequest): Promise<SessionTerms> {
   const body = await readFields(request, SESSION_BODY, BODY_BYTES_MAX);
   const { name = "", behavior = "release" } = body;
-  if (typeof name !== "string" || !name.isWellFormed() || Buffer.byteLength(name) > SESSION_LIMITS.nameBytesMax) {
-    throw badRequest("name", `must be text of at most ${SESSION_LIMITS.nameBytesMax} bytes`);
-  }
-  if (behavior !== "release" && behavior !== "delete") throw badRequest("behavior", 'must be "release" or "delete"');
-  return { name, behavior, ttlMs: ttlOf(body["ttl"]), lockDelayMs: lockDelayOf(body["lock_delay"]) };
+  return { name, behavior, ttlMs: ttlOf(body.ttl), lockDelayMs: lockDelayOf(body.lock_delay) };
 }
 
 function ttlOf(value: unknown): number {
-  const ms = durationOf("ttl", value);
-  if (ms === undefined) throw badRequest("ttl", "is required, and must be a duration such as 15s, or 0");
+  const ms = durationOf("ttl", value) ?? 0;
   if (ms === 0 || (ms >= TTL_MS_MIN && ms <= TTL_MS_MAX)) return ms;
   throw badRequest("ttl", `must be 1s to 24h, or 0 (it never expires): it is ${formatDuration(ms)}`);
 }

@@ -112,18 +112,11 @@ async function saveBackup(context: ServerContext, { caller, request, respond }: 
 }
 
 async function reportBackup(context: ServerContext, { caller, request, respond }: Call): Promise<Response> {
-  const fields = await readFields(request, SAVED_BACKUP_BODY, 1024);
-  const index = wholeNumber("index", fields["index"]);
-  const sizeBytes = wholeNumber("size_bytes", fields["size_bytes"]);
+  const { index, size_bytes: sizeBytes } = await readFields(request, SAVED_BACKUP_BODY, 1024);
   caller.confirm();
   const outcome = await recordBackup(context, caller, { index, sizeBytes });
   if (outcome.kind !== "done") throw writeFailure(outcome);
   return respond.json({ message: "Recorded" });
-}
-
-function wholeNumber(field: string, value: unknown): number {
-  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
-  throw badRequest(field, "must be a whole number from 0");
 }
 
 async function restoreBackup(context: ServerContext, call: Call, query: Query): Promise<Response> {

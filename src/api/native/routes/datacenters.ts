@@ -1,11 +1,11 @@
 import {
   ApiError,
-  badRequest,
   ConsulAccess,
   LINK_PATH,
   list,
   object,
   text,
+  type ValueOf,
   withoutIdempotency,
   write,
   type LinkCall,
@@ -30,7 +30,7 @@ const NAME = "the other datacenter's name";
 const { 503: NOT_WRITTEN, 504: UNKNOWN } = WRITE_FAILURES;
 
 const OWN_ROUTE = {
-  addresses: list({ type: "string" }, ["https://konsul.east.example.com:8888"], {
+  addresses: list<string>({ type: "string" }, ["https://konsul.east.example.com:8888"], {
     maxItems: LINK_LIMITS.addressesMax,
     description: "where the other datacenter reaches this cluster's API; default: the servers' current addresses",
   }),
@@ -121,7 +121,6 @@ async function invite(context: ServerContext, call: Call): Promise<Response> {
 async function link(context: ServerContext, call: Call): Promise<Response> {
   const fields = await readFields(call.request, LINK_BODY, BODY_BYTES_MAX);
   const { invitation } = fields;
-  if (typeof invitation !== "string") throw badRequest("invitation", "must be a string");
   const linked = await context.linking().link(context, linkCall(context, call), { invitation, ...ownRouteIn(fields) });
   return call.respond.json({ message: `Linked with ${linked.name}`, ...linked });
 }
@@ -164,11 +163,7 @@ function linkCall(context: ServerContext, call: Call): LinkCall {
   };
 }
 
-function ownRouteIn({ addresses = [], ca }: Readonly<Record<string, unknown>>): OwnRoute {
-  const isList = Array.isArray(addresses) && addresses.length <= LINK_LIMITS.addressesMax;
-  if (!isList || !addresses.every((one) => typeof one === "string"))
-    throw badRequest("addresses", `must be a list of at most ${LINK_LIMITS.addressesMax} strings`);
-  if (ca !== undefined && typeof ca !== "string") throw badRequest("ca", "must be a string");
+function ownRouteIn({ addresses = [], ca }: ValueOf<typeof INVITE_BODY>): OwnRoute {
   return { addresses, ca };
 }
 

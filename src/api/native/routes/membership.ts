@@ -1,10 +1,10 @@
+import { fieldsOf } from "../bodies/body.ts";
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import {
   badRequest,
   findMember,
   notLeaderError,
   reduceVoters,
-  rejectUnknownFields,
   removeMember,
   serverLabel,
   throwUnlessDone,
@@ -14,9 +14,9 @@ import {
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
-import { fromUtf8, isObject } from "../../../base/index.ts";
+import { fromUtf8 } from "../../../base/index.ts";
 import type { LeadershipTransferred, MemberChanged, MemberRemoved, SizeAccepted } from "../../../client/api-types.ts";
-import { parseJson, readBytes } from "../../http/index.ts";
+import { readBytes } from "../../http/index.ts";
 import { jsonBody, TRANSFER_BODY } from "../bodies/request-schemas.ts";
 import { percentDecode } from "../keys/key-path.ts";
 import type { Json } from "../respond.ts";
@@ -126,13 +126,7 @@ async function transfer(context: ServerContext, call: Call): Promise<Json<Leader
  */
 async function readTarget(request: ApiRequest): Promise<string | undefined> {
   const bytes = await readBytes(request, 4096);
-  if (bytes.length === 0) return undefined;
-  const body = parseJson(bytes);
-  if (!isObject(body)) throw badRequest("body", 'must be empty, or an object such as {"to": "node-2"}');
-  rejectUnknownFields(body, TRANSFER_BODY);
-  const { to } = body;
-  if (to !== undefined && typeof to !== "string") throw badRequest("to", "must be a node ID or name");
-  return to;
+  return bytes.length === 0 ? undefined : fieldsOf(bytes, TRANSFER_BODY).to;
 }
 
 function idOf({ rawName }: Call): string {

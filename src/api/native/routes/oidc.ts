@@ -1,8 +1,7 @@
 import { loadOidc, LOGIN_BODY_BYTES_MAX, signInMethods, type Context, type ObjectSchema } from "../../../app/index.ts";
 import { LOGIN_WRITE_FAILURES, requireEnabled } from "../acl-writes.ts";
 import { readStrictly } from "../bodies/acl-body.ts";
-import { metaIn, textIn } from "../bodies/login-body.ts";
-import { AUTH_URL_BODY, CALLBACK_BODY, clientNonceIn, DEVICE_BODY, DEVICE_POLL_BODY } from "../bodies/oidc-body.ts";
+import { AUTH_URL_BODY, CALLBACK_BODY, checkNonce, DEVICE_BODY, DEVICE_POLL_BODY } from "../bodies/oidc-body.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
@@ -69,10 +68,10 @@ function listMethods(context: Context, { respond }: Call): Response {
 async function authUrl(context: Context, call: Call): Promise<Response> {
   const body = await bodyOf(context, call, AUTH_URL_BODY);
   const input = {
-    method: textIn(body, "auth_method"),
-    redirectUri: textIn(body, "redirect_uri"),
-    clientNonce: clientNonceIn(body),
-    meta: metaIn(body),
+    method: body.auth_method,
+    redirectUri: body.redirect_uri,
+    clientNonce: checkNonce(body.client_nonce),
+    meta: body.meta ?? {},
   };
   return call.respond.json({ auth_url: await (await loadOidc()).startCodeFlow(context, call, input) });
 }
@@ -80,16 +79,16 @@ async function authUrl(context: Context, call: Call): Promise<Response> {
 async function callback(context: Context, call: Call): Promise<Response> {
   const body = await bodyOf(context, call, CALLBACK_BODY);
   const input = {
-    method: textIn(body, "auth_method"),
-    clientNonce: clientNonceIn(body),
-    response: new URLSearchParams(textIn(body, "response")),
+    method: body.auth_method,
+    clientNonce: checkNonce(body.client_nonce),
+    response: new URLSearchParams(body.response),
   };
   return loginResponse(context, call, await (await loadOidc()).finishCodeFlow(context, call, input));
 }
 
 async function startDevice(context: Context, call: Call): Promise<Response> {
   const body = await bodyOf(context, call, DEVICE_BODY);
-  const input = { method: textIn(body, "auth_method"), meta: metaIn(body) };
+  const input = { method: body.auth_method, meta: body.meta ?? {} };
   const started = await (await loadOidc()).startDeviceFlow(context, call, input);
   return call.respond.json({
     device_code: started.deviceCode,
@@ -103,18 +102,14 @@ async function startDevice(context: Context, call: Call): Promise<Response> {
 
 async function pollDevice(context: Context, call: Call): Promise<Response> {
   const body = await bodyOf(context, call, DEVICE_POLL_BODY);
-  const input = { method: textIn(body, "auth_method"), deviceCode: textIn(body, "device_code") };
+  const input = { method: body.auth_method, deviceCode: body.device_code };
   const poll = await (await loadOidc()).pollDeviceFlow(context, call, input);
   return poll.kind === "issued"
     ? loginResponse(context, call, poll.token)
     : call.respond.json({ status: poll.kind }, 202);
 }
 
-async function bodyOf(
-  context: Context,
-  { request }: Call,
-  schema: ObjectSchema,
-): Promise<Readonly<Record<string, unknown>>> {
+async function bodyOf<Value>(context: Context, { request }: Call, schema: ObjectSchema<Value>): Promise<Value> {
   requireEnabled(context);
   return readStrictly(request, schema, LOGIN_BODY_BYTES_MAX);
 }

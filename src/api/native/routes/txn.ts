@@ -5,10 +5,8 @@ import {
   checkWrittenKey,
   keyOfText,
   longKeyBytesMax,
-  namesOf,
   rejectUnknownFields,
   unexpectedResult,
-  unknownField,
   untilReadable,
   withoutIdempotency,
   write,
@@ -127,11 +125,8 @@ function operation(context: Context, one: unknown, at: number, valueBytesMax: nu
   if (!isOperation(op)) {
     throw badRequest(`${field}.op`, `must be set, delete, get or check-index: it is ${JSON.stringify(op)}`);
   }
-  const unknown = unknownField(one, OPERATION_BODIES[op]);
   // Most importantly, a condition must not be ignored: a PUT of a key takes `cas`, but an operation does not.
-  if (unknown !== undefined) {
-    throw badRequest(`${field}.${unknown}`, `is not a field of ${op}; it takes ${namesOf(OPERATION_BODIES[op])}`);
-  }
+  rejectUnknownFields(one, OPERATION_BODIES[op], { within: `${field}.` });
   if (typeof text !== "string") throw badRequest(`${field}.key`, "must be text");
   const key = checkKey(keyOfText(text));
   if (op === "delete" || op === "get") return { op, key };
