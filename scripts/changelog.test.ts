@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
 import manifest from "../package.json";
 
-const HEADINGS = ["Compatibility", "Added", "Changed", "Fixed", "Security", "Upgrade notes"];
+const HEADINGS = ["Added", "Changed", "Fixed", "Security", "Upgrade notes"];
 const ENTRY_WORDS_MAX = 45;
+const WORDS_MAX = 1200;
 
 /** The sections, each with its version. */
 const releases = readFileSync(join(import.meta.dir, "..", "CHANGELOG.md"), "utf8")
@@ -27,7 +28,8 @@ describe.each(releases)("%s", (_, text) => {
     expect(titles).toContain("Upgrade notes");
   });
 
-  test("has short entries", () => {
+  test("has short entries, and fits on a page", () => {
+    expect(text.split(/\s+/).length).toBeLessThanOrEqual(WORDS_MAX);
     const entries = groups.flatMap((group) => group.entries);
     expect(entries.filter((entry) => entry.split(/\s+/).length > ENTRY_WORDS_MAX)).toEqual([]);
   });
