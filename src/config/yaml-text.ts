@@ -62,7 +62,7 @@ const CAUSES: Partial<Record<ErrorCode, string>> = {
   BLOCK_AS_IMPLICIT_KEY: 'the next line is indented too far, or a value that contains ": " lacks quotes',
   DUPLICATE_KEY: "this name appears twice: keep one",
   MISSING_CHAR: "a comma, colon, closing quote or closing bracket is missing",
-  MULTILINE_IMPLICIT_KEY: "a comma is missing, or the colon and space after a name",
+  MULTILINE_IMPLICIT_KEY: "a comma is missing, or the colon and plain space after a name",
   MULTIPLE_DOCS: "--- begins a second document, but the file may have only one",
   RESOURCE_EXHAUSTION: TOO_DEEP,
   TAB_AS_INDENT: "a tab is used as indentation: use spaces",
