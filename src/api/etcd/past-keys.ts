@@ -2,12 +2,13 @@ import { historyOf, rejectErased, skippedRangeAround, whileKnown, type ServerCon
 import {
   ByteReader,
   compareBytes,
-  EMPTY_BYTES,
+  compareSpans,
+  spanOf,
   type KeyRange,
   type LogIndex,
   type TableEntry,
 } from "../../base/index.ts";
-import { keyAfter, KEYS_TABLE, readKvHead, type KeySource } from "../../fsm/index.ts";
+import { KEYS_TABLE, readKvHead, type KeySource } from "../../fsm/index.ts";
 import { positionOf, type OldRow } from "../../history/index.ts";
 import { compactedAt, restoredAt } from "./compaction.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
@@ -108,16 +109,22 @@ async function search(context: ServerContext, revision: LogIndex, bounds: Bounds
 /** The present rows between the keys that have changed, and the old rows of those. */
 function* withOldRows(now: KeySource, old: readonly OldRow[], range: KeyRange): Generator<TableEntry> {
   const [first, end] = placesIn(old, range);
-  let rest = range;
-  for (let count = 0; count < end - first; count += 1) {
-    const { key = EMPTY_BYTES, row } = old[range.reverse === true ? end - 1 - count : first + count] ?? {};
-    const below = { ...rest, to: key };
-    const above = { ...rest, from: keyAfter(key) };
-    yield* now.entries(range.reverse === true ? above : below);
-    if (row instanceof Uint8Array) yield { key: new ByteReader(key), row: new ByteReader(row) };
-    rest = range.reverse === true ? below : above;
+  const step = range.reverse === true ? -1 : 1;
+  let at = step === 1 ? first : end - 1;
+  const next = (): OldRow | undefined => (at >= first && at < end ? old[at] : undefined);
+  for (const entry of now.entries(range)) {
+    const { source: bytes, at: from, remaining } = entry.key;
+    let isChanged = false;
+    for (let one = next(); one !== undefined && !isChanged; at += step, one = next()) {
+      const order = step * compareSpans(spanOf(one.key), { bytes, from, to: from + remaining });
+      if (order > 0) break;
+      isChanged = order === 0;
+      if (one.row instanceof Uint8Array) yield { key: new ByteReader(one.key), row: new ByteReader(one.row) };
+    }
+    if (!isChanged) yield entry;
   }
-  yield* now.entries(rest);
+  for (let one = next(); one !== undefined; at += step, one = next())
+    if (one.row instanceof Uint8Array) yield { key: new ByteReader(one.key), row: new ByteReader(one.row) };
 }
 
 /** The place of the first of these sorted rows within the range, and the place behind the last one. */

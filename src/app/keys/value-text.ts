@@ -16,10 +16,12 @@ function oneLine(text: string, from = 0): string {
     .slice(0, TEXT_MAX);
 }
 
+const STRICT = new TextDecoder("utf-8", { fatal: true });
+
 /** Undefined: the value is no text. */
 export function textOf(value: Uint8Array): string | undefined {
   try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(value);
+    return STRICT.decode(value);
   } catch {
     return undefined;
   }

@@ -39,7 +39,11 @@ export function isWholeDiff({ was, now, lines }: ValueDiff, before: PastRow, aft
   if (typeof before !== "object" || typeof after !== "object") return false;
   const isPlain =
     before.flags === after.flags && (before.lock ?? after.lock ?? before.lease ?? after.lease) === undefined;
-  return isPlain && (lines === 0 || (was === textOf(before.value) && now === textOf(after.value)));
+  return isPlain && (lines === 0 || (isAllOf(before.value, was) && isAllOf(after.value, now)));
+}
+
+function isAllOf(value: Uint8Array, text: string | null): boolean {
+  return text !== null && Buffer.byteLength(text) === value.length && text === textOf(value);
 }
 
 /** Where the excerpts of two lines begin, so that they show the first difference. */
