@@ -35,9 +35,9 @@ describe("parseOptions()", () => {
   });
 
   test("takes a release, a delay of syncs and a neighbour that writes less than once a second", () => {
-    const found = parseOptions(["--peer", "0.7.0", "--sync-delay", "0", "--neighbour", "0.2"], {});
+    const found = parseOptions(["--peer", "1.1.0", "--sync-delay", "0", "--neighbour", "0.2"], {});
     expect(found).toMatchObject({
-      peer: { commit: "6b7c3706" },
+      peer: { commit: "2777507c" },
       syncDelayMs: 0,
       neighbourPerSecond: 0.2,
       problems: [],
@@ -46,7 +46,7 @@ describe("parseOptions()", () => {
   });
 
   test.each([
-    ["--peer=0.8", "--peer must be one of 0.1.0, "],
+    ["--peer=1.1", "--peer must be one of 1.0.0, "],
     ["--sync-delay=2ms", "--sync-delay must be a whole number of at least 0"],
     ["--sync-delay=-1", "--sync-delay must be a whole number of at least 0"],
     ["--neighbour=0", "--neighbour must be a number from 0.01 to 1000"],

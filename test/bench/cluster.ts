@@ -25,7 +25,7 @@ export interface Cluster extends Running {
 }
 
 export interface HttpLoad {
-  readonly kind: "write" | "consistentRead";
+  readonly kind: "write" | "consistentRead" | "defaultRead";
   readonly at: "leader" | "follower";
   readonly isStrict?: boolean;
 }

@@ -53,8 +53,7 @@ export async function sampled({ name, pids, term, load }: Contender, shape: Shap
 }
 
 /**
- * Warms up until the hot paths are compiled, which depends on requests, not on time. The systems take turns, as
- * releases before 0.9.0 discard compiled code after 30 s without load.
+ * Warms up until the hot paths are compiled, which depends on requests, not on time. The systems take turns.
  */
 export async function warm(contenders: readonly Contender[], clients = CLIENTS): Promise<void> {
   const slices = Math.ceil(warmUp() / WARM_SLICE_SECONDS);

@@ -13,7 +13,7 @@ const FIGURES: readonly Figure[] = [
   { name: "writes, 64 clients", kind: "write", at: "leader", clients: 64, aim: 2.25 },
   { name: "writes, 256 clients", kind: "write", at: "leader", clients: 256, aim: 2.25 },
   { name: "writes, 1 client", kind: "write", at: "leader", clients: 1, aim: 1 },
-  { name: "linearizable reads", kind: "consistentRead", at: "leader", clients: 64, aim: 2.5 },
+  { name: "linearizable reads", kind: "defaultRead", at: "leader", clients: 64, aim: 3 },
 ];
 
 /** Each system through its best interface: Konsul's native API, and etcd's gRPC with its Go client. */

@@ -54,7 +54,7 @@ describe("bun run bench", () => {
 
   test("a flag that one of the benchmarks does not take is rejected, and nothing runs", async () => {
     const { code, out, problems } = await told(
-      bench(["requests", "heartbeats", "--peer=0.8.0", "--open", "--seconds=1"]),
+      bench(["requests", "heartbeats", "--peer=1.1.0", "--open", "--seconds=1"]),
     );
     expect([code, out]).toEqual([2, ""]);
     expect(problems.split("\n\n")[0].split("\n")).toEqual([

@@ -93,7 +93,7 @@ const USAGE = `bun run bench [NAME...] [FLAG...]
 --rounds N       how often each figure is taken (5); the figure is the median
 --seconds S      of one load (3)
 --warm-up S      seconds of load before the first figure (45)
---peer VERSION   compare with this release of Konsul, such as 0.8.0, instead of etcd and Consul
+--peer VERSION   compare with this release of Konsul, such as 1.1.0, instead of etcd and Consul
 --sync-delay MS  add this time to every sync of the servers of both systems; needs cc and Linux 5.19
 --neighbour N    let another application send N small writes a second, such as 10 or 0.2, and print their latency
 

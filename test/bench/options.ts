@@ -1,5 +1,7 @@
 import { parseArgs } from "node:util";
-import { RELEASES, type Release } from "../released/releases.ts";
+import { RELEASES } from "../e2e/released-build.ts";
+
+type Release = (typeof RELEASES)[number];
 
 export interface Options {
   /** The selected parts of the benchmark; empty: all. */

@@ -21,13 +21,13 @@ export async function singleServerReads(seconds: number): Promise<object> {
     urls: [url],
     tls: admin.tls,
     readyPath: "/health/ready",
-    leaderAt: async () => 0,
+    leaderAt: async () => ((await fetch(`${url}/health/ready`, admin)).ok ? 0 : undefined),
     term: async () => 0,
   });
-  const calls = konsulCalls(await createClient(url));
+  const calls = konsulCalls(await createClient(await running.leader()));
   await seed(calls, running);
   const contender = (name: string, query: string): Contender => {
-    const read = { ...calls.consistentRead, path: calls.consistentRead.path.replace("?consistent", query) };
+    const read = { ...calls.defaultRead, path: `${calls.defaultRead.path} .. "${query}"` };
     return { ...running, name, load: async (shape) => wrk(url, read, shape) };
   };
   const pair = [contender("default", ""), contender("stale", "?consistent=false")] as const;

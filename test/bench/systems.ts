@@ -24,6 +24,8 @@ export interface Calls {
   readonly name: string;
   readonly write: Requests;
   readonly consistentRead: Requests;
+  /** Linearizable too, except in Konsul before 2.0. */
+  readonly defaultRead: Requests;
   /** One write with a short timeout. True: it was acknowledged. */
   put(url: string): Promise<boolean>;
   /** Up to 128 keys of 20 bytes with values of 100, in one transaction. */
@@ -100,6 +102,7 @@ export function konsulCalls(access: Access): Calls {
     name: "konsul",
     write: { ...konsulWrite({ valueBytes: VALUE.length, keys: KEYS }), headers },
     consistentRead: { method: "GET", path: `"/kv/" .. ${LUA_KEY} .. "?consistent"`, headers },
+    defaultRead: { method: "GET", path: `"/kv/" .. ${LUA_KEY}`, headers },
     put: async (url) => isOk(`${url}/kv/k`, { ...access, method: "PUT", body: "v" }),
     load: async (url, keys) =>
       sent(`${url}/kv/txn`, { operations: keys.map((key) => ({ op: "set", key, value: VALUE })) }, access),
@@ -148,10 +151,12 @@ export async function startKonsul(
 export function etcdCallsOverHttp(access: Access): Calls {
   const post = { method: "POST", json: true, headers: access.headers } as const;
   const put = JSON.stringify({ key: base64("k"), value: base64("v") });
+  const read = { ...post, path: `"/v3/kv/range"`, body: `'{"key":"' .. b64(${LUA_KEY}) .. '"}'` };
   return {
     name: "etcd",
     write: { ...post, path: `"/v3/kv/put"`, body: `'{"key":"' .. b64(${LUA_KEY}) .. '","value":"${base64(VALUE)}"}'` },
-    consistentRead: { ...post, path: `"/v3/kv/range"`, body: `'{"key":"' .. b64(${LUA_KEY}) .. '"}'` },
+    consistentRead: read,
+    defaultRead: read,
     put: async (url) => isOk(`${url}/v3/kv/put`, { ...access, method: "POST", body: put }),
     load: async (url, keys) => {
       const success = keys.map((key) => ({ requestPut: { key: base64(key), value: base64(VALUE) } }));
