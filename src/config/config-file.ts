@@ -98,7 +98,9 @@ const OTHER_NAMES: ReadonlyMap<string, string> = new Map([
 
 function unknownKey(key: string): string {
   const [one] = settingsIn(key);
-  if (one !== undefined) return `is a section and takes no value: set a key in it, such as ${one}`;
+  // YAML reads `enabled:true` below a section as the section's text.
+  if (one !== undefined)
+    return `is a section and takes no value: set a key in it, such as ${one}, with a space after its colon`;
   if (/join_wan$|^primary_datacenter$/.test(key))
     return "is not a setting: link datacenters with konsul datacenter invite";
   const keys = SETTINGS.map((setting) => setting.key);

@@ -384,6 +384,7 @@ describe("loadConfig()", () => {
   test("a section that is not a mapping, or that holds itself, is an error", () => {
     const cases: readonly (readonly [string, string, string])[] = [
       ["acl: yes\nhost: 0.0.0.0\n", "acl", "is a section and takes no value: set a key in it, such as acl."],
+      ["acl:\n  enabled:true\n", "acl", "with a space after its colon"],
       ["raft: [a]\n", "raft", "is a section and takes no value: set a key in it, such as raft."],
       ["limits: &x\n  page: *x\n", "limits.page", "must be a single value, not a mapping"],
       ["other: &x\n  more: *x\n", "other.more", "is not a setting"],

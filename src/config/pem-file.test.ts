@@ -32,6 +32,7 @@ test("a file that is not PEM is named, with a remedy", () => {
   const refused = [
     [der, "convert it with openssl"],
     [pkcs12, "convert it with openssl"],
+    [Buffer.from(`\uFEFF${pem}`, "utf16le"), "save it as UTF-8"],
     [String(encrypted), "is encrypted"],
     ["", "contains no PEM private key"],
     ["hello", "contains no PEM private key"],
@@ -42,6 +43,6 @@ test("a file that is not PEM is named, with a remedy", () => {
     expect(read.ok ? "" : read.error).toContain(join(folder, "key.pem"));
   }
   const read = readCertificates(fileOf(pem));
-  expect(read.error).toStartWith(`${join(folder, "key.pem")} contains no PEM certificate`);
+  expect(read.error).toBe(`${join(folder, "key.pem")} contains no PEM certificate`);
   expect(readCertificates(join(folder, "missing")).error).toEndWith("there is no such file");
 });

@@ -39,7 +39,8 @@ function readPem(
   const label = kind === "certificate" ? "CERTIFICATE" : "PRIVATE KEY";
   if (text.ok && text.value.includes(`${label}-----`)) return ok(rewrap(text.value));
   if (!text.ok && whyUnreadable(path) !== undefined) return text;
-  return err(`${named(path, source)} contains no PEM ${kind}: if it is DER or PKCS#12, convert it with openssl`);
+  const remedy = text.ok ? "" : ": save it as UTF-8, or if it is DER or PKCS#12, convert it with openssl";
+  return err(`${named(path, source)} contains no PEM ${kind}${remedy}`);
 }
 
 /** Environment variables and web forms turn newlines into spaces or `\n`, but the TLS library needs lines. */
