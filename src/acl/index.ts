@@ -17,22 +17,8 @@ export {
   summaryOfElsewhere,
 } from "./explain-text.ts";
 export { explain, type Explanation, type SourcedRule } from "./explain.ts";
-export {
-  grantsOfToken,
-  identitiesToConsul,
-  NO_GRANTS,
-  rulesOfGrants,
-  type GrantedRules,
-  type TokenGrants,
-} from "./grants.ts";
-export {
-  problemOfGrants,
-  problemOfName,
-  problemOfVariable,
-  ROLE_NAME,
-  type GrantProblem,
-  type NameRule,
-} from "./grant-names.ts";
+export { grantsOfToken, identitiesToConsul, NO_GRANTS, rulesOfGrants, type TokenGrants } from "./grants.ts";
+export { problemOfGrants, problemOfName, problemOfVariable, ROLE_NAME, type NameRule } from "./grant-names.ts";
 export {
   CLUSTER_ADMIN,
   clusterWidePermission,
@@ -52,7 +38,7 @@ export {
   permissionsToRegister,
   servicePermission,
 } from "./registry-permissions.ts";
-export { loginDenialsIn, ruleSourcesOf, sourcesElsewhere, type RuleSource } from "./rule-sources.ts";
+export { loginDenialsIn, ruleSourcesOf, sourcesElsewhere } from "./rule-sources.ts";
 export { MANAGEMENT_RULES, NAME as IDENTITY_NAME, READ_ONLY_RULES, TEMPLATES, type Template } from "./templates.ts";
 export { tokenRulesOf, type HeldRules, type TokenPolicies } from "./token-rules.ts";
 export { CHOSEN_SECRET, isChosenSecretValid, weaknessOfSecret } from "./token-secret.ts";

@@ -49,7 +49,6 @@ export {
   MISDIRECTED_HEADER,
   RESULT_INDEX_HEADER,
   type LinkedDatacenters,
-  type LinkState,
   type RemoteFailure,
   type RemoteRequest,
   type SecretVerdict,
@@ -153,13 +152,7 @@ export {
   serverTimelines,
   unreachableSince,
 } from "./insight/server-timelines.ts";
-export {
-  isDrained,
-  MaintenanceImpact,
-  type CurrentFailure,
-  type ServiceLevel,
-  type ServiceState,
-} from "./insight/service-state.ts";
+export { isDrained, MaintenanceImpact, type CurrentFailure, type ServiceState } from "./insight/service-state.ts";
 export {
   asciiKey,
   checkKey,
@@ -183,8 +176,6 @@ export {
   LOGIN_BODY_BYTES_MAX,
   visibleConfig,
   writtenLocality,
-  type AuthMethodType,
-  type Casing,
   type ConfigField,
 } from "./login/config-fields.ts";
 export type { AuthMethodInput, BindingRuleInput, DryRun, IssuedToken, RuleResult } from "./login/index.ts";
@@ -237,7 +228,6 @@ export {
   type QueryContext,
   type QueryFailure,
   type QueryOutcome,
-  type QueryRequest,
   type QueryResult,
 } from "./prepared/execute.ts";
 export { readerOf, type QueryReader } from "./prepared/reader.ts";
@@ -279,7 +269,7 @@ export {
   type ValueOf,
 } from "./schema.ts";
 export { isExcluded, replaysExcluded } from "./past/excluded.ts";
-export { erasedMeanwhile, rechecked, recheckOfList, recheckOfState, whileAllowed, type Recheck } from "./retracted.ts";
+export { erasedMeanwhile, rechecked, recheckOfList, whileAllowed } from "./retracted.ts";
 export { applicationNameFor, type Reader } from "./usage/application-name.ts";
 export { STATE_PARTS, statePartsOf } from "./usage/state-parts.ts";
 export { mergeRows, type UsageRow } from "./usage/usage-row.ts";
@@ -295,15 +285,7 @@ export {
   writeOptionsOf,
   type WriteCall,
 } from "./write.ts";
-export {
-  linkedRole,
-  loginCommand,
-  roleChange,
-  tokenChanges,
-  type NewLogin,
-  type RoleEdit,
-  type TokenEdit,
-} from "./roles.ts";
+export { linkedRole, loginCommand, roleChange, tokenChanges } from "./roles.ts";
 export { consulPolicyChange, isElsewhere } from "./consul-policy.ts";
 export { scrape } from "./scrape.ts";
 export { REJECTED_RELOAD } from "./insight/problems/rejected-reload.ts";

@@ -12,7 +12,7 @@ export { verifyTimeline } from "./archive/verify.ts";
 export { startShipper, type RunningShipper, type StartShipperOptions } from "./shipper/start-shipper.ts";
 export { BootstrapRestore } from "./bootstrap/bootstrap-restore.ts";
 export { generateKey } from "./encryption/generate-key.ts";
-export { bytesOf, chunksOf } from "./store/chunks.ts";
+export { bytesOf } from "./store/chunks.ts";
 export * from "./store/object-store.ts";
 export { openStore } from "./store/open-store.ts";
 export { probeStore, type ProbeResult } from "./store/probe-store.ts";

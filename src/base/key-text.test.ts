@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { isUtf8 } from "node:buffer";
 import { utf8 } from "./bytes.ts";
 import { keyBytes } from "./key-bytes.ts";
-import { isBinaryKey, isValidUtf8, keyText, prefixBytes, prefixText } from "./key-text.ts";
+import { isValidUtf8, keyText, prefixBytes, prefixText } from "./key-text.ts";
 import { createPrng } from "./prng.ts";
 import { arbitraryKey } from "./testing/arbitrary-key.ts";
 
@@ -30,7 +30,7 @@ test("the text form is reversible, and leaves ordinary keys alone (seed 5)", () 
     expect(text.isWellFormed() && !text.includes("\0")).toBe(true);
     expect(isValidUtf8(key)).toBe(isUtf8(key));
     const isOrdinary = isUtf8(key) && !key.includes(0) && !/\uFFFD(?:00|[89A-F][\dA-F])/.test(lossy);
-    expect([text === lossy, isBinaryKey(key)], key.toHex()).toEqual([isOrdinary, !isOrdinary]);
+    expect(text === lossy, key.toHex()).toBe(isOrdinary);
   }
 });
 

@@ -32,11 +32,6 @@ export function canonicalKey(text: string): string {
   return text.includes("\uFFFD") || text.includes("\0") ? keyText(keyBytes(text)) : text;
 }
 
-/** Whether its text form has an escape. */
-export function isBinaryKey(key: Uint8Array): boolean {
-  return nextEscaped(key, 0) < key.length;
-}
-
 export function isValidUtf8(key: Uint8Array): boolean {
   for (let at = nextEscaped(key, 0); at < key.length;) {
     const size = key[at] === 0 ? 1 : key[at] === 0xef && key[at + 1] === 0xbf && key[at + 2] === 0xbd ? 3 : 0;

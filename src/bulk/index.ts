@@ -1,4 +1,4 @@
-export { allowingLargeValues, type Agent, type AgentReply, type AgentRequest } from "./agent.ts";
+export { allowingLargeValues, type Agent, type AgentRequest } from "./agent.ts";
 export { apply, applyAtomically } from "./apply.ts";
 export { check, countStep, KeyExists, StepRejected, writesOf } from "./check.ts";
 export * from "./entry.ts";

@@ -43,7 +43,7 @@ export {
 export { keepOwnRecord, MemberRecordUpdater } from "./member-records.ts";
 export { findMovedMembers } from "./moved-members.ts";
 export { watchOwnRemoval } from "./own-removal.ts";
-export { askJoinState, type PeerCalls, type PeerIdentity } from "./peer-calls.ts";
+export { type PeerCalls, type PeerIdentity } from "./peer-calls.ts";
 export { SAME_TIME_MS, ServerClocks } from "./server-clocks.ts";
 export { ServerLinks } from "./server-links.ts";
 export { checkSoleVoter, isSoleVoter, SOLE_VOTER_WAIT_MS } from "./sole-voter.ts";

@@ -1,4 +1,3 @@
-export type { Http2Socket } from "./connection.ts";
 export { encodeHeaders, type HeaderBlock } from "./hpack-encoder.ts";
 export { HTTP2_LIMITS, type Http2Limits } from "./limits.ts";
 export { Http2Server, type Http2Connection } from "./server.ts";

@@ -2,7 +2,7 @@ export { AwakeClock } from "./keepers/awake-clock.ts";
 export { tooManyWatchers } from "./reads/blocking-queries.ts";
 export { CheckBatches } from "./keepers/check-batches.ts";
 export { drainLargeNode } from "./keepers/drain-node.ts";
-export type { CallMember, MemberCallOutcome } from "./writes/forward-writes.ts";
+export type { MemberCallOutcome } from "./writes/forward-writes.ts";
 export { REMOVED_MESSAGE, type Freshness } from "./reads/freshness.ts";
 export { onlyIfDeleting } from "./writes/full-state.ts";
 export type { LagState } from "./reads/lag-monitor.ts";

@@ -13,7 +13,6 @@ import { say } from "../terminal/messages.ts";
 /** A point in time that a flag names. */
 export interface TimeFlag {
   readonly point: PointInTime;
-  readonly isIndex: boolean;
   /** For a query. A time ago stays relative, so that the server's clock decides, but it does not drift. */
   parameter(): string;
   /** Whether a change had happened by then. */
@@ -34,7 +33,6 @@ export function timeFlag(args: ParsedArgs, flag: string): TimeFlag | undefined {
     if (advice !== undefined) say.warn(`--${flag} is the index ${point.index}; ${advice}`);
     return {
       point,
-      isIndex: true,
       parameter: () => String(point.index),
       includes: ({ index }) => index <= point.index,
     };
@@ -43,7 +41,6 @@ export function timeFlag(args: ParsedArgs, flag: string): TimeFlag | undefined {
   say.info(`--${flag} is ${localTime(timeMs)} (${distanceText(now - timeMs)})`);
   return {
     point,
-    isIndex: false,
     includes: (change) => change.timeMs <= timeMs,
     parameter: () =>
       agoMs === undefined ? new Date(timeMs).toISOString() : `${agoMs + Math.floor(performance.now() - begun)}ms`,
