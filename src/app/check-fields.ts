@@ -10,7 +10,7 @@ export function checkFields<Value>(body: unknown, schema: ObjectSchema<Value>): 
   checkProperties(body, schema, "");
 }
 
-/** For a body whose values have parsers of their own. `within` precedes the field's name. @throws ApiError */
+/** Checks only the names, for a body whose values have their own parsers. `within` precedes a name. @throws ApiError */
 export function rejectUnknownFields(body: Body, schema: Schema, { within = "", advice = "" } = {}): void {
   const name = Object.keys(body).find((one) => !Object.hasOwn(schema.properties ?? {}, one));
   if (name !== undefined)

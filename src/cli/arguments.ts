@@ -49,7 +49,7 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
   return new ParsedArgs(positionals, flags);
 }
 
-/** In a path, an empty name, as from an unset shell variable, or one of dots would address another route. */
+/** Rejects an empty name, as from an unset shell variable, and one of dots: in a path, they address another route. */
 function checkName(name: string): void {
   if (/^\.{0,2}$/.test(name)) throw new UsageError(`"${name}" is not a name or an ID`);
 }

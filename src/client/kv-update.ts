@@ -76,7 +76,7 @@ async function write(
   });
 }
 
-/** False: the agent failed. */
+/** Waits in the agent's queue of the key's writers. False: the agent failed. */
 async function untilTurn(
   { transport }: Context,
   { key, signal }: Update,

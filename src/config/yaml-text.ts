@@ -54,7 +54,7 @@ const NEEDS_QUOTES = "a value that begins with a special character, such as * @ 
 const NOT_YAML = "this is not valid YAML: check the indentation, colons and quotes";
 const NO_MAPPING = 'write "name: value", with a space after the colon: this file is read as YAML or JSON';
 
-/** By the parser's code, because its messages can quote a secret. */
+/** The explanation for each of the parser's codes, because its own messages can quote a secret. */
 const CAUSES: Partial<Record<ErrorCode, string>> = {
   BAD_DQ_ESCAPE: String.raw`a backslash in double quotes must be written as \\`,
   BAD_INDENT: "a closing bracket is missing, or the indentation does not match the lines around it",

@@ -78,7 +78,7 @@ function isOwn(caller: Caller, { owner }: LeaseRow): boolean {
   return scope !== undefined && caller.may({ resource: "kv", capability: "write", scope });
 }
 
-/** Undefined: a lease that this caller grants has no owner. */
+/** The owner of a lease that this caller grants; undefined: it has none. */
 export function ownerNameOf(caller: Caller): string | undefined {
   const identity = caller.isOff ? undefined : caller.identity;
   return identity && leaseOwnerOf(identity.accessor, identity.subject);

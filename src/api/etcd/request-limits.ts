@@ -1,7 +1,7 @@
 import { invalid } from "./errors.ts";
 import type { DecodeLimits } from "./protobuf.ts";
 
-/** In each list. Unlike in etcd, a nested transaction has its own. */
+/** The limit for each list of a transaction. Unlike in etcd, a nested transaction has its own. */
 const OPERATIONS_MAX = 128;
 const NESTED_TRANSACTIONS_MAX = 15;
 

@@ -16,7 +16,7 @@ export interface AuditLogin {
   readonly method: string;
   /** The person or workload, once the provider has vouched for it. */
   readonly name?: string;
-  /** As in the metric `konsul_acl_logins_total`, or `invalid_password` in etcd's API. */
+  /** The outcome, as in the metric `konsul_acl_logins_total`, or `invalid_password` in etcd's API. */
   readonly result: string;
 }
 

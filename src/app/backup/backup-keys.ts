@@ -32,7 +32,7 @@ export class BackupKeys {
       this.#rows.set(keyText(key), readKvRow(reader.rest()));
   }
 
-  /** In byte order. Call it after the last row, as leases and sessions follow the keys. */
+  /** The keys in byte order. Call it after the last row, as leases and sessions follow the keys. */
   *all(): Generator<BackupKey> {
     for (const [key, { value, flags, lock, lease }] of this.#rows) {
       const ttlMs = lease === undefined ? undefined : this.#ttlsMs.get(lease);

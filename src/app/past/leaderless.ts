@@ -2,7 +2,7 @@ import { isObject, utf8, type LogIndex } from "../../base/index.ts";
 import { LEADERLESS, readRecorded, RECORDED_TABLES } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
 
-/** In Unix ms. */
+/** A period, in Unix ms. */
 export interface Span {
   readonly from: number;
   readonly to: number;
@@ -10,7 +10,7 @@ export interface Span {
 
 /** A time without a leader, as one server saw it. */
 export interface Leaderless extends Span {
-  /** Of the leader that ended it. */
+  /** The term of the leader that ended it. */
   readonly term: number;
   /** When servers were unreachable meanwhile, with their IDs. */
   readonly away: readonly (Span & { readonly server: string })[];

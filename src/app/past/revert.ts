@@ -38,7 +38,7 @@ export class RevertReport {
     if (index !== undefined) this.#written.add(index);
   }
 
-  /** For responses. A revert with the parameters of `undo` undoes this one. */
+  /** The fields of the response. A revert with the parameters of `undo` undoes this one. */
   get fields(): Readonly<Record<string, unknown>> {
     const { created, changed, deleted } = this;
     const runs = indexRunsOf(this.#written);

@@ -45,7 +45,7 @@ export class EnvCache {
     this.#isOwnFile = stored !== undefined;
     const signal = AbortSignal.timeout(OUTAGE_MS);
     let why = "no keys arrived within 5 s";
-    let lastFailure: unknown;
+    let lastFailure: KonsulError | undefined;
     do {
       try {
         return await read(stored === undefined ? undefined : signal);
@@ -53,7 +53,8 @@ export class EnvCache {
         if (cause instanceof KonsulError && ["unauthenticated", "permission_denied"].includes(cause.code))
           this.delete();
         if (cause !== signal.reason && !isOutage(cause)) throw cause;
-        if (cause instanceof KonsulError) [why, lastFailure] = [cause.message, cause];
+        if (cause instanceof KonsulError) lastFailure = cause;
+        why = lastFailure?.message ?? why;
         if (stored === undefined) return (await readStale(read, why)) ?? this.#failWithoutKeys(cause);
         await Bun.sleep(RETRY_MS);
       }

@@ -32,7 +32,7 @@ export class EtcdApiTarget implements EtcdTarget {
   readonly clusterId: string;
   readonly #to: ConsulClient;
 
-  /** Undefined: the agent has no `etcd.port`. */
+  /** Opens etcd's API at the agent; undefined: the agent has no `etcd.port`. */
   static async open(to: ConsulClient): Promise<EtcdApiTarget | undefined> {
     const { status, text } = await to.postToEtcdApi("maintenance/status", "{}");
     if (status === 404 || status === 405) return undefined;

@@ -15,7 +15,7 @@ export function sourceAt({ record }: Run, name: string, index: number): Source {
   return { name, mayHaveLostKeys };
 }
 
-/** Of the keys that the source lacks, those that were copied from it. The caller deletes the unchanged ones. */
+/** The keys that were copied from the source, and that it now lacks. The caller deletes the unchanged ones. */
 export function copiesOfDeleted(run: Run, source: Source, names: readonly string[]): readonly string[] {
   const copies = names.filter((name) => run.record.has([source.name, name]));
   if (!source.mayHaveLostKeys) return copies;

@@ -25,7 +25,7 @@ function cPath(path: string | Buffer): Buffer {
   return Buffer.concat([Buffer.from(path), Buffer.of(0)]);
 }
 
-/** Undefined: the system is not Linux, or forbids the JIT that `bun:ffi` needs. */
+/** The C library's calls; undefined: the system is not Linux, or forbids the JIT that `bun:ffi` needs. */
 function openLibc() {
   const { i32, i64, u64, ptr: pointer } = FFIType;
   try {

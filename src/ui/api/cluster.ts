@@ -3,7 +3,7 @@ import { maxAge } from "../state/own-changes.ts";
 import { requestJson, withQuery } from "./request.ts";
 
 export type { Attention, AttentionItem, BackupStatus, Incident } from "../../client/api-types.ts";
-/** In `text`, `{since}` is a placeholder for the time. */
+/** The overall state of the cluster. In `text`, `{since}` is a placeholder for the time. */
 export type Verdict = Omit<Api.Attention["verdict"], "level"> & { readonly level: string };
 /** A change of a key, summarised by the first line that differs. */
 export type KeyChange = Api.BriefKeyDifferences["differences"][number];

@@ -14,7 +14,7 @@ export interface Draft {
   };
 }
 
-/** By key. Drafts survive navigation and a new login of their owner, but not the tab. */
+/** The draft of each key. Drafts survive navigation and a new login of their owner, but not the tab. */
 export const drafts = owned<ReadonlyMap<string, Draft>>(new Map());
 
 /** A draft without an edit. */

@@ -34,7 +34,8 @@ export function recordLeaderless(clock: Clock, replica: Replica, reachability: R
       const away = Array.from(lost.away, ([server, [from, to]]) => ({ server, from: dateOf(from), to: dateOf(to) }));
       unwritten = { term, from: dateOf(lost.at), to: dateOf(now), away };
     }
-    [hadLeader, lost] = [true, undefined];
+    hadLeader = true;
+    lost = undefined;
     if (unwritten === undefined) return;
     const command = { kind: "settings-set", name: LEADERLESS, text: JSON.stringify(unwritten) } as const;
     const { kind } = await replica.write(command, { forwards: true });
