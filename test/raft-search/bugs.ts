@@ -46,7 +46,9 @@ export const BUGS: readonly SearchBug[] = [
     name: "reads-of-former-process",
     change: drop,
     breaks: "a read sees every earlier commit",
-    kept: ["2 voters of 2, formed, operator promotes; read b (0 hops); write b #51 (3 hops); restart b"],
+    kept: [
+      "3 voters of 4, formed, operator promotes; [cut ab] write d; read b; [cut none] read c (4 hops); [cut ac] write b (6 hops); restart b (5 hops); [cut ac ad bd] write b (3 hops); restart b",
+    ],
     seed: 28_649,
   },
   {

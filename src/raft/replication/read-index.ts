@@ -46,7 +46,7 @@ export function onReadIndex(
   }
   const name = nameOf(from, request);
   if (leading.remoteReads.has(name)) return;
-  if (term === s.hard.term && hasCommittedOwnTerm(s, leading) && isQuorumWith(s, from.key))
+  if (term === s.hard.term && hasCommittedOwnTerm(s, leading) && isQuorumWith(s, leading, from))
     return answer(s, leading, { from, request, index: s.commit, round: 0 });
   leading.remoteReads.add(name);
   register(s, leading, { from, request });
@@ -111,10 +111,14 @@ export function confirmReads(s: State, leading: Leading): void {
 
 /**
  * A question of this term was sent after its reads arrived, so it proves as much as its sender's answer to a round. Of
- * three voters, the two are a quorum.
+ * three voters, the two are a quorum. Only an answer reveals an old copy of a directory, which may have forgotten a
+ * later term. So the asker must be the member's current process, and have answered on this connection.
  */
-function isQuorumWith(s: State, asker: MemberKey): boolean {
-  const acked = (key: MemberKey): number => Number(key === s.self || (key === asker && isCounted(s, key)));
+function isQuorumWith(s: State, leading: Leading, asker: NonNullable<PendingRead["from"]>): boolean {
+  const hasAnswered =
+    s.peers.get(asker.key)?.boot === asker.boot && leading.progress.get(asker.key)?.state === "replicate";
+  if (!hasAnswered || !isCounted(s, asker.key)) return false;
+  const acked = (key: MemberKey): number => Number(key === s.self || key === asker.key);
   return committedIndex(s.members.effective.membership, acked) === 1;
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { Cluster, lonelyNode } from "../testing/cluster.ts";
-import { bootOf, bootstrappedDisk, keyOf, membershipOf } from "../testing/fixtures.ts";
+import { bootOf, bootstrappedDisk, CLUSTER_ID, EPOCH, keyOf, membershipOf } from "../testing/fixtures.ts";
 import { append, appendReply, lastOfKind, leaderOf, ofKind } from "../testing/messages.ts";
 
 const FIVE = ["a", "b", "c", "d", "e"];
@@ -189,13 +189,33 @@ describe("E. reads", () => {
     };
     const untrusted = settledLeader();
     untrusted.node.step({ kind: "peer-disk-failed", key: keyOf("b"), boot: bootOf("b") });
+    const cloned = settledLeader();
+    cloned.node.step({ kind: "duplicate-member", key: keyOf("b"), present: true });
     const demoted = settledLeader();
     demoted.node.step({ kind: "change", request: 1, changes: [{ kind: "demote", key: keyOf("b") }] });
 
     expect(repliesAtOnce(settledLeader())).toBe(1);
     expect(repliesAtOnce(settledLeader(), 1)).toBe(0);
-    expect([settledLeader(FIVE), leaderOf(), untrusted, demoted].map((made) => repliesAtOnce(made))).toEqual([
-      0, 0, 0, 0,
-    ]);
+    // Its followers answer, but lack the entry of its term.
+    const uncommitted = leaderOf();
+    uncommitted.node.hear("b", uncommitted.term, appendReply({ match: 1 }));
+    for (const made of [settledLeader(FIVE), uncommitted, untrusted, cloned, demoted])
+      expect(repliesAtOnce(made)).toBe(0);
+  });
+
+  test("the question of a process that has not answered yet, or that was replaced, waits for a round", () => {
+    const { node, sent, term } = settledLeader();
+    const header = { clusterId: CLUSTER_ID, epoch: EPOCH, from: keyOf("b"), to: node.key, term };
+    const repliesTo = (boot, body) => {
+      node.receive({ ...header, fromBoot: bootOf("b", boot), ...body });
+      return ofKind(sent, "read-index-reply").map(({ request }) => request);
+    };
+    node.step({ kind: "hello", key: keyOf("b"), boot: bootOf("b", 2), seq: 1, version: "1", commandVersion: 1 });
+    const round = node.lastRound;
+
+    expect(repliesTo(2, { kind: "read-index", request: 1 })).toEqual([]);
+    expect(repliesTo(2, appendReply({ match: 2, session: 3, round }))).toEqual([]);
+    expect(repliesTo(1, { kind: "read-index", request: 2 })).toEqual([]);
+    expect(repliesTo(2, { kind: "read-index", request: 3 })).toEqual([3]);
   });
 });
