@@ -51,11 +51,14 @@ export class ClusterDates {
     };
     try {
       const { changes } = await this.#history.changes({ ...query, isNewestFirst: true, limit: ERAS_MAX });
-      this.#eras = changes.flatMap(({ time, before, after }) =>
-        before instanceof Uint8Array && after instanceof Uint8Array
-          ? [{ until: time - offsetIn(after), offset: offsetIn(before) }]
-          : [],
-      );
+      // A restore brings the offset of its backup among other changes, and the leader corrects it at once.
+      const own = changes.filter(({ sub }) => sub === 0);
+      this.#eras = own.flatMap(({ time, before, after }, at) => {
+        const earlier = own[at + 1]?.after ?? before;
+        return earlier instanceof Uint8Array && after instanceof Uint8Array
+          ? [{ until: time - offsetIn(after), offset: offsetIn(earlier) }]
+          : [];
+      });
     } catch {
       // The history reports its own failures.
       this.#readAt = undefined;

@@ -1,7 +1,7 @@
 // Nothing is committed without a quorum, yet the history must show that time, and keep the dates before it.
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../../until.ts";
-import { startCluster, stopAgents, temporaryFolder, untilBody } from "../agent.ts";
+import { openAgent, startAgent, startCluster, stopAgents, temporaryFolder, untilBody, untilReady } from "../agent.ts";
 
 afterEach(stopAgents);
 
@@ -50,4 +50,21 @@ test("a lost quorum and its dead leader are outages, and the first server's time
   expect(kinds.map(([kind]) => kind)).toEqual(["follows"]);
   // The cluster's own clock stood still meanwhile, which must not move earlier dates by the outage's length.
   await until("the first server has its time again", sinceOf, { is: (time) => Math.abs(time - since) < 3000 });
+});
+
+test("the backup of an older cluster does not move dates into its past", async () => {
+  const old = await openAgent({}, { aheadMs: -30 * 86_400_000 });
+  await untilReady(old);
+  await old.untilSettled();
+  await old.call("PUT /v1/agent/service/register", { Name: "web", Check: { TTL: "1h" } });
+  const backup = await (await fetch(`${old.url}/snapshot`)).bytes();
+  const startedAt = Date.now();
+  const agent = await startAgent();
+  const { fsm } = agent.replica();
+  expect((await agent.call("PUT /snapshot", backup)).status).toBe(200);
+  await until("the leader has corrected the clock", () => fsm.dateOf(fsm.appliedTime) >= startedAt);
+  // The earlier offsets are read in the background.
+  await Bun.sleep(1000);
+  const { items } = (await agent.call("GET /cluster/attention")).body;
+  expect(Date.parse(items.find(({ kind }) => kind === "service").since)).toBeGreaterThan(startedAt - 60_000);
 });
