@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../../base/index.ts";
-import { diffValues } from "./value-diff.ts";
+import { diffValues, isWholeDiff } from "./value-diff.ts";
 
 const row = (value) => (value === undefined ? undefined : { value: typeof value === "string" ? utf8(value) : value });
 const told = (before, after) => diffValues(row(before), row(after));
@@ -30,4 +30,15 @@ test("the summary of a long line shows where it changes, and marks what it omits
     lines: 1,
   });
   expect(told(undefined, `a${" ".repeat(200)}${tail}`).now).toBe(`a ${"t".repeat(117)}…`);
+});
+
+test.each([
+  ["1", "2", true],
+  ["a\nb", "a\nb", true],
+  ["a\nb", "a\nc", false],
+  ["a  b", "a b", false],
+  ["\uFEFFa", "a", false],
+  ["\uFEFFa", "b", false],
+])("the diff of %j and %j is whole only if it omits no byte", (before, after, isWhole) => {
+  expect(isWholeDiff(told(before, after), row(before), row(after))).toBe(isWhole);
 });

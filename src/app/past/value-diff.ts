@@ -1,4 +1,4 @@
-import { characterStart, withoutEqualEnds } from "../../base/index.ts";
+import { characterStart, isSameBytes, utf8, withoutEqualEnds } from "../../base/index.ts";
 import { CHARACTERS_BEFORE_MATCH, TEXT_MAX, textOf } from "../keys/value-text.ts";
 import type { PastRow } from "./past-row.ts";
 
