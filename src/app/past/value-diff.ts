@@ -1,4 +1,4 @@
-import { characterStart, isSameBytes, utf8, withoutEqualEnds } from "../../base/index.ts";
+import { characterStart, isSameBytes, withoutEqualEnds } from "../../base/index.ts";
 import { CHARACTERS_BEFORE_MATCH, TEXT_MAX, textOf } from "../keys/value-text.ts";
 import type { PastRow } from "./past-row.ts";
 
@@ -39,7 +39,9 @@ export function isWholeDiff({ was, now, lines }: ValueDiff, before: PastRow, aft
   if (typeof before !== "object" || typeof after !== "object") return false;
   const isPlain =
     before.flags === after.flags && (before.lock ?? after.lock ?? before.lease ?? after.lease) === undefined;
-  return isPlain && (lines === 0 || (isAllOf(before.value, was) && isAllOf(after.value, now)));
+  // Equal texts may differ in a byte order mark.
+  const isSame = lines === 0 && isSameBytes(before.value, after.value);
+  return isPlain && (isSame || (isAllOf(before.value, was) && isAllOf(after.value, now)));
 }
 
 function isAllOf(value: Uint8Array, text: string | null): boolean {
