@@ -88,10 +88,7 @@ describe("konsul config validate", () => {
     const cases: readonly (readonly [string, string])[] = [
       [missing, `Cannot read ${missing}: there is no such file`],
       ["/", "Cannot read /: it is a directory"],
-      [
-        fileWith("cut.json", '{"port": 1, "raft": {'),
-        "cut.json: line 1: a closing bracket is missing",
-      ],
+      [fileWith("cut.json", '{"port": 1, "raft": {'), "cut.json: line 1: a closing bracket is missing"],
       [fileWith("tabs.yaml", "raft:\n\tzone: x\n"), "tabs.yaml: line 2: a tab"],
       [fileWith("twice.yaml", "port: 1\nport: 2\n"), "twice.yaml: line 2: this name appears twice"],
       [fileWith("list.json", "[1]"), "list.json: must be a mapping of settings"],

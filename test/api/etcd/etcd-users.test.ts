@@ -98,7 +98,7 @@ test("users log in at a follower and a client agent, also after a failover, and 
   expect(await next.put("app/a")).toBe(DENIED);
   await admin.done("auth/user/delete", { name: "app" });
   expect([await next.put("app/a"), await next.logIn("app", "two")]).toEqual([UNKNOWN_TOKEN, undefined]);
-}, 30_000);
+});
 
 test("only a key, a prefix or all keys can be granted", async () => {
   const { admin } = await start();
@@ -215,7 +215,7 @@ test("every wrong login costs one hash and gets one error, and the clients of a 
   for (const client of clients) client.close();
   expect([...new Set(logins.map(({ token }) => token))]).toEqual([expect.any(String)]);
   expect(verify.mock.calls.length).toBeLessThanOrEqual(5);
-}, 30_000);
+});
 
 test("the audit log has each wrong password, and only a server's line names the user", async () => {
   const [ofServer, ofMachine] = [join(temporaryFolder(), "audit"), join(temporaryFolder(), "audit")];
@@ -234,7 +234,7 @@ test("the audit log has each wrong password, and only a server's line names the 
   const unnamed = ["invalid_password", undefined];
   expect(await logins(ofServer)).toEqual([["invalid_password", ["etcd-app"]], unnamed]);
   expect(await logins(ofMachine)).toEqual([unnamed, unnamed]);
-}, 30_000);
+});
 
 test("a deleted role leaves its users, and a new role of that name does not return to them", async () => {
   const { admin, as } = await start();
@@ -306,7 +306,7 @@ test("a certificate stands for its user, also at a follower that is behind, unle
   await admin.done("auth/user/delete", { name: "app" });
   await untilApplied();
   expect(await app.put("mapped/a")).toBe(3);
-}, 30_000);
+});
 
 test("users log in after a restore, and those without their secret get a new one at their first login", async () => {
   const { settings, tlsOf, folder } = await certificates("ops");
@@ -340,7 +340,7 @@ test("users log in after a restore, and those without their secret get a new one
   expect(await gateway(secure(follower), roots[0], tlsOf()).put("a")).toBe(0);
   await snapshot(leader, roots[0], "restore", "whole", "--yes");
   expect(await secretsAt(anybody)).toEqual(before);
-}, 30_000);
+});
 
 test("a token that an earlier release created with a user's accessor is not that of a certificate", async () => {
   const { settings, tlsOf } = await certificates("old");

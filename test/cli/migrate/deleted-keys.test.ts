@@ -60,7 +60,7 @@ test("only an unchanged copy follows its original", async () => {
 
   await old.put("again", "gone");
   expect(await next.migrate(old.url)).toMatchObject({ written: 1, deleted: 0 });
-}, 60_000);
+});
 
 test("of two sources with one datacenter name, each deletes only its own copies", async () => {
   const [first, second, next] = await Promise.all([startSource(), startSource(), startTarget()]);
@@ -74,7 +74,7 @@ test("of two sources with one datacenter name, each deletes only its own copies"
   await second.delete("b", "both");
   await next.migrate(second.url);
   expect(await next.keys()).toEqual(["a"]);
-}, 60_000);
+});
 
 test("a source that has lost its data deletes nothing", async () => {
   const [old, empty, next] = await Promise.all([startSource(), startSource(), startTarget()]);
@@ -94,4 +94,4 @@ test("a source that has lost its data deletes nothing", async () => {
   behind = empty;
   expect((await next.migrate(proxy.url.origin)).differences).toContainEqual(expect.stringContaining("lost data"));
   expect(await next.keys()).toEqual(["a"]);
-}, 60_000);
+});
