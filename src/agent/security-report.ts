@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Context } from "../app/index.ts";
 import { inTime } from "../base/index.ts";
-import { implicationText, securityFindings, type Config, type Finding } from "../config/index.ts";
+import { implicationText, impliedProtections, securityFindings, type Config, type Finding } from "../config/index.ts";
 import { readAuthority } from "../pki/index.ts";
 import type { StartOptions } from "./start-options.ts";
 
@@ -21,7 +21,7 @@ export function startSecurityReport({
   isDev,
   findings: find,
 }: Options): Context["security"] {
-  for (const implication of config.implications) logger.info(implicationText(implication));
+  for (const implication of impliedProtections(config)) logger.info(implicationText(implication));
   let findings: readonly Finding[] = [];
   const read = (): readonly Finding[] => find?.(config) ?? securityFindings(config, { isDev, configFiles: [] });
   const reads = polls.follow(undefined, read, (found) => {

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import {
   implicationText,
+  impliedProtections,
   loadConfig,
   securityFindings,
   type Config,
@@ -23,7 +24,7 @@ export async function validate(args: ParsedArgs): Promise<number> {
     : { mistakes: result.error, warnings: [] };
   const warnings = [...ofFiles, ...ignoredVariables(envText)];
   const valid = mistakes.length === 0;
-  const implied = result.ok ? result.value.implications : [];
+  const implied = result.ok ? impliedProtections(result.value) : [];
   printResult(
     args,
     { valid, mistakes, ...(implied.length === 0 ? {} : { implied }), ...(warnings.length === 0 ? {} : { warnings }) },

@@ -1,4 +1,5 @@
-import type { Config, Implication } from "./config.ts";
+import { dnsHostsOf, type Config, type Implication } from "./config.ts";
+import { isLoopback } from "./network.ts";
 
 /** The switches that other settings turn on. A written switch stays as it is, also if it is `false`. */
 export function implicationsOf(config: Config): readonly Implication[] {
@@ -8,8 +9,18 @@ export function implicationsOf(config: Config): readonly Implication[] {
   });
 }
 
+/** What the log and `config validate` name: the implied switches, and DNS on loopback beside an API that is not. */
+export function impliedProtections(config: Config): readonly Implication[] {
+  const { dns, hosts, implications } = config;
+  const isDnsLimited = dns.port.value !== 0 && dns.hosts.length === 0 && dnsHostsOf(config).every(isLoopback);
+  if (!isDnsLimited || hosts.every(isLoopback)) return implications;
+  return [...implications, { setting: "dns.host", by: "tls.client_auth" }];
+}
+
 /** The sentence that the log and `config validate` print. */
 export function implicationText({ setting, by }: Implication): string {
+  if (setting === "dns.host")
+    return `DNS listens only on loopback, because it cannot check ${by}: set ${setting} to serve other hosts`;
   return `${setting} is on, because ${by} is set`;
 }
 

@@ -4,7 +4,7 @@ export { readBackupKeys, type BackupKeys } from "./backup-keys.ts";
 export { BUCKET_PLACEHOLDER, parseBackupUrl, type BackupLocation } from "./backup-url.ts";
 export { dnsHostsOf, setOwnAddress, type Config, type TlsPaths } from "./config.ts";
 export { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts";
-export { implicationText } from "./implications.ts";
+export { implicationText, impliedProtections } from "./implications.ts";
 export { parseJoinSource, withoutArguments, type JoinSource } from "./join-source.ts";
 export { loadConfig } from "./load-config.ts";
 export { localHttpsApi } from "./local-api.ts";

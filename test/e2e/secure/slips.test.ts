@@ -304,7 +304,9 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
     await expectExit(await launch(0, { "acl.enabled": true }, Object.fromEntries(withDefaults)), "set a join token");
   },
   "only client certificates protect a public host": async () => {
-    await start(0, { ...PUBLIC, ...MUTUAL });
+    const said = "DNS listens only on loopback";
+    await untilLogged(await start(0, { ...PUBLIC, ...MUTUAL }), said);
+    expect(String(Bun.spawnSync([KONSUL, "config", "validate", "0.json"], { cwd: folder }).stderr)).toContain(said);
     const listeners = () => run(...network.inside(0), "ss", "-Hltun", "sport = :8600").match(/\S+:8600/g);
     await until("DNS listens on loopback alone", listeners, { equals: ["127.0.0.1:8600", "127.0.0.1:8600"] });
   },
