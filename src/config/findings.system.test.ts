@@ -1,4 +1,4 @@
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect, spyOn, test } from "bun:test";
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -33,4 +33,8 @@ test.if(requires("root"))("files that the data directory's owner cannot read are
   expect(of({})).toEqual([]);
   expect(of({ "tls.cert_file": cert })).toMatchObject([{ message: expect.stringMatching(/mode of \S+hidden$/) }]);
   expect(of({ "audit.file": join(directory, "audit.log") })).toMatchObject([{ setting: "audit.file" }]);
+
+  using _ = spyOn(process, "getuid").mockReturnValue(54_321);
+  const ofOwnUser = of({ "tls.cert_file": cert, "audit.file": join(directory, "audit.log") });
+  expect(ofOwnUser).toMatchObject([{ setting: "audit.file" }]);
 });

@@ -30,10 +30,12 @@ const MAY = { read: 4, write: 2, enter: 1 };
 export function serviceUserFindings(config: Config, configFiles: readonly string[]): readonly Finding[] {
   const hasDataDir = config.writtenKeys.includes("data_dir");
   const user = serviceUser(config);
-  if (user === undefined || user.uid === process.getuid?.()) return [];
+  if (user === undefined) return [];
+  // `validateFiles` names the files that this process cannot read.
+  const read = user.uid === process.getuid?.() ? [] : namedFiles(config, configFiles);
   const audit = statsOf(config.auditFile) === undefined ? dirname(config.auditFile) : config.auditFile;
   const needs = [
-    ...namedFiles(config, configFiles).map(({ setting, path }) => ({ setting, path, verb: "read" as const })),
+    ...read.map(({ setting, path }) => ({ setting, path, verb: "read" as const })),
     ...(config.auditFile === "" ? [] : [{ setting: "audit.file", path: audit, verb: "write" as const }]),
     ...(hasDataDir ? [{ setting: "data_dir", path: config.dataDir, verb: "write" as const }] : []),
   ];
