@@ -55,7 +55,11 @@ describe.each(EACH.flatMap(([name, api]) => Object.entries(PLACES).map(([at, sta
       const { status } = await send(agent, api.get, { "x-request-id": "last" });
       const text = () => (existsSync(file) ? readFileSync(file, "utf8") : "");
       await until("the denial is audited", text, { is: (all) => all.includes('"last"') });
-      const lines = text().trim().split("\n").slice(2);
+      // The bootstrap is in the log of the server, which may be another agent.
+      const lines = text()
+        .trim()
+        .split("\n")
+        .slice(agent === server ? 2 : 1);
       expect(lines.map((line) => JSON.parse(line))).toMatchObject([
         { path: pathOf(api.put), status: 200, keys: ["a"] },
         { path: pathOf(api.get), status },

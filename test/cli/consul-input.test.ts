@@ -36,7 +36,7 @@ test("files in another encoding are rejected by name, as other data than theirs 
     expect(await consul(...words)).toEqual([
       1,
       "",
-      expect.stringMatching(`^(?:Cannot read ${name}: it|Line 1 of ${name}) is not UTF-8: `),
+      expect.stringMatching(new RegExp(`^(?:Cannot read ${name}: it|Line 1 of ${name}) is not UTF-8: `)),
     ]);
   }
   save("marked.json", `\uFEFF${keys}`);

@@ -139,5 +139,5 @@ test.if(requires("etcdctl"))("etcdctl writes and holds leases with only the cert
       if etcdctl $words 2>&1; then exit 1; fi
     done`);
   expect(out).toMatch(/TTL\(600\)\nby\ncertificate\n.*revoked\nlocked\n/);
-  expect(out).toMatch(/(?:ACL tokens[^]*){3}use konsul cluster[^]*use konsul snapshot save/);
+  expect(out).toMatch(/(?:Error: etcdserver: permission denied[^]*){3}use konsul cluster[^]*use konsul snapshot save/);
 });
