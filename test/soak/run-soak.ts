@@ -203,7 +203,9 @@ async function judgeEnd(cluster: SoakCluster, options: ClientOptions): Promise<v
 async function judgeCopies(cluster: SoakCluster, tally: Tally): Promise<void> {
   const until = performance.now() + END_MS_MAX;
   for (;;) {
-    const copies = await Promise.all(cluster.urls.map(async (url) => (await fetch(`${url}/kv/?limit=10000`)).text()));
+    const copies = await Promise.all(
+      cluster.urls.map(async (url) => (await fetch(`${url}/kv/?limit=10000&consistent=false`)).text()),
+    );
     const other = copies.find((copy) => copy !== copies[0]);
     if (other === undefined) return;
     if (performance.now() > until)

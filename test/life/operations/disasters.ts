@@ -22,7 +22,7 @@ export async function recover({ cluster, workload }: Life, { host, slip }: Argum
   const lost = cluster.servers.filter((server) => server !== survivor);
   const from = performance.now();
   await Promise.all(lost.map(async (server) => server.kill()));
-  const index = Math.max(0, ...(await keysAt(cluster, survivor, "")).values());
+  const index = Math.max(0, ...(await keysAt(cluster, survivor, "&consistent=false")).values());
   await survivor.stop();
   workload.writes.permitLossAbove(index);
   workload.locks.permitLossAbove(index, { from, to: performance.now() });
