@@ -1,9 +1,9 @@
 import { err, type Result } from "../base/index.ts";
-import { loadConfig, securityFindings, type Config, type Sources } from "../config/index.ts";
+import { loadConfig, readTextFile, securityFindings, type Config, type Sources } from "../config/index.ts";
 import { readInBackground } from "../disk/index.ts";
 import type { ParsedArgs } from "./command.ts";
-import { CommandFailed, UsageError } from "./errors.ts";
-import { readText } from "./input.ts";
+import { CommandFailed, UsageError, valueOrFail } from "./errors.ts";
+import { inputFileName, readText } from "./input.ts";
 import { say } from "./terminal/messages.ts";
 
 export async function agent(args: ParsedArgs): Promise<number> {
@@ -16,7 +16,8 @@ export async function agent(args: ParsedArgs): Promise<number> {
   const fileName = args.one("config");
   let text = "";
   const read = (file: string): string => {
-    const now = readText(file);
+    // `readText` would block the main thread during a reload.
+    const now = file === "-" ? readText(file) : valueOrFail(readTextFile(inputFileName(file)));
     // On a reload, an empty file is rejected: a pipe can be read only once, and an editor may be in the middle of writing.
     if (now.trim() === "" && text !== "") throw new CommandFailed(`${file} is empty now`);
     text = now;
