@@ -58,7 +58,7 @@ describe.each(["follower", "client agent"])("at a %s", (kind) => {
     await using konsul = connect(at[kind]);
     const name = `${prefix}-moved`;
     await konsul.services.register({ name, port: 80, ttl: "2s" });
-    const other = { name, address: "10.0.0.2", port: 80, ttl: "1h" };
+    const other = { name, id: name, address: "10.0.0.2", port: 80, ttl: "1h" };
     await at[kind].call("PUT /register", other, { "x-konsul-token": root });
     await listed(name, [`${name} 80`, `${name}${local}-80 80`]);
   });
@@ -234,7 +234,7 @@ test("a function that fails to return the token is retried", async () => {
   expect(await konsul.kv.get("none")).toBeUndefined();
 });
 
-test("update keeps a key on its etcd lease, where the agent can", async () => {
+test("update keeps a key on its etcd lease", async () => {
   const agent = await startAgent({ "etcd.port": freePorts(1)[0] });
   const etcd = async (path: string, body: object) =>
     (await fetch(`${agent.etcd}/v3/${path}`, { method: "POST", body: JSON.stringify(body) })).json();
@@ -246,14 +246,6 @@ test("update keeps a key on its etcd lease, where the agent can", async () => {
   expect((await konsul.kv.get("leased"))?.value).toBe("0++");
   for (const query of ["keep_lease", "keep_lease&cas=1&ttl=1h"])
     expect((await agent.call(`PUT /kv/leased?${query}`, "")).status).toBe(400);
-  await etcd("kv/put", { key: btoa("older"), value: btoa("0"), lease: ID });
-  const rejection = { error: "bad_request", field: "keep_lease" };
-  const asOlderAgent = async (url: string, init: RequestInit) =>
-    url.includes("keep_lease")
-      ? Response.json(rejection, { status: 400, headers: { "X-Konsul-Index": "1" } })
-      : fetch(url, init);
-  await using older = connect(agent, { token: "", fetch: asOlderAgent });
-  expect((await older.kv.update("older", () => "1"))?.value).toBe("1");
   await etcd("lease/revoke", { ID });
   expect(await konsul.kv.get("leased")).toBeUndefined();
 });

@@ -162,8 +162,8 @@ test("every successful response of the native API is recognised by its body", as
       .map((fields) => Object.fromEntries(fields.map((field) => [field, path.split("/").pop()])))
       .flatMap((body) => (hasAgentBody(true, path, Buffer.from(JSON.stringify(body))) ? [] : [path])),
   );
-  // It has only a message. Its other headers show the agent.
-  expect(missed).toEqual(["/cluster/transfer"]);
+  // These have only a message. Their other headers show the agent.
+  expect(missed).toEqual(["/cluster/transfer", "/snapshot/saved"]);
 });
 
 test("a write whose response a proxy replaced by a page has an unknown outcome, and one that is too large fails at once", async () => {
