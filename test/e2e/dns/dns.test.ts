@@ -150,7 +150,7 @@ backend shop
     const ask = async (): Promise<string> =>
       (await fetch(`http://127.0.0.1:${port}/`).catch(() => undefined))?.text() ?? "";
     await until("HAProxy uses the first instance", async () => (await ask()) === "one");
-    await register({ name: "shop", address: "127.0.0.22", port: two.port });
+    await register({ name: "shop", id: "shop", address: "127.0.0.22", port: two.port });
     await until("HAProxy uses the second instance", async () => (await ask()) === "two");
   });
 });
