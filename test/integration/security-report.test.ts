@@ -5,7 +5,14 @@ import { startSecurityReport } from "../../src/agent/security-report.ts";
 
 test("findings are read again only on request, and that request gets them", async () => {
   const [clock, findings] = [createManualClock(), mock(() => [])];
-  const config = { implications: [], acl: {}, tls: {}, raft: { tls: {} }, autoTls: { caKey: "" } };
+  const config = {
+    implications: [],
+    dns: { port: { value: 0 } },
+    acl: {},
+    tls: {},
+    raft: { tls: {} },
+    autoTls: { caKey: "" },
+  };
   const report = startSecurityReport({
     config,
     clock,
