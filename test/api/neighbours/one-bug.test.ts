@@ -1,12 +1,12 @@
 // One team's application has a bug, while another team does its work.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, beforeEach, expect, test } from "bun:test";
 import { createPrng } from "../../../src/base/index.ts";
 import { run as runCommand } from "../../../src/cli/run.ts";
 import { captured } from "../../cli/in-process.ts";
 import { TEAM_NAMES } from "../../company/company.ts";
 import { seedsOf } from "../../fuzz.ts";
 import { until } from "../../until.ts";
-import { stopAgents } from "../agent.ts";
+import { ignoreStalls, stopAgents } from "../agent.ts";
 import { BUGS } from "./bugs.ts";
 import { HEAVY_USES, MANY_WATCHES, WATCH_COUNT } from "./heavy-uses.ts";
 import { doDailyWork, senderOf, startSharedCluster, STATE_BYTES_MAX } from "./shared-cluster.ts";
@@ -23,6 +23,9 @@ const HEAVY_CASES = [
 const PLACES = ["leader", "follower", "client agent"];
 
 let watches = new AbortController();
+
+// A client agent ends its watches if its server is silent for a second, and these tests do not open them again.
+beforeEach(ignoreStalls);
 
 afterEach(async () => {
   watches.abort();
