@@ -74,6 +74,8 @@ scenario("upgrade: a release of 1.0.0 keeps its volumes and services, also in a 
   await release.expectRegistered();
   await release.expectNoFailedWrite();
 
+  // A rollback runs the job of 1.0.0, which takes the cached address of the last restarted pod for an outage.
+  await Bun.sleep(30_000);
   await release.sh(`helm rollback konsul 1; ${ROLLED_OUT}`);
   await release.expectService("db");
   await release.expectNoLostWrite();
