@@ -145,9 +145,12 @@ describe.if(requires(HASHICORP, "jq", "python3"))("Nomad", () => {
     const second = await startNomad("nomad-2", address, { consul: { address: `${address}:8500` } });
     const addresses = async (query: string) =>
       (await get(`/v1/health/service/nomad-client${query}`))?.map(({ Service }) => Service.Address).toSorted();
+    // Nomad registers a service first, and then its check, which begins as critical.
+    await until("both clients have a check", async () => (await get("/v1/health/checks/nomad-client"))?.length === 2);
     await until("both clients pass", async () => addresses("?passing"), { equals: ["127.0.0.1", address] });
     await Promise.all([second.kill(), site.agents.get(address).kill()]);
     await until("only one passes", async () => addresses("?passing"), { equals: ["127.0.0.1"] });
+    await until("its server has failed", async () => /server-3 .* failed/.test(await site.sh("consul members")));
     await site.sh("consul force-leave -prune server-3");
     await until("only one is left", async () => addresses(""), { equals: ["127.0.0.1"] });
   });
