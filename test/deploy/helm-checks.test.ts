@@ -227,11 +227,11 @@ test("a second cluster under an alias is no new name of the first", async () => 
 
 /**
  * `konsul` and `getent` for the servers in PODS: + ready, - without a leader, x left, ! refusing, ? without an address,
- * n never started, c ready at another address than DNS has cached.
+ * n never started.
  */
 const PROGRAMS = `state() { at=\${1#*k-}; echo "$PODS" | cut -c$((\${at%%.*} + 1)); }
   getent() { case $(state "$2") in "" | "?" | n) return 2 ;; esac; }
-  sleep() { [ "$1" -lt 30 ] || PODS=$(echo "$PODS" | tr c +); }
+  sleep() { :; }
   members() { for at in 0 1 2 3 4; do case $(state "k-$at") in "" | x | n) ;; *) echo "k-$at.k-peers.ns.svc:7000" ;; esac; done; }
   konsul() { [ "\${3:-}" != --addresses ] || { members; return; }; [ "$1" = health ] || return 1; case $(state "$4") in +) return 0 ;; -) echo "not ready: no cluster leader" ;; x) echo "not ready: ${REMOVED_MESSAGE}" ;; esac; return 1; }`;
 
@@ -256,7 +256,6 @@ test.each([
   ["+?+", SCALE_DOWN, `${SCALE_DOWN},${RESTART}`, "would restart k-2"],
   ["+-+-+", "", `replicas=5,${RESTART}`, "would restart k-4"],
   ["-++", "", `replicas=5,${RESTART}`, "would restart k-2"],
-  ["c++", "", RESTART, ""],
   ["-++", "", "service.port=80", ""],
   ["-++", "", `${RESTART},updateStrategy=OnDelete`, ""],
   ["-++", "", `${RESTART},safetyChecks.enabled=false,${SCALE_DOWN}`, ""],

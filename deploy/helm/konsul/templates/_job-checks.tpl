@@ -30,17 +30,12 @@ if [ -n "${RUNNING_AGENT_DIRECTORY:-}" ]; then
 fi
 {{- if eq .Values.updateStrategy "RollingUpdate" }}
 if [ "${RUNNING_POD_CHECKSUM:-$POD_CHECKSUM}" != "$POD_CHECKSUM" ]; then
-  staying=$((REPLICAS < {{ .Values.replicas }} ? REPLICAS : {{ .Values.replicas }}))
-  is_needed() {
-    up=0 down=
-    for at in $(seq 0 $((staying - 1))); do
-      if ready "$at" > /dev/null; then up=$((up + 1)) highest=$at; else down="$down {{ include "konsul.name" . }}-$at"; fi
-    done
-    # A rollout begins with the highest pod, whatever the state of the others.
-    [ -n "$down" ] && [ "$up" -eq $((staying / 2 + 1)) ] && [ "$highest" -eq $((staying - 1)) ]
-  }
-  # Right after a rollout, DNS may keep the last pod's former address for 30 s.
-  if is_needed && sleep 30 && is_needed; then
+  staying=$((REPLICAS < {{ .Values.replicas }} ? REPLICAS : {{ .Values.replicas }})) up=0 down=
+  for at in $(seq 0 $((staying - 1))); do
+    if ready "$at" > /dev/null; then up=$((up + 1)) highest=$at; else down="$down {{ include "konsul.name" . }}-$at"; fi
+  done
+  # A rollout begins with the highest pod, whatever the state of the others.
+  if [ -n "$down" ] && [ "$up" -eq $((staying / 2 + 1)) ] && [ "$highest" -eq $((staying - 1)) ]; then
     fail "This would restart {{ include "konsul.name" . }}-$highest, which the quorum needs, because these servers are not ready:$down"
   fi
 fi

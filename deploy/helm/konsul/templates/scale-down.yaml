@@ -93,5 +93,6 @@ volumes:
 {{- $hook := "pre-rollback" }}
 {{- if and $mayLower (or .Values.scaleDown.enabled (include "konsul.isChecked" .)) }}{{ $hook = "pre-rollback,pre-upgrade" }}{{ end }}
 # Fails if the servers of surplus pods have not left the cluster, or a safety check objects. With scaleDown, it makes them leave.
-{{ include "konsul.hookJob" (dict "root" . "name" "scale-down" "hook" $hook "retries" (ternary 3 0 .Values.scaleDown.enabled) "spec" (include "konsul.scaleDownSpec" .)) }}
+# Two retries outlast the 30 s for which DNS may keep the former address of a restarted pod.
+{{ include "konsul.hookJob" (dict "root" . "name" "scale-down" "hook" $hook "retries" (ternary 3 2 .Values.scaleDown.enabled) "spec" (include "konsul.scaleDownSpec" .)) }}
 {{- end }}
