@@ -274,6 +274,11 @@ describe("required content:", () => {
       expect(firstScreen).toContain(command);
   });
 
+  test("the README names the release that its figures were measured with", () => {
+    const measured = read("docs/reference/performance.md").match(/^\| Throughput and latency;[^|]*\| ([\d.]+)/m);
+    expect(section("README.md", "Performance and limits")).toContain(`servers of Konsul ${measured?.[1]},`);
+  });
+
   test("the production setup is short, and takes its steps in order", () => {
     const page = read("docs/production.md");
     expect(headingsOf(page).slice(1, 4)).toEqual([
