@@ -24,7 +24,7 @@ const SEARCH_KEPT_MS = 10_000;
 interface Search {
   readonly revision: LogIndex;
   readonly bounds: Bounds;
-  readonly shown: string;
+  readonly restrictions: string;
   readonly source: KeySource;
 }
 
@@ -59,18 +59,18 @@ async function fromHistory(context: ServerContext, revision: LogIndex, bounds: B
   if (isOneKey(bounds)) return search(context, revision, bounds);
   const searches = recent.getOrInsertComputed(replica, () => new Map());
   // An erasure, an exclusion or a restore changes what the history may show.
-  const shown = JSON.stringify([
+  const restrictions = JSON.stringify([
     replica.fsm.erasures().at(-1)?.index,
     context.retention?.exclude,
     restoredAt(replica.fsm),
   ]);
   const known = searches
     .values()
-    .find((one) => one.revision === revision && one.shown === shown && contains(one.bounds, bounds));
+    .find((one) => one.revision === revision && one.restrictions === restrictions && contains(one.bounds, bounds));
   if (known !== undefined) return whileKnown(context, revision, async () => known.source);
   const source = await search(context, revision, bounds);
   const id = Symbol();
-  const [oldest = id] = searches.set(id, { revision, bounds, shown, source }).keys();
+  const [oldest = id] = searches.set(id, { revision, bounds, restrictions, source }).keys();
   if (searches.size > SEARCHES_MAX) searches.delete(oldest);
   clock.at(clock.now() + SEARCH_KEPT_MS, Map.prototype.delete.bind(searches, id));
   return source;
