@@ -242,4 +242,4 @@ for at in "${order[@]}"; do
   say "$id: back, caught up, all ready"
 done
 say "done; $(leader) leads"
-$is_rollback || say "When you are sure, run konsul cluster upgrade finalize. You cannot use --rollback after that"
+$is_rollback || say "When you are sure, run konsul cluster upgrade finalize. If that raises the cluster version, --rollback no longer works"
