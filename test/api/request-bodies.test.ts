@@ -25,7 +25,6 @@ const OPERATIONS = Object.entries(PATHS).flatMap(([path, methods]) =>
 
 /** Operations without a body. */
 const BODILESS = new Set([
-  "PUT /kv/",
   "PUT /heartbeat/{name}",
   "PUT /services/{name}/maintenance",
   "PUT /sessions/{id}/renew",
@@ -48,6 +47,7 @@ const ALWAYS = { "/acl/tokens": { policies: [] }, "/acl/policies/{name}": RULES,
 
 const PLACES = {
   "/kv": "/kv?key=a",
+  "PUT /kv/": "/kv/?revert=now&dry_run",
   "/health/check/{id}": "/health/check/service:web",
 };
 
@@ -106,11 +106,14 @@ function beyondLimits({ minimum, maximum, minLength, maxItems, maxProperties, ex
 
 async function send({ method, path }: (typeof OPERATIONS)[number], body) {
   const sent = JSON.stringify({ ...ALWAYS[path], ...body });
-  const answer = await fetch(`${agent.url}${PLACES[path] ?? path.replace(/\{\w+\}/, "a")}`, {
-    method,
-    headers: { "Content-Type": "application/json", "X-Konsul-Token": token },
-    body: sent,
-  });
+  const answer = await fetch(
+    `${agent.url}${PLACES[`${method} ${path}`] ?? PLACES[path] ?? path.replace(/\{\w+\}/, "a")}`,
+    {
+      method,
+      headers: { "Content-Type": "application/json", "X-Konsul-Token": token },
+      body: sent,
+    },
+  );
   const { message } = await answer.json();
   return { sent, status: answer.status, message: String(message) };
 }
@@ -171,7 +174,7 @@ test("a policy without rules in either format is rejected", async () => {
 describe("an operation that changes data", () => {
   const changing = OPERATIONS.filter(({ method }) => method !== "GET");
   const request = async ({ method, path }, query, body) => {
-    const place = PLACES[path] ?? path.replace(/\{\w+\}/, "a");
+    const place = PLACES[`${method} ${path}`] ?? PLACES[path] ?? path.replace(/\{\w+\}/, "a");
     const url = `${agent.url}${place}${place.includes("?") ? "&" : "?"}${query}`;
     const response = await fetch(url, { method, headers: { "X-Konsul-Token": token }, body });
     return { status: response.status, field: (await response.json()).field };

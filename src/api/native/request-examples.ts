@@ -32,6 +32,7 @@ export const REQUEST_EXAMPLES: Readonly<Record<string, RequestExample>> = {
   "GET /kv/{key}": { parameters: KEY },
   "PUT /kv": { parameters: KEY, body: VALUE },
   "GET /kv": { parameters: KEY },
+  "PUT /kv/": { parameters: { prefix: "example/", revert: "now", dry_run: "true" }, body: {} },
   "PUT /kv/txn": { body: VALUE },
   "POST /kv/txn": { body: { operations: [{ op: "set", ...KEY, ...VALUE }] } },
   "PUT /register": { body: { ...NAME, port: 8080 } },

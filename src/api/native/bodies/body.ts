@@ -45,7 +45,11 @@ export function announcesBody({ headers }: ApiRequest): boolean {
 /** Rejects a body with content where none is read: its fields, such as `id` or `cas`, would be ignored. @throws ApiError */
 export async function rejectBody(request: ApiRequest, why: string): Promise<void> {
   const bytes = await readBytes(request, NO_CONTENT.bytesMax, () => badRequest("body", why));
-  if (!NO_CONTENT.pattern.test(new TextDecoder().decode(bytes))) throw badRequest("body", why);
+  if (!hasNoContent(bytes)) throw badRequest("body", why);
+}
+
+export function hasNoContent(bytes: Uint8Array): boolean {
+  return bytes.length <= NO_CONTENT.bytesMax && NO_CONTENT.pattern.test(new TextDecoder().decode(bytes));
 }
 
 const AS_DOCUMENT = ". To store the JSON document itself, send it with another Content-Type, such as text/plain";

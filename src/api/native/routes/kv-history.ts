@@ -16,9 +16,10 @@ import {
   type SkipReason,
   type WriteCall,
 } from "../../../app/index.ts";
-import { compareBytes, EMPTY_BYTES, messageOf, parseIndexRuns, type LogIndex } from "../../../base/index.ts";
+import { compareBytes, EMPTY_BYTES, messageOf, type LogIndex } from "../../../base/index.ts";
 import { type OutputGate } from "../../../fsm/index.ts";
 import { rejectBody } from "../bodies/body.ts";
+import { readOnlyRuns } from "../bodies/revert-body.ts";
 import { failureOf } from "../keys/key-failure.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
 import type { NamedKey } from "../keys/key-path.ts";
@@ -100,10 +101,9 @@ export async function revertPrefix(context: ServerContext, call: Call, query: Qu
   const from = query.key("from") ?? prefix;
   const limit = query.integer("limit", { min: 1, max: 1_000_000 }) ?? Infinity;
   const isDryRun = query.flag("dry_run");
+  const only = await readOnlyRuns(call.request, query);
   const target = await targetOf(context, call, query);
   const until = await indexParameter(context, query, "until");
-  const only = query.has("only") ? parseIndexRuns(query.raw("only") ?? "") : undefined;
-  if (query.has("only") && only === undefined) throw badRequest("only", "must be ascending indexes, such as 12-15,17");
   const wanted = {
     prefix,
     from: compareBytes(from, prefix) < 0 ? prefix : from,

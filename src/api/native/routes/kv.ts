@@ -20,7 +20,8 @@ import { EMPTY_BYTES, prefixText } from "../../../base/index.ts";
 import { KEYS_DELETED_IN_STEP, type AclNeed, type KvCommand, type KvResult, type KvRow } from "../../../fsm/index.ts";
 import { parameter, type QueryParameter } from "../../http/index.ts";
 import { contentTypeHint, parseFlags, readValue } from "../bodies/body.ts";
-import { KEY_REQUEST } from "../bodies/request-schemas.ts";
+import { jsonBody, KEY_REQUEST } from "../bodies/request-schemas.ts";
+import { REVERT_BODY } from "../bodies/revert-body.ts";
 import { failureOf } from "../keys/key-failure.ts";
 import { expiryFields, keyFields, withEphemeral } from "../keys/key-fields.ts";
 import { keyList } from "../keys/key-list.ts";
@@ -123,6 +124,7 @@ export function keyRoutes(router: Router): void {
         parameter("limit", "integer", "at most this many keys; the response then has `next`"),
         parameter("from", "string", "the `next` of the previous response"),
       ],
+      body: jsonBody(REVERT_BODY, { required: false }),
       responses: { 200: PREFIX_REVERTED, ...WRITE_FAILURES, ...HISTORY_FAILURES },
     })
     .delete("/kv/", deleteAll, {
