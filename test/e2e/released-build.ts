@@ -11,6 +11,7 @@ const BUILDS = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), 
 export const RELEASES = [
   { version: "1.0.0", commit: "125db690" },
   { version: "1.1.0", commit: "2777507c" },
+  { version: "2.0.0", commit: "1a9b56b1" },
 ] as const;
 
 /** A shallow clone has no history. */

@@ -17,6 +17,7 @@ const LOCK_HOSTS = {
   secure: "127.0.26.3",
   behind: "127.0.26.4",
   unattended: "127.0.26.5",
+  recovery: "127.0.26.6",
 };
 
 /** The addresses exist once on a machine, so another run of that file waits until the answer is stopped. */

@@ -64,6 +64,8 @@ export async function storedAt(agent: Agent, release: Release): Promise<Record<s
   if ('key "overwritten/000"' in all)
     Object.assign(all, await queriesAndLinks(get, all), agent.hasEtcd ? await versionsAndOwners(agent, all) : {});
   if ('key "versioned/early"' in all) Object.assign(all, await versionsAndTags(get));
+  if ('key "passwords/root"' in all) Object.assign(all, await etcdUsersIn(agent, all));
+  if (hasHistory(release)) Object.assign(all, await searchesIn(get, all));
   const { index: _, ...membership } = await get("/cluster/config");
   return { ...all, membership, autopilot: await get("/cluster/autopilot") };
 }
@@ -246,6 +248,52 @@ async function versionsAndTags(get) {
   };
 }
 
+/** etcd's users and roles. The key `passwords/NAME` holds the password of one. */
+async function etcdUsersIn(agent: Agent, keys) {
+  const call = async (path: string, body = {}) => readerOf(agent)(`/v3/auth/${path}`, body);
+  const logIn = async (name: string, password: string) =>
+    (await readerOf({ ...agent, token: undefined }, [200, 400])("/v3/auth/authenticate", { name, password })).token;
+  const all = {};
+  for (const role of (await call("role/list")).roles ?? [])
+    all[`user role ${role}`] = { perm: (await call("role/get", { role })).perm ?? [] };
+  for (const name of (await call("user/list")).users ?? [])
+    all[`user ${name}`] = { roles: (await call("user/get", { name })).roles ?? [] };
+  for (const { key, value } of Object.values<any>(keys)) {
+    if (key?.startsWith("passwords/") !== true) continue;
+    const name = key.slice("passwords/".length);
+    const token = await logIn(name, value);
+    const mayWrite = async (one: string) =>
+      (await readerOf({ ...agent, token })(`/acl/explain?permission=kv:write&name=${one}`)).allowed;
+    const writes = token === undefined ? [] : await Promise.all(["shop/a", "other", "third"].map(mayWrite));
+    all[`password of ${name}`] = { logsIn: token !== undefined, writes };
+  }
+  return { ...all, "a wrong password": { logsIn: (await logIn("root", "wrong")) !== undefined } };
+}
+
+/** Searches that skip segments of the history by their summaries, and a lost quorum. `searched/N` holds a prefix. */
+async function searchesIn(get, keys) {
+  const indexOf = (key: string) => keys[`key "${key}"`]?.modify_index;
+  const all = {};
+  for (const { key, value } of Object.values<any>(keys)) {
+    if (!/^searched\/\d/.test(key ?? "")) continue;
+    const prefix = encodeURIComponent(value);
+    const range = `since=${keys['key "searched/end"'].value}&until=${indexOf("searched/end")}`;
+    const { changes } = await get(`/changes?prefix=${prefix}&${range}`);
+    const { entries } = await get(`/kv/?prefix=${prefix}&at=${indexOf("released/past/end")}`);
+    all[`history below ${value}`] = {
+      changes: changes.map((one) => `${one.modify_index} ${one.name} ${one.kind}`).join(),
+      // oxlint-disable-next-line unicorn/no-thenable -- The recording has this name.
+      then: entries.map((one) => `${one.key}=${one.value}`).join(),
+    };
+  }
+  if (indexOf("quorum/after") === undefined) return all;
+  const outages = await get(`/changes?outages&since=${indexOf("quorum/before")}&until=${indexOf("quorum/after")}`);
+  // A busy machine may lose the quorum again.
+  const oldest = outages.no_leader.slice(-1);
+  const servers = outages.servers.filter(({ from }) => from <= oldest[0]?.to).map(({ server }) => server);
+  return { ...all, "history of the lost quorum": { no_leader: oldest, servers: [...new Set(servers)].toSorted() } };
+}
+
 /** Replaces long values by their length and the beginning of their hash. */
 function shortened(entry) {
   const long = ["value", "value_base64"].filter((field) => entry[field]?.length > LONG);
@@ -307,7 +355,15 @@ export function storedDifferences(recorded: Record<string, any>, is: Record<stri
 /** Sessions with their locks, events, servers and the history stay with the cluster that a backup came from. */
 const LEFT_BEHIND =
   /^(?:history|lease|etcd) |^session|^membership|gone-with-session|v1-lock-2|^v1 (?:session|lock|event|node) |^v1 check \S+ serfHealth/;
-const GIVEN_ANEW = new Set(["create_index", "modify_index", "lock_index", "session", "CreateIndex", "ModifyIndex"]);
+const GIVEN_ANEW = new Set([
+  "create_index",
+  "modify_index",
+  "lock_index",
+  "session",
+  "ephemeral",
+  "CreateIndex",
+  "ModifyIndex",
+]);
 
 /** What a cluster lacks of the state whose backup it restored. */
 export function restoredDifferences(was: Record<string, any>, is: Record<string, any>) {
