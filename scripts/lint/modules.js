@@ -92,9 +92,9 @@ const PACKAGES = { base: [], raft: [], fsm: [], client: [], bulk: ["jsonc-parser
 const IS_TEST = /\.test\.ts$|[\\/]testing[\\/]/;
 const TEST_HARNESS = /[\\/]test[\\/](?:until|requires|fuzz)\.ts$/;
 
-/** The handlers and builders of responses share the generated types with the client, and nothing else of it. */
+/** The handlers, builders and readers of responses share the generated types with the client, and nothing else of it. */
 function isResponseTypes(from, target) {
-  return (from === "api/native" || from === "app") && /[\\/]src[\\/]client[\\/]api-types\.ts$/.test(target);
+  return ["api/native", "app", "bulk"].includes(from) && /[\\/]src[\\/]client[\\/]api-types\.ts$/.test(target);
 }
 
 function moduleOf(path) {

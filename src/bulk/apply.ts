@@ -3,44 +3,44 @@
 // A batch is one transaction, with a compare-and-set for each step that has an index. A step whose key has changed
 // is skipped, and the others are sent again. A transaction has no TTLs, so those keys go one by one.
 import { urlKey } from "../base/url-key.ts";
-import { bodyOf, keyPath, listOf, type Agent, type AgentReply, type AgentRequest } from "./agent.ts";
-import { countStep, preview, stepBatches, writesOf, type CheckedStep } from "./check.ts";
-import { toStored, valueBytes, type Entry, type Fields } from "./entry.ts";
+import type { KeyWritten } from "../client/api-types.ts";
+import { bodyOf, keyPath, type Sender, type SenderReply, type SenderRequest } from "./sender.ts";
+import { preview, stepBatches, writesOf, type CheckedStep } from "./check.ts";
+import { toStored, valueBytes, type Fields } from "./entry.ts";
 import { BulkError } from "./error.ts";
 import type { Many } from "./plan.ts";
 import type { Run, Step } from "./run.ts";
 
-/** @throws BulkError, or what the agent throws. `run` then has what was done. */
-export async function apply(agent: Agent, steps: Many<Step>, run: Run): Promise<void> {
+/** @throws BulkError, or what the sender throws. `run` then has what was done. */
+export async function apply(sender: Sender, steps: Many<Step>, run: Run): Promise<void> {
   await run.settle();
-  const writer = new Writer(agent, run);
-  const hasConditions = (step: Step): boolean => run.applied !== undefined || conditionsOf(step).length > 0;
+  const writer = new Writer(sender, run);
+  const hasConditions = (step: Step): boolean => run.isUndoable || conditionsOf(step).length > 0;
   for await (const batch of stepBatches(steps, hasConditions)) await writer.batch(batch);
 }
 
 /** Writes all steps in one transaction, or none if a key has changed. @throws as `apply` */
-export async function applyAtomically(agent: Agent, steps: readonly CheckedStep[], run: Run): Promise<void> {
-  await new Writer(agent, run).together(steps, { maySplit: false });
+export async function applyAtomically(sender: Sender, steps: readonly CheckedStep[], run: Run): Promise<void> {
+  await new Writer(sender, run).together(steps, { maySplit: false });
 }
 
 class Writer {
-  readonly #agent: Agent;
+  readonly #sender: Sender;
   readonly #run: Run;
 
-  constructor(agent: Agent, run: Run) {
-    this.#agent = agent;
+  constructor(sender: Sender, run: Run) {
+    this.#sender = sender;
     this.#run = run;
   }
 
   async batch(batch: readonly Step[]): Promise<void> {
-    const checked = batch.every(hasEffect) ? batch : await preview(this.#agent, batch, this.#run);
-    for (const step of checked.filter(isIdle)) countStep(this.#run, step);
+    const checked = batch.every(hasEffect) ? batch : await preview(this.#sender, batch, this.#run);
+    for (const step of checked.filter(isIdle)) this.#run.countStep(step);
     const writes = checked.filter((step) => !isIdle(step));
-    const steps =
-      this.#run.applied === undefined ? writes : await Promise.all(writes.map(async (one) => this.#withOld(one)));
+    const steps = this.#run.isUndoable ? await Promise.all(writes.map(async (one) => this.#withOld(one))) : writes;
     let plain: readonly CheckedStep[] = steps.filter(({ wanted }) => wanted?.ttl === undefined);
     while (plain.length > 0) plain = await this.together(plain);
-    this.#run.stopIfInterrupted();
+    this.#run.beforeWrite();
     const expiring = steps.filter(({ wanted }) => wanted?.ttl !== undefined).map(async (one) => this.#alone(one));
     // The run must record every write that happened, also if another one fails.
     await Promise.allSettled(expiring);
@@ -49,7 +49,7 @@ class Writer {
 
   /** If keys have changed, it writes nothing, skips their steps, and returns the others. */
   async together(steps: readonly CheckedStep[], { maySplit = true } = {}): Promise<readonly CheckedStep[]> {
-    this.#run.stopIfInterrupted();
+    this.#run.beforeWrite();
     const conditions = steps.flatMap((step) => conditionsOf(step).map((condition) => ({ step, condition })));
     // A move onto an equal value only deletes its source.
     const writes = steps.flatMap((step) => writesOf(step).slice(step.effect === "unchanged" ? 1 : 0));
@@ -59,7 +59,7 @@ class Writer {
       for (const step of steps) this.#record(step, index);
     });
     if (reply.status < 300) return [];
-    const stale = listOf(bodyOf(reply)["errors"]).flatMap(({ operation }) => conditions[Number(operation)] ?? []);
+    const stale = (bodyOf(reply).errors ?? []).flatMap(({ operation }) => conditions[operation] ?? []);
     for (const { condition } of stale) this.#skip(condition.key);
     if (stale.length > 0) return steps.filter((step) => !stale.some((one) => one.step === step));
     const [first] = steps;
@@ -77,7 +77,7 @@ class Writer {
     const stored = await this.#write({ method: "PUT", path, body: valueBytes(wanted) }, (index) =>
       this.#record({ ...step, source: undefined }, index, source?.entry.key),
     );
-    if (bodyOf(stored)["error"] === "cas_conflict") return this.#skip(key);
+    if (bodyOf(stored).error === "cas_conflict") return this.#skip(key);
     if (stored.status >= 300) throw this.#failure(stored);
     if (source === undefined) return;
     const { entry } = source;
@@ -85,7 +85,7 @@ class Writer {
       { method: "DELETE", path: keyPath(urlKey(entry.key), { cas: source.index }) },
       () => {
         this.#run.count("deleted", entry.key);
-        this.#retain(entry.key, { old: entry, oldIndex: source.index, index: 0 });
+        this.#run.retain(entry.key, { old: entry, oldIndex: source.index, index: 0 });
       },
     );
     const { error, modify_index: index } = bodyOf(deleted);
@@ -99,62 +99,49 @@ class Writer {
   async #withOld(step: CheckedStep): Promise<CheckedStep> {
     if (step.index !== undefined) return step;
     if (step.effect === "created") return { ...step, index: 0 };
-    const reply = await this.#agent.send({ method: "GET", path: keyPath(urlKey(step.key), { consistent: "true" }) });
+    const reply = await this.#sender.send({ method: "GET", path: keyPath(urlKey(step.key), { consistent: "true" }) });
     if (reply.status === 404) return { ...step, effect: "created", index: 0 };
     if (reply.status >= 300) throw this.#failure(reply);
-    const { entry, index } = toStored(bodyOf(reply));
+    const { entry, index } = toStored(bodyOf<Fields>(reply));
     return { ...step, old: entry, index };
   }
 
   /** Sends a write. Until its outcome is known, the run can repeat it. */
-  async #write(request: AgentRequest, onWritten: (index: number) => void): Promise<AgentReply> {
-    const { unsettled, indexes } = this.#run;
+  async #write(request: SenderRequest, onWritten: (index: number) => void): Promise<SenderReply> {
     // Without HTTPS, a browser has no `randomUUID`.
     const onceKey = crypto.getRandomValues(new Uint32Array(4)).join("-");
-    const attempt = async (isRepeat = true): Promise<AgentReply> => {
-      const reply = await this.#agent.send({ ...request, onceKey });
+    const attempt = async (isRepeat = true): Promise<SenderReply> => {
+      const reply = await this.#sender.send({ ...request, onceKey });
       // An agent's 503 means that this request was not applied, so an undo must not send it again.
-      if (reply.status === 503 && !isRepeat && "error" in bodyOf(reply)) unsettled.delete(attempt);
+      if (reply.status === 503 && !isRepeat && "error" in bodyOf(reply)) endWrite();
       if (reply.status >= 500) throw this.#failure(reply);
-      unsettled.delete(attempt);
+      endWrite();
       if (reply.status >= 300) return reply;
-      const index = Number(bodyOf(reply)["modify_index"]);
-      indexes.push(index);
+      const index = Number(bodyOf<KeyWritten>(reply).modify_index);
+      this.#run.addIndex(index);
       onWritten(index);
       return reply;
     };
-    unsettled.add(attempt);
+    const endWrite = this.#run.beginWrite(attempt);
     return attempt(false);
   }
 
   #record(step: CheckedStep, index: number, from = step.source?.entry.key): void {
     const { key, wanted, old, source } = step;
-    countStep(this.#run, step);
+    this.#run.countStep(step);
     if (step.effect !== "unchanged")
-      this.#retain(key, { old, oldIndex: step.index, index: wanted === undefined ? 0 : index, from });
-    if (source !== undefined) this.#retain(source.entry.key, { old: source.entry, oldIndex: source.index, index: 0 });
-  }
-
-  #retain(key: string, { old, oldIndex, index, from }: Write): void {
-    const earlier = this.#run.applied?.get(key);
-    const followsOwn = earlier !== undefined && earlier.index === oldIndex;
-    this.#run.applied?.set(key, { old: followsOwn ? earlier.old : old, index, from });
+      this.#run.retain(key, { old, oldIndex: step.index, index: wanted === undefined ? 0 : index, from });
+    if (source !== undefined)
+      this.#run.retain(source.entry.key, { old: source.entry, oldIndex: source.index, index: 0 });
   }
 
   #skip(key: string): void {
-    this.#run.skipped.push({ key, reason: "changed", isFailure: true });
+    this.#run.skip({ key, reason: "changed", isFailure: true });
   }
 
-  #failure(reply: AgentReply): BulkError {
-    return new BulkError(this.#agent.explain(reply));
+  #failure(reply: SenderReply): BulkError {
+    return new BulkError(this.#sender.explain(reply));
   }
-}
-
-interface Write {
-  readonly old: Entry | undefined;
-  readonly oldIndex: number | undefined;
-  readonly index: number;
-  readonly from?: string | undefined;
 }
 
 function isIdle({ effect, index, source }: CheckedStep): boolean {

@@ -1,6 +1,7 @@
 import { batches } from "../base/batches.ts";
 import { printable } from "../base/user-text.ts";
-import { bodyOf, listOf, type Agent } from "./agent.ts";
+import type { TransactionPreview } from "../client/api-types.ts";
+import { bodyOf, type Sender } from "./sender.ts";
 import type { Fields } from "./entry.ts";
 import { BulkError } from "./error.ts";
 import type { Many } from "./plan.ts";
@@ -15,6 +16,8 @@ export interface CheckOptions {
   readonly countsRepeats?: boolean;
 }
 
+type StepPreview = TransactionPreview["results"][number];
+
 const OPERATIONS_MAX = 128;
 const BATCH_BYTES_MAX = 256 * 1024;
 
@@ -22,16 +25,16 @@ const BATCH_BYTES_MAX = 256 * 1024;
  * Counts in `run` what the steps would do, and changes nothing. @throws BulkError for the first step that the agent
  * would reject, or whose key must be new and exists
  */
-export async function check(agent: Agent, steps: Many<Step>, run: Run, options: CheckOptions = {}): Promise<void> {
+export async function check(sender: Sender, steps: Many<Step>, run: Run, options: CheckOptions = {}): Promise<void> {
   const created = new Set<string>();
   for await (const batch of stepBatches(steps, () => false)) {
-    for (const step of await preview(agent, batch, run, options)) {
+    for (const step of await preview(sender, batch, run, options)) {
       const { key, index, isFreed = false } = step;
       const isInTheWay = index === 0 && step.effect !== "created" && !isFreed;
       if (isInTheWay) throw new KeyExists(`${printable(key)} already exists`);
       const effect = created.has(key) ? "changed" : isFreed ? "created" : step.effect;
       if (effect === "created" && options.countsRepeats === true) created.add(key);
-      countStep(run, { ...step, effect });
+      run.countStep({ ...step, effect });
     }
   }
 }
@@ -79,45 +82,49 @@ export async function* stepBatches(
 
 /** The steps with their effects, by a dry run, without those that would disturb a lock. @throws BulkError */
 export async function preview(
-  agent: Agent,
+  sender: Sender,
   batch: readonly Step[],
   run: Run,
   options: CheckOptions = {},
 ): Promise<readonly CheckedStep[]> {
   const body = JSON.stringify({ operations: batch.flatMap(writesOf) });
-  const reply = await agent.send({ method: "POST", path: "/kv/txn?dry_run=true", body });
-  const { results, reason, message } = bodyOf(reply);
+  const reply = await sender.send({ method: "POST", path: "/kv/txn?dry_run=true", body });
   if (reply.status < 300) {
-    const all = listOf(results);
+    const { results = [] } = bodyOf<TransactionPreview>(reply);
     let at = 0;
     return batch.flatMap((step) => {
-      const result = all[at] ?? {};
+      const result = results[at] ?? {};
       at += step.source === undefined ? 1 : 2;
       return withEffect(step, result, run) ?? [];
     });
   }
+  const { reason, message } = bodyOf(reply);
   const isAllowed = reply.status === 403 && options.onDenied !== undefined;
   if (isAllowed) options.onDenied?.(String(message));
   // The agent checks the size of a transaction last, and a step that is too large for one is written without.
   if (isAllowed || (reason === "txn-bytes" && batch.length === 1))
     return batch.map((step) => ({ effect: "changed", ...step }));
   const [first] = batch;
-  if (first === undefined || reply.status >= 500 || reply.status === 429) throw new BulkError(agent.explain(reply));
-  if (batch.length === 1) throw new StepRejected(first, agent.explain(reply));
+  if (first === undefined || reply.status >= 500 || reply.status === 429) throw new BulkError(sender.explain(reply));
+  if (batch.length === 1) throw new StepRejected(first, sender.explain(reply));
   const checked: CheckedStep[] = [];
-  for (const step of batch) checked.push(...(await preview(agent, [step], run, options)));
+  for (const step of batch) checked.push(...(await preview(sender, [step], run, options)));
   return checked;
 }
 
-function withEffect(step: Step, { effect, locked, leased, record }: Fields, run: Run): CheckedStep | undefined {
+function withEffect(
+  step: Step,
+  { effect, locked, leased, record }: Partial<StepPreview>,
+  run: Run,
+): CheckedStep | undefined {
   if (step.effect !== undefined) return { ...step, effect: step.effect };
   if (effect === "created") return { ...step, effect };
   // A write restarts a TTL.
   const isUnchanged = effect === "unchanged" && step.wanted?.ttl === undefined;
   const holder = locked === true ? "locked" : leased === true ? "leased" : undefined;
-  const reason = typeof record === "string" ? record : holder;
+  const reason = record ?? holder;
   if (isUnchanged || reason === undefined) return { ...step, effect: isUnchanged ? "unchanged" : "changed" };
-  run.skipped.push({ key: step.key, reason, isFailure: record === undefined || step.source !== undefined });
+  run.skip({ key: step.key, reason, isFailure: record === undefined || step.source !== undefined });
   return undefined;
 }
 
@@ -127,12 +134,6 @@ export function writesOf({ key, wanted, source }: Step): readonly Fields[] {
     wanted === undefined ? { op: "delete", key } : { op: "set", key, value, value_base64, flags },
     ...(source === undefined ? [] : [{ op: "delete", key: source.entry.key }]),
   ];
-}
-
-export function countStep(run: Run, { key, effect, source }: CheckedStep): void {
-  run.count(effect, key);
-  if (source !== undefined) run.count("deleted", source.entry.key);
-  run.keyCount += 1;
 }
 
 function nameOf({ key, place }: Step): string {

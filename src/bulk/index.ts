@@ -1,6 +1,6 @@
-export { allowingLargeValues, type Agent, type AgentRequest } from "./agent.ts";
+export { allowingLargeValues, type Sender, type SenderRequest } from "./sender.ts";
 export { apply, applyAtomically } from "./apply.ts";
-export { check, countStep, KeyExists, StepRejected, writesOf } from "./check.ts";
+export { check, KeyExists, StepRejected, writesOf } from "./check.ts";
 export * from "./entry.ts";
 export * from "./error.ts";
 export { jsonObjects } from "./json-values.ts";

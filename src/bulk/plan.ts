@@ -1,10 +1,10 @@
-// Makes the steps of each kind of change. What a plan leaves out goes to `skipped`.
+// Makes the steps of each kind of change. What a plan leaves out goes to the run or to `onSkipped`.
 import { sourceHold, targetHold } from "../base/held-keys.ts";
 import { keyBytes } from "../base/key-bytes.ts";
 import { printable } from "../base/user-text.ts";
 import { isSameEntry, type Found, type Stored } from "./entry.ts";
 import { BulkError } from "./error.ts";
-import type { Effect, Skipped, Step } from "./run.ts";
+import type { Effect, Run, Skipped, Step } from "./run.ts";
 
 export type Many<Item> = AsyncIterable<Item> | Iterable<Item>;
 
@@ -38,18 +38,19 @@ export function uncarried(found: Found | Stored): Skipped | undefined {
 /** The keys whose values are data. */
 export async function* carried<One extends Found>(
   all: Many<One>,
-  skipped: Pick<Skipped[], "push">,
+  onSkipped: (skipped: Skipped) => void,
 ): AsyncGenerator<One> {
   for await (const found of all) {
     const skip = uncarried(found);
     if (skip === undefined) yield found;
-    else skipped.push(skip);
+    else onSkipped(skip);
   }
 }
 
 /** An import has no conditions, as they need the permission to read. */
-export async function* importSteps(all: Many<Found & { place: string }>, skipped: Skipped[]): AsyncGenerator<Step> {
-  for await (const { entry, place } of carried(all, skipped)) yield { key: entry.key, wanted: entry, place };
+export async function* importSteps(all: Many<Found & { place: string }>, run: Run): AsyncGenerator<Step> {
+  for await (const { entry, place } of carried(all, (one) => run.skip(one)))
+    yield { key: entry.key, wanted: entry, place };
 }
 
 /**
@@ -86,7 +87,7 @@ export async function compare(current: Many<Stored>, all: Iterable<Found>): Prom
     else if (found === undefined) deletions.push({ key, wanted: undefined, effect: "deleted", index });
     else writes.push({ key, wanted: found.entry, effect: "changed", index });
   }
-  for await (const { entry } of carried(missing.values(), skipped))
+  for await (const { entry } of carried(missing.values(), (one) => skipped.push(one)))
     writes.push({ key: entry.key, wanted: entry, effect: "created", index: 0 });
   return { steps: [...writes, ...deletions], skipped, unchanged };
 }
@@ -110,11 +111,11 @@ export function transferProblem({ from, to, isPrefix }: Transfer): string | unde
 export async function* transferSteps(
   sources: Many<Stored>,
   { from, to, isPrefix, isMove, mayOverwrite }: Transfer,
-  skipped: Skipped[],
+  run: Run,
 ): AsyncGenerator<Step> {
   // In a move from a/b/ to a/, targets under a/b/ that are written before a key of that name is moved.
   const early = new Set<string>();
-  for await (const { entry, state, index } of carried(sources, skipped)) {
+  for await (const { entry, state, index } of carried(sources, (one) => run.skip(one))) {
     const key = to + entry.key.slice(from.length);
     if (early.has(entry.key))
       throw new BulkError(
@@ -122,7 +123,7 @@ export async function* transferSteps(
       );
     const hold = isMove ? targetHold(state, undefined) : undefined;
     if (hold !== undefined) {
-      skipped.push({ key: entry.key, reason: hold.reason, isFailure: state.session !== undefined });
+      run.skip({ key: entry.key, reason: hold.reason, isFailure: state.session !== undefined });
       continue;
     }
     const isOverlap = isMove && isPrefix && key.startsWith(from);

@@ -1,7 +1,7 @@
 // The revert of a prefix. The leader plans and writes it from its history, a page for each request.
 import { formatIndexRuns, indexRunsOf, parseIndexRuns, type IndexRun } from "../base/index-runs.ts";
-import { bodyOf, listOf, type Agent } from "./agent.ts";
-import { toFields, type Fields } from "./entry.ts";
+import type { PrefixReverted } from "../client/api-types.ts";
+import { bodyOf, type Sender } from "./sender.ts";
 import { BulkError } from "./error.ts";
 import type { Run } from "./run.ts";
 
@@ -22,47 +22,45 @@ export interface RevertRange {
 
 /** Returns `to` as an index. @throws as `apply` */
 export async function revertPages(
-  agent: Agent,
+  sender: Sender,
   range: RevertRange & { readonly prefix: string; readonly isDryRun: boolean },
   run: Run,
 ): Promise<number> {
   const { prefix, until, only, isDryRun } = range;
-  let page: Fields = { to: range.to };
+  let page: Partial<PrefixReverted> = {};
   do {
-    run.stopIfInterrupted();
-    const query = new URLSearchParams({ prefix, revert: String(page["to"]), limit: String(PAGE) });
+    run.beforeWrite();
+    const query = new URLSearchParams({ prefix, revert: String(page.to ?? range.to), limit: String(PAGE) });
     if (until !== undefined) query.set("until", String(until));
     if (only !== undefined) query.set("only", formatIndexRuns(only));
-    if (typeof page["next"] === "string") query.set("from", page["next"]);
+    if (page.next !== undefined) query.set("from", page.next);
     if (isDryRun) query.set("dry_run", "true");
-    const reply = await agent.send({ method: "PUT", path: `/kv/?${query.toString()}` });
-    page = bodyOf(reply);
+    const reply = await sender.send({ method: "PUT", path: `/kv/?${query.toString()}` });
+    page = bodyOf<PrefixReverted>(reply);
     // An error has counts, too, if the page was partly written.
     addReverted(run, page, (until ?? only) !== undefined);
-    if (reply.status >= 300) throw new BulkError(agent.explain(reply));
-  } while (page["next"] !== undefined);
-  return Number(page["to"]);
+    if (reply.status >= 300) throw new BulkError(sender.explain(reply));
+  } while (page.next !== undefined);
+  return Number(page.to);
 }
 
 /** Records the response to a revert. `sparesChanged`: the user has asked to leave later changes alone. */
-export function addReverted(run: Run, body: Fields, sparesChanged = false): void {
-  for (const effect of ["created", "changed", "deleted"] as const) {
-    run.counts[effect] += Number(body[effect] ?? 0);
-    run.keyCount += Number(body[effect] ?? 0);
+export function addReverted(run: Run, body: Partial<PrefixReverted>, sparesChanged = false): void {
+  for (const effect of ["created", "changed", "deleted"] as const) run.countMany(effect, body[effect] ?? 0);
+  for (const { key, reason, data } of body.skipped ?? []) {
+    const isFailure = data === true || LOST.has(reason) || (reason === "changed" && !sparesChanged);
+    run.skip({ key, reason, isFailure });
   }
-  for (const one of listOf(body["skipped"])) {
-    const reason = String(one["reason"]);
-    const isFailure = one["data"] === true || LOST.has(reason) || (reason === "changed" && !sparesChanged);
-    run.skipped.push({ key: String(one["key"]), reason, isFailure });
-  }
-  if (body["undo"] === undefined) return;
-  const { to, until, writes, only } = toFields(body["undo"]);
-  const runs = typeof only === "string" ? parseIndexRuns(only) : undefined;
-  for (const [first, last] of runs ?? [[Number(to) + 1, Number(until)]])
-    for (let index = first; index <= last; index += 1) run.indexes.push(index);
+  if (body.undo === undefined) return;
+  const { to, until, writes, only } = body.undo;
+  const runs = only === undefined ? undefined : parseIndexRuns(only);
+  for (const [first, last] of runs ?? [[to + 1, until]])
+    for (let index = first; index <= last; index += 1) run.addIndex(index);
   // A leader of 1.1.0 does not say which of the entries are its own.
-  if (runs === undefined && Number(until) - Number(to) > Number(writes))
-    run.noUndo = "No undo is offered: other clients wrote meanwhile, and the leader does not tell their writes apart";
+  if (runs === undefined && until - to > writes)
+    run.ruleOutUndo(
+      "No undo is offered: other clients wrote meanwhile, and the leader does not tell their writes apart",
+    );
 }
 
 /** The reverts that take back exactly the writes with these indexes, in the order in which to run them. */

@@ -38,41 +38,150 @@ export interface Applied {
   readonly from?: string | undefined;
 }
 
+/** One write to a key. */
+export interface Write extends Applied {
+  /** The `modify_index` before it. */
+  readonly oldIndex: number | undefined;
+}
+
+/** The only way to adapt a run. */
+export interface RunOptions {
+  /** Is called for each key that is counted by its name. */
+  readonly onCount?: (effect: Effect, key: string) => void;
+  /** Is called before each write, and stops the run by throwing. */
+  readonly beforeWrite?: () => void;
+  /** The run retains the entries that it replaces, for `undo`. That takes memory and reads. */
+  readonly isUndoable?: boolean;
+}
+
+/** Sends a write again under its idempotency key, and records its outcome. */
+type Repeat = () => Promise<unknown>;
+
 /** What a change of many keys has done so far, or would do. The caller owns it, so it survives an error. */
 export class Run {
-  readonly counts = { created: 0, changed: 0, unchanged: 0, deleted: 0 };
-  readonly skipped: Skipped[] = [];
-  /** Keys that were handled. A moved key is one, although it is created and deleted. */
-  keyCount = 0;
-  /** The log indexes of the writes. */
-  readonly indexes: number[] = [];
-  /** The changes by key, for `undo`. Undefined: they are not retained, as they take memory and reads. */
-  applied: Map<string, Applied> | undefined;
-  /** Why the run cannot be undone, if that is known. */
-  noUndo: string | undefined;
-  /** The undo of this run, once it has begun. */
-  inverse: Run | undefined;
-  /** Each repeats a write whose outcome is not known, and records it. */
-  readonly unsettled = new Set<() => Promise<unknown>>();
+  readonly #options: RunOptions;
+  readonly #counts = { created: 0, changed: 0, unchanged: 0, deleted: 0 };
+  #keyCount = 0;
+  #skipped: Skipped[] = [];
+  readonly #indexes: number[] = [];
+  readonly #applied = new Map<string, Applied>();
+  /** The writes whose outcome is not known. */
+  readonly #unsettled = new Set<Repeat>();
+  #noUndo: string | undefined;
+  #inverse: Run | undefined;
 
-  /** A run that `undo` can take back. */
-  static undoable(): Run {
-    return Object.assign(new Run(), { applied: new Map() });
+  constructor(options: RunOptions = {}) {
+    this.#options = options;
+  }
+
+  get counts(): Readonly<Record<Effect, number>> {
+    return this.#counts;
+  }
+
+  /** The keys that were handled. A moved key is one, although it is created and deleted. */
+  get keyCount(): number {
+    return this.#keyCount;
+  }
+
+  get skipped(): readonly Skipped[] {
+    return this.#skipped;
   }
 
   get hasFailures(): boolean {
-    return this.skipped.some(({ isFailure }) => isFailure === true);
+    return this.#skipped.some(({ isFailure }) => isFailure === true);
   }
 
-  count(effect: Effect, _key: string): void {
-    this.counts[effect] += 1;
+  /** The log indexes of the writes. */
+  get indexes(): readonly number[] {
+    return this.#indexes;
   }
 
-  /** Is called before each write. */
-  stopIfInterrupted(): void {}
+  get mayHaveWritten(): boolean {
+    return this.#indexes.length + this.#unsettled.size > 0;
+  }
+
+  get isUndoable(): boolean {
+    return this.#options.isUndoable === true;
+  }
+
+  /** The changes by key. Empty unless the run is undoable. */
+  get applied(): ReadonlyMap<string, Applied> {
+    return this.#applied;
+  }
+
+  /** Why the run cannot be undone, if that is known. */
+  get noUndo(): string | undefined {
+    return this.#noUndo;
+  }
+
+  /** The undo of this run, once it has begun. */
+  get inverse(): Run | undefined {
+    return this.#inverse;
+  }
+
+  countStep({ key, effect, source }: Step & { readonly effect: Effect }): void {
+    this.count(effect, key);
+    if (source !== undefined) this.count("deleted", source.entry.key);
+    this.#keyCount += 1;
+  }
+
+  /** Counts one effect of a step, and not the step itself. */
+  count(effect: Effect, key: string): void {
+    this.#counts[effect] += 1;
+    this.#options.onCount?.(effect, key);
+  }
+
+  /** Counts keys whose names are not known. Those that a plan has left unchanged were not handled. */
+  countMany(effect: Effect, count: number): void {
+    this.#counts[effect] += count;
+    if (effect !== "unchanged") this.#keyCount += count;
+  }
+
+  skip(skipped: Skipped): void {
+    this.#skipped.push(skipped);
+  }
+
+  /** For a run that is continued with a new plan, which finds the skipped keys again. */
+  forgetSkipped(): void {
+    this.#skipped = [];
+  }
+
+  /** @throws what the option `beforeWrite` throws */
+  beforeWrite(): void {
+    this.#options.beforeWrite?.();
+  }
+
+  /** Notes a write that is about to be sent. It is unsettled until the returned function is called. */
+  beginWrite(repeat: Repeat): () => void {
+    this.#unsettled.add(repeat);
+    return () => void this.#unsettled.delete(repeat);
+  }
 
   /** Finds out what became of the writes without a response. They are applied at most once. */
   async settle(): Promise<void> {
-    for (const repeat of this.unsettled) await repeat();
+    for (const repeat of this.#unsettled) await repeat();
+  }
+
+  addIndex(index: number): void {
+    this.#indexes.push(index);
+  }
+
+  /** If the write replaces the run's own, the entry from before the first one stays. */
+  retain(key: string, { old, oldIndex, index, from }: Write): void {
+    if (!this.isUndoable) return;
+    const earlier = this.#applied.get(key);
+    const followsOwn = earlier !== undefined && earlier.index === oldIndex;
+    this.#applied.set(key, { old: followsOwn ? earlier.old : old, index, from });
+  }
+
+  /** The first reason stays. */
+  ruleOutUndo(reason: string): void {
+    this.#noUndo ??= reason;
+  }
+
+  /** Returns the run that records the undo. An undo that has stopped continues in the same one. */
+  beginUndo(): Run {
+    this.#inverse ??= new Run({ isUndoable: true });
+    return this.#inverse;
   }
 }

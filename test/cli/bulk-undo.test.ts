@@ -109,7 +109,7 @@ test(`the web UI's undo does the same, also after a lost response and a failure 
       hasTargets,
       losesResponse: random.chance(0.5),
     });
-    const through: bulk.Agent = {
+    const through: bulk.Sender = {
       send: async ({ method, path, body = null, onceKey }) => {
         const type = typeof body === "string" ? "application/json" : "application/octet-stream";
         const headers = { "Content-Type": type, ...(onceKey !== undefined && { "Idempotency-Key": onceKey }) };
@@ -118,7 +118,7 @@ test(`the web UI's undo does the same, also after a lost response and a failure 
       },
       explain: ({ bytes }) => JSON.parse(Buffer.from(bytes).toString()).message,
     };
-    const run = bulk.Run.undoable();
+    const run = new bulk.Run({ isUndoable: true });
     const stored = (await listed(verb === "delete" ? root : `${root}a/`)).map(bulk.toStored);
     const transfer = {
       from: `${root}a/`,
@@ -130,10 +130,10 @@ test(`the web UI's undo does the same, also after a lost response and a failure 
     const entries = bulk.readEntries([Buffer.from(file)], { file: "file", isConsul: false });
     const steps =
       verb === "import"
-        ? bulk.importSteps(entries, run.skipped)
+        ? bulk.importSteps(entries, run)
         : verb === "delete"
           ? bulk.deleteSteps(stored, [])
-          : bulk.transferSteps(stored, transfer, run.skipped);
+          : bulk.transferSteps(stored, transfer, run);
     const onlyBroken = (cause: Error) => expect(cause.message).toBe("Broken");
     await bulk.apply(through, steps, run).catch(onlyBroken);
     Object.assign(control, { hasWriter: false, failsAt: random.between(1, 4) });

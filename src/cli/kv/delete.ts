@@ -29,7 +29,7 @@ async function removeTree(args: ParsedArgs, prefix: string): Promise<number> {
     pathOf(prefix === "" ? undefined : prefix, { recurse: "true", cas: args.one("cas"), limit: limit?.toString() });
   if (change.isDryRun) {
     const { count, notes } = await survey(client, prefix, wanted);
-    change.keyCount = change.counts.deleted = count;
+    change.run.countMany("deleted", count);
     return change.report(client, {}, notes);
   }
   const total = shouldPrompt(args) ? await askToDelete(client, prefix, wanted) : undefined;
@@ -37,19 +37,19 @@ async function removeTree(args: ParsedArgs, prefix: string): Promise<number> {
   const take = async (response: ApiResponse): Promise<void> => {
     if (response.status >= 300) throw failure(response);
     last = toRecord(response.bytes);
-    change.keyCount = change.counts.deleted += Number(last["deleted"]);
-    if (last["deleted"] !== 0) change.indexes.push(Number(last["modify_index"]));
+    change.run.countMany("deleted", Number(last["deleted"]));
+    if (last["deleted"] !== 0) change.run.addIndex(Number(last["modify_index"]));
     // An interrupted command cannot ask any more.
     if (last["more"] === true) await change.checkUndo(client);
-    change.stopIfInterrupted();
+    change.run.beforeWrite();
   };
   change.undo.covers({ prefix });
-  await change.run(async () => {
+  await change.perform(async () => {
     const whole = wanted === Infinity ? await client.request("DELETE", path()) : undefined;
     if (whole !== undefined && whole.status !== 413) return take(whole);
     // With its Idempotency-Key, a slice is one log entry, so its index says where the undo begins.
-    do await take(await client.write("DELETE", path(Math.min(SLICE, wanted - change.keyCount))));
-    while (last["more"] === true && change.keyCount < wanted);
+    do await take(await client.write("DELETE", path(Math.min(SLICE, wanted - change.run.keyCount))));
+    while (last["more"] === true && change.run.keyCount < wanted);
   }, total);
   return change.report(client, last, last["more"] === true ? ["More keys are left"] : []);
 }

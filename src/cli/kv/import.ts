@@ -12,7 +12,7 @@ import {
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { inputFileName, spoolToTempFile, streamInput } from "../input.ts";
-import { agentOf } from "./agent.ts";
+import { senderOf } from "./sender.ts";
 import { BulkChange } from "./bulk-change.ts";
 
 /** How long an import retries while the cluster is unavailable. Scripts start an agent and import at once. */
@@ -28,13 +28,13 @@ export async function importKeys(args: ParsedArgs): Promise<number> {
   const input = isFile ? { file: given, remove: () => undefined } : await spoolToTempFile(given);
   const name = given === "-" ? "standard input" : inputFileName(given);
   const client = new Client(args);
-  const agent = allowingLargeValues({
-    ...agentOf(client),
+  const sender = allowingLargeValues({
+    ...senderOf(client),
     send: async ({ method, path, body }) => client.writePatiently({ method, path, body }, RETRY_TIMEOUT_MS),
   });
   const steps = async function* (change: BulkChange): AsyncGenerator<Step> {
     const entries = readEntries(streamInput(input.file), { file: name, isConsul: args.has("consul") });
-    for await (const step of importSteps(entries, change.skipped)) {
+    for await (const step of importSteps(entries, change.run)) {
       change.undo.covers({ key: step.key });
       yield step;
     }
@@ -42,12 +42,12 @@ export async function importKeys(args: ParsedArgs): Promise<number> {
   const [plan, isDryRun] = [new BulkChange(args, "import", true), args.has("dry-run")];
   const change = isDryRun ? plan : new BulkChange(args, "import");
   try {
-    await plan.run(async () => check(agent, steps(plan), plan, { countsRepeats: isDryRun }));
-    if (!isDryRun) await change.run(async () => apply(agent, steps(change), change), plan.keyCount);
+    await plan.perform(async () => check(sender, steps(plan), plan.run, { countsRepeats: isDryRun }));
+    if (!isDryRun) await change.perform(async () => apply(sender, steps(change), change.run), plan.run.keyCount);
   } catch (cause) {
     throw cause instanceof UnclearFormat ? new BulkError(`${cause.message}. For base64, add --consul`) : cause;
   } finally {
     input.remove();
   }
-  return change.report(client, { imported: change.keyCount });
+  return change.report(client, { imported: change.run.keyCount });
 }

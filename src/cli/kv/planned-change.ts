@@ -4,19 +4,18 @@ import {
   apply,
   applyAtomically,
   check,
-  countStep,
   Run,
   StepRejected,
   valueBytes,
   writesOf,
-  type Agent,
+  type Sender,
   type Comparison,
 } from "../../bulk/index.ts";
 import { failure, type Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { agentOf } from "./agent.ts";
+import { senderOf } from "./sender.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { NO_UNDO } from "./undo.ts";
 
@@ -36,20 +35,20 @@ export class PlannedChange {
   readonly #args: ParsedArgs;
   readonly #client: Client;
   readonly #options: PlanOptions;
-  readonly #agent: Agent;
+  readonly #sender: Sender;
 
   constructor(args: ParsedArgs, client: Client, options: PlanOptions) {
     this.#args = args;
     this.#client = client;
     this.#options = options;
     // A backup has values that a cluster has accepted before, whereas files are new input.
-    this.#agent = options.verb === "restore" ? allowingLargeValues(agentOf(client)) : agentOf(client);
+    this.#sender = options.verb === "restore" ? allowingLargeValues(senderOf(client)) : senderOf(client);
   }
 
   /** The result of a dry run. */
   preview(): BulkChange {
     const change = this.#newChange(true);
-    for (const step of this.#options.plan.steps) countStep(change, step);
+    for (const step of this.#options.plan.steps) change.run.countStep(step);
     return change;
   }
 
@@ -58,7 +57,7 @@ export class PlannedChange {
     const [run, { steps }] = [new Run(), this.#options.plan];
     await withProgress(
       () => `Checking: ${run.keyCount} of ${steps.length} keys`,
-      async () => check(this.#agent, steps, run, { onDenied }),
+      async () => check(this.#sender, steps, run, { onDenied }),
     ).catch((cause: unknown) => {
       if (!(cause instanceof StepRejected)) throw cause;
       const done = this.#options.verb === "sync" ? "synced" : "restored";
@@ -89,9 +88,9 @@ export class PlannedChange {
   /** Skips the keys that have changed since the plan. With `isAtomic`, it then writes no other key either. */
   async write({ isAtomic = false, canUndo = true } = {}): Promise<BulkChange> {
     const [change, { steps }] = [this.#newChange(false), this.#options.plan];
-    if (!canUndo) change.noUndo = NO_UNDO;
+    if (!canUndo) change.run.ruleOutUndo(NO_UNDO);
     const write = isAtomic && steps.length > 1 ? applyAtomically : apply;
-    await change.run(async () => write(this.#agent, steps, change), steps.length);
+    await change.perform(async () => write(this.#sender, steps, change.run), steps.length);
     return change;
   }
 
@@ -99,8 +98,8 @@ export class PlannedChange {
     const { verb, prefix, plan } = this.#options;
     const change = new BulkChange(this.#args, verb, isDryRun);
     change.undo.covers({ prefix });
-    change.counts.unchanged = plan.unchanged;
-    for (const one of plan.skipped) change.skipped.push(one);
+    change.run.countMany("unchanged", plan.unchanged);
+    for (const one of plan.skipped) change.run.skip(one);
     return change;
   }
 }

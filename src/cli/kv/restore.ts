@@ -40,7 +40,7 @@ export async function restoreKeys(args: ParsedArgs, { prefix, keys }: PrefixBack
   );
   const writer = new PlannedChange(args, client, { verb: "restore", prefix, plan });
   const report = async (change: BulkChange, notes: readonly string[]): Promise<number> =>
-    change.report(client, { ...more, prefix, restored: change.keyCount }, notes);
+    change.report(client, { ...more, prefix, restored: change.run.keyCount }, notes);
   await writer.check();
   const empty = keys.length === 0 ? [printable(`The backup has no key under ${JSON.stringify(prefix)}`)] : [];
   if (args.has("yes") && !args.has("dry-run")) return report(await writer.write(), empty);

@@ -21,7 +21,7 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
-import { agentOf } from "./agent.ts";
+import { senderOf } from "./sender.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { differencePages, lossOf, prefixHint, sideOf } from "./history.ts";
 import { printKeyDiff, type Side } from "./key-diff.ts";
@@ -65,7 +65,7 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
     ? revertParameters(args, client, key, times)
     : undoParameters(client, key, only));
   if (parameters === undefined || parameters === "untouched") {
-    if (parameters === undefined) change.skipped.push({ key, reason: "changed" });
+    if (parameters === undefined) change.run.skip({ key, reason: "changed" });
     return change.report(client, { key, ...fieldsOf(change) });
   }
   const bodyOf = (response: ApiResponse): Readonly<KeyReverted> => {
@@ -86,7 +86,7 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
   const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, parameters)));
   if (change.isDryRun) await showPlan(args, async () => printKeyPlan(client, key, body));
   change.undo.covers({ key });
-  addReverted(change, body);
+  addReverted(change.run, body);
   const isGone = body.deleted === 1;
   return change.report(client, body, [
     ...(isGone ? [`${printable(key)} did not exist then, so it ${change.isDryRun ? "would be" : "is"} deleted`] : []),
@@ -116,7 +116,7 @@ async function printKeyPlan(client: Client, key: string, { to }: KeyReverted): P
 
 /** The changes since `to` in reverse, without the skipped keys. @throws CommandFailed */
 async function printPrefixPlan(client: Client, prefix: string, to: string, plan: BulkChange): Promise<void> {
-  const skipped = new Set(plan.skipped.map(({ key }) => key));
+  const skipped = new Set(plan.run.skipped.map(({ key }) => key));
   for await (const page of differencePages(client, { prefix, since: to }))
     for (const { key, before, after } of page.differences)
       if (!skipped.has(key)) printKeyDiff(key, sideOf(after), sideOf(before));
@@ -200,21 +200,21 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
   const pass = async (change: BulkChange, { to, total }: { to: string; total?: number }): Promise<Partial<Summary>> => {
     let fields: Partial<Summary> = {};
     change.undo.covers({ prefix });
-    await change.run(async () => void (fields = await revertAll(client, change, range, to)), total);
+    await change.perform(async () => void (fields = await revertAll(client, change, range, to)), total);
     return fields;
   };
   let start: { to: string; total?: number } = { to: range.to.parameter() };
   if (args.has("dry-run") || shouldPrompt(args)) {
     const plan = new BulkChange(args, "revert", true);
     const fields = await pass(plan, start);
-    start = { to: String(fields.to), total: plan.keyCount };
+    start = { to: String(fields.to), total: plan.run.keyCount };
     const notes = prefix.endsWith("/") ? [] : ((await surveyIfAllowed(client, prefix))?.notes ?? []);
     // The diff would also have the changes that `only` spares.
-    if (range.only === undefined && (args.has("dry-run") ? plan.keyCount > 0 : plan.counts.deleted > 0))
+    if (range.only === undefined && (args.has("dry-run") ? plan.run.keyCount > 0 : plan.run.counts.deleted > 0))
       await showPlan(args, async () => printPrefixPlan(client, prefix, start.to, plan));
     if (args.has("dry-run")) return plan.report(client, fields, notes);
-    const question = `Delete ${plural(plan.counts.deleted, "key")} that did not exist then?`;
-    if (plan.counts.deleted > 0) await confirmOrCancel([...notes, plan.summary(), question].join("\n"));
+    const question = `Delete ${plural(plan.run.counts.deleted, "key")} that did not exist then?`;
+    if (plan.run.counts.deleted > 0) await confirmOrCancel([...notes, plan.summary(), question].join("\n"));
   }
   const change = new BulkChange(args, "revert");
   return change.report(client, await pass(change, start));
@@ -223,13 +223,13 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
 /** @throws CommandFailed */
 async function revertAll(client: Client, change: BulkChange, range: Range, start: string): Promise<Summary> {
   const wanted = { ...range, to: start, until: range.until?.parameter(), isDryRun: change.isDryRun };
-  const to = await revertPages(agentOf(client), wanted, change);
-  const runs = indexRunsOf(change.indexes);
+  const to = await revertPages(senderOf(client), wanted, change.run);
+  const runs = indexRunsOf(change.run.indexes);
   const [first, only] = [runs[0], runs.length > 1 ? { only: formatIndexRuns(runs) } : {}];
-  const undo = first && { to: first[0] - 1, until: runs.at(-1)?.[1] ?? 0, writes: change.indexes.length, ...only };
+  const undo = first && { to: first[0] - 1, until: runs.at(-1)?.[1] ?? 0, writes: change.run.indexes.length, ...only };
   return { ...fieldsOf(change), to, ...(undo && { undo }) };
 }
 
-function fieldsOf({ keyCount, skipped }: BulkChange): Summary {
+function fieldsOf({ run: { keyCount, skipped } }: BulkChange): Summary {
   return { message: "Reverted", reverted: keyCount, left: skipped.map(({ key }) => key) };
 }

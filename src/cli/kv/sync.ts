@@ -45,7 +45,7 @@ export async function sync(args: ParsedArgs): Promise<number> {
     say.warn(printable(warning));
   const writer = new PlannedChange(args, client, { verb: "sync", prefix, plan });
   const report = async (change: BulkChange, fields: object, more: readonly string[] = []): Promise<number> =>
-    change.report(client, { prefix, synced: change.keyCount, ...fields }, [...notes, ...more]);
+    change.report(client, { prefix, synced: change.run.keyCount, ...fields }, [...notes, ...more]);
   const show = async (): Promise<unknown> => showDifferences(args, client, plan.steps, current.keys);
   if (args.has("check")) {
     const [drift, keys] = [[...plan.steps, ...unwritable], new Map([...current.keys, ...current.leftAlone])];
@@ -64,12 +64,12 @@ export async function sync(args: ParsedArgs): Promise<number> {
   const change = await writer.write({ isAtomic, canUndo });
   await change.checkUndo(client);
   const needs =
-    change.noUndo === undefined && change.keyCount > 0
+    change.run.noUndo === undefined && change.run.keyCount > 0
       ? ["With ACLs, the undo also needs kv:delete on the prefix"]
       : [];
-  const conflicts = change.skipped.filter(({ reason }) => reason === "changed").map(({ key }) => key);
+  const conflicts = change.run.skipped.filter(({ reason }) => reason === "changed").map(({ key }) => key);
   const unwritten = new Set(conflicts);
-  const applied = change.keyCount === 0 ? [] : plan.steps.filter(({ key }) => !unwritten.has(key));
+  const applied = change.run.keyCount === 0 ? [] : plan.steps.filter(({ key }) => !unwritten.has(key));
   const code = await report(
     change,
     { atomic: isAtomic, applied: applied.map(({ key, effect }) => ({ key, effect })) },

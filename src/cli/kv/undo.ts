@@ -1,5 +1,5 @@
 import { formatIndexRuns, indexRunsOf, isInRuns, keyText, prefixBytes } from "../../base/index.ts";
-import { undoRanges, type RevertRange } from "../../bulk/index.ts";
+import { undoRanges, type RevertRange, type Run } from "../../bulk/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -14,13 +14,12 @@ export const NO_UNDO = "This cannot be undone: the server retains no history";
 export class Undo {
   /** By the first segment of their keys, unless the caller says otherwise; undefined: all in one. */
   readonly #scopes = new Map<string | undefined, Scope>();
-  readonly #indexes: readonly number[];
+  readonly #run: Run;
   /** For a move, whose source is named first: its copies must stay unless every key of the source is back. */
   stopsAtSkipped = false;
 
-  /** `indexes`: of the command's writes. The list grows. */
-  constructor(indexes: readonly number[]) {
-    this.#indexes = indexes;
+  constructor(run: Run) {
+    this.#run = run;
   }
 
   /** Names keys that may be written. Scopes stay narrow, so that the undo needs few permissions and hits little else. */
@@ -35,7 +34,7 @@ export class Undo {
 
   /** Asks the server why the undo cannot work. Undefined: no reason is known. */
   async obstacle(client: Client): Promise<string | undefined> {
-    const runs = indexRunsOf(this.#indexes);
+    const runs = indexRunsOf(this.#run.indexes);
     if (runs.length === 0) return undefined;
     const [to, until] = [(runs[0]?.[0] ?? 1) - 1, runs.at(-1)?.[1]];
     const isOwn = (index: number): boolean => isInRuns(runs, index);
@@ -61,12 +60,12 @@ export class Undo {
 
   /** Undefined: nothing was written. */
   command(args: ParsedArgs): string | undefined {
-    if (this.#indexes.length === 0) return undefined;
+    if (this.#run.indexes.length === 0) return undefined;
     const scopes = [...this.#scopes.values()].map(printableScope);
     const isCovered = (scope: Scope): boolean =>
       scopes.some((other) => other !== scope && "prefix" in other && isWithin(scope, other.prefix));
     const distinct = new Map(scopes.filter((scope) => !isCovered(scope)).map((one) => [JSON.stringify(one), one]));
-    const parts = undoRanges(this.#indexes);
+    const parts = undoRanges(this.#run.indexes);
     const commands = [...distinct.values()].flatMap((scope, at) => {
       const strict = this.stopsAtSkipped && at < distinct.size - 1 ? ["--strict"] : [];
       return parts.map((part) => commandText(args, "revert", scope, [...flagsOf(part), ...strict]));

@@ -1,7 +1,7 @@
 // The agent and its keys as the module `bulk` takes them.
 import { batches } from "../../base/batches.ts";
 import { urlKey } from "../../base/url-key.ts";
-import { allowingLargeValues, bodyOf, listOf, type Agent } from "../../bulk/agent.ts";
+import { allowingLargeValues, bodyOf, type Sender } from "../../bulk/sender.ts";
 import { toStored, type Fields, type Stored } from "../../bulk/entry.ts";
 import { isDenial, requestJson, RequestError, send, withQuery } from "./request.ts";
 
@@ -10,7 +10,7 @@ const PAGE = 1000;
 const TIMEOUT_MS = 120_000;
 const PARALLEL_READS = { countMax: 64, sizeMax: Infinity, sizeOf: (): number => 0 };
 
-export const agent: Agent = allowingLargeValues({
+export const sender: Sender = allowingLargeValues({
   send: async ({ method, path, body, onceKey }) => {
     const type = typeof body === "string" ? "application/json" : "application/octet-stream";
     const options = { timeoutMs: TIMEOUT_MS, onceKey, ...(body !== undefined && { body: new Blob([body], { type }) }) };
@@ -25,18 +25,18 @@ export const agent: Agent = allowingLargeValues({
       return { status: cause.status, bytes: new TextEncoder().encode(text) };
     }
   },
-  explain: (reply) => String(bodyOf(reply)["message"]),
+  explain: (reply) => String(bodyOf(reply).message),
 });
 
 /** All keys under the prefix, at one index. */
 export async function readPrefix(prefix: string): Promise<readonly Stored[]> {
   const all: Stored[] = [];
-  let page: { readonly entries?: unknown; readonly at: number; readonly next?: string } = { at: 0 };
+  let page: { readonly entries?: readonly Fields[]; readonly at: number; readonly next?: string } = { at: 0 };
   do {
     const { at, next: after } = page;
     page = await requestJson(withQuery("/kv/", { prefix, limit: PAGE, after, at, consistent: "true" }));
     // A value that was erased since the first page has been replaced.
-    for (const one of listOf(page.entries))
+    for (const one of page.entries ?? [])
       all.push(...("erased" in one ? await readKey(String(one["key"])) : [toStored(one)]));
   } while (page.next !== undefined);
   return all;

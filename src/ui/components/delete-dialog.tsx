@@ -4,8 +4,8 @@ import { apply } from "../../bulk/apply.ts";
 import { check } from "../../bulk/check.ts";
 import { deleteSteps } from "../../bulk/plan.ts";
 import { Run, type Skipped } from "../../bulk/run.ts";
-import { agent, readKeys, readPrefix } from "../api/bulk-keys.ts";
-import { perform } from "../state/bulk-action.ts";
+import { sender, readKeys, readPrefix } from "../api/bulk-keys.ts";
+import { BulkAction } from "../state/bulk-action.ts";
 import { clearSelection } from "../state/selected-keys.ts";
 import { namedText, skippedText } from "../text/skipped.ts";
 import { PlannedDialog, type Plan } from "./planned-dialog.tsx";
@@ -28,7 +28,7 @@ async function planDeletion({ prefix, names }: DeleteDialogOptions): Promise<Pla
   if (found.length === 0) throw new Error("The keys do not exist any more");
   const final: Skipped[] = [];
   const steps = deleteSteps(found, final);
-  await check(agent, steps, new Run());
+  await check(sender, steps, new Run());
   const keys = steps.map(({ key }) => key);
   const { here = [], elsewhere = [] } = Object.groupBy(keys, (key) => (key.startsWith(prefix) ? "here" : "elsewhere"));
   const locked = found.filter(({ state }) => state.session !== undefined).map(({ entry }) => entry.key);
@@ -46,9 +46,8 @@ async function planDeletion({ prefix, names }: DeleteDialogOptions): Promise<Pla
     confirmLabel: "Delete",
     children: sentences.join(" "),
     onConfirm: async (cancelled) => {
-      const run = Run.undoable();
-      if (await perform({ run, verb: "Deleted", final }, cancelled, async () => apply(agent, steps, run)))
-        clearSelection();
+      const action = new BulkAction({ verb: "Deleted", final });
+      if (await action.perform(cancelled, async (run) => apply(sender, steps, run))) clearSelection();
     },
   };
 }

@@ -6,8 +6,8 @@ import { check } from "../../bulk/check.ts";
 import { asShown, importSteps } from "../../bulk/plan.ts";
 import { readEntries } from "../../bulk/read-entry.ts";
 import { Run, type Effect, type Step } from "../../bulk/run.ts";
-import { agent, readKeys } from "../api/bulk-keys.ts";
-import { perform } from "../state/bulk-action.ts";
+import { sender, readKeys } from "../api/bulk-keys.ts";
+import { BulkAction } from "../state/bulk-action.ts";
 import { skippedText } from "../text/skipped.ts";
 import { PlannedDialog, type Plan } from "./planned-dialog.tsx";
 
@@ -41,32 +41,23 @@ export function ImportDialog({ file, onClose }: ImportDialogOptions): JSX.Elemen
   );
 }
 
-/** Retains the first effect on each key. */
-class Preview extends Run {
-  readonly effects = new Map<string, Effect>();
-
-  override count(effect: Effect, key: string): void {
-    super.count(effect, key);
-    if (!this.effects.has(key)) this.effects.set(key, effect);
-  }
-}
-
 async function planImport(file: File, isConsul: boolean, onStart: () => void): Promise<Plan> {
   const bytes = new Uint8Array(await file.arrayBuffer());
-  const steps = ({ skipped }: Run): AsyncGenerator<Step> =>
-    importSteps(readEntries([bytes], { file: file.name, isConsul }), skipped);
-  const plan = new Preview();
-  await check(agent, steps(plan), plan, { countsRepeats: true });
-  const current = await readKeys(new Set([...plan.effects].flatMap(([key, is]) => (is === "changed" ? [key] : []))));
+  const steps = (run: Run): AsyncGenerator<Step> =>
+    importSteps(readEntries([bytes], { file: file.name, isConsul }), run);
+  // The first effect on each key.
+  const effects = new Map<string, Effect>();
+  const plan = new Run({ onCount: (effect, key) => effects.set(key, effects.get(key) ?? effect) });
+  await check(sender, steps(plan), plan, { countsRepeats: true });
+  const current = await readKeys(new Set([...effects].flatMap(([key, is]) => (is === "changed" ? [key] : []))));
   const { created, changed, unchanged } = plan.counts;
   return {
     confirmLabel: "Import",
     children: `${file.name} adds ${plural(created, "key")} and changes ${changed}. ${unchanged} ${unchanged === 1 ? "is" : "are"} unchanged. ${skippedText(plan.skipped)}`,
     onConfirm: async (cancelled) => {
       onStart();
-      const run = Run.undoable();
-      await perform({ run, verb: "Imported" }, cancelled, async () =>
-        apply(agent, asShown(steps(run), plan.effects, current), run),
+      await new BulkAction({ verb: "Imported" }).perform(cancelled, async (run) =>
+        apply(sender, asShown(steps(run), effects, current), run),
       );
     },
   };

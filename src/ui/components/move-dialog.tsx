@@ -4,9 +4,9 @@ import { apply } from "../../bulk/apply.ts";
 import { check } from "../../bulk/check.ts";
 import { transferProblem, transferSteps, type Transfer } from "../../bulk/plan.ts";
 import { Run, type Step } from "../../bulk/run.ts";
-import { agent, readKey, readKeys, readPrefix } from "../api/bulk-keys.ts";
+import { sender, readKey, readKeys, readPrefix } from "../api/bulk-keys.ts";
 import { to as addressOf } from "../router.ts";
-import { perform } from "../state/bulk-action.ts";
+import { BulkAction } from "../state/bulk-action.ts";
 import { owned } from "../state/owned.ts";
 import { skippedText } from "../text/skipped.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
@@ -19,7 +19,7 @@ interface MoveDialogOptions {
 }
 
 /** The last move or copy that stopped halfway. The same one continues it, so that one Undo takes back all of it. */
-const stopped = owned<{ readonly name: string; readonly run: Run } | undefined>(undefined);
+const stopped = owned<{ readonly name: string; readonly action: BulkAction } | undefined>(undefined);
 
 /** Moves or copies a key or a prefix. It never overwrites a key. */
 export function MoveDialog({ from, isPrefix = false, onClose }: MoveDialogOptions): JSX.Element {
@@ -62,33 +62,35 @@ async function transfer(wanted: Transfer, cancelled: AbortSignal): Promise<void>
   const problem = isPrefix && !to.endsWith("/") ? "The new name must end with /" : transferProblem(wanted);
   if (problem !== undefined) throw new Error(problem);
   const [name, last] = [JSON.stringify(wanted), stopped.peek()];
-  const run = last?.name === name && (await isIntact(last.run)) ? last.run : Run.undoable();
-  const isWritten = (key: string): boolean => (run.applied?.get(key)?.index ?? 0) > 0;
   const open = isPrefix ? addressOf("kv", { prefix: to }) : addressOf("key", { name: to });
-  const what = { run, verb: isMove ? "Moved" : "Copied", detail: () => ` to ${to}`, open };
-  const isDone = await perform(what, cancelled, async () => {
+  const action =
+    last?.name === name && (await isIntact(last.action.run))
+      ? last.action
+      : new BulkAction({ verb: isMove ? "Moved" : "Copied", detail: () => ` to ${to}`, open });
+  const isDone = await action.perform(cancelled, async (run) => {
+    const isWritten = (key: string): boolean => (run.applied.get(key)?.index ?? 0) > 0;
     // What an earlier attempt has written is not moved on, or copied again.
     const sources = (await (isPrefix ? readPrefix(from) : readKey(from))).filter(
       ({ entry: { key } }) => !isWritten(isMove ? key : to + key.slice(from.length)),
     );
-    const steps = ({ skipped }: Run): AsyncGenerator<Step> => transferSteps(sources, wanted, skipped);
+    const steps = (one: Run): AsyncGenerator<Step> => transferSteps(sources, wanted, one);
     const plan = new Run();
-    await check(agent, steps(plan), plan);
+    await check(sender, steps(plan), plan);
     if (plan.keyCount + run.keyCount === 0)
       throw new Error(
         `There is nothing to ${isMove ? "move" : "copy"}. ${skippedText(plan.skipped)}`.trim().slice(0, -1),
       );
-    run.skipped.length = 0;
-    await apply(agent, steps(run), run);
+    run.forgetSkipped();
+    await apply(sender, steps(run), run);
   });
-  stopped.value = isDone ? undefined : { name, run };
+  stopped.value = isDone ? undefined : { name, action };
 }
 
 /** Whether all that a stopped run has written is still there. Only then does it count for the next attempt. */
 async function isIntact(run: Run): Promise<boolean> {
   if (run.inverse !== undefined) return false;
   await run.settle();
-  const written = new Map([...(run.applied ?? [])].filter(([, { index }]) => index > 0));
+  const written = new Map([...run.applied].filter(([, { index }]) => index > 0));
   const found = await readKeys(new Set(written.keys()));
   return found.filter(({ entry, index }) => written.get(entry.key)?.index === index).length === written.size;
 }

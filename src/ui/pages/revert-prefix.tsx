@@ -2,11 +2,11 @@ import type { JSX } from "preact";
 import { plural } from "../../base/quantity-text.ts";
 import { revertPages, undoRanges } from "../../bulk/revert.ts";
 import { Run, type Skipped } from "../../bulk/run.ts";
-import { agent } from "../api/bulk-keys.ts";
+import { sender } from "../api/bulk-keys.ts";
 import { mayDo } from "../api/permissions.ts";
 import { PlannedDialog, type Plan } from "../components/planned-dialog.tsx";
 import { useDialog } from "../components/use-dialog.tsx";
-import { perform } from "../state/bulk-action.ts";
+import { BulkAction } from "../state/bulk-action.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { skippedText } from "../text/skipped.ts";
 import { when } from "../text/times.tsx";
@@ -48,7 +48,7 @@ export function RevertPrefix(options: RevertPrefixOptions): JSX.Element | null {
 
 async function planRevert({ prefix, since: to, until, from }: RevertPrefixOptions): Promise<Plan> {
   const plan = new Run();
-  await revertPages(agent, { prefix, to, until, isDryRun: true }, plan);
+  await revertPages(sender, { prefix, to, until, isDryRun: true }, plan);
   const [keys, skipped] = [plural(plan.keyCount, "key"), skippedText(plan.skipped)];
   if (plan.keyCount === 0) throw new Error(`No key can be reverted. ${skipped}`.trim().slice(0, -1));
   const onlyDeletes = plan.counts.deleted === plan.keyCount;
@@ -58,21 +58,19 @@ async function planRevert({ prefix, since: to, until, from }: RevertPrefixOption
       ? `Delete ${keys}, which did not exist at ${when(from)}? ${skipped}`
       : `Revert ${keys} to their state at ${when(from)}? Result: ${countsText(plan)}. ${skipped}`,
     onConfirm: async (cancelled) => {
-      const run = new Run();
-      const what = {
-        run,
+      const action = new BulkAction({
         verb: "Reverted",
-        detail: () => ` (${countsText(run)})`,
-        takeBack: async () => undo(prefix, run),
-      };
-      await perform(what, cancelled, async () => revertPages(agent, { prefix, to, until, isDryRun: false }, run));
+        detail: (run) => ` (${countsText(run)})`,
+        takeBack: async (run) => undo(prefix, run),
+      });
+      await action.perform(cancelled, async (run) => revertPages(sender, { prefix, to, until, isDryRun: false }, run));
     },
   };
 }
 
 async function undo(prefix: string, { indexes }: Run): Promise<readonly Skipped[]> {
   const back = new Run();
-  for (const range of undoRanges(indexes)) await revertPages(agent, { ...range, prefix, isDryRun: false }, back);
+  for (const range of undoRanges(indexes)) await revertPages(sender, { ...range, prefix, isDryRun: false }, back);
   return back.skipped;
 }
 

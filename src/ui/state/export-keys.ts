@@ -9,7 +9,7 @@ import { skippedText } from "../text/skipped.ts";
 export async function exportKeys(prefix: string, names: ReadonlySet<string> | undefined): Promise<string> {
   const [lines, skipped]: [string[], Skipped[]] = [[], []];
   const found = await (names === undefined ? readPrefix(prefix) : readKeys(names));
-  for await (const { entry } of carried(found, skipped)) lines.push(`${lineOf(entry)}\n`);
+  for await (const { entry } of carried(found, (one) => skipped.push(one))) lines.push(`${lineOf(entry)}\n`);
   const name = names === undefined ? prefix.split("/").findLast(Boolean) : undefined;
   download(new Blob(lines, { type: "application/x-ndjson" }), `${name ?? "keys"}.jsonl`);
   return skippedText(skipped);

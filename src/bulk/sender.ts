@@ -1,7 +1,8 @@
 import { parseExact } from "../base/exact-json.ts";
-import { toFields, type Fields } from "./entry.ts";
+import type { ErrorResponse } from "../client/api-types.ts";
+import { toFields } from "./entry.ts";
 
-export interface AgentRequest {
+export interface SenderRequest {
   readonly method: "GET" | "POST" | "PUT" | "DELETE";
   readonly path: string;
   /** JSON, or a value. */
@@ -10,30 +11,27 @@ export interface AgentRequest {
   readonly onceKey?: string;
 }
 
-export interface AgentReply {
+export interface SenderReply {
   readonly status: number;
   readonly bytes: Uint8Array;
 }
 
 /** How the CLI or the web UI reaches an agent. */
-export interface Agent<Reply extends AgentReply = AgentReply> {
+export interface Sender<Reply extends SenderReply = SenderReply> {
   /** Returns the response, whatever its status, and throws if there is none. */
-  send(request: AgentRequest): Promise<Reply>;
+  send(request: SenderRequest): Promise<Reply>;
   /** The message for an error response. */
   explain(reply: Reply): string;
 }
 
-/** Empty if the response is not an agent's. */
-export function bodyOf({ bytes }: AgentReply): Fields {
+/** The fields of a success or of an error, which are trusted to match their route. Empty if they are no JSON. */
+export function bodyOf<Body = ErrorResponse>({ bytes }: SenderReply): Partial<Body> {
   try {
-    return toFields(parseExact(new TextDecoder().decode(bytes)));
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion
+    return toFields(parseExact(new TextDecoder().decode(bytes))) as Partial<Body>;
   } catch {
     return {};
   }
-}
-
-export function listOf(value: unknown): readonly Fields[] {
-  return Array.isArray(value) ? value.map(toFields) : [];
 }
 
 export function keyPath(key: string, parameters: Readonly<Record<string, string | number | undefined>>): string {
@@ -43,11 +41,11 @@ export function keyPath(key: string, parameters: Readonly<Record<string, string 
 }
 
 /** Repeats a write that is too large with `?large`, as its value may come from etcd's API. */
-export function allowingLargeValues(agent: Agent): Agent {
-  const send = async (request: AgentRequest): Promise<AgentReply> => {
-    const first = await agent.send(request);
+export function allowingLargeValues(sender: Sender): Sender {
+  const send = async (request: SenderRequest): Promise<SenderReply> => {
+    const first = await sender.send(request);
     const path = `${request.path}${request.path.includes("?") ? "&" : "?"}large=true`;
-    return first.status === 413 ? agent.send({ ...request, path }) : first;
+    return first.status === 413 ? sender.send({ ...request, path }) : first;
   };
-  return { send, explain: (reply) => agent.explain(reply) };
+  return { send, explain: (reply) => sender.explain(reply) };
 }
