@@ -28,16 +28,16 @@ export interface PeerTls extends OwnCertificate {
   readonly isPlainAccepted: boolean;
 }
 
-/** The options for Bun. TLS versions are the numbers of the protocol. An intermediate CA in `ca` is a trust anchor, too. */
+/** The options for Bun. An intermediate CA in `ca` is a trust anchor, too. */
 export function tlsOptions({ ca, cert, key, minVersion }: PeerTls): {
   readonly ca: string;
   readonly cert?: string;
   readonly key?: string;
-  readonly minVersion: number;
+  readonly minVersion: "TLSv1.2" | "TLSv1.3";
   readonly allowPartialTrustChain: true;
 } {
   const own = cert === "" ? {} : { cert, key };
-  return { ca, ...own, minVersion: minVersion === "1.3" ? 0x0304 : 0x0303, allowPartialTrustChain: true };
+  return { ca, ...own, minVersion: `TLSv${minVersion}`, allowPartialTrustChain: true };
 }
 
 /** Why the other side is not trusted. */

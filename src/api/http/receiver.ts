@@ -46,8 +46,9 @@ export class Receiver {
   }
 
   fetch(original: Request, server: Server): Response | Promise<Response> {
-    const isCounted = this.countedKeys?.has(keyOf(server.requestIP(original) ?? undefined)) ?? true;
-    if (isCounted) this.count += 1;
+    const key = keyOf(server.requestIP(original) ?? undefined);
+    if (this.countedKeys?.has(key) ?? true) this.count += 1;
+    this.#options.requests?.bytes.add(key, original);
     const delay = this.#turns?.delay();
     if (delay === undefined) return this.#receive(original, server);
     const response = this.#receiveAfter(delay, original, server);

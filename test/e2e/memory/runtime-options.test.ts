@@ -45,7 +45,7 @@ describe.if(requires("linux"))("on Linux", () => {
     const env = { ...RUNTIME_OPTIONS, MIMALLOC_VERBOSE: "1" };
     const report = Bun.spawnSync([process.execPath, "-e", "0"], { env }).stderr.toString();
     for (const [name, value] of Object.entries(RUNTIME_OPTIONS).filter(([one]) => one.startsWith("MIMALLOC_")))
-      expect(report).toContain(`option '${name.replace("MIMALLOC_", "").toLowerCase()}': ${value} `);
+      expect(report).toContain(`option '${name.replace("MIMALLOC_", "").toLowerCase()}': ${value}\n`);
   });
 
   test("consul agent keeps its name and the operator's options, and a script check inherits only those", async () => {

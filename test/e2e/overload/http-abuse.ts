@@ -61,7 +61,7 @@ export function httpAbuse(prefix: "" | "/v1"): Abuse {
   };
 }
 
-async function indexAt({ port, aclToken }: Target, prefix: string): Promise<string> {
+export async function indexAt({ port, aclToken }: Target, prefix: string): Promise<string> {
   const response = await fetch(`http://127.0.0.1:${port}${prefix}/kv/unchanged`, {
     headers: { Authorization: `Bearer ${aclToken}` },
   });

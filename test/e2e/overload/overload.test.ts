@@ -46,6 +46,21 @@ describe.if(requires("--long", "linux", ["20,000 open files", openFilesMax() >= 
       expect(listeningSockets(cluster.leader.child.pid)).toEqual(entries.toSorted());
     });
 
+    test.each([
+      [60, "blocking query"],
+      [430, "blocking query"],
+      [60, "read"],
+      [430, "read"],
+    ])("withstands %d KiB of pipelined requests behind each %s", async (kib, first) => {
+      const target = { port: leaderPorts["port"], token: TOKEN, aclToken: TOKEN };
+      await underLoad(["pipelining-load.ts", JSON.stringify(target), String(kib), first], async (lines) => {
+        const progress = () => (lines().at(-1) ?? "").split(" ").map(Number);
+        await until("2 GB are sent", () => progress()[0] > 2e9);
+        const [bytes, ms] = progress();
+        console.log(`note: ${Math.round(bytes / ms / 1000)} MB/s were pipelined`);
+      });
+    });
+
     for (const entry of PORTS) {
       const { setting, protocol, exceeds } = entry;
       const token = entry.budget === "peer" ? JOIN_TOKEN : TOKEN;
@@ -108,7 +123,7 @@ function limitsForCap(): string[] {
 }
 
 async function abuse(entry: PortEntry, token: string, limits: readonly string[]): Promise<void> {
-  const { leader, nodes } = cluster;
+  const { leader } = cluster;
   const rejections = async (): Promise<number[]> => {
     const text = await metricsOf(leader.url);
     return limits.map((limit) => valueOf(text, "konsul_budget_rejections_total", `"${entry.budget}"`, `"${limit}"`));
@@ -119,19 +134,27 @@ async function abuse(entry: PortEntry, token: string, limits: readonly string[])
     return limits.filter((_, at) => now[at] === before[at]);
   };
   const target = { entry: PORTS.indexOf(entry), port: leaderPorts[entry.setting], token, aclToken: TOKEN };
-  const command = [process.execPath, join(import.meta.dir, "load.ts"), JSON.stringify(target)];
+  await underLoad(["load.ts", JSON.stringify(target)], async (lines) => {
+    await until("all kinds of load are in place", lines, { equals: KINDS });
+    await client.untilServed();
+    await until("the load has exceeded the limits", unreached, { equals: [] });
+  });
+}
+
+/** Runs the script until `wait` has ended, which gets its output. The cluster must stay whole and serve its client. */
+async function underLoad([script, ...args]: string[], wait: (lines: () => string[]) => Promise<void>): Promise<void> {
+  const { nodes } = cluster;
+  const command = [process.execPath, join(import.meta.dir, script), ...args];
   const load = tracked(Bun.spawn(command, { stdin: "pipe", stdout: "pipe", stderr: "inherit" }));
   let printed = "";
   void load.stdout.pipeTo(new WritableStream({ write: (bytes) => void (printed += Buffer.from(bytes).toString()) }));
-  const inPlace = (): string[] => {
+  const lines = (): string[] => {
     throwIfEnded();
     if (load.exitCode !== null) throw new Error("The load has failed");
     return printed.trim().split("\n");
   };
   try {
-    await until("all kinds of load are in place", inPlace, { equals: KINDS });
-    await client.untilServed();
-    await until("the load has exceeded the limits", unreached, { equals: [] });
+    await wait(lines);
   } finally {
     load.kill("SIGKILL");
     await load.exited;

@@ -69,9 +69,11 @@ function setUp(limits = {}, host = "127.0.0.1") {
   const open = async (text = "", { reads = true } = {}) => {
     const socket = connect(server.port, host === "::" ? "127.0.0.1" : host).on("error", () => undefined);
     sockets.push(socket);
-    const client = { socket, got: "", isClosed: false };
+    const client = { socket, got: "", all: "", isClosed: false };
     socket.on("close", () => (client.isClosed = true));
     if (reads) socket.on("data", (bytes) => (client.got += bytes.toString("latin1", 0, 200)));
+    if (reads)
+      socket.on("data", (bytes) => (client.all += bytes.toString("latin1", 0, Math.max(0, MIB - client.all.length))));
     await new Promise((resolve) => void socket.once("connect", resolve));
     if (text !== "") await new Promise((resolve) => void socket.write(text, resolve));
     return client;
@@ -269,20 +271,91 @@ test("a drain outlasts the transfer of leadership, however quiet the clients are
   await drained;
 });
 
-// A runtime that held such requests would take memory that the budget cannot count.
-test("a request behind a pending one closes the connection", async () => {
-  const { open } = setUp();
-  const client = await open(get("/long") + get("/"));
-  await until("the connection is closed", () => client.isClosed);
-  expect(client.got).not.toContain("done");
-});
+describe.if(requires("linux"))("pipelined requests", () => {
+  const KIB = 1024;
+  const behind = (bytes) => get("/").repeat(bytes / get("/").length);
+  const countOf = (client) => client.all.split("done").length - 1;
 
-test("pipelined requests get one turn of the event loop", async () => {
-  const { server, open, spend } = setUp();
-  let count = 0;
-  server.serve({ fetch: () => (spend(1), (count += 1), new Response("")) });
-  const client = await open(get("/").repeat(1000));
-  await until("it is closed, or served to its end", () => client.isClosed || count === 1000);
-  expect(count).toBeLessThan(200);
-  expect((await fetch(`http://127.0.0.1:${server.port}/`)).status).toBe(200);
+  test("are answered in order behind a pending one, and count until then", async () => {
+    const { http, soon, open, release } = setUp();
+    const client = await open(get("/long") + behind(54 * KIB));
+    await soon("they count", () => http.buffered_bytes.used > 53 * KIB);
+    release();
+    await until("all are answered", () => countOf(client), { equals: 1 + 2048 });
+    await soon("nothing counts", () => http.buffered_bytes.used === 0);
+  });
+
+  test.each([
+    ["a blocking query", get("/long")],
+    ["a write", put("/slow", 3, 3)],
+    ["a large write", put("/slow", 200 * KIB, 200 * KIB)],
+    ["served requests and a blocking query", get("/").repeat(10) + put("/", 100 * KIB, 100 * KIB) + get("/long")],
+  ])("above 64 KiB behind %s close the connection, and never run", async (_, text) => {
+    const { http, soon, open, seen, release, rejections } = setUp();
+    const client = await open(text + behind(80 * KIB));
+    await soon("it is closed", () => client.isClosed);
+    const ranCount = text.split("HTTP/1.1").length - 1;
+    release();
+    await soon("nothing counts", () => http.buffered_bytes.used === 0 && http.connections.used === 0);
+    expect(seen.requests).toBe(ranCount);
+    // A 429 would say that the pending write had not been done.
+    expect(client.all).not.toContain("429");
+    expect(rejections).toEqual(["buffered_bytes: the client has pipelined more than 64 KiB behind a pending request"]);
+  });
+
+  test("add up over the rounds", async () => {
+    const { advance, open } = setUp();
+    const client = await open(get("/long"));
+    await until("it is closed", async () => {
+      client.socket.write(behind(KIB * 10));
+      await advance(1000);
+      return client.isClosed;
+    });
+    expect(client.socket.bytesWritten).toBeLessThan(200 * KIB);
+  });
+
+  test("of many connections stay within the budget", async () => {
+    const { http, soon, open } = setUp({ buffered_bytes: 256 * KIB });
+    const clients = [];
+    for (let count = 0; count < 10; count += 1) clients.push(await open(get("/long") + behind(60 * KIB)));
+    await soon("6 are closed", () => clients.filter(({ isClosed }) => isClosed).length === 6);
+    expect(http.buffered_bytes.used).toBeLessThan(256 * KIB);
+  });
+
+  test.each([
+    ["many small requests", get("/"), 3000],
+    ["large headers", `GET / HTTP/1.1\r\nHost: a\r\nCookie: ${"c".repeat(12 * KIB)}\r\n\r\n`, 20],
+    ["large bodies", put("/", MIB, MIB), 3],
+    ["a body that nothing reads", `GET / HTTP/1.1\r\nHost: a\r\nContent-Length: ${MIB}\r\n\r\n${"x".repeat(MIB)}`, 1],
+    [
+      "a body in small chunks",
+      `PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n${"1\r\nx\r\n".repeat(50_000)}0\r\n\r\n`,
+      1,
+    ],
+  ])("are not suspected in a blocking query that follows %s", async (_, text, count) => {
+    const { http, advance, open, seen, rejections } = setUp();
+    const client = await open();
+    for (let sent = 0; sent < count; sent += 1)
+      await new Promise((resolve) => void client.socket.once("data", resolve).write(text));
+    client.socket.write(get("/long"));
+    await until("it waits", () => seen.requests === count + 1);
+    await advance(3000);
+    expect([client.isClosed, http.buffered_bytes.used, rejections]).toEqual([false, 0, []]);
+  });
+
+  test("let other work run between the turns of the event loop", async () => {
+    const { server, open, spend } = setUp();
+    const counts = [];
+    let count = 0;
+    const fetch = () => {
+      spend(1);
+      if (count === 0) setImmediate(() => counts.push(count));
+      count += 1;
+      return new Response("");
+    };
+    server.serve({ fetch });
+    await open(get("/").repeat(1000));
+    await until("all are served", () => count === 1000);
+    expect(counts[0]).toBeLessThan(200);
+  });
 });

@@ -6,12 +6,16 @@ import { WatchedConnection, type WatchedListener } from "./watched-connection.ts
 const REST_MS = 250;
 /** The rest after a round in which no connection was new, or waited for its caller. */
 const QUIET_REST_MS = 1000;
-/** While connections arrive at the limit, descriptors may run out between two rounds. */
+/** While connections arrive at the limit, or pipeline too much, descriptors or memory may run out between two rounds. */
 const CROWDED_REST_MS = 10;
 /** With many connections, the rest is this multiple of a round's work. */
 const REST_FACTOR = { calm: 50, crowded: 4 };
 /** A round's time includes pauses of the process, and no limit or deadline acts during the rest. */
 const REST_MS_MAX = 5000;
+/** The longest that a round holds the event loop. */
+const SHARE_MS_MAX = 50;
+/** A long rest ends when the process has grown by this much, since pipelined requests may be the cause. */
+const GROWTH_BYTES_MAX = 32 * 1024 * 1024;
 /** Without probes, a NAT or firewall may forget the connection of a blocking query, and drop its response. */
 const KEEP_ALIVE_SECONDS = 30;
 
@@ -41,6 +45,8 @@ class ConnectionWatch {
   #isCrowded = false;
   #isQuiet = false;
   #restMs = REST_MS;
+  #roundEndedAt = 0;
+  #residentBytes = 0;
   #stop: (() => void) | undefined;
 
   constructor(budget: PortBudget) {
@@ -52,8 +58,8 @@ class ConnectionWatch {
     this.#listeners.add(listener);
     this.#stop ??= repeat(
       this.#clock,
-      () => this.#restMs,
-      async () => this.#round(),
+      () => (this.#isLongRest() ? REST_MS : this.#restMs),
+      async () => (this.#isRoundDue() ? this.#round() : undefined),
     );
     return () => {
       this.#listeners.delete(listener);
@@ -65,22 +71,45 @@ class ConnectionWatch {
     };
   }
 
+  /** A rest that is long because of many connections. An idle agent must not wake up during its quiet one. */
+  #isLongRest(): boolean {
+    return this.#restMs > REST_MS && this.#restMs !== QUIET_REST_MS;
+  }
+
+  #isRoundDue(): boolean {
+    if (!this.#isLongRest() || this.#clock.now() - this.#roundEndedAt >= this.#restMs) return true;
+    return process.memoryUsage.rss() - this.#residentBytes > GROWTH_BYTES_MAX;
+  }
+
   async #round(): Promise<void> {
     const clock = this.#clock;
     this.#isCrowded = false;
     // Near a limit, the claims of ended requests and connections must be released soon.
     this.#isQuiet = Object.values(this.#budget).every(({ pool, limit }) => pool.used < limit / 2);
-    let workMs = -clock.now();
-    for (const _ of this.#turns()) {
-      workMs += clock.now();
-      await new Promise<void>((resolve) => clock.defer(resolve));
-      workMs -= clock.now();
-    }
-    workMs += clock.now();
+    const workMs = await this.#work();
     const restMs = this.#isCrowded
       ? Math.max(CROWDED_REST_MS, REST_FACTOR.crowded * workMs)
       : Math.max(this.#isQuiet ? QUIET_REST_MS : REST_MS, REST_FACTOR.calm * workMs);
     this.#restMs = Math.min(restMs, REST_MS_MAX);
+    this.#roundEndedAt = clock.now();
+    if (this.#isLongRest()) this.#residentBytes = process.memoryUsage.rss();
+  }
+
+  /** Returns the time that the round's own work took. It keeps its share of long turns, or a flood would outrun it. */
+  async #work(): Promise<number> {
+    const clock = this.#clock;
+    let workMs = 0;
+    let resumedAt = clock.now();
+    let shareMs = 0;
+    for (const _ of this.#turns()) {
+      const pausedAt = clock.now();
+      if (pausedAt - resumedAt < shareMs) continue;
+      workMs += pausedAt - resumedAt;
+      await new Promise<void>((resolve) => clock.defer(resolve));
+      resumedAt = clock.now();
+      shareMs = Math.min((resumedAt - pausedAt) / 2, SHARE_MS_MAX);
+    }
+    return workMs + clock.now() - resumedAt;
   }
 
   *#turns(): Generator<undefined, void> {
@@ -107,8 +136,11 @@ class ConnectionWatch {
       known = { id, own: this.#adopt(kernel, fd, id) };
       this.#known.set(fd, known);
     }
-    known.own?.connection.examine();
-    if (known.own?.connection.waitsForCaller === true) this.#isQuiet = false;
+    const connection = known.own?.connection;
+    if (connection === undefined) return;
+    connection.examine();
+    if (connection.waitsForCaller) this.#isQuiet = false;
+    if (connection.hasOverflowed) this.#isCrowded = true;
   }
 
   #adopt(kernel: KernelSockets, fd: number, id: number): Known["own"] {

@@ -33,6 +33,13 @@ export interface ListeningSocket {
   readonly id: number;
 }
 
+export interface KernelConnection {
+  readonly kernel: KernelSockets;
+  readonly fd: number;
+  readonly id: number;
+  readonly from: Address;
+}
+
 /** The byte counters of a TCP connection. */
 export interface Traffic {
   readonly received: number;
@@ -127,8 +134,9 @@ export class KernelSockets {
     this.#libc.setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, Int32Array.of(1), 4);
   }
 
-  hasUnread(fd: number): boolean {
-    return this.#libc.recv(fd, this.#out, 1, AT_ONCE | MSG_PEEK) > 0;
+  /** What has been received, and the runtime has not read yet. */
+  unreadBytes(fd: number): number {
+    return Math.max(0, this.#libc.recv(fd, null, 2 ** 30, AT_ONCE | MSG_PEEK | MSG_TRUNC));
   }
 
   send(fd: number, text: string): void {

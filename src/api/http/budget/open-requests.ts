@@ -5,6 +5,7 @@ import { inTurns } from "./in-turns.ts";
 import { canonicalAddress, type Address } from "./kernel-sockets.ts";
 import type { MeteredBody } from "./metered-body.ts";
 import { refusalOf } from "./refusals.ts";
+import { RequestBytes } from "./request-bytes.ts";
 import type { ResponseSize } from "./response-size.ts";
 
 /** Blocking queries and streams leave the rest of the connections to requests that end soon. */
@@ -13,6 +14,9 @@ const LONG_PART = 7 / 8;
 const LONG_PART_MIN = 1 / 16;
 /** So many requests are noted before the finished ones are dropped. */
 const RECENT_MIN = 256;
+const ADDRESSES_MAX = 4096;
+
+const canonicalAddresses = new Map<string, string>();
 
 export interface RequestSource {
   /** Null: the response has left the runtime, or the connection is closed. */
@@ -59,6 +63,7 @@ interface Recent {
 
 /** The requests in flight on one listener. The runtime does not say when a response has left, so they are polled. */
 export class OpenRequests {
+  readonly bytes = new RequestBytes();
   readonly #budget: PortBudget;
   readonly #source: RequestSource;
   readonly #open = new Map<Request, OpenRequest>();
@@ -133,6 +138,7 @@ export class OpenRequests {
 
   *closeEnded(): Generator<undefined, void> {
     this.#dropAnswered();
+    this.bytes.beginRound();
     // A copy, since new requests arrive between the steps.
     const requests = Array.from(this.#open.keys());
     yield* inTurns(requests.length, (at) => this.#closeIfEnded(requests[at]));
@@ -188,7 +194,16 @@ function isPending({ response }: Recent): boolean {
 
 /** Names a connection of one listener by its other end. */
 export function keyOf(from: Address | undefined): string {
-  return from === undefined ? "" : `${canonicalAddress(from.address)} ${from.port}`;
+  if (from === undefined) return "";
+  const { address, port } = from;
+  // Each request needs a key, and rewriting an IPv6 address would take longer than a read.
+  let canonical = canonicalAddresses.get(address);
+  if (canonical === undefined) {
+    if (canonicalAddresses.size >= ADDRESSES_MAX) canonicalAddresses.clear();
+    canonical = canonicalAddress(address);
+    canonicalAddresses.set(address, canonical);
+  }
+  return `${canonical} ${port}`;
 }
 
 /** A connection with a long request cannot be evicted, and so must not be among the last ones. */

@@ -7,7 +7,7 @@ const SAMPLE = 32;
 
 /**
  * The runtime handles all pipelined requests of a connection in one turn of the event loop, which can take seconds.
- * A request that waits for the next turn ends that: the runtime closes a connection that has sent more behind it.
+ * A request that waits for the next turn ends that, as the requests behind it wait for its response.
  */
 export class TurnLimit {
   readonly #clock: Pick<Clock, "now" | "defer">;

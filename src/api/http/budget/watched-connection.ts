@@ -7,8 +7,9 @@ import {
   type PortBudget,
   type Rejection,
 } from "../../../base/index.ts";
-import type { Address, KernelSockets, Traffic } from "./kernel-sockets.ts";
+import type { Address, KernelConnection, Traffic } from "./kernel-sockets.ts";
 import { keyOf, type Activity, type OpenRequests } from "./open-requests.ts";
+import { Pipelined } from "./pipelined.ts";
 import { rawRefusalOf } from "./refusals.ts";
 
 /** A response for which there is no room is dropped if its caller has made no progress for this long. */
@@ -31,13 +32,6 @@ export interface WatchedListener {
   readonly requests: OpenRequests;
 }
 
-export interface KernelConnection {
-  readonly kernel: KernelSockets;
-  readonly fd: number;
-  readonly id: number;
-  readonly from: Address;
-}
-
 /** The claims of one HTTP connection, which follow from its byte counters and its request. */
 export class WatchedConnection implements Holder {
   readonly #key: string;
@@ -45,6 +39,7 @@ export class WatchedConnection implements Holder {
   readonly #listener: WatchedListener;
   readonly #claim: Claim;
   readonly #unread: Claim;
+  readonly #pipelined: Pipelined;
   /** Undefined: not examined yet. */
   #state: State | undefined;
   #last: Traffic | undefined;
@@ -58,6 +53,7 @@ export class WatchedConnection implements Holder {
     this.#listener = listener;
     this.#claim = listener.budget.connections.open(this);
     this.#unread = listener.budget.buffered_bytes.open(this);
+    this.#pipelined = new Pipelined(socket, listener.budget.buffered_bytes, () => this.#drop());
   }
 
   get address(): string {
@@ -66,6 +62,11 @@ export class WatchedConnection implements Holder {
 
   get waitsForCaller(): boolean {
     return this.#state !== "idle" && this.#state !== "agent";
+  }
+
+  /** It was closed for what it had pipelined. */
+  get hasOverflowed(): boolean {
+    return this.#pipelined.hasOverflowed;
   }
 
   examine(): void {
@@ -79,12 +80,16 @@ export class WatchedConnection implements Holder {
     const counter = state === "reading" ? traffic.sent : traffic.received;
     const hasProgressed =
       state === "reading" || state === "metered-body" ? counter - this.#progressAt >= PROGRESS_BYTES : hasResponded;
+    const isAtRest = state === "idle" && traffic.received === this.#last?.received && !hasResponded;
     if (state !== this.#state || hasProgressed) {
       this.#progressAt = counter;
       this.#enter(state);
     }
     this.#last = traffic;
-    if (state === "reading") this.#countUnread(traffic, activity);
+    this.#pipelined.pass(traffic.received, this.#listener.requests.bytes.take(this.#key));
+    if (isAtRest) this.#pipelined.clear(traffic.received);
+    else this.#pipelined.count(traffic.received);
+    if (state === "reading" && !this.#isShutDown) this.#countUnread(traffic, activity);
   }
 
   evict(rejection: Rejection): void {
@@ -95,7 +100,7 @@ export class WatchedConnection implements Holder {
     // A request may have arrived since the last look, and a write must get its response.
     const isInUse = (): boolean =>
       this.#listener.requests.activityAt(this.#key)?.awaits === "agent" ||
-      (rejection.limit !== "deadline" && kernel.hasUnread(fd));
+      (rejection.limit !== "deadline" && kernel.unreadBytes(fd) > 0);
     if (state !== "reading" && isInUse()) return;
     this.#isShutDown = true;
     const owesRequest = state !== "reading" && state !== "idle";
@@ -107,6 +112,15 @@ export class WatchedConnection implements Holder {
     this.#state = undefined;
     this.#claim.release();
     this.#unread.release();
+    this.#pipelined.release();
+  }
+
+  /** Closes without a response, as the pending request may be a write whose outcome is not known. */
+  #drop(): void {
+    const { kernel, fd, id } = this.#socket;
+    this.release();
+    this.#isShutDown = true;
+    if (kernel.idOf(fd) === id) kernel.shutDown(fd, true);
   }
 
   #stateOf({ received, sent, unsent }: Traffic, activity: Activity | undefined): State {

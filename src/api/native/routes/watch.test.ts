@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { until } from "../../../../test/until.ts";
 import { ApiError } from "../../../app/index.ts";
 import { utf8 } from "../../../base/index.ts";
 import { createKonsulFsm, encodeCommand, OutputGate } from "../../../fsm/index.ts";
@@ -17,8 +18,8 @@ async function watching({ lastId = "" } = {}): Promise<{
   readonly changeAcl: () => void;
   /** The waits that ended without a change. */
   readonly woken: () => number;
-  /** From now on this node has no contact with a leader. */
-  readonly cutOff: () => void;
+  /** Once the watch waits, this node loses its contact with a leader. */
+  readonly cutOff: () => Promise<void>;
   /** Starts to install a snapshot; the returned function completes that. */
   readonly restore: () => () => void;
   readonly read: () => Promise<string>;
@@ -32,7 +33,7 @@ async function watching({ lastId = "" } = {}): Promise<{
   let denial: ApiError | undefined;
   let woken = 0;
   const lag = { state: "fresh" };
-  let endWait = (): void => undefined;
+  let endWait: (() => void) | undefined;
   const prepareRead = async ({ blocking, signal }: ReadOptions): Promise<undefined> => {
     if (blocking === undefined || signal?.aborted === true) return undefined;
     return new Promise((resolve) => {
@@ -72,9 +73,10 @@ async function watching({ lastId = "" } = {}): Promise<{
       fsm.apply({ kind: "command", index, time: 0, data });
     },
     woken: () => woken,
-    cutOff: () => {
+    cutOff: async () => {
+      const end = await until("the watch waits", () => endWait);
       lag.state = "cut-off";
-      endWait();
+      end();
     },
     restore: () => {
       const frozen = fsm.freeze();
@@ -143,8 +145,7 @@ test("a watch on a node without leader contact ends, so that its client switches
   const { cutOff, read } = await watching();
   await read();
   const next = read();
-  await Bun.sleep(0);
-  cutOff();
+  await cutOff();
   expect(await next).toMatch(/^event: end\nid: 1@c1.1\ndata: {"error":"stale"/);
 });
 
