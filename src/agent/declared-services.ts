@@ -119,15 +119,9 @@ async function parseFile(file: string, text: string, options: DeclaringOptions):
   if (/\.hcl$/i.test(file)) return asConsul();
   const parsed = parseYaml(text);
   if (!parsed.ok) throw new SettingsError(`Error parsing ${file}: ${parsed.error}`);
-  const { value: content, suspicion } = parsed.value;
-  const asKonsul = async (): Promise<readonly Found[]> => {
-    try {
-      return await Promise.all(bodiesIn(file, content).map(async (body) => readOwn(file, body, options.defaults)));
-    } catch (cause) {
-      const likely = suspicion();
-      throw likely === undefined ? cause : new SettingsError(`Error parsing ${file}: ${likely}`);
-    }
-  };
+  const content = parsed.value.value;
+  const asKonsul = async (): Promise<readonly Found[]> =>
+    Promise.all(bodiesIn(file, content).map(async (body) => readOwn(file, body, options.defaults)));
   const keys = isObject(content) && /\.json$/i.test(file) ? Object.keys(content) : [];
   if (keys.includes("name") || !keys.some((key) => OF_CONSUL.test(key))) return asKonsul();
   try {

@@ -1,4 +1,5 @@
 import {
+  auditFileProblem,
   namedFiles,
   readSingleToken,
   readTokenFile,
@@ -25,6 +26,10 @@ export interface FileValidation {
 export function validateFiles(config: Config, configFiles: readonly string[], now: number): FileValidation {
   const errors: ConfigError[] = [];
   const warnings = [...serviceUserFindings(config, configFiles)];
+  const audit = auditFileProblem(config);
+  if (audit?.isCertain === true) errors.push({ source: "audit.file", message: audit.message });
+  else if (audit !== undefined)
+    warnings.push({ code: "unchecked_file", setting: "audit.file", message: audit.message });
   const unopened = new Set<string>();
   for (const { setting, path } of namedFiles(config, [])) {
     const why = whyUnreadable(path);

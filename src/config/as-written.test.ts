@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
 import { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts";
 import { loadConfig } from "./load-config.ts";
+import { flagOf, variableOf } from "./setting.ts";
+import { SETTINGS } from "./settings.ts";
 import type { Sources } from "./sources.ts";
 
 function load(sources: Partial<Sources>) {
@@ -55,7 +57,9 @@ describe("a value is taken as it was written", () => {
 
   test("the spellings of other programs are understood, and their names lead to the setting", () => {
     const { acl, logLevel, raft } = loaded(
-      inFile("acl.enabled: yes\nlog_level: warning\nraft: {join_addresses: [10.0.1.10, a.b, 'b:1', '::1', '[::2]']}"),
+      inFile(
+        "acl.enabled: yes\nlog_level: warning\nraft: {join_tokens: [a], join_addresses: [10.0.1.10, a.b, 'b:1', '::1', '[::2]']}",
+      ),
     );
     expect([acl.isEnabled, logLevel]).toEqual([true, "warn"]);
     expect(raft.joinAddresses).toEqual(["10.0.1.10:7000", "a.b:7000", "b:1", "[::1]:7000", "[::2]:7000"]);
@@ -74,6 +78,44 @@ describe("a value is taken as it was written", () => {
     expect(loaded(inFile("raft: {join_addresses: ['a:1,b:1']}")).raft.joinAddresses).toEqual(["a:1", "b:1"]);
   });
 
+  const SECRETS = SETTINGS.filter(({ isSecret, kind, key }) => isSecret && kind !== "pem" && key !== "checks.commands");
+  const problemsOf = (sources, source: string) =>
+    (load(sources).error ?? [])
+      .filter((one) => one.source === source)
+      .map(({ message }) => message)
+      .join();
+
+  test.each(SECRETS)("$key takes nothing empty, and no quotes or comment from a flag or variable", (setting) => {
+    const { key, isRepeatable } = setting;
+    for (const value of isRepeatable ? ['[""]', '[" "]', '[a, ""]'] : ['""', '" "'])
+      expect(load(inFile(`${key}: ${value}`)).error).toContainEqual({
+        source: expect.stringContaining(key),
+        message: expect.stringMatching(/empty/),
+      });
+    for (const value of ['""', '"s3cret"', "'s3cret'", "“s3cret”", "s3cret # old"]) {
+      const [variable, flag] = [variableOf(setting), flagOf(setting)];
+      const problems = [
+        problemsOf({ environment: { [variable]: value } }, variable),
+        problemsOf({ flags: new Map([[flag, [value]]]) }, `--${flag}`),
+      ];
+      const expected = expect.stringMatching(/^must not be (in quotes|followed by a comment): .*"\(secret\)"$/);
+      expect([value, problems]).toEqual([value, [expected, expected]]);
+    }
+    expect(load({ environment: { [variableOf(setting)]: "" } }).ok).toBe(true);
+  });
+
+  test("an empty bootstrap token is no token where ACLs are decided", () => {
+    for (const enabled of [true, false])
+      expect(loaded(inFile(`acl: {enabled: ${enabled}, initial_management_token: ""}`)).acl.isEnabled).toBe(enabled);
+  });
+
+  test("typographic quotes and slashes stay in straight quotes, comments, URLs and patterns", () => {
+    const text = `\uFEFF# “note” // here\r\nraft.join_tokens: ["“a” // b"] # “c”\r\nnode_meta: {a: Zürich, b: /*/config, c: "x"}\r\nhttp.cors_origins: https://a.example\r\n`;
+    const { raft, nodeMeta } = loaded(inFile(text));
+    expect([raft.joinTokens, nodeMeta]).toEqual([["“a” // b"], { a: "Zürich", b: "/*/config", c: "x" }]);
+    expect(loaded({ environment: { KONSUL_RAFT_JOIN_TOKEN: `a"b#c//d` } }).raft.joinTokens).toEqual([`a"b#c//d`]);
+  });
+
   test("blanks and line ends around a variable belong to no value", () => {
     const { logLevel, hosts } = loaded({ environment: { KONSUL_LOG_LEVEL: "debug\r", KONSUL_HOST: " 127.0.0.1\r" } });
     expect([logLevel, hosts]).toEqual(["debug", ["127.0.0.1"]]);
@@ -83,6 +125,9 @@ describe("a value is taken as it was written", () => {
     for (const value of [
       '"/var/lib/konsul"',
       "'a'",
+      "“/var/lib/konsul”",
+      "/var/lib/konsul # the data",
+      "/var/lib/konsul // the data",
       "~/konsul",
       "~",
       "$HOME/konsul",
@@ -129,6 +174,14 @@ test("a file of join tokens that cannot be used is an error, as without a token 
   expect(problem()).toBe(`KONSUL_RAFT_JOIN_TOKEN_FILE: Cannot read ${file}: there is no such file`);
   writeFileSync(file, "\n");
   expect(problem()).toContain("contains no token");
+  for (const [text, why] of [
+    ['""', "in quotes"],
+    ["“secret”", "in quotes"],
+    ["secret # old", "comment"],
+  ]) {
+    writeFileSync(file, text);
+    expect(problem()).toContain(why);
+  }
   writeFileSync(file, "secret\n");
   expect(problem()).toBe("");
   rmSync(folder, { recursive: true });

@@ -37,8 +37,7 @@ export function parseConfigFile(
   const invalid: string[] = [];
   const errors: ConfigError[] = [];
   if (content === null || content === undefined) return ok({ values, invalid, errors });
-  if (!isObject(content))
-    return reject(parsed.value.suspicion() ?? 'must be a mapping of settings, such as "port: 8888"');
+  if (!isObject(content)) return reject('must be a mapping of settings, such as "port: 8888"');
   const known = new Map(SETTINGS.map((setting) => [setting.key, setting]));
   walk([content], "", (key, value) => {
     if (section !== undefined && key.split(".")[0] !== section) return;
@@ -56,17 +55,14 @@ export function parseConfigFile(
   return ok({ values, invalid, errors });
 }
 
-/** Adds the line to each error about a key of the file. A likely mistake in its syntax replaces these errors. */
+/** Adds the line to each error about a key of the file. */
 export function explainErrors(
   file: { readonly name: string; readonly text: string },
   errors: readonly ConfigError[],
 ): readonly ConfigError[] {
   const parsed = parseYaml(file.text);
   const start = `${file.name}: `;
-  const others = errors.filter(({ source }) => !source.startsWith(start));
-  if (!parsed.ok || others.length === errors.length) return errors;
-  const suspicion = parsed.value.suspicion();
-  if (suspicion !== undefined) return [{ source: file.name, message: suspicion }, ...others];
+  if (!parsed.ok) return errors;
   return errors.map(({ source, message }) => {
     const line = source.startsWith(start) ? parsed.value.lineOf(source.slice(start.length)) : undefined;
     return { source, message: line === undefined ? message : `${message} (line ${line})` };

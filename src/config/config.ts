@@ -52,3 +52,8 @@ function valuesIn(section: Section, of: ValueOf): object {
     Object.entries(section).map(([name, part]) => [name, isSetting(part) ? of(part) : valuesIn(part, of)]),
   );
 }
+
+/** ACLs are off, but nobody has written that. Such a server does not start with the data of a secured cluster. */
+export function isAclUndecided({ acl, writtenKeys }: Config): boolean {
+  return !acl.isEnabled && !writtenKeys.includes("acl.enabled");
+}

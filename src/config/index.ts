@@ -2,7 +2,7 @@ export { PUBLIC_JOIN_TOKEN } from "./client-agent-settings.ts";
 export { isCertificateName } from "./auto-tls-settings.ts";
 export { readBackupKeys, type BackupKeys } from "./backup-keys.ts";
 export { BUCKET_PLACEHOLDER, parseBackupUrl, type BackupLocation } from "./backup-url.ts";
-export { dnsHostsOf, setOwnAddress, type Config, type TlsPaths } from "./config.ts";
+export { dnsHostsOf, isAclUndecided, setOwnAddress, type Config, type TlsPaths } from "./config.ts";
 export { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts";
 export { implicationText, impliedProtections } from "./implications.ts";
 export { parseJoinSource, withoutArguments, type JoinSource } from "./join-source.ts";
@@ -29,6 +29,7 @@ export {
   userName,
   whyUnreadable,
 } from "./text-file.ts";
+export { auditFileProblem } from "./validate-audit.ts";
 export { looksLikeHcl, looksLikeJson, parseYaml } from "./yaml-text.ts";
 export * from "./network.ts";
 export { securityFindings } from "./file-findings.ts";

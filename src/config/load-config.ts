@@ -20,7 +20,7 @@ export function loadConfig(sources: Sources): Result<Config, readonly ConfigErro
     const value = rawValues.get(setting.key);
     if (value === undefined) continue;
     const read = setting.read(value.texts);
-    const problem = strayCharactersError(setting, value.texts) ?? (read.ok ? undefined : read.error);
+    const problem = strayCharactersError(setting, value) ?? (read.ok ? undefined : read.error);
     if (problem === undefined) continue;
     invalid.add(setting.key);
     // Show the value as JSON, so that invisible characters become visible.

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { loadConfig } from "./load-config.ts";
-import { applyReload } from "./reload.ts";
+import { applyReload, reloadProblem } from "./reload.ts";
 
 function load(text: string) {
   const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "k.yaml", text } });
@@ -15,6 +15,20 @@ test("applyReload() changes live settings where the agent reads them, and leaves
   expect(applyReload(running, next)).toEqual({ changed: ["log_level", "limits.page"], waiting: ["port"] });
   expect([limits.page, running.logLevel, running.port]).toEqual([20, "debug", 1]);
   expect(applyReload(running, next)).toEqual({ changed: [], waiting: ["port"] });
+});
+
+test("a server rejects a reload with which its data directory would not start", () => {
+  const peers = "raft: {enabled: true, node_id: a, join_tokens: [b]}\n";
+  const running = load(`${peers}acl.enabled: true`);
+  for (const [text, why] of [
+    [peers, "lacks acl.enabled"],
+    ["acl.enabled: true", "no peer port"],
+    ["acl.enabled: true\nclient: true\nraft.join_addresses: ['a:1']", "client agent's"],
+    [`${peers.replace("a,", "c,")}acl.enabled: true`, "raft.node_id"],
+  ])
+    expect(reloadProblem(running, load(text))).toContain(why);
+  expect(reloadProblem(running, load(`${peers}acl.enabled: false`))).toBeUndefined();
+  expect(reloadProblem(load(peers), running)).toBeUndefined();
 });
 
 test("--dev has defaults of its own, which a setting replaces", () => {

@@ -2,7 +2,7 @@ import { isObject } from "../base/index.ts";
 import { readBackupKeys } from "./backup-keys.ts";
 import { tokensOf } from "./findings.ts";
 import { pki } from "./lazy-pki.ts";
-import type { Config } from "./config.ts";
+import { isAclUndecided, type Config } from "./config.ts";
 import { isSetting, SETTING_TREE, type Section } from "./settings.ts";
 
 /** The keys of the settings that changed. */
@@ -14,6 +14,8 @@ export interface ReloadResult {
 
 /** Why an agent must not take this configuration while it runs; undefined: it may. */
 export function reloadProblem(running: Config, next: Config): string | undefined {
+  const atStart = running.isClient ? undefined : nextStartProblem(running, next);
+  if (atStart !== undefined) return atStart;
   if (running.autoTls.isEnabled !== next.autoTls.isEnabled) return "turning auto_tls on or off needs a restart";
   if (running.isClient && running.autoTls.isEnabled && ownCertificates(running) !== ownCertificates(next))
     return "changing between a client agent's own certificate and an automatic one needs a restart";
@@ -24,6 +26,16 @@ export function reloadProblem(running: Config, next: Config): string | undefined
     of(running).length > 0 && !of(next).some((one) => of(running).includes(one));
   if (!areDisjoint(fingerprintsOf) && !areDisjoint(({ raft }) => tokensOf(raft))) return undefined;
   return "it shares no CA or no join token with the running one, which would cut this server off. In a rotation, server-transition.yaml comes first";
+}
+
+/** A valid configuration with which this server's data directory would not start. */
+function nextStartProblem(running: Config, next: Config): string | undefined {
+  const consequence = "so this server may not start again with its data";
+  if (running.acl.isEnabled && isAclUndecided(next)) return `it lacks acl.enabled, ${consequence}`;
+  if (running.raft.isEnabled && next.isClient) return `it is a client agent's, ${consequence}`;
+  if (running.raft.isEnabled && !next.raft.isEnabled) return `it opens no peer port, ${consequence}`;
+  const ids = [running.raft.nodeId, next.raft.nodeId];
+  return ids.includes("") || ids[0] === ids[1] ? undefined : `it has another raft.node_id, ${consequence}`;
 }
 
 function losesBackupKey(running: Config["backup"], next: Config["backup"]): boolean {

@@ -5,7 +5,7 @@ import type { Finding } from "./findings.ts";
 import { namedFiles, statsOf } from "./named-files.ts";
 import { readTextFile, userName } from "./text-file.ts";
 
-interface User {
+export interface User {
   readonly name: string;
   readonly uid: number;
   /** The primary group is first. */
@@ -60,7 +60,7 @@ export function readerAsOther(config: Config, file: FileStats): Reader | undefin
 }
 
 /** The owner of the data directory unless that is root, or else the user that the packages create. */
-function serviceUser({ writtenKeys, dataDir }: Config): User | undefined {
+export function serviceUser({ writtenKeys, dataDir }: Config): User | undefined {
   const owner = statsOf(writtenKeys.includes("data_dir") ? dataDir : UNIT_DATA_DIR);
   const uid = owner?.uid ?? 0;
   const account = rowsOf("/etc/passwd").find(([name, , id]) => (uid === 0 ? name === "konsul" : Number(id) === uid));

@@ -42,9 +42,9 @@ export function collectRawValues(sources: Sources): {
     const flag = flags.get(flagOf(setting))?.flatMap((text) => splitValue(setting, text));
     const variable = readVariable(environment, variableOf(setting));
     const inFile = file.values.get(setting.key);
-    if (flag !== undefined) values.set(setting.key, { texts: flag, source: `--${flagOf(setting)}` });
+    if (flag !== undefined) values.set(setting.key, { texts: flag, source: `--${flagOf(setting)}`, isVerbatim: true });
     else if (variable !== undefined)
-      values.set(setting.key, { texts: splitValue(setting, variable), source: variableOf(setting) });
+      values.set(setting.key, { texts: splitValue(setting, variable), source: variableOf(setting), isVerbatim: true });
     else if (inFile !== undefined) values.set(setting.key, inFile);
   }
   for (const [key, raw] of openTelemetryVariables(environment, values)) values.set(key, raw);

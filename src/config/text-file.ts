@@ -2,6 +2,7 @@ import { constants } from "node:fs";
 import { userInfo } from "node:os";
 import { codeOf, err, messageOf, ok, type Result } from "../base/index.ts";
 import { readCall } from "../disk/index.ts";
+import { pastedError } from "./raw-value.ts";
 
 type Read = (file: string | number) => Uint8Array;
 
@@ -46,6 +47,8 @@ export function readTokenFile(path: string, source?: string): Result<readonly st
   const comment = tokens.find((token) => /^#.*\s/.test(token));
   if (comment !== undefined)
     return err(`${file} must contain only tokens, one per line: remove the comment "${comment}"`);
+  const pasted = tokens.map((token) => pastedError(token, true)).find((error) => error !== undefined);
+  if (pasted !== undefined) return err(`A token in ${file} ${pasted}`);
   return tokens.length === 0 ? err(`${file} contains no token`) : ok(tokens);
 }
 

@@ -29,14 +29,16 @@ export function checkPeerExposure({ raft, acl, isInsecure }: Config, bindHost: s
   const hasToken = raft.joinTokens.length > 0 || raft.joinTokenFile !== "";
   const needsCertificate = raft.tls.isEnabled && !raft.tls.isPlainAccepted;
   const isDenying = acl.isEnabled && !acl.isAllowedByDefault;
-  if (isLoopback(bindHost) || hasToken || needsCertificate || (isInsecure && !isDenying)) return;
+  const isLocal = isLoopback(bindHost);
+  if (hasToken || needsCertificate || ((isLocal || isInsecure) && !isDenying)) return;
+  const reach = isLocal ? "is open to every user of this host" : "is not a loopback address";
   const withTls = raft.tls.isEnabled ? "remove raft.tls.accept_plain" : "raft.tls";
   const otherwise = isDenying
     ? ". Anyone could join as a server, and read all data despite the ACLs"
     : ", or set insecure to allow this";
   report(
     "raft.bind_addr",
-    `${raft.bindAddress} is not a loopback address, and peers would not be authenticated: set a join token or ${withTls}${otherwise}`,
+    `${raft.bindAddress} ${reach}, and peers would not be authenticated: set a join token or ${withTls}${otherwise}`,
     ["raft.tls.enabled", "raft.join_tokens", "raft.join_token_file", "insecure"],
   );
 }

@@ -1,6 +1,6 @@
 import { ok } from "../base/index.ts";
 import { pathExists } from "../disk/index.ts";
-import type { Config } from "./config.ts";
+import { isAclUndecided, type Config } from "./config.ts";
 import { joinSourceError, parseJoinSource } from "./join-source.ts";
 import { ipVersion, parseNetwork } from "./network.ts";
 import { raftDirectoryError } from "./raft-directory.ts";
@@ -148,11 +148,16 @@ function checkCertificates(config: Config, report: Report): void {
   }
 }
 
-function checkInitialAcl({ acl }: Config, report: Report): void {
+function checkInitialAcl(config: Config, report: Report): void {
+  const { acl, writtenKeys } = config;
   const secret = "acl.initial_management_token";
   const [file, hash] = [`${secret}_file`, `${secret}_hash`];
   const other = acl.initialManagementTokenFile === "" ? (acl.initialManagementToken === "" ? undefined : secret) : file;
   const isHashed = acl.initialManagementTokenHash !== "";
+  // An empty token does not imply ACLs, although whoever wrote the setting expects them.
+  const empty = isAclUndecided(config) ? [secret, file, hash].find((key) => writtenKeys.includes(key)) : undefined;
+  if (empty !== undefined)
+    report(empty, "is empty, so ACLs would be off: give it a value, or set acl.enabled", ["acl.enabled"]);
   if (isHashed && other !== undefined) report(hash, `conflicts with ${other}: remove one of the two`);
   if (acl.hasInitialPolicies && !isHashed && other === undefined) {
     const message = `needs the bootstrap token with which they are created: set ${hash}, ${file} or ${secret}`;

@@ -1,4 +1,4 @@
-import type { Document, ErrorCode, YAMLError } from "yaml";
+import type { Document, ErrorCode, Scalar, YAMLError } from "yaml";
 import { err, ok, problemAt, TOO_DEEP, type Result } from "../base/index.ts";
 
 /** Loaded at first use, to save memory and start time. */
@@ -6,19 +6,25 @@ declare function require(name: "yaml"): typeof import("yaml");
 
 export interface ParsedYaml {
   readonly value: unknown;
-  /** Valid YAML that was hardly meant so, as "line N: cause". It is the likely cause if the value is rejected. */
-  readonly suspicion: () => string | undefined;
   /** The line of a key, such as `raft.zone`. */
   readonly lineOf: (key: string) => number | undefined;
 }
 
-/** Parses YAML, or JSON, which it contains. With `isAllText`, numbers and booleans stay as they were written. */
+/**
+ * Parses YAML, or JSON, which it contains. It also rejects valid YAML that was hardly meant so, such as a value in
+ * typographic quotes. With `isAllText`, numbers and booleans stay as they were written.
+ */
 export function parseYaml(text: string, isAllText = false): Result<ParsedYaml, string> {
   const { parseDocument, visit } = require("yaml");
   try {
     const document = parseDocument(text, { logLevel: "error", prettyErrors: false });
     const [error] = document.errors;
+    const misread = misreadAt(text, document);
+    // The parser may have taken anything for a plain value after the line of its error.
+    const isBeforeError = error === undefined || !text.slice(error.pos[1], misread).includes("\n");
+    if (misread !== undefined && isBeforeError) return err(problemAt(text, misread, MISREAD_CAUSE));
     if (error !== undefined) return err(explained(text, document, error));
+    if (isPlainText(document.contents)) return err(problemAt(text, document.contents.range?.[0] ?? 0, NO_MAPPING));
     let unknown: string | undefined;
     visit(document, {
       Alias: (_, alias) => {
@@ -30,11 +36,7 @@ export function parseYaml(text: string, isAllText = false): Result<ParsedYaml, s
     });
     if (unknown !== undefined) return err(unknown);
     const value: unknown = document.toJS();
-    return ok({
-      value,
-      suspicion: () => suspicionIn(text, document),
-      lineOf: (key) => lineOf(text, document, key),
-    });
+    return ok({ value, lineOf: (key) => lineOf(text, document, key) });
   } catch {
     return err(`${TOO_DEEP}, or has too many aliases`);
   }
@@ -61,16 +63,17 @@ const CAUSES: Partial<Record<ErrorCode, string>> = {
   BAD_SCALAR_START: NEEDS_QUOTES,
   BLOCK_AS_IMPLICIT_KEY: 'the next line is indented too far, or a value that contains ": " lacks quotes',
   DUPLICATE_KEY: "this name appears twice: keep one",
-  MISSING_CHAR: "a comma, colon, closing quote or closing bracket is missing",
+  MISSING_CHAR: "a comma, closing quote or closing bracket is missing, or the colon and space after a name",
   MULTILINE_IMPLICIT_KEY: "a comma is missing, or the colon and plain space after a name",
   MULTIPLE_DOCS: "--- begins a second document, but the file may have only one",
   RESOURCE_EXHAUSTION: TOO_DEEP,
   TAB_AS_INDENT: "a tab is used as indentation: use spaces",
 };
 
-/** YAML reads these as part of a text without quotes. */
-const MISREAD = /^[\u2018-\u201F]|(?![ \t])[\p{Z}\p{Cf}]|(?<!\S)\/[/*]/mu;
-const MISREAD_CAUSE = "YAML reads a typographic quote, an invisible character or a // comment as text: remove it";
+/** YAML reads these as part of a text without quotes. A pattern may begin with a slash and a star. */
+const MISREAD = /^[\u2018-\u201F«»‹›]|(?![ \t])[\p{Z}\p{Cf}]|^\/\/|^\/\*+\s|(?<=\s)\/[/*]/mu;
+const MISREAD_CAUSE =
+  "YAML reads a typographic quote, an invisible character or a // comment as text: remove it, or put the value in straight quotes";
 
 function explained(text: string, document: Document, { code, pos: [at] }: YAMLError): string {
   let start = at;
@@ -84,18 +87,21 @@ function explained(text: string, document: Document, { code, pos: [at] }: YAMLEr
   return problemAt(text, start, CAUSES[code] ?? NOT_YAML);
 }
 
-function suspicionIn(text: string, document: Document): string | undefined {
-  let problem: string | undefined;
+/** The offset of the first character that became part of a value by mistake. */
+function misreadAt(text: string, document: Document): number | undefined {
+  let first: number | undefined;
   require("yaml").visit(document, {
-    Scalar: (role, { type, range }) => {
+    Scalar: (_, { type, range }) => {
       const [start = 0, end = 0] = range ?? [];
-      if (type !== "PLAIN" || start === end) return;
-      const at = text.slice(start, end).search(MISREAD);
-      if (at !== -1) problem ??= problemAt(text, start + at, MISREAD_CAUSE);
-      else if (role === null) problem = problemAt(text, start, NO_MAPPING);
+      const at = type === "PLAIN" ? text.slice(start, end).search(MISREAD) : -1;
+      if (at !== -1) first ??= start + at;
     },
   });
-  return problem;
+  return first;
+}
+
+function isPlainText(node: unknown): node is Scalar {
+  return require("yaml").isScalar(node) && node.type === "PLAIN" && node.value !== null;
 }
 
 function lineOf(text: string, document: Document, key: string): number | undefined {

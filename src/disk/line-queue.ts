@@ -21,8 +21,13 @@ export class LineQueue {
     this.#options = options;
   }
 
+  /** Whether a new line would be dropped. */
+  get isFull(): boolean {
+    return this.#length >= this.#options.lengthMax;
+  }
+
   add(line: string): void {
-    if (this.#length >= this.#options.lengthMax) return void (this.#droppedCount += 1);
+    if (this.isFull) return void (this.#droppedCount += 1);
     this.#lines.push(line);
     this.#length += line.length;
     void this.#writes.run();

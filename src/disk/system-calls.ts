@@ -72,3 +72,7 @@ export function isFile(stats: FileStats | undefined): boolean {
 export function isDirectory(stats: FileStats | undefined): boolean {
   return ((stats?.mode ?? 0) & fs.constants.S_IFMT) === fs.constants.S_IFDIR;
 }
+
+export function isPipe(stats: FileStats | undefined): boolean {
+  return ((stats?.mode ?? 0) & fs.constants.S_IFMT) === fs.constants.S_IFIFO;
+}

@@ -41,9 +41,16 @@ test("what cannot start is invalid", async () => {
     [{ raft: { enabled: true, tls: { ...PEER_TLS, ca_file: "empty" } } }, "no PEM certificate"],
     [{ raft: { enabled: true, join_token_file: "empty" } }, "contains no token"],
     [{ acl: { enabled: true, initial_management_token_file: "text" } }, "one token"],
-    [{ audit: { file: "none/audit.log" } }, "cannot be written"],
+    [{ data_dir: cwd, audit: { file: "none/audit.log" } }, "cannot be written"],
   ] as const)
     expect(await validate(settings)).toMatchObject({ code: 1, mistakes: [expect.stringContaining(why)] });
+});
+
+const HAS_SERVICE_USER = /^konsul:/m.test(readFileSync("/etc/passwd", "utf8"));
+
+test.if(requires(["no user konsul", !HAS_SERVICE_USER]))("an audit log on another host is only a warning", async () => {
+  const settings = { data_dir: "absent", audit: { file: "none/audit.log" } };
+  expect(await validate(settings)).toEqual({ code: 0, mistakes: [], codes: ["unchecked_file"] });
 });
 
 test("what starts stays valid, with warnings", async () => {

@@ -58,10 +58,8 @@ export function pathOfNamed(list: string, args: ParsedArgs): string {
 
 function fromYaml(written: string, name: string): unknown {
   const parsed = parseYaml(written, true);
-  // A misread pattern would be stored, and match other names than its author meant.
-  const problem = parsed.ok ? parsed.value.suspicion() : parsed.error;
-  if (parsed.ok && problem === undefined) return withIndexes(parsed.value.value);
-  throw new CommandFailed(`Error parsing ${name}: ${problem}`);
+  if (!parsed.ok) throw new CommandFailed(`Error parsing ${name}: ${parsed.error}`);
+  return withIndexes(parsed.value.value);
 }
 
 /** These are the only numbers in what a `get` prints. */
