@@ -51,6 +51,15 @@ export async function fetchAs(
   }
 }
 
+/** Whether a server that accepts these options' certificate rejects a request without it. The URL must need no token. */
+export async function demandsCertificate(url: string, options: Bun.TLSOptions): Promise<boolean> {
+  const { cert, key: _, ...tls } = options;
+  if (cert === undefined || !/^https:/i.test(url)) return false;
+  const response = await fetchWithSystemCas(url, { tls, keepalive: false }).catch(() => undefined);
+  await response?.body?.cancel();
+  return response?.ok !== true;
+}
+
 /** False also if either cannot be parsed. */
 async function isOtherKey(pem: string, key: unknown): Promise<boolean> {
   const { createPrivateKey, X509Certificate } = await import("node:crypto");

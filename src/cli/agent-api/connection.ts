@@ -55,12 +55,12 @@ export function connectionOf(args: ParsedArgs): Connection {
   };
 }
 
-/** With a CA, an address without a scheme is HTTPS: the token must not travel in clear text. @throws UsageError */
+/** With a CA or a client certificate, an address without a scheme is HTTPS: the token must not travel in clear text. @throws UsageError */
 export function addressesOf(args: ParsedArgs): readonly string[] {
   const list = args.one("http-addr") ?? process.env["KONSUL_HTTP_ADDR"] ?? "";
-  const hasCa = (args.one("ca-cert") ?? process.env["KONSUL_CA_CERT"] ?? "") !== "";
+  const hasTls = TLS_FILES.some(({ flag, variable }) => (args.one(flag) ?? process.env[variable] ?? "") !== "");
   try {
-    return parseAddresses(list, "--http-addr", hasCa ? "https" : "http");
+    return parseAddresses(list, "--http-addr", hasTls ? "https" : "http");
   } catch (cause) {
     throw new UsageError(messageOf(cause));
   }

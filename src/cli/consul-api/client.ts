@@ -1,7 +1,7 @@
 import { isObject, parseExact } from "../../base/index.ts";
 import { isTransientStatus } from "../../client/index.ts";
 import { warnIfPending } from "../agent-api/client.ts";
-import { fetchAs } from "../agent-api/client-certificate.ts";
+import { demandsCertificate, fetchAs } from "../agent-api/client-certificate.ts";
 import { bypassProxyForLoopback, proxyAdvice } from "../agent-api/proxy.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
@@ -100,6 +100,10 @@ export class ConsulClient {
     const response = await this.#send(`${path}?${search.toString()}`, init).catch(() => undefined);
     const body: unknown = await response?.json().catch(() => undefined);
     return response?.status === 200 && isObject(body) ? body : undefined;
+  }
+
+  async demandsCertificate(): Promise<boolean> {
+    return demandsCertificate(`${this.#origin}/v1/status/peers`, this.#target.tls);
   }
 
   async #readBody(response: Response): Promise<{ status: number; headers: Headers; text: string }> {

@@ -52,6 +52,12 @@ export async function refusalOfEtcd(to: ConsulClient): Promise<string | undefine
   return own === "off" ? `etcd has authentication, and ${DISABLED}` : allowsOnlyInKonsul("etcd");
 }
 
+/** Why the data of a source that demands client certificates would be less protected in Konsul. */
+export async function refusalOfCertificates(to: ConsulClient): Promise<string | undefined> {
+  if ((await protectionOf(to)) === "deny" || (await to.demandsCertificate())) return undefined;
+  return "the source demands a client certificate, and Konsul needs neither one nor a token. Set acl.enabled with the default policy deny, or tls.client_auth";
+}
+
 /** `off`: Consul has no ACLs. `refusal`: why any data would be less protected in Konsul. */
 export async function compareAclSettings(
   migration: Migration,

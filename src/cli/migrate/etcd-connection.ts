@@ -1,7 +1,7 @@
 import type { GrpcClient } from "../../api/etcd/index.ts";
 import { ANY_ANCHOR, isObject } from "../../base/index.ts";
 import { readCertificates, readPrivateKey } from "../../config/index.ts";
-import { fetchAs } from "../agent-api/client-certificate.ts";
+import { demandsCertificate, fetchAs } from "../agent-api/client-certificate.ts";
 import { proxyAdvice } from "../agent-api/proxy.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
 import { CommandFailed, Unreachable, UsageError, valueOrFail } from "../errors.ts";
@@ -63,6 +63,10 @@ export class EtcdConnection {
     if (reasonOf(reply).includes(NO_AUTHENTICATION)) return false;
     if (reply.ok || reasonOf(reply).includes("authentication failed")) return true;
     throw this.#rejection(reply);
+  }
+
+  async demandsCertificate(): Promise<boolean> {
+    return demandsCertificate(`${this.address}/version`, this.#tls);
   }
 
   close(): void {

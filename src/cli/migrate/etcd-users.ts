@@ -4,9 +4,11 @@ import { storedEtcdName } from "../../app/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import type { ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed } from "../errors.ts";
+import type { Identity } from "./copy-record.ts";
 import type { EtcdConnection, Json } from "./etcd-connection.ts";
 import { ZERO } from "./etcd-keys.ts";
 import { EtcdApiTarget, NO_PORT } from "./etcd-target.ts";
+import type { Source } from "./outdated-copies.ts";
 import { addDifference, attempt, orRejection, type Run } from "./run.ts";
 import { Skipped } from "./skipped.ts";
 
@@ -17,6 +19,12 @@ export interface CopiedUsers {
 }
 
 type Side = Pick<EtcdApiTarget, "call">;
+
+interface Sides {
+  readonly from: Side;
+  readonly to: Side;
+  readonly source: Source;
+}
 
 /** The grants of a user or role, by their description. Each has the fields of the calls that grant and revoke it. */
 type Grants = ReadonlyMap<string, Json>;
@@ -63,11 +71,11 @@ export async function refusalOfUsers(etcd: EtcdConnection, to: ConsulClient): Pr
 }
 
 /** @throws Unreachable, CommandFailed */
-export async function copyUsers(run: Run, from: Side, to: Side): Promise<CopiedUsers> {
-  const roles = new KindCopy(run, ROLES, from, to);
+export async function copyUsers(run: Run, sides: Sides): Promise<CopiedUsers> {
+  const roles = new KindCopy(run, ROLES, sides);
   await roles.plan(() => true);
   await roles.write();
-  const users = new KindCopy(run, USERS, from, to);
+  const users = new KindCopy(run, USERS, sides);
   await users.plan((user, { role }) => {
     if (roles.foreign.has(String(role)))
       run.failures.push(
@@ -77,8 +85,8 @@ export async function copyUsers(run: Run, from: Side, to: Side): Promise<CopiedU
   });
   await users.write();
   // The run may be killed while it copies the keys. The next one must still know which copies are complete.
-  if (roles.writtenCount + users.writtenCount > 0) await run.record.save("running");
-  await nameWithoutPassword(run, await namesOf(to, USERS));
+  if (roles.hasWork || users.hasWork) await run.record.save("running");
+  await nameWithoutPassword(run, (await namesOf(sides.to, USERS)).difference(users.vanished));
   return { roles: roles.writtenCount, tokens: users.writtenCount };
 }
 
@@ -88,27 +96,37 @@ class KindCopy {
   readonly foreign = new Set<string>();
   /** Those that were deleted in Konsul. */
   readonly missing = new Set<string>();
+  /** Copies of those that were deleted in this etcd. They lose their grants, and keep their name. */
+  readonly vanished = new Set<string>();
   writtenCount = 0;
   readonly #planned: { readonly name: string; readonly theirs: Grants; readonly own: Grants | undefined }[] = [];
   readonly #run: Run;
   readonly #kind: Kind;
   readonly #from: Side;
   readonly #to: Side;
+  readonly #source: Source;
 
-  constructor(run: Run, kind: Kind, from: Side, to: Side) {
+  constructor(run: Run, kind: Kind, { from, to, source }: Sides) {
     this.#run = run;
     this.#kind = kind;
     this.#from = from;
     this.#to = to;
+    this.#source = source;
+  }
+
+  get hasWork(): boolean {
+    return this.#planned.length > 0;
   }
 
   async plan(isWanted: (name: string, grant: Json) => boolean): Promise<void> {
     const [{ record }, kind] = [this.#run, this.#kind];
     const skipped = new Skipped(this.#run, `${kind.noun}{|s}`);
     const [names, present] = [await namesOf(this.#from, kind), await namesOf(this.#to, kind)];
-    for (const name of names) {
+    this.#findVanished(present.difference(names));
+    for (const name of names.union(this.vanished)) {
       const identity = [`etcd ${kind.noun}`, name] as const;
-      const theirs = new Map([...(await kind.grantsOf(this.#from, name))].filter(([, one]) => isWanted(name, one)));
+      const granted = names.has(name) ? await kind.grantsOf(this.#from, name) : [];
+      const theirs = new Map([...granted].filter(([, one]) => isWanted(name, one)));
       const own = present.has(name) ? await kind.grantsOf(this.#to, name) : undefined;
       const copied = record.sourceOf(identity);
       if (own !== undefined && fingerprintOf(own) === fingerprintOf(theirs)) {
@@ -122,6 +140,7 @@ class KindCopy {
         skipped.add(own === undefined ? "deleted" : "changed", name);
         if (own === undefined) this.missing.add(name);
       }
+      if (record.sourceOf(identity) !== undefined) record.note(this.#originOf(name), 1);
     }
     skipped.report();
     addDifference(
@@ -129,20 +148,32 @@ class KindCopy {
       [...this.foreign],
       `${kind.noun}{|s} already exist{s|} in Konsul with other grants, and stay{s|}`,
     );
-    const orphans = [...present.difference(names)].filter(
-      (name) => record.sourceOf([`etcd ${kind.noun}`, name]) !== undefined,
-    );
+  }
+
+  /** As with keys, a deletion is followed only for a copy from this etcd, and not if that may have lost data. */
+  #findVanished(absent: ReadonlySet<string>): void {
+    const { record } = this.#run;
+    const { noun } = this.#kind;
+    const copies = [...absent].filter((name) => record.sourceOf([`etcd ${noun}`, name]) !== undefined);
+    for (const name of this.#source.mayHaveLostKeys ? [] : copies)
+      if (record.has(this.#originOf(name))) this.vanished.add(name);
+    const others = copies.filter((name) => !this.vanished.has(name));
     addDifference(
       this.#run,
-      orphans,
-      `copied ${kind.noun}{|s} no longer exist{s|} in etcd, but stay{s|} in Konsul`,
+      others,
+      `copied ${noun}{|s} no longer exist{s|} in etcd, but stay{s|} in Konsul`,
       Infinity,
     );
   }
 
+  #originOf(name: string): Identity {
+    return [this.#kind.noun, this.#source.name, name];
+  }
+
   async write(): Promise<void> {
     const [run, to, { noun, grantsOf }] = [this.#run, this.#to, this.#kind];
-    if (this.#planned.length > 0) await run.record.save("running");
+    if (this.hasWork) await run.record.save("running");
+    const emptied: string[] = [];
     for (const { name, theirs, own } of this.#planned) {
       const subject = `${noun} ${JSON.stringify(name)}`;
       await attempt(run, `The ${subject}`, async () => {
@@ -153,9 +184,11 @@ class KindCopy {
         for (const [what, grant] of theirs)
           await attempt(run, `${what} of the ${subject}`, async () => to.call(`auth/${noun}/grant`, grant));
         run.record.noteSource([`etcd ${noun}`, name], fingerprintOf(await grantsOf(to, name)));
-        this.writtenCount += 1;
+        if (this.vanished.has(name)) emptied.push(name);
+        else this.writtenCount += 1;
       });
     }
+    addDifference(run, emptied, `${noun}{|s} {was|were} deleted in etcd, and lost {its|their} grants`, Infinity);
   }
 }
 

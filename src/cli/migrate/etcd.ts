@@ -39,11 +39,11 @@ export async function copyFromEtcd(
   if (api !== undefined && api.clusterId === header["cluster_id"])
     throw new CommandFailed(`${etcd.address} is this Konsul cluster itself. Give the address of etcd`);
   await nameLeftInEtcd(run, etcd, copiesUsers);
-  const users = copiesUsers && api !== undefined ? await copyUsers(run, etcd, api) : {};
+  const source = sourceAt(run, await sourceOfKeys(run, etcd, cluster), revision);
+  const users = copiesUsers && api !== undefined ? await copyUsers(run, { from: etcd, to: api, source }) : {};
   const agent = new Client(args);
   const isAdvanced = await advanceRevision(agent, run, revision);
   const exact = await exactPutsOrRemedy(run, api, isAdvanced);
-  const source = sourceAt(run, await sourceOfKeys(run, etcd, cluster), revision);
   const leases = new LeaseCopies({ run, etcd, source: cluster, api });
   await leases.open();
   const from = new EtcdKeys(etcd, run, revision);

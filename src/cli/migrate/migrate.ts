@@ -7,7 +7,7 @@ import { say } from "../terminal/messages.ts";
 import { printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { Datacenter } from "./acl-scope.ts";
-import { refusalOfEtcd } from "./acl-settings.ts";
+import { refusalOfCertificates, refusalOfEtcd } from "./acl-settings.ts";
 import { copyAcls, NO_ACLS } from "./acls.ts";
 import { CopyRecord } from "./copy-record.ts";
 import { EtcdConnection } from "./etcd-connection.ts";
@@ -37,16 +37,16 @@ export async function migrate(args: ParsedArgs): Promise<number> {
     const origin =
       source instanceof ConsulClient ? { from: source, datacenter: await datacenterOf(source, to) } : source;
     const record = await CopyRecord.open(to, args.has("overwrite"));
+    const needsCertificate = !args.has("skip-acls") && (await source.demandsCertificate());
     const copiesUsers =
       origin instanceof EtcdConnection && !args.has("skip-acls") && (await origin.hasAuthentication());
-    if (origin instanceof EtcdConnection) {
-      const refusal = copiesUsers ? ((await refusalOfEtcd(to)) ?? (await refusalOfUsers(origin, to))) : undefined;
-      if (refusal !== undefined) {
-        advice = "Correct that, or use --skip-acls";
-        throw new CommandFailed(`No keys were copied, because ${refusal}`);
-      }
-      await record.save("running");
+    const ofUsers = copiesUsers ? ((await refusalOfEtcd(to)) ?? (await refusalOfUsers(origin, to))) : undefined;
+    const refusal = ofUsers ?? (needsCertificate ? await refusalOfCertificates(to) : undefined);
+    if (refusal !== undefined) {
+      advice = "Correct that, or use --skip-acls";
+      throw new CommandFailed(`No keys were copied, because ${refusal}`);
     }
+    if (origin instanceof EtcdConnection) await record.save("running");
     advice = "Copied data stays: run the command again";
     const run: Run = { to, record, progress: "Copying", differences, failures };
     const copied = await withProgress(

@@ -121,7 +121,7 @@ test.if(requires(["etcd", ETCD !== null]))(
       code: 0,
       differences: lines(
         /user already exists.*"taken"$/,
-        /no longer exists in etcd.*"Web"$/,
+        /user was deleted in etcd, and lost its grants: "Web"$/,
         /no password/,
         /only in Konsul/,
       ),
@@ -166,6 +166,51 @@ test.if(requires(["etcd", ETCD !== null]))(
     const { differences } = JSON.parse((await konsul(words, { url: agent.url })).out);
     expect(differences).toContainEqual(expect.stringMatching(/no password.*: "app", "root"$/));
     expect((await own.done("auth/user/get", { name: "app" })).roles).toBeUndefined();
+  },
+  60_000,
+);
+
+test.if(requires(["etcd", ETCD !== null]))(
+  "a user or role that is deleted in etcd loses its grants, unless they were changed here or came from another etcd",
+  async () => {
+    const servers = [await startEtcd("--bcrypt-cost=4"), await startEtcd("--bcrypt-cost=4")];
+    await using _ = { [Symbol.asyncDispose]: async () => Promise.all(servers.map(async ({ stop }) => stop())) };
+    const agent = await startAgent({ ...withPort(), ...ACLS });
+    const own = gateway(agent.etcd, "root");
+    const migrate = async ({ url }) =>
+      konsul(["migrate", "--from-etcd", url, "--from-user", "root:pw", "--token", "root"], { url: agent.url });
+    for (const [at, names] of [["left", "edited", "roleless"], ["other"]].entries()) {
+      for (const name of ["root", ...names]) await gateway(servers[at].url).addUser(name, "pw");
+      await gateway(servers[at].url).done("auth/enable");
+      expect((await migrate(servers[at])).code).toBe(0);
+    }
+    await own.addUser("local", "pw");
+    await own.done("auth/user/grant", { user: "local", role: "roleless" });
+    await own.done("auth/user/grant", { user: "edited", role: "local" });
+    const names = ["left", "edited", "roleless", "other", "local"];
+    for (const name of names) await own.done("auth/user/changepw", { name, password: "pw" });
+    const writers = async () => {
+      const writes = async (name) => (await gateway(agent.etcd, await own.logIn(name, "pw")).put(`${name}/a`)) === 0;
+      const results = await Promise.all(names.map(writes));
+      return names.filter((__, at) => results[at]);
+    };
+    const etcd = async (path, body) =>
+      gateway(servers[0].url, await gateway(servers[0].url).logIn("root", "pw")).done(path, body);
+    for (const name of ["left", "edited"]) await etcd("auth/user/delete", { name });
+    await etcd("auth/role/delete", { role: "roleless" });
+
+    await etcd("auth/disable", {});
+    expect([(await migrate(servers[0])).code, await writers()]).toEqual([0, names]);
+    await gateway(servers[0].url).done("auth/enable");
+    expect(await migrate(servers[0])).toMatchObject({ code: 0, problems: expect.stringMatching(/grants: "left"/) });
+    expect(await writers()).toEqual(["edited", "other", "local"]);
+    expect((await own.done("auth/role/get", { role: "roleless" })).perm).toBeUndefined();
+    expect((await migrate(servers[0])).problems).not.toContain('"left"');
+
+    await etcd("auth/user/add", { name: "left", password: "pw" });
+    await etcd("auth/user/grant", { user: "left", role: "left" });
+    await migrate(servers[0]);
+    expect(await writers()).toContain("left");
   },
   60_000,
 );

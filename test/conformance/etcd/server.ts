@@ -9,6 +9,11 @@ export const ETCD = process.env["ETCD"] ?? Bun.which("etcd");
 export const ETCDCTL = process.env["ETCDCTL"] ?? Bun.which("etcdctl");
 
 export async function startEtcd(...flags: string[]) {
+  return startEtcdWith(undefined, ...flags);
+}
+
+/** `secureUrl`: where it listens with TLS, beside the plain `url`. */
+export async function startEtcdWith(secureUrl: string | undefined, ...flags: string[]) {
   const [port, peers] = freePorts(2);
   const folder = mkdtempSync(join(tmpdir(), "etcd-"));
   const [url, peerUrl] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peers}`];
@@ -16,7 +21,7 @@ export async function startEtcd(...flags: string[]) {
     `--data-dir=${folder}`,
     "--name=one",
     `--initial-cluster=one=${peerUrl}`,
-    `--listen-client-urls=${url}`,
+    `--listen-client-urls=${[url, secureUrl].filter(Boolean).join()}`,
     `--advertise-client-urls=${url}`,
     `--listen-peer-urls=${peerUrl}`,
     `--initial-advertise-peer-urls=${peerUrl}`,
