@@ -372,6 +372,23 @@ describe("a saved login", () => {
     expect((await user.run("konsul kv get migrated")).out.trim()).toBe("1");
   });
 
+  test("ends the logins that it has replaced at its logout, and not before", async () => {
+    const user = newUser();
+    const accessors: string[] = [];
+    const both = ` --http-addr ${cluster.leader.url},${cluster.followers[0].url}`;
+    for (const flags of [both, "", "", ""])
+      accessors.push(JSON.parse((await user.logIn(` --json${flags}`)).out).accessor_id);
+    await manage(admin, `DELETE /acl/tokens/${accessors[1]}`);
+    const existing = async () => {
+      const { tokens } = await manage(admin, "GET /acl/tokens");
+      return accessors.map((accessor) => tokens.some((token) => token.accessor_id === accessor));
+    };
+    expect(await existing()).toEqual([true, false, true, true]);
+    expect((await user.run("konsul logout")).code).toBe(0);
+    expect(await existing()).toEqual([false, false, false, false]);
+    expect(JSON.parse(readFileSync(user.file, "utf8"))).toEqual({ logins: [] });
+  });
+
   test("that has ended, or is damaged, says to log in again", async () => {
     const user = newUser();
     const state = { XDG_STATE_HOME: join(user.home, "state") };

@@ -14,7 +14,11 @@ export interface SavedLogin {
   readonly secret: string;
   /** ISO 8601; null: never. */
   readonly expires_at: string | null;
+  /** Earlier logins at these addresses. A running command may still use one, so they last until the logout. */
+  readonly replaced?: readonly LoginToken[];
 }
+
+export type LoginToken = Pick<SavedLogin, "secret" | "expires_at">;
 
 /** By the XDG base directory specification. Undefined: the process has no home directory. */
 export function loginsFile(): string | undefined {
@@ -47,19 +51,25 @@ export function clusterOf(headers: Headers): string {
   return headers.get("x-konsul-cluster")?.split(".")[0] ?? "";
 }
 
-export function hasExpired({ expires_at: expiresAt }: SavedLogin): boolean {
+export function hasExpired({ expires_at: expiresAt }: LoginToken): boolean {
   return expiresAt !== null && Date.parse(expiresAt) <= Date.now();
 }
 
 function isLogin(value: unknown): value is SavedLogin {
   if (!isObject(value)) return false;
-  const { addresses, cluster, secret, expires_at: expiresAt } = value;
+  const { addresses, cluster, replaced = [] } = value;
   return (
     Array.isArray(addresses) &&
     addresses.every((address) => typeof address === "string") &&
     typeof cluster === "string" &&
-    typeof secret === "string" &&
-    isValidToken(secret) &&
-    (expiresAt === null || typeof expiresAt === "string")
+    Array.isArray(replaced) &&
+    replaced.every(isLoginToken) &&
+    isLoginToken(value)
   );
+}
+
+function isLoginToken(value: unknown): boolean {
+  if (!isObject(value)) return false;
+  const { secret, expires_at: expiresAt } = value;
+  return typeof secret === "string" && isValidToken(secret) && (expiresAt === null || typeof expiresAt === "string");
 }
