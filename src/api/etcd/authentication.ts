@@ -32,7 +32,9 @@ export async function authenticate(
 export async function authStatus(call: Call): Promise<GivenOf<typeof M.AuthStatusResponse>> {
   call.caller.open();
   const { access, replica } = call.context;
-  return { header: call.header(), enabled: access.isEnabled, authRevision: replica.fsm.acl.changedIndex };
+  // Scripts skip their setup if it is true, so it must mean that a request without a user is denied.
+  const enabled = access.isEnabled && !access.isAllowedByDefault;
+  return { header: call.header(), enabled, authRevision: replica.fsm.acl.changedIndex };
 }
 
 /** `isMapped`: the settings give this common name a token, so it stands for no user. */

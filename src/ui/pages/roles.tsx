@@ -78,7 +78,7 @@ function RoleRow({ role, tokenCount }: { readonly role: Role; readonly tokenCoun
       warning={
         <>
           Delete role <b>{name}</b>? {tokenCount === undefined ? "Its tokens" : plural(tokenCount, "token")} will lose
-          its permissions, and new logins will not get them.
+          its permissions.
         </>
       }
       onDelete={async () => deleteAclObject("roles", name, role.modify_index)}

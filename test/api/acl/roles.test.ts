@@ -1,5 +1,6 @@
 // Roles, and the roles and identities of tokens, in the native API.
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { startJwtProvider } from "../../jwt-provider.ts";
 import { until } from "../../until.ts";
 import { startCluster, stopAgents } from "../agent.ts";
 
@@ -25,6 +26,27 @@ beforeAll(async () => {
     await admin(`PUT /acl/policies/${name}`, { rules: [{ resource: "kv", prefix: name, capabilities: ["write"] }] });
 });
 afterAll(stopAgents);
+
+test("a policy or role that a binding rule names is not deleted, unless the rule has variables", async () => {
+  const provider = await startJwtProvider();
+  const config = { jwks_url: provider.jwksUrl, bound_audiences: ["konsul"], claim_mappings: { sub: "sub" } };
+  await admin("PUT /acl/auth-methods/jobs", { type: "jwt", config });
+  const [follower] = cluster.followers;
+  for (const [type, path, body] of [
+    ["policy", "policies", { rules: [] }],
+    ["role", "roles", {}],
+  ] as const) {
+    await admin(`PUT /acl/${path}/bound`, body);
+    const rule = { auth_method: "jobs", bind_type: type, selector: 'value.sub == "bound"' };
+    await admin("POST /acl/binding-rules", { ...rule, bind_name: "${value.sub}" });
+    const { id } = await admin("POST /acl/binding-rules", { ...rule, bind_name: "bound" });
+    const refused = await send(`DELETE /acl/${path}/bound`, undefined, cluster.token, follower);
+    expect([refused.status, refused.body.message]).toEqual([409, expect.stringContaining(id)]);
+    await admin(`DELETE /acl/binding-rules/${id}`);
+    await admin(`DELETE /acl/${path}/bound`, undefined, follower);
+  }
+  await admin("DELETE /acl/auth-methods/jobs");
+});
 
 test("a role can be sent back as it was read, keeps its ID, and gives its tokens what it has now", async () => {
   await admin("PUT /acl/roles/deploy", { description: "deploys", policies: ["a"], ...IDENTITIES });

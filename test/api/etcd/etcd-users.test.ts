@@ -69,6 +69,14 @@ async function startPair(settings) {
 
 const secure = ({ etcd }) => etcd.replace("http", "https");
 
+test("the status says that authentication is enabled only if a call without a user is denied", async () => {
+  expect((await (await start()).admin.done("auth/status")).enabled).toBe(true);
+  const { admin, anybody } = await start({ "acl.default_policy": "allow" });
+  await admin.addUser("app", "one");
+  expect([(await admin.done("auth/status")).enabled, await anybody.put("a")]).toEqual([undefined, 0]);
+  expect(await anybody.logIn("app", "one")).toBeString();
+});
+
 test("users log in at a follower and a client agent, also after a failover, and changes apply to their logins", async () => {
   const { leader, followers, token, peers, untilApplied } = await startCluster(secured());
   const machine = await startMachine(peers, { "etcd.port": freePorts(1)[0] });

@@ -6,6 +6,7 @@ import {
   checkUnchanged,
   consulPolicyChange,
   isElsewhere,
+  refuseIfBound,
   type AclView,
   type Context,
 } from "../../../app/index.ts";
@@ -148,6 +149,7 @@ async function deletePolicy(context: Context, call: Call, query: Query): Promise
   const { respond } = call;
   requireEnabled(context);
   const name = nameOf(call);
+  await refuseIfBound(context, "policy", name);
   const modifyIndex = await deleteAcl(context, call, { kind: "acl-policy-delete", name }, query.index("cas"));
   return respond.json({ message: "Deleted", name, modify_index: modifyIndex });
 }

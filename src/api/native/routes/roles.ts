@@ -3,6 +3,7 @@ import {
   ApiError,
   badRequest,
   checkUnchanged,
+  refuseIfBound,
   roleChange,
   type AclEditView,
   type Context,
@@ -115,6 +116,7 @@ async function putRole(context: Context, call: Call, query: Query): Promise<Resp
 
 async function deleteRole(context: Context, call: Call, query: Query): Promise<Response> {
   requireEnabled(context);
+  await refuseIfBound(context, "role", decodeName(call.rawName));
   const modifyIndex = await changeAclFromState(context, call, (look) => {
     const role = existingRole(look, call);
     checkUnchanged(query.index("cas"), role);
