@@ -28,6 +28,7 @@ test("join tokens are read anew, and stay as they were while their file is empty
 
   expect(warnings).toEqual([
     expect.stringContaining("there is no such file"),
+    undefined,
     expect.stringContaining("no token"),
     expect.stringContaining("there is no such file"),
   ]);

@@ -13,13 +13,30 @@ export interface JoinTokenSettings {
   readonly joinTokenFile: string;
 }
 
+export interface FollowedTokens {
+  readonly tokens: TokensFor;
+  /** Whether a file has become unusable without which the agent would not start. */
+  readonly isRejected: () => boolean;
+}
+
 /** A server's join token also admits client agents, but not the reverse. */
-export function tokensFor(config: Config, polls: FilePolls, logger: Logger): TokensFor {
+export function followJoinTokens(config: Config, polls: FilePolls, logger: Logger): FollowedTokens {
   // Without a peer port, the files need not exist.
-  if (!config.raft.isEnabled && !config.isClient) return () => [];
-  const warn = (why: string): void => logger.warn("Cannot read the join tokens: the previous ones stay valid", { why });
-  const [ofMembers, ofMachines] = [joinTokens(config.raft, polls, warn), joinTokens(config.agents, polls, warn)];
-  return (purpose) => (purpose === "agent" ? [...ofMachines(), ...ofMembers()] : ofMembers());
+  if (!config.raft.isEnabled && !config.isClient) return { tokens: () => [], isRejected: () => false };
+  const unusable = new Set<JoinTokenSettings>();
+  const follow = (settings: JoinTokenSettings): (() => readonly string[]) =>
+    joinTokens(settings, polls, (why) => {
+      unusable.delete(settings);
+      if (why === undefined) return;
+      unusable.add(settings);
+      logger.warn("Cannot read the join tokens: the previous ones stay valid", { why });
+    });
+  const ofMembers = follow(config.raft);
+  const ofMachines = follow(config.agents);
+  return {
+    tokens: (purpose) => (purpose === "agent" ? [...ofMachines(), ...ofMembers()] : ofMembers()),
+    isRejected: () => unusable.values().some((settings) => settings.joinTokens.length === 0),
+  };
 }
 
 /**
@@ -30,20 +47,21 @@ export function tokensFor(config: Config, polls: FilePolls, logger: Logger): Tok
 export function joinTokens(
   settings: JoinTokenSettings,
   polls: FilePolls,
-  warn: (why: string) => void,
+  onChange: (problem: string | undefined) => void,
 ): () => readonly string[] {
   const { joinTokenFile } = settings;
   if (joinTokenFile === "") return () => settings.joinTokens;
   // A random token that no node has, until the file has been read for the first time.
   let known: readonly string[] = [crypto.randomUUID()];
-  let problem = "";
+  let problem: string | undefined;
   polls.follow(
     POLL_MS,
     () => readTokenFile(joinTokenFile),
     (read) => {
       if (read.ok) known = read.value;
-      else if (read.error !== problem) warn(read.error);
-      problem = read.ok ? "" : read.error;
+      const now = read.ok ? undefined : read.error;
+      if (now !== problem) onChange(now);
+      problem = now;
     },
   );
   return () => [...settings.joinTokens, ...known];

@@ -9,7 +9,7 @@ import { openTlsFiles, reloadCertificates, stopCertificates, type CertificateFil
 import { composeStarting } from "./compose-http.ts";
 import { dataDirectoryProblem } from "./data-directory.ts";
 import { JoinAddresses } from "./join-addresses.ts";
-import { tokensFor } from "./join-tokens.ts";
+import { followJoinTokens } from "./join-tokens.ts";
 import { listen } from "./listen.ts";
 import type { Agent } from "./running-agent.ts";
 import { startSecurityReport } from "./security-report.ts";
@@ -60,10 +60,12 @@ async function startParts(given: Omit<StartOptions, "budget" | "security" | "tok
   const files = await openTlsFiles(given);
   if (!files.ok) return files;
   const { http, peer, etcd } = files.value;
+  const { tokens, isRejected } = followJoinTokens(given.config, given.polls, given.logger);
   const options = {
     ...given,
-    isReloadRejected: () => given.isReloadRejected() || [http, peer, etcd].some((port) => port?.isRejected === true),
-    tokens: tokensFor(given.config, given.polls, given.logger),
+    isReloadRejected: () =>
+      given.isReloadRejected() || isRejected() || [http, peer, etcd].some((port) => port?.isRejected === true),
+    tokens,
     security: startSecurityReport(given),
     budget: createBudget(given, files.value.metrics),
   };

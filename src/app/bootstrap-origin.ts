@@ -16,9 +16,16 @@ export function checkBootstrapOrigin({ replica, access, bootstrapHosts }: Server
   // A peer is a follower that has made this check for its client.
   if (bootstrapHosts === "any" || origin.kind === "peer") return;
   const isDirect = origin.kind === "client" && !PROXY_HEADERS.some((name) => request.headers.has(name));
-  if (isDirect && bootstrapHosts.has(addressOf(arrival))) return;
-  throw new ApiError(
-    "permission_denied",
-    "Only a server's own host may create the bootstrap token: run konsul acl bootstrap there, or set acl.initial_management_token on the servers",
-  );
+  if (!isDirect || !bootstrapHosts.has(addressOf(arrival)))
+    throw new ApiError(
+      "permission_denied",
+      "Only a server's own host may create the bootstrap token: run konsul acl bootstrap there, or set acl.initial_management_token on the servers",
+    );
+  // A web page can point its own name at this host, and a proxy may pass its public name on.
+  const hostname = URL.parse(request.url)?.hostname ?? "";
+  if (!bootstrapHosts.isOwnName(hostname))
+    throw new ApiError(
+      "permission_denied",
+      `The bootstrap token is not created under the host name ${hostname}: use localhost, or an IP address of this server`,
+    );
 }

@@ -177,8 +177,14 @@ export interface ServerContext extends Context {
     MachineKeeper,
     "silent" | "states" | "troubles" | "serviceProblems" | "forceLeave" | "isLeaving"
   >;
-  /** The client addresses from which this server accepts the first ACL bootstrap. */
-  readonly bootstrapHosts: "any" | { readonly has: (address: string) => boolean };
+  /** The client addresses from which this server accepts the first ACL bootstrap, and the host names under which it does. */
+  readonly bootstrapHosts:
+    | "any"
+    | { readonly has: (address: string) => boolean; readonly isOwnName: (hostname: string) => boolean };
+  /** `acl.enabled` is not set here, so this server would not start again with a state that has been bootstrapped. */
+  readonly refusesSecuredData: boolean;
+  /** Why the audit log loses lines; undefined: it does not, or there is none. */
+  readonly auditProblem: () => string | undefined;
   /** The file with which an operator resets the ACL bootstrap. */
   readonly aclReset: {
     readonly file: string;

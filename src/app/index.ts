@@ -239,6 +239,7 @@ export {
   readRemoteServiceNames,
 } from "./datacenters/remote-instances.ts";
 export { checksWithoutNode, redactedCheck, visibleInstance } from "./visible-instance.ts";
+export { refuseIfBound } from "./bound-by-rule.ts";
 export { checkBootstrapOrigin } from "./bootstrap-origin.ts";
 export { RateLimit } from "./rate-limit.ts";
 export { diskFault, notReady, notServing } from "./readiness.ts";
@@ -288,6 +289,7 @@ export {
 export { linkedRole, loginCommand, roleChange, tokenChanges } from "./roles.ts";
 export { consulPolicyChange, isElsewhere } from "./consul-policy.ts";
 export { scrape } from "./scrape.ts";
+export { FAILING_AUDIT } from "./insight/problems/failing-audit.ts";
 export { REJECTED_RELOAD } from "./insight/problems/rejected-reload.ts";
 export {
   catchUp,

@@ -11,6 +11,7 @@ const PROBLEMS: ReadonlyMap<string, string> = new Map([
   ["machine_name_taken", "duplicate node name"],
   ["machine_disk", "cannot write to its disk"],
   ["reload_rejected", "reload rejected"],
+  ["audit_failing", "cannot write its audit log"],
   ["machine_too_old", "release too old for a local cache"],
 ]);
 

@@ -1,11 +1,11 @@
 // The proxy files of the manual, before a cluster from `konsul init`. Only addresses, ports and paths are replaced.
 import { afterEach, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { copyFileSync, writeFileSync } from "node:fs";
 import { $ } from "bun";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
-import { cleanUp, konsul, launchAgent, temporaryFolder } from "./agent-process.ts";
+import { cleanUp, KONSUL, konsul, launchAgent, temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 import { startHaproxy, startNginx } from "./proxy-process.ts";
 import { testedBlock } from "./runbooks/pages.ts";
@@ -72,4 +72,28 @@ for (const [name, startProxy] of Object.entries({ nginx: startNginx, haproxy: st
 
     await servers[0].end("SIGTERM");
     for (const host of HOSTS) expect(await put(`/kv/${host}`, "1")).toBe(200);
+  });
+
+for (const [name, startProxy] of Object.entries({ nginx: startNginx, haproxy: startHaproxy }))
+  test.if(requires("linux", name))(`${name} on a server's host passes no bootstrap on`, async () => {
+    const cwd = temporaryFolder();
+    const [port, httpPort] = freePorts(2);
+    await $`${KONSUL} tls ca create && ${KONSUL} tls cert create --node=proxy --host=konsul.example.com --host=127.0.0.1`
+      .cwd(cwd)
+      .quiet();
+    copyFileSync(`${cwd}/proxy-key.pem`, `${cwd}/proxy.pem.key`);
+    const certificate = [`--tls-cert-file=${cwd}/proxy.pem`, `--tls-key-file=${cwd}/proxy-key.pem`];
+    launchAgent([`--data-dir=${cwd}/data`, `--port=${httpPort}`, "--dns-port=0", "--acl-enabled", ...certificate]);
+    const tls = { ca: Bun.file(`${cwd}/konsul-ca.pem`) };
+    const statusOf = async (at: number, path: string, method = "GET") =>
+      (await fetch(`https://127.0.0.1:${at}${path}`, { method, tls }).catch(() => undefined))?.status;
+    await until("the server is ready", async () => statusOf(httpPort, "/health/ready"), { equals: 200 });
+    const file = testedBlock("reference/networks.md", name)
+      .replaceAll(/10\.0\.1\.\d+:8888/g, `127.0.0.1:${httpPort}`)
+      .replace(/:?443 ssl/, `127.0.0.1:${port} ssl`)
+      .replaceAll("/etc/ssl/konsul", cwd);
+    await startProxy(file, port);
+    expect(await statusOf(port, "/acl/bootstrap", "POST")).toBe(403);
+    expect(await statusOf(port, "/v1/acl/bootstrap", "PUT")).toBe(403);
+    expect(await statusOf(httpPort, "/acl/bootstrap", "POST")).toBe(200);
   });

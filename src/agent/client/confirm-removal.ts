@@ -3,7 +3,7 @@ import { FilePolls } from "../../disk/index.ts";
 import { parseHostPort, type HostPort } from "../../transport/index.ts";
 import { openTlsFiles } from "../certificates.ts";
 import { JoinAddresses } from "../join-addresses.ts";
-import { tokensFor } from "../join-tokens.ts";
+import { followJoinTokens } from "../join-tokens.ts";
 import { formerServerFormat } from "../protocol/messages.ts";
 import type { StartOptions } from "../start-options.ts";
 import { clientDialer } from "./identity.ts";
@@ -22,7 +22,7 @@ export async function isRemovalConfirmed(
   addresses: readonly string[],
 ): Promise<boolean> {
   const polls = new FilePolls(given.clock);
-  const tokens = tokensFor(given.config, polls, given.logger);
+  const { tokens } = followJoinTokens(given.config, polls, given.logger);
   polls.stop();
   // A stored key would count as a client agent's run in the data directory.
   const options = { ...given, tokens, isDev: true };

@@ -1,4 +1,4 @@
-import { REJECTED_RELOAD } from "../../app/index.ts";
+import { FAILING_AUDIT, REJECTED_RELOAD } from "../../app/index.ts";
 import { CLOCK_SKEW, type ServiceProblem } from "../../replica/index.ts";
 import type { Metrics } from "../../telemetry/index.ts";
 import type { StreamMessage } from "../protocol/messages.ts";
@@ -7,7 +7,13 @@ import type { StartOptions } from "../start-options.ts";
 /** A problem may name every service, and its server repeats it to the leader every second. */
 const TEXT_LENGTH_MAX = 1_000;
 /** The gravest first. */
-const KINDS = ["machine_not_synced", "machine_disk", "machine_too_old", REJECTED_RELOAD.kind] as const;
+const KINDS = [
+  "machine_not_synced",
+  "machine_disk",
+  "machine_too_old",
+  REJECTED_RELOAD.kind,
+  FAILING_AUDIT.kind,
+] as const;
 type Kind = (typeof KINDS)[number];
 
 /** What operators should know about this client agent, for the cluster's status and the agent's metrics. */
@@ -45,6 +51,10 @@ export class OwnProblems {
     if (isSkewed === this.#isSkewed) return;
     this.#isSkewed = isSkewed;
     this.send();
+  }
+
+  setAudit(reason: string | undefined): void {
+    this.set(FAILING_AUDIT.kind, reason === undefined ? "" : FAILING_AUDIT.textOf(reason));
   }
 
   poll(): void {

@@ -356,6 +356,7 @@ class ClientAgent implements Agent {
     this.#hosting.services.own.sync.onChanges();
     this.#problems.setSkewed(this.#time.skewMs !== 0);
     this.#problems.poll();
+    this.#problems.setAudit(this.#serving.audit?.problem());
     // A busy server may have left the last request without a response.
     this.#resolveAnonymous();
     if (this.#catalog.cluster.access.isEnabled) this.#hosting.acl.refreshSome();

@@ -1,14 +1,17 @@
+import { hostname } from "node:os";
 import { ReceivedEvents } from "../../api/consul/index.ts";
+import { isForeignHost } from "../../api/http/index.ts";
 import { bindKvCounters, PagingSnapshots, type Forwarder, type ServerContext } from "../../app/index.ts";
 import { VERSION } from "../../base/index.ts";
 import type { FullDisks, ServerClocks, ServerLinks, Stalls } from "../../cluster/index.ts";
-import { dnsHostsOf, isOwnAddress, redact } from "../../config/index.ts";
+import { dnsHostsOf, isAclUndecided, isOwnAddress, redact, type Config } from "../../config/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
 import { collectEverywhere } from "../../storage/index.ts";
 import type { Tracing } from "../../telemetry/index.ts";
 import { certificateEnds } from "../certificates.ts";
+import { hostNamesIn } from "../compose-http.ts";
 import type { NodeStart } from "../start-options.ts";
 import { aclResetFile } from "./acl/acl-reset-file.ts";
 import { createSpool } from "./backup/create-spool.ts";
@@ -49,7 +52,7 @@ export function serverContext(
   parts: ApplicationParts,
   keepers: Keepers,
   { machines, datacenters, firstVote, ...monitors }: Monitors,
-  others: Pick<ServerContext, "insight" | "backup" | "stopNode">,
+  others: Pick<ServerContext, "insight" | "backup" | "auditProblem" | "stopNode">,
 ): ServerContext {
   const { options, replica, history, identity, peers, fullDisks, tracing } = parts;
   const { config, clock, logger, files } = options;
@@ -84,7 +87,8 @@ export function serverContext(
     events: new ReceivedEvents(replica, ownNodeName),
     ownNodeName,
     certificateEnds: () => certificateEnds(files),
-    bootstrapHosts: options.isConsulAgent === true ? "any" : { has: isOwnAddress },
+    bootstrapHosts: options.isConsulAgent === true ? "any" : ownHost(config),
+    refusesSecuredData: !options.isDev && isAclUndecided(config),
     aclReset: aclResetFile(config.dataDir),
     ...(peers === undefined ? {} : { invite: peers.invite.bind(peers) }),
     reload: options.reloadSettings,
@@ -102,6 +106,11 @@ export function serverContext(
     clusterId: identity.clusterId,
     epoch: identity.epoch,
   };
+}
+
+function ownHost({ httpAdvertiseAddress, raft }: Config): ServerContext["bootstrapHosts"] {
+  const names = hostNamesIn([httpAdvertiseAddress, raft.advertiseAddress, hostname()]);
+  return { has: isOwnAddress, isOwnName: (name) => !isForeignHost(name, names) };
 }
 
 /** The part of the context that follows from the present settings. */

@@ -88,10 +88,12 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const { hasFullDisk } = keepers;
   const insight = startInsight(parts, { hasFullDisk, stalls, limits: () => context.limits });
   const backup = startBackup(parts, clocks);
+  const audit = auditFileOf(options);
 
   let context: ServerContext = serverContext(parts, keepers, monitors, {
     insight,
     backup,
+    auditProblem: () => audit?.problem(),
     stopNode: () => stopRequest.emit(undefined),
   });
   stops.push(relieveMemory(options, replica.fsm, context.pagingSnapshots));
@@ -99,7 +101,6 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   stops.push(detour?.stop);
   stops.push(sweepRowCaches(clock, replica.fsm.registry));
   const requests = new RequestMetrics(metrics);
-  const audit = auditFileOf(options);
   const aclGuard = new UnsetAclGuard(parts);
   const http = { config, peers, machines, detour, aclGuard, requests, audit };
   const serve = (): void => server.serve(composeHttp(context, http));

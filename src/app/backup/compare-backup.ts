@@ -3,7 +3,7 @@ import type { Context } from "../context.ts";
 import { backupEffects, type BackupEffects, type NamedToken } from "./backup-effects.ts";
 import { BackupDamaged, type BackupHeader } from "./backup-format.ts";
 import { readBackup } from "./read-backup.ts";
-import { RestoredRows } from "./restored-rows.ts";
+import { RestoredRows, type Cluster } from "./restored-rows.ts";
 
 export interface BackupComparison {
   readonly header: BackupHeader;
@@ -28,12 +28,13 @@ export interface StateCounts {
 }
 
 /**
- * Reads a whole backup as a restore does, and tells what a restore would change. @throws BackupDamaged, RestoreFailed
+ * Reads a whole backup as a restore does, and tells what a restore would change. @throws ApiError, BackupDamaged, RestoreFailed
  */
 export async function compareBackup(
-  { replica, clock, datacenter }: Pick<Context, "replica" | "clock" | "datacenter">,
+  context: Cluster & Pick<Context, "clock">,
   body: AsyncIterable<Uint8Array>,
 ): Promise<BackupComparison> {
+  const { replica, clock } = context;
   const { fsm } = replica;
   const before = {
     keys: fsm.keyCount(),
@@ -47,7 +48,7 @@ export async function compareBackup(
   const difference = new BackupDifference(present);
   // A large backup takes seconds, in which others are served.
   const pause = async (): Promise<void> => new Promise((resolve) => clock.defer(resolve));
-  const rows = new RestoredRows({ replica, datacenter });
+  const rows = new RestoredRows(context);
   let header: BackupHeader | undefined;
   for await (const part of readBackup(body)) {
     if (part.kind === "header") {

@@ -11,12 +11,12 @@ import {
   type RestoreResult,
   type RowBatch,
 } from "../../fsm/index.ts";
-import { reserveBytesOf, type Replica, type WriteOutcome } from "../../replica/index.ts";
+import { reserveBytesOf, type WriteOutcome } from "../../replica/index.ts";
 import { ApiError } from "../errors.ts";
 import { BackupDamaged, type BackupHeader } from "./backup-format.ts";
 import { ASK_AGAIN_MS, confirmStamp, PATIENCE_MS } from "./confirm-stamp.ts";
 import { readBackup } from "./read-backup.ts";
-import { RestoredRows } from "./restored-rows.ts";
+import { RestoredRows, type Cluster } from "./restored-rows.ts";
 
 /** Until the first part is written, nothing is lost by giving up. */
 const PATIENCE_AT_FIRST_MS = 5000;
@@ -38,11 +38,9 @@ export class RestoreWriteFailed extends Error {
   }
 }
 
-interface Deps {
-  readonly replica: Replica;
+interface Deps extends Cluster {
   readonly clock: Clock;
   readonly clusterId: string;
-  readonly datacenter: string;
   readonly limits: { readonly stateBytesMax: number; readonly txnBytesMax: number; readonly inflightBytesMax: number };
   /** The restored state gets a higher index. */
   readonly indexMin?: number;

@@ -19,19 +19,25 @@ import {
   type AclRule,
   type AclTokenRow,
   type Adaptation,
+  type RowBatch,
 } from "../../fsm/index.ts";
 import { isElsewhere } from "../consul-policy.ts";
-import type { Context } from "../context.ts";
+import type { Context, ServerContext } from "../context.ts";
+import { ApiError } from "../errors.ts";
 import { LAST_BACKUP } from "../insight/backup-records.ts";
 import { hashSecret } from "../secret-hash.ts";
 import type { NamedToken } from "./backup-effects.ts";
 import { withFields } from "./withheld-secrets.ts";
 
-type Cluster = Pick<Context, "replica" | "datacenter">;
+export type Cluster = Pick<Context, "replica" | "datacenter"> & Partial<Pick<ServerContext, "refusesSecuredData">>;
+
+const SECURED =
+  "The backup is of a cluster with ACLs, but acl.enabled is not set on this server, which would serve all data to anyone and refuse its next start. Nothing was changed. Set acl.enabled on all servers, to true or to false, or restore only the keys with --prefix ''";
 
 export class RestoredRows extends BackupRows {
   /** The tokens whose secret neither the backup nor this cluster has. Complete after `end`. */
   readonly withoutSecret: readonly NamedToken[];
+  readonly #refusesSecuredData: boolean;
 
   constructor(cluster: Cluster) {
     const { replica, datacenter } = cluster;
@@ -50,6 +56,13 @@ export class RestoredRows extends BackupRows {
       presentSetting: (name) => replica.fsm.settings(name),
     });
     this.withoutSecret = withoutSecret;
+    this.#refusesSecuredData = cluster.refusesSecuredData === true;
+  }
+
+  /** @throws ApiError, RestoreFailed */
+  override *end(claim: Parameters<BackupRows["end"]>[0]): IterableIterator<RowBatch> {
+    yield* super.end(claim);
+    if (this.isSecured && this.#refusesSecuredData) throw new ApiError("conflict", SECURED);
   }
 }
 

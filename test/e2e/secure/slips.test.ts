@@ -1,5 +1,5 @@
 // Slips of an operator who wants protection. After each, the agent exits with 2, or a stranger gets nothing.
-import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { requires } from "../../requires.ts";
@@ -130,6 +130,24 @@ function exposedFiles(directory: string): readonly string[] {
   });
 }
 
+/** Waits until the status at the first host has this problem, or no longer has it. */
+async function untilProblem(kind: string, isExpected = true): Promise<void> {
+  const status = async () => konsul(["cluster", "status", "--json", `--token=${TOKEN}`], { url: urlOf(0) });
+  await until(`${kind}: ${isExpected}`, status, {
+    is: ({ out }) => out.includes('"nodes"') && out.includes(`"${kind}"`) === isExpected,
+  });
+}
+
+/** A backup of a secured server, which then ends. */
+async function securedBackup(): Promise<string> {
+  const server = await startSecured({ data_dir: "secured" });
+  local(0, "snapshot", "save", join(folder, "backup"), `--token=${TOKEN}`);
+  const archive = await fetch(`${urlOf(0)}/v1/snapshot`, { headers: { "x-consul-token": TOKEN } });
+  await Bun.write(join(folder, "archive"), await archive.bytes());
+  await server.end("SIGTERM");
+  return join(folder, "backup");
+}
+
 const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
   "a secured server restarts without acl.enabled": async () => {
     await (await startSecured({})).end("SIGTERM");
@@ -153,6 +171,62 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
     expect(await statusOf(`${urlOf(0)}/cluster/snapshot`, "POST", headers)).toBe(200);
     await expectNothingServed(1, { ...OPEN, ...following(), "raft.non_voter": true });
     expect(await statusOf(`${urlOf(0)}/kv/b`, "GET", headers)).toBe(404);
+  },
+  "a secured backup is restored at a server without acl.enabled, or through its client agent": async () => {
+    const backup = await securedBackup();
+    const server = await start(0, { ...OPEN, ...leading() });
+    await start(1, { ...OPEN, ...joining(), client: true });
+    await untilReady(1);
+    const refusal = { code: 1, problems: expect.stringMatching(/acl\.enabled.*--prefix ''/) };
+    for (const [at, flag] of [
+      [0, "--yes"],
+      [0, "--dry-run"],
+      [1, "--yes"],
+    ])
+      expect(await konsul(["snapshot", "restore", backup, flag], { url: urlOf(at) })).toMatchObject(refusal);
+    const asConsul = await fetch(`${urlOf(0)}/v1/snapshot`, { method: "PUT", body: Bun.file(join(folder, "archive")) });
+    expect([await asConsul.text(), await statusOf(`${urlOf(0)}/kv/a`)]).toEqual([
+      expect.stringContaining("acl.enabled"),
+      404,
+    ]);
+    local(0, "snapshot", "restore", backup, "--prefix=", "--yes");
+    await server.end("SIGTERM");
+    await start(0, { ...OPEN, ...leading() });
+    await untilReady(0);
+    expect(await statusOf(`${urlOf(0)}/kv/a`)).toBe(200);
+  },
+  "a secured backup is restored beside a server without acl.enabled": async () => {
+    const backup = await securedBackup();
+    await start(0, { ...OPEN, ...leading(), "acl.enabled": false });
+    const other = await start(1, { ...OPEN, ...following() });
+    await untilReady(1);
+    local(0, "snapshot", "restore", backup, "--yes");
+    await untilProblem("acl_unset");
+    await other.end("SIGTERM");
+    await start(1, { ...OPEN, ...following(), "acl.enabled": false });
+    await untilReady(1);
+    await untilProblem("acl_unset", false);
+  },
+  "ACLs are bootstrapped while one server lacks acl.enabled": async () => {
+    await start(0, { ...ACLS, ...leading() });
+    await start(1, { ...OPEN, ...following() });
+    await untilReady(1);
+    const request = ["curl", "-sf", "http://127.0.0.1:8888/acl/bootstrap", "--json", JSON.stringify({ secret: TOKEN })];
+    run(...network.inside(0), ...request);
+    await untilProblem("acl_unset");
+  },
+  "a secured server reloads a file without acl.enabled": async () => {
+    const server = await startSecured({});
+    writeFileSync(join(folder, "0.json"), JSON.stringify({ data_dir: "data-0", ...OPEN }));
+    server.child.kill("SIGHUP");
+    await untilProblem("reload_rejected");
+  },
+  "a running server's join token file is emptied": async () => {
+    await startSecured({ ...first(), "raft.join_token_file": "token" });
+    writeFileSync(join(folder, "token"), " \n");
+    await untilProblem("reload_rejected");
+    writeFileSync(join(folder, "token"), TOKEN);
+    await untilProblem("reload_rejected", false);
   },
   "a client agent has acl.enabled, and its server has none": async () => {
     const server = await start(0, leading());
@@ -236,7 +310,54 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
   })),
   "backup.keep without a store": isRefused("set backup.url", () => ({ "backup.keep": "1d" })),
   "backup.key_file without a store": isRefused("set backup.url", () => ({ "backup.key_file": "token" })),
-  "an audit log that cannot be written": isRefused("name another file", () => ({ "audit.file": "none/audit.log" })),
+  "an audit log that cannot be written": isRefused("name another file", () => ({
+    data_dir: ".",
+    "audit.file": "none/audit.log",
+  })),
+  "the audit logs of a server and a client agent cannot be opened": async () => {
+    const logs = [0, 1].map((at) => join(folder, `data-${at}/audit.log`));
+    for (const log of logs) mkdirSync(log, { recursive: true });
+    await startSecured({ ...leading(), "audit.enabled": true });
+    await untilProblem("audit_failing");
+    rmdirSync(logs[0]);
+    await untilProblem("audit_failing", false);
+    await start(1, { ...joining(), client: true, "audit.enabled": true });
+    await untilProblem("audit_failing");
+    rmdirSync(logs[1]);
+    await untilProblem("audit_failing", false);
+  },
+  "the audit log's disk is full": async () => {
+    await startSecured({ "audit.file": "/dev/full" });
+    await untilProblem("audit_failing");
+  },
+  "the audit log is standard error, which is a socket as under systemd": async () => {
+    const server = await startSecured({ "audit.file": "/dev/stderr" });
+    expect(statSync(`/proc/${server.child.pid}/fd/2`).isSocket()).toBe(true);
+    await untilLogged(server, '"keys":["a"]');
+    await untilProblem("audit_failing", false);
+  },
+  "an empty bootstrap token without acl.enabled": isRefused("is empty", () => ({ "acl.initial_management_token": "" })),
+  "an empty bootstrap token file setting without acl.enabled": isRefused("is empty", () => ({
+    "acl.initial_management_token_file": "",
+  })),
+  "a blank bootstrap token in a variable": async () => {
+    await expectExit(await launch(0, OPEN, { KONSUL_ACL_INITIAL_MANAGEMENT_TOKEN: " " }), "is empty");
+  },
+  "an empty join token in a list": isRefused("empty entry", () => ({ ...ACLS, ...first(), "raft.join_tokens": [""] })),
+  "an empty join token for client agents beside a real one": isRefused("empty entry", () => ({
+    ...leading(),
+    "agents.join_tokens": ["real", " "],
+  })),
+  "an environment file keeps the quotes of an empty join token": async () => {
+    await expectExit(await launch(0, { ...ACLS, ...first() }, { KONSUL_RAFT_JOIN_TOKEN: '""' }), "in quotes");
+  },
+  "a running server reloads an empty join token": async () => {
+    const server = await startSecured(leading());
+    const settings = { data_dir: "data-0", ...ACLS, ...first(), "raft.join_tokens": [""] };
+    writeFileSync(join(folder, "0.json"), JSON.stringify(settings));
+    server.child.kill("SIGHUP");
+    await untilProblem("reload_rejected");
+  },
   "a misspelt section in a variable": async () => {
     await expectExit(await launch(0, OPEN, { KONSUL_ACLS_ENABLED: "true" }), "KONSUL_ACL_ENABLED");
   },
@@ -253,6 +374,8 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
     const request = ["curl", "-s", "-XPOST", "http://127.0.0.1:8888/acl/bootstrap"];
     expect(run(...network.inside(2), ...request)).toContain("Only a server's own host");
     expect(run(...network.inside(0), ...request, "-HX-Forwarded-For: 192.0.2.1")).toContain("Only a server's own host");
+    for (const at of [0, 1])
+      expect(run(...network.inside(at), ...request, "-HHost: page.example")).toContain("under the host name");
     expect(await konsul(["acl", "bootstrap"], { url: urlOf(0) })).toMatchObject({
       code: 1,
       problems: expect.stringMatching(/Only a server's own host .* on the servers\n$/),
@@ -293,6 +416,10 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
     ...ACLS,
     insecure: true,
   })),
+  "ACLs and a peer port on loopback, without a join token": isRefused("every user of this host", () => ({
+    "acl.enabled": true,
+    "raft.bootstrap": true,
+  })),
   "ACLs are added to the compose file": async () => {
     const file: any = Bun.YAML.parse(
       await Bun.file(join(import.meta.dir, "../../../docker-compose-cluster.yml")).text(),
@@ -320,6 +447,18 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
       problems: expect.stringContaining(urlOf(0, "https")),
     });
     expect(await get(urlOf(0))).toMatchObject({ code: 0, out: "secret" });
+  },
+  "a command has a client certificate, and an address without a scheme": async () => {
+    await startSecured({});
+    const [cert, key] = [`${folder}/n.pem`, `${folder}/n-key.pem`];
+    const get = async (address: string, flags: readonly string[], environment = {}) =>
+      konsul(["kv", "get", "a", `--http-addr=${address}`, `--token=${TOKEN}`, ...flags], { environment });
+    const flags = [`--client-cert=${cert}`, `--client-key=${key}`];
+    const secure = { out: "", problems: expect.stringContaining(urlOf(0, "https")) };
+    const address = `${network.address(0)}:8888`;
+    expect(await get(address, flags)).toMatchObject(secure);
+    expect(await get(address, [], { KONSUL_CLIENT_CERT: cert, KONSUL_CLIENT_KEY: key })).toMatchObject(secure);
+    expect(await get(urlOf(0), flags)).toMatchObject({ code: 0, out: "secret" });
   },
 };
 

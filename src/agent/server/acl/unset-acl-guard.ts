@@ -1,6 +1,7 @@
 import { isServedBeforeRestore, type Execute } from "../../../api/http/index.ts";
 import { untilReadable } from "../../../app/index.ts";
 import { repeat } from "../../../base/index.ts";
+import { isAclUndecided } from "../../../config/index.ts";
 import type { ApplicationParts } from "../server-context.ts";
 
 const POLL_MS = 100;
@@ -11,6 +12,7 @@ const SECURED =
 /**
  * Keeps a server whose configuration has lost `acl.enabled` from opening a secured cluster. It watches the state only
  * until the server has caught up once: a running server goes on while ACLs are enabled on the others, one at a time.
+ * The status then reports it as `acl_unset`.
  */
 export class UnsetAclGuard {
   readonly #parts: ApplicationParts;
@@ -18,9 +20,8 @@ export class UnsetAclGuard {
   #stopPolls: (() => void) | undefined;
 
   constructor(parts: ApplicationParts) {
-    const { acl, writtenKeys } = parts.options.config;
     this.#parts = parts;
-    this.#isWatching = !acl.isEnabled && !writtenKeys.includes("acl.enabled");
+    this.#isWatching = isAclUndecided(parts.options.config);
   }
 
   /** Calls `refuse` within the turn that applies a bootstrap token, before any read that waits for this state. */

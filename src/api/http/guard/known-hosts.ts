@@ -12,7 +12,6 @@ export function rejectUnknownHosts(
   app: App,
   { apis, names }: { readonly apis: readonly Api[]; readonly names: readonly string[] },
 ): App {
-  const known = new Set(names.map((name) => name.toLowerCase()));
   const guard = <R extends ApiRequest, L, A>(fetch: (request: R, listener: L) => A) => {
     /** With the slash at its end. Most requests have the same host as the last one. */
     let allowed = "";
@@ -20,7 +19,7 @@ export function rejectUnknownHosts(
       const { url } = request;
       if (allowed !== "" && url.startsWith(allowed)) return fetch(request, listener);
       const { origin, hostname, pathname } = URL.canParse(url) ? new URL(url) : NO_URL;
-      if (isForeign(hostname, known))
+      if (isForeignHost(hostname, names))
         return rejectBeforeRouting(apis, { request, url: { pathname } }, foreign(hostname));
       allowed = origin === "" ? "" : `${origin}/`;
       return fetch(request, listener);
@@ -30,10 +29,11 @@ export function rejectUnknownHosts(
   return { ...app, fetch: guard(fetch), ...(fetchLight && { fetchLight: guard(fetchLight) }) };
 }
 
-function isForeign(hostname: string, known: ReadonlySet<string>): boolean {
+/** Whether the name may be a public one that is not among these, which are in lower case. */
+export function isForeignHost(hostname: string, names: readonly string[]): boolean {
   const name = hostname.toLowerCase().replace(/\.$/, "");
   const isAddress = name.startsWith("[") || /^[\d.]+$/.test(name);
-  return name.includes(".") && !isAddress && !name.endsWith(".localhost") && !known.has(name);
+  return name.includes(".") && !isAddress && !name.endsWith(".localhost") && !names.includes(name);
 }
 
 const NO_URL = { origin: "", hostname: "", pathname: "" };

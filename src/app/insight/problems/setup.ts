@@ -1,6 +1,7 @@
 import type { MemberKey } from "../../../base/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { DAY_MS } from "../last-day.ts";
+import { FAILING_AUDIT } from "./failing-audit.ts";
 import { memberNames, type ProblemEntry, type Status } from "./problem.ts";
 import { REJECTED_RELOAD } from "./rejected-reload.ts";
 
@@ -123,6 +124,31 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
       if (!isReloadRejected()) return;
       const [{ server, label }, { level, text, check }] = [memberNames(status), REJECTED_RELOAD];
       yield { level, server, title: `Server ${label} has rejected a reload`, text, health: [check, "warn"] };
+    },
+  },
+  {
+    kind: "acl_unset",
+    isAnnounced: true,
+    *find({ refusesSecuredData, replica }, status) {
+      if (!refusesSecuredData || replica.fsm.acl.bootstrapIndex === undefined) return;
+      const { server, label } = memberNames(status);
+      yield {
+        level: "warning",
+        server,
+        title: `Server ${label} runs without ACLs in a secured cluster`,
+        text: "It serves all data without a token, and will not start again without acl.enabled. Set that to true, or to false to open the cluster, and restart the server.",
+      };
+    },
+  },
+  {
+    kind: FAILING_AUDIT.kind,
+    isAnnounced: true,
+    *find({ auditProblem }, status) {
+      const reason = auditProblem();
+      if (reason === undefined) return;
+      const { server, label } = memberNames(status);
+      const title = `Server ${label} cannot write its audit log`;
+      yield { level: "warning", server, title, text: FAILING_AUDIT.textOf(reason) };
     },
   },
   {
