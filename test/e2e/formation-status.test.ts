@@ -12,7 +12,9 @@ test("the status of servers that cannot form a cluster names the missing one, wi
   const acl = { KONSUL_ACL_ENABLED: "true", KONSUL_ACL_INITIAL_MANAGEMENT_TOKEN: SECRET };
   for (const [at, environment] of [acl, {}].entries()) {
     const own = [`--port=${http[at]}`, `--data-dir=${dataDir(at)}`, `--raft-bind-addr=127.0.0.1:${peer[at]}`];
-    await startAgent([...own, ...bootstrapExpectFlags(peer)], environment, { isReadyAwaited: false });
+    await startAgent([...own, "--join-token=secret", ...bootstrapExpectFlags(peer)], environment, {
+      isReadyAwaited: false,
+    });
   }
   const missing = `127.0.0.1:${peer[2]}`;
   const bodyAt = async (url, token) => {
