@@ -9,7 +9,7 @@ import { consulCommands } from "./docs/consul.ts";
 import { errorsReference } from "./docs/errors.ts";
 import { helmValuesReference } from "./docs/helm-values.ts";
 import { metricsReference } from "./docs/metrics.ts";
-import { routesReference } from "./docs/routes.ts";
+import { modesReference, routesReference } from "./docs/routes.ts";
 import { settingsReference } from "./docs/settings.ts";
 
 const REFERENCE = join(import.meta.dir, "..", "docs", "reference");
@@ -19,7 +19,7 @@ const PART = /(<!-- made by scripts\/docs\.ts -->).*?(<!-- end -->)/gs;
 
 /** The generated parts of each page, in the order of their markers. */
 export const GENERATED: Readonly<Record<string, readonly (() => string)[]>> = {
-  "api.md": [errorsReference, routesReference],
+  "api.md": [modesReference, errorsReference, routesReference],
   "cli.md": [commandIndex, commonFlagsReference, commandsReference],
   "consul-compatibility.md": [consulCommands],
   "helm-values.md": [helmValuesReference],

@@ -1,5 +1,5 @@
 import { ERROR_CODE } from "../../src/api/native/schemas/errors.ts";
-import type { Schema } from "../../src/api/native/schemas/schema.ts";
+import type { Schema } from "../../src/app/index.ts";
 import { declaredRoutes } from "../../src/api/native/testing/declared-routes.ts";
 
 /** What the published client accepts. Programs' mocks may rely on each of these. A new route needs no entry. */

@@ -1,4 +1,4 @@
-import type { Schema } from "../../src/api/native/schemas/schema.ts";
+import type { Schema } from "../../src/app/index.ts";
 import { declaredRoutes, namedSchemas } from "../../src/api/native/testing/declared-routes.ts";
 
 const HEAD = `// The responses of Konsul's HTTP API. Generated from src/api/native/schemas by \`bun scripts/docs.ts\`: do not edit.
@@ -40,7 +40,7 @@ function shapeOf(schema: Schema, indent: string): string {
   if (schema.enum !== undefined) return schema.enum.map((value) => JSON.stringify(value)).join(" | ");
   if (anyOf !== undefined) return anyOf.map((variant) => typeOf(variant, indent)).join(" | ");
   if (items !== undefined) return `ReadonlyArray<${typeOf(items, indent)}>`;
-  if (values !== undefined) return `Readonly<Record<string, ${typeOf(values, indent)}>>`;
+  if (typeof values === "object") return `Readonly<Record<string, ${typeOf(values, indent)}>>`;
   if (properties === undefined) return type === "integer" ? "number" : type;
   const inner = `${indent}  `;
   const fields = Object.entries(properties).map(([name, field]) => {

@@ -1,3 +1,4 @@
+import { parametersText, selectorText } from "../../src/api/native/describe-modes.ts";
 import type { Call } from "../../src/api/native/route.ts";
 import { declaredRoutes, type DeclaredRoute } from "../../src/api/native/testing/declared-routes.ts";
 import { code, table } from "./markdown.ts";
@@ -12,8 +13,19 @@ export function routesReference(): string {
   );
 }
 
+/** Which parameters go together. The other paths of single keys, and the deletion of all keys, have the same modes. */
+export function modesReference(): string {
+  const routes = declaredRoutes().filter(({ method, path }) => !/^\S+ \/kv(\/txn)?$|^DELETE \/kv\/$/.test(`${method} ${path}`));
+  const rows = routes.flatMap(({ method, path, modes = [] }) =>
+    modes.map((one, at) => [at === 0 ? code(`${method} ${path}`) : "", selectorText(one), parametersText(one)]),
+  );
+  return table(["Route", "With", "Also takes"], rows);
+}
+
 /** What the route requires of a request that names only its key or service. */
-function permissionOf({ needs, method }: DeclaredRoute): string {
+function permissionOf(route: DeclaredRoute): string {
+  const { method } = route;
+  const { needs } = route.modes?.at(-1) ?? route;
   if (needs === "open") return "none";
   const url = new URL("http://localhost/?key=name");
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- permissions depend on these fields alone

@@ -197,7 +197,9 @@ class RestartingAgent implements Agent {
     if (config.raft.isEnabled && hasOthers) return void this.#restart({ distrust });
     // Without other members there is no source for the data. But the next process may find the directory intact, since
     // it has no open files from before a remount.
-    this.#halt.emit(`Cannot go on, as the disk broke a promise: ${distrust}. The next start checks the data directory`);
+    this.#halt.emit(
+      `Stopping, because a write or sync to the disk failed: ${distrust}. The next start checks the data directory`,
+    );
   }
 
   /**

@@ -41,6 +41,10 @@ function checkValue(value: unknown, schema: Schema, place: string): void {
       return checkObject(value, schema, place);
     case "boolean":
       if (typeof value !== "boolean") throw rejection(place, "must be true or false");
+      return;
+    // The operations of a transaction have a parser of their own, and no request has a fraction.
+    case undefined:
+    case "number":
   }
 }
 
@@ -67,7 +71,7 @@ function checkInteger(value: unknown, { minimum = 0, maximum }: Schema, place: s
 function checkList(value: unknown, { items, maxItems = Infinity }: Schema, place: string): void {
   if (!Array.isArray(value)) throw rejection(place, "must be a list");
   if (value.length > maxItems) throw rejection(place, `must have at most ${maxItems} items: it has ${value.length}`);
-  if (items === undefined || "oneOf" in items) return;
+  if (items === undefined) return;
   for (const [at, item] of value.entries())
     checkValue(item, items, items.type === "object" ? `${place}[${at}]` : place);
 }

@@ -109,7 +109,7 @@ export interface Context {
   }>;
   /** For support bundles. */
   readonly debug: {
-    readonly settings: unknown;
+    readonly settings: object;
     readonly recentLines: () => readonly string[];
     /** Collects garbage in every thread of this process. */
     readonly collect: () => void;

@@ -1,10 +1,12 @@
-// The declarations of request bodies. The OpenAPI document shows them, `checkFields` enforces them, and each carries the
-// type of a value that has passed.
+// The schemas of JSON bodies, and the builders for those of requests. The OpenAPI document shows them, `checkFields`
+// enforces those of requests, and each carries the type of its value.
 import { DURATION } from "./duration.ts";
 
 /** As much of OpenAPI's schemas as this API's bodies need. */
 export interface Schema<Value = unknown> {
-  readonly type: "string" | "integer" | "boolean" | "array" | "object";
+  /** The name of a shared component: the document and the generated types refer to the schema by it. */
+  readonly title?: string;
+  readonly type?: "string" | "integer" | "number" | "boolean" | "array" | "object";
   readonly description?: string;
   readonly nullable?: true;
   readonly enum?: readonly (string | null)[];
@@ -16,9 +18,12 @@ export interface Schema<Value = unknown> {
   readonly "x-max-bytes"?: number;
   readonly maxItems?: number;
   readonly maxProperties?: number;
-  readonly items?: Schema | { readonly oneOf: readonly ObjectSchema[] };
+  readonly items?: Schema;
+  readonly oneOf?: readonly ObjectSchema[];
+  readonly anyOf?: readonly Schema[];
   readonly properties?: Fields;
   readonly required?: readonly string[];
+  /** The values of a map. An object in a response stays open, because a later release may add fields. */
   readonly additionalProperties?: false | Schema;
   readonly example?: unknown;
   readonly [HAS_PARSER]?: true;
@@ -79,7 +84,7 @@ export function flag(description: string): Schema<boolean> {
 }
 
 export function list<Item>(
-  items: Schema<Item> | { readonly oneOf: readonly ObjectSchema[] },
+  items: Schema<Item>,
   example: readonly unknown[],
   more: Pick<Schema, "description" | "maxItems"> = {},
 ): Schema<readonly Item[]> {

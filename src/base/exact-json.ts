@@ -1,7 +1,7 @@
 declare global {
   interface JSON {
     /** Wraps JSON text that `stringify` copies unchanged. */
-    rawJSON(text: string): unknown;
+    rawJSON(text: string): { readonly rawJSON: string };
   }
 }
 
@@ -44,7 +44,7 @@ function countOutsideStrings(text: string, one: number, other: number): number {
 }
 
 /** A 64-bit number as a JSON number with all its digits. */
-export function exactNumber(value: bigint): unknown {
+export function exactNumber(value: bigint): number | { readonly rawJSON: string } {
   // Nearly all flags: a comparison of others with a double costs ten times as much.
   if (value === 0n) return 0;
   if (value <= Number.MAX_SAFE_INTEGER) return Number(value);

@@ -2996,11 +2996,11 @@ export interface Responses {
   readonly "GET /kv": KeyEntry | KeyVersions;
   readonly "PUT /kv": KeyWritten | LockWritten | KeyReverted;
   readonly "DELETE /kv": KeyDeleted | PrefixDeleted | HistoryErased;
-  readonly "GET /kv/": KeyPage | KeyNamePage | KeyTreeLevel | KeyPreviewPage | KeySearch | KeySizes;
+  readonly "GET /kv/": KeyPage | KeyNamePage | KeyPreviewPage | KeyTreeLevel | KeySizes | KeySearch;
   readonly "PUT /kv/": PrefixReverted;
   readonly "DELETE /kv/": PrefixDeleted | HistoryErased;
   readonly "POST /kv/txn": TransactionResult | TransactionPreview;
-  readonly "GET /changes": RecentChanges | ChangePage | ServiceKeyChanges | KeyDifferences | BriefKeyDifferences | CatalogDifferences | ChangeCounts | Outages;
+  readonly "GET /changes": RecentChanges | ChangePage | KeyDifferences | CatalogDifferences | BriefKeyDifferences | ServiceKeyChanges | Outages | ChangeCounts;
   readonly "PUT /register": Registered;
   readonly "DELETE /deregister/{name}": Deregistered;
   readonly "PUT /heartbeat/{name}": HeartbeatReceived;

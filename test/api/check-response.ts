@@ -1,6 +1,6 @@
 // Validates the native API's responses against the schemas of its OpenAPI document. It is stricter than the document,
 // which leaves objects open for later releases: here an undeclared field fails.
-import type { Schema } from "../../src/api/native/schemas/schema.ts";
+import type { Schema } from "../../src/app/index.ts";
 import { declaredRoutes, type DeclaredRoute } from "../../src/api/native/testing/declared-routes.ts";
 
 export interface ReceivedResponse {

@@ -495,7 +495,7 @@ describe("lists of keys", () => {
       ["m/c", "old"],
     ]);
     expect((await call("GET", "/kv/?prefix=m/&after=m/a&at=99999")).body).toMatchObject({ error: "conflict" });
-    expect((await call("GET", `/kv/?rows&at=${first.at}`)).body).toMatchObject({ error: "bad_request", field: "rows" });
+    expect((await call("GET", `/kv/?rows&at=${first.at}`)).body).toMatchObject({ error: "bad_request", field: "at" });
   });
 
   test("folders are counted at any depth, rows are found by their place, and texts in names and values", async () => {

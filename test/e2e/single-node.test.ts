@@ -140,7 +140,7 @@ describe("a changed data folder", () => {
     const agent = await startAgent(["--data-dir", folder]);
     await put(agent.url, "a", "b");
     rmSync(join(folder, "raft"), { recursive: true });
-    expect([await agent.child.exited, agent.log()]).toEqual([1, expect.stringContaining("the disk broke a promise")]);
+    expect([await agent.child.exited, agent.log()]).toEqual([1, expect.stringContaining("to the disk failed")]);
   });
 
   test("a node that ran alone becomes the first of a cluster, with its data", async () => {

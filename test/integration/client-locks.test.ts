@@ -148,7 +148,7 @@ test("the parameters of a lock that keeps its key are rejected where they would 
     "preserve=all": "preserve",
     "acquire=s&preserve=value": "preserve",
     "release=s&preserve=metadata": "preserve",
-    "release=s&delete_unused": "delete_unused",
+    "release=s&delete_unused": "preserve",
     "acquire=s&preserve=all&delete_unused": "delete_unused",
     "acquire=s&preserve=all&flags=1": "flags",
     "release=s&preserve=all": "value",

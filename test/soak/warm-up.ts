@@ -18,7 +18,7 @@ async function warmUpNode(url: string, isOver: () => boolean): Promise<void> {
   const client = async (): Promise<void> => {
     while (left > 0 && !isOver()) {
       left -= 1;
-      const path = left % 8 === 1 ? "/kv/warm/?limit=20" : `/kv/warm/${left % KEYS}`;
+      const path = left % 8 === 1 ? "/kv/?prefix=warm/&limit=20" : `/kv/warm/${left % KEYS}`;
       const init = left % 4 === 0 ? { method: "PUT", body: "v".repeat(100) } : {};
       // The answer does not matter here.
       await fetch(`${url}${path}`, init)

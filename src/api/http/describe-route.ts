@@ -21,6 +21,7 @@ const IDEMPOTENCY_TTL: Parameter = {
 /** A route of any API, as the document shows it. */
 export interface RouteDescription {
   readonly summary: string;
+  readonly description?: string;
   /** Describes the parameter in the path. */
   readonly name?: string;
   /** Any other parameter is rejected, unless the route takes `any`. */
@@ -53,6 +54,7 @@ type Content = Readonly<Record<string, { readonly schema: object }>>;
 /** An operation of OpenAPI. */
 export interface Operation {
   readonly summary: string;
+  readonly description?: string;
   readonly parameters: readonly Parameter[];
   readonly responses: Readonly<Record<string, DescribedResponse>>;
   readonly requestBody?: RequestBody;
@@ -60,7 +62,7 @@ export interface Operation {
 }
 
 export function describeOperation(method: Method, declaredPath: string, described: RouteDescription): Operation {
-  const { summary, query = [], name, body, idempotencyKey } = described;
+  const { summary, description, query = [], name, body, idempotencyKey } = described;
   const path = declaredPath.replace(/\{(\w+)\}/, ":$1");
   const inPath = /:(\w+)/.exec(path)?.[1];
   const parameters: readonly Parameter[] = [
@@ -86,6 +88,7 @@ export function describeOperation(method: Method, declaredPath: string, describe
   );
   return {
     summary,
+    ...(description === undefined ? {} : { description }),
     parameters,
     responses,
     ...(body === undefined ? {} : { requestBody: body }),

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import type { Schema } from "./schemas/schema.ts";
+import type { Schema } from "../../app/index.ts";
 import { declaredRoutes } from "./testing/declared-routes.ts";
 import { PATHS } from "./testing/paths.ts";
 

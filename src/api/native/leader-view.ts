@@ -1,21 +1,16 @@
 import { askServer, canForward, forwardedJsonOf, refuseIfUntrusted, type ServerContext } from "../../app/index.ts";
 import type { MemberKey } from "../../base/index.ts";
-import type { Call, Handle } from "./route.ts";
+import type { Call } from "./route.ts";
 
 /** An operator needs a quick response when the cluster is in trouble. */
 const TIMEOUT_MS = 500;
 
 /** A response that a server without a leader marks as its local view. */
 interface MaybePartial {
-  readonly partial?: boolean;
+  readonly partial?: boolean | undefined;
 }
 
 type View<Body> = (context: ServerContext, call: Call) => Body | Promise<Body>;
-
-/** A handler that responds with `bestView`. */
-export function withLeaderView<Body extends MaybePartial>(view: View<Body>): Handle {
-  return async (context, call) => call.respond.json(await bestView(context, call, view));
-}
 
 /** The leader's view. Without a leader it is the local view, marked as partial. */
 export async function bestView<Body extends MaybePartial>(

@@ -3,9 +3,9 @@ import { Caller, hashSecret } from "../../app/index.ts";
 import { utf8 } from "../../base/index.ts";
 import { createKonsulFsm, encodeCommand, type Command } from "../../fsm/index.ts";
 import { SharedLists } from "../../replica/index.ts";
-import { keyList } from "./keys/key-list.ts";
+import { previews } from "./keys/kv-browse.ts";
+import { ofVisibleKeys } from "./keys/list-keys.ts";
 import { listResponse } from "./lists.ts";
-import { Query } from "./query.ts";
 
 test("permissions that a token gains while its list is built leak to no other token", async () => {
   const fsm = createKonsulFsm();
@@ -30,7 +30,9 @@ test("permissions that a token gains while its list is built leak to no other to
   const respond = { bytes: (body) => new Response(body) };
   const countFor = async (secret: string) => {
     const caller = new Caller({ replica, access, clock }, secret);
-    const list = keyList({ replica, clock, limits: { page: 9 } }, new Query(new URL(url)), { at: undefined, caller });
+    const prefix = utf8("");
+    const fields = ofVisibleKeys({ replica }, (keys, gate) => previews(keys, prefix, { offset: 0, limit: 9, gate }));
+    const list = { scopes: [{ prefix }], fields, reach: () => caller.reach("kv") };
     return (await (await listResponse({ replica }, { request: new Request(url), respond, caller }, list)).json()).total;
   };
   const responses = [countFor("one"), countFor("two")];

@@ -74,14 +74,17 @@ export async function listResponse(
   });
 }
 
-interface Scan extends Pick<List, "isOfNow"> {
+interface Scan<Result> extends Pick<List, "isOfNow"> {
   readonly key: string;
   /** Like `fields` of a list: the first step takes a snapshot, and no step reads more than a few rows. */
-  readonly scan: () => Generator<undefined, unknown>;
+  readonly scan: () => Generator<undefined, Result>;
 }
 
 /** The result of an incremental scan of the registry, as parsed JSON. It is shared like a list. */
-export async function sharedScan({ replica }: Pick<Context, "replica">, { scan, ...options }: Scan): Promise<unknown> {
+export async function sharedScan<Result>(
+  { replica }: Pick<Context, "replica">,
+  { scan, ...options }: Scan<Result>,
+): Promise<Result> {
   const { text } = await replica.lists.get({
     ...options,
     scopes: REGISTRY,
@@ -90,5 +93,6 @@ export async function sharedScan({ replica }: Pick<Context, "replica">, { scan, 
       return {};
     },
   });
-  return new Response(text.body()).json();
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the text is the JSON of such a result
+  return (await new Response(text.body()).json()) as Result;
 }

@@ -16,7 +16,7 @@ export const READ: readonly QueryParameter[] = [
 ];
 
 /** The same for reads of keys, which are linearizable by default. */
-export const KEY_READ_MODES: readonly QueryParameter[] = [
+export const KEY_READ_PARAMETERS: readonly QueryParameter[] = [
   parameter(
     "consistent",
     "boolean",

@@ -1,8 +1,7 @@
 import { CLUSTER_ADMIN, clusterWidePermission, type Capability } from "../../acl/index.ts";
-import { checkKey, checkPrefix, type RequestUrl } from "../../app/index.ts";
+import { checkKey } from "../../app/index.ts";
 import { EMPTY_BYTES, keyText, prefixText } from "../../base/index.ts";
 import type { AclNeed } from "../../fsm/index.ts";
-import { listsOnlyNames } from "./keys/key-list.ts";
 import { decodeName } from "./keys/key-path.ts";
 import { Query } from "./query.ts";
 import type { Call, RequiredPermission } from "./route.ts";
@@ -44,24 +43,15 @@ export function onCheck({ rawName }: Call): readonly AclNeed[] {
   return [{ resource: "health", capability: "write", scope: { exact: name } }];
 }
 
-/** To delete a key, or with `?recurse` all keys that start with it; with `?history`, their past values. */
-export function toDelete(url: RequestUrl, key: Uint8Array): readonly AclNeed[] {
-  const query = new Query(url);
-  const scope = query.flag("recurse") ? { prefix: prefixText(key) } : { exact: keyText(key) };
-  // Otherwise whoever may delete a key could also prevent its undo.
-  return [{ resource: "kv", capability: "delete", scope }, ...(query.flag("history") ? CLUSTER_ADMIN() : [])];
-}
-
-/** To list the keys under `?prefix=`. With `?readable` the handler checks each of them. */
+/** To list the names of the keys under `?prefix=`. */
 export function toList({ url }: Call): readonly AclNeed[] {
-  const query = new Query(url);
-  return query.flag("readable") ? [] : toListAll(query);
+  const [list] = underPrefix(new Query(url));
+  return [list];
 }
 
-/** To list all keys under `?prefix=`, and to read their values unless only names are requested. */
-export function toListAll(query: Query): readonly AclNeed[] {
-  const [list, read] = underPrefix(query);
-  return listsOnlyNames(query) ? [list] : [list, read];
+/** To list them with anything that tells about their values. */
+export function toListValues({ url }: Call): readonly AclNeed[] {
+  return underPrefix(new Query(url));
 }
 
 /** To write and to delete all keys under `?prefix=`, and to read the values that are restored. */
@@ -81,7 +71,7 @@ export function toWatch({ url }: Call): readonly AclNeed[] {
 }
 
 function underPrefix(query: Query): readonly [list: AclNeed, read: AclNeed] {
-  const scope = { prefix: prefixText(checkPrefix(query.key("prefix") ?? EMPTY_BYTES)) };
+  const scope = { prefix: prefixText(query.prefix()) };
   return [
     { resource: "kv", capability: "list", scope },
     { resource: "kv", capability: "read", scope },

@@ -1,10 +1,12 @@
-import { badRequest, durationOf, type RequestUrl } from "../../app/index.ts";
-import { isValidUtf8, keyBytes, type LogIndex } from "../../base/index.ts";
+import { badRequest, checkPrefix, durationOf, type RequestUrl } from "../../app/index.ts";
+import { EMPTY_BYTES, isValidUtf8, keyBytes, type LogIndex } from "../../base/index.ts";
 import type { StateScope } from "../../fsm/index.ts";
 import type { ReadOptions } from "../../replica/index.ts";
 import { percentDecode, rawParameter } from "./keys/key-path.ts";
 
 const DEFAULT_WAIT_MS = 300_000;
+
+const NO_NAMES: readonly string[] = [];
 
 const STALE_READ: ReadOptions = { isConsistent: false };
 
@@ -12,6 +14,8 @@ const STALE_READ: ReadOptions = { isConsistent: false };
 export class Query {
   /** Undefined: there is no query, as with most requests, which saves a call into the runtime. */
   readonly #parameters: URLSearchParams | undefined;
+  /** Most lookups are for a parameter that is absent, which this list shows without a call into the runtime. */
+  readonly #names: readonly string[] = NO_NAMES;
   readonly #url: RequestUrl;
 
   /**
@@ -23,8 +27,9 @@ export class Query {
     this.#url = url;
     if (url.search === "") return;
     this.#parameters = url.searchParams;
+    this.#names = [...this.#parameters.keys()];
     if (known === undefined) return;
-    for (const name of this.#parameters.keys()) {
+    for (const name of this.#names) {
       // The pipeline has handled `dc`.
       if (!known.includes(name) && name !== "dc") {
         const advice = alternatives?.get(name) ?? `it takes ${known.join(", ") || "none"}`;
@@ -38,12 +43,12 @@ export class Query {
   }
 
   has(name: string): boolean {
-    return this.#parameters?.has(name) ?? false;
+    return this.#names.includes(name);
   }
 
   /** The value, unparsed. */
   raw(name: string): string | undefined {
-    return this.#parameters?.get(name) ?? undefined;
+    return this.has(name) ? (this.#parameters?.get(name) ?? undefined) : undefined;
   }
 
   /** All values of a parameter that may be repeated. */
@@ -66,6 +71,11 @@ export class Query {
     // The runtime also puts U+FFFD in place of bytes that are not UTF-8.
     const spelled = value.includes("\uFFFD") ? percentDecode(rawParameter(this.#url, name)) : undefined;
     return spelled === undefined || isValidUtf8(spelled) ? keyBytes(value) : spelled;
+  }
+
+  /** The prefix of keys in `?prefix=`; empty: all keys. @throws ApiError */
+  prefix(): Uint8Array {
+    return checkPrefix(this.key("prefix") ?? EMPTY_BYTES);
   }
 
   integer(name: string, range: { readonly min: number; readonly max: number }): number | undefined {

@@ -1,13 +1,9 @@
-import type { ApiError } from "../../app/index.ts";
+import type { ApiError, Schema, ValueOf } from "../../app/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import { CommonHeaders, sizedResponse } from "../http/index.ts";
+import type { Exactly } from "./schemas/exactly.ts";
 
-declare const BODY: unique symbol;
-
-/** A response with this JSON body. Only the compiler sees the field. */
-export interface Json<Body> extends Response {
-  readonly [BODY]?: Body;
-}
+declare const SENDS: unique symbol;
 
 const NO_MORE: Readonly<Record<string, string>> = {};
 
@@ -21,8 +17,13 @@ function headersOf(type: string): CommonHeaders {
   return headers;
 }
 
-/** Builds the response to one request. Each response carries the request ID and the freshness of this node's state. */
-export class Responder {
+/**
+ * Builds the response to one request. Each response carries the request ID and the freshness of this node's state.
+ * `Sent`: the schemas of the JSON bodies that it may send.
+ */
+export class Responder<in Sent extends Schema = never> {
+  /** Only the compiler sees it: a handler fits a route that declares all that the handler may send. */
+  declare readonly [SENDS]?: (schema: Sent) => void;
   readonly requestId: string;
   readonly #replica: Pick<Replica, "freshness">;
 
@@ -31,8 +32,11 @@ export class Responder {
     this.requestId = requestId;
   }
 
-  /** The handler's return type decides which body it takes. */
-  json<Body>(body: NoInfer<Body>, status = 200, headers: Readonly<Record<string, string>> = NO_MORE): Json<Body> {
+  json<const Body extends ValueOf<Sent>>(
+    body: Body & NoInfer<Exactly<Body, ValueOf<Sent>>>,
+    status = 200,
+    headers: Readonly<Record<string, string>> = NO_MORE,
+  ): Response {
     return this.bytes(JSON.stringify(body), { status, type: "application/json", headers });
   }
 
@@ -54,6 +58,7 @@ export class Responder {
 
   error(error: ApiError): Response {
     const { code, message, fields, headers, status } = error;
-    return this.json({ error: code, message, request_id: this.requestId, ...fields }, status, headers);
+    const body = JSON.stringify({ error: code, message, request_id: this.requestId, ...fields });
+    return this.bytes(body, { status, type: "application/json", headers });
   }
 }

@@ -1,13 +1,13 @@
-import type { RequestContext, ServerContext } from "../../app/index.ts";
+import type { RequestContext, Schema, ServerContext } from "../../app/index.ts";
 import type { AclNeed } from "../../fsm/index.ts";
 import type { DescribedResponse, QueryParameter, RequestBody, RouteTraits } from "../http/index.ts";
 import type { Query } from "./query.ts";
 import type { Responder } from "./respond.ts";
-import type { Schema } from "./schemas/schema.ts";
+import type { AnyOf } from "./schemas/schema.ts";
 
-/** A request on its way to the handler of its route. */
-export interface Call extends RequestContext {
-  readonly respond: Responder;
+/** A request on its way to the handler of its route. `Sent`: the schemas that the handler passes to `respond.json`. */
+export interface Call<in Sent extends Schema = never> extends RequestContext {
+  readonly respond: Responder<Sent>;
 }
 
 /**
@@ -21,15 +21,37 @@ export type RequiredPermission =
   | ((call: Call) => readonly AclNeed[]);
 
 /** Parses the request, calls the replica, and responds. @throws ApiError for every outcome but success */
-export type Handle<C = ServerContext> = (context: C, call: Call, query: Query) => Response | Promise<Response>;
+export type Handle<C = ServerContext, Sent extends Schema = never> = (
+  context: C,
+  call: Call<Sent>,
+  query: Query,
+) => Response | Promise<Response>;
 
 /** The schema of a JSON body, or bodies by media type. */
 export type ResponseBody = Schema | Required<DescribedResponse>;
 
+/** By status. A string describes an error. `describeRoute` adds the errors that any route can return. */
+export type Responses = { readonly 200: ResponseBody } & Readonly<Record<number, ResponseBody | string>>;
+
+/** The schemas that a declared response allows `respond.json` to send. */
+export type SchemasOf<Body> = Body extends { readonly content: infer Content }
+  ? Content extends { readonly "application/json": { readonly schema: infer Json } }
+    ? SchemasOf<Json>
+    : never
+  : Body extends AnyOf<infer Variant>
+    ? Body | Variant
+    : Extract<Body, Schema>;
+
+/** The parameters of one mode of a route. `modes.ts` explains them. */
+export type ModeParameters = Readonly<Record<"when" | "requires" | "query", readonly QueryParameter[]>>;
+
 /** Everything about a route besides its path and its handler. */
-export interface RouteOptions extends RouteTraits {
+export interface RouteOptions<Declared extends Responses = Responses> extends RouteTraits {
   readonly needs: RequiredPermission;
   readonly summary: string;
+  /** `withModes` sets these two, for the documentation. */
+  readonly modes?: readonly (ModeParameters & Pick<RouteOptions, "needs">)[];
+  readonly description?: string;
   /** Describes the parameter in the path. */
   readonly name?: string;
   /** Any other parameter is rejected, unless the route takes `any`. */
@@ -37,8 +59,7 @@ export interface RouteOptions extends RouteTraits {
   /** By the name of a parameter that the route rejects: what to send instead. */
   readonly alternatives?: ReadonlyMap<string, string>;
   readonly body?: RequestBody;
-  /** By status. A string describes an error. `describeRoute` adds the errors that any route can return. */
-  readonly responses: { readonly 200: ResponseBody } & Readonly<Record<number, ResponseBody | string>>;
+  readonly responses: Declared;
   /**
    * `accepted`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it
    * could not keep that promise.
@@ -50,7 +71,7 @@ export interface RouteOptions extends RouteTraits {
 
 /** The complete declaration of one route. */
 export interface Route<C> extends RouteOptions {
-  readonly handle: Handle<C>;
+  readonly handle: Handle<C, Schema>;
   /** Accepted query parameters; undefined: any. */
   readonly parameters: readonly string[] | undefined;
 }

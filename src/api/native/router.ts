@@ -1,4 +1,4 @@
-import type { Context } from "../../app/index.ts";
+import type { Context, Schema, ServerContext } from "../../app/index.ts";
 import {
   isOfOwnAgent,
   type AtClient,
@@ -11,12 +11,20 @@ import {
 } from "../http/index.ts";
 import { describeRoute } from "./describe-route.ts";
 import { isAboutCluster, isOperatorAction } from "./permissions.ts";
-import type { Handle, RouteOptions } from "./route.ts";
+import type { Handle, Responses, RouteOptions, SchemasOf } from "./route.ts";
 import { authorizeRoute, runRoute } from "./run-route.ts";
 
-type ForAllAgents = readonly [handle: Handle<Context>, options: RouteOptions & { readonly atClient: AtClient }];
-type ForServers = readonly [handle: Handle, options: RouteOptions & { readonly atClient?: undefined }];
-type Declaration = ForAllAgents | ForServers;
+/** The handler may send only the JSON that its route declares. */
+type HandleOf<C, Declared> = Handle<C, NoInfer<SchemasOf<Declared[keyof Declared]>>>;
+type ForAllAgents<Declared extends Responses> = readonly [
+  handle: HandleOf<Context, Declared>,
+  options: RouteOptions<Declared> & { readonly atClient: AtClient },
+];
+type ForServers<Declared extends Responses> = readonly [
+  handle: HandleOf<ServerContext, Declared>,
+  options: RouteOptions<Declared> & { readonly atClient?: undefined },
+];
+type Declaration<Declared extends Responses> = ForAllAgents<Declared> | ForServers<Declared>;
 
 /** Declares the routes of the native API. Each is one statement: path, handler and options. */
 export class Router {
@@ -26,27 +34,27 @@ export class Router {
     this.#routes = routes;
   }
 
-  get(path: string, ...declaration: Declaration): this {
+  get<Declared extends Responses>(path: string, ...declaration: Declaration<Declared>): this {
     return this.#add("GET", path, declaration);
   }
 
-  put(path: string, ...declaration: Declaration): this {
+  put<Declared extends Responses>(path: string, ...declaration: Declaration<Declared>): this {
     return this.#add("PUT", path, declaration);
   }
 
-  post(path: string, ...declaration: Declaration): this {
+  post<Declared extends Responses>(path: string, ...declaration: Declaration<Declared>): this {
     return this.#add("POST", path, declaration);
   }
 
-  delete(path: string, ...declaration: Declaration): this {
+  delete<Declared extends Responses>(path: string, ...declaration: Declaration<Declared>): this {
     return this.#add("DELETE", path, declaration);
   }
 
-  #add(method: Method, path: string, declaration: Declaration): this {
+  #add<Declared extends Responses>(method: Method, path: string, declaration: Declaration<Declared>): this {
     const [, options] = declaration;
     const { needs, query = [], isHidden } = options;
     const parameters = query === "any" ? undefined : query.map(({ name }) => name);
-    const handlerOf = <C extends Context>(handle: Handle<C>): Handler<C> => {
+    const handlerOf = <C extends Context>(handle: Handle<C, Schema>): Handler<C> => {
       const route = { ...options, handle, parameters };
       return (context, incoming) => runRoute(route, context, incoming);
     };
@@ -78,6 +86,8 @@ function handlingOf(options: RouteOptions, atClient: AtClient | undefined): Rout
   return isOfOwnAgent(atClient) ? "refused" : "forwarded";
 }
 
-function isForAllAgents(declaration: Declaration): declaration is ForAllAgents {
+function isForAllAgents<Declared extends Responses>(
+  declaration: Declaration<Declared>,
+): declaration is ForAllAgents<Declared> {
   return declaration[1].atClient !== undefined;
 }

@@ -12,6 +12,7 @@ import {
   writeFailure,
   type Context,
   type RequestContext,
+  type Schema,
 } from "../../app/index.ts";
 import { bodyOf } from "../http/index.ts";
 import { announcesBody, rejectBody } from "./bodies/body.ts";
@@ -27,7 +28,7 @@ export function runRoute<C extends Context>(
   incoming: RequestContext,
 ): Response | Promise<Response> {
   const { effect, requestId } = incoming;
-  const call: Call = { ...incoming, respond: new Responder(context.replica, requestId) };
+  const call: Call<Schema> = { ...incoming, respond: new Responder(context.replica, requestId) };
   const mayForward = effect !== "read" && canForward(context, call) && forwardsWrites(context, call);
   return mayForward ? runOrForward(route, context, call) : run(route, context, call);
 }
@@ -36,7 +37,7 @@ export function runRoute<C extends Context>(
  * A write runs here first, so that invalid input never reaches the leader. If only the leader can complete it, it is
  * forwarded, once: clients of this API retry by themselves.
  */
-async function runOrForward<C extends Context>(route: Route<C>, context: C, call: Call): Promise<Response> {
+async function runOrForward<C extends Context>(route: Route<C>, context: C, call: Call<Schema>): Promise<Response> {
   try {
     return await run(route, context, call);
   } catch (cause) {
@@ -65,7 +66,7 @@ export function authorizeRoute(
 }
 
 /** Checks the permissions, then runs the handler. @throws ApiError */
-function run<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
+function run<C>(route: Route<C>, context: C, call: Call<Schema>): Response | Promise<Response> {
   if (call.effect !== "read" && route.idempotencyKey === undefined) refuseIdempotencyKey(call.request);
   const pending = demand(route, call);
   return pending === undefined ? handle(route, context, call) : pending.then(async () => handle(route, context, call));
@@ -87,7 +88,7 @@ function demand({ needs }: Pick<Route<Context>, "needs">, call: Call): undefined
   return caller.demand(needed);
 }
 
-function handle<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
+function handle<C>(route: Route<C>, context: C, call: Call<Schema>): Response | Promise<Response> {
   const query = new Query(call.url, route.parameters, route.alternatives);
   const takesNoBody = call.effect !== "read" && route.body === undefined;
   return takesNoBody && announcesBody(call.request)
@@ -95,7 +96,7 @@ function handle<C>(route: Route<C>, context: C, call: Call): Response | Promise<
     : route.handle(context, call, query);
 }
 
-async function handleWithoutBody<C>(route: Route<C>, context: C, call: Call, query: Query): Promise<Response> {
+async function handleWithoutBody<C>(route: Route<C>, context: C, call: Call<Schema>, query: Query): Promise<Response> {
   const parameters = route.parameters?.join(", ") ?? "";
   const advice = parameters === "" ? "" : `. Its query parameters are ${parameters}`;
   await rejectBody(call.request, `is not accepted by this route${advice}`);

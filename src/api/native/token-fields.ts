@@ -1,11 +1,11 @@
 import { grantsOfToken, tokenDetail } from "../../acl/index.ts";
-import { ApiError } from "../../app/index.ts";
+import { ApiError, type ValueOf } from "../../app/index.ts";
 import type { AclGrants, AclRows, AclTokenRow } from "../../fsm/index.ts";
-
-type Fields = Readonly<Record<string, unknown>>;
+import type { GRANT_FIELDS, TOKEN } from "./schemas/acl.ts";
+import type { ObjectOf } from "./schemas/schema.ts";
 
 /** A token in a response, without its secret. @throws ApiError if there is none */
-export function tokenFields(acl: AclRows, accessor: string): Fields {
+export function tokenFields(acl: AclRows, accessor: string): ValueOf<typeof TOKEN> {
   const row = acl.token(accessor);
   if (row === undefined) throw new ApiError("not_found", "There is no such token");
   const { login, ...grants } = grantsOfToken(acl, accessor);
@@ -26,7 +26,7 @@ export function fieldsOfPlainToken(
   accessor: string,
   row: Pick<AclTokenRow, "description" | "expiresAt" | "createIndex" | "modifyIndex">,
   grants: AclGrants & { readonly roles: readonly string[] },
-): Fields {
+): ValueOf<typeof TOKEN> {
   return {
     accessor_id: accessor,
     description: row.description,
@@ -42,7 +42,7 @@ export function fieldsOfPlainToken(
   };
 }
 
-export function grantFields(grants: AclGrants): Fields {
+export function grantFields(grants: AclGrants): ObjectOf<typeof GRANT_FIELDS> {
   return {
     policies: grants.policies,
     service_identities: grants.serviceIdentities,

@@ -1,4 +1,5 @@
 import { batches, formatIndexRuns, indexRunsOf, isInRuns, type IndexRun, type LogIndex } from "../../base/index.ts";
+import type { PrefixReverted, RevertUndo } from "../../client/api-types.ts";
 import type { KvOperation } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
@@ -21,6 +22,10 @@ export interface RevertQuery {
   readonly limit: number;
 }
 
+interface RevertCounts extends Pick<PrefixReverted, "reverted" | "created" | "changed" | "deleted"> {
+  readonly undo: RevertUndo | undefined;
+}
+
 /** What a revert did, or would do. */
 export class RevertReport {
   created = 0;
@@ -39,12 +44,13 @@ export class RevertReport {
   }
 
   /** The fields of the response. A revert with the parameters of `undo` undoes this one. */
-  get fields(): Readonly<Record<string, unknown>> {
+  get fields(): RevertCounts {
     const { created, changed, deleted } = this;
     const runs = indexRunsOf(this.#written);
     const [first] = runs;
-    const only = runs.length > 1 ? formatIndexRuns(runs) : undefined;
-    const undo = first && { to: first[0] - 1, until: runs.at(-1)?.[1], writes: this.#written.size, only };
+    const until = runs.at(-1)?.[1] ?? 0;
+    const only = runs.length > 1 && { only: formatIndexRuns(runs) };
+    const undo = first && { to: first[0] - 1, until, writes: this.#written.size, ...only };
     return { reverted: created + changed + deleted, created, changed, deleted, undo };
   }
 }
@@ -83,8 +89,8 @@ export async function revertKeys(
     }
   } catch (cause) {
     const { fields } = report;
-    if (!(cause instanceof ApiError) || fields["undo"] === undefined) throw cause;
-    const message = `${cause.message}. Before that, ${String(fields["reverted"])} keys were reverted: repeat the revert to finish it`;
+    if (!(cause instanceof ApiError) || fields.undo === undefined) throw cause;
+    const message = `${cause.message}. Before that, ${fields.reverted} keys were reverted: repeat the revert to finish it`;
     throw new ApiError(cause.code, message, { fields: { ...cause.fields, ...fields }, headers: cause.headers });
   }
   return { report, next };

@@ -43,7 +43,7 @@ test("no read whose token stays is filtered, whatever exists there", async () =>
   const reads = ROUTES.filter(
     ({ method, endpoint }) => method === "GET" && endpoint.withOtherDatacenter === "forwarded",
   );
-  const more = ["/v1/kv/?recurse&", "/v1/kv/none/?keys&", "/kv/?readable&", "/services/?readable&"];
+  const more = ["/v1/kv/?recurse&", "/v1/kv/none/?keys&", "/kv/?rows&readable&", "/services/?readable&"];
   const served = new Set<string>();
   for (const path of [...reads.map((route) => `${route.path}?`), ...more]) {
     const { status, text } = await east.call(`GET ${path.replace(/:\w+|\{\w+\}/, "x")}dc=west`, undefined, headers);

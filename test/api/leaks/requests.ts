@@ -32,6 +32,7 @@ export const ROUTES = apisOf({ acl: {}, etcd: { port: 1 }, tls: {}, hasSwagger: 
       staysOpen: waits === true || path.endsWith("/monitor"),
       isForwarded: withOtherDatacenter === "forwarded",
       query: Array.isArray(described?.query) ? described.query : [],
+      modes: described?.modes ?? [],
       hasBody: described?.body !== undefined,
     });
   api.addRoutes({ add });
@@ -79,7 +80,12 @@ export class Generator {
         );
     const larger = () => query.map(() => query.filter(() => random.chance(4 / query.length)));
     const bodies = this.#times(route.hasBody ? 12 : 0, () => []);
-    const sets = [...query.map((one) => [one]), ...(isThorough ? [...pairs(), ...larger(), ...bodies] : [])];
+    // A route with modes rejects most of the larger sets, so each mode also gets sets of its own parameters.
+    const ofModes = route.modes.flatMap(({ when, requires, query: optional }) =>
+      this.#times(4, () => [...when.slice(0, 1), ...requires, ...optional.filter(() => random.chance(0.5))]),
+    );
+    const more = isThorough ? [...pairs(), ...larger(), ...ofModes, ...bodies] : [];
+    const sets = [...query.map((one) => [one]), ...more];
     // A prefix decides whether a request is allowed at all, so each set is also tried with one.
     const prefix = query.find(({ name }) => name === "prefix");
     const scoped = prefix === undefined ? [] : sets.map((set) => [...set, prefix]);

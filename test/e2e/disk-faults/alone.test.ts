@@ -20,7 +20,7 @@ test.if(requires("loop devices"))(
     expect((await put("before")).status).toBe(200);
     place.cut?.();
     void put("after").catch(() => undefined);
-    expect([await agent.child.exited, agent.log()]).toEqual([1, expect.stringContaining("the disk broke a promise")]);
+    expect([await agent.child.exited, agent.log()]).toEqual([1, expect.stringContaining("to the disk failed")]);
     place.mountAgain?.();
     const again = await startAgent(words);
     expect((await fetch(`${again.url}/kv/before`)).status).toBe(200);

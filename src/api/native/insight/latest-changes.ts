@@ -11,11 +11,13 @@ import {
   type Day,
   type InstanceEvent,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
 import { keyText } from "../../../base/index.ts";
 import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
 import type { DatedEntry } from "../../../history/index.ts";
 import { kindOf } from "../past/versions.ts";
+import type { RECENT_CHANGES } from "../schemas/changes.ts";
 
 /** The position of a change in the order of all changes. */
 export interface Position {
@@ -34,7 +36,7 @@ export interface ChangeQuery {
 }
 
 export interface FoundChange extends Position, Pick<DatedEntry, "time" | "dating"> {
-  readonly kind: string;
+  readonly kind: ValueOf<typeof RECENT_CHANGES>["changes"][number]["kind"];
   readonly name: string;
   readonly text: string | null;
 }

@@ -1,8 +1,11 @@
-import { healthOf, type Day, type ServerContext, MaintenanceImpact } from "../../../app/index.ts";
+import { healthOf, MaintenanceImpact, type Day, type ServerContext, type ValueOf } from "../../../app/index.ts";
 import type { OutputGate, RegistryQueries } from "../../../fsm/index.ts";
 import type { ReadableNames } from "../readable.ts";
+import type { MACHINE } from "../schemas/machines.ts";
 import { instanceFields } from "../services/instance-fields.ts";
 import { instanceDetail, serviceEvents } from "./service-detail.ts";
+
+type Machine = ValueOf<typeof MACHINE>;
 
 const EVENTS_MAX = 50;
 export const NODE_MAINTENANCE = "_node_maintenance";
@@ -19,11 +22,11 @@ interface MachineInstancesOptions {
 export function* machineInstances(
   context: ServerContext,
   { machine, day, names, gate }: MachineInstancesOptions,
-): Generator<undefined, object> {
+): Generator<undefined, Pick<Machine, "instances" | "services_filtered" | "last_instance_of" | "events">> {
   const { registry, services } = context.replica.fsm;
   const moment = registry.moment();
-  const instances: object[] = [];
-  const events: { readonly time: string; readonly service: string }[] = [];
+  const instances: Machine["instances"][number][] = [];
+  const events: Machine["events"][number][] = [];
   for (const located of moment.instancesOn(machine)) {
     yield undefined;
     const { service: name, instance: id } = located.instance;

@@ -1,26 +1,29 @@
 import { parseMemberKey, type LogIndex } from "../../../base/index.ts";
 import {
-  type Caller,
-  type ServerContext,
-  pastOutages,
-  type PastOutage,
   badRequest,
   consecutive,
   endOf,
   historyOf,
   leaderlessSince,
-  type Leaderless,
   lostNodeCheck,
+  pastOutages,
   servicesFailingLike,
+  type Caller,
+  type Leaderless,
+  type PastOutage,
+  type ServerContext,
   type ServerOutage,
+  type ValueOf,
 } from "../../../app/index.ts";
 import { serverNodeNames } from "../../../replica/index.ts";
 import { CLUSTER_READ } from "../permissions.ts";
+import type { OUTAGES, SERVICE_KEY_CHANGES } from "../schemas/changes.ts";
 import { iso } from "./incident.ts";
 import { changesBefore, changesIn, suspectsOf } from "./change-fields.ts";
 import type { Query } from "../query.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
+type Outages = ValueOf<typeof OUTAGES>;
+type Incident = Outages["incidents"][number];
 
 interface OutageRange {
   readonly since: LogIndex;
@@ -39,7 +42,7 @@ export async function outageFields(
   caller: Caller,
   query: Query,
   range: OutageRange,
-): Promise<Fields> {
+): Promise<Outages> {
   const { limit } = range;
   const [text, service] = [query.raw("filter")?.toLowerCase() ?? "", query.raw("service")];
   const isWanted = (name: string): boolean => name.toLowerCase().includes(text) && name === (service ?? name);
@@ -48,11 +51,13 @@ export async function outageFields(
   const { outages, servers, overlaps, isComplete } = await pastOutages(context, range, mayRead);
   const wanted = outages.filter(({ impacts }) => impacts.some((impact) => isWanted(impact.service)));
   const rows = wanted
-    .flatMap(({ cause, impacts }) => impacts.map((impact) => ({ ...impact, cause })))
-    .filter((row) => row.state !== "unavailable" && isWanted(row.service) && overlaps(row))
+    .flatMap(({ cause, impacts }) =>
+      impacts.flatMap(({ state, ...impact }) => (state === "unavailable" ? [] : [{ ...impact, state, cause }])),
+    )
+    .filter((row) => isWanted(row.service) && overlaps(row))
     .toSorted((a, b) => b.from - a.from);
   const starts = outages.flatMap(({ impacts }) => impacts.slice(0, 1));
-  const incidents: Fields[] = [];
+  const incidents: Incident[] = [];
   for (const outage of wanted.slice(0, limit)) {
     const isExplained = withChanges && incidents.length < EXPLAINED_MAX;
     incidents.push({
@@ -79,9 +84,7 @@ export async function serviceChangeFields(
   caller: Caller,
   query: Query,
   range: { readonly afterIndex: LogIndex; readonly until: LogIndex },
-): Promise<Fields> {
-  for (const name of ["by", "kind", "prefix", "differences", "from", "filter", "limit"])
-    if (query.has(name)) throw badRequest(name, "cannot be combined with service");
+): Promise<ValueOf<typeof SERVICE_KEY_CHANGES>> {
   const service = query.raw("service") ?? "";
   if (service === "") throw badRequest("service", "must not be empty");
   historyOf(context);
@@ -95,7 +98,7 @@ function serverFields(
   logged: readonly ServerOutage[],
   leaderless: readonly Leaderless[],
   limit: number,
-): Fields {
+): Pick<Outages, "servers" | "no_leader"> {
   const names = serverNodeNames(replica.status().core.membership.members);
   const ids = new Map([...names].map(([key, node]) => [node, parseMemberKey(key).id]));
   const all = [
@@ -115,14 +118,17 @@ function serverFields(
 }
 
 /** For an ongoing outage whose output is the last result of a node that is unreachable now. */
-function staleFields({ replica: { fsm }, insight }: ServerContext, { cause, reporter }: PastOutage): Fields {
+function staleFields(
+  { replica: { fsm }, insight }: ServerContext,
+  { cause, reporter }: PastOutage,
+): Pick<Incident, "stale_since"> {
   const placed =
     cause.kind === "machine" ? undefined : reporter && fsm.registry.instance(reporter.service, reporter.instance);
   const lost = placed && lostNodeCheck(placed);
   return lost === undefined ? {} : { stale_since: iso(insight.dates.dateOf(lost.statusAt)) };
 }
 
-function periodFields({ from, to }: Pick<PastOutage, "from" | "to">): Fields {
+function periodFields({ from, to }: Pick<PastOutage, "from" | "to">): Pick<Incident, "from" | "to"> {
   return {
     from: from === 0 ? null : new Date(from).toISOString(),
     to: to === Infinity ? null : new Date(to).toISOString(),
@@ -130,7 +136,7 @@ function periodFields({ from, to }: Pick<PastOutage, "from" | "to">): Fields {
 }
 
 /** An ongoing outage lists the current states, as the overview does. A past one lists the worst state of each service. */
-function incidentFields({ gate }: Caller, outage: PastOutage): Fields {
+function incidentFields({ gate }: Caller, outage: PastOutage): Incident {
   const { cause, output, impacts } = outage;
   const counted = outage.to === Infinity ? impacts.filter(({ to }) => to === Infinity) : impacts;
   const namesIn = (wanted: string): ReadonlySet<string> =>
@@ -152,7 +158,7 @@ async function changeFields(
   caller: Caller,
   { cause, index, from, to, impacts }: PastOutage,
   starts: PastOutage["impacts"],
-): Promise<Fields> {
+): Promise<Pick<Incident, "before" | "during" | "changes_truncated">> {
   if (index === 0 || cause.kind.endsWith("maintenance")) return {};
   const alike = impacts.slice(0, 1).flatMap((first) => servicesFailingLike(first, starts));
   const suspects = suspectsOf(cause, [...new Set(impacts.map(({ service }) => service))], alike);

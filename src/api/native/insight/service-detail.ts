@@ -10,6 +10,9 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import type { ServiceEntry } from "../../../fsm/index.ts";
+import type { ObjectOf } from "../schemas/schema.ts";
+import type { STATUS_CHANGE_FIELDS } from "../schemas/services.ts";
+import type { InstanceFields } from "../services/instance-fields.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -78,7 +81,11 @@ function sinceOf({ replica: { fsm }, insight }: ServerContext, { name, id }: Ser
 }
 
 /** An instance's status, and its timeline of the last 24 hours. */
-export function instanceDetail(context: ServerContext, day: Day, entry: ServiceEntry): Fields {
+export function instanceDetail(
+  context: ServerContext,
+  day: Day,
+  entry: ServiceEntry,
+): Pick<InstanceFields, "status" | "since" | "day" | "machine" | "node_unreachable_since"> {
   const { condition: status } = healthOfEntry(context.replica.fsm, entry);
   const line = day.services.get(entry.name)?.instances.get(entry.id)?.line.stretches(day.from);
   const { fsm } = context.replica;
@@ -92,25 +99,25 @@ export function instanceDetail(context: ServerContext, day: Day, entry: ServiceE
     machine: placed?.node.name ?? "",
     ...(lost === undefined
       ? {}
-      : { node_unreachable_since: iso(context.insight.dates.dateOf(lost.statusAt) ?? context.clock.wall()) }),
+      : {
+          node_unreachable_since: new Date(
+            context.insight.dates.dateOf(lost.statusAt) ?? context.clock.wall(),
+          ).toISOString(),
+        }),
   };
 }
 
-interface ServiceEvent extends Fields {
-  readonly time: string;
-  readonly instance: string;
-}
+type ServiceEvent = ObjectOf<typeof STATUS_CHANGE_FIELDS>;
 
 /** The last status changes of a service's instances, newest first. */
 export function serviceEvents({ services }: Day, name: string): readonly ServiceEvent[] {
   return (services.get(name)?.events ?? [])
-    .filter(({ from, to }) => from !== undefined && to !== undefined)
-    .slice(0, EVENTS_MAX)
-    .map(({ time, instance, from, to, text }) => ({
-      time: new Date(time).toISOString(),
-      instance,
-      from,
-      to,
-      output: text,
-    }));
+    .values()
+    .flatMap(({ time, instance, from, to, text: output }) =>
+      from === undefined || to === undefined
+        ? []
+        : [{ time: new Date(time).toISOString(), instance, from, to, output }],
+    )
+    .take(EVENTS_MAX)
+    .toArray();
 }

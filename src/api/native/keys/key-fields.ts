@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { formatDuration, isEphemeralHolder, type PastRow } from "../../../app/index.ts";
+import { formatDuration, isEphemeralHolder, type PastRow, type ValueOf } from "../../../app/index.ts";
 import {
   copySpan,
   exactNumber,
@@ -10,14 +10,23 @@ import {
   type ByteSpan,
 } from "../../../base/index.ts";
 import type { KonsulFsm, KvRow, KvView, OutputGate } from "../../../fsm/index.ts";
+import type { ENTRY_FIELDS, ERASED_KEY, KEY_ENTRY } from "../schemas/keys.ts";
+import type { ObjectOf } from "../schemas/schema.ts";
+
+export type KeyFields = ValueOf<typeof KEY_ENTRY>;
+
+/** A key without what depends on its lease or its session. */
+type EntryFields = ObjectOf<typeof ENTRY_FIELDS>;
+
+type PastFields = (EntryFields & Pick<KeyFields, "ttl">) | ValueOf<typeof ERASED_KEY>;
 
 /** The fields of a key in responses and events. */
-export function keyFields(key: string, row: KvRow, gate: OutputGate): KeyFields {
+export function keyFields(key: string, row: KvRow, gate: OutputGate): EntryFields {
   return passedFields(gate.key(key), row);
 }
 
 /** The same for one of the keys of a list. */
-export function listedFields(view: KvView, gate: OutputGate): KeyFields {
+export function listedFields(view: KvView, gate: OutputGate): EntryFields {
   gate.listedKey(view.key);
   return passedFields(keyTextOfSpan(view.key), view);
 }
@@ -26,7 +35,7 @@ export function listedFields(view: KvView, gate: OutputGate): KeyFields {
  * The value is text if it is UTF-8, else base64. Each case is one object literal, because building the object step by
  * step would cost more than the read.
  */
-function passedFields(key: string, row: KvRow | KvView): KeyFields {
+function passedFields(key: string, row: KvRow | KvView): EntryFields {
   const { modifyIndex: modify_index, createIndex: create_index, lock } = row;
   const bytes = row.value instanceof Uint8Array ? spanOf(row.value) : row.value;
   const value = textOf(bytes);
@@ -42,7 +51,10 @@ function passedFields(key: string, row: KvRow | KvView): KeyFields {
  * The earliest expiry of a key with a lease, unless the lease is renewed. `ttl`: the lease is the key's own. `leased`:
  * an etcd client holds it.
  */
-export function expiryFields(fsm: Pick<KonsulFsm, "leases" | "dateOf">, { lease }: KvRow): KeyFields {
+export function expiryFields(
+  fsm: Pick<KonsulFsm, "leases" | "dateOf">,
+  { lease }: KvRow,
+): Pick<KeyFields, "expires" | "ttl" | "leased"> {
   const row = lease === undefined ? undefined : fsm.leases.get(lease);
   if (row === undefined) return {};
   const date = fsm.dateOf(row.endsAt);
@@ -53,13 +65,11 @@ export function expiryFields(fsm: Pick<KonsulFsm, "leases" | "dateOf">, { lease 
 /** Tells the reader of a held key whether it ends with its holder, as few tokens may read sessions. */
 export function withEphemeral(fsm: Pick<KonsulFsm, "sessions" | "kv">, fields: KeyFields): KeyFields {
   const { session } = fields;
-  if (typeof session !== "string") return fields;
+  if (session === undefined) return fields;
   // A later page may show a hold that has ended since.
-  const isGone = fsm.kv.get(keyBytes(String(fields["key"])))?.createIndex !== fields["create_index"];
+  const isGone = fsm.kv.get(keyBytes(fields.key))?.createIndex !== fields.create_index;
   return { ...fields, ephemeral: isEphemeralHolder(fsm, session) ?? isGone };
 }
-
-export type KeyFields = Readonly<Record<string, unknown>>;
 
 function textOf(value: ByteSpan): string | undefined {
   const text = spanText(value, "utf8");
@@ -67,13 +77,12 @@ function textOf(value: ByteSpan): string | undefined {
 }
 
 /** `lock_index` is the fencing token; `session` is present only while a session holds the lock. */
-function lockFields({ index, session }: NonNullable<KvRow["lock"]>): KeyFields {
+function lockFields({ index, session }: NonNullable<KvRow["lock"]>): Pick<KeyFields, "lock_index" | "session"> {
   return { lock_index: index, ...(session === "" ? {} : { session }) };
 }
 
-/** The fields of a past version in responses; null: the key did not exist. */
-export function pastFields(key: string, row: PastRow, gate: OutputGate, ttlMs?: number): KeyFields | null {
-  if (row === undefined) return null;
+/** The fields of a past version in responses. */
+export function pastFields(key: string, row: NonNullable<PastRow>, gate: OutputGate, ttlMs?: number): PastFields {
   if (typeof row === "string") return { key: gate.key(key), erased: true, ...(row === "dropped" && { dropped: true }) };
   const fields = keyFields(key, row, gate);
   return ttlMs === undefined ? fields : { ...fields, ttl: formatDuration(ttlMs) };

@@ -5,27 +5,25 @@ import type { Query } from "../query.ts";
 
 const TURN_MS = { default: 1000, max: 10_000 };
 
-export const QUEUE = [
-  parameter(
-    "queue",
-    "string",
-    "with `index`: waits for the caller's turn instead of a change, one caller per change of the key. `write`: to write it; `lock`: to acquire its lock, once that is free",
-  ),
-  parameter(
-    "turn",
-    "string",
-    `with \`queue\`: how long others wait for this caller's write, 1s by default, at most 10s; ${DURATION}`,
-  ),
-];
+export const QUEUE = parameter(
+  "queue",
+  "string",
+  "with `index`: waits for the caller's turn instead of a change, one caller per change of the key. `write`: to write it; `lock`: to acquire its lock, once that is free",
+);
 
-/** Like `prepareRead`, for a read with `queue` or `turn`. @throws ApiError */
+export const TURN = parameter(
+  "turn",
+  "string",
+  `with \`queue\`: how long others wait for this caller's write, 1s by default, at most 10s; ${DURATION}`,
+);
+
+/** Like `prepareRead`, for a read with `queue`. @throws ApiError */
 export async function prepareQueuedRead(
   { replica }: Context,
   { request, caller, key }: Pick<WriteCall, "request" | "caller"> & { readonly key: Uint8Array },
   query: Query,
 ): Promise<undefined> {
   const purpose = query.raw("queue");
-  if (purpose === undefined) throw badRequest("turn", "requires queue");
   if (purpose !== "lock" && purpose !== "write") throw badRequest("queue", `must be lock or write: it is "${purpose}"`);
   const turnMs = query.durationMs("turn") ?? TURN_MS.default;
   if (turnMs > TURN_MS.max) throw badRequest("turn", "must be at most 10s");

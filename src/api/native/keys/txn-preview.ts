@@ -1,7 +1,7 @@
-import { badRequest, holderOf, keyStateOf, type Caller } from "../../../app/index.ts";
+import { badRequest, holderOf, keyStateOf, type Caller, type ValueOf } from "../../../app/index.ts";
 import { compareBytes, keyText, targetHold } from "../../../base/index.ts";
 import type { KonsulFsm, KvOperation, KvRow } from "../../../fsm/index.ts";
-import type { KeyFields } from "./key-fields.ts";
+import type { TRANSACTION_PREVIEW } from "../schemas/keys.ts";
 
 type Content = Pick<KvRow, "value" | "flags" | "lock" | "lease">;
 
@@ -13,7 +13,7 @@ export function previewOf(
   fsm: Pick<KonsulFsm, "kv" | "leases">,
   caller: Caller,
   operations: readonly KvOperation[],
-): readonly KeyFields[] {
+): ValueOf<typeof TRANSACTION_PREVIEW>["results"] {
   const written = new Map<string, Content | undefined>();
   return operations.map((one, at) => {
     if (one.op !== "set" && one.op !== "delete")
@@ -34,7 +34,7 @@ export function previewOf(
     return {
       op: one.op,
       key,
-      ...(isRecord && { record: hold.reason }),
+      ...(isRecord && hold.reason !== "leased" && { record: hold.reason }),
       effect: isSame ? "unchanged" : effect,
       ...(holderOf(old) === undefined ? {} : { locked: true }),
       ...(old.lease !== undefined && fsm.leases.get(old.lease)?.isOfKey === false ? { leased: true } : {}),

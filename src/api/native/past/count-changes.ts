@@ -5,10 +5,13 @@ import {
   untilReadable,
   type Caller,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
 import type { LogIndex } from "../../../base/index.ts";
 import { KEYS_TABLE, RECORDED_TABLES } from "../../../fsm/index.ts";
-import type { KeyFields } from "../keys/key-fields.ts";
+import type { CHANGE_COUNTS } from "../schemas/changes.ts";
+
+type Counts = ValueOf<typeof CHANGE_COUNTS>;
 
 const KIND_OF: ReadonlyMap<number, string> = new Map([
   [KEYS_TABLE, "keys"],
@@ -24,7 +27,7 @@ const KIND_OF: ReadonlyMap<number, string> = new Map([
  * The number of changes by kind and ten-minute period, since a time in ms. A client that cannot read all keys and
  * services gets no counts.
  */
-export async function countFields(context: ServerContext, caller: Caller, since: number): Promise<KeyFields> {
+export async function countFields(context: ServerContext, caller: Caller, since: number): Promise<Counts> {
   await caller.demand([]);
   const { begun } = await historyOf(context).state();
   const mayCount = (["kv", "service"] as const).every((resource) =>
@@ -37,7 +40,7 @@ export async function countFields(context: ServerContext, caller: Caller, since:
   }
   return {
     counts: [...counts].map(([key, count]) => {
-      const [at, kind] = key.split(" ");
+      const [at, kind = ""] = key.split(" ");
       return [Number(at), kind, count];
     }),
     begun: begun === undefined ? null : new Date(begun).toISOString(),
@@ -49,7 +52,7 @@ export async function lossFields(
   context: ServerContext,
   { prefix, until }: { readonly prefix: Uint8Array; readonly until: LogIndex },
   signal: AbortSignal,
-): Promise<KeyFields> {
+): Promise<Counts["losses"]> {
   const history = historyOf(context);
   if (context.replica.fsm.stateIndex < until) await untilReadable(context.replica, { isConsistent: true, signal });
   const state = await history.state();

@@ -11,12 +11,15 @@ import {
   writtenRows,
   type Caller,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
 import { keyText, type LogIndex } from "../../../base/index.ts";
 import { KEYS_TABLE, RECORDED_TABLES } from "../../../fsm/index.ts";
 import type { ChangeFilter, RowChange } from "../../../history/index.ts";
-import type { KeyFields } from "../keys/key-fields.ts";
+import type { CHANGE_PAGE } from "../schemas/changes.ts";
 import { authorOf, kindOf } from "./versions.ts";
+
+type ListedChange = ValueOf<typeof CHANGE_PAGE>["changes"][number];
 
 const ACCESS_TABLES = (["policies", "tokens", "tokenLinks", "roles", "authMethods", "bindingRules"] as const).map(
   (name) => RECORDED_TABLES[name],
@@ -53,9 +56,9 @@ export async function listChanges(
   context: ServerContext,
   caller: Caller,
   { kind, text, limit, until, ...filter }: ChangeListQuery,
-): Promise<{ readonly changes: readonly KeyFields[]; readonly next?: LogIndex }> {
+): Promise<{ readonly changes: readonly ListedChange[]; readonly next?: LogIndex }> {
   const tables = KINDS.get(kind);
-  const changes: KeyFields[] = [];
+  const changes: ListedChange[] = [];
   let count = 0;
   const [pause, written] = [pacer(context.clock), writtenRows(context)];
   const range = { ...filter, ...(tables === undefined ? {} : { tables }), until };
@@ -63,7 +66,7 @@ export async function listChanges(
     for (const change of withoutLoginTokens(entry)) {
       await pause();
       const described = await changeFields(context, caller, change, written);
-      if (described !== undefined && (kind === "all" || described["of"] === kind) && matches(described, change, text))
+      if (described !== undefined && (kind === "all" || described.of === kind) && matches(described, change, text))
         changes.push(described);
     }
     count += entry.length;
@@ -72,11 +75,11 @@ export async function listChanges(
   return { changes };
 }
 
-function matches(described: KeyFields, { subject }: RowChange, text: string): boolean {
+function matches(described: ListedChange, { subject }: RowChange, text: string): boolean {
   return (
     text === "" ||
     subject?.name.toLowerCase().includes(text) === true ||
-    ["name", "instance", "by_name", "text", "was", "now"].some((field) => {
+    (["name", "instance", "by_name", "text", "was", "now"] as const).some((field) => {
       const value = described[field];
       return typeof value === "string" && value.toLowerCase().includes(text);
     })
@@ -88,7 +91,7 @@ async function changeFields(
   caller: Caller,
   change: RowChange,
   written: ReturnType<typeof writtenRows>,
-): Promise<KeyFields | undefined> {
+): Promise<ListedChange | undefined> {
   const { gate } = caller;
   const about = { modify_index: change.index, ...authorOf(context, change) };
   if (change.table === KEYS_TABLE) {

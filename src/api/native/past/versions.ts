@@ -1,8 +1,8 @@
 import {
   diffValues,
   historyOf,
-  isExcluded,
   isCutByFullDisk,
+  isExcluded,
   knownSince,
   leaseOf,
   pacer,
@@ -11,25 +11,16 @@ import {
   type Context,
   type PastRow,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
 import { keyText } from "../../../base/index.ts";
 import type { KeyChange } from "../../../client/api-types.ts";
 import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
 import type { DatedEntry } from "../../../history/index.ts";
-import { pastFields, type KeyFields } from "../keys/key-fields.ts";
+import { pastFields } from "../keys/key-fields.ts";
+import type { CHANGE_KINDS, KEY_VERSION, KEY_VERSIONS } from "../schemas/history.ts";
 
-export interface Versions {
-  /** Newest first. */
-  readonly versions: readonly KeyFields[];
-  /** The limit left out older ones. */
-  readonly more: boolean;
-  /** False: the key may have had older versions, before the history begins or in a gap. */
-  readonly complete: boolean;
-  readonly lost_to_full_disk?: true;
-  readonly excluded?: true;
-  /** The version before the oldest listed one was dropped. */
-  readonly older_dropped?: true;
-}
+type Versions = Omit<ValueOf<typeof KEY_VERSIONS>, "key">;
 
 interface VersionQuery {
   readonly limit: number;
@@ -54,14 +45,15 @@ export async function versionsOf(
   const state = await history.state();
   const afterIndex = knownSince(state);
   const found = await history.changes({ table: KEYS_TABLE, key, afterIndex, until, isNewestFirst: true, limit });
-  const versions: KeyFields[] = [];
+  const versions: ValueOf<typeof KEY_VERSION>[] = [];
   let after: PastRow = now;
   let ttlMs = isBrief ? undefined : await ttlOf(context, now, until);
   const pause = pacer(context.clock);
   for (const change of found.changes) {
     await pause();
     const before = rowOf(change.before);
-    const value = isBrief ? diffValues(before, after) : pastFields(name, after, gate, ttlMs);
+    const whole = isBrief || after === undefined ? undefined : pastFields(name, after, gate, ttlMs);
+    const value = isBrief ? diffValues(before, after) : whole;
     versions.push({ modify_index: change.index, ...value, kind: kindOf(before, after), ...authorOf(context, change) });
     if (!isBrief && leaseOf(before) !== leaseOf(after))
       ttlMs = await ttlOf(context, before, change.index - 1, change.index);
@@ -108,7 +100,7 @@ export function timeFields({ time, dating }: Pick<DatedEntry, "time" | "dating">
   return dating === "exact" ? { time: iso } : { time: null, before: dating === "before" ? iso : null };
 }
 
-export function kindOf(before: PastRow, after: PastRow): string {
+export function kindOf(before: PastRow, after: PastRow): (typeof CHANGE_KINDS)[number] {
   if (after === undefined) return "delete";
   if (typeof before === "string" || typeof after === "string") return "set";
   const [held, holds] = [before?.lock?.session ?? "", after.lock?.session ?? ""];

@@ -1,9 +1,7 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { ApiError, badRequest, write, type Context } from "../../../app/index.ts";
-import type { IndexAdvanced } from "../../../client/api-types.ts";
 import { parameter } from "../../http/index.ts";
 import type { Query } from "../query.ts";
-import type { Json } from "../respond.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { INDEX_ADVANCED } from "../schemas/cluster.ts";
@@ -24,7 +22,7 @@ export function advanceIndexRoute(router: Router): void {
   });
 }
 
-async function advanceIndex(context: Context, call: Call, query: Query): Promise<Json<IndexAdvanced>> {
+async function advanceIndex(context: Context, call: Call<typeof INDEX_ADVANCED>, query: Query): Promise<Response> {
   const to = query.integer("to", { min: 1, max: INDEX_MAX });
   if (to === undefined) throw badRequest("to", "is required");
   const { kind, modifyIndex } = await write(context, call, { kind: "settings-advance-index", to });

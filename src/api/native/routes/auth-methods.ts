@@ -1,4 +1,4 @@
-import { ApiError, formatDuration, loadLogin, visibleConfig, type Context } from "../../../app/index.ts";
+import { ApiError, formatDuration, loadLogin, visibleConfig, type Context, type ValueOf } from "../../../app/index.ts";
 import type { AclAuthMethodRow } from "../../../fsm/index.ts";
 import { ACLS_DISABLED, CAS_OR_DISABLED, LOGIN_WRITE_FAILURES, requireEnabled } from "../acl-writes.ts";
 import { readMethod } from "../bodies/login-body.ts";
@@ -59,7 +59,7 @@ async function listMethods(context: Context, call: Call, query: Query): Promise<
   });
 }
 
-async function getMethod(context: Context, call: Call, query: Query): Promise<Response> {
+async function getMethod(context: Context, call: Call<typeof AUTH_METHOD>, query: Query): Promise<Response> {
   requireEnabled(context);
   await prepareRead(context, call, query);
   const name = decodeName(call.rawName);
@@ -68,7 +68,7 @@ async function getMethod(context: Context, call: Call, query: Query): Promise<Re
   return call.respond.json(methodFields(name, row));
 }
 
-async function putMethod(context: Context, call: Call, query: Query): Promise<Response> {
+async function putMethod(context: Context, call: Call<typeof AUTH_METHOD_STORED>, query: Query): Promise<Response> {
   requireEnabled(context);
   const name = decodeName(call.rawName);
   const input = await readMethod(call.request);
@@ -78,7 +78,7 @@ async function putMethod(context: Context, call: Call, query: Query): Promise<Re
   return call.respond.json({ message: "Stored", name, modify_index: modifyIndex });
 }
 
-async function deleteMethod(context: Context, call: Call, query: Query): Promise<Response> {
+async function deleteMethod(context: Context, call: Call<typeof AUTH_METHOD_DELETED>, query: Query): Promise<Response> {
   requireEnabled(context);
   const name = decodeName(call.rawName);
   if (!(await (await loadLogin()).deleteAuthMethod(context, call, name, query.index("cas")))) throw noMethod(name);
@@ -89,7 +89,7 @@ function noMethod(name: string): ApiError {
   return new ApiError("not_found", `There is no auth method ${name}`);
 }
 
-function methodFields(name: string, row: AclAuthMethodRow): object {
+function methodFields(name: string, row: AclAuthMethodRow): ValueOf<typeof AUTH_METHOD> {
   return {
     name,
     type: row.type,

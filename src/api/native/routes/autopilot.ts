@@ -1,21 +1,20 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { ApiError, AUTOPILOT_BODY, autopilotFields, changeAutopilot, type ServerContext } from "../../../app/index.ts";
-import type { AutopilotState, AutopilotStored, ClusterHealth, ServerHealth } from "../../../client/api-types.ts";
+import type { AutopilotState, ClusterHealth, ServerHealth } from "../../../client/api-types.ts";
 import { parameter } from "../../http/index.ts";
 import { readFields } from "../bodies/body.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
 import { bestView } from "../leader-view.ts";
 import { CLUSTER_READ, STATUS_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
-import type { Json } from "../respond.ts";
-import { WRITE_FAILURES, type Call, type Handle } from "../route.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { AUTOPILOT_CONFIGURATION, AUTOPILOT_STATE, AUTOPILOT_STORED, CLUSTER_HEALTH } from "../schemas/cluster.ts";
 import { voterShortage, withShortage } from "../voter-shortage.ts";
 
 export function autopilotRoutes(router: Router): void {
   router
-    .get("/cluster/health", withMissingVoters(clusterHealth), {
+    .get("/cluster/health", getHealth, {
       needs: STATUS_READ,
       summary: "Reports the leader's view of each server's health",
       query: "any",
@@ -40,7 +39,7 @@ export function autopilotRoutes(router: Router): void {
       body: jsonBody(AUTOPILOT_BODY),
       responses: { 200: AUTOPILOT_STORED, ...WRITE_FAILURES, 409: "`cas_conflict`" },
     })
-    .get("/cluster/autopilot/state", withMissingVoters(autopilotState), {
+    .get("/cluster/autopilot/state", getState, {
       needs: STATUS_READ,
       summary: "Reports autopilot's view of the servers, and what it waits for",
       query: "any",
@@ -48,9 +47,14 @@ export function autopilotRoutes(router: Router): void {
     });
 }
 
-function withMissingVoters(view: (context: ServerContext) => ClusterHealth | AutopilotState): Handle {
-  return async (context, call) =>
-    call.respond.json(withShortage(await bestView(context, call, view), await voterShortage(context, call)));
+async function getHealth(context: ServerContext, call: Call<typeof CLUSTER_HEALTH>): Promise<Response> {
+  const view = await bestView(context, call, clusterHealth);
+  return call.respond.json(withShortage(view, await voterShortage(context, call)));
+}
+
+async function getState(context: ServerContext, call: Call<typeof AUTOPILOT_STATE>): Promise<Response> {
+  const view = await bestView(context, call, autopilotState);
+  return call.respond.json(withShortage(view, await voterShortage(context, call)));
 }
 
 function clusterHealth(context: ServerContext): ClusterHealth {
@@ -89,11 +93,15 @@ function autopilotState(context: ServerContext): AutopilotState {
   };
 }
 
-function getAutopilot(context: ServerContext, { respond }: Call): Response {
+function getAutopilot(context: ServerContext, { respond }: Call<typeof AUTOPILOT_CONFIGURATION>): Response {
   return respond.json(autopilotFields(context.autopilot.settings()));
 }
 
-async function putAutopilot(context: ServerContext, call: Call, query: Query): Promise<Json<AutopilotStored>> {
+async function putAutopilot(
+  context: ServerContext,
+  call: Call<typeof AUTOPILOT_STORED>,
+  query: Query,
+): Promise<Response> {
   const body = await readFields(call.request, AUTOPILOT_BODY, 8192);
   const result = await changeAutopilot(context, call, { body, index: query.index("cas") });
   if (result.kind === "settings-stale") {

@@ -1,9 +1,9 @@
 import {
-  ConsulAccess,
   ApiError,
   autopilotFields,
   badRequest,
   compareBackup,
+  ConsulAccess,
   damagedBackupError,
   forwardsWrites,
   hashSecret,
@@ -20,6 +20,7 @@ import {
   type Caller,
   type Context,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
 import { ByteWriter } from "../../../base/index.ts";
 import { isNamedQuery, parentClusterOf, queryRowFormat, type QueryRow } from "../../../fsm/index.ts";
@@ -37,6 +38,9 @@ import { anyOf } from "../schemas/schema.ts";
 
 /** Of each kind in a dry run. The rest is only counted. */
 const NAMES_MAX = 100;
+
+type Preview = ValueOf<typeof RESTORE_PREVIEW>;
+type NameList = Preview["affected_services"];
 
 /** With the value `false`, a backup counts only once its client has reported it. Earlier releases ignore the header. */
 const RECORD_HEADER = "x-konsul-record";
@@ -92,7 +96,7 @@ export function backupRoutes(router: Router): void {
     });
 }
 
-async function backupStatus(context: ServerContext, call: Call, query: Query): Promise<Response> {
+async function backupStatus(context: ServerContext, call: Call<typeof BACKUP_STATUS>, query: Query): Promise<Response> {
   return call.respond.json(query.flag("own") ? ownBackupView(context) : await backupView(context, call));
 }
 
@@ -111,7 +115,10 @@ async function saveBackup(context: ServerContext, { caller, request, respond }: 
   return respond.bytes(stream, { type: "application/vnd.konsul.backup" });
 }
 
-async function reportBackup(context: ServerContext, { caller, request, respond }: Call): Promise<Response> {
+async function reportBackup(
+  context: ServerContext,
+  { caller, request, respond }: Call<typeof BACKUP_RECORDED>,
+): Promise<Response> {
   const { index, size_bytes: sizeBytes } = await readFields(request, SAVED_BACKUP_BODY, 1024);
   caller.confirm();
   const outcome = await recordBackup(context, caller, { index, sizeBytes });
@@ -119,7 +126,11 @@ async function reportBackup(context: ServerContext, { caller, request, respond }
   return respond.json({ message: "Recorded" });
 }
 
-async function restoreBackup(context: ServerContext, call: Call, query: Query): Promise<Response> {
+async function restoreBackup(
+  context: ServerContext,
+  call: Call<typeof RESTORED | typeof RESTORE_PREVIEW>,
+  query: Query,
+): Promise<Response> {
   if (query.flag("check")) return checkBackup(context, call);
   const { request, caller, respond } = call;
   const { replica } = context;
@@ -144,12 +155,15 @@ async function restoreBackup(context: ServerContext, call: Call, query: Query): 
   });
 }
 
-async function startEmpty(context: Context, { respond }: Call): Promise<Response> {
+async function startEmpty(context: Context, { respond }: Call<typeof RESTORE_SKIPPED>): Promise<Response> {
   return respond.json({ message: "The cluster starts empty", modify_index: await skipRestore(context) });
 }
 
 /** Runs on any server, which compares the backup with its local state. */
-async function checkBackup(context: ServerContext, { caller, request, respond }: Call): Promise<Response> {
+async function checkBackup(
+  context: ServerContext,
+  { caller, request, respond }: Call<typeof RESTORE_PREVIEW>,
+): Promise<Response> {
   if (request.body === null) throw damagedBackupError("there is no body");
   try {
     const { header, withoutSecret, leftOut, effects, ...compared } = await compareBackup(context, request.body);
@@ -173,14 +187,17 @@ async function checkBackup(context: ServerContext, { caller, request, respond }:
 }
 
 /** Compares the prepared queries of this moment with later ones, by the present permissions: a restore replaces both. */
-function queryComparison(context: Context, caller: Caller): (after: readonly QueryRow[]) => object {
+function queryComparison(
+  context: Context,
+  caller: Caller,
+): (after: readonly QueryRow[]) => Pick<Preview, "lost_queries" | "revived_queries"> {
   const before = [...context.replica.fsm.queries.list()];
   const permissions = new ConsulAccess(context, caller).permissions();
   const onlyIn = (
     these: readonly QueryRow[],
     others: readonly QueryRow[],
     keyOf: (row: QueryRow) => string,
-  ): object => {
+  ): NameList => {
     const known = new Set(others.map(keyOf));
     const found = these.filter((row) => !known.has(keyOf(row)));
     return { count: found.length, names: queryNames(found, permissions).slice(0, NAMES_MAX) };
@@ -202,7 +219,10 @@ function definitionOf(row: QueryRow): string {
 }
 
 /** Names of the current state need the permission to read them. All are counted. */
-function effectFields(effects: BackupComparison["effects"], caller: Caller): Readonly<Record<string, unknown>> {
+function effectFields(
+  effects: BackupComparison["effects"],
+  caller: Caller,
+): Pick<Preview, "revived_tokens" | "lost_tokens" | "affected_services" | "repeatable_jobs"> {
   const readable = (resource: "kv" | "service", all: readonly string[]): readonly string[] =>
     all.filter((exact) => caller.may({ resource, capability: "read", scope: { exact } })).slice(0, NAMES_MAX);
   const { revivedTokens, lostTokens, services, lastRuns } = effects;
@@ -218,7 +238,10 @@ function effectFields(effects: BackupComparison["effects"], caller: Caller): Rea
 }
 
 /** A restore needs `acl:admin` and `cluster:admin`, so its caller may read all of these names. */
-function changeFields({ autopilot }: ServerContext, effects: BackupComparison["effects"]): object {
+function changeFields(
+  { autopilot }: ServerContext,
+  effects: BackupComparison["effects"],
+): Pick<Preview, Extract<keyof Preview, `changed_${string}`>> {
   const { policies, roles, tokens, authMethods, bindingRules } = effects.changedAcls;
   const present = autopilotFields(autopilot.settings());
   const restored = autopilotFields(autopilot.settings(effects.autopilot));
@@ -233,15 +256,15 @@ function changeFields({ autopilot }: ServerContext, effects: BackupComparison["e
   };
 }
 
-function secretFields(withoutSecret: BackupComparison["withoutSecret"]): object {
+function secretFields(withoutSecret: BackupComparison["withoutSecret"]): Pick<Preview, "tokens_without_secret"> {
   return withoutSecret.length === 0 ? {} : { tokens_without_secret: tokenList(withoutSecret) };
 }
 
-function nameList(all: readonly string[]): object {
+function nameList(all: readonly string[]): NameList {
   return { count: all.length, names: all.slice(0, NAMES_MAX) };
 }
 
-function tokenList(all: BackupComparison["withoutSecret"]): object {
+function tokenList(all: BackupComparison["withoutSecret"]): Preview["lost_tokens"] {
   const tokens = all.slice(0, NAMES_MAX).map(({ accessor, description }) => ({ accessor_id: accessor, description }));
   return { count: all.length, tokens };
 }

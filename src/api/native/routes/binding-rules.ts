@@ -1,4 +1,11 @@
-import { ApiError, bindingRuleWarning, loadLogin, missingLinkWarning, type Context } from "../../../app/index.ts";
+import {
+  ApiError,
+  bindingRuleWarning,
+  loadLogin,
+  missingLinkWarning,
+  type Context,
+  type ValueOf,
+} from "../../../app/index.ts";
 import type { AclBindingRuleRow } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import { ACLS_DISABLED, CAS_OR_DISABLED, LOGIN_WRITE_FAILURES, requireEnabled } from "../acl-writes.ts";
@@ -27,12 +34,16 @@ export function bindingRuleRoutes(router: Router): void {
       query: [parameter("auth_method", "string", "only rules of this auth method"), ...NON_BLOCKING_READ],
       responses: { 200: BINDING_RULE_LIST, 409: ACLS_DISABLED },
     })
-    .post("/acl/binding-rules", async (context: Context, call: Call) => putRule(context, call, {}), {
-      needs: ACL_ADMIN,
-      summary: "Creates a binding rule",
-      body: jsonBody(BINDING_BODY),
-      responses: { 200: BINDING_RULE, ...LOGIN_WRITE_FAILURES, 404: NO_METHOD },
-    })
+    .post(
+      "/acl/binding-rules",
+      async (context: Context, call: Call<typeof BINDING_RULE>) => putRule(context, call, {}),
+      {
+        needs: ACL_ADMIN,
+        summary: "Creates a binding rule",
+        body: jsonBody(BINDING_BODY),
+        responses: { 200: BINDING_RULE, ...LOGIN_WRITE_FAILURES, 404: NO_METHOD },
+      },
+    )
     .get("/acl/binding-rules/:id", getRule, {
       needs: ACL_ADMIN,
       summary: "Reads a binding rule",
@@ -42,7 +53,7 @@ export function bindingRuleRoutes(router: Router): void {
     })
     .put(
       "/acl/binding-rules/:id",
-      async (context: Context, call: Call, query: Query) =>
+      async (context: Context, call: Call<typeof BINDING_RULE>, query: Query) =>
         putRule(context, call, { id: decodeName(call.rawName), cas: query.index("cas") }),
       {
         needs: ACL_ADMIN,
@@ -78,7 +89,7 @@ async function listRules(context: Context, call: Call, query: Query): Promise<Re
   });
 }
 
-async function getRule(context: Context, call: Call, query: Query): Promise<Response> {
+async function getRule(context: Context, call: Call<typeof BINDING_RULE>, query: Query): Promise<Response> {
   requireEnabled(context);
   await prepareRead(context, call, query);
   const { acl } = context.replica.fsm;
@@ -91,7 +102,7 @@ async function getRule(context: Context, call: Call, query: Query): Promise<Resp
 /** Without an ID, the rule is new. */
 async function putRule(
   context: Context,
-  call: Call,
+  call: Call<typeof BINDING_RULE>,
   given: { readonly id?: string; readonly cas?: number | undefined },
 ): Promise<Response> {
   requireEnabled(context);
@@ -100,7 +111,7 @@ async function putRule(
   return call.respond.json(ruleFields(context, id, rule));
 }
 
-async function deleteRule(context: Context, call: Call, query: Query): Promise<Response> {
+async function deleteRule(context: Context, call: Call<typeof BINDING_RULE_DELETED>, query: Query): Promise<Response> {
   requireEnabled(context);
   const id = decodeName(call.rawName);
   if (!(await (await loadLogin()).deleteBindingRule(context, call, id, query.index("cas")))) throw noRule(id);
@@ -111,7 +122,7 @@ function noRule(id: string): ApiError {
   return new ApiError("not_found", `There is no binding rule ${id}`);
 }
 
-function ruleFields({ replica }: Context, id: string, rule: AclBindingRuleRow): object {
+function ruleFields({ replica }: Context, id: string, rule: AclBindingRuleRow): ValueOf<typeof BINDING_RULE> {
   const { acl } = replica.fsm;
   const method = acl.authMethod(rule.method);
   return {

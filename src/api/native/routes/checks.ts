@@ -92,7 +92,7 @@ async function listChecks(context: Context, call: Call, query: Query): Promise<R
 }
 
 /** The ID of a check is `service:NAME:INSTANCE`. */
-async function updateCheck(context: Context, call: Call): Promise<Response> {
+async function updateCheck(context: Context, call: Call<typeof CHECK_UPDATED>): Promise<Response> {
   const { request, respond, caller } = call;
   const check = nameOf(call);
   const [kind, name = "", ...rest] = splitCheckId(check);

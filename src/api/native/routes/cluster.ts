@@ -11,23 +11,16 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { parseMemberKey, pause, type MemberKey } from "../../../base/index.ts";
-import type {
-  ClusterStatus,
-  CurrentLeader,
-  PeerList,
-  RaftConfiguration,
-  SnapshotTaken,
-} from "../../../client/api-types.ts";
+import type { ClusterStatus, CurrentLeader, PeerList } from "../../../client/api-types.ts";
 import { distrustedIds, needsRecovery } from "../../../cluster/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
 import { BACKUP_CACHE_MS, backupView } from "../insight/backup-view.ts";
 import { datacenterViews, DATACENTERS_CACHE_MS } from "../insight/datacenter-view.ts";
 import { clusterFindings } from "../insight/security.ts";
-import { leaderView, withLeaderView } from "../leader-view.ts";
+import { bestView, leaderView } from "../leader-view.ts";
 import { CLUSTER_READ, STATUS_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
-import type { Json } from "../respond.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { CLUSTER_STATUS, CURRENT_LEADER, PEER_LIST, RAFT_CONFIGURATION, SNAPSHOT_TAKEN } from "../schemas/cluster.ts";
@@ -49,7 +42,7 @@ export function clusterRoutes(router: Router): void {
       query: "any",
       responses: { 200: CURRENT_LEADER, 404: "`no_leader`: no leader is known, or the cluster is still forming" },
     })
-    .get("/cluster/peers", withLeaderView(clusterPeers), {
+    .get("/cluster/peers", listPeers, {
       isServedBeforeRestore: true,
       needs: STATUS_READ,
       summary: "Lists the servers",
@@ -115,7 +108,7 @@ function nodeFields(context: ServerContext): readonly NodeFields[] {
 }
 
 /** The leader's view of the cluster, with the statistics of the local log. */
-export async function clusterStatus(context: ServerContext, call: Call): Promise<Json<ClusterStatus>> {
+export async function clusterStatus(context: ServerContext, call: Call<typeof CLUSTER_STATUS>): Promise<Response> {
   const [remote, security, backup, datacenters] = await Promise.all([
     leaderView<ClusterStatus>(context, call),
     clusterFindings(context, call),
@@ -182,7 +175,7 @@ function autopilotOf(context: ServerContext): ClusterStatus["autopilot"] {
   return { healthy: health.isHealthy, servers: serversOf(health) };
 }
 
-function clusterLeader(context: Context, { respond }: Call): Json<CurrentLeader> {
+function clusterLeader(context: Context, { respond }: Call<typeof CURRENT_LEADER>): Response {
   refuseIfUntrusted(context.replica);
   const leader = context.replica.leader();
   if (leader === undefined) throw new ApiError("no_leader", "There is no leader", { status: 404 });
@@ -190,6 +183,10 @@ function clusterLeader(context: Context, { respond }: Call): Json<CurrentLeader>
   if (context.replica.status().core.isForming)
     throw new ApiError("no_leader", "The cluster is still forming", { status: 404 });
   return respond.json({ ...nameFields(leader), term: context.replica.status().core.term });
+}
+
+async function listPeers(context: ServerContext, call: Call<typeof PEER_LIST>): Promise<Response> {
+  return call.respond.json(await bestView(context, call, clusterPeers));
 }
 
 function clusterPeers(context: ServerContext): PeerList {
@@ -210,7 +207,7 @@ function ids(keys: readonly string[]): string[] {
   return keys.map((key) => parseMemberKey(key).id);
 }
 
-function clusterConfig(context: Context, { respond }: Call): Json<RaftConfiguration> {
+function clusterConfig(context: Context, { respond }: Call<typeof RAFT_CONFIGURATION>): Response {
   const { core } = context.replica.status();
   const { voters, outgoing, learners, clusterVersion } = core.membership;
   return respond.json({
@@ -226,7 +223,11 @@ function clusterConfig(context: Context, { respond }: Call): Json<RaftConfigurat
 const BUSY_MS = 50;
 
 /** Takes a snapshot on the leader, or with `local` on this node, for example to free space on its disk. */
-export async function takeSnapshot(context: Context, { respond }: Call, query: Query): Promise<Json<SnapshotTaken>> {
+export async function takeSnapshot(
+  context: Context,
+  { respond }: Call<typeof SNAPSHOT_TAKEN>,
+  query: Query,
+): Promise<Response> {
   const isLocal = query.flag("local");
   if (!isLocal && context.replica.status().core.role !== "leader") throw notLeaderError(context);
   const { clock, limits, replica } = context;

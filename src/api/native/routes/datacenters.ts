@@ -5,12 +5,13 @@ import {
   list,
   object,
   text,
-  type ValueOf,
   withoutIdempotency,
   write,
   type LinkCall,
   type OwnRoute,
+  type Schema,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
 import { LINK_LIMITS } from "../../../fsm/index.ts";
 import { parameter, parseJson, readBytes } from "../../http/index.ts";
@@ -105,12 +106,16 @@ export function datacenterRoutes(router: Router): void {
     });
 }
 
-async function listDatacenters(context: ServerContext, call: Call, query: Query): Promise<Response> {
+async function listDatacenters(
+  context: ServerContext,
+  call: Call<typeof DATACENTER_LIST>,
+  query: Query,
+): Promise<Response> {
   const datacenters = query.flag("own") ? ownDatacenterViews(context) : await datacenterViews(context, call);
   return call.respond.json({ datacenter: context.datacenter, datacenters });
 }
 
-async function invite(context: ServerContext, call: Call): Promise<Response> {
+async function invite(context: ServerContext, call: Call<typeof INVITED>): Promise<Response> {
   const bytes = await readBytes(call.request, BODY_BYTES_MAX);
   const name = nameOf(call);
   const terms = { name, ...ownRouteIn(bytes.length === 0 ? {} : fieldsOf(bytes, INVITE_BODY)) };
@@ -118,14 +123,14 @@ async function invite(context: ServerContext, call: Call): Promise<Response> {
   return call.respond.json({ name, invitation, expires_at: new Date(expiresAt).toISOString(), warnings });
 }
 
-async function link(context: ServerContext, call: Call): Promise<Response> {
+async function link(context: ServerContext, call: Call<typeof LINKED>): Promise<Response> {
   const fields = await readFields(call.request, LINK_BODY, BODY_BYTES_MAX);
   const { invitation } = fields;
   const linked = await context.linking().link(context, linkCall(context, call), { invitation, ...ownRouteIn(fields) });
   return call.respond.json({ message: `Linked with ${linked.name}`, ...linked });
 }
 
-async function unlink(context: ServerContext, call: Call): Promise<Response> {
+async function unlink(context: ServerContext, call: Call<typeof UNLINKED>): Promise<Response> {
   const name = nameOf(call);
   const warnings = failoverWarnings(context, call, name);
   if (Buffer.byteLength(name) > 64 || !(await linkCall(context, call).write({ kind: "datacenter-unlink", name })))
@@ -143,11 +148,11 @@ function failoverWarnings(context: ServerContext, { caller }: Call, name: string
   return [`These prepared queries no longer fail over to ${name}: ${names}`];
 }
 
-async function answerPoll(context: ServerContext, { request, respond }: Call): Promise<Response> {
+async function answerPoll(context: ServerContext, { request, respond }: Call<Schema>): Promise<Response> {
   return respond.json(await context.linking().answerPoll(context, request.headers));
 }
 
-async function redeem(context: ServerContext, call: Call): Promise<Response> {
+async function redeem(context: ServerContext, call: Call<Schema>): Promise<Response> {
   const body = parseJson(await readBytes(call.request, BODY_BYTES_MAX));
   return call.respond.json(await context.linking().redeem(context, linkCall(context, call), body));
 }

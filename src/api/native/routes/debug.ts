@@ -1,7 +1,7 @@
 import { heapStats } from "bun:jsc";
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
-import { ApiError, type Context } from "../../../app/index.ts";
-import { COMMIT } from "../../../base/index.ts";
+import { ApiError, type Context, type ValueOf } from "../../../app/index.ts";
+import { COMMIT, isObject } from "../../../base/index.ts";
 import { profileCpu } from "../../../telemetry/index.ts";
 import { parameter } from "../../http/index.ts";
 import type { Query } from "../query.ts";
@@ -31,7 +31,7 @@ const HEAP_TYPES = 40;
 /**
  * The part of a support bundle that only the node itself has. Secrets are redacted from configuration and log lines.
  */
-async function debug(context: Context, { respond }: Call, query: Query): Promise<Response> {
+async function debug(context: Context, { respond }: Call<typeof DEBUG_REPORT>, query: Query): Promise<Response> {
   const seconds = query.integer("profile", { min: 0, max: PROFILE_SECONDS_MAX }) ?? 0;
   const profile = seconds === 0 ? null : await takeProfile(seconds);
   // Without a collection, a leak and uncollected garbage look the same.
@@ -43,16 +43,16 @@ async function debug(context: Context, { respond }: Call, query: Query): Promise
     commit: COMMIT,
     runtime: { bun: Bun.version, platform: process.platform, arch: process.arch, pid: process.pid },
     uptime_seconds: Math.round(performance.now() / 1000),
-    memory: process.memoryUsage(),
+    memory: { ...process.memoryUsage() },
     heap: isCollected ? heapByType() : null,
-    settings,
+    settings: { ...settings },
     log: recentLines(),
     profile,
   });
 }
 
 /** The object counts by type in the main thread's heap, the most frequent first. They help to identify a leak. */
-function heapByType(): unknown {
+function heapByType(): ValueOf<typeof DEBUG_REPORT>["heap"] {
   const { objectTypeCounts, heapSize, extraMemorySize } = heapStats();
   const counts = Object.entries(objectTypeCounts).toSorted(([, a], [, b]) => b - a);
   return {
@@ -62,8 +62,8 @@ function heapByType(): unknown {
   };
 }
 
-async function takeProfile(seconds: number): Promise<unknown> {
+async function takeProfile(seconds: number): Promise<ValueOf<typeof DEBUG_REPORT>["profile"]> {
   const profile = await profileCpu(seconds * 1000);
-  if (profile !== undefined) return profile;
+  if (isObject(profile)) return profile;
   throw new ApiError("conflict", "Another CPU profile of this node is in progress: retry when it is done");
 }

@@ -15,7 +15,7 @@ import {
   type Explanation,
   type Question,
 } from "../../../acl/index.ts";
-import { ApiError, badRequest, ConsulAccess, type Context } from "../../../app/index.ts";
+import { ApiError, badRequest, ConsulAccess, type Context, type ValueOf } from "../../../app/index.ts";
 import { EMPTY_BYTES, keyText, prefixText } from "../../../base/index.ts";
 import { ACL_LIMITS, type AclIdentity } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
@@ -46,14 +46,14 @@ export function explainRoute(router: Router): void {
   });
 }
 
-async function explainDecision(context: Context, call: Call, query: Query): Promise<Response> {
+async function explainDecision(context: Context, call: Call<typeof EXPLANATION>, query: Query): Promise<Response> {
   const { caller, respond } = call;
   const question = readQuestion(query);
   const { permission, scope } = question;
   const name = scope === undefined ? null : "exact" in scope ? scope.exact : scope.prefix;
   const asked = { permission, name, prefix: scope !== undefined && "prefix" in scope };
   if (caller.isOff) {
-    const off = { allowed: true, reason: "disabled", summary: "ACLs are disabled", ...WITHOUT_RULE };
+    const off = { allowed: true, reason: "disabled", summary: "ACLs are disabled", ...WITHOUT_RULE } as const;
     return respond.json({ enabled: false, token: null, ...asked, ...off });
   }
   await prepareRead(context, call, query);
@@ -112,7 +112,12 @@ export function explainedDecision(
   return { isAllowed, explanation: isShown ? explanation : undefined };
 }
 
-function decisionFields(context: Context, call: Call, identity: AclIdentity, question: Question): object {
+function decisionFields(
+  context: Context,
+  call: Call,
+  identity: AclIdentity,
+  question: Question,
+): Omit<ValueOf<typeof EXPLANATION>, "enabled" | "token" | "permission" | "name" | "prefix"> {
   const { accessor, expiresAt } = identity;
   if (expiresAt > 0 && expiresAt <= context.clock.wall()) {
     const summary = `The token expired at ${new Date(expiresAt).toISOString()}`;

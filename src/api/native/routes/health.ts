@@ -8,6 +8,7 @@ import {
   serverLabel,
   type Context,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
 import { COMMIT } from "../../../base/index.ts";
 import { overallStatus } from "../../../fsm/index.ts";
@@ -74,18 +75,21 @@ async function metrics(context: Context, { caller, respond }: Call): Promise<Res
 type Check = { readonly status: "pass" | "warn" | "fail"; readonly message: string };
 
 /** Includes the time that the servers agree on, because a client's clock may be wrong. */
-function live({ clock }: Context, { respond }: Call): Response {
+function live({ clock }: Context, { respond }: Call<typeof LIVENESS>): Response {
   return respond.json({ status: "live", time: new Date(clock.wall()).toISOString() });
 }
 
-async function readyAsAsked(context: ServerContext, call: Call, query: Query): Promise<Response> {
+async function readyAsAsked(context: ServerContext, call: Call<typeof READINESS>, query: Query): Promise<Response> {
   const mustCatchUp = query.flag("consistent") && notServing(context) === undefined;
   const failure = mustCatchUp ? await context.replica.prepareRead({ isConsistent: true }) : undefined;
   if (failure === undefined) return ready(context, call);
   return call.respond.json({ status: "not ready", reason: readFailure(failure).message }, 503);
 }
 
-export function ready(context: ServerContext, { respond, origin }: Pick<Call, "respond" | "origin">): Response {
+export function ready(
+  context: ServerContext,
+  { respond, origin }: Pick<Call<typeof READINESS>, "respond" | "origin">,
+): Response {
   // A client agent asks whether it can be served, which needs no vote.
   const reason = origin.kind === "client-agent" ? notServing(context) : notReady(context);
   return reason === undefined ? respond.json({ status: "ready" }) : respond.json({ status: "not ready", reason }, 503);
@@ -136,7 +140,7 @@ function votersCheck({ replica }: Context, shortage: VoterShortage | undefined):
   return { status: shortage.isForming ? "fail" : "warn", message: `${shortageText(shortage)}${learners}` };
 }
 
-function* countInstances({ replica }: Context): Generator<undefined, object> {
+function* countInstances({ replica }: Context): Generator<undefined, ValueOf<typeof HEALTH>["services"]> {
   let [instances, passing] = [0, 0];
   for (const { row } of replica.fsm.services.list()) {
     instances += 1;
@@ -146,7 +150,7 @@ function* countInstances({ replica }: Context): Generator<undefined, object> {
   return { instances, passing };
 }
 
-async function health(context: ServerContext, call: Call): Promise<Response> {
+async function health(context: ServerContext, call: Call<typeof HEALTH>): Promise<Response> {
   const services = await sharedScan(context, { key: "number of instances", scan: () => countInstances(context) });
   const shortage = await voterShortage(context, call);
   const node = context.replica.status();

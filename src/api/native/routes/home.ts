@@ -1,4 +1,4 @@
-import { noRoute, type Context, type ApiRequest } from "../../../app/index.ts";
+import { noRoute, type ApiRequest, type Context, type Schema, type ServerContext } from "../../../app/index.ts";
 import type { Call, Handle, RouteOptions } from "../route.ts";
 import type { Router } from "../router.ts";
 import { ready } from "./health.ts";
@@ -19,7 +19,7 @@ export function homeRoutes(
   { hasUi, hasSwagger }: { readonly hasUi: boolean; readonly hasSwagger: boolean },
 ): void {
   const page = hasUi ? "/ui/" : hasSwagger ? "/swagger" : undefined;
-  const home: Handle = (context, { request, respond, origin }) => {
+  const home: Handle<ServerContext, Schema> = (context, { request, respond, origin }) => {
     // HAProxy's default health check is `OPTIONS /`.
     if (request.method === "OPTIONS") return ready(context, { respond, origin });
     return page !== undefined && isBrowser(request)

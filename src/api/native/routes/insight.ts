@@ -13,7 +13,7 @@ import {
   type HealthReport,
 } from "../../../app/index.ts";
 import { parseMemberKey } from "../../../base/index.ts";
-import type { Attention, ServerOverview } from "../../../client/api-types.ts";
+import type { ServerOverview } from "../../../client/api-types.ts";
 import { registryScope, type AclNeed } from "../../../fsm/index.ts";
 import { serverNodeNames } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
@@ -43,7 +43,6 @@ import {
   SESSION_READ,
   STATUS_READ,
 } from "../permissions.ts";
-import type { Json } from "../respond.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { ATTENTION, BACKUP_LIST, INDEX_TIMES, SECURITY_REPORT, SERVER_OVERVIEW } from "../schemas/insight.ts";
@@ -64,12 +63,16 @@ export function insightRoutes(router: Router): void {
       query: "any",
       responses: { 200: ATTENTION },
     })
-    .get(SECURITY_PATH, async (context: Context, { respond }: Call) => respond.json(await ownSecurity(context)), {
-      needs: CLUSTER_READ,
-      atClient: "process",
-      summary: "Reports where this agent's configuration is less secure than it looks",
-      responses: { 200: SECURITY_REPORT },
-    })
+    .get(
+      SECURITY_PATH,
+      async (context: Context, { respond }: Call<typeof SECURITY_REPORT>) => respond.json(await ownSecurity(context)),
+      {
+        needs: CLUSTER_READ,
+        atClient: "process",
+        summary: "Reports where this agent's configuration is less secure than it looks",
+        responses: { 200: SECURITY_REPORT },
+      },
+    )
     .get("/cluster/servers", servers, {
       needs: STATUS_READ,
       summary: "Lists the servers with their last 24 hours, and the figures of the cluster",
@@ -93,7 +96,7 @@ export function insightRoutes(router: Router): void {
 const EXPLAINED_MAX = 10;
 
 /** Comes from the leader, which alone hears from all members. The indexes and the time are this server's own. */
-async function attention(context: ServerContext, call: Call): Promise<Json<Attention>> {
+async function attention(context: ServerContext, call: Call<typeof ATTENTION>): Promise<Response> {
   call.caller.requireTokenOrAnonymousRules();
   const seesCluster = CLUSTER_READ().every((need) => call.caller.may(need));
   const seesStatus = STATUS_READ(call).every((need) => call.caller.may(need));
@@ -218,7 +221,7 @@ async function readableReport(
   return { ...report, maintenance: report.maintenance.filter(({ services }) => seesCluster || services.length > 0) };
 }
 
-async function servers(context: ServerContext, call: Call, query: Query): Promise<Json<ServerOverview>> {
+async function servers(context: ServerContext, call: Call<typeof SERVER_OVERVIEW>, query: Query): Promise<Response> {
   if (query.flag("own")) return call.respond.json(await serverFields(context, call, true));
   const load = async (): Promise<ServerOverview> =>
     (await leaderView<ServerOverview>(context, call)) ?? serverFields(context, call, false);
@@ -303,9 +306,9 @@ async function freeBytesOfOthers(
   return new Map(await Promise.all(found));
 }
 
-async function listBackups(context: ServerContext, { respond }: Call): Promise<Response> {
+async function listBackups(context: ServerContext, { respond }: Call<typeof BACKUP_LIST>): Promise<Response> {
   const rows = (await backups(context)).map(({ at, index, sizeBytes, actor }) => ({
-    time: iso(at),
+    time: new Date(at).toISOString(),
     index,
     size_bytes: sizeBytes,
     token: actor,
@@ -313,7 +316,11 @@ async function listBackups(context: ServerContext, { respond }: Call): Promise<R
   return respond.json({ backups: rows });
 }
 
-async function times({ history }: ServerContext, { respond }: Call, query: Query): Promise<Response> {
+async function times(
+  { history }: ServerContext,
+  { respond }: Call<typeof INDEX_TIMES>,
+  query: Query,
+): Promise<Response> {
   if (history === undefined) return respond.json({ times: [] });
   const after = query.index("after") ?? 0;
   const { floor, begun } = await history.state();

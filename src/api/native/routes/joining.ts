@@ -1,9 +1,7 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { admitMember, leaveCluster, type Context, type ServerContext } from "../../../app/index.ts";
-import type { MemberJoined, MemberRemoved } from "../../../client/api-types.ts";
 import { JOIN_BODY, jsonBody } from "../bodies/request-schemas.ts";
 import { readFields } from "../bodies/body.ts";
-import type { Json } from "../respond.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { MEMBER_JOINED, MEMBER_REMOVED } from "../schemas/cluster.ts";
@@ -35,11 +33,11 @@ export function joiningRoutes(router: Router): void {
     });
 }
 
-async function join(context: ServerContext, call: Call): Promise<Json<MemberJoined>> {
+async function join(context: ServerContext, call: Call<typeof MEMBER_JOINED>): Promise<Response> {
   const { address, node_id: id } = await readFields(call.request, JOIN_BODY, 4096);
   return call.respond.json(await admitMember(context, call, { address, id }));
 }
 
-async function leaveAndStop(context: Context, call: Call): Promise<Json<MemberRemoved>> {
+async function leaveAndStop(context: Context, call: Call<typeof MEMBER_REMOVED>): Promise<Response> {
   return call.respond.json(await leaveCluster(context, call));
 }

@@ -5,7 +5,6 @@ import {
   checkPrefix,
   formatDuration,
   indexOf,
-  keysAt,
   planKeyRevert,
   revertKeys,
   RevertReport,
@@ -16,20 +15,17 @@ import {
   type SkipReason,
   type WriteCall,
 } from "../../../app/index.ts";
-import { compareBytes, EMPTY_BYTES, messageOf, type LogIndex } from "../../../base/index.ts";
-import { type OutputGate } from "../../../fsm/index.ts";
+import { compareBytes, messageOf, type LogIndex } from "../../../base/index.ts";
 import { rejectBody } from "../bodies/body.ts";
 import { readOnlyRuns } from "../bodies/revert-body.ts";
+import type { KeyCall } from "../keys/key-call.ts";
 import { failureOf } from "../keys/key-failure.ts";
-import { pastFields, type KeyFields } from "../keys/key-fields.ts";
-import type { NamedKey } from "../keys/key-path.ts";
 import { indexParameter, timeParameter } from "../past/time-parameter.ts";
 import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
+import type { HISTORY_ERASED, KEY_REVERTED, PREFIX_REVERTED } from "../schemas/history.ts";
 
-// The handlers of `kv.ts` that list, revert or erase past values.
-
-type KeyCall = WriteCall & NamedKey & Pick<Call, "respond">;
+// The handlers of `kv.ts` that revert or erase past values.
 
 const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
   locked: "that would end the lock that a session holds on it, or that version was a lock that has been released",
@@ -42,20 +38,11 @@ const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
   excluded: "history.exclude covers it, so its past values are not retained",
 };
 
-export async function pastPage(context: ServerContext, query: Query, at: LogIndex, gate: OutputGate): Promise<unknown> {
-  const prefix = checkPrefix(query.key("prefix") ?? EMPTY_BYTES);
-  const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? context.limits.page;
-  const after = query.key("after");
-  const { pairs, next } = await keysAt(context, at, { prefix, limit, ...(after === undefined ? {} : { after }) });
-  const items = query.flag("keys")
-    ? { keys: pairs.map(({ key }) => gate.keyName(key)) }
-    : { entries: pairs.map(({ key, row }) => pastFields(gate.keyName(key), row, gate)) };
-  return { ...items, ...(next === undefined ? {} : { next: gate.keyName(next) }), at };
-}
-
-export async function revertKey(context: ServerContext, call: KeyCall, query: Query): Promise<Response> {
-  for (const name of ["flags", "ttl", "keep_lease", "acquire", "release", "preserve", "delete_unused"])
-    if (query.has(name)) throw badRequest(name, "does not go with revert");
+export async function revertKey(
+  context: ServerContext,
+  call: KeyCall<typeof KEY_REVERTED>,
+  query: Query,
+): Promise<Response> {
   await rejectBody(call.request, "does not go with revert");
   const { keyText, caller, respond } = call;
   const [key, cas, isDryRun] = [checkKey(call.key), query.index("cas"), query.flag("dry_run")];
@@ -96,8 +83,12 @@ function notReverted(reason: SkipReason): ApiError {
   return new ApiError("conflict", `The key was not reverted: ${NOT_REVERTED[reason]}`, { fields: { reason } });
 }
 
-export async function revertPrefix(context: ServerContext, call: Call, query: Query): Promise<Response> {
-  const prefix = checkPrefix(query.key("prefix") ?? EMPTY_BYTES);
+export async function revertPrefix(
+  context: ServerContext,
+  call: Call<typeof PREFIX_REVERTED>,
+  query: Query,
+): Promise<Response> {
+  const prefix = query.prefix();
   const from = query.key("from") ?? prefix;
   const limit = query.integer("limit", { min: 1, max: 1_000_000 }) ?? Infinity;
   const isDryRun = query.flag("dry_run");
@@ -135,7 +126,7 @@ async function targetOf(
   context: ServerContext,
   { request }: WriteCall,
   query: Query,
-): Promise<KeyFields & { readonly to: LogIndex }> {
+): Promise<{ readonly to: LogIndex; readonly to_time?: string }> {
   const point = timeParameter(context, query, "revert");
   if (point === undefined) throw badRequest("revert", "must name the point in time to revert to");
   await untilReadable(context.replica, { isConsistent: true, signal: request.signal });
@@ -144,8 +135,11 @@ async function targetOf(
 }
 
 /** Erases the past values of a key, or with `recurse` of all keys that start with it, on all servers. */
-export async function eraseHistory(context: ServerContext, call: KeyCall, query: Query): Promise<Response> {
-  for (const name of ["cas", "limit"]) if (query.has(name)) throw badRequest(name, "does not go with history");
+export async function eraseHistory(
+  context: ServerContext,
+  call: KeyCall<typeof HISTORY_ERASED>,
+  query: Query,
+): Promise<Response> {
   const isPrefix = query.flag("recurse");
   const key = isPrefix ? checkPrefix(call.key) : checkKey(call.key);
   const { modifyIndex } = await write(context, call, { kind: "history-purge", key, isPrefix });

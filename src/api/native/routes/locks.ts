@@ -7,53 +7,49 @@ import {
   write,
   writeOptionsOf,
   type ServerContext,
-  type WriteCall,
 } from "../../../app/index.ts";
 import type { SessionCommand, SessionResult } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
-import type { WrittenValue } from "../bodies/body.ts";
+import type { KeyCall } from "../keys/key-call.ts";
+import { keyWriteOf, readKeyBody, type KeyWrite } from "../keys/write-key.ts";
 import type { Query } from "../query.ts";
-import type { Responder } from "../respond.ts";
+import type { LOCK_WRITTEN } from "../schemas/keys.ts";
 
-export interface LockCall extends WriteCall {
-  readonly respond: Responder;
-  readonly keyText: string;
-}
+type LockCall = KeyCall<typeof LOCK_WRITTEN>;
 
 type LockCommand = SessionCommand<"lock-acquire" | "lock-release" | "lock-take" | "lock-return">;
 
-export const LOCK = [
-  parameter(
-    "acquire",
-    "string",
-    "the ID of the session that acquires the lock; the response has the fencing token `lock_index`",
-  ),
-  parameter("release", "string", "the ID of the session that releases the lock"),
-  parameter(
-    "preserve",
-    "string",
-    "with `acquire` or `release`: `all` keeps the value, flags and TTL of an existing key; `metadata`, with `acquire`, replaces only the value",
-  ),
-  parameter(
-    "delete_unused",
-    "boolean",
-    "with `release` and `preserve`: deletes the key if this lock created it and nobody has written it since",
-  ),
-];
+export const ACQUIRE = parameter(
+  "acquire",
+  "string",
+  "the ID of the session that acquires the lock; the response has the fencing token `lock_index`",
+);
+export const RELEASE = parameter("release", "string", "the ID of the session that releases the lock");
+export const PRESERVE = parameter(
+  "preserve",
+  "string",
+  "with `acquire` or `release`: `all` keeps the value, flags and TTL of an existing key; `metadata`, with `acquire`, replaces only the value",
+);
+export const DELETE_UNUSED = parameter(
+  "delete_unused",
+  "boolean",
+  "with `release` and `preserve`: deletes the key if this lock created it and nobody has written it since",
+);
 
-/** Parses `?acquire=` or `?release=`. Undefined: the request has neither. @throws ApiError */
-export function lockCommand(query: Query, put: WrittenValue & { readonly key: Uint8Array }): LockCommand | undefined {
-  const { key, value, flags, cas } = put;
-  const [acquire, release, preserve] = [query.raw("acquire"), query.raw("release"), query.raw("preserve")];
-  const session = acquire ?? release;
-  const deletesUnused = query.flag("delete_unused");
-  if (deletesUnused && (release === undefined || preserve === undefined))
-    throw badRequest("delete_unused", "requires release and preserve");
-  if (session === undefined && preserve !== undefined) throw badRequest("preserve", "requires acquire or release");
-  if (session === undefined) return undefined;
-  const name = acquire === undefined ? "release" : "acquire";
-  if (query.has("ttl")) throw badRequest("ttl", `does not go with ${name}: a session has its own TTL`);
-  if (acquire !== undefined && release !== undefined) throw badRequest("release", "does not go with acquire");
+export async function acquireLock(context: ServerContext, call: LockCall, query: Query): Promise<Response> {
+  const put = keyWriteOf(call, query, await readKeyBody(context, call, query));
+  return putLocked(context, call, lockCommand("acquire", query, put));
+}
+
+export async function releaseLock(context: ServerContext, call: LockCall, query: Query): Promise<Response> {
+  const put = keyWriteOf(call, query, await readKeyBody(context, call, query));
+  return putLocked(context, call, lockCommand("release", query, put));
+}
+
+/** `cas` and `flags` are checked here too, because the body may have them. @throws ApiError */
+function lockCommand(name: "acquire" | "release", query: Query, { key, value, flags, cas }: KeyWrite): LockCommand {
+  const session = query.raw(name) ?? "";
+  const preserve = query.raw("preserve");
   if (cas !== undefined) throw badRequest("cas", `does not go with ${name}`);
   if (!/^[\w-]{1,64}$/.test(session)) throw badRequest(name, "must be a session ID from POST /sessions");
   if (preserve === undefined) return { kind: `lock-${name}`, session, key, value, flags };
@@ -62,11 +58,11 @@ export function lockCommand(query: Query, put: WrittenValue & { readonly key: Ui
   if (flags !== 0n) throw badRequest("flags", "does not go with preserve");
   if (name === "acquire") return { kind: "lock-take", session, key, value, replacesValue: preserve === "metadata" };
   if (value.length > 0) throw badRequest("value", "does not go with release and preserve");
-  return { kind: "lock-return", session, key, deletesUnused };
+  return { kind: "lock-return", session, key, deletesUnused: query.flag("delete_unused") };
 }
 
 /** Acquires or releases the lock of a key, in one log entry with the change of its data. */
-export async function putLocked(context: ServerContext, call: LockCall, command: LockCommand): Promise<Response> {
+async function putLocked(context: ServerContext, call: LockCall, command: LockCommand): Promise<Response> {
   const isAcquire = command.kind === "lock-acquire" || command.kind === "lock-take";
   const rejection = isAcquire ? lockLimitProblem(context.replica.fsm.sessions, command) : undefined;
   if (rejection !== undefined) throw new ApiError("conflict", rejection);

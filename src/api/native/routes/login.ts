@@ -50,17 +50,21 @@ export function loginRoutes(router: Router): void {
 }
 
 /** The only response with the token's secret. */
-export function loginResponse({ replica }: Context, { respond }: Call, { accessor, secret }: IssuedToken): Response {
+export function loginResponse(
+  { replica }: Context,
+  { respond }: Call<typeof TOKEN_CREATED>,
+  { accessor, secret }: IssuedToken,
+): Response {
   return respond.json({ ...tokenFields(replica.fsm.acl, accessor), secret });
 }
 
-async function login(context: Context, call: Call): Promise<Response> {
+async function login(context: Context, call: Call<typeof TOKEN_CREATED>): Promise<Response> {
   requireEnabled(context);
   const input = await readLogin(call.request);
   return loginResponse(context, call, await (await loadLogin()).login(context, call, input));
 }
 
-async function dryRun(context: Context, call: Call): Promise<Response> {
+async function dryRun(context: Context, call: Call<typeof LOGIN_DRY_RUN>): Promise<Response> {
   requireEnabled(context);
   const input = await readDryRun(call.request);
   const result = await (await loadLogin()).dryRun(context, call, input);
@@ -86,7 +90,7 @@ async function dryRun(context: Context, call: Call): Promise<Response> {
   });
 }
 
-async function logout(context: Context, call: Call): Promise<Response> {
+async function logout(context: Context, call: Call<typeof LOGGED_OUT>): Promise<Response> {
   requireEnabled(context);
   const accessor = await (await loadLogin()).logout(context, call);
   return call.respond.json({ message: "Logged out", accessor_id: accessor });

@@ -8,14 +8,15 @@ import {
   write,
   type Context,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
-import { addInSteps, isObject } from "../../../base/index.ts";
+import { addInSteps } from "../../../base/index.ts";
 import { asciiLower, isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
 import { drainLargeNode, revokeLoginsOf } from "../../../replica/index.ts";
 import { iso } from "../insight/incident.ts";
 import { lastInstanceOf, machineInstances, NODE_MAINTENANCE } from "../insight/machine-instances.ts";
 import { decodeName } from "../keys/key-path.ts";
-import { withLeaderView } from "../leader-view.ts";
+import { bestView } from "../leader-view.ts";
 import { sharedScan } from "../lists.ts";
 import { CLUSTER_READ } from "../permissions.ts";
 import { ReadableNames } from "../readable.ts";
@@ -23,17 +24,18 @@ import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { MACHINE, MACHINE_LIST, MACHINE_REMOVED } from "../schemas/machines.ts";
 
-type Fields = Readonly<Record<string, unknown>>;
+type MachineList = ValueOf<typeof MACHINE_LIST>;
+type MachineRow = MachineList["machines"][number];
 
 export function machineRoutes(router: Router): void {
   router
-    .get("/machines", withLeaderView(machines), {
+    .get("/machines", listMachines, {
       needs: CLUSTER_READ,
       summary: "Lists the machines that have a client agent, with their connection state",
       query: "any",
       responses: { 200: MACHINE_LIST },
     })
-    .get("/machines/:name", withLeaderView(oneMachine), {
+    .get("/machines/:name", getMachine, {
       needs: CLUSTER_READ,
       summary: "Reads a machine with its service instances, even if it has no client agent",
       name: "the name of the machine, or its address",
@@ -48,7 +50,15 @@ export function machineRoutes(router: Router): void {
     });
 }
 
-async function machines(context: ServerContext, { caller }: Call): Promise<Fields> {
+async function listMachines(context: ServerContext, call: Call<typeof MACHINE_LIST>): Promise<Response> {
+  return call.respond.json(await bestView(context, call, machines));
+}
+
+async function getMachine(context: ServerContext, call: Call<typeof MACHINE>): Promise<Response> {
+  return call.respond.json(await bestView(context, call, oneMachine));
+}
+
+async function machines(context: ServerContext, { caller }: Call): Promise<MachineList> {
   const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
   const scan = (): ReturnType<typeof rows> => rows(context, new ReadableNames(reach, "service"), gate);
   return { machines: await sharedScan(context, { key: `machines ${reach.rules}`, isOfNow: true, scan }) };
@@ -59,13 +69,13 @@ function* rows(
   context: ServerContext,
   names: ReadableNames,
   gate: OutputGate,
-): Generator<undefined, readonly object[]> {
+): Generator<undefined, readonly MachineRow[]> {
   const { registry } = context.replica.fsm;
   const snapshot = registry.moment();
   const [impact, failing] = [new MaintenanceImpact(snapshot), new Set<string>()];
   yield* addInSteps(snapshot.failingServices(), failing);
   const fieldsOf = machineFields(context);
-  const found: object[] = [];
+  const found: MachineRow[] = [];
   for (const node of snapshot.nodes()) {
     yield undefined;
     if (node.kind !== "machine") continue;
@@ -89,7 +99,13 @@ function* rows(
   return found;
 }
 
-function machineFields({ replica, insight, machines: keeper }: ServerContext): (node: NodeRow) => Fields {
+function machineFields({
+  replica,
+  insight,
+  machines: keeper,
+}: ServerContext): (
+  node: NodeRow,
+) => Omit<MachineRow, "instances" | "critical" | "warning" | "services" | "last_instance_of"> {
   const stateOf = keeper.states();
   const troubles = Map.groupBy(keeper.troubles, ({ name }) => asciiLower(name));
   const { members } = replica.status().core.membership;
@@ -115,7 +131,7 @@ function machineFields({ replica, insight, machines: keeper }: ServerContext): (
 }
 
 /** @throws ApiError */
-async function oneMachine(context: ServerContext, { rawName, caller }: Call): Promise<Fields> {
+async function oneMachine(context: ServerContext, { rawName, caller }: Call): Promise<ValueOf<typeof MACHINE>> {
   const { registry } = context.replica.fsm;
   const nameOrAddress = decodeName(rawName);
   const node = registry.node(nameOrAddress) ?? registry.nodesAt(nameOrAddress)[0];
@@ -135,11 +151,11 @@ async function oneMachine(context: ServerContext, { rawName, caller }: Call): Pr
     checks: own
       .filter((check) => !isMaintenance(check))
       .map(({ id, name: title, status, output }) => ({ id, name: title, status, output })),
-    ...(isObject(details) ? details : {}),
+    ...details,
   };
 }
 
-async function remove(context: Context, call: Call): Promise<Response> {
+async function remove(context: Context, call: Call<typeof MACHINE_REMOVED>): Promise<Response> {
   const name = decodeName(call.rawName);
   const node = context.replica.fsm.registry.node(name);
   if (node?.kind !== "machine") throw new ApiError("not_found", `There is no machine ${name}`);

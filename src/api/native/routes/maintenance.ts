@@ -34,7 +34,7 @@ export function maintenanceRoute(router: Router): void {
   });
 }
 
-async function setMaintenance(context: Context, call: Call, query: Query): Promise<Response> {
+async function setMaintenance(context: Context, call: Call<typeof MAINTENANCE_SET>, query: Query): Promise<Response> {
   const name = decodeName(call.rawName);
   const id = query.raw("id") ?? name;
   if (!query.has("enable")) throw badRequest("enable", "must be true or false");

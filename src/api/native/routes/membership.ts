@@ -15,11 +15,9 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { fromUtf8 } from "../../../base/index.ts";
-import type { LeadershipTransferred, MemberChanged, MemberRemoved, SizeAccepted } from "../../../client/api-types.ts";
 import { readBytes } from "../../http/index.ts";
 import { jsonBody, TRANSFER_BODY } from "../bodies/request-schemas.ts";
 import { percentDecode } from "../keys/key-path.ts";
-import type { Json } from "../respond.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { LEADERSHIP_TRANSFERRED, MEMBER_CHANGED, MEMBER_REMOVED, SIZE_ACCEPTED } from "../schemas/cluster.ts";
@@ -71,13 +69,13 @@ export function membershipRoutes(router: Router): void {
     });
 }
 
-async function leave(context: ServerContext, call: Call): Promise<Json<MemberRemoved>> {
+async function leave(context: ServerContext, call: Call<typeof MEMBER_REMOVED>): Promise<Response> {
   const { id, name } = await removeMember(context, call, idOf(call));
   return call.respond.json({ message: "Removed", node_id: id, node_name: name });
 }
 
 /** The learner must have caught up. */
-export async function promote(context: Context, call: Call): Promise<Json<MemberChanged>> {
+export async function promote(context: Context, call: Call<typeof MEMBER_CHANGED>): Promise<Response> {
   const [key, member] = findMember(context, idOf(call));
   const label = serverLabel(context.replica.status().core.membership, member.id);
   const voting = { ...member, nonVoter: false };
@@ -91,7 +89,7 @@ export async function promote(context: Context, call: Call): Promise<Json<Member
 }
 
 /** The server stays a learner until an operator promotes it. */
-export async function demote(context: ServerContext, call: Call): Promise<Json<MemberChanged>> {
+export async function demote(context: ServerContext, call: Call<typeof MEMBER_CHANGED>): Promise<Response> {
   const [key, member] = findMember(context, idOf(call));
   const label = serverLabel(context.replica.status().core.membership, member.id);
   const changes = [
@@ -105,7 +103,7 @@ export async function demote(context: ServerContext, call: Call): Promise<Json<M
   return call.respond.json({ message: "Demoted", node_id: member.id, node_name: member.name, status: "learner" });
 }
 
-async function acceptSize(context: ServerContext, call: Call): Promise<Json<SizeAccepted>> {
+async function acceptSize(context: ServerContext, call: Call<typeof SIZE_ACCEPTED>): Promise<Response> {
   const { core } = context.replica.status();
   // Only the leader is sure to know the present voters.
   if (core.role !== "leader") throw notLeaderError(context);
@@ -114,7 +112,7 @@ async function acceptSize(context: ServerContext, call: Call): Promise<Json<Size
   return call.respond.json({ message: "Accepted", voters });
 }
 
-async function transfer(context: ServerContext, call: Call): Promise<Json<LeadershipTransferred>> {
+async function transfer(context: ServerContext, call: Call<typeof LEADERSHIP_TRANSFERRED>): Promise<Response> {
   const to = await readTarget(call.request);
   const hasMoved = await transferLeadership(context, call, to);
   return call.respond.json({ message: hasMoved ? "Leadership was transferred" : `${to} is already the leader` });

@@ -60,12 +60,12 @@ export function oidcRoutes(router: Router): void {
     });
 }
 
-function listMethods(context: Context, { respond }: Call): Response {
+function listMethods(context: Context, { respond }: Call<typeof SIGN_IN_METHODS>): Response {
   const methods = signInMethods(context).map(({ name, displayName }) => ({ name, display_name: displayName }));
   return respond.json({ auth_methods: methods });
 }
 
-async function authUrl(context: Context, call: Call): Promise<Response> {
+async function authUrl(context: Context, call: Call<typeof AUTH_URL>): Promise<Response> {
   const body = await bodyOf(context, call, AUTH_URL_BODY);
   const input = {
     method: body.auth_method,
@@ -76,7 +76,7 @@ async function authUrl(context: Context, call: Call): Promise<Response> {
   return call.respond.json({ auth_url: await (await loadOidc()).startCodeFlow(context, call, input) });
 }
 
-async function callback(context: Context, call: Call): Promise<Response> {
+async function callback(context: Context, call: Call<typeof TOKEN_CREATED>): Promise<Response> {
   const body = await bodyOf(context, call, CALLBACK_BODY);
   const input = {
     method: body.auth_method,
@@ -86,7 +86,7 @@ async function callback(context: Context, call: Call): Promise<Response> {
   return loginResponse(context, call, await (await loadOidc()).finishCodeFlow(context, call, input));
 }
 
-async function startDevice(context: Context, call: Call): Promise<Response> {
+async function startDevice(context: Context, call: Call<typeof DEVICE_AUTHORIZATION>): Promise<Response> {
   const body = await bodyOf(context, call, DEVICE_BODY);
   const input = { method: body.auth_method, meta: body.meta ?? {} };
   const started = await (await loadOidc()).startDeviceFlow(context, call, input);
@@ -100,7 +100,10 @@ async function startDevice(context: Context, call: Call): Promise<Response> {
   });
 }
 
-async function pollDevice(context: Context, call: Call): Promise<Response> {
+async function pollDevice(
+  context: Context,
+  call: Call<typeof TOKEN_CREATED | typeof DEVICE_PENDING>,
+): Promise<Response> {
   const body = await bodyOf(context, call, DEVICE_POLL_BODY);
   const input = { method: body.auth_method, deviceCode: body.device_code };
   const poll = await (await loadOidc()).pollDeviceFlow(context, call, input);

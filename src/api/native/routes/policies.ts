@@ -9,6 +9,7 @@ import {
   refuseIfBound,
   type AclView,
   type Context,
+  type ValueOf,
 } from "../../../app/index.ts";
 import type { AclChange, AclPolicyRow, AclRule } from "../../../fsm/index.ts";
 import { ACLS_DISABLED, changeAclFromState, deleteAcl, requireEnabled } from "../acl-writes.ts";
@@ -82,7 +83,7 @@ async function listPolicies(context: Context, call: Call, query: Query): Promise
   });
 }
 
-async function getPolicy(context: Context, call: Call, query: Query): Promise<Response> {
+async function getPolicy(context: Context, call: Call<typeof POLICY>, query: Query): Promise<Response> {
   const { respond } = call;
   requireEnabled(context);
   await prepareRead(context, call, query);
@@ -93,7 +94,7 @@ async function getPolicy(context: Context, call: Call, query: Query): Promise<Re
   return respond.json(policyFields(name, row, policyDetail(acl, name)));
 }
 
-async function putPolicy(context: Context, call: Call, query: Query): Promise<Response> {
+async function putPolicy(context: Context, call: Call<typeof POLICY_CHANGED>, query: Query): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   const name = nameOf(call);
@@ -145,7 +146,7 @@ function unordered(rule: AclRule): object {
   return { ...rule, capabilities: new Set(rule.capabilities) };
 }
 
-async function deletePolicy(context: Context, call: Call, query: Query): Promise<Response> {
+async function deletePolicy(context: Context, call: Call<typeof POLICY_CHANGED>, query: Query): Promise<Response> {
   const { respond } = call;
   requireEnabled(context);
   const name = nameOf(call);
@@ -154,11 +155,7 @@ async function deletePolicy(context: Context, call: Call, query: Query): Promise
   return respond.json({ message: "Deleted", name, modify_index: modifyIndex });
 }
 
-function policyFields(
-  name: string,
-  row: AclPolicyRow,
-  detail: PolicyDetail | undefined,
-): Readonly<Record<string, unknown>> {
+function policyFields(name: string, row: AclPolicyRow, detail: PolicyDetail | undefined): ValueOf<typeof POLICY> {
   const rules = row.rules.map(({ resource, match, capabilities }) => ({
     resource,
     [match.kind]: match.pattern,

@@ -7,6 +7,7 @@ import {
   roleChange,
   type AclEditView,
   type Context,
+  type ValueOf,
 } from "../../../app/index.ts";
 import type { AclRole } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
@@ -93,13 +94,13 @@ async function listRoles(context: Context, call: Call, query: Query): Promise<Re
   });
 }
 
-async function getRole(context: Context, call: Call, query: Query): Promise<Response> {
+async function getRole(context: Context, call: Call<typeof ROLE>, query: Query): Promise<Response> {
   requireEnabled(context);
   await prepareRead(context, call, query);
   return call.respond.json(roleFields(existingRole(context.replica.fsm.acl, call)));
 }
 
-async function putRole(context: Context, call: Call, query: Query): Promise<Response> {
+async function putRole(context: Context, call: Call<typeof ROLE_CHANGED>, query: Query): Promise<Response> {
   requireEnabled(context);
   const name = decodeName(call.rawName);
   const { description, grants } = await readRole(call.request, context.datacenter);
@@ -114,7 +115,7 @@ async function putRole(context: Context, call: Call, query: Query): Promise<Resp
   return call.respond.json({ message: "Stored", name, modify_index: modifyIndex });
 }
 
-async function deleteRole(context: Context, call: Call, query: Query): Promise<Response> {
+async function deleteRole(context: Context, call: Call<typeof ROLE_CHANGED>, query: Query): Promise<Response> {
   requireEnabled(context);
   await refuseIfBound(context, "role", decodeName(call.rawName));
   const modifyIndex = await changeAclFromState(context, call, (look) => {
@@ -125,7 +126,7 @@ async function deleteRole(context: Context, call: Call, query: Query): Promise<R
   return call.respond.json({ message: "Deleted", name: decodeName(call.rawName), modify_index: modifyIndex });
 }
 
-function listTemplates(_: Context, { respond }: Call, query: Query): Response {
+function listTemplates(_: Context, { respond }: Call<typeof TEMPLATE_LIST>, query: Query): Response {
   const wanted = query.raw("template");
   const name = query.raw("name");
   if (wanted === undefined) {
@@ -151,11 +152,15 @@ function existingRole(acl: Pick<AclEditView, "roleNamed">, { rawName }: Call): A
   return role;
 }
 
-function roleFields(role: AclRole): object {
+function roleFields(role: AclRole): ValueOf<typeof ROLE> {
   const { id, name, description, createIndex, modifyIndex } = role;
   return { id, name, description, ...grantFields(role), create_index: createIndex, modify_index: modifyIndex };
 }
 
-function templateFields(template: string, { description, variable, rules }: Template, name = "NAME"): object {
+function templateFields(
+  template: string,
+  { description, variable, rules }: Template,
+  name = "NAME",
+): ValueOf<typeof TEMPLATE_LIST>["templated_policies"][number] {
   return { template, description, takes_name: variable !== undefined, rules: rules(name).join("\n") };
 }

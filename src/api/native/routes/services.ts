@@ -127,7 +127,7 @@ export function serviceRoutes(router: Router): void {
     });
 }
 
-export async function register(context: Context, call: Call): Promise<Response> {
+export async function register(context: Context, call: Call<typeof REGISTERED>): Promise<Response> {
   const { request, respond, caller } = call;
   const agentAddress = context.clientAgent?.serviceAddress() ?? localAddress(context, call);
   const read = await readRegistration(request, { ...context.services, address: agentAddress });
@@ -167,7 +167,7 @@ function localAddress(context: Context, call: Call): string | undefined {
   return member && agentNodeFields(member.address === "" ? member.httpAddress : member.address, {}).address;
 }
 
-async function deregister(context: Context, call: Call, query: Query): Promise<Response> {
+async function deregister(context: Context, call: Call<typeof DEREGISTERED>, query: Query): Promise<Response> {
   const name = nameOf(call);
   const { replica } = context;
   const { registry } = replica.fsm;
@@ -216,7 +216,7 @@ function rejectRedirect(cause: unknown): never {
   throw new ApiError("no_leader", `${why}: retry, or give its address`, { headers: { "Retry-After": "1" } });
 }
 
-async function heartbeat(context: Context, call: Call, query: Query): Promise<Response> {
+async function heartbeat(context: Context, call: Call<typeof HEARTBEAT_RECEIVED>, query: Query): Promise<Response> {
   const { respond } = call;
   const name = nameOf(call);
   const { registry } = context.replica.fsm;

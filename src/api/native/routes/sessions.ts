@@ -8,6 +8,7 @@ import {
   writeOptionsOf,
   type Context,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
 import { keyText, utf8 } from "../../../base/index.ts";
 import type { OutputGate, SessionEntry, SessionQueries } from "../../../fsm/index.ts";
@@ -66,7 +67,7 @@ export function sessionRoutes(router: Router): void {
     });
 }
 
-export async function createSession(context: Context, call: Call): Promise<Response> {
+export async function createSession(context: Context, call: Call<typeof SESSION>): Promise<Response> {
   const { request, respond } = call;
   const terms = await readSession(request);
   const options = writeOptionsOf(context, call);
@@ -101,7 +102,7 @@ async function listSessions(context: Context, call: Call, query: Query): Promise
   });
 }
 
-async function getSession(context: Context, call: Call, query: Query): Promise<Response> {
+async function getSession(context: Context, call: Call<typeof SESSION>, query: Query): Promise<Response> {
   await prepareRead(context, call, query);
   const id = idOf(call);
   const row = context.replica.fsm.sessions.get(id);
@@ -109,7 +110,7 @@ async function getSession(context: Context, call: Call, query: Query): Promise<R
   return call.respond.json(oneSession(context, call, { id, row }));
 }
 
-export async function destroySession(context: Context, call: Call): Promise<Response> {
+export async function destroySession(context: Context, call: Call<typeof SESSION_DESTROYED>): Promise<Response> {
   const { respond } = call;
   const id = idOf(call);
   const result = await write(context, call, { kind: "session-destroy", id });
@@ -118,7 +119,7 @@ export async function destroySession(context: Context, call: Call): Promise<Resp
 }
 
 /** Only the leader tracks renewals, and it responds only after a quorum has confirmed its leadership. */
-export async function renewSession(context: ServerContext, call: Call): Promise<Response> {
+export async function renewSession(context: ServerContext, call: Call<typeof SESSION>): Promise<Response> {
   const { respond } = call;
   const id = idOf(call);
   const outcome = await context.sessions.renew(id);
@@ -137,7 +138,7 @@ interface Viewer {
   readonly reach: TokenScope | undefined;
 }
 
-function oneSession({ replica }: Context, { caller }: Call, session: SessionEntry): object {
+function oneSession({ replica }: Context, { caller }: Call, session: SessionEntry): ValueOf<typeof SESSION> {
   return fields(replica.fsm.sessions, session, { gate: caller.gate, reach: caller.reach("kv") });
 }
 
@@ -154,7 +155,7 @@ function fields(
   { keysOf }: Pick<SessionQueries, "keysOf">,
   { id, row }: SessionEntry,
   { gate, reach }: Viewer,
-): object {
+): ValueOf<typeof SESSION> {
   const isVisible = (exact: string): boolean =>
     (["list", "read"] as const).some(
       (capability) => reach?.may({ resource: "kv", capability, scope: { exact } }) === true,

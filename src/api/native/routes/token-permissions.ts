@@ -27,7 +27,7 @@ interface Reason {
   readonly rule: string | null;
 }
 
-async function tokenPermissions(context: Context, call: Call, query: Query): Promise<Response> {
+async function tokenPermissions(context: Context, call: Call<typeof PERMISSIONS>, query: Query): Promise<Response> {
   const { caller, respond } = call;
   const given = query.raw("resource") ?? "kv";
   const resource = Object.keys(ACL_CAPABILITIES).find((one): one is AclResource => one === given);

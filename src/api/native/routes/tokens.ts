@@ -112,7 +112,7 @@ export function tokenRoutes(router: Router): void {
  * A client on a server's host may create the bootstrap token, once. To repeat that, it must be able to write the index
  * from the error into a file on the leader's host.
  */
-async function bootstrapAcl(context: ServerContext, call: Call): Promise<Response> {
+async function bootstrapAcl(context: ServerContext, call: Call<typeof BOOTSTRAP_TOKEN>): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   checkBootstrapOrigin(context, call);
@@ -189,7 +189,7 @@ export async function listTokens(context: Context, call: Call, query: Query): Pr
 }
 
 /** Only this response contains the secret. */
-async function createToken(context: Context, call: Call): Promise<Response> {
+async function createToken(context: Context, call: Call<typeof TOKEN_CREATED>): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   const { description, grants: given, ttlMs } = await readToken(request, context.datacenter);
@@ -210,14 +210,18 @@ async function createToken(context: Context, call: Call): Promise<Response> {
   return respond.json({ ...fieldsOfPlainToken(accessor, row, grants), secret });
 }
 
-export async function getToken(context: Context, call: Call, query: Query): Promise<Response> {
+export async function getToken(context: Context, call: Call<typeof TOKEN>, query: Query): Promise<Response> {
   requireEnabled(context);
   await prepareRead(context, call, query);
   return call.respond.json(tokenFields(context.replica.fsm.acl, nameOf(call)));
 }
 
 /** The caller's own token. */
-async function ownToken(context: Context, call: Call, query: Query): Promise<Response> {
+async function ownToken(
+  context: Context,
+  call: Call<typeof TOKEN | typeof ANONYMOUS_TOKEN>,
+  query: Query,
+): Promise<Response> {
   const { respond, caller } = call;
   requireEnabled(context);
   await prepareRead(context, call, query);
@@ -225,7 +229,7 @@ async function ownToken(context: Context, call: Call, query: Query): Promise<Res
   return respond.json(tokenFields(context.replica.fsm.acl, caller.actor));
 }
 
-async function updateToken(context: Context, call: Call, query: Query): Promise<Response> {
+async function updateToken(context: Context, call: Call<typeof TOKEN_CHANGED>, query: Query): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   const accessor = nameOf(call);
@@ -244,7 +248,7 @@ async function updateToken(context: Context, call: Call, query: Query): Promise<
   return respond.json({ message: "Updated", accessor_id: accessor, modify_index: modifyIndex });
 }
 
-async function deleteToken(context: Context, call: Call, query: Query): Promise<Response> {
+async function deleteToken(context: Context, call: Call<typeof TOKEN_CHANGED>, query: Query): Promise<Response> {
   const { respond } = call;
   requireEnabled(context);
   const accessor = nameOf(call);

@@ -13,6 +13,7 @@ import {
   writeOptionsOf,
   type Context,
   type ServerContext,
+  type ValueOf,
 } from "../../../app/index.ts";
 import { isObject, keyText } from "../../../base/index.ts";
 import type { KvCommand, KvOperation, KvOperationResult, OutputGate } from "../../../fsm/index.ts";
@@ -52,7 +53,11 @@ export function transactionRoute(router: Router): void {
 const CAPABILITY = { set: "write", delete: "delete", get: "read", "check-index": "read" } as const;
 
 /** Up to 128 operations, all or nothing. */
-export async function transact(context: ServerContext, call: Call, query: Query): Promise<Response> {
+export async function transact(
+  context: ServerContext,
+  call: Call<typeof TRANSACTION_RESULT | typeof TRANSACTION_PREVIEW>,
+  query: Query,
+): Promise<Response> {
   const bytesMax = context.limits.txnBytesMax;
   const valueBytesMax = valueBytesMaxOf(context, call.caller, query);
   const isLarge = valueBytesMax > context.limits.valueBytesMax;
@@ -162,7 +167,11 @@ function isOperation(op: unknown): op is keyof typeof OPERATION_BODIES {
   return typeof op === "string" && Object.hasOwn(OPERATION_BODIES, op);
 }
 
-function resultFields(result: KvOperationResult, index: number, gate: OutputGate): Readonly<Record<string, unknown>> {
+function resultFields(
+  result: KvOperationResult,
+  index: number,
+  gate: OutputGate,
+): ValueOf<typeof TRANSACTION_RESULT>["results"][number] {
   const key = keyText(result.key);
   if (result.op === "set") return { op: "set", key, modify_index: index };
   if (result.op === "delete") return { op: "delete", key };

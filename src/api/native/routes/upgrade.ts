@@ -1,9 +1,7 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { ApiError, notLeaderError, serverLabel, throwUnlessDone, type Context } from "../../../app/index.ts";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, VERSION } from "../../../base/index.ts";
-import type { UpgradeFinalized, UpgradeStatus } from "../../../client/api-types.ts";
 import { CLUSTER_READ } from "../permissions.ts";
-import type { Json } from "../respond.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { UPGRADE_FINALIZED, UPGRADE_STATUS } from "../schemas/cluster.ts";
@@ -63,7 +61,7 @@ function versionStatus(context: Context): VersionStatus {
   return { current: membership.clusterVersion, reachable: Math.min(...known), behind };
 }
 
-function upgradeStatus(context: Context, { respond }: Call): Json<UpgradeStatus> {
+function upgradeStatus(context: Context, { respond }: Call<typeof UPGRADE_STATUS>): Response {
   const { current, reachable, behind } = versionStatus(context);
   const { membership } = context.replica.status().core;
   return respond.json({
@@ -82,7 +80,7 @@ function upgradeStatus(context: Context, { respond }: Call): Json<UpgradeStatus>
 }
 
 /** Raises the cluster version to the highest one that all members support. Older releases can never join again. */
-async function finalizeUpgrade(context: Context, { respond }: Call): Promise<Json<UpgradeFinalized>> {
+async function finalizeUpgrade(context: Context, { respond }: Call<typeof UPGRADE_FINALIZED>): Promise<Response> {
   if (context.replica.status().core.role !== "leader") throw notLeaderError(context);
   const { current, reachable, behind } = versionStatus(context);
   if (reachable <= current) {

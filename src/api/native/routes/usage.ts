@@ -67,7 +67,7 @@ export function usageRoute(router: Router): void {
   });
 }
 
-async function usage(context: ServerContext, call: Call, query: Query): Promise<Response> {
+async function usage(context: ServerContext, call: Call<typeof CLUSTER_USAGE>, query: Query): Promise<Response> {
   const limit = query.integer("limit", { min: 1, max: ROWS.max }) ?? ROWS.default;
   // An application that is spread over the servers may be far down on each.
   const path = `${PATH}?own&limit=${Math.max(limit, ROWS.default)}`;
@@ -99,7 +99,7 @@ interface Report {
   readonly server: string;
   readonly rows: readonly UsageRow[];
   /** Why it has no rows. */
-  readonly reason?: string;
+  readonly reason?: "unreachable" | "rejected";
 }
 
 async function askOthers(context: ServerContext, call: Call, path: string): Promise<readonly Report[]> {

@@ -1,5 +1,18 @@
 import { RELEASE, TERM } from "./cluster.ts";
-import { array, choice, integer, INTEGER, map, model, nullable, object, STRING, string, time } from "./schema.ts";
+import {
+  ANYTHING,
+  array,
+  choice,
+  integer,
+  INTEGER,
+  map,
+  model,
+  nullable,
+  object,
+  STRING,
+  string,
+  time,
+} from "./schema.ts";
 
 const BUILD_FIELDS = {
   version: RELEASE,
@@ -57,7 +70,7 @@ export const DEBUG_REPORT = model("DebugReport", "this server's part of a suppor
       objects: map(INTEGER, "the number of objects of the most frequent types"),
     }),
   ),
-  settings: map({}, "the configuration, with secrets redacted"),
+  settings: map(ANYTHING, "the configuration, with secrets redacted"),
   log: array(STRING, "the last log lines"),
-  profile: nullable(map({}, "the CPU profile; null without `profile`")),
+  profile: nullable(map(ANYTHING, "the CPU profile; null without `profile`")),
 });

@@ -1,7 +1,6 @@
 import { AUTHOR_FIELDS, CHANGE_KINDS, DIFF_FIELDS, TIME_FIELDS } from "./history.ts";
 import { ENTRY_FIELDS, KEY, TTL_FIELD } from "./keys.ts";
 import {
-  anyOf,
   array,
   boolean,
   choice,
@@ -20,7 +19,7 @@ import { CONDITIONS, SERVICE_NAME } from "./services.ts";
 const IS_COMPLETE = boolean("false: some were left out because of a limit, or are no longer retained");
 const NAME = string("the key, service, machine, token, policy or setting");
 
-const RECENT_CHANGES = model(
+export const RECENT_CHANGES = model(
   "RecentChanges",
   "without a point in time: the latest changes of keys, locks and services",
   {
@@ -41,24 +40,28 @@ const RECENT_CHANGES = model(
   },
 );
 
-const CHANGE_PAGE = model("ChangePage", "with `since`, `until`, `prefix`, `by` or `kind`: the changes in that range", {
-  changes: array(
-    object("a change", {
-      of: choice(["keys", "services", "machines", "access", "cluster"], "the kind of object"),
-      name: NAME,
-      "instance?": string("the instance of the service"),
-      kind: string("what happened, such as `set`, `delete`, `register` or `critical`"),
-      "text?": string("details for operators"),
-      ...DIFF_FIELDS,
-      "whole?": boolean("`was` and `now` are the whole values, or `lines` is 0, and nothing but the value differs"),
-      modify_index: integer("the index of the change"),
-      ...AUTHOR_FIELDS,
-    }),
-    "newest first",
-  ),
-  "next?": integer("pass it as `until` for the next page"),
-  is_complete: IS_COMPLETE,
-});
+export const CHANGE_PAGE = model(
+  "ChangePage",
+  "with `since`, `until`, `prefix`, `by` or `kind`: the changes in that range",
+  {
+    changes: array(
+      object("a change", {
+        of: choice(["keys", "services", "machines", "access", "cluster"], "the kind of object"),
+        name: NAME,
+        "instance?": string("the instance of the service"),
+        kind: string("what happened, such as `set`, `delete`, `register` or `critical`"),
+        "text?": string("details for operators"),
+        ...DIFF_FIELDS,
+        "whole?": boolean("`was` and `now` are the whole values, or `lines` is 0, and nothing but the value differs"),
+        modify_index: integer("the index of the change"),
+        ...AUTHOR_FIELDS,
+      }),
+      "newest first",
+    ),
+    "next?": integer("pass it as `until` for the next page"),
+    is_complete: IS_COMPLETE,
+  },
+);
 
 export const KEY_CHANGE = model("KeyChange", "a change of a key that may explain an outage", {
   key: KEY,
@@ -84,7 +87,7 @@ export const SUSPECT_FIELDS = {
   "changes_truncated?": boolean("some changes of keys were left out"),
 };
 
-const SERVICE_KEY_CHANGES = model(
+export const SERVICE_KEY_CHANGES = model(
   "ServiceKeyChanges",
   "with `service`: the changes of keys that contain its name, then those of its team",
   {
@@ -107,7 +110,7 @@ const PAST_ENTRY_FIELDS = {
   "dropped?": DIFF_FIELDS["dropped?"],
 };
 
-const KEY_DIFFERENCES = model(
+export const KEY_DIFFERENCES = model(
   "KeyDifferences",
   "with `differences`: the keys that differ between `since` and `until`",
   {
@@ -124,21 +127,25 @@ const KEY_DIFFERENCES = model(
   },
 );
 
-const BRIEF_DIFFERENCES = model("BriefKeyDifferences", "with `differences` and `brief`: the same without the values", {
-  differences: array(
-    object("a key that differs", {
-      key: KEY,
-      ...DIFF_FIELDS,
-      index: integer("the index of its last change"),
-      ...AUTHOR_FIELDS,
-    }),
-    "in byte order of the keys",
-  ),
-  ...NEXT_KEY,
-  ...RANGE_FIELDS,
-});
+export const BRIEF_DIFFERENCES = model(
+  "BriefKeyDifferences",
+  "with `differences` and `brief`: the same without the values",
+  {
+    differences: array(
+      object("a key that differs", {
+        key: KEY,
+        ...DIFF_FIELDS,
+        index: integer("the index of its last change"),
+        ...AUTHOR_FIELDS,
+      }),
+      "in byte order of the keys",
+    ),
+    ...NEXT_KEY,
+    ...RANGE_FIELDS,
+  },
+);
 
-const CATALOG_DIFFERENCES = model(
+export const CATALOG_DIFFERENCES = model(
   "CatalogDifferences",
   "with `differences` and another `kind`: the services and machines that differ",
   {
@@ -155,20 +162,24 @@ const CATALOG_DIFFERENCES = model(
   },
 );
 
-const CHANGE_COUNTS = model("ChangeCounts", "with `counts`: the number of changes in each period of ten minutes", {
-  counts: array(
-    tuple(),
-    "`[start in ms since 1970, kind, count]`; empty unless the token may read all keys and services",
-  ),
-  begun: nullable(time("the start of the history; null: it is empty")),
-  "losses?": object("with an index as `until`: what would keep a revert from undoing the writes up to it", {
-    known_since: integer("the changes up to this index are not known"),
-    oversized: array(integer("an index"), "the last writes that were recorded without the values that they replaced"),
-    excluded: boolean("`history.exclude` covers `prefix`"),
-  }),
-});
+export const CHANGE_COUNTS = model(
+  "ChangeCounts",
+  "with `counts`: the number of changes in each period of ten minutes",
+  {
+    counts: array(
+      tuple(),
+      "`[start in ms since 1970, kind, count]`; empty unless the token may read all keys and services",
+    ),
+    begun: nullable(time("the start of the history; null: it is empty")),
+    "losses?": object("with an index as `until`: what would keep a revert from undoing the writes up to it", {
+      known_since: integer("the changes up to this index are not known"),
+      oversized: array(integer("an index"), "the last writes that were recorded without the values that they replaced"),
+      excluded: boolean("`history.exclude` covers `prefix`"),
+    }),
+  },
+);
 
-export const CAUSE_KINDS = ["machine", "address", "text"];
+export const CAUSE_KINDS = ["machine", "address", "text"] as const;
 export const CAUSE_NAME = string("the node, the address that the failing checks name, or their common output");
 
 const PERIOD_FIELDS = {
@@ -181,7 +192,7 @@ const PERIOD_FIELDS = {
   to: nullable(time("its end; null: it is ongoing")),
 };
 
-const OUTAGES = model("Outages", "with `outages`: the periods in which services were down or degraded", {
+export const OUTAGES = model("Outages", "with `outages`: the periods in which services were down or degraded", {
   outages: array(
     object("an outage of one service", {
       service: SERVICE_NAME,
@@ -212,17 +223,3 @@ const OUTAGES = model("Outages", "with `outages`: the periods in which services 
   ),
   is_complete: IS_COMPLETE,
 });
-
-export const CHANGES = anyOf(
-  [
-    RECENT_CHANGES,
-    CHANGE_PAGE,
-    SERVICE_KEY_CHANGES,
-    KEY_DIFFERENCES,
-    BRIEF_DIFFERENCES,
-    CATALOG_DIFFERENCES,
-    CHANGE_COUNTS,
-    OUTAGES,
-  ],
-  "the changes",
-);

@@ -176,7 +176,7 @@ export const AUTOPILOT_CONFIGURATION = model(
   "AutopilotConfiguration",
   "autopilot's configuration",
   Object.fromEntries(
-    Object.entries(AUTOPILOT_BODY.properties).map(([name, { type, description = "" }]) => [
+    Object.entries(AUTOPILOT_BODY.properties).map(([name, { type = "string", description = "" }]) => [
       name,
       { type, description },
     ]),

@@ -1,6 +1,5 @@
 import { ENTRY_FIELDS, KEY, KEY_ENTRY, TTL_FIELD, WRITE_INDEX } from "./keys.ts";
 import {
-  anyOf,
   array,
   boolean,
   choice,
@@ -40,9 +39,9 @@ export const DIFF_FIELDS = {
   "dropped?": boolean("with `erased`: the history had no room for the value"),
 };
 
-export const CHANGE_KINDS = ["set", "delete", "lock", "unlock"];
+export const CHANGE_KINDS = ["set", "delete", "lock", "unlock"] as const;
 
-const KEY_VERSION = model(
+export const KEY_VERSION = model(
   "KeyVersion",
   "a version of a key; it has no value if deleted, erased or dropped, and with `brief` a one-line diff instead",
   {
@@ -55,7 +54,7 @@ const KEY_VERSION = model(
   },
 );
 
-const KEY_VERSIONS = model("KeyVersions", "with `versions`: the history of the key", {
+export const KEY_VERSIONS = model("KeyVersions", "with `versions`: the history of the key", {
   key: KEY,
   versions: array(KEY_VERSION, "newest first"),
   more: boolean("`limit` left out older versions"),
@@ -68,7 +67,7 @@ const KEY_VERSIONS = model("KeyVersions", "with `versions`: the history of the k
 export const KEY_READ = {
   description: "the key",
   content: {
-    "application/json": { schema: anyOf([KEY_ENTRY, KEY_VERSIONS], "the key") },
+    "application/json": { schema: KEY_ENTRY },
     "application/octet-stream": { schema: { ...string("with `raw`: the value"), format: "binary" } },
   },
 };

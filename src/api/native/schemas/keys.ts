@@ -11,6 +11,7 @@ import {
   STRING,
   string,
   time,
+  uint64,
 } from "./schema.ts";
 
 export const KEY = string("the key");
@@ -22,7 +23,7 @@ export const ENTRY_FIELDS = {
   "value_base64?": string("otherwise the value as base64"),
   modify_index: integer("the index of the last write; use it as `cas`"),
   create_index: integer("the index of the write that created the key"),
-  flags: { ...integer("the client's flags, 0 to 2^64-1; `JSON.parse` rounds them from 2^53 on"), format: "uint64" },
+  flags: uint64("the client's flags, 0 to 2^64-1; `JSON.parse` rounds them from 2^53 on"),
   "lock_index?": integer("the fencing token of the key's lock, if it was ever acquired"),
   "session?": string("the ID of the session that holds the lock"),
 };

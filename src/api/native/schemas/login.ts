@@ -4,6 +4,7 @@ import { ACCESSOR_ID, DESCRIPTION, GRANT_FIELDS, INDEX_FIELDS, ROLE_NAMES } from
 import { WRITE_INDEX } from "./keys.ts";
 import {
   anyOf,
+  ANYTHING,
   array,
   boolean,
   choice,
@@ -76,7 +77,7 @@ export const LOGIN_DRY_RUN = model("LoginDryRun", "what a login would do", {
   allowed: boolean("it would get a token"),
   problem: nullable(string("why it would not")),
   subject: nullable(string("the person or workload")),
-  claims: map({}, "the claims; not verified if the problem is about the JWT"),
+  claims: map(ANYTHING, "the claims; not verified if the problem is about the JWT"),
   fields: map(anyOf([STRING, array(STRING, "a list")], "a value"), "what selectors see, such as `value.NAME`"),
   rules: array(
     object("the result of a binding rule", {

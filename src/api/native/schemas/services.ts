@@ -16,8 +16,8 @@ import {
   tuple,
 } from "./schema.ts";
 
-export const STATUSES = ["passing", "warning", "critical"];
-export const CONDITIONS = [...STATUSES, "maintenance"];
+export const STATUSES = ["passing", "warning", "critical"] as const;
+export const CONDITIONS = [...STATUSES, "maintenance"] as const;
 
 export const SERVICE_NAME = string("the name of the service");
 export const INSTANCE_ID = string("the ID of the instance");

@@ -1,10 +1,15 @@
 import { formatDuration } from "../../../app/index.ts";
 import { Serialized } from "../../../base/index.ts";
 import { overallStatus, type ServiceEntry } from "../../../fsm/index.ts";
+import type { ObjectOf } from "../schemas/schema.ts";
+import type { INSTANCE_FIELDS } from "../schemas/services.ts";
 import { toCheckId } from "./check-id.ts";
 
+export type InstanceFields = ObjectOf<typeof INSTANCE_FIELDS>;
+type CheckFields = InstanceFields["checks"][number];
+
 /** The fields of a service instance in responses. */
-export function instanceFields(entry: ServiceEntry): Readonly<Record<string, unknown>> {
+export function instanceFields(entry: ServiceEntry): InstanceFields {
   const { id, row } = entry;
   return {
     id,
@@ -28,7 +33,7 @@ export function serializedInstance(entry: ServiceEntry): Serialized<object> {
   return SERIALIZED.getOrInsertComputed(entry, () => new Serialized(instanceFields(entry)));
 }
 
-function runFields(check: ServiceEntry["row"]["checks"][number]): Readonly<Record<string, unknown>> {
+function runFields(check: ServiceEntry["row"]["checks"][number]): Partial<CheckFields> {
   return {
     [check.kind]: check.target,
     interval: formatDuration(check.intervalMs),
@@ -39,7 +44,7 @@ function runFields(check: ServiceEntry["row"]["checks"][number]): Readonly<Recor
 }
 
 /** The checks of an instance: its TTL or the application's reports, and the checks that the cluster runs. */
-export function checksOf({ name, id, row }: ServiceEntry): readonly Readonly<Record<string, unknown>>[] {
+export function checksOf({ name, id, row }: ServiceEntry): readonly CheckFields[] {
   const { status, output, ttlMs, checks, checkStates } = row;
   const kind = ttlMs === 0 ? "reported" : "ttl";
   const own = { id: toCheckId(name, id), name: kind, service: name, instance: id, status, output };
@@ -50,8 +55,8 @@ export function checksOf({ name, id, row }: ServiceEntry): readonly Readonly<Rec
     name: check.name,
     service: name,
     instance: id,
-    status: checkStates[at]?.status,
-    output: checkStates[at]?.output,
+    status: checkStates[at]?.status ?? "critical",
+    output: checkStates[at]?.output ?? "",
     // Other checks are not run, such as that of a maintenance.
     ...(check.intervalMs === 0 ? {} : runFields(check)),
   }));

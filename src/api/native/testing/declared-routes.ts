@@ -2,7 +2,7 @@ import type { Method, RouteDescription } from "../../http/index.ts";
 import { addRoutes } from "../all-routes.ts";
 import type { RouteOptions } from "../route.ts";
 import { Router } from "../router.ts";
-import type { Schema } from "../schemas/schema.ts";
+import type { Schema } from "../../../app/index.ts";
 
 interface DeclaredResponse {
   readonly description: string;
@@ -31,8 +31,8 @@ export function declaredRoutes(): readonly DeclaredRoute[] {
 /** The schemas with a title that responses use, sorted by title. */
 export function namedSchemas(): readonly Schema[] {
   const named = new Set<Schema>();
-  const visit = (schema: Schema | undefined): void => {
-    if (schema === undefined || named.has(schema)) return;
+  const visit = (schema: Schema | false | undefined): void => {
+    if (typeof schema !== "object" || named.has(schema)) return;
     if (schema.title !== undefined) named.add(schema);
     const { items, additionalProperties, anyOf = [], properties = {} } = schema;
     for (const part of [items, additionalProperties, ...anyOf, ...Object.values(properties)]) visit(part);
