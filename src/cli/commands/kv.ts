@@ -93,7 +93,7 @@ export const KV_COMMANDS: readonly Command[] = [
       { name: "to", value: "TIME", help: POINT_IN_TIME_FORMS },
       { ...PREFIX, help: `${PREFIX.help}; needs --to` },
       { name: "keep-since", value: "TIME", help: "skip keys that changed after this time" },
-      { name: "only", value: "INDEXES", help: "revert only these writes, such as 12-15,17" },
+      { name: "only", value: "INDEXES", help: "revert only these writes, such as 12-15,17", isRepeatable: true },
       { name: "strict", help: "exit with code 1 if a key is skipped; the other keys are still reverted" },
       DRY_RUN,
       YES,
