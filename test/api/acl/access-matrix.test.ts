@@ -134,7 +134,7 @@ let agent: TestAgent;
 
 async function call(operation, token) {
   const [method = "", path = ""] = operation.split(" ");
-  const url = `${agent.url}${path.replace("{key}", "a/x").replace(/\{\w+\}/, "a")}${path === "/kv" ? "?key=a/x" : path === "/kv/" || path === "/watch" ? "?prefix=a/" : ""}`;
+  const url = `${agent.url}${path.replace("{key}", "a/x").replace(/\{\w+\}/, "a")}${path === "/kv" ? "?key=a/x" : path === "/kv/" || path === "/watch" ? "?prefix=a/" : ""}${operation === "DELETE /kv/" ? "&recurse" : ""}`;
   const body = BODIES[operation];
   const sent = method === "GET" ? {} : { body: body === undefined ? "{}" : JSON.stringify(body) };
   const headers: Record<string, string> = { "Content-Type": "application/json" };
