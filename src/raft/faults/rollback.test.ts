@@ -218,6 +218,19 @@ describe("a data folder that was put back to an older copy", () => {
     expect(sent).toMatchObject([{ kind: "replaced", to: B, reason: "rolled-back", boot: bootOf("b") }]);
   });
 
+  test("is told so with each heartbeat, as a non-voter that missed the verdict would never ask", () => {
+    const { node, sent, term } = leaderOf();
+    node.hear("b", term, appendReply({ match: 2, seq: 40 }));
+    hello(node, B, bootOf("b"), 1);
+    node.hear("b", term, appendReply({ match: 0, seq: 39, session: 3 }));
+    sent.length = 0;
+
+    node.now += 100;
+    node.step({ kind: "tick" });
+
+    expect(sent.filter(({ to }) => to === B)).toMatchObject([{ kind: "replaced", boot: bootOf("b") }]);
+  });
+
   test("is found in a later round when it resumes before the leader has noticed a new connection", () => {
     const { node, sent, term } = leaderOf();
     node.hear("b", term, appendReply({ match: 2, seq: 40, round: node.lastRound }));

@@ -14,6 +14,15 @@ function settledLeader(voters: readonly string[] = ["a", "b", "c"]): ReturnType<
   return made;
 }
 
+/** The followers, in the order of their sessions, acknowledge the whole log. */
+function acknowledgeAll(node, term, ids) {
+  node.flush();
+  const match = node.status.lastIndex;
+  for (const [at, id] of ids.entries())
+    node.hear(id, term, appendReply({ match, session: at + 1, round: node.lastRound }));
+  node.apply();
+}
+
 describe("E. reads", () => {
   test("rule 67: no read is answered before an entry of this term is committed", () => {
     const { node, term } = leaderOf();
@@ -203,6 +212,25 @@ describe("E. reads", () => {
       expect(repliesAtOnce(made)).toBe(0);
   });
 
+  test("a follower's question waits for the outgoing voters, if a joint change promotes it", () => {
+    const { node, sent, term } = settledLeader(["a", "b", "c", "d"]);
+    node.step({ kind: "change", request: 1, changes: [{ kind: "demote", key: keyOf("b") }] });
+    for (let count = 0; count < 3; count += 1) acknowledgeAll(node, term, ["b", "c", "d"]);
+    const changes = [
+      { kind: "promote" as const, key: keyOf("b") },
+      { kind: "demote" as const, key: keyOf("d") },
+    ];
+    node.step({ kind: "change", request: 2, changes });
+    expect(node.status.membership.voters).toEqual(["a", "b", "c"].map((id) => keyOf(id)));
+
+    node.hear("b", term, { kind: "read-index", request: 1 });
+    expect(ofKind(sent, "read-index-reply")).toEqual([]);
+    node.hear("b", term, appendReply({ match: 2, session: 1, round: node.lastRound }));
+    node.hear("d", term, appendReply({ match: 2, session: 3, round: node.lastRound }));
+
+    expect(ofKind(sent, "read-index-reply")).toMatchObject([{ to: keyOf("b"), ok: true }]);
+  });
+
   test("the question of a process that has not answered yet, or that was replaced, waits for a round", () => {
     const { node, sent, term } = settledLeader();
     const header = { clusterId: CLUSTER_ID, epoch: EPOCH, from: keyOf("b"), to: node.key, term };
@@ -217,5 +245,74 @@ describe("E. reads", () => {
     expect(repliesTo(2, appendReply({ match: 2, session: 3, round }))).toEqual([]);
     expect(repliesTo(1, { kind: "read-index", request: 2 })).toEqual([]);
     expect(repliesTo(2, { kind: "read-index", request: 3 })).toEqual([3]);
+  });
+});
+
+describe("a round for reads", () => {
+  /** The leader a, whose last read the followers `quick` have confirmed in a round to all. */
+  function afterRead(ids, quick) {
+    const cluster = new Cluster(ids);
+    const leader = cluster.electNode("a");
+    cluster.run(leader.nextWake - cluster.now + 20);
+    for (const id of ids.slice(1)) if (!quick.includes(id)) cluster.cut.add(`${id}>a`);
+    leader.step({ kind: "read", request: 1 });
+    cluster.settle();
+    cluster.heal();
+    /** Returns who is asked. */
+    const read = (request) => {
+      const { send } = leader.step({ kind: "read", request });
+      cluster.settle();
+      return send.map(({ message }) => ids.find((id) => keyOf(id) === message.to));
+    };
+    return { cluster, leader, read, answered: () => leader.reads.map(({ request }) => request) };
+  }
+
+  test("goes only to the follower that confirmed the last read, and to all again after 10 ms", () => {
+    const { cluster, read, answered } = afterRead(["a", "b", "c"], ["c"]);
+
+    expect([read(2), read(3), answered()]).toEqual([["c"], ["c"], [1, 2, 3]]);
+    cluster.run(20);
+    expect(read(4)).toEqual(["b", "c"]);
+  });
+
+  test("waits at most 10 ms for a silent follower, and then asks the one that has answered", () => {
+    const { cluster, read, answered } = afterRead(["a", "b", "c"], ["c"]);
+    cluster.isolate("c");
+
+    read(2);
+    expect(answered()).toEqual([1]);
+    cluster.run(10.1);
+
+    expect([read(3), answered()]).toEqual([["b"], [1, 2, 3]]);
+  });
+
+  test("needs two followers of five voters", () => {
+    const { cluster, read, answered } = afterRead(FIVE, ["c", "e"]);
+    expect([read(2), answered()]).toEqual([
+      ["c", "e"],
+      [1, 2],
+    ]);
+    for (const id of ["b", "d", "e"]) cluster.isolate(id);
+
+    read(3);
+    cluster.run(100);
+    expect(answered()).toEqual([1, 2]);
+    cluster.heal();
+    cluster.isolate("e");
+    cluster.run(110);
+
+    expect(answered()).toEqual([1, 2, 3]);
+  });
+
+  test("is not confirmed by its followers once they have been demoted", () => {
+    const { cluster, leader, read, answered } = afterRead(["a", "b", "c"], ["c"]);
+    leader.step({ kind: "change", request: 9, changes: [{ kind: "demote", key: keyOf("c") }] });
+    cluster.settle();
+    expect(leader.status.membership.learners).toEqual([keyOf("c")]);
+
+    expect([read(2), answered()]).toEqual([["c"], [1]]);
+    cluster.run(10.1);
+
+    expect(answered()).toEqual([1, 2]);
   });
 });
