@@ -65,12 +65,10 @@ export function checkLiveness(world: World): void {
     world.fail("serves again", `no write is acknowledged within ${bound} ms after the last fault: ${standing(world)}`);
   }
   for (const client of world.clients) client.stop();
-  const settled = waitUntil(world, SETTLE_MS + joinMs, () => disagreement(world) === undefined);
+  const settleMs = SETTLE_MS + joinMs + snapshotsMs(world);
+  const settled = waitUntil(world, settleMs, () => disagreement(world) === undefined);
   if (settled === undefined) {
-    world.fail(
-      "agrees in the end",
-      `${disagreement(world) ?? "agrees"} ${SETTLE_MS + joinMs} ms later: ${standing(world)}`,
-    );
+    world.fail("agrees in the end", `${disagreement(world) ?? "agrees"} ${settleMs} ms later: ${standing(world)}`);
   }
   checkUndisturbed(world);
   if (waitUntil(world, SETTLE_AGAIN_MS, () => disagreement(world) === undefined) === undefined) {
@@ -93,6 +91,15 @@ function backlogMs({ hosts, options, oracle }: World): number {
   const entriesPerMessage = Math.max(1, Math.floor(options.raftLimits.messageBytesMax / ENTRY_BYTES));
   const messageMs = (syncMsMin + syncMsMax) / 2 + slowSyncChance * slowSyncMs + readMs + options.network.latencyMsMax;
   return (Math.max(0, lastIndex - oracle.committed.lastIndex) / entriesPerMessage) * messageMs;
+}
+
+/** Time to send every other server the largest snapshot, chunk by chunk, and only a few at once. */
+function snapshotsMs({ hosts, options: { network, disk, raftLimits } }: World): number {
+  const bytes = Math.max(0, ...hosts.flatMap(({ snapshots }) => snapshots.list().map(({ sizeBytes }) => sizeBytes)));
+  const chunkMs = network.chunkMs + 2 * network.latencyMsMax + disk.readMs;
+  return Math.ceil(
+    Math.ceil((hosts.length - 1) / raftLimits.snapshotSendsMax) * (bytes / network.chunkBytes) * chunkMs,
+  );
 }
 
 /** Without faults a leader keeps its lead. Leftovers of earlier faults may cost one election. */

@@ -1,3 +1,4 @@
+import { SLOW_WRITE_TIMEOUTS } from "../../../src/raft/log/durability.ts";
 import type { Running } from "../stage.ts";
 import type { SwarmOptions } from "../swarm.ts";
 import type { Fail } from "./reporter.ts";
@@ -26,7 +27,9 @@ export class TransferEnds {
     if (kind !== "transfer-in-progress") return;
     const { timing, lateTickMsMax } = this.#options;
     const { now } = this.#clock;
-    const forMs = timing.electionTimeoutMs * 1.1 + timing.heartbeatTimeoutMs / 5 + 2 * lateTickMsMax + 50;
+    // The deadline allows for four writes on a slow disk.
+    const slowDiskMs = 4 * SLOW_WRITE_TIMEOUTS * timing.electionTimeoutMs;
+    const forMs = timing.electionTimeoutMs * 1.1 + slowDiskMs + timing.heartbeatTimeoutMs / 5 + 2 * lateTickMsMax + 50;
     const since = Math.max(this.#startedAt.get(process) ?? -Infinity, process.lastPauseEnd);
     if (process.isPaused || now - since <= forMs) return;
     this.#fail(

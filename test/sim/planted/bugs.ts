@@ -202,6 +202,12 @@ export const BUGS: readonly Bug[] = [
     caughtBy: { scenario: "a leader that was replaced without knowing it serves no read" },
   },
   {
+    name: "any-asker-confirms",
+    breaks: "a follower confirms its own read only if it and the leader are a quorum",
+    change: (line) => line.replace(/return .*;/, "return true;"),
+    caughtBy: { seed: 241, nemesis: "overtaken leader" },
+  },
+  {
     name: "endless-transfer",
     rule: 78,
     breaks: "a transfer of the lead ends at its deadline",
