@@ -24,6 +24,8 @@ export interface ConsulCluster extends Running {
   readonly admin: Access;
   readonly agent: ClientAgent;
   readonly cachingAgent: ClientAgent;
+  /** Consul's agent picks any server, and another one every few minutes. This restarts it until it has a follower. */
+  readonly moveToFollower: (agent: ClientAgent) => Promise<void>;
 }
 
 /** Undefined: there is none, or the command is Konsul's. */
@@ -89,7 +91,25 @@ export async function startConsulCluster(isSecured: boolean, inside?: Inside): P
   const plan = { folder, commands, urls: urls.slice(0, 3), readyPath: "/v1/status/leader", leaderAt, term };
   const agentAt = (at: number): ClientAgent => ({ url: urls[at], dns: `127.0.0.1:${ports[at].dns}` });
   const caFile = certificates?.caFile ?? "";
-  return { ...(await runNodes(plan)), caFile, admin, agent: agentAt(3), cachingAgent: agentAt(4) };
+  const running = await runNodes(plan);
+  const moveToFollower = async ({ url }: ClientAgent): Promise<void> => {
+    while (await isAtLeader(url)) {
+      await running.kill(urls.indexOf(url));
+      await running.restart(urls.indexOf(url));
+      await running.leaderAt();
+    }
+  };
+  return { ...running, caFile, admin, agent: agentAt(3), cachingAgent: agentAt(4), moveToFollower };
+}
+
+/** The agent's server answers a stale read itself, and only the leader's last contact is always 0. */
+async function isAtLeader(agentUrl: string): Promise<boolean> {
+  for (let count = 0; count < 10; count += 1) {
+    const { headers } = await fetch(`${agentUrl}/v1/kv/none?stale`);
+    if (Number(headers.get("x-consul-lastcontact")) > 0) return false;
+    await Bun.sleep(10);
+  }
+  return true;
 }
 
 /**

@@ -65,13 +65,18 @@ export async function startKonsulForHttp({ name, executable }: Build, inside: In
   const [dnsPort] = freePorts(1);
   const { url, child } = await startClientAgent(cluster, 1, dnsPort);
   const { ca } = await cluster.clientFlags();
-  const target = await httpTarget(name, { ...cluster, ca }, () => ({ url, dns: `127.0.0.1:${dnsPort}` }));
+  const target = await httpTarget(name, { ...cluster, ca }, async () => ({ url, dns: `127.0.0.1:${dnsPort}` }));
   return { ...target, pids: () => [...cluster.pids(), child.pid] };
 }
 
 export async function startConsul(inside: Inside): Promise<Target> {
   const cluster = await startConsulCluster(options.isSecured, inside);
-  const agentOf = (isCached: boolean): ClientAgent => (isCached ? cluster.cachingAgent : cluster.agent);
+  const agentOf = async (isCached: boolean): Promise<ClientAgent> => {
+    const agent = isCached ? cluster.cachingAgent : cluster.agent;
+    // Konsul's agent is at a follower too.
+    await cluster.moveToFollower(agent);
+    return agent;
+  };
   return httpTarget("consul", { ...cluster, ca: cluster.caFile }, agentOf);
 }
 
@@ -95,7 +100,7 @@ function grpcTarget(name: string, cluster: Cluster, neighbourLogin: string): Tar
 async function httpTarget(
   name: string,
   servers: Running & { readonly admin: Access; readonly ca: string | number },
-  agentOf: (isCached: boolean) => ClientAgent,
+  agentOf: (isCached: boolean) => Promise<ClientAgent>,
 ): Promise<Target> {
   const token = await createNarrowToken(await servers.leader(), servers.admin, "narrow");
   const neighbourToken = await createNarrowToken(await servers.leader(), servers.admin, "neighbour");
@@ -104,7 +109,7 @@ async function httpTarget(
     pids: () => servers.pids(),
     term: async () => servers.term(),
     flags: async (steps, isCached = false) => {
-      const agent = agentOf(isCached);
+      const agent = await agentOf(isCached);
       const urls = { leader: await servers.leader(), follower: await servers.follower(), agent: agent.url };
       const placed = steps.map((step) => ({
         ...step,
