@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { bundleUi } from "../src/ui/bundle.ts";
 
 export interface ExecutableOptions {
   readonly root: string;
@@ -7,7 +8,9 @@ export interface ExecutableOptions {
   readonly version: string;
   readonly commit: string;
   /** For another machine: Bun's name of it, and the Bun executable of that machine. */
-  readonly target?: { readonly name: string; readonly bun: string };
+  readonly target?: { readonly name: Bun.Build.CompileTarget; readonly bun: string };
+  /** Compiles ahead of time, which works only for this machine. */
+  readonly aot?: { readonly explains: boolean };
 }
 
 /** Recorded by `record-order.ts`, most important first. */
@@ -17,35 +20,38 @@ export const ORDER_FILES = [
   "scripts/order/server.txt",
 ] as const;
 
-/** The build command; `scripts/README.md` says why each part is there. */
-export function executable(options: ExecutableOptions): string[] {
-  const { root, outfile, version, commit, target } = options;
+/** `scripts/README.md` gives the reason for each option. @throws AggregateError with the compiler's errors */
+export async function buildExecutable(options: ExecutableOptions): Promise<void> {
+  const { root, outfile, version, commit, aot } = options;
   const workers = [...new Bun.Glob("src/**/*.worker.ts").scanSync({ cwd: root })].toSorted((a, b) => (a < b ? -1 : 1));
-  return [
-    process.execPath,
-    "build",
-    "--compile",
-    "--minify-syntax",
-    "--minify-whitespace",
-    "--splitting",
-    "--bytecode",
-    ...ORDER_FILES.map((file) => `--bytecode-order=${join(import.meta.dir, "..", file)}`),
-    "--format=esm",
-    "--compile-jit-policy=8",
-    "--define",
-    'process.env.NODE_ENV="production"',
-    "--define",
-    `KONSUL_VERSION=${JSON.stringify(version)}`,
-    "--define",
-    `KONSUL_COMMIT=${JSON.stringify(commit)}`,
-    "--no-compile-autoload-dotenv",
-    "--no-compile-autoload-bunfig",
-    ...(target === undefined ? [] : [`--target=${target.name}`, `--compile-executable-path=${target.bun}`]),
-    join("src", "main.ts"),
-    ...workers,
-    "--outfile",
-    outfile,
-  ];
+  const { logs } = await Bun.build({
+    entrypoints: ["src/main.ts", ...workers].map((path) => join(root, path)),
+    format: "esm",
+    minify: { syntax: true, whitespace: true },
+    ...(aot === undefined ? { splitting: true, bytecode: true } : {}),
+    define: {
+      "process.env.NODE_ENV": '"production"',
+      KONSUL_VERSION: JSON.stringify(version),
+      KONSUL_COMMIT: JSON.stringify(commit),
+      KONSUL_IS_AOT: String(aot !== undefined),
+      KONSUL_UI_FILES: JSON.stringify(bundleUi()),
+    },
+    compile: { outfile, autoloadDotenv: false, autoloadBunfig: false, ...compilerOptions(options) },
+  });
+  for (const { level, message, position } of logs) {
+    const place = position === null ? "" : `${position.file}:${position.line}: `;
+    if (level === "verbose") await Bun.write(Bun.stdout, `${message}\n`);
+    else process.stderr.write(`${level}: ${place}${message}\n`);
+  }
+}
+
+function compilerOptions({ root, target, aot }: ExecutableOptions): Bun.CompileBuildOptions {
+  if (aot !== undefined) return { aot: true, explain: aot.explains && "json" };
+  return {
+    bytecodeOrder: ORDER_FILES.map((file) => join(root, file)),
+    jitPolicy: 8,
+    ...(target === undefined ? {} : { target: target.name, executablePath: target.bun }),
+  };
 }
 
 /** What `package.json` says. */

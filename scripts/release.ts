@@ -3,7 +3,7 @@
 // The target `client` is the npm package of the TypeScript client.
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { commitOf, executable, versionOf } from "./executable.ts";
+import { buildExecutable, commitOf, versionOf } from "./executable.ts";
 import { packClient } from "./pack-client.ts";
 import { packArchive, packDebian, packNpm, type Built } from "./packages.ts";
 import { LICENCES_FILE, thirdPartyLicences } from "./third-party-licences.ts";
@@ -12,7 +12,7 @@ interface Target {
   /** As in the file's name. */
   readonly name: string;
   /** Bun's name of it. */
-  readonly bun: string;
+  readonly bun: Bun.Build.CompileTarget;
   /** Package that holds Bun's executable for it, and where. */
   readonly holder: string;
   readonly file: string;
@@ -102,7 +102,7 @@ for (const target of targets) {
   const file = `konsul-${version}-${name}${os === "win32" ? ".exe" : ""}`;
   const runtime = join(cache, "node_modules", target.holder, target.file);
   const outfile = join(folder, file);
-  run(executable({ root, outfile, version, commit, target: { name: target.bun, bun: runtime } }), root);
+  await buildExecutable({ root, outfile, version, commit, target: { name: target.bun, bun: runtime } });
   const built: Built = { root, folder, executable: outfile, version, ...target };
   for (const made of [file, packArchive(built), packNpm(built), packDebian(built)]) {
     if (made !== undefined) note(made);

@@ -1,9 +1,12 @@
 declare const KONSUL_VERSION: string | undefined;
 declare const KONSUL_COMMIT: string | undefined;
+declare const KONSUL_IS_AOT: boolean | undefined;
 
 /** Set by the build; a run from source says so. */
 export const VERSION = typeof KONSUL_VERSION === "string" ? KONSUL_VERSION : "0.0.0-source";
 export const COMMIT = typeof KONSUL_COMMIT === "string" ? KONSUL_COMMIT : "unknown";
+/** This executable was compiled ahead of time, and has no JIT compiler. */
+export const IS_AOT = typeof KONSUL_IS_AOT === "boolean" && KONSUL_IS_AOT;
 
 /**
  * The range of cluster versions at which this release serves. Its first leader raises an older cluster to the lowest,

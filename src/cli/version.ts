@@ -1,4 +1,4 @@
-import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, COMMIT, VERSION } from "../base/index.ts";
+import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, COMMIT, IS_AOT, VERSION } from "../base/index.ts";
 import type { ParsedArgs } from "./command.ts";
 import { printResult } from "./terminal/output.ts";
 
@@ -8,6 +8,7 @@ const PROTOCOLS = { peer: { min: 1, max: 1 }, cluster: { min: CLUSTER_VERSION_MI
 export async function version(args: ParsedArgs): Promise<number> {
   const { peer, cluster } = PROTOCOLS;
   const versions = `peer protocol ${peer.min} to ${peer.max}, cluster version ${cluster.min} to ${cluster.max}`;
-  const json = { version: VERSION, commit: COMMIT, protocols: PROTOCOLS, bun: Bun.version };
-  return printResult(args, json, { text: `konsul ${VERSION} (commit ${COMMIT}), ${versions}` });
+  const json = { version: VERSION, commit: COMMIT, protocols: PROTOCOLS, bun: Bun.version, aot: IS_AOT };
+  const build = IS_AOT ? ", compiled ahead of time" : "";
+  return printResult(args, json, { text: `konsul ${VERSION} (commit ${COMMIT}), ${versions}${build}` });
 }

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 /**
- * Bundles the web UI. Returns the files by name, gzipped and base64-encoded. Called as a macro: `bun build` embeds the
+ * Bundles the web UI. Returns the files by name, gzipped and base64-encoded. The build embeds the
  * result in the executable, and a run from source bundles when `index.ts` is loaded.
  */
 export function bundleUi(): Readonly<Record<string, string>> {

@@ -1,7 +1,11 @@
-import { bundleUi } from "./bundle.ts" with { type: "macro" };
+import { bundleUi } from "./bundle.ts";
 
+/** Set by the build. */
+declare const KONSUL_UI_FILES: ReturnType<typeof bundleUi> | undefined;
+
+const BUNDLED = typeof KONSUL_UI_FILES === "object" ? KONSUL_UI_FILES : bundleUi();
 const FILES: ReadonlyMap<string, Uint8Array<ArrayBuffer>> = new Map(
-  Object.entries(bundleUi()).map(([name, text]) => [name, Uint8Array.from(Buffer.from(text, "base64"))]),
+  Object.entries(BUNDLED).map(([name, text]) => [name, Uint8Array.from(Buffer.from(text, "base64"))]),
 );
 const PAGE = "page.html";
 
