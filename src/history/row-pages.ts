@@ -32,8 +32,9 @@ export class RowPages {
   }
 
   *find(query: OldRowsQuery): Generator<undefined, OldRowsPage> {
-    if (query.limit > PAGE_MAX || query.only !== undefined || isSameBytes(query.from, query.prefix))
-      return yield* this.#rows(query);
+    // An update of a window takes each change for one that `only` does not list.
+    const listsLater = (query.only?.at(-1)?.[1] ?? 0) > query.until;
+    if (query.limit > PAGE_MAX || listsLater || isSameBytes(query.from, query.prefix)) return yield* this.#rows(query);
     const windows = this.#windows;
     const at = windows.findIndex((one) => covers(one, query));
     // Other searches run between the steps, and must not see a window that is being updated.
@@ -70,14 +71,15 @@ export class RowPages {
   /** Adds the changes since the window was made, such as those of a revert in progress. False: there are too many. */
   *#update(window: Window, until: LogIndex): Generator<undefined, boolean> {
     if (until === window.until) return true;
-    const newer = yield* this.#rows({ ...window.query, afterIndex: window.until, until, limit: 2 * PAGE_MAX });
+    const { only, ...all } = window.query;
+    const newer = yield* this.#rows({ ...all, ...WINDOW, afterIndex: window.until, until, limit: 2 * PAGE_MAX });
     if (newer.next !== undefined) return false;
     for (const row of newer.rows) {
       if (window.next !== undefined && Buffer.compare(row.key, window.next) >= 0) break;
       const at = positionOf(window.rows, row.key);
       const known = window.rows[at];
       if (known !== undefined && isSameBytes(known.key, row.key)) window.rows[at] = { ...known, last: row.last };
-      else window.rows.splice(at, 0, row);
+      else if (only === undefined) window.rows.splice(at, 0, row);
     }
     window.until = until;
     return window.rows.length <= 2 * WINDOW.limit;
@@ -89,6 +91,7 @@ function covers({ query, until }: Window, wanted: OldRowsQuery): boolean {
     query.table === wanted.table && query.afterIndex === wanted.afterIndex && query.wantsTtls === wanted.wantsTtls;
   return (
     isSameSearch &&
+    Bun.deepEquals(query.only, wanted.only) &&
     until <= wanted.until &&
     isSameBytes(query.prefix, wanted.prefix) &&
     Buffer.compare(query.from, wanted.from) <= 0
