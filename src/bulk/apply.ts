@@ -10,6 +10,7 @@ import { toStored, valueBytes, type Fields } from "./entry.ts";
 import { BulkError } from "./error.ts";
 import type { Many } from "./plan.ts";
 import type { Run, Step } from "./run.ts";
+import { writeOnce } from "./write.ts";
 
 /** @throws BulkError, or what the sender throws. `run` then has what was done. */
 export async function apply(sender: Sender, steps: Many<Step>, run: Run): Promise<void> {
@@ -106,24 +107,12 @@ class Writer {
     return { ...step, old: entry, index };
   }
 
-  /** Sends a write. Until its outcome is known, the run can repeat it. */
   async #write(request: SenderRequest, onWritten: (index: number) => void): Promise<SenderReply> {
-    // Without HTTPS, a browser has no `randomUUID`.
-    const onceKey = crypto.getRandomValues(new Uint32Array(4)).join("-");
-    const attempt = async (isRepeat = true): Promise<SenderReply> => {
-      const reply = await this.#sender.send({ ...request, onceKey });
-      // An agent's 503 means that this request was not applied, so an undo must not send it again.
-      if (reply.status === 503 && !isRepeat && "error" in bodyOf(reply)) endWrite();
-      if (reply.status >= 500) throw this.#failure(reply);
-      endWrite();
-      if (reply.status >= 300) return reply;
+    return writeOnce(this.#sender, request, this.#run, (reply) => {
       const index = Number(bodyOf<KeyWritten>(reply).modify_index);
       this.#run.addIndex(index);
       onWritten(index);
-      return reply;
-    };
-    const endWrite = this.#run.beginWrite(attempt);
-    return attempt(false);
+    });
   }
 
   #record(step: CheckedStep, index: number, from = step.source?.entry.key): void {

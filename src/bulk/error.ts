@@ -3,5 +3,8 @@ export class BulkError extends Error {
   override readonly name = "BulkError";
 }
 
+/** A write has no response, and its sender knows that it was not applied. */
+export class NotApplied extends BulkError {}
+
 /** The values of a file may be text, or base64 as Consul writes it. */
 export class UnclearFormat extends BulkError {}

@@ -1,4 +1,4 @@
-export { allowingLargeValues, type Sender, type SenderRequest } from "./sender.ts";
+export { allowingLargeValues, bodyOf, type Sender, type SenderReply, type SenderRequest } from "./sender.ts";
 export { apply, applyAtomically } from "./apply.ts";
 export { check, KeyExists, StepRejected, writesOf } from "./check.ts";
 export * from "./entry.ts";
@@ -9,3 +9,4 @@ export { isNativeLine, readEntries, readEntry } from "./read-entry.ts";
 export * from "./revert.ts";
 export * from "./run.ts";
 export { undo } from "./undo.ts";
+export { writeOnce } from "./write.ts";

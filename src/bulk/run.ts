@@ -54,8 +54,11 @@ export interface RunOptions {
   readonly isUndoable?: boolean;
 }
 
-/** Sends a write again under its idempotency key, and records its outcome. */
-type Repeat = () => Promise<unknown>;
+/** A write whose outcome is not known. */
+interface Unsettled {
+  /** Sends it again under its idempotency key, and records its outcome. Undefined: it has no such key. */
+  readonly repeat: (() => Promise<unknown>) | undefined;
+}
 
 /** What a change of many keys has done so far, or would do. The caller owns it, so it survives an error. */
 export class Run {
@@ -65,8 +68,7 @@ export class Run {
   #skipped: Skipped[] = [];
   readonly #indexes: number[] = [];
   readonly #applied = new Map<string, Applied>();
-  /** The writes whose outcome is not known. */
-  readonly #unsettled = new Set<Repeat>();
+  readonly #unsettled = new Set<Unsettled>();
   #noUndo: string | undefined;
   #inverse: Run | undefined;
 
@@ -96,8 +98,13 @@ export class Run {
     return this.#indexes;
   }
 
+  /** Whether the counts and the indexes may lack a write. */
+  get hasUnknown(): boolean {
+    return this.#unsettled.size > 0;
+  }
+
   get mayHaveWritten(): boolean {
-    return this.#indexes.length + this.#unsettled.size > 0;
+    return this.#indexes.length > 0 || this.hasUnknown;
   }
 
   get isUndoable(): boolean {
@@ -151,15 +158,21 @@ export class Run {
     this.#options.beforeWrite?.();
   }
 
-  /** Notes a write that is about to be sent. It is unsettled until the returned function is called. */
-  beginWrite(repeat: Repeat): () => void {
-    this.#unsettled.add(repeat);
-    return () => void this.#unsettled.delete(repeat);
+  /** Notes a write that is about to be sent. Its outcome is unknown until the returned function is called. */
+  beginWrite(repeat?: Unsettled["repeat"]): () => void {
+    const write = { repeat };
+    this.#unsettled.add(write);
+    return () => void this.#unsettled.delete(write);
   }
 
-  /** Finds out what became of the writes without a response. They are applied at most once. */
+  /** Notes a write whose outcome can never be found out. */
+  addUnknown(): void {
+    this.#unsettled.add({ repeat: undefined });
+  }
+
+  /** Finds out what became of the writes without a response, if they can be repeated. They are applied at most once. */
   async settle(): Promise<void> {
-    for (const repeat of this.#unsettled) await repeat();
+    for (const { repeat } of this.#unsettled) await repeat?.();
   }
 
   addIndex(index: number): void {

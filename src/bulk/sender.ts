@@ -7,18 +7,21 @@ export interface SenderRequest {
   readonly path: string;
   /** JSON, or a value. */
   readonly body?: string | Uint8Array<ArrayBuffer>;
-  /** Only a write has it: its `Idempotency-Key`. */
+  /** A write has this or `onRepeat`: its `Idempotency-Key`. */
   readonly onceKey?: string;
+  /** For a write that takes no such key. Before a sender repeats it, it reports the failed attempt here. */
+  readonly onRepeat?: (error: Partial<ErrorResponse>, mayBeApplied: boolean) => void;
 }
 
 export interface SenderReply {
   readonly status: number;
   readonly bytes: Uint8Array;
+  readonly headers?: Headers;
 }
 
 /** How the CLI or the web UI reaches an agent. */
 export interface Sender<Reply extends SenderReply = SenderReply> {
-  /** Returns the response, whatever its status, and throws if there is none. */
+  /** Returns the response, whatever its status, and throws if there is none: `NotApplied` if a write never arrived. */
   send(request: SenderRequest): Promise<Reply>;
   /** The message for an error response. */
   explain(reply: Reply): string;
@@ -32,6 +35,11 @@ export function bodyOf<Body = ErrorResponse>({ bytes }: SenderReply): Partial<Bo
   } catch {
     return {};
   }
+}
+
+/** Whether a write with this error response may have been applied. Only an agent's own 503 rules that out. */
+export function mayBeApplied(reply: SenderReply): boolean {
+  return reply.status >= 500 && !(reply.status === 503 && "error" in bodyOf(reply));
 }
 
 export function keyPath(key: string, parameters: Readonly<Record<string, string | number | undefined>>): string {

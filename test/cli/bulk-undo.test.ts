@@ -4,6 +4,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createPrng, SEMAPHORE_FLAGS, shellWord } from "../../src/base/index.ts";
 import * as bulk from "../../src/bulk/index.ts";
+import { ParsedArgs } from "../../src/cli/command.ts";
+import { Undo } from "../../src/cli/kv/undo.ts";
 import { startAgent, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
 import { KONSUL } from "../executable.ts";
 import { SEED } from "../fuzz.ts";
@@ -26,7 +28,7 @@ const listed = async (prefix: string) => (await agent.call(`GET /kv/?limit=10000
 const values = async (prefix: string) =>
   Object.fromEntries((await listed(prefix)).map(({ key, value }) => [key, value]));
 const linesOf = (entries: readonly object[]) => entries.map((one) => JSON.stringify(one)).join("\n");
-const undoIn = (problems: string) => /^Undo: (.*)$/m.exec(problems)?.[1] ?? "true";
+const undoIn = (problems: string) => /^Undo(?: only the known writes)?: (.*)$/m.exec(problems)?.[1] ?? "true";
 
 /** The data under a prefix: without holders, ephemeral keys and indexes. */
 async function dataOf(prefix: string): Promise<Map<string, string>> {
@@ -147,7 +149,7 @@ test(`the web UI's undo does the same, also after a lost response and a failure 
   expect(undoneCount).toBeGreaterThan(100);
 }, 600_000);
 
-test("an undo of several pages and commands keeps all keys that another client wrote meanwhile", async () => {
+test("an undo beyond the length of a URL is one command, keeps the keys of another client, and knows a key written twice", async () => {
   const theirs: Record<string, string> = {};
   let turn: Promise<unknown> = Promise.resolve();
   const forward = async (request: Request) => {
@@ -161,13 +163,16 @@ test("an undo of several pages and commands keeps all keys that another client w
     port: 0,
     fetch: async (request) => (turn = turn.then(async () => forward(request))) as Promise<Response>,
   });
+  await put("long/0", (theirs["long/0"] = "original"));
   const file = Array.from({ length: 2500 }, (_, at) => ({
     key: `long/${at}`,
     value: "",
-    ...(at < 210 && { ttl: "1h" }),
+    ...(at < 1100 && { ttl: "1h" }),
   }));
+  file.push({ key: "long/0", value: "override" });
   const { problems } = await konsul(["kv", "import"], { url: proxy.url.origin, input: linesOf(file) });
-  expect(undoIn(problems).split(" && ")).toHaveLength(2);
+  expect(undoIn(problems)).toMatch(/^konsul kv revert [^&]*$/);
+  expect(encodeURIComponent(/--only (\S+)/.exec(problems)![1]).length).toBeGreaterThan(7000);
   expect(await paste(undoIn(problems))).toBe(0);
   expect(await values("long/")).toEqual(theirs);
 }, 300_000);
@@ -274,4 +279,40 @@ test("a denied key stops an import before its first write, and a token that only
   });
   expect((await admin("GET /kv/?prefix=mine/")).entries).toEqual([]);
   for (const counts of ["100 created", "100 changed"]) expect((await importing(mine)).problems).toContain(counts);
+});
+
+test("an undo that is too long for one argument has several --only", async () => {
+  const own = [await put("split/a", "own")];
+  await put("split/theirs", "theirs");
+  own.push(await put("split/b", "own"));
+  const run = new bulk.Run();
+  for (const index of [...own, ...Array.from({ length: 30_000 }, (_, at) => own[1] + 1_000_000 + 2 * at)])
+    run.addIndex(index);
+  const undo = new Undo(run);
+  undo.covers({ prefix: "split/" });
+  const words = undo
+    .command(new ParsedArgs([], new Map()))!
+    .replace(/--keep-since \d+ /, "")
+    .split(" ");
+  expect(await konsul(words.slice(1), { url: agent.url })).toMatchObject({ code: 0 });
+  expect(await values("split/")).toEqual({ "split/theirs": "theirs" });
+});
+
+test("an export to a directory fails if it leaves out a value, after it has written the others", async () => {
+  for (const [at, [name, value, more, code]] of [
+    ["tls", "1", "", 1],
+    ["tls", "", "", 0],
+    [".env", "1", "", 1],
+    [".env", "1", `&acquire=${await session("release")}`, 1],
+    ["empty/", "1", "", 1],
+    ["empty/", "", "", 0],
+    ["expiring", "1", "&ttl=1h", 0],
+    ["lock", "1", `&acquire=${await session("delete")}`, 0],
+  ].entries()) {
+    await put(`files${at}/tls/resolver`, "r");
+    await put(`files${at}/${name}`, value, more);
+    const folder = temporaryFolder();
+    expect((await kv(`export files${at}/ --dir ${folder}`)).code, `${name}=${value}${more}`).toBe(code);
+    expect(readFileSync(join(folder, "tls/resolver"), "utf8")).toBe("r");
+  }
 });

@@ -1,5 +1,6 @@
 import { spyOn } from "bun:test";
 import { stderr, stdout } from "../../src/cli/terminal/standard-output.ts";
+import { Transport } from "../../src/client/index.ts";
 
 /** Runs a command line in this process: its exit code, and what it printed to standard output and standard error. */
 export async function captured(run: () => Promise<number>): Promise<readonly [number, string, string]> {
@@ -17,4 +18,14 @@ export async function captured(run: () => Promise<number>): Promise<readonly [nu
   } finally {
     for (const spy of spies) spy.mockRestore();
   }
+}
+
+/** Passes each write that has an idempotency key to `intercept`, with its number from 1 and a function that sends it. */
+export function spyOnWrites(intercept) {
+  const { value: request } = Object.getOwnPropertyDescriptors(Transport.prototype).request;
+  let count = 0;
+  return spyOn(Transport.prototype, "request").mockImplementation(async function (given) {
+    const send = async () => request.call(this, given);
+    return given.retry === "with-key" ? intercept((count += 1), send) : send();
+  });
 }

@@ -1,6 +1,7 @@
+import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createPrng, shellWord } from "../../src/base/index.ts";
-import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
+import { startAgent, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { KONSUL } from "../executable.ts";
 import { SEED } from "../fuzz.ts";
@@ -137,10 +138,14 @@ test("a move to the parent prefix reuses the names that it frees, and overwrites
   expect(await state("clash/")).toEqual(before);
 });
 
-test("after Ctrl-C during a write, the undo includes that write", async () => {
+test.each([
+  ["SIGINT", 130],
+  ["SIGTERM", 143],
+])("after %s during a write, the undo includes that write", async (signal, code) => {
   const lines = Array.from({ length: 200 }, (_, at) => `{"key":"stop/from/${at}","value":"${at}"}`);
   await kv(["import"], lines.join("\n"));
   const before = await state("stop/");
+  const temporary = temporaryFolder();
   for (const words of [["move", "stop/from/", "stop/to/"], ["import"]]) {
     let [problems, isSent] = ["", false];
     // Holds back the response to the first write until the command has seen the signal.
@@ -152,7 +157,7 @@ test("after Ctrl-C during a write, the undo includes that write", async () => {
         const response = await fetch(new Request(agent.url + pathname + search, request));
         if (pathname + search === "/kv/txn" && !isSent) {
           isSent = true;
-          child.kill("SIGINT");
+          child.kill(signal);
           await until("the command reports the signal", () => problems !== "");
         }
         return response;
@@ -161,11 +166,12 @@ test("after Ctrl-C during a write, the undo includes that write", async () => {
     const child = Bun.spawn([KONSUL, "kv", ...words, "--http-addr", proxy.url.origin], {
       stdin: Buffer.from(lines.join("\n").replaceAll("/from/", "/new/")),
       stderr: "pipe",
+      env: { TMPDIR: temporary },
     });
     for await (const chunk of child.stderr) problems += Buffer.from(chunk).toString();
-    expect([await child.exited, problems]).toEqual([130, expect.stringMatching(/Interrupted. \w+ (32|128) keys/)]);
+    expect([await child.exited, problems]).toEqual([code, expect.stringMatching(/Interrupted. \w+ (32|128) keys/)]);
     await paste(/^Undo: (.*)$/m.exec(problems)![1]);
-    expect(await state("stop/")).toEqual(before);
+    expect([await state("stop/"), readdirSync(temporary)]).toEqual([before, []]);
   }
 });
 

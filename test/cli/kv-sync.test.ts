@@ -8,11 +8,12 @@ import { ParsedArgs } from "../../src/cli/command.ts";
 import { ownLabel } from "../../src/cli/lock/label.ts";
 import { LastRun } from "../../src/cli/lock/once-per.ts";
 import { run } from "../../src/cli/run.ts";
+import { Transport } from "../../src/client/index.ts";
 import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { forSeeds } from "../fuzz.ts";
-import { captured } from "./in-process.ts";
+import { captured, spyOnWrites } from "./in-process.ts";
 
-const [HERE, WRITE] = [process.cwd(), Object.getOwnPropertyDescriptors(Client.prototype).write.value];
+const HERE = process.cwd();
 let agent, spy;
 beforeAll(async () => void (agent = await startAgent()));
 afterEach(() => {
@@ -46,7 +47,7 @@ const values = async (prefix) =>
       one.value ?? Buffer.from(one.value_base64, "base64"),
     ]),
   );
-const full = { status: 507, headers: new Headers(), bytes: Buffer.from('{"error":"disk_full","message":"Full"}') };
+const full = { status: 503, headers: new Headers(), bytes: Buffer.from('{"error":"disk_full","message":"Full"}') };
 const failed = (text) => ({ code: 1, problems: expect.stringContaining(text) });
 const undo = async (text, at = agent, more = "") =>
   expect((await konsul(/kv revert .* --keep-since \d+/.exec(text)[0] + more, at)).code).toBe(0);
@@ -159,7 +160,8 @@ test("an interrupted sync in which a file and a directory replace each other can
   for (const [round, name] of ["a", "a/b/c", "a"].entries()) {
     const files = { [name]: "1", ...many(63, String(round)), [`z${round}`]: "1" };
     const line = `kv sync ${tree(files)} cut --prune --yes`;
-    spy = spyOn(Client.prototype, "write").mockImplementationOnce(WRITE).mockResolvedValueOnce(full);
+    spy?.mockRestore();
+    spy = spyOnWrites(async (number, send) => (number === 2 ? full : send()));
     expect([(await konsul(line)).code, (await konsul(line)).code]).toEqual([1, 0]);
     expect(await values("cut/")).toEqual(files);
   }
@@ -229,9 +231,9 @@ test.each([
   [3, 1],
   [70, 70],
 ])("a key that changes during a sync of %d files is a conflict, and %d keys result", async (count, left) => {
-  spy = spyOn(Client.prototype, "write").mockImplementationOnce(async function (...request) {
-    await put(`race${count}/k1`, "manual");
-    return WRITE.apply(this, request);
+  spy = spyOnWrites(async (number, send) => {
+    if (number === 1) await put(`race${count}/k1`, "manual");
+    return send();
   });
   expect(await konsul(`kv sync ${tree(many(count))} race${count} --yes`)).toMatchObject(
     failed(`Conflict: "race${count}/k1"`),
@@ -243,7 +245,8 @@ test.each([
 test("a sync that fails halfway can be undone or repeated, and offers no undo without a history", async () => {
   const line = `kv sync ${tree(many(70))} half --yes`;
   const halfway = async (at) => {
-    spy = spyOn(Client.prototype, "write").mockImplementationOnce(WRITE).mockResolvedValueOnce(full);
+    spy?.mockRestore();
+    spy = spyOnWrites(async (number, send) => (number === 2 ? full : send()));
     return (await konsul(line, at)).problems;
   };
   await undo(await halfway(agent));
@@ -258,10 +261,11 @@ test("a sync that fails halfway can be undone or repeated, and offers no undo wi
 
 test("10,000 files take one write for every 64, and none when they are unchanged", async () => {
   const line = `kv sync ${tree(many(10_000))} wide --prune --yes --json`;
-  spy = spyOn(Client.prototype, "write");
+  let writeCount = 0;
+  spy = spyOnWrites(async (number, send) => ((writeCount = number), send()));
   for (const counts of [{ created: 10_000 }, { unchanged: 10_000 }]) {
     expect(JSON.parse((await konsul(line)).out)).toMatchObject(counts);
-    expect(spy.mock.calls.length).toBe(Math.ceil(10_000 / 64));
+    expect(writeCount).toBe(Math.ceil(10_000 / 64));
   }
 });
 
@@ -291,8 +295,8 @@ test("a token for the prefix suffices at a follower and a client agent, and --ch
 
 test("a transaction that is too large is recognized by its reason, whatever the message", async () => {
   const narrow = await startAgent({ "limits.max_txn_bytes": 2048 });
-  const request = Object.getOwnPropertyDescriptors(Client.prototype).request.value;
-  spy = spyOn(Client.prototype, "request").mockImplementation(async function (...words) {
+  const request = Object.getOwnPropertyDescriptors(Transport.prototype).request.value;
+  spy = spyOn(Transport.prototype, "request").mockImplementation(async function (...words) {
     const response = await request.apply(this, words);
     if (response.status !== 413) return response;
     return { ...response, bytes: Buffer.from(JSON.stringify({ ...toRecord(response.bytes), message: "Reworded" })) };

@@ -1,12 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
-import { Client } from "../../src/cli/agent-api/client.ts";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { run } from "../../src/cli/run.ts";
 import { startAgent, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { forSeeds } from "../fuzz.ts";
-import { captured } from "./in-process.ts";
+import { captured, spyOnWrites } from "./in-process.ts";
 
 let agent: TestAgent;
 beforeAll(async () => void (agent = await startAgent()));
@@ -124,10 +123,10 @@ test("a key that is written during the restore keeps that write", async () => {
   for (const path of ["a", "b", "ttl?ttl=1h"]) await agent.call(`PUT /kv/race/${path}`, "saved");
   const file = await save();
   for (const key of ["a", "b", "ttl", "gone"]) await agent.call(`PUT /kv/race/${key}`, "later");
-  const spy = spyOn(Client.prototype, "write").mockImplementationOnce(async function (this: Client, ...request) {
+  const spy = spyOnWrites(async (_, send) => {
     spy.mockRestore();
     for (const key of ["a", "ttl", "gone"]) await agent.call(`PUT /kv/race/${key}`, "newest");
-    return this.write(...request);
+    return send();
   });
   const { code, out } = await konsul(["snapshot", "restore", file, "--prefix", "race/", "--yes", "--json"]);
   const { restored, skipped } = JSON.parse(out);
@@ -144,9 +143,8 @@ test("a restore that fails halfway prints its undo, and a second run finishes it
   await Promise.all(Array.from({ length: 70 }, async (_, at) => agent.call(`PUT /kv/half/${at}`, "1")));
   const file = await save();
   await agent.call("DELETE /kv/half/?recurse");
-  const { write } = Object.getOwnPropertyDescriptors(Client.prototype);
-  const full = { status: 507, headers: new Headers(), bytes: Buffer.from('{"error":"disk_full","message":"Full"}') };
-  const spy = spyOn(Client.prototype, "write").mockImplementationOnce(write.value).mockResolvedValueOnce(full);
+  const full = { status: 503, headers: new Headers(), bytes: Buffer.from('{"error":"disk_full","message":"Full"}') };
+  const spy = spyOnWrites(async (number, send) => (number === 2 ? full : send()));
   const { code, problems } = await konsul(["snapshot", "restore", file, "--prefix", "half/", "--yes"]);
   spy.mockRestore();
   expect([code, problems]).toEqual([1, expect.stringMatching(/Restored 64 keys.*\n.*Undo: konsul kv revert/)]);

@@ -292,7 +292,7 @@ describe.if(requires(BROWSER))("changes of many keys in the browser", () => {
     expect((await under("fold")).map(({ key }) => key)).toEqual(["fold/a", "folder/"]);
   });
 
-  test("more differences than are listed can be reverted, and the undo spares a write between the pages", async () => {
+  test("more differences than are listed can be reverted, and the undo spares a write between the pages or says what is unknown", async () => {
     const agent = await startAgent();
     await agent.call("PUT /kv/other", "1");
     const since = (await agent.call("GET /changes?prefix=other")).body.changes[0].time;
@@ -315,5 +315,19 @@ describe.if(requires(BROWSER))("changes of many keys in the browser", () => {
     await press(page, "Undo");
     await sees(page, /^Undone at/);
     expect(await under("many/", agent)).toEqual([{ key: "many/a", value: "theirs" }, ...all]);
+
+    // Without the response to a page, no Undo is exact.
+    await agent.call("DELETE /kv/many/a");
+    await page.reload();
+    await press(page, "Revert all keys…");
+    await sees(page, /Delete 2\D?600 keys, which/);
+    await page.route(/revert=.*from=/, async (route) => (await route.fetch(), route.abort()), { times: 1 });
+    await press(page, /^Delete 2\D?600 keys/);
+    await sees(page, /^Reverted \d\D?\d{3} keys.* The outcome of a write is unknown.* Stopped early/);
+    const [, start] = /konsul kv revert --prefix=many\/ --to (\d+)/.exec(await page.locator(".result").innerText())!;
+    await press(page, "Undo");
+    await sees(page, /Only the known writes were undone/);
+    await agent.call(`PUT /kv/?prefix=many/&revert=${start}`);
+    expect(await under("many/", agent)).toEqual(all);
   });
 });

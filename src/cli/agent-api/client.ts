@@ -122,20 +122,6 @@ export class Client {
     return this.#send({ method, path, body: encoded(body), retry: "with-key", shouldRetry: this.retryPolicy(true) });
   }
 
-  /** Like `write`, but retries every transient failure for `timeoutMs`, also if no agent has responded yet. */
-  async writePatiently(
-    request: Pick<AgentRequest, "method" | "path" | "body">,
-    timeoutMs: number,
-  ): Promise<ApiResponse> {
-    let isFirst = true;
-    const shouldRetry = (error: KonsulError): boolean => {
-      if (isFirst) say.warn(`Retrying for up to ${timeoutMs / 1000} s: ${toCommandError(error).message}`);
-      isFirst = false;
-      return true;
-    };
-    return this.#send({ ...request, retry: "with-key", timeoutMs, shouldRetry });
-  }
-
   /** The successful response of `request`. */
   async json<M extends string, P extends string>(method: M, path: P, body?: unknown): Promise<ResponseOf<M, P>> {
     return asDeclared(bodyOf(await this.request(method, path, body)));

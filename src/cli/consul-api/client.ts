@@ -1,5 +1,5 @@
 import { isObject, parseExact } from "../../base/index.ts";
-import { isTransientStatus } from "../../client/index.ts";
+import { ConnectionError, isTransientStatus } from "../../client/index.ts";
 import { warnIfPending } from "../agent-api/client.ts";
 import { demandsCertificate, fetchAs } from "../agent-api/client-certificate.ts";
 import { bypassProxyForLoopback, proxyAdvice } from "../agent-api/proxy.ts";
@@ -154,8 +154,10 @@ export class ConsulClient {
       const hint = this.base.endsWith(DEFAULT_ADDRESS)
         ? ". If you started it with konsul agent: CONSUL_HTTP_ADDR=http://127.0.0.1:8888"
         : "";
+      const isUnknown = init.method !== "GET" && new ConnectionError({ url: this.#origin, cause }).mayHaveArrived;
+      const advice = isUnknown ? ". The write may or may not have happened" : hint;
       throw new Unreachable(
-        `Cannot reach the agent at ${this.base}: ${shortReason(cause)}${hint}${proxyAdvice(this.#origin)}`,
+        `Cannot reach the agent at ${this.base}: ${shortReason(cause)}${advice}${proxyAdvice(this.#origin)}`,
       );
     }
   }

@@ -1,8 +1,9 @@
 import { plural, printable } from "../../base/index.ts";
-import { Client, failure, type ApiResponse } from "../agent-api/client.ts";
-import { toRecord } from "../agent-api/json-record.ts";
+import { bodyOf, writeOnce, type Sender, type SenderReply } from "../../bulk/index.ts";
+import type { PrefixDeleted } from "../../client/index.ts";
+import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
-import { UsageError } from "../errors.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
 import { printResult } from "../terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { BulkChange } from "./bulk-change.ts";
@@ -33,25 +34,30 @@ async function removeTree(args: ParsedArgs, prefix: string): Promise<number> {
     return change.report(client, {}, notes);
   }
   const total = shouldPrompt(args) ? await askToDelete(client, prefix, wanted) : undefined;
-  let last: Readonly<Record<string, unknown>> = {};
-  const take = async (response: ApiResponse): Promise<void> => {
-    if (response.status >= 300) throw failure(response);
-    last = toRecord(response.bytes);
-    change.run.countMany("deleted", Number(last["deleted"]));
-    if (last["deleted"] !== 0) change.run.addIndex(Number(last["modify_index"]));
-    // An interrupted command cannot ask any more.
-    if (last["more"] === true) await change.checkUndo(client);
-    change.run.beforeWrite();
+  let last: Partial<PrefixDeleted> = {};
+  const record = (reply: SenderReply): void => {
+    last = bodyOf<PrefixDeleted>(reply);
+    change.run.countMany("deleted", Number(last.deleted));
+    if (last.deleted !== 0) change.run.addIndex(Number(last.modify_index));
+  };
+  const deleteAll = async (sender: Sender): Promise<void> => {
+    // With its idempotency key, a request is one log entry, so its index says where the undo begins.
+    const send = async (limit?: number): Promise<SenderReply> =>
+      writeOnce(sender, { method: "DELETE", path: path(limit) }, change.run, record);
+    const sendSlice = async (): Promise<SenderReply> => send(Math.min(SLICE, wanted - change.run.keyCount));
+    let reply = wanted === Infinity ? await send() : undefined;
+    if (reply === undefined || reply.status === 413) reply = await sendSlice();
+    while (reply.status < 300 && last.more === true && change.run.keyCount < wanted) {
+      // An interrupted command cannot ask any more.
+      await change.checkUndo(client);
+      change.run.beforeWrite();
+      reply = await sendSlice();
+    }
+    if (reply.status >= 300) throw new CommandFailed(sender.explain(reply));
   };
   change.undo.covers({ prefix });
-  await change.perform(async () => {
-    const whole = wanted === Infinity ? await client.request("DELETE", path()) : undefined;
-    if (whole !== undefined && whole.status !== 413) return take(whole);
-    // With its Idempotency-Key, a slice is one log entry, so its index says where the undo begins.
-    do await take(await client.write("DELETE", path(Math.min(SLICE, wanted - change.run.keyCount))));
-    while (last["more"] === true && change.run.keyCount < wanted);
-  }, total);
-  return change.report(client, last, last["more"] === true ? ["More keys are left"] : []);
+  await change.perform(client, deleteAll, total);
+  return change.report(client, last, last.more === true ? ["More keys are left"] : []);
 }
 
 /** Returns the number of keys, if it is known. @throws CommandFailed if the user declines */

@@ -20,14 +20,18 @@ export async function exportDirectory(args: ParsedArgs, directory: string): Prom
   const found = await readFileKeys(new Client(args), prefix);
   const [keys, { parents }] = [new Map(found.keys), found];
   // A sync leaves a held key alone, but its value is data.
-  const unfit = found.skipped.flatMap((skip) => {
+  const unfit = found.skipped.flatMap((skip): Skipped | readonly Skipped[] => {
     const fields = found.leftAlone.get(skip.key) ?? {};
-    if (skip.reason !== "locked" || "expires" in fields || pathProblem(skip.key.slice(prefix.length)) !== undefined)
-      return [skip];
+    if (skip.reason === "file_name" || skip.reason === "dot_file") return { ...skip, isFailure: hasValue(fields) };
+    if (skip.reason !== "locked" || "expires" in fields) return skip;
     const hold = uncarried(toStored(fields));
-    if (hold === undefined) keys.set(skip.key, fields);
-    return hold ?? [];
+    if (hold !== undefined) return hold;
+    const reason = pathProblem(skip.key.slice(prefix.length));
+    if (reason !== undefined) return { key: skip.key, reason, isFailure: hasValue(fields) };
+    keys.set(skip.key, fields);
+    return [];
   });
+  for (const key of parents) unfit.push({ key, reason: "file_and_directory", isFailure: hasValue(keys.get(key)) });
   if (keys.size + unfit.length === 0) say.warn(printable(`There are no keys under "${prefix}"`));
   writeOrFail(directory, () => mkdirSync(directory, { recursive: true }));
   const root = realDirectory(directory);
@@ -43,7 +47,7 @@ export async function exportDirectory(args: ParsedArgs, directory: string): Prom
     }
   };
   await withProgress(() => `Exporting: ${exported} of ${keys.size} keys`, writeAll);
-  const skipped = [...unfit, ...Array.from(parents, (key) => ({ key, reason: "file_and_directory" })), ...blocked];
+  const skipped = [...unfit, ...blocked];
   if (!args.has("json")) warnAllSkipped(skipped);
   const files = [...new Bun.Glob("**/*").scanSync({ cwd: root })].toSorted();
   const leftover = files.filter((path) => !keys.has(prefix + path) && !found.leftAlone.has(prefix + path));
@@ -58,6 +62,10 @@ export async function exportDirectory(args: ParsedArgs, directory: string): Prom
   if (incomplete !== undefined) throw new CommandFailed(incomplete);
   if (blocked.length === 0) return 0;
   throw new CommandFailed(`The export lacks ${plural(blocked.length, "key")}, as existing files are in the way`);
+}
+
+function hasValue(listed: unknown): boolean {
+  return toEntry(listed).value !== "";
 }
 
 /** Follows no symbolic link, so that nothing is written outside `root`. */

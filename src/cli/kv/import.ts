@@ -7,16 +7,14 @@ import {
   importSteps,
   readEntries,
   UnclearFormat,
+  type Run,
+  type Sender,
   type Step,
 } from "../../bulk/index.ts";
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { inputFileName, spoolToTempFile, streamInput } from "../input.ts";
-import { senderOf } from "./sender.ts";
 import { BulkChange } from "./bulk-change.ts";
-
-/** How long an import retries while the cluster is unavailable. Scripts start an agent and import at once. */
-const RETRY_TIMEOUT_MS = 60_000;
 
 /**
  * Reads JSON objects, one per line or in a list. All are checked before the first is written, so the input is read
@@ -28,22 +26,23 @@ export async function importKeys(args: ParsedArgs): Promise<number> {
   const input = isFile ? { file: given, remove: () => undefined } : await spoolToTempFile(given);
   const name = given === "-" ? "standard input" : inputFileName(given);
   const client = new Client(args);
-  const sender = allowingLargeValues({
-    ...senderOf(client),
-    send: async ({ method, path, body }) => client.writePatiently({ method, path, body }, RETRY_TIMEOUT_MS),
-  });
-  const steps = async function* (change: BulkChange): AsyncGenerator<Step> {
+  const isDryRun = args.has("dry-run");
+  const plan = new BulkChange(args, "import", true);
+  const change = isDryRun ? plan : new BulkChange(args, "import");
+  const steps = async function* (run: Run): AsyncGenerator<Step> {
     const entries = readEntries(streamInput(input.file), { file: name, isConsul: args.has("consul") });
-    for await (const step of importSteps(entries, change.run)) {
+    for await (const step of importSteps(entries, run)) {
       change.undo.covers({ key: step.key });
       yield step;
     }
   };
-  const [plan, isDryRun] = [new BulkChange(args, "import", true), args.has("dry-run")];
-  const change = isDryRun ? plan : new BulkChange(args, "import");
+  const checkAll = async (sender: Sender): Promise<void> =>
+    check(allowingLargeValues(sender), steps(plan.run), plan.run, { countsRepeats: isDryRun });
+  const writeAll = async (sender: Sender): Promise<void> =>
+    apply(allowingLargeValues(sender), steps(change.run), change.run);
   try {
-    await plan.perform(async () => check(sender, steps(plan), plan.run, { countsRepeats: isDryRun }));
-    if (!isDryRun) await change.perform(async () => apply(sender, steps(change), change.run), plan.run.keyCount);
+    await plan.perform(client, checkAll);
+    if (!isDryRun) await change.perform(client, writeAll, plan.run.keyCount);
   } catch (cause) {
     throw cause instanceof UnclearFormat ? new BulkError(`${cause.message}. For base64, add --consul`) : cause;
   } finally {

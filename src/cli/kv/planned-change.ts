@@ -35,14 +35,11 @@ export class PlannedChange {
   readonly #args: ParsedArgs;
   readonly #client: Client;
   readonly #options: PlanOptions;
-  readonly #sender: Sender;
 
   constructor(args: ParsedArgs, client: Client, options: PlanOptions) {
     this.#args = args;
     this.#client = client;
     this.#options = options;
-    // A backup has values that a cluster has accepted before, whereas files are new input.
-    this.#sender = options.verb === "restore" ? allowingLargeValues(senderOf(client)) : senderOf(client);
   }
 
   /** The result of a dry run. */
@@ -57,7 +54,7 @@ export class PlannedChange {
     const [run, { steps }] = [new Run(), this.#options.plan];
     await withProgress(
       () => `Checking: ${run.keyCount} of ${steps.length} keys`,
-      async () => check(this.#sender, steps, run, { onDenied }),
+      async () => check(this.#sized(senderOf(this.#client)), steps, run, { onDenied }),
     ).catch((cause: unknown) => {
       if (!(cause instanceof StepRejected)) throw cause;
       const done = this.#options.verb === "sync" ? "synced" : "restored";
@@ -90,8 +87,13 @@ export class PlannedChange {
     const [change, { steps }] = [this.#newChange(false), this.#options.plan];
     if (!canUndo) change.run.ruleOutUndo(NO_UNDO);
     const write = isAtomic && steps.length > 1 ? applyAtomically : apply;
-    await change.perform(async () => write(this.#sender, steps, change.run), steps.length);
+    await change.perform(this.#client, async (sender) => write(this.#sized(sender), steps, change.run), steps.length);
     return change;
+  }
+
+  /** A backup has values that a cluster has accepted before, whereas files are new input. */
+  #sized(sender: Sender): Sender {
+    return this.#options.verb === "restore" ? allowingLargeValues(sender) : sender;
   }
 
   #newChange(isDryRun: boolean): BulkChange {

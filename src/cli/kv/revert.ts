@@ -7,7 +7,7 @@ import {
   printable,
   type IndexRun,
 } from "../../base/index.ts";
-import { addReverted, revertPages } from "../../bulk/index.ts";
+import { addReverted, bodyOf, revertPages, writeOnce, type Sender, type SenderReply } from "../../bulk/index.ts";
 import {
   asDeclared,
   type KeyReverted,
@@ -15,13 +15,12 @@ import {
   type KeyVersions,
   type PrefixReverted,
 } from "../../client/index.ts";
-import { Client, failure, jsonOf, type ApiResponse } from "../agent-api/client.ts";
+import { Client, failure } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
-import { senderOf } from "./sender.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { differencePages, lossOf, prefixHint, sideOf } from "./history.ts";
 import { printKeyDiff, type Side } from "./key-diff.ts";
@@ -50,7 +49,7 @@ interface Range extends Times {
 export async function revert(args: ParsedArgs): Promise<number> {
   const scope = scopeOf(args);
   const [to, until] = [timeFlag(args, "to"), timeFlag(args, "keep-since")];
-  const only = args.has("only") ? parseIndexRuns(args.one("only") ?? "") : undefined;
+  const only = args.has("only") ? parseIndexRuns(args.all("only").join(",")) : undefined;
   if (args.has("only") && (only === undefined || to === undefined))
     throw new UsageError("--only needs --to, and ascending indexes such as 12-15,17");
   if ("key" in scope) return revertKey(args, scope.key, { to, until, only });
@@ -68,30 +67,41 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
     if (parameters === undefined) change.run.skip({ key, reason: "changed" });
     return change.report(client, { key, ...fieldsOf(change) });
   }
-  const bodyOf = (response: ApiResponse): Readonly<KeyReverted> => {
-    if (response.status < 300) return asDeclared(jsonOf(response));
-    const hint = key.endsWith("/") && response.status === 404 ? `.${prefixHint(args, key)}` : "";
-    throw new CommandFailed(`${failure(response).message}${hint}`);
-  };
   const dryRun = pathOf(key, { ...parameters, dry_run: "true" });
-  const preview = async (): Promise<ApiResponse> => client.request("PUT", dryRun);
+  const preview = async (): Promise<Readonly<KeyReverted>> =>
+    revertedOf(args, key, await client.request("PUT", dryRun));
   if (shouldPrompt(args)) {
-    const plan = bodyOf(await preview());
+    const plan = await preview();
     if (plan.deleted === 1) {
       await showPlan(args, async () => printKeyPlan(client, key, plan));
       await confirmOrCancel(`${printable(key)} did not exist then. Delete it?`);
     }
     parameters = { ...parameters, revert: String(plan.to) };
   }
-  const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, parameters)));
-  if (change.isDryRun) await showPlan(args, async () => printKeyPlan(client, key, body));
+  const path = pathOf(key, parameters);
   change.undo.covers({ key });
-  addReverted(change.run, body);
+  const body = change.isDryRun ? await preview() : revertedOf(args, key, await writeKey(client, change, path));
+  if (change.isDryRun) {
+    addReverted(change.run, body);
+    await showPlan(args, async () => printKeyPlan(client, key, body));
+  }
   const isGone = body.deleted === 1;
   return change.report(client, body, [
     ...(isGone ? [`${printable(key)} did not exist then, so it ${change.isDryRun ? "would be" : "is"} deleted`] : []),
     ...(body.ttl === undefined ? [] : [`Its TTL of ${body.ttl} starts again`]),
   ]);
+}
+
+async function writeKey(client: Client, change: BulkChange, path: string): Promise<SenderReply> {
+  const record = (reply: SenderReply): void => addReverted(change.run, bodyOf<KeyReverted>(reply));
+  return change.perform(client, async (sender) => writeOnce(sender, { method: "PUT", path }, change.run, record));
+}
+
+/** @throws CommandFailed */
+function revertedOf(args: ParsedArgs, key: string, reply: SenderReply): Readonly<KeyReverted> {
+  if (reply.status < 300) return asDeclared(toRecord(reply.bytes));
+  const hint = key.endsWith("/") && reply.status === 404 ? `.${prefixHint(args, key)}` : "";
+  throw new CommandFailed(`${failure({ headers: new Headers(), ...reply }).message}${hint}`);
 }
 
 /** A revert does not depend on its diff, so a failure to read that is only a warning. */
@@ -197,11 +207,9 @@ function isSameVersion(one: KeyVersion, other: KeyVersion | undefined): boolean 
 
 async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
   const [client, { prefix }] = [new Client(args), range];
-  const pass = async (change: BulkChange, { to, total }: { to: string; total?: number }): Promise<Partial<Summary>> => {
-    let fields: Partial<Summary> = {};
+  const pass = async (change: BulkChange, { to, total }: { to: string; total?: number }): Promise<Summary> => {
     change.undo.covers({ prefix });
-    await change.perform(async () => void (fields = await revertAll(client, change, range, to)), total);
-    return fields;
+    return change.perform(client, async (sender) => revertAll(sender, change, range, to), total);
   };
   let start: { to: string; total?: number } = { to: range.to.parameter() };
   if (args.has("dry-run") || shouldPrompt(args)) {
@@ -221,13 +229,13 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
 }
 
 /** @throws CommandFailed */
-async function revertAll(client: Client, change: BulkChange, range: Range, start: string): Promise<Summary> {
+async function revertAll(sender: Sender, change: BulkChange, range: Range, start: string): Promise<Summary> {
   const wanted = { ...range, to: start, until: range.until?.parameter(), isDryRun: change.isDryRun };
-  const to = await revertPages(senderOf(client), wanted, change.run);
+  const to = await revertPages(sender, wanted, change.run);
   const runs = indexRunsOf(change.run.indexes);
   const [first, only] = [runs[0], runs.length > 1 ? { only: formatIndexRuns(runs) } : {}];
   const undo = first && { to: first[0] - 1, until: runs.at(-1)?.[1] ?? 0, writes: change.run.indexes.length, ...only };
-  return { ...fieldsOf(change), to, ...(undo && { undo }) };
+  return { ...fieldsOf(change), to, ...(undo && !change.run.hasUnknown && { undo }) };
 }
 
 function fieldsOf({ run: { keyCount, skipped } }: BulkChange): Summary {

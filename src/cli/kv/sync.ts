@@ -16,13 +16,13 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
-import { hasHistory, keysText, type BulkChange, type Skipped } from "./bulk-change.ts";
+import { keysText, type BulkChange, type Skipped } from "./bulk-change.ts";
 import { directoriesOf, directoryPrefix, exclusionOf, readFileKeys, type FileKeys } from "./file-keys.ts";
 import { PlannedChange } from "./planned-change.ts";
 import { readDirectory, type Directory } from "./read-directory.ts";
 import { showDifferences, valueFields } from "./sync-differences.ts";
 import { syncWarnings } from "./sync-warnings.ts";
-import { NO_UNDO } from "./undo.ts";
+import { hasHistory, NO_UNDO } from "./undo.ts";
 
 const EMPTY = "empty_directory";
 const LARGE = "This sync does not fit one transaction (64 keys, and limits.max_txn_bytes)";

@@ -1,5 +1,5 @@
 import { formatIndexRuns, indexRunsOf, isInRuns, keyText, prefixBytes } from "../../base/index.ts";
-import { undoRanges, type RevertRange, type Run } from "../../bulk/index.ts";
+import { startIndex, undoRange, type RevertRange, type Run, type Sender } from "../../bulk/index.ts";
 import type { Client } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
@@ -8,6 +8,9 @@ import { commandText, type Scope } from "./command-text.ts";
 /** With keys in more top-level prefixes than this, one command covers all of them. */
 const SCOPES_MAX = 8;
 
+/** Linux allows 128 KiB in one argument. */
+const RUNS_PER_FLAG = 4000;
+
 export const NO_UNDO = "This cannot be undone: the server retains no history";
 
 /** Collects the writes of a command, and gives the command that undoes them. */
@@ -15,6 +18,8 @@ export class Undo {
   /** By the first segment of their keys, unless the caller says otherwise; undefined: all in one. */
   readonly #scopes = new Map<string | undefined, Scope>();
   readonly #run: Run;
+  /** The index before the first write. */
+  #start: number | undefined;
   /** For a move, whose source is named first: its copies must stay unless every key of the source is back. */
   stopsAtSkipped = false;
 
@@ -32,10 +37,16 @@ export class Undo {
     this.#scopes.set(undefined, all);
   }
 
+  /** To be called before the first write, and after `covers`. @throws CommandFailed, BulkError */
+  async readStart(sender: Sender): Promise<void> {
+    const [scope] = this.#scopes.values();
+    if (scope !== undefined) this.#start = await startIndex(sender, scope);
+  }
+
   /** Asks the server why the undo cannot work. Undefined: no reason is known. */
   async obstacle(client: Client): Promise<string | undefined> {
     const runs = indexRunsOf(this.#run.indexes);
-    if (runs.length === 0) return undefined;
+    if (runs.length === 0) return this.#run.hasUnknown && !(await hasHistory(client)) ? NO_UNDO : undefined;
     const [to, until] = [(runs[0]?.[0] ?? 1) - 1, runs.at(-1)?.[1]];
     const isOwn = (index: number): boolean => isInRuns(runs, index);
     // An undo still reverts its other scopes if one is excluded.
@@ -58,24 +69,42 @@ export class Undo {
     return "This cannot be undone: history.exclude covers the keys";
   }
 
-  /** Undefined: nothing was written. */
+  /** Takes back the writes whose outcome is known. Undefined: there are none. */
   command(args: ParsedArgs): string | undefined {
-    if (this.#run.indexes.length === 0) return undefined;
+    const range = undoRange(this.#run.indexes);
+    return range && this.#reverts(args, flagsOf(range)).join(" && ");
+  }
+
+  /** Takes back all writes since the start, also those of other clients. Undefined: the start is not known. */
+  fallback(args: ParsedArgs): string | undefined {
+    if (this.#start === undefined) return undefined;
+    // The revert of a key that was never created fails, which must not stop the others.
+    return this.#reverts(args, ["--to", String(this.#start)]).join(this.stopsAtSkipped ? " && " : "; ");
+  }
+
+  /** One command for each scope. */
+  #reverts(args: ParsedArgs, flags: readonly string[]): readonly string[] {
     const scopes = [...this.#scopes.values()].map(printableScope);
     const isCovered = (scope: Scope): boolean =>
       scopes.some((other) => other !== scope && "prefix" in other && isWithin(scope, other.prefix));
     const distinct = new Map(scopes.filter((scope) => !isCovered(scope)).map((one) => [JSON.stringify(one), one]));
-    const parts = undoRanges(this.#run.indexes);
-    const commands = [...distinct.values()].flatMap((scope, at) => {
+    return [...distinct.values()].map((scope, at) => {
       const strict = this.stopsAtSkipped && at < distinct.size - 1 ? ["--strict"] : [];
-      return parts.map((part) => commandText(args, "revert", scope, [...flagsOf(part), ...strict]));
+      return commandText(args, "revert", scope, [...flags, ...strict]);
     });
-    return commands.join(" && ");
   }
 }
 
-function flagsOf({ to, until, only }: RevertRange): readonly string[] {
-  return ["--to", String(to), "--keep-since", String(until), ...(only ? ["--only", formatIndexRuns(only)] : [])];
+export async function hasHistory(client: Client): Promise<boolean> {
+  const response = await client.attempt("GET", "/changes?counts=true&since=1s").catch(() => undefined);
+  return response?.status !== 410;
+}
+
+function flagsOf({ to, until, only = [] }: RevertRange): readonly string[] {
+  const flags = ["--to", String(to), "--keep-since", String(until)];
+  for (let at = 0; at < only.length; at += RUNS_PER_FLAG)
+    flags.push("--only", formatIndexRuns(only.slice(at, at + RUNS_PER_FLAG)));
+  return flags;
 }
 
 function nameOf(scope: Scope): string {

@@ -84,7 +84,7 @@ async function acquire(client: Client, request: LockRequest): Promise<Lock> {
       onError: () => say.info("Waiting for the cluster"),
     });
   } catch (cause) {
-    if (!hasCode(cause, "lock_held")) throw toCommandError(cause);
+    if (!hasCode(cause, "lock_held")) throw toCommandError(cause, "PUT");
     throw new Conflict(`The lock ${key} was not acquired in time: try again, or use a longer --wait`);
   }
 }

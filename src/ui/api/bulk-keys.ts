@@ -18,7 +18,11 @@ export const sender: Sender = allowingLargeValues({
       const isDryRun = method !== "GET" && method !== "DELETE" && path.includes("dry_run=");
       const kind = isDryRun ? { method, isRead: true as const } : method === "GET" ? {} : { method };
       const response = await send(path, { ...options, ...kind });
-      return { status: response.status, bytes: new Uint8Array(await response.arrayBuffer()) };
+      return {
+        status: response.status,
+        headers: response.headers,
+        bytes: new Uint8Array(await response.arrayBuffer()),
+      };
     } catch (cause) {
       if (!(cause instanceof RequestError) || cause.status === 0) throw cause;
       const text = JSON.stringify({ ...cause.fields, message: cause.message });

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { plural } from "../../base/quantity-text.ts";
-import { revertPages, undoRanges } from "../../bulk/revert.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import { revertPages, startIndex, undoRange } from "../../bulk/revert.ts";
 import { Run, type Skipped } from "../../bulk/run.ts";
 import { sender } from "../api/bulk-keys.ts";
 import { mayDo } from "../api/permissions.ts";
@@ -58,10 +59,12 @@ async function planRevert({ prefix, since: to, until, from }: RevertPrefixOption
       ? `Delete ${keys}, which did not exist at ${when(from)}? ${skipped}`
       : `Revert ${keys} to their state at ${when(from)}? Result: ${countsText(plan)}. ${skipped}`,
     onConfirm: async (cancelled) => {
+      const start = await startIndex(sender, { prefix });
       const action = new BulkAction({
         verb: "Reverted",
         detail: (run) => ` (${countsText(run)})`,
         takeBack: async (run) => undo(prefix, run),
+        unknownNote: unknownNote(prefix, start),
       });
       await action.perform(cancelled, async (run) => revertPages(sender, { prefix, to, until, isDryRun: false }, run));
     },
@@ -70,8 +73,16 @@ async function planRevert({ prefix, since: to, until, from }: RevertPrefixOption
 
 async function undo(prefix: string, { indexes }: Run): Promise<readonly Skipped[]> {
   const back = new Run();
-  for (const range of undoRanges(indexes)) await revertPages(sender, { ...range, prefix, isDryRun: false }, back);
+  const range = undoRange(indexes);
+  if (range !== undefined) await revertPages(sender, { ...range, prefix, isDryRun: false }, back);
   return back.skipped;
+}
+
+function unknownNote(prefix: string, start: number | undefined): string {
+  const unknown = "The outcome of a write is unknown, so the counts may be too low, and there is no exact undo.";
+  if (start === undefined) return unknown;
+  const command = `konsul kv revert --prefix=${shellWord(prefix)} --to ${start}`;
+  return `${unknown} The command “${command}” reverts all changes since the start, also other clients'.`;
 }
 
 function countsText({ counts: { created, changed, deleted } }: Run): string {

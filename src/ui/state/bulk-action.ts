@@ -18,6 +18,8 @@ interface BulkActionOptions {
   readonly final?: readonly Skipped[];
   /** Returns the keys that it left. Default: the undo from the entries that the run has retained. */
   readonly takeBack?: (run: Run) => Promise<readonly Skipped[]>;
+  /** Sentences that are shown if `takeBack` misses a write without a response. The default undo finds its outcome. */
+  readonly unknownNote?: string;
 }
 
 /** A change of many keys, with its progress, its result and its Undo. One that has stopped can be performed again. */
@@ -69,10 +71,13 @@ export class BulkAction {
     const { run } = this;
     const { verb, detail, open } = this.#options;
     const text = `${verb} ${plural(run.keyCount, "key")}${detail?.(run) ?? ""}`;
-    const note = `${skippedText(run.skipped)} ${run.noUndo === undefined ? "" : `${run.noUndo}.`}`.trim();
+    const unknown = this.#unknownNote();
+    const noUndo = run.noUndo === undefined ? undefined : `${run.noUndo}.`;
+    const note = [skippedText(run.skipped), unknown, noUndo].filter(Boolean).join(" ");
+    const hasWritesToUndo = unknown === undefined ? run.mayHaveWritten : run.indexes.length > 0;
     if (this.#recorded !== undefined) removeAction(this.#recorded);
     const action =
-      run.mayHaveWritten && run.noUndo === undefined
+      hasWritesToUndo && run.noUndo === undefined
         ? recordAction({
             text,
             name: "",
@@ -92,6 +97,13 @@ export class BulkAction {
     const { final = [], takeBack } = this.#options;
     const skipped = await (takeBack?.(this.run) ?? undo(sender, this.run));
     const left = [...skipped, ...final.filter(({ key }) => this.run.applied.has(key))];
-    return left.length === 0 ? undefined : `${skippedText(left, "Not brought back")} The rest was undone`;
+    const unknown = this.#unknownNote();
+    const leftText = skippedText(left, "Not brought back");
+    if (unknown !== undefined) return `${leftText} ${unknown} Only the known writes were undone`.trim();
+    return left.length === 0 ? undefined : `${leftText} The rest was undone`;
+  }
+
+  #unknownNote(): string | undefined {
+    return this.run.hasUnknown ? this.#options.unknownNote : undefined;
   }
 }
