@@ -116,3 +116,28 @@ test("with ACLs, a session is renewed on every server, with the right for it alo
     }
   }
 });
+
+test("a session depends on both lists of checks, and with Checks alone also on its node's health", async () => {
+  const report = async (Node, CheckID, Status) =>
+    leader.call("PUT /v1/catalog/register", { Node, Address: "192.0.2.2", Check: { CheckID, Name: CheckID, Status } });
+  const infoOf = async (id) => (await leader.call(`GET /v1/session/info/${id}`)).body;
+  for (const [at, [existing, body, checks]] of [
+    [["serfHealth", "job"], { Checks: ["job"] }, ["serfHealth", "job"]],
+    [["serfHealth", "job"], { Checks: ["job"], NodeChecks: ["serfHealth"] }, ["serfHealth", "job"]],
+    [["serfHealth", "job"], { Checks: ["job"], NodeChecks: ["job"] }, ["job"]],
+    [["serfHealth", "job"], { NodeChecks: ["job"] }, ["job"]],
+    [["serfHealth", "job"], { Checks: [] }, []],
+    [["serfHealth", "job"], { NodeChecks: [] }, []],
+    [["job"], { Checks: ["job"] }, ["job"]],
+  ].entries())
+    for (const failing of existing) {
+      const Node = `lists-${at}-${failing}`;
+      for (const check of existing) await report(Node, check, "passing");
+      const { ID } = (await follower.call("PUT /v1/session/create", Object.assign({ Node }, body))).body;
+      expect(await infoOf(ID), Node).toMatchObject([{ NodeChecks: checks }]);
+      await report(Node, failing, "critical");
+      expect(await infoOf(ID), Node).toHaveLength(checks.includes(failing) ? 0 : 1);
+      const again = await follower.call("PUT /v1/session/create", Object.assign({ Node }, body));
+      expect(again.status, Node).toBe(checks.includes(failing) ? 500 : 200);
+    }
+});

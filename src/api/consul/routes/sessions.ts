@@ -8,14 +8,14 @@ import {
   parseNanoseconds,
   type Rows,
 } from "../../../base/index.ts";
-import type { SessionBinding, SessionEntry, SessionTerms } from "../../../fsm/index.ts";
+import { SERF_HEALTH, type SessionBinding, type SessionEntry, type SessionTerms } from "../../../fsm/index.ts";
 import { atLeader } from "../at-leader.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 import { readList } from "../lists.ts";
 import { READ } from "../parameters.ts";
-import { read } from "../reads.ts";
+import { awaitConsistency, read } from "../reads.ts";
 import { json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";
@@ -26,7 +26,7 @@ export const SESSION_ROUTES: readonly Route[] = [
     path: "session/create",
     needs: "checked-by-handler",
     summary: "Creates a session, which can hold locks",
-    body: { json: "Name, Node, TTL, Behavior, LockDelay, NodeChecks and ServiceChecks, all optional" },
+    body: { json: "Name, Node, TTL, Behavior, LockDelay, Checks, NodeChecks and ServiceChecks, all optional" },
     handle: createSession,
   },
   {
@@ -92,9 +92,14 @@ async function createSession(call: Call): Promise<Reply> {
   access.authorize({ resource: "session", level: "write", name: binding.node });
   const id = crypto.randomUUID();
   const options = optionsOf(body);
+  const withNodeHealth = bindingWithNodeHealth(body, binding);
   const withoutNode = serverError("Missing node registration");
   const open = async (): Promise<Reply> => {
-    const result = await write(call, { kind: "session-open", id, terms: options, binding });
+    const command = { kind: "session-open", id, terms: options, binding } as const;
+    // An external node has no `serfHealth`. The log decides that, as this server may be behind.
+    const first = withNodeHealth && (await write(call, { ...command, binding: withNodeHealth }));
+    const lacksNodeHealth = first?.kind === "session-unfounded" && first.check === SERF_HEALTH && !first.isCritical;
+    const result = first === undefined || lacksNodeHealth ? await write(call, command) : first;
     if (result.kind === "session-created") return json({ ID: id });
     if (result.kind !== "session-unfounded") throw unexpectedResult(result);
     const { check, isCritical } = result;
@@ -110,21 +115,22 @@ async function createSession(call: Call): Promise<Reply> {
 }
 
 async function destroySession(call: Call): Promise<Reply> {
-  authorizeWrite(call);
-  const result = await write(call, { kind: "session-destroy", id: idOf(call) });
+  const id = idOf(call);
+  if (!(await authorizeIfExists(call, id))) return json(true);
+  const result = await write(call, { kind: "session-destroy", id });
   if (result.kind === "session-destroyed" || result.kind === "session-not-found") return json(true);
   throw unexpectedResult(result);
 }
 
 async function renewSession(call: ServerCall): Promise<Reply> {
-  authorizeWrite(call);
   const { context } = call;
   const id = idOf(call);
+  if (!(await authorizeIfExists(call, id))) throw notFound(id);
   const outcome = await context.sessions.renew(id);
   if (outcome.kind === "not-leading" || outcome.kind === "failed")
     throw new ApiError("no_leader", "No quorum has confirmed the renewal");
   const row = context.replica.fsm.sessions.get(id);
-  if (outcome.kind === "not-found" || row === undefined) throw new ConsulError(404, `Session id '${id}' not found`);
+  if (outcome.kind === "not-found" || row === undefined) throw notFound(id);
   return json([sessionFields({ id, row })]);
 }
 
@@ -166,9 +172,23 @@ function idOf({ name }: Call): string {
   return name;
 }
 
-function authorizeWrite({ context, access, name }: Call): void {
-  const row = context.replica.fsm.sessions.get(name);
-  access.authorize({ resource: "session", level: "write", name: row?.binding?.node ?? "" });
+function notFound(id: string): ConsulError {
+  return new ConsulError(404, `Session id '${id}' not found`);
+}
+
+/**
+ * Demands the permission for the session's node, and returns false if there is no such session. That needs no permission,
+ * as a holder whose token covers only its own node must learn that its session has ended.
+ */
+async function authorizeIfExists(call: Call, id: string): Promise<boolean> {
+  const { context, access } = call;
+  // Another server may have just created it.
+  if (context.replica.fsm.sessions.get(id) === undefined) await awaitConsistency(call, "consistent");
+  const row = context.replica.fsm.sessions.get(id);
+  // An unknown token is rejected in either case.
+  if (row === undefined) access.permissions();
+  else access.authorize({ resource: "session", level: "write", name: nodeOf({ id, row }) });
+  return row !== undefined;
 }
 
 /** The node of a session; empty for sessions of the native API. */
@@ -194,14 +214,25 @@ function sessionFields({ id, row }: SessionEntry): Readonly<Record<string, unkno
 }
 
 function bindingOf(body: Fields, ownNode: string): SessionBinding {
-  const given = body.isNull("NodeChecks") || body.has("NodeChecks") ? "NodeChecks" : "Checks";
-  const isGiven = body.isNull(given) || body.has(given);
+  const hasList = isGiven(body, "NodeChecks") || isGiven(body, "Checks");
+  const named = new Set([...body.strings("NodeChecks"), ...body.strings("Checks")]);
   return {
     node: body.text("Node") || ownNode,
-    nodeChecks: isGiven ? body.strings(given) : ["serfHealth"],
+    nodeChecks: hasList ? [...named] : [SERF_HEALTH],
     serviceChecks: body.objects("ServiceChecks").map((check) => check.text("ID")),
     ttl: inGoSyntax(body.text("TTL")),
   };
+}
+
+/** As in Consul, `Checks` without `NodeChecks` also means the node's health. Undefined: nothing is to be added. */
+function bindingWithNodeHealth(body: Fields, binding: SessionBinding): SessionBinding | undefined {
+  const { nodeChecks } = binding;
+  if (isGiven(body, "NodeChecks") || nodeChecks.length === 0 || nodeChecks.includes(SERF_HEALTH)) return undefined;
+  return { ...binding, nodeChecks: [SERF_HEALTH, ...nodeChecks] };
+}
+
+function isGiven(body: Fields, name: string): boolean {
+  return body.isNull(name) || body.has(name);
 }
 
 /** @throws ConsulError with the messages that clients match */
