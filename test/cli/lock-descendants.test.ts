@@ -63,6 +63,15 @@ async function begin(line: string, ways: readonly string[], executable = KONSUL,
       process.kill(Number(read("holder")), signal);
       await until("the holder has ended", () => !isRunning(Number(read("holder"))));
     },
+    /** Resolves when the lock is free, with the jobs that were running then. */
+    fail: async () => {
+      writeFileSync(join(cwd, "fail"), "");
+      await until("the lock is free", async () =>
+        (await agent.call(`GET /kv/?prefix=${key}`)).body.entries.every(({ session }) => !session),
+      );
+      return running();
+    },
+    read,
     lose: async () => {
       const { entries } = (await agent.call(`GET /kv/?prefix=${key}`)).body;
       await agent.call(`DELETE /sessions/${entries[0].session}`);
@@ -130,6 +139,61 @@ for (const [name, line, signal, survivors] of [
       using held = await begin(line, ALL, KONSUL, "trap 'exit 0' TERM HUP; echo $$ >> pids; wait");
       await held.cancel(signal);
       expect(held.running()).toHaveLength(survivors);
+    },
+  );
+}
+
+const untilFail = (code: number) => `echo $$ >> pids; until [ -e fail ]; do sleep 0.05; done; exit ${code}`;
+
+for (const [name, line, code, survivors] of [
+  ["konsul lock", LOCK, 1, 2],
+  ["consul lock", CONSUL_LOCK, 1, 2],
+  ["konsul lock", LOCK, 0, 4],
+] as const) {
+  test.if(hasTools)(
+    `if the command exits with ${code}, ${name} is free beside ${survivors} of its 4 jobs`,
+    async () => {
+      using held = await begin(line, ALL, KONSUL, untilFail(code));
+      expect(await held.fail()).toHaveLength(survivors);
+    },
+  );
+}
+
+test.if(hasTools && requires("bash"))("the reader of a failed command's log ends by itself", async () => {
+  const end = `exec > >(cat > log; sleep 0.2; echo closed >> log); echo failed; ${untilFail(1)}`;
+  using held = await begin('"$BIN" lock $KEY -- bash main', [], KONSUL, end);
+  await held.fail();
+  expect(held.read("log")).toBe("failed\nclosed\n");
+});
+
+for (const program of ["su", "runuser"]) {
+  // Neither the variable nor the mark leads to these jobs.
+  const jobs = `env -i bash -c 'ulimit -S -x unlimited; (sh job &); sh job | sh job'`;
+  const switched = `${Bun.which(program)} root -s /bin/sh -c "${jobs}"`;
+  test.if(hasTools && requires("root", "bash", program)).each([
+    ["gets the signal from the lock", `exec ${switched}`, false],
+    ["is the child of a script", switched, false],
+    ["has had the signal before the lock", `echo $$ > su; exec ${switched}`, true],
+  ])(
+    `a job under ${program} -c that %s is stopped before the lock is free, but a daemon is not`,
+    async (_, end, isEarly) => {
+      using held = await begin(LOCK, [`setsid ${switched.replace(jobs, "sh job")} &`, "", ""], KONSUL, end);
+      if (isEarly) {
+        const su = Number(held.read("su"));
+        const shell = processList.runningProcesses()!.findLast(({ parent }) => parent === su)!;
+        process.kill(Number(held.read("holder")), "SIGSTOP");
+        process.kill(su, "SIGTERM");
+        await until("the shell has ended", () => !isRunning(shell.pid));
+        // It stays as it is until the lock has looked.
+        process.kill(su, "SIGSTOP");
+        for (const signal of ["SIGTERM", "SIGCONT"]) process.kill(Number(held.read("holder")), signal);
+        await until("the lock has passed the signal on", () =>
+          /^ShdPnd:.*4000$/m.test(processList.procFile(su, "status")),
+        );
+        process.kill(su, "SIGCONT");
+      }
+      await (isEarly ? held.fail() : held.cancel());
+      expect(held.running()).toHaveLength(1);
     },
   );
 }

@@ -8,6 +8,8 @@ import { Guard } from "./guard.ts";
 import type { StopTimes } from "./stop-times.ts";
 
 const NOT_FOUND_CODE = 127;
+/** How long the descendants of a failed command may take to end by themselves, as the reader of its log does. */
+const FAILURE_WAIT_MS = 2000;
 
 /** Signals that `konsul lock` forwards to the command. */
 const FORWARDED = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM"] as const;
@@ -50,6 +52,7 @@ export async function runUnderLock(
   let isAskedToEnd = false;
   const forward = (signal: NodeJS.Signals): void => {
     isAskedToEnd ||= ENDING.has(signal);
+    started?.tree.noteProcesses();
     if (!FROM_TERMINAL.has(signal) || !process.stdin.isTTY) started?.tree.forward(started.child, signal);
   };
   // Listen before the spawn, so that a signal during it does not end only this process.
@@ -80,9 +83,10 @@ async function supervise(
     untilTakenAway(command).then((reason) => ({ reason, graceMs: times.takenGraceMs })),
   ]);
   let loss = await Promise.race([child.exited.then(() => undefined), lost]);
-  if (loss === undefined && (child.signalCode !== null || wasAskedToEnd())) {
-    // A command that ends on a signal may leave its children running, whose work must not outlast the lock.
-    const stopping = tree.stop({ graceMs: times.silentGraceMs, sparesDaemons: true }).then((survivors) => {
+  if (loss === undefined && (child.exitCode !== 0 || wasAskedToEnd())) {
+    // A command that fails or is asked to end may leave its children running, whose work must not outlast the lock.
+    const waitMs = wasAskedToEnd() ? 0 : FAILURE_WAIT_MS;
+    const stopping = tree.stop({ waitMs, graceMs: times.silentGraceMs, sparesDaemons: true }).then((survivors) => {
       if (survivors !== undefined) say.warn(`The command has ended, but ${survivors}`);
       return undefined;
     });

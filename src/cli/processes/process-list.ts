@@ -9,27 +9,33 @@ export interface RunningProcess {
   /** Clock ticks since the boot; 0 without /proc. */
   readonly startTime: number;
   readonly name: string;
+  /** It has ended, but still links its parent to its session. */
+  readonly isZombie?: boolean;
 }
 
 const PS = ["ps", "-A", ...["pid=", "ppid=", "pgid=", "stat=", "comm="].flatMap((column) => ["-o", column])];
 const PS_TIMEOUT_MS = 2000;
 
-/** The processes of this machine, without zombies. Undefined if there is neither /proc nor `ps`. */
+/** The processes of this machine; with /proc, also its zombies. Undefined if there is neither /proc nor `ps`. */
 export function runningProcesses(): readonly RunningProcess[] | undefined {
   // The /proc of another PID namespace, which `ps` reads too, has IDs that mean unrelated processes here.
   const own = procFile("self", "stat");
   if (own !== "" && !own.startsWith(`${process.pid} `)) return undefined;
   if (!existsSync(`/proc/${process.pid}/stat`)) return listedByPs();
   const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
-  return pids.flatMap((pid) => runningProcess(pid) ?? []);
+  return pids.flatMap((pid) => listedProcess(pid) ?? []);
 }
 
 /** Undefined if the process has ended, or /proc does not show it. */
 export function runningProcess(which: number | "self"): RunningProcess | undefined {
+  const listed = listedProcess(which);
+  return listed?.isZombie === true ? undefined : listed;
+}
+
+function listedProcess(which: number | "self"): RunningProcess | undefined {
   const [, pid, name, fields = ""] = /(\d+) \((.*)\) (.*)/s.exec(procFile(which, "stat")) ?? [];
   const { 0: state, 1: parent, 2: group, 3: session, 17: threadCount, 19: startTime } = fields.split(" ");
-  // A process also shows as a zombie if only its main thread has ended.
-  if (name === undefined || (state === "Z" && Number(threadCount) <= 1)) return undefined;
+  if (name === undefined) return undefined;
   return {
     pid: Number(pid),
     parent: Number(parent),
@@ -37,6 +43,8 @@ export function runningProcess(which: number | "self"): RunningProcess | undefin
     session: Number(session),
     startTime: Number(startTime),
     name,
+    // A process also shows as a zombie if only its main thread has ended.
+    isZombie: state === "Z" && Number(threadCount) <= 1,
   };
 }
 

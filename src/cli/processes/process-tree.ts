@@ -9,6 +9,8 @@ import { procFile, runningProcess, runningProcesses, type RunningProcess } from 
 const POLL_MS = 50;
 /** How long to wait for processes to exit after SIGKILL. */
 const KILLED_MS = 5000;
+/** These start their command in a new session, although it is no daemon. */
+const USER_SWITCHES: ReadonlySet<string> = new Set(["su", "runuser"]);
 
 /** What a command's descendants inherit, and keep when their parent ends. */
 export interface Marks {
@@ -29,12 +31,14 @@ export interface SpawnedTree {
 export type Root = Pick<RunningProcess, "pid" | "startTime">;
 
 interface StopOptions {
+  /** How long the processes may take to end by themselves, before SIGTERM. */
+  readonly waitMs?: number;
   readonly graceMs: number;
   readonly sparesDaemons?: boolean;
 }
 
 interface Member extends Pick<RunningProcess, "pid" | "name"> {
-  /** Whether it has left the command's session. */
+  /** Whether it has left the command's session, other than below `su` or `runuser`. */
   readonly isDaemon?: boolean;
 }
 
@@ -68,6 +72,8 @@ export class ProcessTree {
   readonly #limits: Set<string>;
   /** The processes that were last found, and the process groups that descendants have created. */
   #ids: Set<number>;
+  /** The sessions that were found below `su` or `runuser`. */
+  #switchedSessions = new Set<number>();
   /** The processes that have had SIGTERM, or were started after it. */
   readonly #terminated = new Set<number>();
   #hasForwardedSigterm = false;
@@ -78,6 +84,11 @@ export class ProcessTree {
     this.#variable = variable;
     this.#limits = new Set([limit]);
     this.#ids = new Set(root === undefined ? [] : [root.pid]);
+  }
+
+  /** To be called when a signal arrives. It may end `su` and its shell, after which nothing leads to the rest of their job. */
+  noteProcesses(): void {
+    this.#running();
   }
 
   /** Passes a signal that this process has received on to the command. */
@@ -92,8 +103,8 @@ export class ProcessTree {
   }
 
   /** Sends SIGTERM, and SIGKILL after `graceMs`. Returns a clause that names the surviving processes, if there are any. */
-  async stop({ graceMs, sparesDaemons = false }: StopOptions): Promise<string | undefined> {
-    const killAt = performance.now() + graceMs;
+  async stop({ waitMs = 0, graceMs, sparesDaemons = false }: StopOptions): Promise<string | undefined> {
+    const signalAt = performance.now() + waitMs;
     const list = (): readonly Member[] =>
       this.#running().filter(({ isDaemon }) => !(sparesDaemons && isDaemon === true));
     // One listing misses a process that forks and exits meanwhile.
@@ -102,6 +113,8 @@ export class ProcessTree {
       return members.length > 0 ? members : list();
     };
     let left = remaining();
+    for (; left.length > 0 && performance.now() < signalAt; left = remaining()) await Bun.sleep(POLL_MS);
+    const killAt = signalAt + graceMs;
     // All are claimed before the first signal, to which a nested lock reacts.
     const unsignalled = graceMs === 0 ? [] : left.filter(({ pid }) => this.#claimSigterm(pid));
     for (const { pid } of unsignalled) sendSignal(pid, "SIGTERM");
@@ -134,12 +147,16 @@ export class ProcessTree {
     const reapers = reapersIn(byPid);
     for (const { pid, parent } of younger)
       if ((reapers.has(parent) || !byPid.has(parent)) && this.#hasVariable(pid)) this.#ids.add(pid);
+    const ownSessions = new Set([byPid.get(process.pid)?.session, this.#root?.pid]);
     const found = this.#related(younger);
+    for (const { session } of belowUserSwitch(found, ownSessions)) this.#switchedSessions.add(session);
     // The ID of an ended process may be given to an unrelated one.
     this.#ids = this.#ids.intersection(new Set(found.flatMap(({ pid, group }) => [pid, group])));
-    const sessions = new Set([byPid.get(process.pid)?.session, this.#root?.pid]);
-    const members = found.map(({ pid, name, session }) => ({ pid, name, isDaemon: !sessions.has(session) }));
-    return [...this.#hiddenCommand(found), ...members];
+    this.#switchedSessions = this.#switchedSessions.intersection(new Set(found.map(({ session }) => session)));
+    const sessions = ownSessions.union(this.#switchedSessions);
+    const running = found.filter(({ isZombie }) => isZombie !== true);
+    const members = running.map(({ pid, name, session }) => ({ pid, name, isDaemon: !sessions.has(session) }));
+    return [...this.#hiddenCommand(running), ...members];
   }
 
   /** The processes that the known IDs and marks lead to. Theirs become known too. */
@@ -150,7 +167,8 @@ export class ProcessTree {
     for (let count = -1; count < found.size + this.#limits.size;) {
       count = found.size + this.#limits.size;
       for (const one of candidates) {
-        if (!hasKnownLimit(one.pid) && ![one.pid, one.parent, one.group].some((id) => this.#ids.has(id))) continue;
+        const hasKnownId = [one.pid, one.parent, one.group].some((id) => this.#ids.has(id));
+        if (!hasKnownLimit(one.pid) && !hasKnownId && !this.#switchedSessions.has(one.session)) continue;
         found.add(one);
         this.#ids.add(one.pid);
         // Only below a known mark is another one that of a nested command. Elsewhere, it may be an unrelated lock's.
@@ -173,6 +191,24 @@ export class ProcessTree {
   #hasVariable(pid: number): boolean {
     return this.#variable !== undefined && procFile(pid, "environ").split("\0").includes(this.#variable);
   }
+}
+
+/** The command, with its descendants, of each `su` and `runuser` that runs in one of the sessions, and so is no daemon itself. */
+function belowUserSwitch(
+  all: readonly RunningProcess[],
+  sessions: ReadonlySet<number | undefined>,
+): ReadonlySet<RunningProcess> {
+  const children = Map.groupBy(all, ({ parent }) => parent);
+  const switches = all.filter(({ name, session }) => USER_SWITCHES.has(name) && sessions.has(session));
+  // The other children are those of a script that has replaced itself with `exec su`.
+  const youngestChild = ({ pid }: RunningProcess): RunningProcess | undefined =>
+    children
+      .get(pid)
+      ?.toSorted((a, b) => a.startTime - b.startTime || a.pid - b.pid)
+      .at(-1);
+  const below = new Set(switches.flatMap((one) => youngestChild(one) ?? []));
+  for (const { pid } of below) for (const child of children.get(pid) ?? []) below.add(child);
+  return below;
 }
 
 /** The processes that may adopt the command's orphans: init, and this process with its ancestors. */
