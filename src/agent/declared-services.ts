@@ -1,4 +1,4 @@
-import { basename, dirname } from "node:path";
+import { dirname } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { readDefinition, registrationProblem } from "../api/consul/index.ts";
 import { readRegistration } from "../api/native/index.ts";
@@ -28,6 +28,7 @@ import {
   type RegistryRegister,
   type ServiceRegister,
 } from "../fsm/index.ts";
+import { serviceBodiesIn } from "./service-bodies.ts";
 
 /** Services and checks of Consul's files. */
 export interface ConsulServices {
@@ -63,7 +64,7 @@ export interface ServiceFiles {
 /** Reads these files, and in directories those that end in `.yaml`, `.yml`, `.json` or `.hcl`. */
 export function readServiceFiles(paths: readonly string[]): ServiceFiles {
   const unreadable: string[] = [];
-  const found = findConfigFiles(paths, false, (why) => unreadable.push(why));
+  const found = findConfigFiles(paths, false, (why) => unreadable.push(why), isVisible);
   const texts: (readonly [string, string])[] = [];
   const files = serviceFilesIn(found);
   for (const file of files) {
@@ -71,11 +72,9 @@ export function readServiceFiles(paths: readonly string[]): ServiceFiles {
     if (text.ok) texts.push([file, text.value]);
     else unreadable.push(text.error);
   }
-  const ignored = found.skipped.filter((file) => !EXTENSION.test(file) && isVisible(file));
+  const ignored = found.skipped.filter((file) => !EXTENSION.test(file));
   const used = new Set(files.map((file) => dirname(file)));
-  const misplaced = found.subdirectories.filter(
-    (one) => isVisible(one) && !used.has(dirname(one)) && hasServiceFile(one),
-  );
+  const misplaced = found.subdirectories.filter((one) => !used.has(dirname(one)) && hasServiceFile(one));
   return { texts, ignored, misplaced, unreadable };
 }
 
@@ -84,11 +83,12 @@ function serviceFilesIn({ files, skipped }: FoundFiles): readonly string[] {
 }
 
 function hasServiceFile(directory: string): boolean {
-  return serviceFilesIn(findConfigFiles([directory], false, () => undefined)).length > 0;
+  return serviceFilesIn(findConfigFiles([directory], false, () => undefined, isVisible)).length > 0;
 }
 
-function isVisible(path: string): boolean {
-  return !basename(path).startsWith(".");
+/** Editors keep their locks and copies in hidden files. */
+function isVisible(name: string): boolean {
+  return !name.startsWith(".");
 }
 
 /** What the valid files declare. Files that conflict are all invalid. */
@@ -121,7 +121,7 @@ async function parseFile(file: string, text: string, options: DeclaringOptions):
   if (!parsed.ok) throw new SettingsError(`Error parsing ${file}: ${parsed.error}`);
   const content = parsed.value.value;
   const asKonsul = async (): Promise<readonly Found[]> =>
-    Promise.all(bodiesIn(file, content).map(async (body) => readOwn(file, body, options.defaults)));
+    Promise.all(serviceBodiesIn(file, text, content).map(async (body) => readOwn(file, body, options.defaults)));
   const keys = isObject(content) && /\.json$/i.test(file) ? Object.keys(content) : [];
   if (keys.includes("name") || !keys.some((key) => OF_CONSUL.test(key))) return asKonsul();
   try {
@@ -267,16 +267,6 @@ function isCheck({ command }: Found): boolean {
   return command.kind === "registry-register" && command.service === undefined;
 }
 
-/** One service, a list of them, or a list below `services`. @throws SettingsError */
-function bodiesIn(file: string, content: unknown): readonly object[] {
-  const inner = isObject(content) && "services" in content ? content["services"] : content;
-  const all: readonly unknown[] = Array.isArray(inner) ? inner : [inner ?? []].flat();
-  return all.map((one) => {
-    if (isObject(one)) return one;
-    throw new SettingsError(`${file} must hold services with name and port, as PUT /register takes them`);
-  });
-}
-
 /** A service in the format of the native API. Without an address it has that of its machine. @throws SettingsError */
 async function readOwn(
   file: string,
@@ -289,7 +279,9 @@ async function readOwn(
   if (token !== undefined && typeof token !== "string") throw new SettingsError(`${at}: token must be text`);
   const request = new Request("http://localhost/register", { method: "PUT", body: JSON.stringify(given) });
   try {
-    const { name, id, instance, hasDeregisterAfter } = await readRegistration(request, defaults);
+    // A declared service stays registered, however long its application takes to start.
+    const lasting = { ...defaults, deregisterAfterMs: 0 };
+    const { name, id, instance, hasDeregisterAfter } = await readRegistration(request, lasting);
     const kind = hasDeregisterAfter ? "service-register-checked" : "service-register";
     return {
       at,

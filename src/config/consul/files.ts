@@ -17,12 +17,14 @@ const OTHERS = /\.(?:pem|crt|cer|key|env)$/;
 
 /**
  * The configuration files at these paths, in order. Of a directory, those that end in `.hcl` or `.json`, sorted by
- * name, or all with `isAnyEnding`. @throws SettingsError for an unreadable path, unless `onUnreadable` takes that
+ * name, or all with `isAnyEnding`, if their name `isWanted`.
+ * @throws SettingsError for an unreadable path, unless `onUnreadable` takes that
  */
 export function findConfigFiles(
   paths: readonly string[],
   isAnyEnding: boolean,
   onUnreadable?: (why: string) => void,
+  isWanted: (name: string) => boolean = () => true,
 ): FoundFiles {
   const files: string[] = [];
   const skipped: string[] = [];
@@ -44,7 +46,9 @@ export function findConfigFiles(
     attempt(() => {
       if (!isDirectoryAt(path)) files.push(path);
       else
-        for (const name of fromSystem(path, () => readCall("readdir", path)).toSorted())
+        for (const name of fromSystem(path, () => readCall("readdir", path))
+          .filter(isWanted)
+          .toSorted())
           attempt(() => addEntry(join(path, name)));
     });
   return { files, skipped, subdirectories };

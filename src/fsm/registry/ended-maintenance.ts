@@ -1,5 +1,8 @@
 import type { RegistryChange } from "./registry-change.ts";
 
+/** The ID of the check that drains a node. */
+export const NODE_MAINTENANCE = "_node_maintenance";
+
 /** What a maintenance applies to. */
 export type MaintenanceSubject = { readonly node: string } | { readonly service: string; readonly instance: string };
 
@@ -8,6 +11,6 @@ export function endedMaintenance({ key, row }: RegistryChange["checks"][number])
   if (row !== undefined) return undefined;
   // A deleted row has only its key, which `checkKeyText` has made.
   const [service = "", owner = "", id = ""] = key.split("\0");
-  if (service === "") return id === "_node_maintenance" ? { node: owner } : undefined;
+  if (service === "") return id === NODE_MAINTENANCE ? { node: owner } : undefined;
   return id.startsWith("_service_maintenance:") ? { service, instance: owner } : undefined;
 }

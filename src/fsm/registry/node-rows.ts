@@ -66,7 +66,8 @@ export function differences(
   for (const { id, serviceId } of checks)
     if (checkIds?.has(id) === false && !whole.has(serviceId) && (serviceId === "" || ids?.has(serviceId) === true))
       writes.push({ serviceId, command: { kind: "registry-deregister", node, checkId: id } });
-  return writes;
+  // A node's maintenance must be in the catalog before the instances that it drains.
+  return writes.toSorted((a, b) => Number(a.serviceId !== "") - Number(b.serviceId !== ""));
 }
 
 const instanceFormat = format.record(instanceFields);

@@ -6,6 +6,7 @@ import {
   differences,
   encodeCommand,
   healthCheck,
+  NODE_MAINTENANCE,
   nodeInput,
   ownerInput,
   registration,
@@ -42,7 +43,8 @@ type Agent = Pick<Session, "name" | "id">;
 
 /**
  * Applies a client agent's writes, which must concern its own node. A registration needs a token with that permission.
- * Check results and deregistrations need none, since the agent is the source of truth for its node.
+ * Check results and deregistrations need none, since the agent is the source of truth for its node. Nor does
+ * the node's maintenance, which the agent adopts from the catalog without a token, and brings back after a reboot.
  */
 export async function writeForMachine(
   replica: Pick<Replica, "fsm" | "write">,
@@ -57,7 +59,9 @@ export async function writeForMachine(
   const take = async ({ token, command }: NodeWrite, at: number): Promise<boolean> => {
     const own = aboutNode(decodeCommand(command), node);
     const isRegistration = own?.kind === "registry-register";
-    const reason = own === undefined ? NOT_OWN : isRegistration ? await authorize(token, own) : undefined;
+    const needsToken = isRegistration && !isNodeMaintenance(own);
+    let reason = own === undefined ? NOT_OWN : undefined;
+    if (needsToken) reason = await authorize(token, own);
     if (own !== undefined && reason === undefined) {
       for (const id of servicesIn(fsm, own)) ids.add(id);
       const author = isRegistration && token !== "" ? fsm.acl.identify(hashSecret(token) ?? "") : undefined;
@@ -65,7 +69,7 @@ export async function writeForMachine(
         forwards: true,
         by: author?.accessor,
         subject: author?.subject,
-        needsNoToken: !isRegistration,
+        needsNoToken: !needsToken && author === undefined,
       });
       if (outcome.kind === "refused") obstacle ||= obstacleOf(outcome.refusal);
       return outcome.kind === "done";
@@ -78,6 +82,11 @@ export async function writeForMachine(
   const isDone = taken.every((one) => one.status === "fulfilled" && one.value);
   const services = [...ids].map((id) => ({ id, index: indexOfService(fsm, node.name, id) }));
   return encode(writtenFormat, { isDone, index: registryIndex(fsm), services, denied, obstacle });
+}
+
+function isNodeMaintenance({ service, checks }: RegistryRegister): boolean {
+  const [check, ...others] = checks;
+  return service === undefined && others.length === 0 && check?.id === NODE_MAINTENANCE && check.serviceId === "";
 }
 
 /** The ACL tokens with which a machine registers its services. @throws MalformedBytes */

@@ -1,5 +1,5 @@
 import { healthOf, MaintenanceImpact, type Day, type ServerContext, type ValueOf } from "../../../app/index.ts";
-import type { OutputGate, RegistryQueries } from "../../../fsm/index.ts";
+import { NODE_MAINTENANCE, type OutputGate, type RegistryQueries } from "../../../fsm/index.ts";
 import type { ReadableNames } from "../readable.ts";
 import type { MACHINE } from "../schemas/machines.ts";
 import { instanceFields } from "../services/instance-fields.ts";
@@ -8,7 +8,6 @@ import { instanceDetail, serviceEvents } from "./service-detail.ts";
 type Machine = ValueOf<typeof MACHINE>;
 
 const EVENTS_MAX = 50;
-export const NODE_MAINTENANCE = "_node_maintenance";
 
 interface MachineInstancesOptions {
   readonly machine: string;

@@ -11,10 +11,17 @@ import {
   type ValueOf,
 } from "../../../app/index.ts";
 import { addInSteps } from "../../../base/index.ts";
-import { asciiLower, isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
+import {
+  asciiLower,
+  isMaintenance,
+  NODE_MAINTENANCE,
+  SERF_HEALTH,
+  type NodeRow,
+  type OutputGate,
+} from "../../../fsm/index.ts";
 import { drainLargeNode, revokeLoginsOf } from "../../../replica/index.ts";
 import { iso } from "../insight/incident.ts";
-import { lastInstanceOf, machineInstances, NODE_MAINTENANCE } from "../insight/machine-instances.ts";
+import { lastInstanceOf, machineInstances } from "../insight/machine-instances.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { bestView } from "../leader-view.ts";
 import { sharedScan } from "../lists.ts";
