@@ -51,22 +51,27 @@ export function reloadOnSignal({
 }: ReloadOptions): Pick<StartOptions, "reloadSettings" | "isReloadRejected"> {
   /** Undefined: there has been no reload. */
   let isRejected: boolean | undefined;
+  // `push.sh` reads the outcome from the journal, so it is logged at every level, and keeps its wording.
+  const report = (log: () => void): void => {
+    logger.setLevel("info");
+    log();
+    logger.setLevel(config.logLevel);
+  };
   const applySettings = async (): Promise<string | undefined> => {
     const next = await read();
     const why = next.ok ? await readInBackground(() => reloadProblem(config, next.value)) : next.error;
     isRejected = why !== undefined;
     if (!next.ok || why !== undefined) {
-      logger.warn("Cannot reload the configuration: it is unchanged", { why });
+      report(() => logger.warn("Cannot reload the configuration: it is unchanged", { why }));
       return why;
     }
     const { changed, waiting } = applyReload(config, next.value);
     logger.setLevel(config.logLevel);
     await onReload();
-    logger.info("Configuration reloaded", { changed: changed.length === 0 ? "none" : changed.join(", ") });
-    if (waiting.length > 0)
-      logger.warn("Some changed settings need a restart", {
-        settings: waiting.join(", "),
-      });
+    report(() => {
+      logger.info("Configuration reloaded", { changed: changed.length === 0 ? "none" : changed.join(", ") });
+      if (waiting.length > 0) logger.warn("Some changed settings need a restart", { settings: waiting.join(", ") });
+    });
     return undefined;
   };
   const reloads = new SerialTask(applySettings);

@@ -202,8 +202,21 @@ test("the shipped scripts change the servers in the files, and reject wrong argu
   expect(modes).toEqual([0o600, 0o600, 0o600]);
   expect([sh("push.sh", "prod/server.yaml", "reload"), sh("roll.sh", "prod/server.yaml")]).toEqual([2, 2]);
 
+  for (const name of ["server.yaml", "client.yaml", "admin.env"])
+    write(
+      `prod/${name}`,
+      read(`prod/${name}`)
+        .replace(/com:(7000|8888)/, "com:1$1")
+        .replace(/]:(7000|8888)/, "]:2$1"),
+    );
+  expect(sh("set-servers.sh", "[fd00::2]", "b")).toBe(0);
+  for (const name of ["server.yaml", "client.yaml"])
+    expect(settings(`prod/${name}`)).toMatchObject({ "raft.join_addresses": ["[fd00::2]:27000", "b:17000"] });
+  expect(read("prod/admin.env")).toContain("='https://[fd00::2]:28888,https://b:18888'");
+  const edited = settings("prod/server.yaml");
+
   write("prod/client.yaml", "raft:\n  join_addresses:\n    - a:7000\n");
-  expect([sh("set-servers.sh", "b"), settings("prod/server.yaml")]).toMatchObject([1, joined]);
+  expect([sh("set-servers.sh", "b"), settings("prod/server.yaml")]).toMatchObject([1, edited]);
 
   write("push.sh", "# edited");
   expect([(await run("scripts")).code, read("push.sh")]).toEqual([1, "# edited"]);

@@ -184,6 +184,23 @@ describe("scripts/rolling-upgrade.sh", () => {
     endWatch();
   }, 600_000);
 
+  test.if(requires(RELEASE_HISTORY))(
+    "fails, and so does finalize, if the command leaves servers with the old release",
+    async () => {
+      const older = buildReleased(RELEASES[1]);
+      const cluster = await startThreeNodes([], undefined, older);
+      const nodes = restarting(cluster);
+      const partly = `if [ {id} = node-0 ]; then ${nodes.with(KONSUL)}; else ${nodes.with(older)}; fi`;
+      const failure = { code: 1, problems: expect.stringMatching(/different releases: .* runs 1\.1\.0/) };
+      expect(await upgrade([...nodesOf(cluster), "--upgrade-cmd", partly])).toMatchObject(failure);
+      const finalize = async () => konsul(["cluster", "upgrade", "finalize"], { url: cluster.urls[1] });
+      expect(await finalize()).toMatchObject(failure);
+      expect((await upgrade([...nodesOf(cluster), "--upgrade-cmd", nodes.with(KONSUL)])).code).toBe(0);
+      expect([(await finalize()).code, (await finalize()).code]).toEqual([0, 0]);
+    },
+    600_000,
+  );
+
   test("touches nothing while a node is away, and explains a wrong call", async () => {
     const cluster = await startThreeNodes();
     await cluster.followers[0].end("SIGKILL");

@@ -349,6 +349,36 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
       expect(readOnly).toEqual(expect.arrayContaining(["/etc", "/usr", "/var/lib"]));
     });
 
+    test("a machine's maintenance outlasts its reboot", async () => {
+      const passing = async () => JSON.parse(await admin("konsul service get declared --json")).instances[0].status;
+      await admin(`konsul machine maintenance ${client} --enable --yes`);
+      await until(
+        "the agent has the maintenance",
+        async () => admin(`curl -sH "X-Consul-Token: $KONSUL_TOKEN" 127.0.0.1:8888/v1/agent/checks`, client),
+        {
+          is: (said) => said.includes("_node_maintenance"),
+        },
+      );
+      await reboot(client);
+      await admin(`konsul cluster wait --machines ${clientCount} --timeout 120s`);
+      await until("the service is back", async () => admin("konsul service list"), {
+        is: (said) => said.includes("declared"),
+      });
+      expect(await passing()).toBe("critical");
+      await admin(
+        `konsul machine maintenance ${client} --disable; konsul cluster wait --service declared --timeout 120s`,
+      );
+    });
+
+    test("push.sh reads the outcome of a reload from the journal", async () => {
+      const said = await admin(`mkdir /tmp/work; cd /tmp/work; konsul scripts; konsul tls rotate /root/prod --out next
+        printf '#!/bin/sh\\nexec sh -c "$2"\\n' > ssh; chmod 755 ssh; PATH=$PWD:$PATH
+        sh push.sh next/server.yaml reload here 2>&1 || cmp /root/prod/server.yaml /etc/konsul/konsul.yaml
+        { cat /root/prod/server.yaml; echo 'etcd: { port: 2379 }'; } > more.yaml
+        sh push.sh more.yaml reload here 2>&1`);
+      expect(said).toMatch(/here was not changed.*need a restart.*etcd\.port/s);
+    });
+
     test("an application starts with its cached keys after a reboot without servers", async () => {
       await admin(
         `konsul acl policy set shop --rule kv:prefix:shop/:read,list

@@ -76,6 +76,8 @@ export class Link {
   #standbyBackoff = 1;
   readonly #addresses: AddressRotation;
   #round = 0;
+  /** The connection that stayed when one with newer credentials failed. */
+  #keptWithOldCredentials: ServerConnection | undefined;
   #state: "running" | "departing" | "stopped" = "running";
   /** When the last server was lost; before that, when the agent started. */
   #hadServerAt: number;
@@ -109,6 +111,11 @@ export class Link {
   /** The connections by role, for checks of the invariants. */
   get roles(): Readonly<Record<string, ServerConnection | readonly ServerConnection[] | undefined>> {
     return { main: this.#main, standby: this.#standby, suspect: this.#suspect, probes: this.#probes.open };
+  }
+
+  /** Whether no server has accepted the reloaded credentials, so that the agent depends on its present connection. */
+  get areCredentialsRejected(): boolean {
+    return this.#main?.isOutdated === true && this.#main === this.#keptWithOldCredentials;
   }
 
   get addressCount(): number {
@@ -319,8 +326,10 @@ export class Link {
     const { logger } = this.#options;
     if (server === this.#suspect) this.#suspect = undefined;
     if (server === this.#standby) {
-      if (this.#main?.isOutdated === true && !server.isOutdated)
+      if (this.#main?.isOutdated === true && !server.isOutdated) {
+        this.#keptWithOldCredentials = this.#main;
         this.#failureLog.warn("Cannot connect with the new credentials: the old connection stays", server.address, why);
+      }
       this.#standby = undefined;
       this.#keepStandby();
     }

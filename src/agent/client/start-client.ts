@@ -74,7 +74,9 @@ class ClientAgent implements Agent {
   /** Why the node is not in the catalog; empty: it is; undefined: no server has said yet. */
   #refusal: string | undefined;
 
-  constructor(options: StartOptions, server: HttpServer, files: CertificateFiles) {
+  constructor(given: StartOptions, server: HttpServer, files: CertificateFiles) {
+    const isReloadRejected = (): boolean => given.isReloadRejected() || this.#link.areCredentialsRejected;
+    const options = { ...given, isReloadRejected };
     const { config, clock, logger } = options;
     const { id, self, dialer } = clientDialer(options, files);
     this.#options = options;

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Installs FILE as the configuration of each host over SSH, and runs systemctl ACTION there. Stops at the first failure.
 # A host stays unchanged if its konsul finds that FILE cannot start the agent, or if FILE would change its role between server and client agent.
-# SKIP_CHECKS=1 skips both checks, for a deliberate change of role or a file of the next release.
+# After a reload that the agent rejects, the host gets its previous file back.
+# SKIP_CHECKS=1 skips these checks, for a deliberate change of role or a file of the next release.
 set -eu
 [ $# -ge 3 ] || { echo 'Usage: sh push.sh FILE ACTION HOST...' >&2 && exit 2; }
 file=$1 action=$2
@@ -62,22 +63,56 @@ validate() {
   if printf '%s\n' "$errors" | grep -Eqv "$harmless"; then reject 'konsul config validate failed there'; fi
   echo "push.sh: $host gets the file anyway, because $why" >&2
 }
+# Prints the agent's log lines about a reload, or nothing if there are none within ten seconds.
+reload() {
+  cursor=$(journalctl -u konsul -q -n 1 --show-cursor | sed -n 's/^-- cursor: //p')
+  systemctl $action konsul >&2 || return
+  outcome() {
+    journalctl -u konsul -q -o cat ${cursor:+"--after-cursor=$cursor"} |
+      grep -E 'Configuration reloaded|Cannot reload the configuration|Some changed settings need a restart'
+  }
+  for _ in $(seq 50); do
+    ! outcome >/dev/null || break
+    sleep 0.2
+  done
+  # The line about a restart follows the first one.
+  sleep 0.2
+  outcome || true
+}
 if [ "$skip" != 1 ] && [ "$role" != client ] && ! was_server; then
   if is_client /etc/konsul/environment; then [ "$role" = none ]; else ! is_client /etc/konsul/konsul.yaml; fi ||
     reject 'it has a client agent, and the file lacks "client: true"'
 fi
 if [ "$skip" != 1 ] && [ "$role" = client ] && was_server; then reject 'it has a server, and the file has "client: true"'; fi
-trap 'rm -f /etc/konsul/konsul.yaml.$$' EXIT
+trap 'rm -f /etc/konsul/konsul.yaml.$$ /etc/konsul/konsul.yaml.$$.old' EXIT
 trap 'exit 1' HUP INT PIPE TERM
 install -o konsul -m 600 /dev/stdin /etc/konsul/konsul.yaml.$$
 [ "$skip" = 1 ] || validate < /etc/konsul/konsul.yaml.$$
+case $skip,$action in 1,*) is_reload=false ;; *reload*) is_reload=true ;; *) is_reload=false ;; esac
+if $is_reload; then
+  [ ! -e /etc/konsul/konsul.yaml ] || cp -a /etc/konsul/konsul.yaml /etc/konsul/konsul.yaml.$$.old
+  # A lost connection must not leave a rejected file.
+  trap '' HUP PIPE
+fi
 mv -f /etc/konsul/konsul.yaml.$$ /etc/konsul/konsul.yaml
+$is_reload || exec systemctl $action konsul
+said=$(reload)
+case $said in
+  *'Cannot reload'*)
+    mv -f /etc/konsul/konsul.yaml.$$.old /etc/konsul/konsul.yaml
+    # This ends the report of a rejected reload.
+    reload >/dev/null
+    printf '%s\n' "$said" >&2
+    reject 'its agent rejects the file'
+    ;;
+  '') echo "push.sh: $host: warning: the journal does not say whether the agent took the file. See konsul cluster status" >&2 ;;
+  *) printf '%s\n' "$said" | sed -n "s/.*\(Some changed settings\)/push.sh: $host: \1/p" >&2 ;;
+esac
 END
 )
 
 for host; do
-  ssh "root@$host" "host='$host' role=$role skip='${SKIP_CHECKS:-}'
+  ssh "root@$host" "host='$host' role=$role action='$action' skip='${SKIP_CHECKS:-}'
 $is_client
-$remote
-systemctl $action konsul" <"$file"
+$remote" <"$file"
 done

@@ -241,5 +241,12 @@ for at in "${order[@]}"; do
   warn_if_unchanged "$id" "$url" "$before"
   say "$id: back, caught up, all ready"
 done
+releases=() each=''
+for at in "${!ids[@]}"; do
+  releases+=("$(field version "$(health_of "${urls[$at]}")")")
+  each="$each, ${ids[$at]} runs ${releases[$at]:-an unknown release}"
+done
+[ "$(printf '%s\n' "${releases[@]}" | sort -u | wc -l)" -eq 1 ] ||
+  stop "all servers were restarted, but they run different releases: ${each#, }. Fix the command, and run this again"
 say "done; $(leader) leads"
 $is_rollback || say "When you are sure, run konsul cluster upgrade finalize. If that raises the cluster version, --rollback no longer works"

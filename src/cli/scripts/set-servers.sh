@@ -1,5 +1,5 @@
 #!/bin/sh
-# Lists these servers, with the default ports, in the three files of konsul init. FILES is their directory (default: prod).
+# Lists these servers in the three files of konsul init, and keeps edited ports. FILES is their directory (default: prod).
 set -eu
 for host in "${@:-}"; do
   printf '%s\n' "$host" | grep -Eqx '[A-Za-z0-9][A-Za-z0-9._-]*|\[[0-9A-Fa-f:.]+\]' && continue
@@ -15,7 +15,19 @@ done
 # GNU's and BSD's sed agree on -i only with a suffix.
 edit() { sed -E -i.edited "$2" "$1" && rm "$1.edited"; }
 
-peers=$(printf ', "%s:7000"' "$@") urls=$(printf ',https://%s:8888' "$@")
-for file in server.yaml client.yaml; do edit $file "/^  join_addresses:/s/\[.*/[${peers#, }]/"; done
+# Prints the port that LINE has for HOST, or else its first port, or else DEFAULT.
+port_of() { # HOST LINE DEFAULT
+  printf '%s\n' "${2%%#*}" | tr -s "\"', =/" '\n' | sed 's/]$//' | awk -v host="$1:" -v port="$3" '
+    match($0, /:[0-9]+$/) && (!found++ || substr($0, 1, RSTART) == host) { port = substr($0, RSTART + 1) }
+    END { print port }'
+}
+
+for file in server.yaml client.yaml; do
+  line=$(sed -n 's/^  join_addresses: \[//p' $file) peers=
+  for host; do peers="$peers, \"$host:$(port_of "$host" "$line" 7000)\""; done
+  edit $file "/^  join_addresses:/s/\[.*/[${peers#, }]/"
+done
+line=$(sed -n '/^export KONSUL_HTTP_ADDR=/p' admin.env) urls=
+for host; do urls="$urls,https://$host:$(port_of "$host" "$line" 8888)"; done
 edit server.yaml "s/^(  (bootstrap_expect|min_quorum):).*/\1 $#/"
 edit admin.env "/^export KONSUL_HTTP_ADDR=/s|=.*|='${urls#,}'|"
