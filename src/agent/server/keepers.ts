@@ -1,4 +1,4 @@
-import { mergeAutopilot, SizeKeeper } from "../../app/index.ts";
+import { autopilotFields, mergeAutopilot, SizeKeeper } from "../../app/index.ts";
 import type { Clock, MemberKey } from "../../base/index.ts";
 import type { UnrunChecks } from "../../check/index.ts";
 import {
@@ -164,6 +164,19 @@ export function keepLeases(
   };
 }
 
+function warnOfOverrides(
+  { config, logger }: Pick<KeeperOptions, "config" | "logger">,
+  current: AutopilotSettings,
+): void {
+  const own = autopilotFields(config.autopilot);
+  for (const [name, stored] of Object.entries(autopilotFields(current))) {
+    const setting = `autopilot.${name}`;
+    if (stored === own[name] || !config.writtenKeys.includes(setting)) continue;
+    const fields = { setting, stored: String(stored), configured: String(own[name]) };
+    logger.warn("A stored value overrides this setting: change it with konsul cluster autopilot set", fields);
+  }
+}
+
 function keepAutopilot(
   { clock, config, logger }: KeeperOptions,
   { node, replica, links, stalls, hasFullDisk }: KeeperParts & Pick<Keepers, "hasFullDisk">,
@@ -181,6 +194,8 @@ function keepAutopilot(
       const parsed: unknown = stored === "" ? {} : JSON.parse(stored);
       const fields = typeof parsed === "object" && parsed !== null ? Object.entries(parsed) : [];
       current = mergeAutopilot(config.autopilot, Object.fromEntries(fields));
+      // The preview of a restore passes the text of its backup.
+      if (stored === replica.fsm.settings("autopilot")) warnOfOverrides({ config, logger }, current);
     }
     return current;
   };

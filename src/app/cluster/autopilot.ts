@@ -16,23 +16,29 @@ interface AutopilotChange {
   readonly index: LogIndex | undefined;
   /** Missing: they stay. */
   readonly tags?: AutopilotTags;
+  /** The client sends back what it has read, so only a field with another value counts as named. */
+  readonly isWhole?: boolean;
 }
 
-export function autopilotTags({ replica }: Pick<ServerContext, "replica">): AutopilotTags {
+function storedFields({ replica }: Pick<ServerContext, "replica">): Readonly<Record<string, unknown>> {
   const text = replica.fsm.settings("autopilot") ?? "";
   const stored: unknown = text === "" ? {} : JSON.parse(text);
-  const { zone_tag: zone, version_tag: version } = isObject(stored) ? stored : {};
+  return isObject(stored) ? stored : {};
+}
+
+export function autopilotTags(context: Pick<ServerContext, "replica">): AutopilotTags {
+  const { zone_tag: zone, version_tag: version } = storedFields(context);
   return { zone: typeof zone === "string" ? zone : "", version: typeof version === "string" ? version : "" };
 }
 
 /**
- * Changes the given settings and keeps the others. `index`: only if they were last changed there. From now on the
- * cluster's settings count, and no longer the agents' configuration files. @throws ApiError
+ * Stores the named settings beside those that are stored already. The others still come from the agents' configuration
+ * files. `index`: only if the stored ones were last changed there. @throws ApiError
  */
 export async function changeAutopilot(
   context: ServerContext,
   call: WriteCall,
-  { body, index, tags }: AutopilotChange,
+  { body, index, tags, isWhole = false }: AutopilotChange,
 ): Promise<SettingsResult> {
   const { replica, autopilot } = context;
   // Only the leader knows which settings count now.
@@ -40,7 +46,11 @@ export async function changeAutopilot(
   return retryOnConflict(async () => {
     const present = replica.fsm.settingsRow("autopilot")?.modifyIndex ?? 0;
     const { zone, version } = tags ?? autopilotTags(context);
-    const fields = autopilotFields(mergeAutopilot(autopilot.settings(), body));
+    const before = autopilotFields(autopilot.settings());
+    const named = Object.entries(autopilotFields(mergeAutopilot(autopilot.settings(), body))).filter(([name, value]) =>
+      isWhole ? value !== before[name] : body[name] !== undefined,
+    );
+    const fields = { ...storedFields(context), ...Object.fromEntries(named) };
     const text = JSON.stringify({ ...fields, zone_tag: zone || undefined, version_tag: version || undefined });
     const command = { kind: "settings-swap", name: "autopilot", text, index: index ?? present } as const;
     const result = await write(context, call, command, terms);

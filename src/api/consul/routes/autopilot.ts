@@ -104,7 +104,7 @@ async function putSettings(call: ServerCall, given: Fields): Promise<Reply> {
     redundancy_zones: tags.zone !== "",
     upgrade_migration: !given.boolean("DisableUpgradeMigration"),
   };
-  const { kind } = await changeAutopilot(call.context, call, { body, tags, index: isUnset ? 0 : known });
+  const { kind } = await changeAutopilot(call.context, call, { body, tags, isWhole: true, index: isUnset ? 0 : known });
   if (tags.version !== "") call.context.logger.warn("UpgradeVersionTag has no effect: autopilot compares releases");
   return json(kind === "settings-changed");
 }
