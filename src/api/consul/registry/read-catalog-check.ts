@@ -1,5 +1,6 @@
+import { untilReadable, type Context } from "../../../app/index.ts";
 import { formatGoDuration } from "../../../base/index.ts";
-import { checkDefinition, type CheckInput } from "../../../fsm/index.ts";
+import { checkDefinition, type CheckInput, type CheckRow } from "../../../fsm/index.ts";
 import { badRequest } from "../consul-error.ts";
 import { Fields } from "../fields.ts";
 import { RESPONSE_FIELDS } from "./check-fields.ts";
@@ -11,8 +12,8 @@ import { statusOf } from "./read-check.ts";
  */
 export function readCatalogCheck(fields: Fields): CheckInput {
   fields.rejectUnknown(RESPONSE_FIELDS);
-  const name = fields.text("Name");
-  const id = fields.text("CheckID") || name;
+  const name = fields.newName("Name");
+  const id = fields.newName("CheckID") || name;
   if (id === "") throw badRequest("Must provide a check name or a check ID");
   const definition = fields.object("Definition");
   const type = fields.text("Type") || typeOf(definition);
@@ -29,6 +30,21 @@ export function readCatalogCheck(fields: Fields): CheckInput {
     output: fields.text("Output"),
     status: statusOf(fields) ?? "critical",
   };
+}
+
+/**
+ * The check as the catalog writes it over the stored one. A check that an agent runs keeps its definition, which
+ * responses do not have, so that writing back what was read does not stop it.
+ */
+export function overStored(check: CheckInput, stored: CheckRow | undefined): CheckInput {
+  if (stored === undefined || stored.definition.kind === "none" || stored.definition.kind === "session") return check;
+  const { type, definition, runner, extra } = stored;
+  return { ...check, type, definition, runner, extra };
+}
+
+/** Waits until this server has every check that `overStored` must know. @throws Failure */
+export async function untilChecksKnown({ replica }: Pick<Context, "replica">): Promise<void> {
+  if (!replica.isSettledLeader()) await untilReadable(replica, { isConsistent: true });
 }
 
 function typeOf(definition: Fields | undefined): string {

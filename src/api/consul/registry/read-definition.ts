@@ -15,9 +15,9 @@ export function readDefinition(
     const fields = Fields.of(definition);
     if (fields === undefined) return "must be an object";
     if (kind === "service") return readServices(fields).map((read) => registration(place, read));
-    const name = fields.text("Name");
+    const name = fields.newName("Name");
     if (name === "") throw badRequest("Missing check name");
-    const id = fields.text("ID") || fields.text("CheckID") || name;
+    const id = fields.newName("ID") || fields.newName("CheckID") || name;
     return [
       registration(place, { checks: [readAgentCheck(fields, { id, name, serviceId: fields.text("ServiceID") })] }),
     ];

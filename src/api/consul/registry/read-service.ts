@@ -94,9 +94,9 @@ export function rejectDotNames({ id, service }: Pick<InstanceInput, "id" | "serv
 export function readInstance(fields: Fields, origin: "agent" | "catalog"): InstanceInput {
   const isAgent = origin === "agent";
   fields.rejectUnknown(isAgent ? AGENT_SERVICE_FIELDS : CATALOG_SERVICE_FIELDS);
-  const service = fields.text(isAgent ? "Name" : "Service");
+  const service = fields.newName(isAgent ? "Name" : "Service");
   if (service === "") throw badRequest("Missing service name");
-  const id = fields.text("ID") || service;
+  const id = fields.newName("ID") || service;
   rejectDotNames({ id, service });
   const address = fields.text("Address");
   if (["0.0.0.0", "::", "[::]"].includes(address)) throw badRequest("Invalid service address");
@@ -132,7 +132,7 @@ export function readServices(fields: Fields): readonly ReadService[] {
   const beside = {
     ...service,
     id: `${service.id}-sidecar-proxy`,
-    service: sidecar.text("Name") || `${service.service}-sidecar-proxy`,
+    service: sidecar.newName("Name") || `${service.service}-sidecar-proxy`,
     port: sidecar.number("Port"),
     extra: JSON.stringify({ Kind: "connect-proxy" }),
   };
@@ -146,8 +146,11 @@ function readServiceChecks(fields: Fields, { id, service }: InstanceInput): read
   const all = [...(single === undefined ? [] : [single]), ...fields.objects("Checks")];
   return all.map((check, at) =>
     readAgentCheck(check, {
-      id: check.text("CheckID") || check.text("ID") || (all.length === 1 ? `service:${id}` : `service:${id}:${at + 1}`),
-      name: check.text("Name") || `Service '${service}' check`,
+      id:
+        check.newName("CheckID") ||
+        check.newName("ID") ||
+        (all.length === 1 ? `service:${id}` : `service:${id}:${at + 1}`),
+      name: check.newName("Name") || `Service '${service}' check`,
       serviceId: id,
     }),
   );
@@ -156,8 +159,8 @@ function readServiceChecks(fields: Fields, { id, service }: InstanceInput): read
 /** Reads the node of a catalog registration. @throws ConsulError */
 export function readNode(fields: Fields, metaField: "Meta" | "NodeMeta"): NodeInput {
   return {
-    name: fields.text("Node"),
-    id: fields.text("ID").toLowerCase(),
+    name: fields.newName("Node"),
+    id: fields.newName("ID").toLowerCase(),
     address: fields.text("Address"),
     taggedAddresses: pairsOf(fields.stringMap("TaggedAddresses")),
     meta: pairsOf(fields.stringMap(metaField)),

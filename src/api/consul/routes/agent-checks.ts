@@ -114,7 +114,7 @@ function shortened(output: string, bytesMax: number): string {
 async function register(call: Call): Promise<Reply> {
   const { request, access, context } = call;
   const fields = await readFields(request);
-  const name = fields.text("Name");
+  const name = fields.newName("Name");
   if (name === "") throw badRequest("Missing check name");
   const serviceId = fields.text("ServiceID");
   const instance = await findOrCatchUp(call, () => {
@@ -123,7 +123,7 @@ async function register(call: Call): Promise<Reply> {
     throw new ConsulError(404, `ServiceID ${JSON.stringify(serviceId)} does not exist`);
   });
   const node = instance?.node ?? localNode(context, call);
-  const id = fields.text("ID") || fields.text("CheckID") || name;
+  const id = fields.newName("ID") || fields.newName("CheckID") || name;
   const check = readAgentCheck(fields, { id, name, serviceId });
   const given = nodeInput(node, { kind: "derived" });
   const command = registration(given, { checks: [check], skipNodeUpdate: true, keepStatus: true });

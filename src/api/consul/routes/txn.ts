@@ -10,6 +10,7 @@ import type { Call, Route, ServerCall } from "../route.ts";
 import { failureText } from "../txn/failure-text.ts";
 import { isReading, readKeyOperation } from "../txn/key-operation.ts";
 import { lookInSteps, mayReadTooMuch, readsTree, readTrees, singleReadBytes } from "../txn/read-trees.ts";
+import { untilChecksKnown } from "../registry/read-catalog-check.ts";
 import { readRegistryOperation } from "../txn/registry-operation.ts";
 import type { RequestedOperation } from "../txn/requested-operation.ts";
 import { resultBody } from "../txn/result-rows.ts";
@@ -37,6 +38,7 @@ interface Failure {
 async function transact(call: ServerCall): Promise<Reply> {
   const { context, access, request } = call;
   const given = toObjects(await readBytes(request, context.limits.txnBytesMax));
+  if (given.some(writesCheck)) await untilChecksKnown(context);
   const requested: RequestedOperation[] = [];
   const failures: Failure[] = [];
   for (const [at, fields] of given.entries()) {
@@ -95,6 +97,10 @@ function toObjects(body: Uint8Array): readonly Fields[] {
     if (fields === undefined) throw badRequest("Failed to parse body: each operation must be an object");
     return fields;
   });
+}
+
+function writesCheck(fields: Fields): boolean {
+  return ["set", "cas"].includes(fields.object("Check")?.text("Verb") ?? "");
 }
 
 /** Reads an operation. Returns an error text if it can only fail. @throws ConsulError */

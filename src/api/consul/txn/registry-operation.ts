@@ -15,7 +15,7 @@ import {
 import { badRequest, ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 import { RESPONSE_FIELDS } from "../registry/check-fields.ts";
-import { readCatalogCheck } from "../registry/read-catalog-check.ts";
+import { overStored, readCatalogCheck } from "../registry/read-catalog-check.ts";
 import { CATALOG_SERVICE_FIELDS, readInstance, readNode } from "../registry/read-service.ts";
 import type { Call } from "../route.ts";
 import type { RequestedOperation } from "./requested-operation.ts";
@@ -113,7 +113,7 @@ function readCheckPart({ context }: Call, { isPut, object }: Given): Read {
   if (checkId === "") throw badRequest("Missing check name");
   const known = registry.checkOn(node, checkId);
   const named = { id: checkId, serviceId: object.text("ServiceID"), serviceName: object.text("ServiceName") };
-  const check = isPut ? readCatalogCheck(object) : undefined;
+  const check = isPut ? overStored(readCatalogCheck(object), known) : undefined;
   return {
     place: { node, checkId, ...(check === undefined ? {} : { registration: onNode(node, { checks: [check] }) }) },
     permissions:

@@ -24,9 +24,9 @@ export interface Registration {
 /** @throws ApiError that names the field */
 export async function readRegistration(request: ApiRequest, defaults: ServiceDefaults): Promise<Registration> {
   const body = await readFields(request, REGISTRATION_BODY, BODY_BYTES_MAX);
-  const name = checkName("name", body.name);
+  const name = checkNewName("name", body.name);
   if (isFolderName(name)) throw badRequest("name", 'must not be "." or ".."');
-  const id = body.id === undefined ? name : checkName("id", body.id);
+  const id = body.id === undefined ? name : checkNewName("id", body.id);
   const { checks, ttlMs: checkTtlMs } = readChecks(body.checks ?? [], defaults.refuseCheck);
   const ownTtlMs = durationOf("ttl", body.ttl);
   if (ownTtlMs !== undefined && checkTtlMs !== undefined) {
@@ -72,6 +72,13 @@ export function checkName(field: string, value: string): string {
   if (!isPlain || Buffer.byteLength(value) > NAME_BYTES_MAX) {
     throw badRequest(field, `must have at most ${NAME_BYTES_MAX} bytes, no slash and no NUL`);
   }
+  return value;
+}
+
+/** Consul's API could not address such a name. One that is stored already can still be looked up and deregistered. */
+function checkNewName(field: string, value: string): string {
+  checkName(field, value);
+  if (/\p{Cc}/u.test(value)) throw badRequest(field, "must not have control characters, such as a line end");
   return value;
 }
 
