@@ -6,6 +6,7 @@ import { ApiError, badRequest } from "../errors.ts";
 import { unexpectedResult, type WriteCall } from "../write.ts";
 import { checkSize, inCasing, writeAcl } from "./acl-writes.ts";
 import { checkConfig, checkProvider } from "./check-config.ts";
+import { claimsProblem } from "./claims-problem.ts";
 import { AUTH_METHOD_TYPES, storedConfig, type AuthMethodType, type Casing } from "./config-fields.ts";
 import { configOf, readConfig } from "./config.ts";
 import { METHOD_NAME, untilCurrent } from "./method.ts";
@@ -47,10 +48,15 @@ export async function putAuthMethod(
   const result = await editAcl(
     context,
     (look) => {
-      const command = commandFor(input, look.authMethod(name));
+      const before = look.authMethod(name);
+      const command = commandFor(input, before);
       for (const [id, rule] of look.bindingRules(name)) {
         const problem = openRuleProblem(command, rule);
         if (problem !== undefined) throw new ApiError("conflict", `The selector of the binding rule ${id} ${problem}`);
+        // Terraform and `konsul migrate` use Consul's API, and write the method before its rules.
+        if (casing === "consul" || before === undefined || claimsProblem(before, rule) !== undefined) continue;
+        const broken = claimsProblem(command, rule);
+        if (broken !== undefined) throw brokenRule(id, broken);
       }
       return [command];
     },
@@ -60,6 +66,13 @@ export async function putAuthMethod(
   const row = acl.authMethod(name);
   if (row === undefined || row.modifyIndex < result.modifyIndex) throw notShown(name);
   return row;
+}
+
+function brokenRule(id: string, why: string): ApiError {
+  return new ApiError(
+    "conflict",
+    `The binding rule ${id} would be invalid: ${why}. Nothing was changed. Keep the old mapping until no rule uses it`,
+  );
 }
 
 /** It was deleted at once, or this server is far behind the leader. */

@@ -48,6 +48,24 @@ test("a policy or role that a binding rule names is not deleted, unless the rule
   await admin("DELETE /acl/auth-methods/jobs");
 });
 
+test("the native API keeps a mapping that a valid rule uses, and Consul's does not", async () => {
+  const { jwksUrl } = await startJwtProvider();
+  const put = async (claim_mappings) =>
+    send("PUT /acl/auth-methods/ci", {
+      type: "jwt",
+      config: { jwks_url: jwksUrl, bound_audiences: ["a"], claim_mappings },
+    });
+  expect((await put({ env: "env", team: "team", unused: "unused" })).status).toBe(200);
+  const rule = { auth_method: "ci", bind_type: "service", selector: 'value.env == "prod"', bind_name: "${value.team}" };
+  const { id } = await admin("POST /acl/binding-rules", rule);
+  for (const mappings of [{ env: "stage", team: "team" }, { env: "env" }])
+    expect(await put(mappings)).toMatchObject({ status: 409, text: expect.stringContaining(id) });
+  expect((await put({ env: "env", team: "team" })).status).toBe(200);
+  await admin("PUT /v1/acl/auth-method/ci", { Type: "jwt", Config: { JWKSURL: jwksUrl, BoundAudiences: ["a"] } });
+  expect((await put({ other: "other" })).status).toBe(200);
+  await admin("DELETE /acl/auth-methods/ci");
+});
+
 test("a role can be sent back as it was read, keeps its ID, and gives its tokens what it has now", async () => {
   await admin("PUT /acl/roles/deploy", { description: "deploys", policies: ["a"], ...IDENTITIES });
   const role = await admin("GET /acl/roles/deploy");
