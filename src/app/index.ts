@@ -190,7 +190,7 @@ export { pacer } from "./pacer.ts";
 export { writtenRows } from "./past/written-rows.ts";
 export { keyAt, keysAt, rowAfter } from "./past/past-keys.ts";
 export type { ClusterDates } from "./insight/cluster-dates.ts";
-export { leaderlessSince, WRITTEN_MS_MAX, type Leaderless } from "./past/leaderless.ts";
+export { leaderlessIn, leaderlessSince, WRITTEN_MS_MAX, type Leaderless } from "./past/leaderless.ts";
 export { pastOutages, type PastOutage, type ServerOutage } from "./past/past-outages.ts";
 export { leaseOf, rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
 export {

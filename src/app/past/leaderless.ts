@@ -1,4 +1,4 @@
-import { isObject, utf8, type LogIndex } from "../../base/index.ts";
+import { isObject, utf8, type LogIndex, type PointInTime } from "../../base/index.ts";
 import { LEADERLESS, readRecorded, RECORDED_TABLES } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
 
@@ -39,4 +39,17 @@ export async function leaderlessSince(
 
 function isLeaderless(record: unknown): record is Leaderless {
   return isObject(record) && Array.isArray(record["away"]);
+}
+
+/** The periods that were recorded after an index, and began before `until`. Nothing is logged during one, so a time is more exact than its index. */
+export async function leaderlessIn(
+  context: Pick<ServerContext, "history" | "replica">,
+  afterIndex: LogIndex,
+  until: PointInTime | undefined,
+): Promise<readonly Leaderless[]> {
+  const all = await leaderlessSince(context, afterIndex);
+  if (until === undefined) return all;
+  if (until.kind === "time") return all.filter(({ from }) => from <= until.timeMs);
+  const starts = await Promise.all(all.map(async ({ from }) => context.history?.indexAt(from)));
+  return all.filter((_, at) => (starts[at]?.index ?? 0) < until.index);
 }

@@ -52,6 +52,28 @@ test("a lost quorum and its dead leader are outages, and the first server's time
   await until("the first server has its time again", sinceOf, { is: (time) => Math.abs(time - since) < 3000 });
 });
 
+test("a lost quorum is listed although no health has changed, and only in the ranges that it overlaps", async () => {
+  const timeouts = { "raft.heartbeat_timeout": "1s", "raft.election_timeout": "1s", "raft.leader_lease_timeout": "1s" };
+  const { leader, followers } = await startCluster({ data_dir: temporaryFolder(), ...timeouts }, 2);
+  const put = async () => until("a write", async () => (await leader.call("PUT /kv/a", "1")).body.modify_index);
+  const before = await put();
+  const quiet = new Date().toISOString();
+  await Bun.sleep(2000);
+  await followers[0].stop();
+  await until("the leader has stepped down", () => leader.replica().leadingTerm() === undefined);
+  await Bun.sleep(6000);
+  const during = new Date(Date.now() - 2000).toISOString();
+  await followers[0].again();
+  await untilBody(leader, `GET /changes?outages&since=${before}`, (body) => body.no_leader?.length > 0);
+  const after = await put();
+  const isListed = async (range: string) =>
+    (await leader.call(`GET /changes?outages&${range}`)).body.no_leader.some(
+      ({ from, to }) => from < during && during < to,
+    );
+  const ends = [before, quiet, during, after].map(async (end) => isListed(`since=1h&until=${end}`));
+  expect(await Promise.all([...ends, isListed(`since=${after}`)])).toEqual([false, false, true, true, false]);
+});
+
 test("the backup of an older cluster does not move dates into its past", async () => {
   const old = await openAgent({}, { aheadMs: -30 * 86_400_000 });
   await untilReady(old);

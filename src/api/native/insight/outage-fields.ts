@@ -4,7 +4,7 @@ import {
   consecutive,
   endOf,
   historyOf,
-  leaderlessSince,
+  leaderlessIn,
   lostNodeCheck,
   pastOutages,
   servicesFailingLike,
@@ -16,6 +16,7 @@ import {
   type ValueOf,
 } from "../../../app/index.ts";
 import { serverNodeNames } from "../../../replica/index.ts";
+import { timeParameter } from "../past/time-parameter.ts";
 import { CLUSTER_READ } from "../permissions.ts";
 import type { OUTAGES, SERVICE_KEY_CHANGES } from "../schemas/changes.ts";
 import { iso } from "./incident.ts";
@@ -72,7 +73,12 @@ export async function outageFields(
       .map((row) => ({ ...row, service: caller.gate.service(row.service), ...periodFields(row) })),
     incidents,
     ...(service === undefined && CLUSTER_READ().every((need) => caller.may(need))
-      ? serverFields(context, servers, (await leaderlessSince(context, range.since)).filter(overlaps), limit)
+      ? serverFields(
+          context,
+          servers,
+          await leaderlessIn(context, range.since, timeParameter(context, query, "until")),
+          limit,
+        )
       : {}),
     is_complete: isComplete && Math.max(rows.length, wanted.length) <= limit,
   };
