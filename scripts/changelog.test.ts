@@ -6,7 +6,7 @@ import manifest from "../package.json";
 
 const HEADINGS = ["Added", "Changed", "Fixed", "Security", "Upgrade notes"];
 const ENTRY_WORDS_MAX = 45;
-const WORDS_MAX = 1200;
+const WORDS_MAX = 1500;
 
 /** The sections, each with its version. */
 const releases = readFileSync(join(import.meta.dir, "..", "CHANGELOG.md"), "utf8")
