@@ -1,4 +1,4 @@
-import { copyBytes, fromUtf8, MalformedBytes, readU32, SHORT_TEXT_BYTES, spanText } from "./bytes.ts";
+import { copyBytes, fromUtf8, MalformedBytes, readI32, readU32, SHORT_TEXT_BYTES, spanText } from "./bytes.ts";
 
 /** Has the method that decodes a part of any array. */
 const anyBuffer = Buffer.alloc(0);
@@ -21,25 +21,25 @@ function asciiText(bytes: Uint8Array, from: number, to: number): string | undefi
 /** Reads little-endian values; every read is bounded by the input. @throws MalformedBytes */
 export class ByteReader {
   #bytes: Uint8Array;
-  #end: number;
-  #at: number;
+  #end: Bun.int32;
+  #at: Bun.int32;
 
   constructor(bytes: Uint8Array, from = 0, to = bytes.length) {
     this.#bytes = bytes;
-    this.#at = from;
-    this.#end = to;
+    this.#at = from | 0;
+    this.#end = to | 0;
   }
 
   /** Begins anew with other bytes, where a reader for each of many rows would cost more than reading them. */
   reset(bytes: Uint8Array, from: number, to: number): this {
     this.#bytes = bytes;
-    this.#at = from;
-    this.#end = to;
+    this.#at = from | 0;
+    this.#end = to | 0;
     return this;
   }
 
-  get remaining(): number {
-    return this.#end - this.#at;
+  get remaining(): Bun.int32 {
+    return (this.#end - this.#at) | 0;
   }
 
   /** The whole array below this reader, which may see only a part of it. Do not keep it, as it may change. */
@@ -48,17 +48,17 @@ export class ByteReader {
   }
 
   /** Where in `source` the next read begins. */
-  get at(): number {
+  get at(): Bun.int32 {
     return this.#at;
   }
 
   /** Passes over that many bytes; answers where in `source` they begin. */
-  skip(size: number): number {
+  skip(size: number): Bun.int32 {
     if (size > this.remaining) {
       throw new MalformedBytes(`Cannot read ${size} bytes as only ${this.remaining} remain`);
     }
     const at = this.#at;
-    this.#at += size;
+    this.#at = (at + size) | 0;
     return at;
   }
 
@@ -78,10 +78,10 @@ export class ByteReader {
   /** @throws MalformedBytes above 2^53-1 */
   u53(): number {
     const at = this.skip(8);
-    const high = readU32(this.#bytes, at + 4);
-    const low = readU32(this.#bytes, at);
-    if (high === 0) return low;
-    const value = high * 0x100000000 + low;
+    const high = readI32(this.#bytes, (at + 4) | 0);
+    const low = readI32(this.#bytes, at);
+    if (high === 0 && low >= 0) return low;
+    const value = (high >>> 0) * 0x100000000 + (low >>> 0);
     if (!Number.isSafeInteger(value)) throw new MalformedBytes(`Cannot read a number above 2^53-1: ${value}`);
     return value;
   }

@@ -1,9 +1,10 @@
 import { bundleUi } from "./bundle.ts";
 
-/** Set by the build. */
-declare const KONSUL_UI_FILES: ReturnType<typeof bundleUi> | undefined;
+/** The build sets both. It can drop the call of `bundleUi` only for a condition on the string. */
+declare const KONSUL_UI_FILES: ReturnType<typeof bundleUi>;
+declare const KONSUL_VERSION: string | undefined;
 
-const BUNDLED = typeof KONSUL_UI_FILES === "object" ? KONSUL_UI_FILES : bundleUi();
+const BUNDLED = typeof KONSUL_VERSION === "string" ? KONSUL_UI_FILES : bundleUi();
 const FILES: ReadonlyMap<string, Uint8Array<ArrayBuffer>> = new Map(
   Object.entries(BUNDLED).map(([name, text]) => [name, Uint8Array.from(Buffer.from(text, "base64"))]),
 );
