@@ -37,7 +37,7 @@ export function tlsOptions({ ca, cert, key, minVersion }: PeerTls): {
   readonly allowPartialTrustChain: true;
 } {
   const own = cert === "" ? {} : { cert, key };
-  return { ca, ...own, minVersion: `TLSv${minVersion}`, allowPartialTrustChain: true };
+  return { ca, ...own, minVersion: minVersion === "1.3" ? "TLSv1.3" : "TLSv1.2", allowPartialTrustChain: true };
 }
 
 /** Why the other side is not trusted. */

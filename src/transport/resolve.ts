@@ -15,6 +15,9 @@ const NEXT_SERVER_CODES = new Set(["DNS_ESERVFAIL", "DNS_EREFUSED", "DNS_ENOTIMP
 /** A name server that does not respond within this time counts as silent. */
 const SILENT_MS = 2000;
 
+/** In the order of the settings. `getServers` moves those that have failed to the end. */
+let followedServers: string | undefined;
+
 const present = new PresentAddresses(askSystem);
 /** Names that the runtime could not resolve have a queue of their own, as their lookups may be slow. */
 const unresolved = new PresentAddresses(askSystemUnlessItHangs);
@@ -100,10 +103,13 @@ export async function resolveService(name: string): Promise<readonly HostPort[]>
   return (await resolveSrv(name)).map(({ name: host, port }) => ({ host, port }));
 }
 
-/** The runtime reads the settings only once. */
+/** The runtime reads the settings only once. Setting the servers empties its cache, so that needs a real change. */
 function followSettings(): void {
   const servers = serversNow();
-  if (servers.length > 0 && servers.join() !== getServers().join()) setServers(servers);
+  followedServers ??= getServers().join();
+  if (servers.length === 0 || servers.join() === followedServers) return;
+  setServers(servers);
+  followedServers = servers.join();
 }
 
 function serversNow(): readonly string[] {

@@ -13,11 +13,7 @@ test.each([
   const [reasons, closed] = [[], Promise.withResolvers()];
   const events = { onRejected: (_, reason) => reasons.push(reason), onClosed: closed.resolve };
   const accept = (remote) => new Connection({}, { remote, clock, events });
-  using listener = listen(
-    { host: "127.0.0.1", port: 0 },
-    { ca: cert, cert, key, minVersion: "1.3", isAutomatic: true },
-    accept,
-  );
+  using listener = listen({ host: "127.0.0.1", port: 0 }, { ca: cert, cert, key, isAutomatic: true }, accept);
   connect(listener.port, "127.0.0.1")
     .on("error", () => undefined)
     .end(sent);
