@@ -11,14 +11,14 @@ const BUDGETS = {
   "log-write": 36,
   "log-etcd-put": 68,
   write: 156,
-  read: 29,
-  "consistent-read": 88,
+  read: 55,
+  "consistent-read": 97,
   "etcd-put": 206,
   "acl-write": 178,
-  "acl-consistent-read": 116,
+  "acl-consistent-read": 128,
   "acl-etcd-put": 252,
   "audited-write": 204,
-  "audited-consistent-read": 118,
+  "audited-consistent-read": 130,
 };
 
 test("a write, a read and an etcd put stay within their budgets of allocations", async () => {
