@@ -11,3 +11,9 @@ function currentExecutable(): string {
 
 /** The compiled executable under test: `KONSUL_BIN`, or else a current `dist/konsul`. */
 export const KONSUL = process.env["KONSUL_BIN"] ?? currentExecutable();
+
+/** The requirement of a test that puts its own code into the executable. One that is compiled ahead of time runs none. */
+export function preloading(): readonly [string, boolean] {
+  const { aot } = JSON.parse(Bun.spawnSync([KONSUL, "version", "--json"]).stdout.toString());
+  return ["an executable that takes --preload", aot !== true];
+}

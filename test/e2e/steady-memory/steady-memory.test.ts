@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
+import { preloading } from "../../executable.ts";
 import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
 import { startSecured } from "./cluster.ts";
@@ -45,7 +46,7 @@ test("the probe finds the owner of what an array, a Map or a Set holds", () => {
   expect(JSON.parse(stdout.toString())).toContainValues(["Leak.array", "Leak.map", "Leak.set"]);
 });
 
-test.if(requires("--long"))(
+test.if(requires(preloading(), "--long"))(
   "while the state keeps its size, only bounded caches grow, in every thread of every agent",
   async () => {
     const agents = await startSecured(1);
