@@ -23,10 +23,10 @@ export interface BlockingQuery<State> extends WatchSettings {
    */
   readonly read: (reply: Reply, hasTimedOut: boolean) => Promise<Reading<State> | undefined> | Reading<State>;
   /**
-   * `consistent`: begin with a linearizable read, if the cluster has a leader. A number: no state before this index.
-   * By default, a query for keys waits for a leader, and any other begins with a stale read.
+   * `consistent`: begin with a linearizable read, and wait for a quorum. `consistent-or-stale`: the same, but begin with a stale
+   * read if there is none. A number: no state before this index. The default is `consistent` for keys, and else `stale`.
    */
-  readonly from?: "consistent" | number | undefined;
+  readonly from?: "consistent" | "consistent-or-stale" | "stale" | number | undefined;
   /** Further parameters of each query that has an index. */
   readonly whileBlocking?: Parameters;
   /** Whether to repeat the query every few seconds instead of holding a connection. */
@@ -44,11 +44,12 @@ export interface Reading<State> {
  * responds at once with a lower one. @throws KonsulError that is not transient
  */
 export async function* follow<State>(transport: Transport, query: BlockingQuery<State>): AsyncGenerator<State> {
-  const { path, read, from, isPolled = () => false, signal, onError } = query;
+  const { path, read, isPolled = () => false, signal, onError } = query;
+  const isOfKeys = path.startsWith("/kv");
+  const { from = isOfKeys ? "consistent" : "stale" } = query;
   const { attemptMs, timeoutMs } = transport.options;
   let index = typeof from === "number" ? String(from) : undefined;
-  const isOfKeys = path.startsWith("/kv");
-  let consistent = from === "consistent" || isOfKeys;
+  let consistent = from !== "stale";
   let cluster: string | null = null;
   const failures = new Failures(onError);
   while (!isAborted(signal)) {
@@ -76,7 +77,7 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     } catch (error) {
       if (isAborted(signal)) return;
       if (!isTransient(error)) throw error;
-      if (from === "consistent" && mayLackQuorum(error)) consistent = false;
+      if (from === "consistent-or-stale" && mayLackQuorum(error)) consistent = false;
       failures.add(error);
       await sleep(backoffMs(failures.count), signal);
       continue;

@@ -39,7 +39,7 @@ export async function* keyPages(transport: Transport, query: PageQuery): AsyncGe
     const stop = needsKeeping ? keep(transport, { path: pathOf({ limit: 1, at }), signal }, keepMs) : undefined;
     try {
       const isOfNow = query.at === undefined && query.isStrict !== true;
-      yield isOfNow ? await withoutErased(transport, page, { signal, shouldRetry }) : page;
+      yield isOfNow ? await withoutErased(transport, page, query) : page;
     } finally {
       stop?.();
     }
@@ -107,15 +107,15 @@ async function readAll(transport: Transport, query: PageQuery): Promise<Reading<
 async function withoutErased(
   transport: Transport,
   page: Page,
-  options: Pick<AgentRequest, "signal" | "shouldRetry">,
+  { parameters, signal, shouldRetry }: PageQuery,
 ): Promise<Page> {
   if (page.entries?.some((entry) => "erased" in entry) !== true) return page;
   const entries: KeyEntry[] = [];
   for (const entry of page.entries) {
     if (!("erased" in entry)) entries.push(entry);
     else {
-      const path = withQuery("/kv", { key: entry.key });
-      const reply = await transport.request({ ...options, path });
+      const path = withQuery("/kv", { key: entry.key, consistent: parameters["consistent"] });
+      const reply = await transport.request({ path, signal, shouldRetry });
       if (reply.status !== 404) entries.push(bodyOf<KeyEntry>(reply));
     }
   }

@@ -52,11 +52,16 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface KeyWatchOptions extends WatchOptions {
+export interface StateWatchOptions extends WatchOptions {
+  /** Begin with one server's local state, which may be outdated. By default, the first state waits for a quorum. */
+  readonly stale?: boolean | undefined;
+}
+
+export interface KeyWatchOptions extends StateWatchOptions {
   readonly key: string;
 }
 
-export interface PrefixWatchOptions extends WatchOptions {
+export interface PrefixWatchOptions extends StateWatchOptions {
   readonly prefix: string;
 }
 

@@ -9,17 +9,18 @@ import { asDeclared, bodyOf, withQuery, type Reply } from "./reply.ts";
 import type { KeyEntry } from "./api-types.ts";
 
 type Options = Partial<KeyWatchOptions & PrefixWatchOptions & ChangesOptions & { readonly withState: boolean }>;
+type Start = "consistent" | "stale";
 
 /** By blocking queries. Events would not do: nothing in their stream marks the end of a transaction. */
 export function watchKeys(
   context: Context,
   options: Options,
 ): AsyncGenerator<Map<string, Entry> | Entry | undefined, void> {
-  checkOptions(options, ["key", "prefix", "signal"]);
+  checkOptions(options, ["key", "prefix", "stale", "signal"]);
   const scope = scopeOf(options);
   const { transport, onError } = context;
   return context.watch(options.signal, async function* (signal) {
-    const settings = { signal, onError, from: "consistent" } as const;
+    const settings = { signal, onError, from: startOf(options) };
     if ("prefix" in scope) {
       for await (const entries of distinct(followPrefix(transport, scope.prefix, settings), digestOf))
         yield toMap(entries);
@@ -31,11 +32,16 @@ export function watchKeys(
 }
 
 export function watchChanges(context: Context, options: Options): AsyncGenerator<Change | StateOrChange, void> {
-  checkOptions(options, ["key", "prefix", "after", "withState", "signal"]);
+  checkOptions(options, ["key", "prefix", "after", "withState", "stale", "signal"]);
+  const beginsWithState = options.withState === true && options.after === undefined;
+  if (options.stale === true && !beginsWithState)
+    throw new TypeError("stale needs withState, and does not go with after");
   const scope = scopeOf(options);
   const after = options.after === undefined ? undefined : checkName("after", options.after);
   return context.watch<Change | StateOrChange>(options.signal, (signal) =>
-    (options.withState === true ? statesAndChanges : changes)(context, { scope, after, signal }),
+    options.withState === true
+      ? statesAndChanges(context, { scope, after, signal }, startOf(options))
+      : changes(context, { scope, after, signal }),
   );
 }
 
@@ -48,10 +54,13 @@ async function* changes({ transport, onError }: Context, query: EventQuery): Asy
   }
 }
 
-async function* statesAndChanges(context: Context, query: EventQuery): AsyncGenerator<StateOrChange> {
+async function* statesAndChanges(context: Context, query: EventQuery, first: Start): AsyncGenerator<StateOrChange> {
+  let from = first;
   for (let { after } = query; !isAborted(query.signal); after = undefined) {
     if (after === undefined) {
-      const state = await readState(context, query);
+      const state = await readState(context, query, from);
+      // A stale state after a reset could be older than the changes before it.
+      from = "consistent";
       if (state === undefined) return;
       after = state.id;
       yield state;
@@ -67,6 +76,7 @@ async function* statesAndChanges(context: Context, query: EventQuery): AsyncGene
 async function readState(
   { transport, onError }: Context,
   { scope, signal }: EventQuery,
+  from: Start,
 ): Promise<StateOrChange | undefined> {
   const read = async (reply: Reply): Promise<Reading<StateOrChange>> => {
     const found: Reading<readonly KeyEntry[]> =
@@ -79,8 +89,12 @@ async function readState(
     return { state: { type: "state", id, entries: toMap(found.state) } };
   };
   const path = "key" in scope ? withQuery("/kv", scope) : prefixPath(scope.prefix);
-  for await (const state of follow(transport, { path, read, from: "consistent", signal, onError })) return state;
+  for await (const state of follow(transport, { path, read, from, signal, onError })) return state;
   return undefined;
+}
+
+function startOf({ stale }: Options): Start {
+  return stale === true ? "stale" : "consistent";
 }
 
 function toMap(entries: readonly KeyEntry[]): Map<string, Entry> {

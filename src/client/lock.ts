@@ -220,7 +220,7 @@ class Claim {
     }
   }
 
-  #entries(from: "consistent" | number, signal: AbortSignal, isQueued = false): AsyncGenerator<KeyEntry | undefined> {
+  #entries(from: number, signal: AbortSignal, isQueued = false): AsyncGenerator<KeyEntry | undefined> {
     return follow(this.#transport, {
       path: this.#path,
       whileBlocking: isQueued ? { queue: "lock" } : {},

@@ -71,7 +71,7 @@ export class Services {
   watch(name: string, options: InstanceFilter & WatchOptions = {}): AsyncGenerator<readonly Instance[], void> {
     checkOptions(options, ["tags", "includeUnhealthy", "signal"]);
     const { transport, onError } = this.#context;
-    const query = { path: pathOf(name, options), read: readInstances, from: "consistent", onError } as const;
+    const query = { path: pathOf(name, options), read: readInstances, from: "consistent-or-stale", onError } as const;
     return this.#context.watch(options.signal, (signal) =>
       distinct(follow(transport, { ...query, signal }), JSON.stringify),
     );

@@ -61,7 +61,7 @@ test("without a quorum, only a read that names the state it accepts is served", 
   expect((await konsul.kv.get("a", { stale: true }))?.value).toBe("old");
   expect(await Array.fromAsync(konsul.kv.list({ prefix: "app/", stale: true }))).toHaveLength(1);
   expect((await konsul.kv.history("a", { stale: true })).versions).toHaveLength(1);
-  for await (const entry of konsul.kv.watch({ key: "a" })) {
+  for await (const entry of konsul.kv.watch({ key: "a", stale: true })) {
     expect(entry?.value).toBe("old");
     break;
   }

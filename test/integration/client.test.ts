@@ -350,13 +350,13 @@ test("with ACLs, through a follower and a client agent: the documented permissio
   }
 });
 
-test("without a quorum, watches and discovery start from the agent's local state", async () => {
+test("without a quorum, discovery and a stale watch start from the agent's local state", async () => {
   const { leader, followers } = await startCluster();
   await leader.call("PUT /register", { name: "db", address: "a", port: 1 });
   await leader.call("PUT /kv/k", "last");
   for (const follower of followers) await follower.stop();
   const { kv, services } = await connected(connect({ addresses: [leader.url], timeout: "500ms" }));
-  expect((await kv.watch({ key: "k" }).next()).value?.value).toBe("last");
+  expect((await kv.watch({ key: "k", stale: true }).next()).value?.value).toBe("last");
   expect((await services.discover("db")).pick()?.port).toBe(1);
 });
 

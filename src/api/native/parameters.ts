@@ -1,7 +1,7 @@
 import { DURATION } from "../../app/index.ts";
 import { parameter, type QueryParameter } from "../http/index.ts";
 
-/** Parameters of reads of sessions, tokens and policies. Their changes notify nobody, so these reads cannot block. */
+/** Parameters of reads that cannot block, such as those of sessions, tokens and policies, whose changes notify nobody. */
 export const NON_BLOCKING_READ: readonly QueryParameter[] = [
   parameter("consistent", "boolean", "a linearizable read, on any agent; without it, a stale read of the local state"),
   parameter("min_index", "integer", "waits until this agent has applied this index"),
@@ -20,7 +20,7 @@ export const KEY_READ_PARAMETERS: readonly QueryParameter[] = [
   parameter(
     "consistent",
     "boolean",
-    "`false`: a stale read of the local state, which needs no quorum. The default is a linearizable read, unless `max_stale`, `min_index`, or an `index` or `at` other than 0 is given",
+    "`false`: a stale read of the local state, which needs no quorum. The default is a linearizable read, unless `max_stale`, `min_index`, an `index` other than 0, or as `at` an index that the server has applied is given",
   ),
   ...READ.filter(({ name }) => name !== "consistent"),
 ];

@@ -1,10 +1,11 @@
 import { untilReadableBy, type Context, type RequestContext } from "../../app/index.ts";
-import { utf8 } from "../../base/index.ts";
+import { utf8, type LogIndex } from "../../base/index.ts";
 import type { StateScope } from "../../fsm/index.ts";
 import { type ReadOptions, type Replica } from "../../replica/index.ts";
 import type { Query } from "./query.ts";
 
 const CURRENT: ReadOptions = { isConsistent: true, awaitsElection: true };
+const ACCEPTING_STALE = ["consistent", "max_stale", "max_age", "min_index"];
 const EVERYTHING: StateScope = { prefix: utf8("") };
 
 /**
@@ -32,16 +33,22 @@ export function prepareKeyRead(
   scope: StateScope,
 ): undefined | Promise<undefined> {
   const options = query.readOptions(scope, request, startedAt);
-  const needsLeader = options.isConsistent || !(namesState(query) || replica.isSoleServer());
+  const needsLeader = options.isConsistent || !(namesState(replica, query) || replica.isSoleServer());
   if (!needsLeader) return untilReadableBy(replica, caller, options);
   return untilReadableBy(replica, caller, query.isEmpty ? CURRENT : { ...options, ...CURRENT });
 }
 
-/** An `index` or `at` of 0 requests the current state, so it names none. */
-function namesState(query: Query): boolean {
+/** An `index` of 0 requests the current state, so it names none. */
+function namesState(replica: Replica, query: Query): boolean {
   if (query.isEmpty) return false;
-  return (
-    ["consistent", "max_stale", "max_age", "min_index"].some((name) => query.has(name)) ||
-    ["index", "at"].some((name) => (query.raw(name) ?? "0") !== "0")
-  );
+  if (ACCEPTING_STALE.some((name) => query.has(name)) || (query.raw("index") ?? "0") !== "0") return true;
+  // Only a current state knows what a time means, or whether an index is still to come.
+  const at = indexAtOf(query);
+  return at !== undefined && at <= replica.fsm.stateIndex;
+}
+
+/** The index that `at` names. Undefined: it is missing, a time, or 0, which requests the current state. */
+export function indexAtOf(query: Query): LogIndex | undefined {
+  const at = query.raw("at") ?? "";
+  return /^[1-9]\d*$/.test(at) ? Number(at) : undefined;
 }

@@ -22,6 +22,7 @@ import { CLUSTER_PROBE, LoginSender } from "./login-sender.ts";
 import { bypassProxyForLoopback } from "./proxy.ts";
 import type { ResponseOf } from "./response-of.ts";
 import { clusterOf, readLogins } from "./saved-logins.ts";
+import { staleAdvice } from "./stale-advice.ts";
 import { noResponse } from "./unreachable.ts";
 
 /** The request was not applied, and another attempt or agent is likely to succeed. */
@@ -204,7 +205,7 @@ export function toCommandError(cause: unknown, method = "GET"): unknown {
     return new CommandFailed(`The agent responded with status ${status}`);
   if (code === "invalid_response") return new CommandFailed(message);
   return new CommandFailed(
-    `${message} (${code})${tokenHint(cause)}${code === "permission_denied" ? `${slashHint(details)}${explainHint(details)}` : ""}`,
+    `${message} (${code})${staleAdvice(code)}${tokenHint(cause)}${code === "permission_denied" ? `${slashHint(details)}${explainHint(details)}` : ""}`,
   );
 }
 

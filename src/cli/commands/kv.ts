@@ -18,10 +18,11 @@ const COPIED: readonly Positional[] = [
   { name: "FROM", help: "a key, or a prefix that ends with /" },
   { name: "TO", help: "the new key or prefix" },
 ];
-const READ_MODES: readonly Flag[] = [
-  { name: "stale", help: "read one server's local state, which needs no quorum and is only eventually consistent" },
-  { name: "consistent", help: "linearizable read, which is the default" },
-];
+const STALE: Flag = {
+  name: "stale",
+  help: "read one server's local state, which needs no quorum and is only eventually consistent",
+};
+const READ_MODES: readonly Flag[] = [STALE, { name: "consistent", help: "linearizable read, which is the default" }];
 const OVERWRITE: Flag = { name: "overwrite", help: "also replace existing keys" };
 
 export const KV_COMMANDS: readonly Command[] = [
@@ -84,7 +85,11 @@ export const KV_COMMANDS: readonly Command[] = [
   }),
   agentCommand("kv history", "Show the versions of a key, or the recent changes under a prefix", {
     positionals: [{ ...KEY, isOptional: true }],
-    flags: [PREFIX, { name: "limit", value: "NUMBER", help: "maximum number of changes, newest first (default: 20)" }],
+    flags: [
+      PREFIX,
+      { name: "limit", value: "NUMBER", help: "maximum number of changes, newest first (default: 20)" },
+      STALE,
+    ],
     load: async () => (await import("../kv/history.ts")).history,
   }),
   agentCommand("kv revert", "Revert a key to its previous version, or keys to a point in time", {
@@ -112,6 +117,7 @@ export const KV_COMMANDS: readonly Command[] = [
     flags: [
       { name: "from", value: "TIME", help: POINT_IN_TIME_FORMS },
       { name: "to", value: "TIME", help: "a point in time, like --from (default: now)" },
+      STALE,
     ],
     load: async () => (await import("../kv/history.ts")).diff,
   }),
@@ -129,7 +135,10 @@ export const KV_COMMANDS: readonly Command[] = [
   }),
   agentCommand("kv watch", "Print every change of a key, or under a prefix", {
     positionals: [{ ...KEY, isOptional: true }],
-    flags: [{ name: "prefix", value: "PREFIX", help: "all keys under this prefix" }],
+    flags: [
+      { name: "prefix", value: "PREFIX", help: "all keys under this prefix" },
+      { ...STALE, help: "no effect: this command reads no state" },
+    ],
     load: async () => (await import("../watch/kv-watch.ts")).watch,
   }),
   agentCommand("kv export", "Print all keys under a prefix as JSON lines, or write them as files", {
@@ -243,6 +252,7 @@ export const KV_COMMANDS: readonly Command[] = [
         value: "DURATION",
         help: "stop a command that runs longer, with its descendants; it has then failed with exit code 124 (default: no limit)",
       },
+      { ...STALE, help: "begin with one server's local keys, without a quorum" },
       { name: "once", help: "exit after the first run" },
     ],
     note: 'A command that fails is retried. Templates use the syntax of consul-template, such as {{ range service "web" }}{{ .Address }}:{{ .Port }}{{ end }}.',

@@ -8,7 +8,8 @@ import { printResult, table, text } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { commandText } from "./command-text.ts";
 import { changeCell, printKeyDiff, valueCell, versionCell, type Side } from "./key-diff.ts";
-import { limitOf, pathOf, scopeOf } from "./keys.ts";
+import { consistencyOf, limitOf, pathOf, scopeOf } from "./keys.ts";
+import { readChanges } from "./read-changes.ts";
 import { changeTime, timeFlag } from "./time-flag.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -26,10 +27,11 @@ export async function history(args: ParsedArgs): Promise<number> {
 
 async function versions(args: ParsedArgs, key: string): Promise<number> {
   const client = new Client(args);
-  const body = await client.json("GET", pathOf(key, { versions: "true", limit: args.one("limit") }));
+  const consistent = consistencyOf(args);
+  const body = await client.json("GET", pathOf(key, { versions: "true", limit: args.one("limit"), consistent }));
   if (args.has("json")) return printResult(args, body, {});
   const listed = listIn(body, "versions");
-  const beforeLast = body["more"] === true ? await versionBefore(client, key, listed.at(-1)) : undefined;
+  const beforeLast = body["more"] === true ? await versionBefore(client, key, listed.at(-1), consistent) : undefined;
   const values = [...listed.map((version) => (version["kind"] === "delete" ? null : version)), beforeLast];
   const rows = listed.map((version, at) => [
     ...columnsOf(version),
@@ -51,9 +53,14 @@ async function versions(args: ParsedArgs, key: string): Promise<number> {
 }
 
 /** Undefined: the key did not exist, or the history does not have it. */
-async function versionBefore(client: Client, key: string, version: Fields | undefined): Promise<Fields | undefined> {
+async function versionBefore(
+  client: Client,
+  key: string,
+  version: Fields | undefined,
+  consistent: string,
+): Promise<Fields | undefined> {
   const at = String(Number(version?.["modify_index"]) - 1);
-  const { status, bytes } = await client.request("GET", pathOf(key, { at }));
+  const { status, bytes } = await client.request("GET", pathOf(key, { at, consistent }));
   return status === 200 ? toRecord(bytes) : undefined;
 }
 
@@ -69,9 +76,13 @@ async function changes(args: ParsedArgs, prefix: string): Promise<number> {
   const found: Fields[] = [];
   let until: unknown;
   do {
-    const query = new URLSearchParams({ prefix, limit: String(Math.min(CHANGES.page, limit + 1 - found.length)) });
+    const query = new URLSearchParams({
+      kind: "keys",
+      prefix,
+      limit: String(Math.min(CHANGES.page, limit + 1 - found.length)),
+    });
     if (typeof until === "number") query.set("until", String(until));
-    const page = asDeclared<ChangePage>(await client.json("GET", `/changes?kind=keys&${query.toString()}`));
+    const page = asDeclared<ChangePage>(await readChanges(client, query, consistencyOf(args) === "false"));
     for (const change of page.changes) found.push(change);
     until = page.next;
   } while (typeof until === "number" && found.length <= limit);
@@ -108,9 +119,11 @@ export async function diff(args: ParsedArgs): Promise<number> {
   const [since, until] = [timeFlag(args, "from"), timeFlag(args, "to")];
   if (since === undefined) throw new UsageError("--from is missing: set it to the point in time to compare with");
   const query = { prefix, since: since.parameter(), ...(until && { until: until.parameter() }) };
+  const isStale = consistencyOf(args) === "false";
   const found: Fields[] = [];
   const read = async (): Promise<void> => {
-    for await (const page of differencePages(new Client(args), query)) found.push(...listIn(page, "differences"));
+    for await (const page of differencePages(new Client(args), query, { isStale }))
+      found.push(...listIn(page, "differences"));
   };
   await withProgress(() => `Comparing: ${found.length} keys differ`, read);
   if (!args.has("json"))
@@ -126,10 +139,11 @@ export function sideOf(listed: unknown): Side {
 export async function* differencePages(
   client: Client,
   parameters: Record<string, string>,
+  { isStale = false } = {},
 ): AsyncGenerator<Readonly<KeyDifferences>> {
   const query = new URLSearchParams({ differences: "true", limit: "1000", ...parameters });
   for (;;) {
-    const page = asDeclared<Readonly<KeyDifferences>>(await client.json("GET", `/changes?${query.toString()}`));
+    const page = asDeclared<Readonly<KeyDifferences>>(await readChanges(client, query, isStale));
     yield page;
     if (page.next === undefined) return;
     query.set("from", page.next);

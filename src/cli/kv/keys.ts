@@ -17,13 +17,18 @@ export function pathOf(key: string | undefined, parameters: Readonly<Record<stri
   return `/kv${key === undefined ? "/" : ""}?${query.toString()}`;
 }
 
-/**
- * The parameter `consistent` of a read. It is always sent, as a server of 1.1.0 has another default. The past needs no
- * quorum. @throws UsageError
- */
+/** The parameter `consistent` of a read. It is always sent, as a server of 1.1.0 has another default. @throws UsageError */
 export function consistencyOf(args: ParsedArgs): "true" | "false" {
   if (args.has("stale") && args.has("consistent")) throw new UsageError("Use either --stale or --consistent");
-  return args.has("consistent") || !(args.has("stale") || args.has("at")) ? "true" : "false";
+  return args.has("stale") ? "false" : "true";
+}
+
+/** The parameters of a read with `--at`. For an index the server decides: it needs no quorum if it has applied it. */
+function stateOf(args: ParsedArgs): { readonly at: string | undefined; readonly consistent: string | undefined } {
+  const consistent = consistencyOf(args);
+  const at = timeFlag(args, "at")?.parameter();
+  const isIndex = /^[1-9]\d*$/.test(at ?? "");
+  return { at, consistent: isIndex && consistent === "true" && !args.has("consistent") ? undefined : consistent };
 }
 
 /** KEY or --prefix. @throws UsageError */
@@ -44,10 +49,7 @@ export function keyFailure(response: ApiResponse, key: string): CommandFailed {
 export async function get(args: ParsedArgs): Promise<number> {
   const [key = ""] = args.positionals;
   const raw = args.has("json") ? undefined : "true";
-  const found = await new Client(args).request(
-    "GET",
-    pathOf(key, { raw, consistent: consistencyOf(args), at: timeFlag(args, "at")?.parameter() }),
-  );
+  const found = await new Client(args).request("GET", pathOf(key, { raw, ...stateOf(args) }));
   if (found.status >= 300) throw keyFailure(found, key);
   if (raw === undefined) return printResult(args, found.bytes, {});
   await write(found.bytes);
@@ -87,8 +89,9 @@ export async function list(args: ParsedArgs): Promise<number> {
 function pages(args: ParsedArgs, limit: number): AsyncGenerator<readonly unknown[]> {
   const [prefix = ""] = args.positionals;
   const withValues = args.has("json") && !args.has("keys");
-  const query = { prefix, ...(!withValues && { keys: "true" }), consistent: consistencyOf(args) };
-  return new KeyPages(new Client(args), { at: timeFlag(args, "at")?.parameter() }).all(query, limit);
+  const { at, consistent } = stateOf(args);
+  const query = { prefix, ...(!withValues && { keys: "true" }), ...(consistent !== undefined && { consistent }) };
+  return new KeyPages(new Client(args), { at }).all(query, limit);
 }
 
 function valueOf(given: string): Uint8Array {

@@ -22,6 +22,8 @@ interface FollowOptions {
   readonly signal: AbortSignal;
   /** Whether reads do not block for now, but are repeated every few seconds. */
   readonly isPolled: () => boolean;
+  /** Whether keys begin with a stale read. Services always do. */
+  readonly isStale: boolean;
 }
 
 /** The current state, then every later one. States in quick succession may be skipped. @throws CommandFailed */
@@ -43,8 +45,12 @@ export async function* follow(client: Client, source: Source, options: FollowOpt
   }
 }
 
-async function* states(client: Client, source: RemoteSource, options: FollowOptions): AsyncGenerator<State> {
-  const settings = { ...options, onError: reportWaiting };
+async function* states(
+  client: Client,
+  source: RemoteSource,
+  { isStale, ...options }: FollowOptions,
+): AsyncGenerator<State> {
+  const settings = { ...options, from: isStale ? ("stale" as const) : undefined, onError: reportWaiting };
   if (source.kind !== "prefix" && source.kind !== "pairs") {
     let missing: State = { exists: false, bytes: new Uint8Array() };
     const read = async (reply: Reply): Promise<{ state: State }> => {

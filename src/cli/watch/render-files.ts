@@ -33,6 +33,8 @@ export function targetOf(written: string): Target {
 interface RenderOptions extends ReloadOptions {
   /** Return once all files are rendered. */
   readonly isOnce: boolean;
+  /** Whether keys begin with a stale read. */
+  readonly isStale: boolean;
   readonly debounce: Debounce | undefined;
 }
 
@@ -57,7 +59,7 @@ export async function renderFiles(client: Client, targets: readonly Target[], op
     targets.flatMap(({ command }) => command ?? []),
     options,
   );
-  return Promise.race([reloads.failure, keepRendered(files, new SourceCache(client), reloads, options)]);
+  return Promise.race([reloads.failure, keepRendered(files, new SourceCache(client, options), reloads, options)]);
 }
 
 async function keepRendered(

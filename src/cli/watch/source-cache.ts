@@ -28,6 +28,7 @@ export interface Watched {
 /** The current state of each requested source. A source is watched from its first use until `keepOnly` omits it. */
 export class SourceCache {
   readonly #client: Client;
+  readonly #isStale: boolean;
   readonly #watched = new Map<string, Watched>();
   readonly #blocking = new Set<Watched>();
   /** The sources that have changed since the last batch. */
@@ -37,8 +38,9 @@ export class SourceCache {
   #hasLoaded = false;
   #onChange: (() => void) | undefined;
 
-  constructor(client: Client) {
+  constructor(client: Client, { isStale }: { readonly isStale: boolean }) {
     this.#client = client;
+    this.#isStale = isStale;
   }
 
   get(source: Source): Watched {
@@ -132,7 +134,7 @@ export class SourceCache {
     };
     if (pauseMs > 0) await Bun.sleep(pauseMs);
     try {
-      for await (const state of follow(this.#client, watched.source, { signal, isPolled }))
+      for await (const state of follow(this.#client, watched.source, { signal, isPolled, isStale: this.#isStale }))
         if (!signal.aborted) this.#update(watched, state);
     } catch (cause) {
       if (!signal.aborted) this.#update(watched, cause instanceof Error ? cause : new CommandFailed(String(cause)));

@@ -37,7 +37,7 @@ export async function watch(args: ParsedArgs): Promise<number> {
     throw new UsageError("With --template, put the command into the flag: --template IN:OUT:COMMAND");
   const isOnce = args.has("once");
   const hungMs = isOnce || timeoutMs !== undefined ? undefined : HUNG_MS;
-  return renderFiles(client, templates.map(targetOf), { isOnce, debounce, run, hungMs });
+  return renderFiles(client, templates.map(targetOf), { isOnce, isStale: args.has("stale"), debounce, run, hungMs });
 }
 
 /** `MIN:MAX` or `MIN`, as in consul-template. @throws UsageError */
@@ -80,7 +80,7 @@ function sourcesOf(args: ParsedArgs): readonly Source[] {
  * same state.
  */
 async function watchSource(args: ParsedArgs, client: Client, source: Source, run: RunCommand): Promise<number> {
-  const known = new SourceCache(client);
+  const known = new SourceCache(client, { isStale: args.has("stale") });
   let seen: State | undefined;
   for (let failures = 0; ;) {
     const { state } = known.get(source);

@@ -6,7 +6,7 @@ import type { OutputGate } from "../../../fsm/index.ts";
 import { ageMsMaxOf, listResponse, type IncrementalFields, type List } from "../lists.ts";
 import { indexParameter } from "../past/time-parameter.ts";
 import { toList, toListValues } from "../permissions.ts";
-import { prepareKeyRead } from "../prepare-read.ts";
+import { indexAtOf, prepareKeyRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
 import { ReadableNames, requireAnyReadable } from "../readable.ts";
 import type { Call } from "../route.ts";
@@ -95,16 +95,21 @@ async function findPage(
   const after = query.key("after");
   const range = { prefix, limit: limitOf(context, query), ...(after === undefined ? {} : { after }) };
   const ageMsMax = ageMsMaxOf(query);
-  const at = await indexParameter(context, query, "at");
+  // A later page needs no quorum, even at a server that lags behind that of the first page.
+  const index = indexAtOf(query);
+  const isAhead = index !== undefined && index > context.replica.fsm.stateIndex;
+  const early = isAhead ? await remotePage(context, call) : undefined;
+  if (early !== undefined) return early;
   await prepareKeyRead(context, call, query, { prefix });
+  const at = await indexParameter(context, query, "at");
   context.kvCounters.list.increase();
   if (at === undefined || at === 0 || context.pagingSnapshots.has(at)) {
     const fields = (gate: OutputGate): IncrementalFields => pageOf(context, { ...range, hasValues, at }, gate);
     return listResponse(context, call, { scopes: [{ prefix }], ageMsMax, fields, isOfNow: at !== undefined });
   }
-  const remote = await remotePage(context, call);
-  if (remote !== undefined) return call.respond.bytes(remote, { type: "application/json" });
-  return { ...(await keysAt(context, at, range)), at };
+  // A time has no snapshot, and a server that lags would find another index for it.
+  const remote = index === undefined || isAhead ? undefined : await remotePage(context, call);
+  return remote ?? { ...(await keysAt(context, at, range)), at };
 }
 
 async function viewResponse(

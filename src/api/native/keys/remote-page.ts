@@ -6,10 +6,10 @@ import type { Call } from "../route.ts";
 const TOO_LARGE = 504;
 
 /**
- * A page of a snapshot that another server holds, as JSON. Behind a load balancer, each page may be requested from a
+ * A page of a snapshot that another server holds. Behind a load balancer, each page may be requested from a
  * different server. Undefined: no server has the snapshot.
  */
-export async function remotePage(context: Context, call: Call): Promise<Uint8Array | undefined> {
+export async function remotePage(context: Context, call: Call): Promise<Response | undefined> {
   // The server that forwarded this request queries all servers itself.
   if (!canForward(context, call)) return undefined;
   const { url } = call;
@@ -18,7 +18,7 @@ export async function remotePage(context: Context, call: Call): Promise<Uint8Arr
   let response = await queryOthers(context, call, `${url.pathname}${url.search}`);
   if (response?.status === TOO_LARGE)
     response = await queryOthers(context, call, `${url.pathname}?${short.toString()}`);
-  return response?.status === 200 ? response.body : undefined;
+  return response?.status === 200 ? call.respond.bytes(response.body, { type: "application/json" }) : undefined;
 }
 
 /** The first response of a server that has the snapshot. */

@@ -3,12 +3,14 @@ import { parameter } from "../../http/index.ts";
 import { eventId, positionOf } from "../event-stream.ts";
 import { lastChanges } from "../insight/latest-changes.ts";
 import { mode, withModes } from "../modes.ts";
+import { NON_BLOCKING_READ } from "../parameters.ts";
 import { briefDifferences, wholeDifferences } from "../past/differences.ts";
 import { KINDS } from "../past/list-changes.ts";
 import { changeCounts, changePage, outages, serviceChanges } from "../past/past-changes.ts";
 import { HISTORY_FAILURES, POINT_IN_TIME } from "../past/time-parameter.ts";
 import { timeFields } from "../past/versions.ts";
 import { ANY_TOKEN } from "../permissions.ts";
+import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
 import { READABLE } from "../readable.ts";
 import type { Call, Handle } from "../route.ts";
@@ -74,6 +76,7 @@ const FROM = parameter("from", "string", "with `differences`: the `next` of the 
 export function changesRoute(router: Router): void {
   const shared = {
     summary: "Lists the changes that the token may read, or compares two points in time",
+    query: NON_BLOCKING_READ,
     failures: HISTORY_FAILURES,
   };
   // A handler filters its result, or demands the prefix if `kind` selects keys.
@@ -119,11 +122,12 @@ export function changesRoute(router: Router): void {
   router.get("/changes", ...withModes(shared, modes));
 }
 
-/** Runs a handler if this server may show its history to the caller. */
+/** Runs a handler if this server may show its history to the caller, once it is as current as the request requires. */
 function prepared<Sent extends Schema>(handle: Handle<ServerContext, Sent>): Handle<ServerContext, NoInfer<Sent>> {
   return async (context, call, query) => {
     call.caller.requireTokenOrAnonymousRules();
     refuseIfUntrusted(context.replica);
+    await prepareRead(context, call, query);
     return handle(context, call, query);
   };
 }
