@@ -148,7 +148,7 @@ export class Run {
     this.#skipped.push(skipped);
   }
 
-  /** For a run that is continued with a new plan, which finds the skipped keys again. */
+  /** A run that is continued calls this, as its new plan finds the skipped keys again. */
   forgetSkipped(): void {
     this.#skipped = [];
   }

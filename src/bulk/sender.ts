@@ -9,7 +9,7 @@ export interface SenderRequest {
   readonly body?: string | Uint8Array<ArrayBuffer>;
   /** A write has this or `onRepeat`: its `Idempotency-Key`. */
   readonly onceKey?: string;
-  /** For a write that takes no such key. Before a sender repeats it, it reports the failed attempt here. */
+  /** A write without such a key has this. The sender reports each failed attempt here, before it repeats it. */
   readonly onRepeat?: (error: Partial<ErrorResponse>, mayBeApplied: boolean) => void;
 }
 

@@ -290,3 +290,24 @@ test("a command fails at once if no agent is reachable at its start, and names n
     expect([code, problems]).toEqual([1, expect.stringMatching(/^konsul: Cannot reach the agent.*\n$/)]);
   }
 });
+
+test("an older leader, which may ignore a long --only in the body, reverts nothing, and is to be upgraded", async () => {
+  const to = await fill(["older/a"], "old");
+  await fill(["older/a"], "theirs");
+  const only = Array.from({ length: 1000 }, (_, at) => 1_000_000 + 2 * at).join();
+  // 2.0.0 rejects the body, and 1.1.0 only the parameter.
+  for (const field of ["body", "only"]) {
+    using proxy = revertProxy(async (_, search) =>
+      field === "body" || search.includes("only=")
+        ? Response.json({ error: "bad_request", message: "Rejected", field }, { status: 400 })
+        : fetch(`${agent.url}/kv/${search}`, { method: "PUT" }),
+    );
+    const line = `kv revert --prefix older/ --to ${to} --only ${only}`;
+    const { code, problems } = await konsul(line.split(" "), { url: proxy.url.origin });
+    expect([code, problems, await stateOf("older/", agent)]).toEqual([
+      1,
+      expect.stringContaining("upgrade the servers"),
+      "a=theirs",
+    ]);
+  }
+});

@@ -224,7 +224,7 @@ function bindingOf(body: Fields, ownNode: string): SessionBinding {
   };
 }
 
-/** As in Consul, `Checks` without `NodeChecks` also means the node's health. Undefined: nothing is to be added. */
+/** Adds `serfHealth` to `Checks` without `NodeChecks`, as Consul does. Returns undefined if nothing is to be added. */
 function bindingWithNodeHealth(body: Fields, binding: SessionBinding): SessionBinding | undefined {
   const { nodeChecks } = binding;
   if (isGiven(body, "NodeChecks") || nodeChecks.length === 0 || nodeChecks.includes(SERF_HEALTH)) return undefined;
