@@ -33,7 +33,7 @@ function collect<Item>(items: AsyncIterable<Item>) {
 
 /** For a client whose timeout is so short that its first contact can fail on a busy machine. */
 async function connected(konsul: Konsul): Promise<Konsul> {
-  const read = async () => konsul.kv.watch({ key: "none" }).next();
+  const read = async () => konsul.kv.watch({ key: "none", stale: true }).next();
   await until("the client has reached the agent", async () => read().catch(() => undefined));
   return konsul;
 }
