@@ -120,10 +120,11 @@ export class Call {
   }
 
   /** For responses that wait for a slow client from now on. The function says why they may no longer be sent. */
-  recheckOfQueue(): () => Failure | undefined {
+  recheckOfQueue(failureAfter = (denial?: Failure): Failure | undefined => denial): () => Failure | undefined {
     const { fsm, retractions } = this.context.replica;
     const index = fsm.stateIndex;
-    return () => this.denial() ?? (this.keys && retractions.hasErasure(index, this.keys) ? ERASED : undefined);
+    return () =>
+      failureAfter(this.denial()) ?? (this.keys && retractions.hasErasure(index, this.keys) ? ERASED : undefined);
   }
 
   /** Counts a message of a stream for `konsul top`. The call itself is counted like any request. */

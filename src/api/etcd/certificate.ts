@@ -48,9 +48,9 @@ export function ownTokenOf(stream: Http2Stream): string | undefined {
   return undefined;
 }
 
-/** What a request gets in place of a token of its own. */
-export function certificateHeaders(token: string): Readonly<Record<string, string>> {
-  return { authorization: `Bearer ${token}`, [TOKEN_SOURCE_HEADER]: "certificate" };
+/** What a request with a verified certificate gets in place of a token of its own. Undefined: it stands for none. */
+export function certificateHeaders(token: string | undefined): Readonly<Record<string, string>> {
+  return { ...(token === undefined ? {} : { authorization: `Bearer ${token}` }), [TOKEN_SOURCE_HEADER]: "certificate" };
 }
 
 const following = new WeakMap<ApiRequest, Client>();

@@ -17,6 +17,8 @@ export interface Client extends Holder {
   readonly isLeaving: boolean;
   fetch(request: Request): Response | Promise<Response>;
   fetchLight(request: LightRequest): ApiResponse | Promise<ApiResponse>;
+  /** The client has presented a verified certificate. */
+  readonly hasCertificate: boolean;
   /** The secret of the token for which the client's certificate stands now. */
   certificateToken(): string | undefined;
   /** Precedes `certificateToken` for a request without a token. Undefined: there is nothing to wait for. @throws EtcdError */

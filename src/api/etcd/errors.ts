@@ -2,6 +2,7 @@ import {
   BehindError,
   Failure,
   isWithoutLeader,
+  TOKEN_SOURCE_HEADER,
   type ApiError,
   type ApiRequest,
   type ErrorCode,
@@ -112,9 +113,7 @@ const OTHERS: Partial<Record<ErrorCode, Code>> = {
 export function toEtcdError(failure: Failure, request: ApiRequest): EtcdError {
   if (failure instanceof EtcdError) return failure;
   if (!isApiError(failure)) return new EtcdError(CODE.internal, failure.message);
-  // So Go's client learns that it must authenticate. The status marks it as a denial in the log.
-  if (failure.code === "unauthenticated" && !request.headers.has("authorization"))
-    return new EtcdError(CODE.invalidArgument, "user name is empty", failure.status);
+  if (failure.code === "unauthenticated" && !request.headers.has("authorization")) return withoutUser(failure, request);
   // On the text "no leader", Go's client closes all its watches instead of reconnecting. Only `checkLeader` may cause that.
   if (isWithoutLeader(failure) && /\/v3\/watch(?:\?|$)/.test(request.url))
     return new EtcdError(CODE.unavailable, failure.message);
@@ -124,6 +123,18 @@ export function toEtcdError(failure: Failure, request: ApiRequest): EtcdError {
   return known === undefined
     ? new EtcdError(OTHERS[failure.code] ?? CODE.invalidArgument, failure.message)
     : new EtcdError(...known);
+}
+
+function withoutUser({ status }: Failure, request: ApiRequest): EtcdError {
+  // etcdctl's health probe counts this error as healthy.
+  if (isByCertificate(request)) return new EtcdError(CODE.permissionDenied, "permission denied");
+  // So Go's client learns that it must authenticate. The status marks it as a denial in the log.
+  return new EtcdError(CODE.invalidArgument, "user name is empty", status);
+}
+
+/** The client has a verified certificate, and no token of its own. The certificate may stand for no user. */
+export function isByCertificate({ headers }: ApiRequest): boolean {
+  return headers.get(TOKEN_SOURCE_HEADER) === "certificate";
 }
 
 function isApiError(failure: Failure): failure is ApiError {

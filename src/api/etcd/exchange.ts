@@ -57,12 +57,12 @@ export async function serve(exchange: Exchange, client: Client): Promise<void> {
   // etcd's `verbose` and `exclude` concern checks that do not exist here.
   if (isProbe) url.search = "";
   if (client.isForwarding) headers.set(AUTHORITY_HEADER, host);
-  const isByCertificate = token !== undefined && !hasOwn;
+  const isByCertificate = client.hasCertificate && !hasOwn;
   if (isByCertificate) for (const [name, value] of Object.entries(certificateHeaders(token))) headers.set(name, value);
   const forget = JSON_ROUTES.get(path)?.waits === true ? client.waiting.add(() => abort.abort()) : undefined;
   try {
     const request = await requestOf(exchange, url, client);
-    if (isByCertificate) followToken(request, client);
+    if (isByCertificate && token !== undefined) followToken(request, client);
     const response = await (request instanceof LightRequest ? client.fetchLight(request) : client.fetch(request));
     if (abort.signal.aborted) {
       if (response instanceof Response) await response.body?.cancel();

@@ -189,7 +189,8 @@ class GrpcCall {
       traceparent: stream.header("traceparent"),
       "x-request-id": stream.header("x-request-id"),
     };
-    return token === undefined ? fields : Object.assign(fields, certificateHeaders(token));
+    const isByCertificate = own === undefined && this.#client.hasCertificate;
+    return isByCertificate ? Object.assign(fields, certificateHeaders(token)) : fields;
   }
 
   /** False: the call has ended. */

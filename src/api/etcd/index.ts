@@ -9,5 +9,8 @@ declare function require(name: "./grpc-client.ts"): typeof import("./grpc-client
 export const startEtcdServer: typeof import("./server.ts").startEtcdServer = (...parameters) =>
   require("./server.ts").startEtcdServer(...parameters);
 
+export const storedUserOf: typeof import("./grpc-client.ts").storedUserOf = (value) =>
+  require("./grpc-client.ts").storedUserOf(value);
+
 export const grpcClient: typeof import("./grpc-client.ts").grpcClient = (...parameters) =>
   require("./grpc-client.ts").grpcClient(...parameters);

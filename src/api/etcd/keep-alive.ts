@@ -1,7 +1,7 @@
 import { readFailure, writeFailure } from "../../app/index.ts";
 import { atLeader } from "./at-leader.ts";
 import type { Call } from "./call.ts";
-import { HOLD_LEASES } from "./lease-permissions.ts";
+import { demandRenewalOf, HOLD_LEASES } from "./lease-permissions.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import * as M from "./messages.ts";
 import type { Output } from "./output.ts";
@@ -67,7 +67,9 @@ async function renew(call: Call, requests: readonly Renewal[]): Promise<readonly
     requests,
   };
   return atLeader(call, forwarded, async () => {
-    const outcomes = await leases.renewAll(requests.map(({ ID }) => String(ID)));
+    const ids = requests.map(({ ID }) => String(ID));
+    await demandRenewalOf(call, ids);
+    const outcomes = await leases.renewAll(ids);
     return outcomes.map((outcome, at) => {
       if (outcome.kind === "failed") throw readFailure(outcome.failure);
       if (outcome.kind === "not-leading") throw writeFailure({ kind: "refused", refusal: replica.notLeaderRefusal() });

@@ -1,6 +1,7 @@
 // Who may do what with a lease. `session:write` and `session:read` cover all leases, and all sessions of the other APIs.
 // An application needs neither: as in etcd, writing keys is enough to hold leases. It can end only its own.
-import { hasRuleFor, isAllowedBy, tokenRulesOf } from "../../acl/index.ts";
+// A user of etcd that only reads holds leases too, as the observer of an election does, and renews only those that it granted.
+import { etcdNameOf, hasRuleFor, isAllowedBy, tokenRulesOf } from "../../acl/index.ts";
 import { missingPermission, type Caller, type ServerContext } from "../../app/index.ts";
 import { EMPTY_BYTES, keyText } from "../../base/index.ts";
 import { leaseOwnerOf, type AclIdentity, type AclNeed, type LeaseRow } from "../../fsm/index.ts";
@@ -12,10 +13,10 @@ import type { Demand } from "./screening.ts";
 const WRITE_ALL: AclNeed = { resource: "session", capability: "write", scope: { exact: "" } };
 const READ_ALL: AclNeed = { ...WRITE_ALL, capability: "read" };
 
-/** To grant and renew any lease, and to try a revoke. */
-export const HOLD_LEASES: Demand = keyUserOr(WRITE_ALL, writesKeys);
+/** To grant a lease, and to try a renewal or a revoke. */
+export const HOLD_LEASES: Demand = keyUserOr(WRITE_ALL, holdsLeases);
 /** To list the leases that `mayList`. */
-export const READ_LEASES: Demand = keyUserOr(READ_ALL, writesKeys);
+export const READ_LEASES: Demand = keyUserOr(READ_ALL, holdsLeases);
 /** To ask for the TTL of a lease. `demandTtlOf` decides when its keys are known. */
 export const ASK_FOR_TTL: Demand = keyUserOr(
   READ_ALL,
@@ -28,7 +29,21 @@ export async function demandTtlOf({ caller, context }: Call, id: string): Promis
     context.replica.fsm.leases
       .keysOf(id)
       .some((key) => caller.allows(identity, { resource: "kv", capability: "read", scope: { exact: keyText(key) } }));
-  await keyUserOr(READ_ALL, (identity) => writesKeys(identity, context) || readsKey(identity))(caller, context);
+  const lease = context.replica.fsm.leases.get(id);
+  const hasGranted = lease !== undefined && isGrantor(caller, lease);
+  const mayAsk = (identity: AclIdentity): boolean => hasGranted || writesKeys(identity, context) || readsKey(identity);
+  await keyUserOr(READ_ALL, mayAsk)(caller, context);
+}
+
+/** Call it at the leader, after `HOLD_LEASES`. @throws Failure */
+export async function demandRenewalOf(call: Call, ids: readonly string[]): Promise<void> {
+  const { caller, context } = call;
+  const { identity } = caller;
+  if (caller.may(WRITE_ALL) || (identity !== undefined && writesKeys(identity, context))) return;
+  // A new leader may not have applied the grant yet.
+  await call.readable(true);
+  const leases = ids.flatMap((id) => context.replica.fsm.leases.get(id) ?? []);
+  if (!leases.every((lease) => isGrantor(caller, lease))) throw missingPermission(WRITE_ALL, caller.isAnonymous);
 }
 
 type UsesKeys = (identity: AclIdentity, context: ServerContext) => boolean;
@@ -44,6 +59,11 @@ function keyUserOr(need: AclNeed, usesKeys: UsesKeys): Demand {
     };
     return caller.whenKnown(() => caller.grant({ decide, isOfCluster: false }));
   };
+}
+
+function holdsLeases(identity: AclIdentity, context: ServerContext): boolean {
+  if (writesKeys(identity, context)) return true;
+  return etcdNameOf(identity.accessor) !== undefined && hasRuleFor(context.replica.fsm.acl, identity, "kv");
 }
 
 function writesKeys(identity: AclIdentity, { replica, access }: ServerContext): boolean {

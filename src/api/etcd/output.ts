@@ -93,6 +93,11 @@ export class Output<Value, Given> {
     return this.#streams.isOverBudget;
   }
 
+  /** Whether responses wait for the client. */
+  get hasQueue(): boolean {
+    return this.#queuedBytes > 0;
+  }
+
   hasRoom(): boolean {
     return this.isEnded || this.#streams.hasRoom(this.#queuedBytes);
   }

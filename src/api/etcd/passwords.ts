@@ -1,7 +1,7 @@
 import { availableParallelism } from "node:os";
 import { refuseIfCancelled, type ApiRequest } from "../../app/index.ts";
 import { Ring } from "../../base/index.ts";
-import { CODE, EtcdError } from "./errors.ts";
+import { CODE, EtcdError, invalid } from "./errors.ts";
 
 /** That of etcd. A hash takes about 50 ms of CPU time. */
 const COST = 10;
@@ -9,6 +9,7 @@ const COST = 10;
 const DUMMY_HASH = `$2b$${COST}$${".".repeat(53)}`;
 /** The runtime has one thread per core for such work, and file operations need one too. */
 const RUNNING_MAX = availableParallelism() > 2 ? 2 : 1;
+const BCRYPT_BYTES_MAX = 72;
 const WAITING_MAX = 1024;
 const REMEMBERED_MAX = 4096;
 
@@ -17,9 +18,18 @@ export async function hashPassword(password: string): Promise<string> {
   return password === "" ? "" : Bun.password.hash(password, { algorithm: "bcrypt", cost: COST });
 }
 
+/** Each step of the cost doubles the time of a login, for which all others wait. @throws EtcdError */
+export function hashFromBase64(base64: string): string {
+  const hash = Buffer.from(base64, "base64").toString();
+  if (/^\$2[aby]\$(?:0[4-9]|1[0-4])\$[./A-Za-z0-9]{53}$/.test(hash)) return hash;
+  throw invalid("hashedPassword must be a bcrypt hash with a cost of at most 14, in base64");
+}
+
 /** Nothing matches the empty hash, and the time does not reveal it. */
 export async function isPasswordOf(hash: string, password: string): Promise<boolean> {
-  return password !== "" && Bun.password.verify(password, hash === "" ? DUMMY_HASH : hash);
+  // etcd's hashes cover only the first bytes of a long password. The runtime's cover a digest of it.
+  const hashed = hash.startsWith("$2a$") ? Buffer.from(password).subarray(0, BCRYPT_BYTES_MAX) : password;
+  return password !== "" && Bun.password.verify(hashed, hash === "" ? DUMMY_HASH : hash);
 }
 
 /** Verifies the passwords of logins in turn. Anybody can request one, so they must not take all of a server's CPU time. */

@@ -5,6 +5,7 @@ import {
   readFailure,
   refuseIfUntrusted,
   type Effect,
+  type Failure,
   type RequestContext,
   type ServerContext,
 } from "../../app/index.ts";
@@ -43,6 +44,8 @@ interface Running<Request> {
   finish?(): Promise<void>;
   /** Called every second. */
   tick?(): void;
+  /** Decides what ends the stream after a denial. Undefined: it goes on with the permissions that are left. */
+  onDenial?(denial: Failure): Failure | undefined;
   stop?(): void;
 }
 
@@ -92,16 +95,18 @@ function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclar
         if (replica.isBehind()) out.fail(readFailure({ kind: "behind" }));
       });
     const onStop = traits.waits && replica.stopped.onNext(() => out.fail(readFailure({ kind: "shutting-down" })));
+    const failureAfter = (denial: Failure | undefined): Failure | undefined =>
+      denial !== undefined && running.onDenial !== undefined ? running.onDenial(denial) : denial;
     const onTick = (): void => {
-      const denial = call.denial();
-      if (denial !== undefined) throw denial;
+      const failure = failureAfter(call.denial());
+      if (failure !== undefined) throw failure;
       call.checkLeader();
       running.tick?.();
     };
     const out = new Output(incoming.request, response, openStreamsOf(context), {
       onTick,
       onSend: (bytes) => call.countMessage({ sentBytes: bytes }),
-      onQueue: () => call.recheckOfQueue(),
+      onQueue: () => call.recheckOfQueue(failureAfter),
       onEnd: () => {
         stopListening?.();
         onStop?.cancel();

@@ -7,7 +7,7 @@ import type { Call } from "./call.ts";
 import { invalid } from "./errors.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import type * as M from "./messages.ts";
-import { hashPassword, isPasswordOf } from "./passwords.ts";
+import { hashFromBase64, hashPassword, isPasswordOf } from "./passwords.ts";
 import { newRole, roleIdOf, roleNamed, roleNamesOf } from "./roles.ts";
 
 export interface Credentials {
@@ -50,13 +50,19 @@ export async function addUser(call: Call, request: ValueOf<typeof M.UserAddReque
 
 /** Provisioning scripts set the same password on every run. That must not end the watches of the user's clients. */
 export async function changePassword(call: Call, request: ValueOf<typeof M.UserPasswordRequest>): Promise<Done> {
-  const [name, password] = [request.name, passwordIn(request)];
-  const before = credentialsOf(await currentAcl(call), name)?.passwordHash ?? "";
-  const hash = (await isPasswordOf(before, password)) ? before : await hashPassword(password);
+  const { name } = request;
+  const hash = await newHashOf(request, credentialsOf(await currentAcl(call), name)?.passwordHash ?? "");
   return edit(call, (look) => {
     userNamed(look, name);
     return credentialsOf(look, name)?.passwordHash === hash ? [] : withNewSecret(call.context, look, name, hash);
   });
+}
+
+/** @throws EtcdError */
+async function newHashOf(request: ValueOf<typeof M.UserPasswordRequest>, before: string): Promise<string> {
+  if (request.password === "" && request.hashedPassword !== "") return hashFromBase64(request.hashedPassword);
+  const password = passwordIn(request);
+  return (await isPasswordOf(before, password)) ? before : hashPassword(password);
 }
 
 export async function deleteUser(call: Call, { name }: ValueOf<typeof M.NameRequest>): Promise<Done> {
@@ -121,6 +127,6 @@ function userNamed(look: AclEditView, name: string): { readonly accessor: string
 
 /** @throws EtcdError */
 function passwordIn({ password, hashedPassword }: ValueOf<typeof M.UserPasswordRequest>): string {
-  if (hashedPassword !== "") throw invalid("Konsul takes no hashedPassword: send the password");
+  if (hashedPassword !== "") throw invalid("hashedPassword only changes a password, and excludes the field password");
   return password;
 }

@@ -1,9 +1,9 @@
-import { ApiError } from "../../app/index.ts";
+import { ApiError, type Failure } from "../../app/index.ts";
 import { compareBytes, pause as sleep, type LogIndex } from "../../base/index.ts";
 import type { AclNeed, OutputGate } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import { compactedAt, watchableFrom } from "./compaction.ts";
-import { COMPACTED } from "./errors.ts";
+import { CODE, COMPACTED, EtcdError, isByCertificate } from "./errors.ts";
 import { liveEventsOf } from "./live-events.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import { WatchResponse, type WatchCreate, type WatchRequest } from "./messages.ts";
@@ -29,9 +29,12 @@ const DENIALS = {
   denied: "rpc error: code = PermissionDenied desc = etcdserver: permission denied",
 } as const;
 
+/** Clients resume their watches after this code, and each learns whether it is still allowed. */
+const REVOKED = new EtcdError(CODE.unavailable, "a permission was revoked while responses waited for the client");
+
 type WatchOutput = Pick<
   Output<unknown, GivenOf<typeof WatchResponse>>,
-  "send" | "sendParts" | "fail" | "hasRoom" | "untilRoom" | "isOverBudget"
+  "send" | "sendParts" | "fail" | "hasRoom" | "untilRoom" | "isOverBudget" | "hasQueue"
 >;
 
 /** What the responses of one turn share. */
@@ -90,6 +93,20 @@ export class WatchStream {
     }
   }
 
+  /** Cancels the watches that have lost their permission. Returns why the whole stream must end, if it must. */
+  onDenial(denial: Failure): Failure | undefined {
+    if (!(denial instanceof ApiError) || denial.code !== "permission_denied") return denial;
+    const { caller } = this.#call;
+    const denied = [...this.#watchers.values()].filter(({ needs }) => !needs.every((need) => caller.may(need)));
+    if (denied.length === this.#watchers.size) return denial;
+    // The responses that wait cannot be told apart any more.
+    if (this.#out.hasQueue) return REVOKED;
+    for (const watcher of denied) this.#remove(watcher);
+    for (const { id } of denied)
+      this.#out.send({ header: this.#call.header(), watch_id: id, canceled: true, cancel_reason: DENIALS.denied });
+    return this.#call.denial();
+  }
+
   /** To be called every second. */
   tick(): void {
     this.#ticks += 1;
@@ -107,7 +124,7 @@ export class WatchStream {
     const needs = neededToRead(watchedBounds(request));
     const reason = await this.#reasonToReject(request, needs);
     // After a restart, the state is older than the client's revision until the log is replayed.
-    if (reason === undefined) await this.#call.readable(false);
+    if (reason === undefined) await this.#untilReadable();
     this.#flush();
     if (this.#isStopped) return;
     const header = this.#call.header();
@@ -144,9 +161,19 @@ export class WatchStream {
     } catch (cause) {
       if (!(cause instanceof ApiError)) throw cause;
       if (cause.code === "permission_denied") return DENIALS.denied;
-      if (cause.code === "unauthenticated") return this.#call.caller.isAnonymous ? DENIALS.noToken : DENIALS.badToken;
-      throw cause;
+      if (cause.code !== "unauthenticated") throw cause;
+      if (!this.#call.caller.isAnonymous) return DENIALS.badToken;
+      return isByCertificate(this.#call.request) ? DENIALS.denied : DENIALS.noToken;
     }
+  }
+
+  /** @throws Failure */
+  async #untilReadable(): Promise<void> {
+    await this.#call.readable(false).catch((cause: unknown) => {
+      if (!(cause instanceof ApiError)) throw cause;
+      const failure = this.onDenial(cause);
+      if (failure !== undefined) throw failure;
+    });
   }
 
   /** False: it was removed before. */
@@ -191,8 +218,9 @@ export class WatchStream {
   #beginTurn(revision?: LogIndex): Turn | undefined {
     const { caller } = this.#call;
     const denial = this.#call.denial();
-    if (denial === undefined) return { header: this.#headerField(revision), gate: caller.gate };
-    this.#out.fail(denial);
+    const failure = denial && this.onDenial(denial);
+    if (failure === undefined) return { header: this.#headerField(revision), gate: caller.gate };
+    this.#out.fail(failure);
     return undefined;
   }
 
@@ -242,7 +270,7 @@ export class WatchStream {
     for (const watcher of this.#behind) {
       await this.#out.untilRoom();
       while (this.#out.isOverBudget && this.#behind.has(watcher)) await sleep(this.#call.context.clock, OVER_BUDGET_MS);
-      await this.#call.readable(false);
+      await this.#untilReadable();
       if (this.#behind.has(watcher)) await this.#readPage(watcher);
       // Lets other requests run.
       await new Promise<void>((resolve) => {
@@ -280,7 +308,7 @@ export class WatchStream {
       .map((event) => (event.index <= compacted ? { ...event, before: undefined } : event));
     // The watch may not be as far as the server.
     const past = this.#beginTurn(events.at(-1)?.index);
-    if (past === undefined) return;
+    if (past === undefined || !this.#watchers.has(watcher.id)) return;
     this.#send(watcher, events, past);
     const newer = watcher.takePending();
     if (page.until < until || newer === undefined) return this.#fallBehind(watcher, page.until + 1);

@@ -16,7 +16,7 @@ import {
   temporaryFolder,
   untilCaughtUp,
 } from "../agent.ts";
-import { connect, key } from "../etcd-client.ts";
+import { connect, key, under } from "../etcd-client.ts";
 import { delayFollowers } from "../late-followers.ts";
 import { tlsSettings } from "../tls-settings.ts";
 import { gateway, prefix } from "./users.ts";
@@ -76,6 +76,80 @@ test("the status says that authentication is enabled only if a call without a us
   expect([(await admin.done("auth/status")).enabled, await anybody.put("a")]).toEqual([undefined, 0]);
   expect(await anybody.logIn("app", "one")).toBeString();
 });
+
+test("a password is set as a bcrypt hash of a bounded cost, and repeating it ends no login", async () => {
+  const { admin, anybody, as } = await start();
+  await admin.addUser("app");
+  const hash = await Bun.password.hash("pw", { algorithm: "bcrypt", cost: 4 });
+  const set = async (text, more = {}) =>
+    (await admin.call("auth/user/changepw", { name: "app", hashedPassword: btoa(text), ...more })).code;
+  for (const wrong of [hash.replace("$04$", "$15$"), await Bun.password.hash("pw"), `${hash}\n`])
+    expect(await set(wrong)).toBe(3);
+  expect([await set(hash, { password: "other" }), await anybody.logIn("app", "pw")]).toEqual([3, undefined]);
+  await set(hash);
+  const app = await as("app", "pw");
+  expect([await set(hash), await app.put("app/a")]).toEqual([undefined, 0]);
+});
+
+test("a user that only reads holds its own leases and no others, at a follower and a client agent", async () => {
+  const { leader, followers, token, peers, untilApplied } = await startCluster(secured());
+  const machine = await startMachine(peers, { "etcd.port": freePorts(1)[0] });
+  const admin = gateway(leader.etcd, token);
+  await admin.addUser("reader", "pw");
+  await admin.done("auth/role/grant", { name: "reader", perm: { permType: "READ", ...prefix("reader/") } });
+  await admin.done("auth/user/add", { name: "idle", password: "pw" });
+  const rules = [{ resource: "kv", prefix: "", capabilities: ["read"] }];
+  await leader.call("PUT /acl/policies/anonymous", { rules }, { "x-konsul-token": token });
+  const foreign = (await admin.done("lease/grant", { TTL: 600 })).ID;
+  await untilApplied();
+  for (const { etcd } of [followers[0], machine]) {
+    const reader = gateway(etcd, await admin.logIn("reader", "pw"));
+    const { ID } = await reader.done("lease/grant", { TTL: 600 });
+    expect((await reader.done("lease/keepalive", { ID })).result.TTL).toBe("600");
+    expect((await reader.done("lease/timetolive", { ID })).grantedTTL).toBe("600");
+    expect((await reader.done("lease/leases")).leases).toEqual([{ ID }]);
+    expect((await reader.call("kv/put", { key: btoa("reader/a"), lease: ID })).code).toBe(DENIED);
+    for (const path of ["keepalive", "revoke", "timetolive"])
+      expect(JSON.stringify(await reader.call(`lease/${path}`, { ID: foreign }))).toContain("permission denied");
+    await reader.done("lease/revoke", { ID });
+    for (const secret of ["", await admin.logIn("idle", "pw")])
+      expect((await gateway(etcd, secret).call("lease/grant", { TTL: 600 })).code).toBe(secret === "" ? 3 : DENIED);
+  }
+});
+
+test.each(["follower", "client agent"])(
+  "at a %s, a revoked permission ends only the watch that needed it",
+  async (place) => {
+    const { leader, followers, token, peers, untilApplied } = await startCluster(secured());
+    const { etcd } = place === "follower" ? followers[0] : await startMachine(peers, { "etcd.port": freePorts(1)[0] });
+    const admin = gateway(leader.etcd, token);
+    await admin.addUser("app", "pw");
+    for (const name of ["b/", "c/"]) await admin.done("auth/role/grant", { name: "app", perm: prefix(name) });
+    await untilApplied();
+    const seen = [];
+    const stream = connect(etcd, await admin.logIn("app", "pw")).stream(
+      "Watch/Watch",
+      [M.WatchRequest, M.WatchResponse],
+      (one) =>
+        seen.push(`${one.watch_id} ${one.cancel_reason.split(": ").at(-1) || (one.created ? "created" : "event")}`),
+    );
+    const expected = [];
+    const untilSeen = async (...more) =>
+      until("the responses arrive", () => seen, { equals: (expected.push(...more), expected) });
+    for (const name of ["app/", "b/", "c/"]) stream.send({ create_request: under(name) });
+    await untilSeen("0 created", "1 created", "2 created");
+    await admin.done("auth/role/revoke", { role: "app", ...prefix("b/") });
+    for (const name of ["b/1", "app/1"]) await admin.put(name);
+    await untilSeen("1 permission denied", "0 event");
+    // Without an event, too.
+    await admin.done("auth/role/revoke", { role: "app", ...prefix("c/") });
+    await untilSeen("2 permission denied");
+    await admin.put("app/2");
+    await untilSeen("0 event");
+    await admin.done("auth/user/changepw", { name: "app", password: "other" });
+    expect((await stream.ended)["grpc-status"]).toBe(String(UNKNOWN_TOKEN));
+  },
+);
 
 test("users log in at a follower and a client agent, also after a failover, and changes apply to their logins", async () => {
   const { leader, followers, token, peers, untilApplied } = await startCluster(secured());
@@ -296,9 +370,20 @@ test("a certificate stands for its user, also at a follower that is behind, unle
   const { leader, follower, token, untilApplied } = await startPair({ ...settings, ...mapping });
   const admin = gateway(secure(leader), token, tlsOf());
   const [app, mapped] = ["app", "mapped"].map((name) => gateway(secure(follower), "", tlsOf(name)));
-  expect((await app.call("kv/put", { key: btoa("app/a") })).message).toContain("user name is empty");
+  expect((await app.call("kv/put", { key: btoa("app/a") })).message).toBe("etcdserver: permission denied");
+  expect((await gateway(secure(follower), "", tlsOf()).call("kv/put", { key: btoa("a") })).message).toContain(
+    "user name is empty",
+  );
+  expect(
+    await connect(secure(follower), "", tlsOf("app")).ask("KV/Range", [M.RangeRequest, M.RangeResponse], key("health")),
+  ).toEqual({ code: DENIED, message: "etcdserver: permission denied" });
+  const reasons = [];
+  connect(secure(follower), "", tlsOf("app"))
+    .stream("Watch/Watch", [M.WatchRequest, M.WatchResponse], (one) => reasons.push(one.cancel_reason))
+    .send({ create_request: key("a") });
+  expect(await until("the watch is denied", () => reasons[0])).toEndWith("permission denied");
   await admin.addUser("mapped");
-  expect(await mapped.put("mapped/a")).toBe(3);
+  expect(await mapped.put("mapped/a")).toBe(DENIED);
   const endDelay = delayFollowers();
   await admin.done("auth/user/add", { name: "app" });
   expect(await app.put("app/a")).toBe(DENIED);
@@ -313,7 +398,7 @@ test("a certificate stands for its user, also at a follower that is behind, unle
   expect(await app.put("mapped/a")).toBe(0);
   await admin.done("auth/user/delete", { name: "app" });
   await untilApplied();
-  expect(await app.put("mapped/a")).toBe(3);
+  expect(await app.put("mapped/a")).toBe(DENIED);
 });
 
 test("users log in after a restore, and those without their secret get a new one at their first login", async () => {
@@ -360,5 +445,5 @@ test("a token that an earlier release created with a user's accessor is not that
   expect([
     await gateway(secure(agent), "s", tlsOf()).put("a"),
     await gateway(secure(agent), "", tlsOf("old")).put("a"),
-  ]).toEqual([0, 3]);
+  ]).toEqual([0, DENIED]);
 });
