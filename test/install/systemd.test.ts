@@ -371,7 +371,7 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     });
 
     test("push.sh reads the outcome of a reload from the journal", async () => {
-      const said = await admin(`mkdir /tmp/work; cd /tmp/work; konsul scripts; konsul tls rotate /root/prod --out next
+      const said = await admin(`mkdir /opt/work; cd /opt/work; konsul scripts; konsul tls rotate /root/prod --out next
         printf '#!/bin/sh\\nexec sh -c "$2"\\n' > ssh; chmod 755 ssh; PATH=$PWD:$PATH
         sh push.sh next/server.yaml reload here 2>&1 || cmp /root/prod/server.yaml /etc/konsul/konsul.yaml
         { cat /root/prod/server.yaml; echo 'etcd: { port: 2379 }'; } > more.yaml

@@ -58,6 +58,14 @@ export async function refusalOfCertificates(to: ConsulClient): Promise<string | 
   return "the source demands a client certificate, and Konsul needs neither one nor a token. Set acl.enabled with the default policy deny, or tls.client_auth";
 }
 
+/** What the clients of an etcd with certificates and no users need in Konsul, if anything. */
+export async function adviceForCertificates(to: ConsulClient): Promise<readonly string[]> {
+  if ((await protectionOf(to)) !== "deny") return [];
+  return [
+    "In etcd a certificate alone gives access, but Konsul denies it without a user. Set etcd.client_auth and etcd.ca_file, and for each common name run etcdctl user add NAME --no-password and etcdctl user grant-role NAME ROLE",
+  ];
+}
+
 /** `off`: Consul has no ACLs. `refusal`: why any data would be less protected in Konsul. */
 export async function compareAclSettings(
   migration: Migration,

@@ -96,6 +96,17 @@ export class EtcdConnection {
     return items;
   }
 
+  /** The bytes of etcd's database, and then their SHA-256. Always by gRPC, which needs no base64. @throws Error */
+  async *snapshot(): AsyncGenerator<Uint8Array> {
+    await this.#authenticate();
+    const grpc = (await import("../../api/etcd/index.ts")).grpcClient(this.address, this.#tls);
+    try {
+      yield* grpc.snapshot(this.#token);
+    } finally {
+      grpc.close();
+    }
+  }
+
   /** The top-level names in the separate store of the v2 API, which is off by default and gone since etcd 3.6. */
   async rootsOfV2(): Promise<readonly string[]> {
     const text = await fetch(`${this.address}/v2/keys/`, { tls: this.#tls })

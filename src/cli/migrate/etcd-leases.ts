@@ -41,6 +41,7 @@ export interface LeaseParts {
 
 /** Konsul raises a shorter TTL, as etcd does by default. */
 const TTL_MIN = 2;
+const RENEWAL_POLL_MS = 100;
 const AT_ONCE = 32;
 const RENEWED_AT_ONCE = 1000;
 
@@ -103,6 +104,13 @@ export class LeaseCopies {
 
   async secondsLeftInEtcd(id: string): Promise<number> {
     return (await sight(async () => this.#parts.etcd.timeToLive(id))).left;
+  }
+
+  /** Keeps the copies alive until other work has ended, however long it waits. */
+  async renewDuring<T>(work: Promise<T>): Promise<T> {
+    const ended = Promise.allSettled([work]).then(() => true);
+    while (!(await Promise.race([ended, Bun.sleep(RENEWAL_POLL_MS).then(() => false)]))) await this.renewIfDue();
+    return work;
   }
 
   async renewIfDue(): Promise<void> {

@@ -1,12 +1,12 @@
 // Copies etcd's roles and users through the same calls in Konsul. Setting a password replaces a user's token, so the
 // record holds a fingerprint of each copy's grants instead of an index.
-import { storedEtcdName } from "../../app/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import type { ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed } from "../errors.ts";
 import type { Identity } from "./copy-record.ts";
 import type { EtcdConnection, Json } from "./etcd-connection.ts";
 import { ZERO } from "./etcd-keys.ts";
+import { forgetPassword, noteToken } from "./etcd-passwords.ts";
 import { EtcdApiTarget, NO_PORT } from "./etcd-target.ts";
 import type { Source } from "./outdated-copies.ts";
 import { addDifference, attempt, orRejection, type Run } from "./run.ts";
@@ -70,8 +70,11 @@ export async function refusalOfUsers(etcd: EtcdConnection, to: ConsulClient): Pr
   return `etcd's users and roles need a token with acl:admin, and servers of release 2.0 or later (${own.message})`;
 }
 
-/** @throws Unreachable, CommandFailed */
-export async function copyUsers(run: Run, sides: Sides): Promise<CopiedUsers> {
+/** Without passwords. `shared`: the users that both sides have now. @throws Unreachable, CommandFailed */
+export async function copyUsers(
+  run: Run,
+  sides: Sides,
+): Promise<{ readonly counts: CopiedUsers; readonly shared: readonly string[] }> {
   const roles = new KindCopy(run, ROLES, sides);
   await roles.plan(() => true);
   await roles.write();
@@ -86,8 +89,8 @@ export async function copyUsers(run: Run, sides: Sides): Promise<CopiedUsers> {
   await users.write();
   // The run may be killed while it copies the keys. The next one must still know which copies are complete.
   if (roles.hasWork || users.hasWork) await run.record.save("running");
-  await nameWithoutPassword(run, (await namesOf(sides.to, USERS)).difference(users.vanished));
-  return { roles: roles.writtenCount, tokens: users.writtenCount };
+  const shared = [...(await namesOf(sides.from, USERS)).intersection(await namesOf(sides.to, USERS))];
+  return { counts: { roles: roles.writtenCount, tokens: users.writtenCount }, shared };
 }
 
 /** The copy of all roles, or of all users. */
@@ -178,8 +181,9 @@ class KindCopy {
       const subject = `${noun} ${JSON.stringify(name)}`;
       await attempt(run, `The ${subject}`, async () => {
         if (own === undefined) await to.call(`auth/${noun}/add`, { name, options: { no_password: true } });
-        if (own === undefined && noun === "user")
-          run.record.note(["no password", name], await createIndexOf(run, name));
+        if (own === undefined && noun === "user") await noteToken(run, name);
+        if (noun === "user" && (own === undefined || this.vanished.has(name)))
+          forgetPassword(run, this.#source.name, name);
         for (const [what, grant] of own ?? []) if (!theirs.has(what)) await to.call(`auth/${noun}/revoke`, grant);
         for (const [what, grant] of theirs)
           await attempt(run, `${what} of the ${subject}`, async () => to.call(`auth/${noun}/grant`, grant));
@@ -190,21 +194,6 @@ class KindCopy {
     }
     addDifference(run, emptied, `${noun}{|s} {was|were} deleted in etcd, and lost {its|their} grants`, Infinity);
   }
-}
-
-/** A user has no password while it has the token with which it was copied. */
-async function nameWithoutPassword(run: Run, users: ReadonlySet<string>): Promise<void> {
-  const names: string[] = [];
-  for (const name of users) {
-    const copiedAt = run.record.indexOf(["no password", name]);
-    if (copiedAt !== undefined && copiedAt === (await createIndexOf(run, name))) names.push(name);
-  }
-  const remedy = "unless {it logs|they log} in by certificate, run etcdctl user passwd";
-  addDifference(run, names, `user{|s} {has|have} no password, because etcd reveals none (${remedy})`, Infinity);
-}
-
-async function createIndexOf({ to }: Run, user: string): Promise<number> {
-  return (await to.json<{ readonly CreateIndex: number }>(`acl/token/${storedEtcdName(user)}`)).CreateIndex;
 }
 
 /** Without the role `root`, which has no grants of its own, and is created when a user gets it. */

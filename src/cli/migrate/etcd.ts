@@ -6,6 +6,7 @@ import type { EtcdConnection } from "./etcd-connection.ts";
 import { EtcdCopy } from "./etcd-copy.ts";
 import { EtcdKeys, ZERO } from "./etcd-keys.ts";
 import { LeaseCopies } from "./etcd-leases.ts";
+import { copyPasswords } from "./etcd-passwords.ts";
 import { ConsulApiTarget, EtcdApiTarget } from "./etcd-target.ts";
 import { copyUsers, type CopiedUsers } from "./etcd-users.ts";
 import { ExactPuts } from "./exact-puts.ts";
@@ -30,7 +31,7 @@ export async function copyFromEtcd(
   run: Run,
   etcd: EtcdConnection,
   copiesUsers: boolean,
-): Promise<CopiedKeys & CopiedLeases & Partial<CopiedUsers>> {
+): Promise<CopiedKeys & CopiedLeases & Partial<CopiedUsers & { readonly passwords: number }>> {
   const header = toFields((await etcd.range({ key: ZERO, count_only: true }))["header"]);
   const [cluster, revision] = [`etcd ${String(header["cluster_id"])}`, Number(header["revision"] ?? 0)];
   if (header["cluster_id"] === undefined)
@@ -40,7 +41,8 @@ export async function copyFromEtcd(
     throw new CommandFailed(`${etcd.address} is this Konsul cluster itself. Give the address of etcd`);
   await nameLeftInEtcd(run, etcd, copiesUsers);
   const source = sourceAt(run, await sourceOfKeys(run, etcd, cluster), revision);
-  const users = copiesUsers && api !== undefined ? await copyUsers(run, { from: etcd, to: api, source }) : {};
+  const sides = copiesUsers && api !== undefined ? { from: etcd, to: api, source } : undefined;
+  const users = sides && (await copyUsers(run, sides));
   const agent = new Client(args);
   const isAdvanced = await advanceRevision(agent, run, revision);
   const exact = await exactPutsOrRemedy(run, api, isAdvanced);
@@ -54,9 +56,10 @@ export async function copyFromEtcd(
       `The copies do not keep etcd's create_revision and version, so a stale comparison may succeed. Restart the clients that compare them, or ${exact}, and run the command again`,
     );
   if (!source.mayHaveLostKeys) await leases.revokeEnded();
+  const passwords = sides && users && { passwords: await leases.renewDuring(copyPasswords(run, sides, users.shared)) };
   const ttls = await leases.finish();
   const shortest = ttls.length === 0 ? null : ttls.reduce((a, b) => Math.min(a, b));
-  return { ...users, ...keys, leases: ttls.length, shortest_ttl_seconds: shortest };
+  return { ...users?.counts, ...passwords, ...keys, leases: ttls.length, shortest_ttl_seconds: shortest };
 }
 
 async function exactPutsOrRemedy(

@@ -7,7 +7,7 @@ import { say } from "../terminal/messages.ts";
 import { printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { Datacenter } from "./acl-scope.ts";
-import { refusalOfCertificates, refusalOfEtcd } from "./acl-settings.ts";
+import { adviceForCertificates, refusalOfCertificates, refusalOfEtcd } from "./acl-settings.ts";
 import { copyAcls, NO_ACLS } from "./acls.ts";
 import { CopyRecord } from "./copy-record.ts";
 import { EtcdConnection } from "./etcd-connection.ts";
@@ -46,6 +46,8 @@ export async function migrate(args: ParsedArgs): Promise<number> {
       advice = "Correct that, or use --skip-acls";
       throw new CommandFailed(`No keys were copied, because ${refusal}`);
     }
+    if (needsCertificate && origin instanceof EtcdConnection && !copiesUsers)
+      differences.push(...(await adviceForCertificates(to)));
     if (origin instanceof EtcdConnection) await record.save("running");
     advice = "Copied data stays: run the command again";
     const run: Run = { to, record, progress: "Copying", differences, failures };
@@ -77,7 +79,7 @@ export async function migrate(args: ParsedArgs): Promise<number> {
 
 const NOTHING = { ...NO_ACLS, services: 0, queries: 0 };
 
-function summaryOf(copied: Awaited<ReturnType<typeof copyFromConsul>>): string {
+function summaryOf(copied: Awaited<ReturnType<typeof copyFromConsul>> & { readonly passwords?: number }): string {
   const kinds = [
     counted(copied.written, "key{|s}"),
     counted(copied.services, "service{|s}"),
@@ -87,7 +89,12 @@ function summaryOf(copied: Awaited<ReturnType<typeof copyFromConsul>>): string {
     ...ifAny(copied.auth_methods, "auth method{|s}"),
     ...ifAny(copied.binding_rules, "binding rule{|s}"),
   ];
-  const ofEtcd = [kinds[0], ...ifAny(copied.roles, "role{|s}"), ...ifAny(copied.tokens, "user{|s}")];
+  const ofEtcd = [
+    kinds[0],
+    ...ifAny(copied.roles, "role{|s}"),
+    ...ifAny(copied.tokens, "user{|s}"),
+    ...ifAny(copied.passwords ?? 0, "password{|s}"),
+  ];
   return [
     "leases" in copied
       ? `Copied ${ofEtcd.join(", ")}`

@@ -75,7 +75,8 @@ for (const [name, startSource] of Object.entries(SOURCES))
       expect(await migrate(source, {})).toEqual(refused);
       expect(await migrate(source, { ...ACLS, "acl.default_policy": "allow" })).toEqual(refused);
       expect(await migrate(source, {}, "--skip-acls")).toMatchObject(copied);
-      expect(await migrate(source, ACLS)).toMatchObject(copied);
+      const { problems, ...secured } = await migrate(source, ACLS);
+      expect([secured, problems.includes("for each common name")]).toEqual([copied, name === "etcd"]);
       for (const [clientAuth, expected] of Object.entries({ off: refused, require: copied })) {
         const [port, plain] = freePorts(2);
         const settings = { ...https, port, "tls.plain_port": plain, "tls.ca_file": ca, "tls.client_auth": clientAuth };

@@ -91,7 +91,7 @@ test.if(requires(["etcd", ETCD !== null]))(
         /"Web" did not get the role "taken"/,
         /"taken" did not get/,
       ),
-      differences: lines(/role already exists.*"taken"$/, /no password.*: "Web", "app", "gone", "root"$/),
+      differences: lines(/role already exists.*"taken"$/, /management token: "root"$/),
     });
     expect(await grantsOf("app")).toEqual([{ permType: "READWRITE", ...prefix("app/") }]);
     expect((await own.done("auth/user/get", { name: "root" })).roles).toEqual(["root"]);
@@ -106,13 +106,7 @@ test.if(requires(["etcd", ETCD !== null]))(
     await etcd("auth/role/grant", { name: "app", perm: { permType: "WRITE", key: btoa("new") } });
     await etcd("auth/user/grant", { user: "app", role: "Web" });
     expect((await migrate()).differences).toEqual(
-      lines(
-        /role was changed.*"Web"$/,
-        /role was deleted.*"gone"$/,
-        /"taken"$/,
-        /user was deleted.*"gone"$/,
-        /no password.*: "Web", "root"$/,
-      ),
+      lines(/role was changed.*"Web"$/, /role was deleted.*"gone"$/, /"taken"$/, /user was deleted.*"gone"$/),
     );
     expect([await app.put("new"), await app.put("app/a"), await app.put("Web/a")]).toEqual([0, 7, 7]);
 
@@ -122,7 +116,6 @@ test.if(requires(["etcd", ETCD !== null]))(
       differences: lines(
         /user already exists.*"taken"$/,
         /user was deleted in etcd, and lost its grants: "Web"$/,
-        /no password/,
         /only in Konsul/,
       ),
     });
@@ -136,7 +129,7 @@ test.if(requires(["etcd", ETCD !== null]))(
 );
 
 test.if(requires(["etcd", ETCD !== null]))(
-  "after a run that was killed among the keys, the next one names the users without a password, and restores no grant",
+  "after a run that was killed among the keys, the next one copies the passwords, and restores no grant",
   async () => {
     const server = await startEtcd("--bcrypt-cost=4");
     await using _ = { [Symbol.asyncDispose]: server.stop };
@@ -163,8 +156,7 @@ test.if(requires(["etcd", ETCD !== null]))(
     expect(child.signalCode).toBe("SIGKILL");
 
     await own.done("auth/user/revoke", { name: "app", role: "app" });
-    const { differences } = JSON.parse((await konsul(words, { url: agent.url })).out);
-    expect(differences).toContainEqual(expect.stringMatching(/no password.*: "app", "root"$/));
+    expect(JSON.parse((await konsul(words, { url: agent.url })).out).passwords).toBe(2);
     expect((await own.done("auth/user/get", { name: "app" })).roles).toBeUndefined();
   },
   60_000,

@@ -34,9 +34,8 @@ const MOVE = [
     `${PRIMARY},${REPLICA}`,
   ),
   step(`ssh root@${PRIMARY} "patronictl -c /etc/patroni/etcd.yml pause --wait"`),
-  step(`${COPY} 2>&1 | tee copied; grep -q 'no password.*"pg"' copied
+  step(`${COPY} 2>&1 | tee copied; grep -q '2 passwords' copied
     echo "$KONSUL_CA_CERT" > ca.pem
-    echo own-password | ${NEW} --user any:$KONSUL_TOKEN user passwd pg --interactive=false
     ${NEW} --user pg:own-password put /service/other 1 2>&1 | tee denied || true
     grep -q 'permission denied' denied`),
   step(`${UNIT} restart`, REPLICA),
