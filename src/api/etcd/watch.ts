@@ -126,6 +126,8 @@ export class WatchStream {
     // After a restart, the state is older than the client's revision until the log is replayed.
     if (reason === undefined) await this.#untilReadable();
     this.#flush();
+    // A revocation that is found while the response waits would end the whole stream.
+    if (this.#watchers.size > 0) this.#beginTurn();
     if (this.#isStopped) return;
     const header = this.#call.header();
     const freeSlot = reason === undefined ? replica.watchSlots.take(this.#call.caller.application) : undefined;

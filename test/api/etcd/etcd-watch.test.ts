@@ -137,11 +137,14 @@ test.each([
   const { watch, stream, responses, events, permit, write } = await startWatchesWithToken();
   await permit(left);
   watch.send({ create_request: under(next) });
-  await until("the request is handled", () => stream.isEnded || responses.length === 3);
+  await until("the request is handled", () => stream.isEnded || responses.length === 4);
   await write("a/secret");
+  await write("b/1");
   await until("the stream ends or delivers", () => stream.isEnded || events().length > 0);
-  expect(events()).toEqual([]);
-  expect(await watch.ended).toMatchObject({ "grpc-status": "7" });
+  expect(stream.isEnded).toBe(false);
+  expect(new Set(events().map(({ kv }) => Buffer.from(kv.key).toString()))).toEqual(new Set(["b/1"]));
+  const cancelled = responses.filter(({ watch_id, canceled }) => watch_id === 1 && canceled);
+  expect(cancelled).toMatchObject([{ cancel_reason: expect.stringContaining("permission denied") }]);
 });
 
 test("a stream no longer needs the permission of a cancelled watch", async () => {
