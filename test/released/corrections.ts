@@ -47,6 +47,10 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
       /^east2 GET \/datacenters\.datacenters\[0\]\.unverified_tokens: is missing$/,
       "it marked a link that sends secrets without a proof, which none does any more",
     ],
+    [
+      /^konsul kv export app\/ --dir config (?:--overwrite )?--json: exit code was 0, is 1: .*skipped: "app\/\.hidden"/,
+      "the export left out a value, and reported success",
+    ],
   ],
   "0.8.0": [
     [

@@ -1,5 +1,6 @@
 // What the metrics and the history reveal to tokens that may read only some services and keys.
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { checkInput, instanceInput, nodeInput, registration } from "../../../src/fsm/registry/registry-input.ts";
 import { until } from "../../until.ts";
 import { startAgent, stopAgents, type TestAgent } from "../agent.ts";
 
@@ -45,7 +46,9 @@ function unnamed(down: number, degraded: number): string[] {
 }
 
 test("metrics name the services that are down or degraded, and only those that the scraper may read", async () => {
-  await register(ODD, "critical");
+  // Only an earlier release has accepted a line end.
+  const odd = { service: instanceInput(ODD), checks: [checkInput("odd", { serviceId: ODD, status: "critical" })] };
+  await agent.replica().write(registration(nodeInput("n1", { address: "10.0.0.1" }), odd));
   await register("pay-api", "critical");
   await register("shop-web", "critical");
   await register("shop-web", "passing", "n2");
