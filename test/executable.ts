@@ -12,8 +12,8 @@ function currentExecutable(): string {
 /** The compiled executable under test: `KONSUL_BIN`, or else a current `dist/konsul`. */
 export const KONSUL = process.env["KONSUL_BIN"] ?? currentExecutable();
 
-/** The requirement of a test that puts its own code into the executable. One that is compiled ahead of time runs none. */
-export function preloading(): readonly [string, boolean] {
+/** The requirement of a test that uses `--preload` or turns the JIT off. A build that is compiled ahead of time has neither. */
+export function defaultBuild(): readonly [string, boolean] {
   const { aot } = JSON.parse(Bun.spawnSync([KONSUL, "version", "--json"]).stdout.toString());
-  return ["an executable that takes --preload", aot !== true];
+  return ["the default build", aot !== true];
 }

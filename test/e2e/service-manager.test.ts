@@ -1,6 +1,7 @@
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { defaultBuild } from "../executable.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, KONSUL, startAgent, temporaryFolder } from "./agent-process.ts";
@@ -61,6 +62,7 @@ test("an agent without a service manager, or with an address that is none, start
   expect(alone.log()).not.toContain("service manager");
   const wrong = await startAgent(["--data-dir", join(folder, "b"), "--dns-port", "0"], { NOTIFY_SOCKET: "notify" });
   expect(wrong.log()).toContain("The service manager is not told");
+  if (!requires(defaultBuild())) return;
   const hardened = { NOTIFY_SOCKET: join(folder, "notify"), BUN_JSC_useJIT: "0" };
   const withoutJit = await startAgent(["--data-dir", join(folder, "c"), "--dns-port", "0"], hardened);
   expect(withoutJit.log()).toMatch(/MemoryDenyWriteExecute.*overcommit/);

@@ -4,7 +4,7 @@ import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { FOR_STRICT_OVERCOMMIT, RUNTIME_OPTIONS } from "../../../src/cli/runtime-options.ts";
 import { availableMemoryBytes } from "../../../src/config/index.ts";
-import { preloading } from "../../executable.ts";
+import { defaultBuild } from "../../executable.ts";
 import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
 import { cleanUp, KONSUL, startAgent, temporaryFolder } from "../agent-process.ts";
@@ -73,7 +73,7 @@ describe.if(requires("linux"))("on Linux", () => {
     expect(ofProcess(child.pid, "environ")).toContainValues([OPTION, "RAW=\u00FF"]);
   });
 
-  test.if(requires(preloading()))("an agent that cannot start itself again runs without the options", async () => {
+  test.if(requires(defaultBuild()))("an agent that cannot start itself again runs without the options", async () => {
     const [copy, preload] = ["konsul", "preload.js"].map((name) => join(temporaryFolder(), name));
     copyFileSync(KONSUL, copy);
     writeFileSync(preload, `require("node:fs").chmodSync("${copy}", 0o600);`);

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
-import { preloading } from "../../executable.ts";
+import { defaultBuild } from "../../executable.ts";
 import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
 import { startSecured } from "./cluster.ts";
@@ -46,7 +46,7 @@ test("the probe finds the owner of what an array, a Map or a Set holds", () => {
   expect(JSON.parse(stdout.toString())).toContainValues(["Leak.array", "Leak.map", "Leak.set"]);
 });
 
-test.if(requires(preloading(), "--long"))(
+test.if(requires(defaultBuild(), "--long"))(
   "while the state keeps its size, only bounded caches grow, in every thread of every agent",
   async () => {
     const agents = await startSecured(1);
