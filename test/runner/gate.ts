@@ -33,6 +33,8 @@ export const IN_EVERY_RUN: readonly string[] = [
   "test/e2e/mixed-releases.test.ts",
   "test/e2e/next-version.test.ts",
   "test/released",
+  // The second build
+  "test/install/aot.test.ts",
   // ACLs
   "test/api/leaks.test.ts",
 ];
