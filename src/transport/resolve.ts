@@ -15,7 +15,7 @@ const NEXT_SERVER_CODES = new Set(["DNS_ESERVFAIL", "DNS_EREFUSED", "DNS_ENOTIMP
 /** A name server that does not respond within this time counts as silent. */
 const SILENT_MS = 2000;
 
-/** In the order of the settings. `getServers` moves those that have failed to the end. */
+/** The name servers in the order of the settings. `getServers` moves those that have failed to the end. */
 let followedServers: string | undefined;
 
 const present = new PresentAddresses(askSystem);

@@ -30,7 +30,7 @@ export class Pipelined {
       this.#passedUntil = Math.min(this.#passedUntil + parsed.bytes, received + parsed.lastBodyBytes);
   }
 
-  /** For a connection that has been idle for a whole round, and so has nothing buffered. */
+  /** Counts all received bytes as passed on. A connection that has been idle for a whole round has nothing buffered. */
   clear(received: number): void {
     this.#passedUntil = Math.max(this.#passedUntil, received);
     this.release();

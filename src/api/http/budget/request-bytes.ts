@@ -19,7 +19,7 @@ export interface Parsed {
  * request: the runtime buffers up to 512 KiB of that, and does not report it.
  */
 export class RequestBytes {
-  /** By `keyOf`. */
+  /** The connections are named by `keyOf`. */
   readonly #parsed = new Map<string, Parsed>();
   #round = 0;
 
