@@ -57,7 +57,12 @@ export function withModes(
   const choices = modes.map((one) => ({ ...one, foreign: own.filter((other) => !accepts(one, other)) }));
   const last = choices.pop();
   assert(last?.when.length === 0 && choices.every(({ when }) => when.length > 0), "Only the last mode has no selector");
-  const choose = (query: Query): Choice => checked(query, choiceOf(query, choices) ?? last, modes);
+  // Most requests have only parameters of the last mode, and need no further look.
+  const unusual = new Set([...last.foreign, ...choices.flatMap(({ when }) => when)].map(({ name }) => name));
+  const choose = (query: Query): Choice => {
+    if (last.requires.length === 0 && !query.hasAny(unusual)) return last;
+    return checked(query, choiceOf(query, choices) ?? last, modes);
+  };
   const handle: Mode["handle"] = (context, call, query) => choose(query).handle(context, call, query);
   const needs = (call: Call): readonly AclNeed[] => choose(new Query(call.url)).needs(call);
   const responses = { 200: mergeResponses(modes.map(({ response }) => response)), ...failures };

@@ -27,7 +27,10 @@ export class Query {
     this.#url = url;
     if (url.search === "") return;
     this.#parameters = url.searchParams;
-    this.#names = [...this.#parameters.keys()];
+    const names: string[] = [];
+    // A spread of this iterator takes longer.
+    for (const name of this.#parameters.keys()) names.push(name);
+    this.#names = names;
     if (known === undefined) return;
     for (const name of this.#names) {
       // The pipeline has handled `dc`.
@@ -44,6 +47,11 @@ export class Query {
 
   has(name: string): boolean {
     return this.#names.includes(name);
+  }
+
+  hasAny(names: ReadonlySet<string>): boolean {
+    for (const name of this.#names) if (names.has(name)) return true;
+    return false;
   }
 
   /** The value, unparsed. */

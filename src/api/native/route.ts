@@ -30,7 +30,7 @@ export type Handle<C = ServerContext, Sent extends Schema = never> = (
 /** The schema of a JSON body, or bodies by media type. */
 export type ResponseBody = Schema | Required<DescribedResponse>;
 
-/** By status. A string describes an error. `describeRoute` adds the errors that any route can return. */
+/** A route's responses, by status. A string describes an error. `describeRoute` adds the errors that any route can return. */
 export type Responses = { readonly 200: ResponseBody } & Readonly<Record<number, ResponseBody | string>>;
 
 /** The schemas that a declared response allows `respond.json` to send. */
