@@ -7,7 +7,7 @@ import type { KeyWritten } from "../client/api-types.ts";
 import { bodyOf, keyPath, type Sender, type SenderReply, type SenderRequest } from "./sender.ts";
 import { preview, stepBatches, writesOf, type CheckedStep } from "./check.ts";
 import { toStored, valueBytes, type Fields } from "./entry.ts";
-import { BulkError } from "./error.ts";
+import { BulkError, InputRejected } from "./error.ts";
 import type { Many } from "./plan.ts";
 import type { Run, Step } from "./run.ts";
 import { writeOnce } from "./write.ts";
@@ -23,6 +23,19 @@ export async function apply(sender: Sender, steps: Many<Step>, run: Run): Promis
 /** Writes all steps in one transaction, or none if a key has changed. @throws as `apply` */
 export async function applyAtomically(sender: Sender, steps: readonly CheckedStep[], run: Run): Promise<void> {
   await new Writer(sender, run).together(steps, { maySplit: false });
+}
+
+/**
+ * Writes the steps and `guard` in one transaction, whose only condition is that of `guard`. The run does not count
+ * `guard`. Returns the index of the write, or undefined if that key has changed. @throws InputRejected, or as `apply`
+ */
+export async function applyGuarded(
+  sender: Sender,
+  steps: readonly CheckedStep[],
+  guard: Step,
+  run: Run,
+): Promise<number | undefined> {
+  return new Writer(sender, run).guarded(steps, guard);
 }
 
 class Writer {
@@ -69,6 +82,17 @@ class Writer {
     else if (first?.wanted === undefined) throw this.#failure(reply);
     else await this.#alone(first);
     return [];
+  }
+
+  async guarded(steps: readonly CheckedStep[], guard: Step): Promise<number | undefined> {
+    this.#run.beforeWrite();
+    const body = JSON.stringify({ operations: [...conditionsOf(guard), ...[guard, ...steps].flatMap(writesOf)] });
+    const reply = await this.#write({ method: "POST", path: "/kv/txn", body }, (index) => {
+      for (const step of steps) this.#record(step, index);
+    });
+    if (reply.status < 300) return this.#run.indexes.at(-1);
+    if (bodyOf(reply).errors?.some(({ operation }) => operation === 0) === true) return undefined;
+    throw [400, 413].includes(reply.status) ? new InputRejected(this.#sender.explain(reply)) : this.#failure(reply);
   }
 
   /** The copy is written before its source is deleted, so a failure in between loses nothing. */

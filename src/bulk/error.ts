@@ -6,5 +6,8 @@ export class BulkError extends Error {
 /** A write has no response, and its sender knows that it was not applied. */
 export class NotApplied extends BulkError {}
 
+/** The agent has rejected a write for its keys or values, such as their size. */
+export class InputRejected extends BulkError {}
+
 /** The values of a file may be text, or base64 as Consul writes it. */
 export class UnclearFormat extends BulkError {}

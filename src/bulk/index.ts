@@ -1,5 +1,5 @@
 export { allowingLargeValues, bodyOf, type Sender, type SenderReply, type SenderRequest } from "./sender.ts";
-export { apply, applyAtomically } from "./apply.ts";
+export { apply, applyAtomically, applyGuarded } from "./apply.ts";
 export { check, KeyExists, StepRejected, writesOf } from "./check.ts";
 export * from "./entry.ts";
 export * from "./error.ts";

@@ -57,6 +57,11 @@ export class ParsedArgs {
     return new ParsedArgs(this.positionals, new Map([...this.flags, [flag, [value]]]), this.#defaults);
   }
 
+  /** The same call without a flag. */
+  without(flag: string): ParsedArgs {
+    return new ParsedArgs(this.positionals, new Map([...this.flags].filter(([name]) => name !== flag)), this.#defaults);
+  }
+
   /** The same call with a value for a flag that the user has not given. Only `one` returns it. */
   withDefault(flag: string, value: string): ParsedArgs {
     return new ParsedArgs(this.positionals, this.flags, new Map([...this.#defaults, [flag, value]]));

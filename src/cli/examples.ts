@@ -51,6 +51,10 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "kv env": { lines: ["konsul kv env app/ -- printenv PORT", "konsul kv env app/"] },
   "kv import": { lines: ["konsul kv import app.jsonl"] },
   "kv sync": { lines: ["konsul kv sync config app/ --prune --dry-run", "konsul kv sync config app/ --prune --yes"] },
+  "kv mirror": {
+    lines: ["konsul kv mirror app/ --from east --from-token-file east.token --service mirror-app"],
+    notRun: "needs a second cluster",
+  },
   watch: { lines: ["konsul watch --key app/port --once -- tee port.txt"] },
   lock: { lines: ["konsul lock jobs/report --wait 1m -- echo 'writing the report'"] },
   "session list": { lines: ["konsul session list"] },

@@ -21,6 +21,7 @@ import { handedWrites } from "./handed-writes.ts";
 import { localReads } from "./local-reads.ts";
 import { logins } from "./logins.ts";
 import { machines } from "./machines.ts";
+import { mirror } from "./mirror.ts";
 import { newLeader } from "./new-leader.ts";
 import { mistakes, options, unknownFlags, type Flag } from "./options.ts";
 import { pastCosts } from "./past-costs.ts";
@@ -85,6 +86,7 @@ const ALL: readonly (readonly [Bench, readonly Flag[]])[] = [
   [tracing, []],
   [dns, TIMED],
   [datacenters, TIMED],
+  [mirror, ["rounds"]],
 ];
 
 const USAGE = `bun run bench [NAME...] [FLAG...]

@@ -11,6 +11,7 @@ import { COMMANDS } from "../../src/cli/commands.ts";
 import { COMMANDS as CONSUL_COMMANDS } from "../../src/cli/consul/run.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
+import { link } from "../api/linked.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { KONSUL } from "../executable.ts";
 import { expectListed } from "../listed.ts";
@@ -55,7 +56,8 @@ async function storeOf(keys) {
   return `--backup-url file://${cwd}/store --backup-key-file ${cwd}/key`;
 }
 
-const source = await startAgent();
+const source = await startAgent({ datacenter: "east" });
+await link(source, agent);
 
 /** Commands that print an undo. Each prepares the keys under `root`, and returns its arguments. */
 const WITH_UNDO = {
@@ -71,6 +73,11 @@ const WITH_UNDO = {
     const directory = temporaryFolder();
     for (const name of names("", 70)) writeFileSync(join(directory, name), "new");
     return `${directory} ${root} --prune --yes`;
+  },
+  "kv mirror": async (root) => {
+    await fill(names(root, 100), "old");
+    await fill(names(root, 300), "new", source);
+    return `${root} --from east --once --yes`;
   },
   "kv delete --recurse": async (root) => (await fill(names(root, 2600), "old"), root),
   "kv revert --prefix": async (root) => {

@@ -221,6 +221,22 @@ export const KV_COMMANDS: readonly Command[] = [
     note: "Locks, keys with a TTL or lease, and keys that cannot be files are left alone and named. A key that changes between plan and write is not overwritten, and the exit code is 1.",
     load: async () => (await import("../kv/sync.ts")).sync,
   }),
+  agentCommand("kv mirror", "Keep the keys under a prefix equal to those of a linked datacenter", {
+    positionals: [
+      { name: "PREFIX", help: "the prefix in the other datacenter; app means app/" },
+      { name: "TO", help: "the prefix of the copy (default: the same)", isOptional: true },
+    ],
+    flags: [
+      { name: "from", value: "NAME", help: "the linked datacenter that has the keys (required)" },
+      { name: "from-token-file", value: "FILE", help: "file with a token of that datacenter" },
+      { name: "service", value: "NAME", help: "register this service, which passes while the copy is current" },
+      { name: "once", help: "make one pass, and exit" },
+      DRY_RUN,
+      { ...YES, help: "with --once: replace keys that are no mirror, or follow an emptied or restored source" },
+    ],
+    note: "Changes in the copy are overwritten. Locks, and keys with a TTL or lease, are not copied.",
+    load: async () => (await import("../kv/mirror.ts")).mirror,
+  }),
   agentCommand("watch", "Run a command or render templates whenever keys or services change", {
     positionals: [
       {

@@ -1,0 +1,179 @@
+// What one pass of a mirror must write. It compares two states, and so depends on no event or history of the source.
+import { plural, printable } from "../../base/index.ts";
+import {
+  bodyOf,
+  compare,
+  toFields,
+  toStored,
+  uncarried,
+  type Comparison,
+  type Skipped,
+  type Stored,
+} from "../../bulk/index.ts";
+import { keyPages, withQuery } from "../../client/index.ts";
+import { failure, withCommandErrors, type Client } from "../agent-api/client.ts";
+import { toRecord } from "../agent-api/json-record.ts";
+import { CommandFailed } from "../errors.ts";
+import { storedKeys } from "./key-pages.ts";
+
+/** A copy's record has its prefix below this one. */
+export const RECORDS = "konsul/mirror/";
+
+export interface Side {
+  readonly client: Client;
+  readonly prefix: string;
+}
+
+export interface Mirror {
+  /** The source's datacenter. */
+  readonly name: string;
+  readonly source: Side;
+  readonly copy: Side;
+}
+
+/** The value of a record: the source, and its state that the copy was last given. */
+interface Origin {
+  readonly from: string;
+  readonly lineage: string;
+  readonly index: number;
+}
+
+export interface Plan extends Comparison {
+  readonly origin: Origin;
+  /** The `modify_index` of the record; 0: there is none. */
+  readonly recordIndex: number;
+  /** The record must be written even if no key is. */
+  readonly isRecordOutdated: boolean;
+  /** The copy was read after this index of its own cluster. */
+  readonly copyIndex: number;
+  /** Why the plan needs a confirmation. */
+  readonly doubt: string | undefined;
+}
+
+interface Records {
+  /** Those of the copies that overlap the side's prefix. */
+  readonly overlapping: readonly Stored[];
+  readonly lineage: string;
+  readonly index: number;
+}
+
+interface Source {
+  /** Under their names in the copy. */
+  readonly wanted: readonly Stored[];
+  readonly leftOut: readonly Skipped[];
+  /** The lowest `create_index` of the wanted keys. A restore gives all of them a new one. */
+  readonly oldestIndex: number;
+  readonly index: number;
+}
+
+/** The record is read first. So while it is unchanged, no other process has written a later state. @throws CommandFailed */
+export async function planPass(mirror: Mirror): Promise<Plan> {
+  const { name, source, copy } = mirror;
+  const ours = await readRecords(copy);
+  const [theirs, { wanted, leftOut, oldestIndex, index }, all] = await Promise.all([
+    atSource(name, readRecords(source)),
+    atSource(name, readSource(mirror)),
+    Array.fromAsync(storedKeys(copy.client, copy.prefix)),
+  ]);
+  refuseOverlaps(mirror, ours, theirs);
+  const [record] = ours.overlapping;
+  const before = originOf(record);
+  const origin = { from: `${source.prefix}@${name}`, lineage: theirs.lineage, index };
+  if (before?.from !== origin.from && wanted.length === 0)
+    throw new CommandFailed(printable(`There is nothing to mirror at ${origin.from}. Check the prefix`));
+  const names = new Set(wanted.map(({ entry }) => entry.key));
+  const current = all.filter(({ entry }) => entry.ttl === undefined || names.has(entry.key));
+  const plan = await compare(current, wanted);
+  const isContinued = before?.lineage === origin.lineage && oldestIndex <= before.index;
+  return {
+    ...plan,
+    skipped: [...leftOut, ...plan.skipped],
+    origin,
+    recordIndex: record?.index ?? 0,
+    isRecordOutdated: before?.from !== origin.from || (!isContinued && wanted.length > 0),
+    copyIndex: ours.index,
+    doubt: doubtOf(plan, { prefix: copy.prefix, from: origin.from, before, isContinued }),
+  };
+}
+
+/** Says where a request has failed, and which flag has the token for that side. */
+export async function atSource<Result>(name: string, request: Promise<Result>): Promise<Result> {
+  return request.catch((cause: unknown) => {
+    if (!(cause instanceof CommandFailed)) throw cause;
+    throw new CommandFailed(`Cannot read ${name}: ${cause.message.replace(/--token or [^.]*/, "--from-token-file")}`);
+  });
+}
+
+function doubtOf(
+  { steps, unchanged }: Comparison,
+  known: {
+    readonly prefix: string;
+    readonly from: string;
+    readonly before?: Origin | undefined;
+    readonly isContinued: boolean;
+  },
+): string | undefined {
+  const { prefix, from, before, isContinued } = known;
+  const lostCount = steps.filter(({ effect }) => effect !== "created").length;
+  if (before === undefined) return lostCount + unchanged > 0 ? `${prefix} has keys, and is no mirror` : undefined;
+  if (before.from !== from) return `${prefix} is a mirror of ${before.from}`;
+  if (isContinued || lostCount === 0) return undefined;
+  return `${from} was emptied, restored or replaced, and ${plural(lostCount, "key")} would be changed or deleted here`;
+}
+
+/** Mirrors in a loop would pass old states on, and those of nested prefixes would undo each other's writes. */
+function refuseOverlaps({ name, copy }: Mirror, ours: Records, theirs: Records): void {
+  if (ours.lineage === theirs.lineage) throw new CommandFailed(`${name} is this datacenter. Use konsul kv copy`);
+  const chained = theirs.overlapping[0]?.entry.key;
+  if (chained !== undefined)
+    throw new CommandFailed(
+      printable(`${name} has a copy there itself. Mirror its source, or delete ${chained} in ${name}`),
+    );
+  const nested = ours.overlapping.find(({ entry }) => entry.key !== RECORDS + copy.prefix)?.entry.key;
+  if (nested !== undefined)
+    throw new CommandFailed(printable(`${copy.prefix} overlaps another copy. Stop its mirror, and delete ${nested}`));
+}
+
+async function readRecords({ client, prefix }: Side): Promise<Records> {
+  const reply = await client.request("GET", withQuery("/kv/", { prefix: RECORDS, limit: 10_000, consistent: true }));
+  if (reply.status >= 300) throw failure(reply);
+  const own = RECORDS + prefix;
+  const all = [toRecord(reply.bytes)["entries"]].flat().map((fields) => toStored(toFields(fields)));
+  return {
+    overlapping: all.filter(({ entry }) => entry.key.startsWith(own) || own.startsWith(entry.key)),
+    lineage: reply.headers.get("x-konsul-cluster") ?? "",
+    index: Number(reply.headers.get("x-konsul-index")),
+  };
+}
+
+async function readSource({ source, copy }: Mirror): Promise<Source> {
+  const found = { wanted: new Array<Stored>(), leftOut: new Array<Skipped>(), oldestIndex: Infinity, index: 0 };
+  const parameters = { prefix: source.prefix, consistent: true };
+  const pages = keyPages(source.client.transport, {
+    parameters,
+    isStrict: true,
+    shouldRetry: source.client.retryPolicy(),
+  });
+  for await (const { at = 0, entries = [] } of withCommandErrors(pages)) {
+    found.index = at;
+    for (const fields of entries) {
+      if ("erased" in fields) throw new CommandFailed("A value was erased while it was read. Try again");
+      const key = copy.prefix + fields.key.slice(source.prefix.length);
+      const one = toStored({ ...fields, key });
+      const skipped = one.entry.ttl === undefined ? uncarried(one) : { key, reason: "ttl" };
+      if (skipped !== undefined) found.leftOut.push(skipped);
+      else {
+        found.wanted.push(one);
+        found.oldestIndex = Math.min(found.oldestIndex, fields.create_index);
+      }
+    }
+  }
+  return found;
+}
+
+/** A value that no mirror has written counts as missing. */
+function originOf(record: Stored | undefined): Origin | undefined {
+  const { from, lineage, index } = bodyOf<Origin>({ status: 200, bytes: Buffer.from(record?.entry.value ?? "") });
+  const isWhole = typeof from === "string" && typeof lineage === "string" && typeof index === "number";
+  return isWhole ? { from, lineage, index } : undefined;
+}
