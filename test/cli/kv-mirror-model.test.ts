@@ -52,13 +52,13 @@ async function relaysTo(site) {
   let isCut = false;
   const servers = site.nodes.map((_, at) =>
     createServer((socket) => {
-      if (isCut) return void socket.destroy();
       const onward = connect(Number(new URL(site.nodes[at].url).port), "127.0.0.1");
       for (const one of [socket, onward]) {
         sockets.add(one);
         one.on("error", () => {}).on("close", () => [socket, onward].map((end) => sockets.delete(end.destroy())));
       }
-      socket.pipe(onward).pipe(socket);
+      if (isCut) socket.destroy();
+      else socket.pipe(onward).pipe(socket);
     }),
   );
   await Promise.all(servers.map(async (server) => new Promise((resolve) => server.listen(0, "127.0.0.1", resolve))));
