@@ -6,7 +6,7 @@ import { nodeWritesFormat, writtenFormat } from "../../src/agent/protocol/node-w
 import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { format } from "../../src/base/index.ts";
 import { loadConfig } from "../../src/config/index.ts";
-import { encodeCommand, instanceInput, nodeInput, registration } from "../../src/fsm/index.ts";
+import { checkInput, encodeCommand, instanceInput, nodeInput, registration } from "../../src/fsm/index.ts";
 import { startCluster, stopAgents } from "../api/agent.ts";
 import { until } from "../until.ts";
 
@@ -89,6 +89,22 @@ test("a stolen token of machines changes no other node, registers no service, an
   expect(other.listed).toContain("has the name");
   thief.close();
   other.close();
+});
+
+test("without a token, a machine registers its node's maintenance, and nothing with it", async () => {
+  const { peers } = await startCluster({ "dns.port": 0, "acl.enabled": true, "agents.join_tokens": ["agents"] }, 1);
+  const machine = await pretend(peers[0], "m1");
+  const maintenance = checkInput("_node_maintenance", { status: "critical" });
+  const { denied } = await machine.write(
+    registration(nodeInput("m1"), { checks: [maintenance] }),
+    registration(nodeInput("m1"), { checks: [checkInput("disk")] }),
+    registration(nodeInput("m1"), { checks: [maintenance, checkInput("disk")] }),
+    registration(nodeInput("m1"), { checks: [maintenance], service: instanceInput("db", { origin: "agent" }) }),
+    registration(nodeInput("m1"), { checks: [{ ...maintenance, serviceId: "db" }] }),
+    registration(nodeInput("m2"), { checks: [maintenance] }),
+  );
+  expect(new Set(denied.map(({ at }) => at))).toEqual(new Set([1, 2, 3, 4, 5]));
+  machine.close();
 });
 
 test("a call that no server would read is refused before it leaves, and the connection stays", async () => {

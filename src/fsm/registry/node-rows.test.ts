@@ -67,3 +67,12 @@ test("a copy of the registry, which lacks secrets and long outputs, shows no dif
     expect(differences(NODE, rowsOn(fsm.registry, NODE), known).length > 0).toBe(known.instances.length > 0);
   }
 });
+
+test("a node's maintenance is written before the instances that it drains", () => {
+  const fsm = createKonsulFsm({ onlyNode: NODE });
+  applyNext(fsm, { kind: "registry-convert" });
+  const rows = { service: instanceInput("web", { origin: "agent" }), checks: [checkInput("_node_maintenance")] };
+  applyNext(fsm, registration(nodeInput(NODE), rows));
+  const writes = differences(NODE, rowsOn(fsm.registry, NODE), { instances: [], checks: [] });
+  expect(writes.map(({ serviceId }) => serviceId)).toEqual(["", "web"]);
+});
