@@ -142,10 +142,13 @@ async function datacenterOf(from: ConsulClient, to: ConsulClient): Promise<Datac
   return { theirs, own };
 }
 
-/** Consul's environment variables, such as `CONSUL_CACERT`, apply. */
+/** Consul's environment variables apply. With a CA or a client certificate, an address without a scheme is HTTPS. */
 function sourceOf(args: ParsedArgs, address: string): ConsulClient {
+  const hasTls = ["CACERT", "CAPATH", "CLIENT_CERT"].some(
+    (name) => (process.env[`CONSUL_${name}`]?.trim() ?? "") !== "",
+  );
   const flags = new Map([
-    ["http-addr", address],
+    ["http-addr", hasTls && !address.includes("://") ? `https://${address}` : address],
     ["token", args.one("from-token")],
   ]);
   return new ConsulClient({ one: (flag) => flags.get(flag), has: () => false });

@@ -42,7 +42,7 @@ const SOURCES = {
       ...demand,
     );
     await fetch(`${url}/v3/kv/put`, { method: "POST", body: JSON.stringify({ key: btoa("secret") }) });
-    return { flag: `--from-etcd=https://127.0.0.1:${secure}`, [Symbol.asyncDispose]: stop };
+    return { flag: `--from-etcd=127.0.0.1:${secure}`, [Symbol.asyncDispose]: stop };
   },
   Consul: async (isDemanded: boolean) => {
     const [http, secure, server, lan] = freePorts(4);
@@ -52,7 +52,7 @@ const SOURCES = {
     const child = Bun.spawn([CONSUL, "agent", "-dev", `-config-file=${folder}/consul.json`], { stdout: "ignore" });
     const put = async () => fetch(`http://127.0.0.1:${http}/v1/kv/secret`, { method: "PUT" }).catch(() => undefined);
     await until("Consul stores the key", async () => (await put())?.ok);
-    return { flag: `--from=https://127.0.0.1:${secure}`, [Symbol.asyncDispose]: async () => child.kill("SIGKILL") };
+    return { flag: `--from=127.0.0.1:${secure}`, [Symbol.asyncDispose]: async () => child.kill("SIGKILL") };
   },
 };
 
