@@ -303,7 +303,7 @@ test("HTTPS and access control come to a running cluster, and no client that wri
   for (const at of [0, 1, 2]) await authority.issue(`node-${at}`);
   const one = ports(3);
   const secure = { ...one, http: freePorts(3) };
-  const agents = [0, 1, 2].map((at) => start(one, at, []));
+  const agents = [0, 1, 2].map((at) => start(one, at, ["--join-token=secret"]));
   const urls = one.http.map((port) => `http://127.0.0.1:${port}`);
   const isWhole = async (headers = {}): Promise<boolean> => {
     const seen = await Promise.all(
@@ -321,6 +321,7 @@ test("HTTPS and access control come to a running cluster, and no client that wri
     `--tls-cert-file=${authority.file(`node-${at}.pem`)}`,
     `--tls-key-file=${authority.file(`node-${at}-key.pem`)}`,
     `--tls-plain-port=${one.http[at]}`,
+    "--join-token=secret",
     "--acl-enabled",
     `--acl-default-policy=${policy}`,
   ];

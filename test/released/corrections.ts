@@ -6,6 +6,9 @@ const FORWARDED = [
   "`curl -f` took the redirect for a stored write: a follower forwards, unless `follower_writes` is `redirect`",
 ] as const;
 
+/** The upgrade step for a server without ACLs that restores a secured backup. It served the backup's secrets to anybody. */
+export const WITHOUT_ACLS = "--acl-enabled=false";
+
 /** Promises that no longer hold, by release: what the reported difference looks like, and the reason. */
 const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
   "0.1.0": [FORWARDED],
@@ -40,6 +43,18 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     [
       /GET \/swagger\/json\.paths\.\/datacenters\/\{name\}\.delete\.statuses\.409: is missing$/,
       "409 said that the cluster version is below 6, at which no server serves any more",
+    ],
+    [
+      /^DELETE \/kv\/\?cas=1\.error: was ="invalid_key", is "bad_request"$/,
+      "it is still 400, and now names the parameter",
+    ],
+    [
+      /GET \/swagger\/json\.paths\.\/kv\/\.delete\.parameters\.cas: is missing$/,
+      "a deletion of all keys has always rejected `cas`",
+    ],
+    [
+      /^past GET \/kv\/\?prefix=h\/&at=<good>&rows\.field: was ="rows", is "at"$/,
+      "it is still 400, and names the parameter that the mode does not take",
     ],
   ],
   "0.7.0": [

@@ -284,7 +284,7 @@ test("a list shows values only to who may read them, and only who may delete a k
       await call(agent, reader, `GET /kv/?${query}`),
       await call(agent, lister, `GET /kv/?${query}`),
     ];
-    expect([query, seen.status]).toEqual([query, 200]);
+    expect([query, seen.status]).toEqual([query, new Set(query.split("&")).size === 1 ? 200 : 400]);
     expect([query, text.includes("kv:read")]).toEqual([query, seen.text.includes("hidden")]);
     expect(text).not.toContain("hidden");
   }
