@@ -96,11 +96,11 @@ export class WatchStream {
   /** Cancels the watches that have lost their permission. Returns why the whole stream must end, if it must. */
   onDenial(denial: Failure): Failure | undefined {
     if (!(denial instanceof ApiError) || denial.code !== "permission_denied") return denial;
+    // The responses that wait cannot be told apart any more. They are checked again after the end, without any watcher.
+    if (this.#out.hasQueue) return REVOKED;
     const { caller } = this.#call;
     const denied = [...this.#watchers.values()].filter(({ needs }) => !needs.every((need) => caller.may(need)));
     if (denied.length === this.#watchers.size) return denial;
-    // The responses that wait cannot be told apart any more.
-    if (this.#out.hasQueue) return REVOKED;
     for (const watcher of denied) this.#remove(watcher);
     for (const { id } of denied)
       this.#out.send({ header: this.#call.header(), watch_id: id, canceled: true, cancel_reason: DENIALS.denied });

@@ -124,7 +124,7 @@ async function startWatchesWithToken() {
   void watch.ended.then(() => (stream.isEnded = true));
   for (const prefix of ["b/1", "a/"]) watch.send({ create_request: under(prefix) });
   await until("both watches are created", () => responses.length === 2);
-  const write = async (key) => agent.call(`PUT /kv/${key}`, "v", root);
+  const write = async (key, value = "v") => agent.call(`PUT /kv/${key}`, value, root);
   const events = () => responses.flatMap((one) => one.events);
   return { watch, stream, responses, events, permit, write };
 }
@@ -145,6 +145,22 @@ test.each([
   expect(new Set(events().map(({ kv }) => Buffer.from(kv.key).toString()))).toEqual(new Set(["b/1"]));
   const cancelled = responses.filter(({ watch_id, canceled }) => watch_id === 1 && canceled);
   expect(cancelled).toMatchObject([{ cancel_reason: expect.stringContaining("permission denied") }]);
+});
+
+test("responses that wait for a slow client are dropped when one of its watches loses its permission", async () => {
+  const { watch, stream, events, permit, write } = await startWatchesWithToken();
+  const count = 40;
+  watch.pause();
+  for (let at = 0; at < count; at += 1) await write(`a/${at}`, "v".repeat(400_000));
+  await permit([]);
+  await write("b/1");
+  watch.resume();
+  await until(
+    "the stream ends or catches up",
+    () => stream.isEnded || events().some(({ kv }) => kv.value.length === 1),
+  );
+  expect(stream.isEnded).toBe(true);
+  expect([(await watch.ended)["grpc-status"], events().length < count]).toEqual(["14", true]);
 });
 
 test("a stream no longer needs the permission of a cancelled watch", async () => {
