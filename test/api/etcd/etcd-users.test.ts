@@ -100,6 +100,9 @@ test("a user that only reads holds its own leases and no others, at a follower a
   await admin.done("auth/user/add", { name: "idle", password: "pw" });
   const rules = [{ resource: "kv", prefix: "", capabilities: ["read"] }];
   await leader.call("PUT /acl/policies/anonymous", { rules }, { "x-konsul-token": token });
+  const { secret: native } = (
+    await leader.call("POST /acl/tokens", { policies: ["anonymous"] }, { "x-konsul-token": token })
+  ).body;
   const foreign = (await admin.done("lease/grant", { TTL: 600 })).ID;
   await untilApplied();
   for (const { etcd } of [followers[0], machine]) {
@@ -112,7 +115,7 @@ test("a user that only reads holds its own leases and no others, at a follower a
     for (const path of ["keepalive", "revoke", "timetolive"])
       expect(JSON.stringify(await reader.call(`lease/${path}`, { ID: foreign }))).toContain("permission denied");
     await reader.done("lease/revoke", { ID });
-    for (const secret of ["", await admin.logIn("idle", "pw")])
+    for (const secret of ["", native, await admin.logIn("idle", "pw")])
       expect((await gateway(etcd, secret).call("lease/grant", { TTL: 600 })).code).toBe(secret === "" ? 3 : DENIED);
   }
 });
