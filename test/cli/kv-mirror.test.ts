@@ -98,6 +98,7 @@ describe.concurrent("one pass", () => {
       "a konsul/mirror/b",
     ])
       expect((await run(`kv mirror ${words} --from east`)).code, words).toBe(2);
+    expect(await once("a --from-token-file missing")).toMatchObject(failed("missing (--from-token-file)"));
     expect(await run("kv mirror a")).toMatchObject(failed("--from is required", 2));
     expect(await valuesAt(west, "none/")).toEqual({ a: "stays" });
   });
@@ -161,6 +162,27 @@ describe.concurrent("one pass", () => {
     await link(rebuilt, sites.west);
     expect(await once("app", sites.west)).toMatchObject(failed("was emptied, restored or replaced"));
     expect(await valuesAt(sites.west, "app/")).toEqual({ a: "new" });
+  });
+
+  test("stops for a source whose index is lower than that of the copy", async () => {
+    await write(east, { "behind/a": "old" });
+    await once("behind");
+    const origin = JSON.parse((await west.call("GET /kv?key=konsul/mirror/behind/")).body.value);
+    await write(west, { "behind/a": "new", "konsul/mirror/behind/": JSON.stringify({ ...origin, index: 1e9 }) });
+    expect(await once("behind")).toMatchObject(failed("was emptied, restored or replaced"));
+    expect(await valuesAt(west, "behind/")).toEqual({ a: "new" });
+    expect([(await once("behind --yes")).code, (await once("behind")).code]).toEqual([0, 0]);
+  });
+
+  test("writes nothing if the copy is made independent after its plan", async () => {
+    await write(east, { "late/a": "1" });
+    await once("late");
+    await write(east, { "late/a": "2" });
+    using proxy = proxyOf(west, async (url) => {
+      if (url.pathname === "/kv/txn") await run("kv delete konsul/mirror/late/");
+    });
+    expect(await once("late", { url: proxy.url.origin })).toMatchObject(failed("late/ has keys, and is no mirror"));
+    expect(await valuesAt(west, "late/")).toEqual({ a: "1" });
   });
 });
 

@@ -84,7 +84,8 @@ export async function planPass(mirror: Mirror): Promise<Plan> {
   const names = new Set(wanted.map(({ entry }) => entry.key));
   const current = all.filter(({ entry }) => entry.ttl === undefined || names.has(entry.key));
   const plan = await compare(current, wanted);
-  const isContinued = before?.lineage === origin.lineage && oldestIndex <= before.index;
+  // A source that was started from an old copy of its disk keeps its lineage and its keys' indexes.
+  const isContinued = before?.lineage === origin.lineage && oldestIndex <= before.index && before.index <= index;
   return {
     ...plan,
     skipped: [...leftOut, ...plan.skipped],

@@ -37,10 +37,19 @@ function mirrorOf(args: ParsedArgs): Mirror {
   if (name === "") throw new UsageError("--from is required: the name of a linked datacenter");
   if ([from, to].some((prefix) => RECORDS.startsWith(prefix) || prefix.startsWith(RECORDS)))
     throw new UsageError(`A prefix must not be empty, or overlap ${RECORDS}`);
+  const copy = { client: new Client(args), prefix: to };
+  return { name, source: { client: sourceClient(args.with("datacenter", name)), prefix: from }, copy };
+}
+
+function sourceClient(args: ParsedArgs): Client {
   const tokenFile = args.one("from-token-file");
-  const theirs = tokenFile === undefined ? args : args.without("token").with("token-file", tokenFile);
-  const source = { client: new Client(theirs.with("datacenter", name)), prefix: from };
-  return { name, source, copy: { client: new Client(args), prefix: to } };
+  if (tokenFile === undefined) return new Client(args);
+  try {
+    return new Client(args.without("token").with("token-file", tokenFile));
+  } catch (cause) {
+    if (!(cause instanceof CommandFailed)) throw cause;
+    throw new CommandFailed(cause.message.replace("--token-file", "--from-token-file"));
+  }
 }
 
 async function once(args: ParsedArgs, sides: Mirror): Promise<number> {
