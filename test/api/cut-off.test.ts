@@ -7,7 +7,7 @@ import { Konsul } from "../../src/client/package.ts";
 import { konsul as command, startCommand } from "../cli/command.ts";
 import { expectListed } from "../listed.ts";
 import { until } from "../until.ts";
-import { SOON_MISSED, startCluster, stopAgents } from "./agent.ts";
+import { SOON_MISSED, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 import { partitionable } from "./cut-off.ts";
 import { ROUTES } from "./leaks/requests.ts";
 
@@ -218,6 +218,14 @@ describe("at the server that is cut off", () => {
     const [current, stale] = await Promise.all([run(line), run(`${line} --stale`)]);
     expect(current).toMatchObject({ code: 1, out: "", problems: expect.stringContaining("add --stale") });
     expect(stale).toMatchObject({ code: 0, out: expect.stringContaining(OLD) });
+  });
+
+  test.concurrent("an export to a directory fails with advice, and works with --stale", async () => {
+    const directory = temporaryFolder();
+    const line = `kv export ${OLD}/ --dir ${directory}`;
+    expect(await run(line)).toMatchObject({ code: 1, problems: expect.stringContaining("add --stale") });
+    expect(await run(`${line} --stale`)).toMatchObject({ code: 0 });
+    expect(readFileSync(`${directory}/plain`, "utf8")).toBe(OLD);
   });
 
   test("a command reads an applied index without a flag", async () => {

@@ -4,7 +4,7 @@ import type { Command, ParsedArgs } from "../command.ts";
 let isOffered = false;
 
 /** The flags that do not go with `--stale`, and the flag itself. */
-const EXCLUDING = ["stale", "consistent", "cache", "dir"];
+const EXCLUDING = ["stale", "consistent", "cache"];
 
 /** Notes whether the command reads keys, and could still be given `--stale`. */
 export function noteStaleFlag({ path, flags }: Command, args: ParsedArgs): void {

@@ -12,12 +12,13 @@ import { withProgress } from "../terminal/progress.ts";
 import { replaceFile } from "../watch/replace-file.ts";
 import { failureLines, keysText, skippedFields, warnAllSkipped, type Skipped } from "./bulk-change.ts";
 import { directoriesOf, directoryPrefix, pathProblem, readFileKeys } from "./file-keys.ts";
+import { consistencyOf } from "./keys.ts";
 import { FILES_PER_TURN, pathBytes, realDirectory } from "./read-directory.ts";
 
 /** Writes a file for each key under a prefix, for `kv sync`. */
 export async function exportDirectory(args: ParsedArgs, directory: string): Promise<number> {
   const prefix = directoryPrefix(args.positionals[0] ?? "");
-  const found = await readFileKeys(new Client(args), prefix);
+  const found = await readFileKeys(new Client(args), prefix, { consistent: consistencyOf(args) });
   const [keys, { parents }] = [new Map(found.keys), found];
   // A sync leaves a held key alone, but its value is data.
   const unfit = found.skipped.flatMap((skip): Skipped | readonly Skipped[] => {

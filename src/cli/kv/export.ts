@@ -15,7 +15,6 @@ export async function exportKeys(args: ParsedArgs): Promise<number> {
   const isConsul = args.has("consul");
   const directory = args.one("dir");
   if (directory !== undefined && isConsul) throw new UsageError("Use either --dir or --consul");
-  if (directory !== undefined && args.has("stale")) throw new UsageError("Use either --dir or --stale");
   if (directory !== undefined) return exportDirectory(args, directory);
   if (args.has("overwrite")) throw new UsageError("--overwrite needs --dir");
   const failures: Skipped[] = [];

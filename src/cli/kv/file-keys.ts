@@ -1,13 +1,13 @@
 // Which keys correspond to files. Export and sync share this rule, so a sync never prunes what an export left out.
 import { canonicalKey, keyBytes, LOCK_LABEL, printable, targetHold, urlKey } from "../../base/index.ts";
-import { toStored } from "../../bulk/index.ts";
+import { toFields, toStored } from "../../bulk/index.ts";
 import { failure, type Client } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { Skipped } from "./bulk-change.ts";
-import { currentKeys } from "./key-pages.ts";
+import { KeyPages } from "./key-pages.ts";
 import { pathOf } from "./keys.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -30,19 +30,29 @@ export interface FileKeys {
   readonly parents: ReadonlySet<string>;
 }
 
+interface ReadOptions {
+  readonly isExcluded?: PathTest;
+  /** The parameter `consistent` of the list. */
+  readonly consistent?: "true" | "false";
+}
+
 /** `app` means `app/`, which does not match `app2/`. */
 export function directoryPrefix(given: string): string {
   return canonicalKey(given === "" || given.endsWith("/") ? given : `${given}/`);
 }
 
 /** @throws CommandFailed */
-export async function readFileKeys(client: Client, prefix: string, isExcluded?: PathTest): Promise<FileKeys> {
+export async function readFileKeys(
+  client: Client,
+  prefix: string,
+  { isExcluded, consistent = "true" }: ReadOptions,
+): Promise<FileKeys> {
   const [keys, leftAlone] = [new Map<string, Fields>(), new Map<string, Fields>()];
   const skipped: Skipped[] = [];
   const firstKeyPath = pathOf(undefined, { prefix, limit: "1" });
   const read = async (): Promise<void> => {
     const isPartial = isExcluded !== undefined && (await client.request("GET", firstKeyPath)).status === 403;
-    for await (const fields of isPartial ? readableKeys(client, prefix) : currentKeys(client, prefix)) {
+    for await (const fields of isPartial ? readableKeys(client, prefix) : listedKeys(client, { prefix, consistent })) {
       const key = String(fields["key"]);
       const skip =
         isExcluded?.(key.slice(prefix.length)) === true
@@ -59,6 +69,10 @@ export async function readFileKeys(client: Client, prefix: string, isExcluded?: 
     leftAlone,
     parents: new Set([...keys.keys()].flatMap(directoriesOf).filter((one) => keys.has(one))),
   };
+}
+
+async function* listedKeys(client: Client, parameters: Readonly<Record<string, string>>): AsyncGenerator<Fields> {
+  for await (const page of new KeyPages(client).all(parameters)) yield* page.map(toFields);
 }
 
 /** A list with values is denied as a whole if any key is, so the readable keys are read one by one. */

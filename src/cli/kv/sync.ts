@@ -34,7 +34,7 @@ export async function sync(args: ParsedArgs): Promise<number> {
   // An unset shell variable must not empty the store.
   if (prefix === "" && args.has("prune")) throw new UsageError("--prune needs a PREFIX that is not empty");
   const isExcluded = exclusionOf(args.all("exclude"));
-  const current = await readFileKeys(client, prefix, args.has("exclude") ? isExcluded : undefined);
+  const current = await readFileKeys(client, prefix, args.has("exclude") ? { isExcluded } : {});
   const found = await readDirectory(directory, isExcluded);
   const { plan, unwritable, notes } = await planSync(args, prefix, found, current);
   if (found.files.size === 0 && (plan.steps.length > 0 || plan.skipped.some(({ reason }) => reason === EMPTY)))
