@@ -167,7 +167,7 @@ afterAll(async () => {
 });
 
 test("every command that only reads keys or their history has --stale", () => {
-  const writing = ["put", "delete", "txn", "revert", "erase", "copy", "move", "import", "sync"].map(
+  const writing = ["put", "delete", "txn", "revert", "erase", "copy", "move", "import", "sync", "mirror"].map(
     (name) => `kv ${name}`,
   );
   const without = KV_COMMANDS.filter(({ flags }) => !flags.some(({ name }) => name === "stale"));
