@@ -291,7 +291,10 @@ async function searchesIn(get, keys) {
   // A busy machine may lose the quorum again.
   const oldest = outages.no_leader.slice(-1);
   const servers = outages.servers.filter(({ from }) => from <= oldest[0]?.to).map(({ server }) => server);
-  return { ...all, "history of the lost quorum": { no_leader: oldest, servers: [...new Set(servers)].toSorted() } };
+  return {
+    ...all,
+    "history of the lost quorum": { no_leader: oldest, servers: [...new Set<string>(servers)].toSorted() },
+  };
 }
 
 /** Replaces long values by their length and the beginning of their hash. */
