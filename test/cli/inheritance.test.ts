@@ -3,7 +3,7 @@ import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
-import { KONSUL } from "../executable.ts";
+import { defaultBuild, KONSUL } from "../executable.ts";
 import { requires } from "../requires.ts";
 import { untilLines } from "../until.ts";
 
@@ -129,18 +129,21 @@ test.if(hasTools)("a lock and its command reach the local agent without the prox
   expect([code, proxied, (await agent.call("GET /kv/proxied")).status]).toEqual([0, [], 404]);
 });
 
-test.if(hasTools)("without a JIT, kv env starts what env starts, and names what the command lacks", async () => {
-  await agent.call("PUT /kv/bytes/odd", Uint8Array.of(0xff));
-  writeFileSync(join(directory, "without-interpreter"), 'echo "$A" "$@"', { mode: 0o755 });
-  const env = async (words) => run(`BUN_JSC_useJIT=0 konsul kv env ${words}`);
-  expect(await env("app -- without-interpreter x")).toEqual({ out: "1 x\n", problems: "", code: 0 });
-  expect((await env("app -- missing")).code).toBe(127);
-  expect((await env("app -- /etc/passwd")).code).toBe(126);
-  expect(await env("bytes -- true 7</dev/null")).toMatchObject({
-    code: 0,
-    problems: expect.stringMatching(/no JIT.*descriptors: 7\n.*not UTF-8 are replaced in: ODD\n$/),
-  });
-});
+test.if(hasTools && requires(defaultBuild()))(
+  "without a JIT, kv env starts what env starts, and names what the command lacks",
+  async () => {
+    await agent.call("PUT /kv/bytes/odd", Uint8Array.of(0xff));
+    writeFileSync(join(directory, "without-interpreter"), 'echo "$A" "$@"', { mode: 0o755 });
+    const env = async (words) => run(`BUN_JSC_useJIT=0 konsul kv env ${words}`);
+    expect(await env("app -- without-interpreter x")).toEqual({ out: "1 x\n", problems: "", code: 0 });
+    expect((await env("app -- missing")).code).toBe(127);
+    expect((await env("app -- /etc/passwd")).code).toBe(126);
+    expect(await env("bytes -- true 7</dev/null")).toMatchObject({
+      code: 0,
+      problems: expect.stringMatching(/no JIT.*descriptors: 7\n.*not UTF-8 are replaced in: ODD\n$/),
+    });
+  },
+);
 
 test.if(hasTools).each(["lock", "watch"])(
   "%s starts a command without descriptors that exceed the limit",
