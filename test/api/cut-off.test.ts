@@ -16,6 +16,8 @@ const OLD = "OLDOLD";
 const NEW = "NEWNEW";
 /** A stream that shows no key within this time counts as waiting. */
 const STREAM_MS = 1500;
+/** Before the partition, a slow stream must not be taken for one that reads no keys. */
+const FIRST_STREAM_MS = 8000;
 /** With these, a request accepts a stale read. */
 const ACCEPTING = new Set(["stale", "max_stale", "max_age", "min_index", "index", "cached"]);
 
@@ -106,9 +108,9 @@ function allRequests() {
 }
 
 /** The body of a success, as far as it has arrived. Empty: the request has failed. A backup is not searched. */
-async function send({ method, url, body, isStream }) {
+async function send({ method, url, body, isStream }, streamMs) {
   const address = url.startsWith("/v3/") ? follower.etcd : follower.url;
-  const signal = AbortSignal.timeout(isStream ? STREAM_MS : 20_000);
+  const signal = AbortSignal.timeout(isStream ? streamMs : 20_000);
   let text = "";
   try {
     const response = await fetch(`${address}${url}`, {
@@ -126,11 +128,11 @@ async function send({ method, url, body, isStream }) {
   }
 }
 
-async function sendAll(requests) {
+async function sendAll(requests, streamMs = STREAM_MS) {
   const queue = requests.values();
   const results = [];
   const work = async () => {
-    for (const request of queue) results.push({ ...request, text: await send(request) });
+    for (const request of queue) results.push({ ...request, text: await send(request, streamMs) });
   };
   await Promise.all(Array.from({ length: 200 }, work));
   return results;
@@ -156,7 +158,7 @@ beforeAll(async () => {
   planted = { session: session.id, start: session.create_index };
   planted.old = await plant(OLD);
   await untilApplied();
-  reads = (await sendAll(allRequests())).filter(({ text }) => shows(text, OLD));
+  reads = (await sendAll(allRequests(), FIRST_STREAM_MS)).filter(({ text }) => shows(text, OLD));
   network.cutOff(`node-${nodes.indexOf(follower)}`);
   planted.new = await plant(NEW);
   await leader.call(`DELETE /kv/${OLD}/?recurse`);

@@ -166,7 +166,8 @@ async function paste(command) {
 /** Runs the command, and then its printed undo. Returns the number of its writes, and the keys that it has left. */
 async function check(name, prepare, loss, { at, done }) {
   const root = `${crypto.randomUUID()}/`;
-  const words = `${name} ${await prepare(root)}`.split(" ");
+  // A slow response must not count as a lost one. The undo inherits the flag.
+  const words = `${name} ${await prepare(root)}${name in WITH_UNDO ? " --timeout 50s" : ""}`.split(" ");
   const start = await stateOf(root, at);
   using proxy = await lossyProxy(at.url, loss);
   const { code, problems } = await (words[0] === "consul"
