@@ -53,7 +53,7 @@ async function rendered(text: string, client: Client, states: Map<string, State 
       if (unknown.length === 0) throw cause;
     }
     for (const source of unknown)
-      states.set(JSON.stringify(source), (await follow(client, source).next()).value ?? undefined);
+      states.set(JSON.stringify(source), (await follow(client, source, { isStale: false }).next()).value ?? undefined);
   }
 }
 
