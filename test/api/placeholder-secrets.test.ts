@@ -35,7 +35,8 @@ test("every secret setting either rejects a placeholder or reports it, without q
   expect([secrets.length > 3, files.length > 2]).toEqual([true, true]);
   for (const { key, isSecret } of [...secrets, ...files]) {
     const base = { "acl.enabled": true, "raft.bootstrap": true, "raft.bind_addr": "127.0.0.1:7000" };
-    const text = JSON.stringify({ ...base, [key]: isSecret ? PLACEHOLDER : fileWith(PLACEHOLDER) });
+    const joining = key.startsWith("raft.") ? {} : { "raft.join_tokens": [crypto.randomUUID()] };
+    const text = JSON.stringify({ ...base, ...joining, [key]: isSecret ? PLACEHOLDER : fileWith(PLACEHOLDER) });
     const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "settings", text } });
     const found = config.ok
       ? securityFindings(config.value, { isDev: false, configFiles: [] }).filter(

@@ -48,6 +48,7 @@ const ALWAYS = { "/acl/tokens": { policies: [] }, "/acl/policies/{name}": RULES,
 const PLACES = {
   "/kv": "/kv?key=a",
   "PUT /kv/": "/kv/?revert=now&dry_run",
+  "DELETE /kv/": "/kv/?recurse",
   "/health/check/{id}": "/health/check/service:web",
 };
 

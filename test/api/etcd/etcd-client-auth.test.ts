@@ -61,7 +61,7 @@ test.each(["optional", "require"])("with %s, only a valid certificate with the n
   expect((await server.asAdmin("GET /security")).body.findings).toEqual([]);
 
   await shell("cd secrets && konsul tls cert create --client other");
-  expect(await put(pairOf("secrets/other"))).toBe(401);
+  expect(await put(pairOf("secrets/other"))).toBe(403);
   const settings = settingsIn(file("prod/server.yaml"));
   const issue = async (certificate, key, days) => {
     const { value } = await issueManually({ certificate, key }, { name: "kube-apiserver", days });
