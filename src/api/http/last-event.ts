@@ -23,9 +23,10 @@ export function withLastEvent(
       if (value === undefined) return controller.close();
       isBetweenEvents = value.at(-1) === NEWLINE && value.at(-2) === NEWLINE;
       controller.enqueue(value);
-    } catch (failure) {
+    } catch {
       const error = cause();
-      if (error === undefined) throw failure;
+      // The runtime would print a reason to stderr.
+      if (error === undefined) return controller.error();
       if (isBetweenEvents) controller.enqueue(utf8(lastEvent(error)));
       controller.close();
     }
