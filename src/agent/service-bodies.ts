@@ -6,7 +6,7 @@ import { parseYaml } from "../config/index.ts";
 
 type Body = Readonly<Record<string, unknown>>;
 
-/** Of a service or a check. YAML would read `version: 1.10` as the number 1.1. */
+/** These fields of a service or a check are text. YAML would read `version: 1.10` as the number 1.1. */
 const TEXT_FIELDS: ReadonlySet<string> = new Set(["name", "id", "address", "token", "tags", "meta"]);
 
 /** One service, a list of them, or a list below `services`. `content` is the parsed text. @throws SettingsError */

@@ -10,7 +10,7 @@ type State = "passing" | "critical" | "retrying";
 /** Tells the state of a running mirror to its log, and to the service of `--service`. */
 export class MirrorService {
   readonly #name: string | undefined;
-  /** Undefined: the name has not been checked yet. */
+  /** Whether the service has yet to be registered. Undefined: its name has not been checked. */
   #wasMissing: boolean | undefined;
   #said = "";
 

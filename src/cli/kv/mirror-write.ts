@@ -17,7 +17,7 @@ import { RECORDS, type Plan } from "./mirror-plan.ts";
 /** The record takes two of a transaction's 128 operations, and some of its 1 MiB. */
 const BATCH = { countMax: 126, sizeMax: 2 ** 20 - 2 ** 13, sizeOf };
 
-/** False: another process has changed the record, so the rest of the plan is outdated. @throws as `apply` */
+/** Returns whether the plan was written to its end, which another process prevents by changing the record. @throws as `apply` */
 export async function writePass(given: Sender, prefix: string, plan: Plan, run: Run): Promise<boolean> {
   const sender = allowingLargeValues(given);
   const record = { key: RECORDS + prefix, value: JSON.stringify(plan.origin), flags: "0" };

@@ -12,7 +12,7 @@ import { MirrorService } from "./mirror-service.ts";
 import { writePass } from "./mirror-write.ts";
 import { senderOf } from "./sender.ts";
 
-/** Of a blocking query, and so the interval of heartbeats. */
+/** The wait of a blocking query, and so the interval of heartbeats. */
 const WAIT_MS = 10_000;
 /** A timer may fire a little early. */
 const TIMER_SLACK_MS = 100;

@@ -153,7 +153,7 @@ class KindCopy {
     );
   }
 
-  /** As with keys, a deletion is followed only for a copy from this etcd, and not if that may have lost data. */
+  /** A deletion is followed as that of a key: only for a copy from this etcd, and not if that may have lost data. */
   #findVanished(absent: ReadonlySet<string>): void {
     const { record } = this.#run;
     const { noun } = this.#kind;
