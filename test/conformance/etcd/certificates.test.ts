@@ -41,7 +41,7 @@ test.if(requires("go"))("a listed certificate has the permissions of its token, 
   expect(await put("app", "app/1")).toBe("ok");
   expect(await put("app", "b")).toBe("etcdserver: permission denied");
   expect(await put("app", "b", { user: `any:${token}` })).toBe("ok");
-  for (const name of ["other", "early"]) expect(await put(name, "app/1")).toBe("etcdserver: user name is empty");
+  for (const name of ["other", "early"]) expect(await put(name, "app/1")).toBe("etcdserver: permission denied");
   expect(agent.log()).toContain("Cannot read the token of a client certificate");
 
   const tlsOf = (as: string) =>
