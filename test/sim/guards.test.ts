@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { SLOW_WRITE_TIMEOUTS } from "../../src/raft/log/durability.ts";
 import { inBrokenTree } from "./planted/broken-tree.ts";
 import { BUGS } from "./planted/bugs.ts";
 import { parsePlan, planText } from "./plan-codec.ts";
@@ -99,7 +100,8 @@ describe("canaries: the guards of the runs would notice", () => {
     transferEnds.onStarted(process);
     scene.run(500);
     transferEnds.onRefusal(process, "transfer-in-progress");
-    scene.run(500);
+    // A transfer's deadline allows for four writes on a slow disk.
+    scene.run(500 + 4 * SLOW_WRITE_TIMEOUTS * 500);
     transferEnds.onRefusal(process, "not-leader");
     expect(() => transferEnds.onRefusal(process, "transfer-in-progress")).toThrow("a transfer ends");
     transferEnds.onStarted(process);
