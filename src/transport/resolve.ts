@@ -37,9 +37,8 @@ export async function resolveName(host: string, timeoutMs = Infinity): Promise<r
   } catch (cause) {
     return resolveAfterFailure(host, cause, endsAt - performance.now());
   }
-  const waitMs = endsAt - performance.now();
-  // A slow response came from no cache, and localhost never moves.
-  return waitMs <= 0 || host === "localhost" ? cached : present.of(host, cached, waitMs);
+  // A slow response may come from the cache too, after a wait for the other address family. Localhost never moves.
+  return host === "localhost" ? cached : present.of(host, cached, endsAt - performance.now());
 }
 
 /** Asks the system for a name that the runtime could not resolve. @throws Error */
