@@ -29,7 +29,10 @@ test("finalize waits for all servers, and then this build neither starts nor joi
   await upgrade(0);
   const second = await upgrade(1);
   await until("finalize names the server that is behind", finalize, {
-    is: ({ code, problems }) => code === 1 && problems.includes(`supports at most ${KNOWN}`),
+    is: ({ code, problems }) => code === 1 && problems.includes("the voters run different releases"),
+  });
+  await until("the leader refuses too", async () => call(url, "POST /cluster/upgrade/finalize"), {
+    is: ({ status, text }) => status >= 400 && text.includes(`supports at most ${KNOWN}`),
   });
   await upgrade(2);
   await until("the upgrade is finalized", finalize, { is: ({ code }) => code === 0 });
