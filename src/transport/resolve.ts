@@ -33,12 +33,27 @@ export async function resolveName(host: string, timeoutMs = Infinity): Promise<r
   followSettings();
   let cached: readonly string[];
   try {
-    cached = addressesIn(await Bun.dns.lookup(host));
+    cached = await askRuntime(host, endsAt - performance.now());
   } catch (cause) {
     return resolveAfterFailure(host, cause, endsAt - performance.now());
   }
-  // A slow response may come from the cache too, after a wait for the other address family. Localhost never moves.
+  // A slow response may come from the cache too. Localhost never moves.
   return host === "localhost" ? cached : present.of(host, cached, endsAt - performance.now());
+}
+
+/**
+ * If DNS is silent, the runtime holds back the cached addresses of one family for a second, while it asks for the
+ * other. That would fail a check with a short timeout, so either family is enough after `waitMs`. @throws Error
+ */
+async function askRuntime(host: string, waitMs: number): Promise<readonly string[]> {
+  const both = Bun.dns.lookup(host);
+  const late = Promise.withResolvers<undefined>();
+  const timer = setTimeout(late.resolve, waitMs);
+  const inTime = await Promise.race([both, late.promise]).finally(() => clearTimeout(timer));
+  if (inTime !== undefined) return addressesIn(inTime);
+  const either = Promise.any([both, Bun.dns.lookup(host, { family: 4 }), Bun.dns.lookup(host, { family: 6 })]);
+  // The error of `both` counts, as it covers both families.
+  return addressesIn(await Promise.race([both, either.catch(async () => both)]));
 }
 
 /** Asks the system for a name that the runtime could not resolve. @throws Error */
