@@ -1,5 +1,5 @@
 import { plural } from "../base/index.ts";
-import { Client, failure, warnIfPending, type ApiResponse } from "./agent-api/client.ts";
+import { Client, failure, isPending, type ApiResponse } from "./agent-api/client.ts";
 import { listIn, toRecord } from "./agent-api/json-record.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
@@ -22,7 +22,7 @@ interface Target {
   /** The token cannot read all services, so others than those of `lastInstanceOf` may be affected. */
   readonly isFiltered?: boolean;
   /** Returns the label, which the response may have completed. */
-  readonly write: () => Promise<string>;
+  readonly write: () => Promise<{ readonly label: string; readonly isPending: boolean }>;
 }
 
 export async function serviceMaintenance(args: ParsedArgs): Promise<number> {
@@ -41,8 +41,8 @@ export async function serviceMaintenance(args: ParsedArgs): Promise<number> {
     write: async () => {
       const response = await client.request("PUT", `${path}/maintenance?${query.toString()}`);
       if (response.status >= 300) throw failure(response);
-      warnIfPending(response.headers);
-      return instanceLabel({ name, id, node: toRecord(response.bytes)["node"] ?? found?.["machine"] });
+      const label = instanceLabel({ name, id, node: toRecord(response.bytes)["node"] ?? found?.["machine"] });
+      return { label, isPending: isPending(response) };
     },
   });
 }
@@ -103,7 +103,7 @@ export async function machineMaintenance(args: ParsedArgs): Promise<number> {
         : client.request("PUT", "/v1/catalog/deregister", { Node: node, CheckID: check.CheckID }));
       // Consul's API returns its errors as plain text.
       if (response.status >= 300) throw new CommandFailed(new TextDecoder().decode(response.bytes).trim());
-      return label;
+      return { label, isPending: false };
     },
   });
 }
@@ -119,18 +119,21 @@ function readMode(args: ParsedArgs): boolean {
 async function apply(args: ParsedArgs, target: Target): Promise<number> {
   const { label, fields, lastInstanceOf, isFiltered = false, write } = target;
   if (args.has("disable")) {
-    const note = `Ended the maintenance of ${await write()}`;
+    const ended = await write();
+    const note = `${ended.isPending ? "Pending: the end of" : "Ended"} the maintenance of ${ended.label}`;
     return printResult(args, { ...fields, maintenance: false }, { note });
   }
   const isDryRun = args.has("dry-run");
   const services = (lastInstanceOf ?? []).join(", ");
   if (services !== "" && shouldPrompt(args))
     await confirmOrCancel(`This leaves no healthy instance of ${services}. Continue?`);
-  const result = isDryRun
-    ? `Would put ${label} into maintenance. Nothing was changed`
-    : `Put ${await write()} into maintenance`;
+  const result = isDryRun ? `Would put ${label} into maintenance. Nothing was changed` : startText(await write());
   const json = { ...fields, maintenance: true, dry_run: isDryRun, last_instance_of: lastInstanceOf };
   return printResult(args, json, { note: [result, impactText(lastInstanceOf), ...(isFiltered ? [FILTERED] : [])] });
+}
+
+function startText(started: Awaited<ReturnType<Target["write"]>>): string {
+  return started.isPending ? `Pending: the maintenance of ${started.label}` : `Put ${started.label} into maintenance`;
 }
 
 function impactText(services: Target["lastInstanceOf"]): string {

@@ -1,6 +1,6 @@
 import { plural, printable } from "../base/index.ts";
 import { withQuery } from "../client/index.ts";
-import { Client, failure, warnIfPending } from "./agent-api/client.ts";
+import { Client, failure } from "./agent-api/client.ts";
 import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
 import { timeOf } from "./cluster/problems.ts";
 import { noteRegistrationProblems, tryAttention } from "./cluster/registration-notes.ts";
@@ -160,7 +160,6 @@ export async function deregister(args: ParsedArgs): Promise<number> {
   if (response.status === 404 && !isOfAll && !args.has("id"))
     throw new CommandFailed(`${failure(response).message}. Name another instance with --id, or all with --all`);
   if (response.status >= 300) throw failure(response);
-  warnIfPending(response.headers);
   const body = toRecord(response.bytes);
   const [removed, spared] = [listIn(body, "instances"), listIn(body, "spared")];
   const note = [

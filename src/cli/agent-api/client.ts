@@ -136,10 +136,7 @@ export class Client {
 
   /** The successful response of `write`. */
   async change<M extends string, P extends string>(method: M, path: P, body?: unknown): Promise<ResponseOf<M, P>> {
-    const response = await this.write(method, path, body);
-    const changed = bodyOf(response);
-    warnIfPending(response.headers);
-    return asDeclared(changed);
+    return asDeclared(bodyOf(await this.write(method, path, body)));
   }
 
   /** A long response as it arrives, after the retries of `request`. `busyMs`: how long the agent works before. */
@@ -173,7 +170,9 @@ export class Client {
     const shouldRetry = (error: KonsulError): boolean =>
       request.shouldRetry?.(error) !== false || (isReset(error) && (resets += 1) === 1);
     try {
-      return await this.transport.request({ ...request, shouldRetry });
+      const reply = await this.transport.request({ ...request, shouldRetry });
+      warnIfPending(reply);
+      return reply;
     } catch (cause) {
       throw toCommandError(cause, request.method);
     }
@@ -268,10 +267,15 @@ function bodyOf(response: ApiResponse): Body {
   return toRecord(response.bytes);
 }
 
-/** A client agent accepts changes to its services even while the cluster cannot. The user must know that. */
-export function warnIfPending(headers: Headers): void {
-  if (headers.get("x-konsul-pending") !== "true") return;
+/** A client agent accepts changes to its services even while the cluster cannot. */
+export function isPending({ status, headers }: Pick<ApiResponse, "status" | "headers">): boolean {
+  return status < 300 && headers.get("x-konsul-pending") === "true";
+}
+
+/** Both clients call this for every response, so that no command can miss it. */
+export function warnIfPending(response: Pick<ApiResponse, "status" | "headers">): void {
+  if (!isPending(response)) return;
   say.warn(
-    "Only the local agent has this change so far, and will sync it to the cluster later: see konsul cluster status",
+    "Only the local agent has this change so far, so it is not in effect yet. The agent will sync it to the cluster later: see konsul cluster status",
   );
 }

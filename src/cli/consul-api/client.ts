@@ -52,6 +52,7 @@ export class ConsulClient {
   /** @throws Unreachable if a later attempt may succeed, else CommandFailed */
   async request(path: string, options: RequestOptions = {}): Promise<ConsulResponse> {
     const { status, headers, text } = await this.#readBody(await this.#fetch(path, options));
+    warnIfPending({ status, headers });
     // Any server can return 404. An agent's has an index.
     const isOfAgent = status !== 404 || headers.has("x-consul-index");
     if (isOfAgent && options.expected?.includes(status) === true) return { status, headers, value: undefined };
@@ -67,7 +68,6 @@ export class ConsulClient {
   /** A write whose response is empty or `true`. @throws Unreachable, CommandFailed */
   async done(path: string, options: RequestOptions = {}): Promise<Headers> {
     const { value, headers } = await this.request(path, { method: "PUT", ...options });
-    warnIfPending(headers);
     if (value === undefined || value === true) return headers;
     throw new CommandFailed(`The write was not applied: the agent returned ${JSON.stringify(value).slice(0, SHOWN)}`);
   }
