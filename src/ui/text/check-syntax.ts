@@ -10,8 +10,9 @@ export interface SyntaxProblem {
 export async function checkSyntax(value: string, syntax: Syntax): Promise<SyntaxProblem | undefined> {
   if (syntax === "Text" || value.trim() === "") return undefined;
   if (syntax === "JSON") return checkJson(value);
-  const { parseDocument } = await import("yaml");
-  const [error] = parseDocument(value, { prettyErrors: true }).errors;
+  const { parseAllDocuments } = await import("yaml");
+  const documents = parseAllDocuments(value, { prettyErrors: true });
+  const [error] = "empty" in documents ? documents.errors : documents.flatMap(({ errors }) => errors);
   if (error === undefined) return undefined;
   return { message: (error.message.split("\n")[0] ?? "").replace(/ at line .*$/, ""), line: error.linePos?.[0].line };
 }
