@@ -194,7 +194,7 @@ export class Run {
 
   /** Returns the run that records the undo. An undo that has stopped continues in the same one. */
   beginUndo(): Run {
-    this.#inverse ??= new Run({ isUndoable: true });
+    this.#inverse ??= new Run({ isUndoable: true, beforeWrite: () => this.beforeWrite() });
     return this.#inverse;
   }
 }

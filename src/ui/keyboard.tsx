@@ -116,7 +116,7 @@ export function UndoDialog(): JSX.Element | null {
     <aside class="bottom-panel" aria-label="Undo">
       <ConfirmDialog
         confirmLabel="Undo"
-        onConfirm={async () => undoAction(last)}
+        onConfirm={async (cancelled) => undoAction(last, cancelled)}
         onClose={() => (offered.value = undefined)}
       >
         {last.text} {last.name} at {clock(last.at, true)}

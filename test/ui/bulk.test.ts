@@ -304,7 +304,7 @@ describe.if(requires(BROWSER))("changes of many keys in the browser", () => {
     const page = await openTab();
     await page.goto(`${agent.url}/ui/history?since=${since}&q=many/`);
     await press(page, "Revert all keys…");
-    await sees(page, /Delete 2\D?600 keys, which/);
+    await sees(page, /Delete 2\D?600 keys with the prefix many\/, which did not exist at \d/);
     await page.route(
       /revert=.*from=/,
       async (route) => (await agent.call("PUT /kv/many/a", "theirs"), route.continue()),
@@ -320,7 +320,7 @@ describe.if(requires(BROWSER))("changes of many keys in the browser", () => {
     await agent.call("DELETE /kv/many/a");
     await page.reload();
     await press(page, "Revert all keys…");
-    await sees(page, /Delete 2\D?600 keys, which/);
+    await sees(page, /Delete 2\D?600 keys with the prefix many\/, which did not exist at \d/);
     await page.route(/revert=.*from=/, async (route) => (await route.fetch(), route.abort()), { times: 1 });
     await press(page, /^Delete 2\D?600 keys/);
     await sees(page, /^Reverted \d\D?\d{3} keys.* The outcome of a write is unknown.* Stopped early/);

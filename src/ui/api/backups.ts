@@ -11,16 +11,17 @@ export async function readBackups(signal: AbortSignal): Promise<readonly Backup[
 /** A backup can be large, and the cluster busy. */
 const TIMEOUT_MS = 3_600_000;
 
-export async function takeBackup(): Promise<Blob> {
-  return (await send("/snapshot", { timeoutMs: TIMEOUT_MS })).blob();
+export async function takeBackup(signal: AbortSignal): Promise<Blob> {
+  return (await send("/snapshot", { timeoutMs: TIMEOUT_MS, signal })).blob();
 }
 
 /** Validates the backup on the server without restoring it. @throws RequestError if it is damaged */
-export async function checkBackup(file: File): Promise<CheckedBackup> {
+export async function checkBackup(file: File, signal: AbortSignal): Promise<CheckedBackup> {
   return requestJson<CheckedBackup>("/snapshot?check", {
     method: "PUT",
     isRead: true,
     body: file,
+    signal,
     timeoutMs: TIMEOUT_MS,
   });
 }

@@ -33,10 +33,11 @@ export const sender: Sender = allowingLargeValues({
 });
 
 /** All keys under the prefix, at one index. */
-export async function readPrefix(prefix: string): Promise<readonly Stored[]> {
+export async function readPrefix(prefix: string, cancelled?: AbortSignal): Promise<readonly Stored[]> {
   const all: Stored[] = [];
   let page: { readonly entries?: readonly Fields[]; readonly at: number; readonly next?: string } = { at: 0 };
   do {
+    cancelled?.throwIfAborted();
     const { at, next: after } = page;
     page = await requestJson(withQuery("/kv/", { prefix, limit: PAGE, after, at, consistent: "true" }));
     // A value that was erased since the first page has been replaced.

@@ -4,7 +4,10 @@ import { recordOwnChange } from "../state/own-changes.ts";
 import { impersonation, token } from "../state/token.ts";
 import { notePasswordDemand, tokenHeader } from "./token-header.ts";
 
-/** An error response, or with the code `unreachable`, no response. */
+/**
+ * An error response. With the code `unreachable` there was no response. With `pending`, a client agent has accepted a
+ * write that the cluster does not have yet.
+ */
 export class RequestError extends Error {
   override readonly name = "Problem";
   readonly status: number;
@@ -33,6 +36,8 @@ export type RequestOptions = {
   readonly timeoutMs?: number;
   /** The `Idempotency-Key` of a write. */
   readonly onceKey?: string | undefined;
+  /** Replaces this tab's token. Empty: none. */
+  readonly secret?: string;
 } & (
   | { readonly method?: "GET"; readonly isRead?: never; readonly signal?: AbortSignal }
   | { readonly method: "PUT" | "POST"; readonly isRead: true; readonly signal?: AbortSignal }
@@ -40,6 +45,9 @@ export type RequestOptions = {
 );
 
 const TIMEOUT_MS = 15_000;
+const REASON_LENGTH_MAX = 500;
+const PENDING =
+  "The change is pending, and not in effect yet: only this agent has it, and will sync it to the cluster later";
 
 const stateIndexes = new WeakMap<AbortSignal, number>();
 
@@ -67,8 +75,9 @@ export async function send(path: string, options: RequestOptions = {}): Promise<
     );
   });
   if (signal !== undefined) stateIndexes.set(signal, Number(response.headers.get("X-Konsul-Index")));
-  if (response.ok) return response;
-  throw await errorOf(response);
+  if (!response.ok) throw await errorOf(response);
+  if (response.headers.has("X-Konsul-Pending")) throw new RequestError("pending", PENDING);
+  return response;
 }
 
 /** The agent's JSON is trusted to match the schema of its route. Large `flags` are text. @throws RequestError */
@@ -86,7 +95,7 @@ export async function requestJson<Body>(path: string, options: RequestOptions = 
 async function fetchWithToken(path: string, options: RequestOptions, signal: AbortSignal): Promise<Response> {
   const { method = "GET", json } = options;
   const body = json === undefined ? (options.body ?? null) : JSON.stringify(json);
-  const secret = token.value;
+  const secret = options.secret ?? token.value;
   const headers = {
     // The agent accepts a POST with this header even if a proxy has changed `Host`.
     "X-Konsul-UI": "true",
@@ -104,10 +113,18 @@ async function fetchWithToken(path: string, options: RequestOptions, signal: Abo
 }
 
 async function errorOf(response: Response): Promise<RequestError> {
-  const body: unknown = await response.json().catch(() => ({}));
+  const body = await errorBodyOf(response).catch(() => ({}));
   const fields: Partial<ErrorResponse> = typeof body === "object" && body !== null ? body : {};
-  const { error = "internal", message = "The server gave no reason" } = fields;
+  const { error = "internal", message = `The response has the status ${response.status}, and gives no reason` } =
+    fields;
   return new RequestError(error, message, { status: response.status, fields });
+}
+
+/** Consul's API, and some proxies, give the reason as plain text. */
+async function errorBodyOf(response: Response): Promise<unknown> {
+  if (response.headers.get("Content-Type")?.startsWith("text/plain") !== true) return response.json();
+  const message = (await response.text()).trim().slice(0, REASON_LENGTH_MAX);
+  return message === "" ? {} : { message };
 }
 
 type Parameter = string | number | true | undefined | readonly string[];

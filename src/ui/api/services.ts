@@ -45,3 +45,8 @@ export async function readService(name: string, signal: AbortSignal): Promise<Se
     signal,
   });
 }
+
+/** Like `readService`, but never from a server's cache: for a check just before a write. */
+export async function readUncachedService(name: string, signal: AbortSignal): Promise<ServiceDetail> {
+  return requestJson<ServiceDetail>(withQuery(`/services/${encodeURIComponent(name)}`, { detail: true }), { signal });
+}

@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAttempt } from "../state/attempt.ts";
-import { progress, showResult, type Action } from "../state/result.ts";
+import { showResult, type Action } from "../state/result.ts";
 
 export interface ConfirmDialogOptions {
   /** The consequences. */
@@ -13,6 +13,8 @@ export interface ConfirmDialogOptions {
   /** Returns the result to show, if any. Cancel aborts the signal: work of several steps must then stop. */
   readonly onConfirm: (cancelled: AbortSignal) => Promise<Action | string | void>;
   readonly onClose: () => void;
+  /** It appears some time after its button was pressed, so it leaves the focus in a field that has it by then. */
+  readonly isLate?: boolean;
 }
 
 /** The last clicked button. The browser drops its focus as soon as it is hidden. */
@@ -41,17 +43,18 @@ export function ConfirmDialog({
   fields,
   onConfirm,
   onClose,
+  isLate = false,
 }: ConfirmDialogOptions): JSX.Element {
   const box = useRef<HTMLFormElement>(null);
-  const { isBusy, error, run } = useAttempt();
+  const { isBusy, error, progress, run, cancel: stop } = useAttempt();
   const [opener] = useState(pressed);
-  const [cancellation] = useState(() => new AbortController());
   useLayoutEffect(() => {
-    box.current?.querySelector<HTMLElement>("input, textarea, button")?.focus({ preventScroll: true });
+    const isTyping = isLate && document.activeElement?.matches("input, textarea, select") === true;
+    if (!isTyping) box.current?.querySelector<HTMLElement>("input, textarea, button")?.focus({ preventScroll: true });
     return () => {
-      // The button is hidden until the page has rendered without the dialog.
+      // The button is hidden until the page has rendered without the dialog. A focus that has moved on stays.
       queueMicrotask(() => {
-        if (document.activeElement?.closest(".result") === null) opener?.focus({ preventScroll: true });
+        if (document.activeElement === document.body) opener?.focus({ preventScroll: true });
       });
     };
   }, []);
@@ -60,16 +63,17 @@ export function ConfirmDialog({
     if ((box.current?.getBoundingClientRect().bottom ?? 0) > innerHeight)
       box.current?.scrollIntoView({ block: "nearest" });
   }, []);
+  const work = async (cancelled: AbortSignal): Promise<void> => {
+    const done = await onConfirm(cancelled);
+    if (done !== undefined) showResult(done);
+    if (!cancelled.aborted) onClose();
+  };
   const submit = (event: Event): void => {
     event.preventDefault();
-    run(async () => {
-      const done = await onConfirm(cancellation.signal);
-      if (done !== undefined) showResult(done);
-      if (!cancellation.signal.aborted) onClose();
-    });
+    run(work, { label: confirmLabel, mayCancel: true });
   };
   const cancel = (): void => {
-    cancellation.abort();
+    stop();
     onClose();
   };
   return (

@@ -8,23 +8,25 @@ import { readEntries } from "../../bulk/read-entry.ts";
 import { Run, type Effect, type Step } from "../../bulk/run.ts";
 import { sender, readKeys } from "../api/bulk-keys.ts";
 import { BulkAction } from "../state/bulk-action.ts";
-import { skippedText } from "../text/skipped.ts";
+import { namedText, skippedText } from "../text/skipped.ts";
 import { PlannedDialog, type Plan } from "./planned-dialog.tsx";
 
 interface ImportDialogOptions {
   readonly file: File;
+  /** The prefix that the page shows. The file may have keys of any other. */
+  readonly prefix: string;
   readonly onClose: () => void;
 }
 
 /** Shows the changes that a file would make, before anything is written. */
-export function ImportDialog({ file, onClose }: ImportDialogOptions): JSX.Element {
+export function ImportDialog({ file, prefix, onClose }: ImportDialogOptions): JSX.Element {
   const [isConsul, setConsul] = useState(false);
   // Another format replaces the dialog, and with it the Cancel of a running import.
   const [isStarted, setStarted] = useState(false);
   return (
     <PlannedDialog
       key={isConsul}
-      plan={async () => planImport(file, isConsul, () => setStarted(true))}
+      plan={async () => planImport({ file, prefix }, isConsul, () => setStarted(true))}
       fields={
         <label class="field">
           <input
@@ -41,7 +43,11 @@ export function ImportDialog({ file, onClose }: ImportDialogOptions): JSX.Elemen
   );
 }
 
-async function planImport(file: File, isConsul: boolean, onStart: () => void): Promise<Plan> {
+async function planImport(
+  { file, prefix }: Omit<ImportDialogOptions, "onClose">,
+  isConsul: boolean,
+  onStart: () => void,
+): Promise<Plan> {
   const bytes = new Uint8Array(await file.arrayBuffer());
   const steps = (run: Run): AsyncGenerator<Step> =>
     importSteps(readEntries([bytes], { file: file.name, isConsul }), run);
@@ -49,11 +55,20 @@ async function planImport(file: File, isConsul: boolean, onStart: () => void): P
   const effects = new Map<string, Effect>();
   const plan = new Run({ onCount: (effect, key) => effects.set(key, effects.get(key) ?? effect) });
   await check(sender, steps(plan), plan, { countsRepeats: true });
-  const current = await readKeys(new Set([...effects].flatMap(([key, is]) => (is === "changed" ? [key] : []))));
+  const keysWith = (wanted: Effect): readonly string[] =>
+    [...effects].flatMap(([key, effect]) => (effect === wanted ? [key] : []));
+  const current = await readKeys(new Set(keysWith("changed")));
   const { created, changed, unchanged } = plan.counts;
+  const sentences = [
+    `${file.name} adds ${plural(created, "key")} and changes ${changed}.`,
+    `${unchanged} ${unchanged === 1 ? "is" : "are"} unchanged.`,
+    namesText("Changes", keysWith("changed"), prefix),
+    namesText("Adds", keysWith("created"), prefix),
+    skippedText(plan.skipped),
+  ];
   return {
     confirmLabel: "Import",
-    children: `${file.name} adds ${plural(created, "key")} and changes ${changed}. ${unchanged} ${unchanged === 1 ? "is" : "are"} unchanged. ${skippedText(plan.skipped)}`,
+    children: sentences.join(" "),
     onConfirm: async (cancelled) => {
       onStart();
       await new BulkAction({ verb: "Imported" }).perform(cancelled, async (run) =>
@@ -61,4 +76,10 @@ async function planImport(file: File, isConsul: boolean, onStart: () => void): P
       );
     },
   };
+}
+
+/** Keys outside the page's prefix have a sentence of their own, so that many others cannot hide them. */
+function namesText(label: string, keys: readonly string[], prefix: string): string {
+  const { here = [], elsewhere = [] } = Object.groupBy(keys, (key) => (key.startsWith(prefix) ? "here" : "elsewhere"));
+  return `${namedText(`${label} outside ${prefix}`, elsewhere)} ${namedText(label, here)}`;
 }

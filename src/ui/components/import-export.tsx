@@ -1,7 +1,9 @@
 // Only the buttons are part of the first view's bundle.
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import { errorMessage } from "../api/request.ts";
+import { useAttempt } from "../state/attempt.ts";
+import { showResult } from "../state/result.ts";
 import { lazy } from "./lazy.tsx";
 import type { Dialog } from "./use-dialog.tsx";
 
@@ -14,28 +16,35 @@ interface ExportButtonOptions {
 }
 
 export function ExportButton({ prefix, names }: ExportButtonOptions): JSX.Element {
-  const [note, setNote] = useState<string | undefined>("");
-  const save = (): void => {
-    setNote(undefined);
-    import("../state/export-keys.ts")
-      .then(async ({ exportKeys }) => exportKeys(prefix, names))
-      .then(setNote, (cause: unknown) => setNote(`Export failed: ${errorMessage(cause)}`));
+  const { isBusy, error, run } = useAttempt();
+  const save = async (cancelled: AbortSignal): Promise<void> => {
+    const { exportKeys } = await import("../state/export-keys.ts");
+    const skipped = await exportKeys(prefix, names, cancelled).catch((cause: unknown) => {
+      throw cancelled.aborted ? cause : new Error(`Export failed: ${errorMessage(cause)}`);
+    });
+    if (skipped !== "") showResult(`${skipped} The other keys were exported`);
   };
   return (
     <>
-      <button type="button" disabled={note === undefined} onClick={save}>
-        {note === undefined ? "Exporting…" : "Export"}
+      <button type="button" disabled={isBusy} onClick={() => run(save, { label: "Export", mayCancel: true })}>
+        {isBusy ? "Exporting…" : "Export"}
       </button>
-      {(note ?? "") !== "" && <span role="status">{note}</span>}
+      {error !== "" && <span role="status">{error}</span>}
     </>
   );
 }
 
-export function ImportButton({ dialog }: { readonly dialog: Dialog }): JSX.Element {
+interface ImportButtonOptions {
+  readonly dialog: Dialog;
+  /** The prefix that the page shows. */
+  readonly prefix?: string;
+}
+
+export function ImportButton({ dialog, prefix = "" }: ImportButtonOptions): JSX.Element {
   const field = useRef<HTMLInputElement>(null);
   const open = ({ currentTarget: input }: { readonly currentTarget: HTMLInputElement }): void => {
     const file = input.files?.[0];
-    if (file !== undefined) dialog.open((onClose) => <ImportDialog file={file} onClose={onClose} />);
+    if (file !== undefined) dialog.open((onClose) => <ImportDialog {...{ file, prefix, onClose }} />);
     // Allows choosing the same file again, after fixing it.
     input.value = "";
   };

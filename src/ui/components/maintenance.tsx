@@ -1,27 +1,45 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
-import { errorMessage } from "../api/request.ts";
-import { setInstanceMaintenance, type Instance } from "../api/services.ts";
+import { errorMessage, RequestError } from "../api/request.ts";
+import { isUsable, readUncachedService, setInstanceMaintenance, type Instance } from "../api/services.ts";
+import { progressOf } from "../state/running.ts";
+import { token } from "../state/token.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 
 interface MaintenanceDialogOptions {
   /** The dialog ends the maintenance instead of starting it. */
   readonly isInMaintenance: boolean;
-  /** The consequences. */
-  readonly children: ComponentChildren;
+  /** The services that would lose their last usable instance, as the page knows them. */
+  readonly lastOf: readonly string[];
+  /** Reads these services again, at the confirmation. */
+  readonly readLastOf: (cancelled: AbortSignal) => Promise<readonly string[]>;
+  /** The consequences, given these services. */
+  readonly describe: (lastOf: readonly string[]) => ComponentChildren;
   /** Starts the maintenance with a reason, or ends it without one. Returns the result. */
   readonly write: (reason: string | undefined, cancelled: AbortSignal) => Promise<string>;
   readonly onClose: () => void;
 }
 
-export function MaintenanceDialog({
-  isInMaintenance,
-  children,
-  write,
-  onClose,
-}: MaintenanceDialogOptions): JSX.Element {
+/** Starts no maintenance that takes a service's last usable instance unless the user has seen that warning. */
+export function MaintenanceDialog(options: MaintenanceDialogOptions): JSX.Element {
+  const { isInMaintenance, readLastOf, describe, write, onClose } = options;
   const [reason, setReason] = useState("");
+  const [lastOf, setLastOf] = useState(options.lastOf);
+  // A check that keeps failing must not block a maintenance during an outage.
+  const [hasCheckFailed, setCheckFailed] = useState(false);
+  const start = async (cancelled: AbortSignal): Promise<string> => {
+    const found = await readLastOf(cancelled).catch((cause: unknown) => {
+      cancelled.throwIfAborted();
+      if (hasCheckFailed) return lastOf;
+      setCheckFailed(true);
+      throw notStarted(`Cannot tell whether a service loses its last usable instance: ${errorMessage(cause)}`);
+    });
+    setLastOf(found);
+    const unseen = found.filter((service) => !lastOf.includes(service));
+    if (unseen.length > 0) throw notStarted(`This now takes the last usable instance of ${unseen.join(", ")}`);
+    return write(reason, cancelled);
+  };
   return (
     <ConfirmDialog
       confirmLabel={isInMaintenance ? "End maintenance" : "Start maintenance"}
@@ -35,12 +53,16 @@ export function MaintenanceDialog({
           />
         )
       }
-      onConfirm={async (cancelled) => write(isInMaintenance ? undefined : reason, cancelled)}
+      onConfirm={async (cancelled) => (isInMaintenance ? write(undefined, cancelled) : start(cancelled))}
       onClose={onClose}
     >
-      {children}
+      {describe(lastOf)}
     </ConfirmDialog>
   );
+}
+
+function notStarted(why: string): Error {
+  return new Error(`${why}. Nothing was changed. Confirm again to start the maintenance anyway`);
 }
 
 export interface MaintenanceOptions {
@@ -55,48 +77,72 @@ export interface MaintenanceOptions {
 }
 
 /** Starts or ends the maintenance of instances of one service. */
-export function Maintenance({
-  service,
-  instances,
-  isLast,
-  isInMaintenance,
-  reload,
-  onClose,
-}: MaintenanceOptions): JSX.Element {
-  const first = instances[0]?.id;
+export function Maintenance(options: MaintenanceOptions): JSX.Element {
+  const { service, instances, isLast, isInMaintenance, reload, onClose } = options;
   const isOne = instances.length === 1;
-  const write = async (reason: string | undefined, cancelled: AbortSignal): Promise<string> => {
-    let count = 0;
-    const done = (): string =>
-      `${isInMaintenance ? "Ended" : "Started"} the maintenance of ${isOne ? first : `${count} of ${instances.length} instances`}`;
-    try {
-      for (const { id, machine = "" } of instances) {
-        if (cancelled.aborted) break;
-        // At a client agent, an ID without its node may mean that agent's own instance.
-        await setInstanceMaintenance({ service, instance: machine === "" ? id : `${id}@${machine}` }, reason);
-        count += 1;
-      }
-    } catch (cause) {
-      throw count === 0 ? cause : new Error(`${done()}, and then stopped: ${errorMessage(cause)}`);
-    } finally {
-      reload();
-    }
-    return done();
-  };
-  const target = isOne ? <b>{first}</b> : plural(instances.length, "instance");
+  const target = isOne ? <b>{instances[0]?.id}</b> : plural(instances.length, "instance");
+  const describe = (lastOf: readonly string[]): JSX.Element =>
+    isInMaintenance ? (
+      <>
+        End the maintenance of {target}? {isOne ? "It returns" : "They return"} to service discovery as soon as{" "}
+        {isOne ? "its" : "their"} checks pass.
+      </>
+    ) : (
+      <>
+        Start maintenance of {target}? {isOne ? "It is" : "They are"} removed from service discovery until you end it.
+        {lastOf.length > 0 && <b class="red"> {service} will have no usable instance.</b>}
+      </>
+    );
   return (
-    <MaintenanceDialog {...{ isInMaintenance, write, onClose }}>
-      {isInMaintenance ? (
-        <>
-          End the maintenance of {target}? {isOne ? "It returns" : "They return"} to service discovery as soon as{" "}
-          {isOne ? "its" : "their"} checks pass.
-        </>
-      ) : (
-        <>
-          Start maintenance of {target}? {isOne ? "It is" : "They are"} removed from service discovery until you end it.
-          {isLast && <b class="red"> {service} will have no usable instance.</b>}
-        </>
-      )}
-    </MaintenanceDialog>
+    <MaintenanceDialog
+      {...{ isInMaintenance, describe, onClose }}
+      lastOf={isLast ? [service] : []}
+      readLastOf={async (cancelled) => ((await takesLastUsable(options, cancelled)) ? [service] : [])}
+      write={async (reason, cancelled) => writeEach(options, reason, cancelled).finally(reload)}
+    />
   );
+}
+
+async function takesLastUsable({ service, instances }: MaintenanceOptions, cancelled: AbortSignal): Promise<boolean> {
+  const affected = new Set(instances.map(({ id }) => id));
+  const usable = (await readUncachedService(service, cancelled)).instances.filter(isUsable);
+  return usable.length > 0 && usable.every(({ id }) => affected.has(id));
+}
+
+/** Returns the result. @throws Error if a write has failed, or is not in effect yet */
+async function writeEach(
+  { service, instances }: MaintenanceOptions,
+  reason: string | undefined,
+  cancelled: AbortSignal,
+): Promise<string> {
+  const secret = token.peek();
+  let doneCount = 0;
+  let pendingCount = 0;
+  let pending = "";
+  let failure = "";
+  for (const [position, { id, machine = "" }] of instances.entries()) {
+    if (token.peek() !== secret) failure = "The login has ended";
+    if (cancelled.aborted || failure !== "") break;
+    if (position > 0) progressOf(cancelled).value = `${position} of ${instances.length} instances so far`;
+    try {
+      // At a client agent, an ID without its node may mean that agent's own instance.
+      await setInstanceMaintenance({ service, instance: machine === "" ? id : `${id}@${machine}` }, reason);
+      doneCount += 1;
+    } catch (cause) {
+      if (cause instanceof RequestError && cause.code === "pending") {
+        pendingCount += 1;
+        pending = cause.message;
+      } else failure = errorMessage(cause);
+    }
+  }
+  const part = (count: number): string => `${count} of ${plural(instances.length, "instance")}`;
+  const what = instances.length === 1 && doneCount === 1 ? instances[0]?.id : part(doneCount);
+  const done = `${reason === undefined ? "Ended" : "Started"} the maintenance of ${what}`;
+  if (pendingCount === 0 && failure === "") return done;
+  const sentences = [
+    doneCount > 0 && done,
+    pendingCount > 0 && (instances.length === 1 ? pending : `${pending} (${part(pendingCount)})`),
+    failure !== "" && (doneCount + pendingCount > 0 ? `Stopped early: ${failure}` : failure),
+  ];
+  throw new Error(sentences.filter(Boolean).join(". "));
 }

@@ -1,12 +1,15 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { plural } from "../../base/quantity-text.ts";
 import { apply } from "../../bulk/apply.ts";
 import { check } from "../../bulk/check.ts";
 import { transferProblem, transferSteps, type Transfer } from "../../bulk/plan.ts";
 import { Run, type Step } from "../../bulk/run.ts";
 import { sender, readKey, readKeys, readPrefix } from "../api/bulk-keys.ts";
+import { readRows } from "../api/keys.ts";
 import { to as addressOf } from "../router.ts";
 import { BulkAction } from "../state/bulk-action.ts";
+import { useLive } from "../state/live.ts";
 import { owned } from "../state/owned.ts";
 import { skippedText } from "../text/skipped.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
@@ -23,7 +26,8 @@ const stopped = owned<{ readonly name: string; readonly action: BulkAction } | u
 
 /** Moves or copies a key or a prefix. It never overwrites a key. */
 export function MoveDialog({ from, isPrefix = false, onClose }: MoveDialogOptions): JSX.Element {
-  const [to, setTo] = useState(from);
+  const [typed, setTyped] = useState(from);
+  const to = targetOf(from, typed);
   const [keepsOld, setKeepsOld] = useState(false);
   return (
     <ConfirmDialog
@@ -33,10 +37,10 @@ export function MoveDialog({ from, isPrefix = false, onClose }: MoveDialogOption
           <input
             class="code"
             aria-label="New name"
-            value={to}
+            value={typed}
             spellcheck={false}
             autocomplete="off"
-            onInput={(event) => setTo(event.currentTarget.value)}
+            onInput={(event) => setTyped(event.currentTarget.value)}
           />
           <label class="field">
             <input type="checkbox" checked={keepsOld} onChange={(event) => setKeepsOld(event.currentTarget.checked)} />
@@ -49,11 +53,32 @@ export function MoveDialog({ from, isPrefix = false, onClose }: MoveDialogOption
       }
       onClose={onClose}
     >
+      {isPrefix && <PrefixScope prefix={from} verb={keepsOld ? "Copy" : "Move"} />}
+      {to !== typed && <b>The new name is {to}. </b>}
       {keepsOld
         ? `The copy has the same ${isPrefix ? "keys" : "value"}, without locks.`
         : `The original ${isPrefix ? "keys are" : "key is"} deleted. Locked keys are skipped.`}{" "}
       TTLs restart. Keys that end with a session or lease are skipped.
     </ConfirmDialog>
+  );
+}
+
+/** A key that is moved to a prefix keeps its last segment, as a file that is moved to a directory keeps its name. */
+function targetOf(from: string, typed: string): string {
+  return typed.endsWith("/") ? typed + from.slice(from.lastIndexOf("/") + 1) : typed;
+}
+
+function PrefixScope({ prefix, verb }: { readonly prefix: string; readonly verb: string }): JSX.Element {
+  const { data } = useLive({
+    name: `count ${prefix}`,
+    kind: "kv",
+    load: async (abort) => readRows({ prefix, offset: 0, limit: 1 }, abort),
+  });
+  const keys = data === undefined ? "keys" : plural(data.total, "key");
+  return (
+    <b>
+      {verb} {data?.total === 1 ? "the" : "all"} {keys} under {prefix}, whichever are selected or found?{" "}
+    </b>
   );
 }
 
@@ -70,7 +95,7 @@ async function transfer(wanted: Transfer, cancelled: AbortSignal): Promise<void>
   const isDone = await action.perform(cancelled, async (run) => {
     const isWritten = (key: string): boolean => (run.applied.get(key)?.index ?? 0) > 0;
     // What an earlier attempt has written is not moved on, or copied again.
-    const sources = (await (isPrefix ? readPrefix(from) : readKey(from))).filter(
+    const sources = (await (isPrefix ? readPrefix(from, cancelled) : readKey(from))).filter(
       ({ entry: { key } }) => !isWritten(isMove ? key : to + key.slice(from.length)),
     );
     const steps = (one: Run): AsyncGenerator<Step> => transferSteps(sources, wanted, one);

@@ -16,7 +16,7 @@ interface PlannedDialogOptions {
 export function PlannedDialog({ plan, fields, onClose }: PlannedDialogOptions): JSX.Element {
   const [found, setFound] = useState<Plan | string | undefined>(undefined);
   useEffect(() => void plan().then(setFound, (cause: unknown) => setFound(errorMessage(cause))), []);
-  if (typeof found === "object") return <ConfirmDialog {...found} fields={fields} onClose={onClose} />;
+  if (typeof found === "object") return <ConfirmDialog {...found} fields={fields} onClose={onClose} isLate />;
   return (
     <div class="dialog">
       {found === undefined ? <p role="status">Checking…</p> : <p role="alert">{found}. Nothing was changed.</p>}

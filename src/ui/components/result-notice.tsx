@@ -1,16 +1,16 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { useAttempt } from "../state/attempt.ts";
-import { result, type Result } from "../state/result.ts";
+import { result, type Action, type Result } from "../state/result.ts";
 import { undoAction } from "../state/undo.ts";
 import { clock } from "../text/times.tsx";
 
-/** The last result or failure, at the bottom of the window. */
+/** The last result or failure. It never takes the focus: the user may be typing, and a space would press Undo. */
 export function ResultNotice({ of: shown }: { readonly of: Result }): JSX.Element {
   const { text, at, name, note = "", open, action, isFailure = false } = shown;
-  const { isBusy, error, run } = useAttempt();
-  const button = useRef<HTMLButtonElement>(null);
-  useLayoutEffect(() => button.current?.focus({ preventScroll: true }), []);
+  const { isBusy, error, progress, run, cancel } = useAttempt();
+  const undo = (done: Action): void =>
+    run(async (cancelled) => undoAction(done, cancelled), { label: "Undo", mayCancel: true });
   const box = useRef<HTMLElement>(null);
   useLayoutEffect(() => document.body.style.setProperty("--result-height", `${box.current?.offsetHeight}px`));
   return (
@@ -21,7 +21,7 @@ export function ResultNotice({ of: shown }: { readonly of: Result }): JSX.Elemen
       </p>
       <div class="actions">
         {action !== undefined && (
-          <button ref={button} type="button" disabled={isBusy} onClick={() => run(async () => undoAction(action))}>
+          <button type="button" disabled={isBusy} onClick={() => undo(action)}>
             Undo
           </button>
         )}
@@ -30,9 +30,15 @@ export function ResultNotice({ of: shown }: { readonly of: Result }): JSX.Elemen
             Open
           </a>
         )}
+        {isBusy && (
+          <button type="button" onClick={cancel}>
+            Cancel
+          </button>
+        )}
         <button type="button" onClick={() => (result.value = undefined)}>
           Dismiss
         </button>
+        <span class="muted tabular">{progress}</span>
       </div>
       {error !== "" && (
         <p class="red" role="alert">

@@ -28,21 +28,20 @@ export function Backups(): JSX.Element | null {
 function BackupsPage({ mayList }: { readonly mayList: boolean }): JSX.Element {
   const { data, error, reload } = useLive({ name: "backups", kind: "cluster", load: readBackups });
   const [doing, setDoing] = useState("");
-  const { isBusy, error: failure, run } = useAttempt();
+  const { isBusy, error: failure, run, cancel } = useAttempt();
   const dialog = useDialog();
-  const attempt = (text: string, work: () => Promise<void>): void =>
-    run(async () => {
-      setDoing(text);
-      await work();
-    });
-  const check = async (file: File): Promise<void> => {
+  const attempt = (label: string, work: (cancelled: AbortSignal) => Promise<void>): void => {
+    if (!isBusy) setDoing(label);
+    run(work, { label, mayCancel: true });
+  };
+  const check = async (file: File, cancelled: AbortSignal): Promise<void> => {
     dialog.close();
-    const checked = await checkBackup(file);
+    const checked = await checkBackup(file, cancelled);
     dialog.open((onClose) => <Restore {...{ file, checked, onClose }} />);
   };
-  const save = async (): Promise<void> => {
+  const save = async (cancelled: AbortSignal): Promise<void> => {
     const day = new Date().toISOString().slice(0, 16).replace(":", "");
-    download(await takeBackup(), `konsul-${attention.value?.cluster ?? ""}-${day}.backup`);
+    download(await takeBackup(cancelled), `konsul-${attention.value?.cluster ?? ""}-${day}.backup`);
     reload();
   };
   const last = data?.[0];
@@ -61,12 +60,17 @@ function BackupsPage({ mayList }: { readonly mayList: boolean }): JSX.Element {
         </div>
         <Actions
           isBusy={isBusy}
-          onFile={(file) => attempt("Validating the backup…", async () => check(file))}
+          onFile={(file) => attempt("Validating the backup…", async (cancelled) => check(file, cancelled))}
           onSave={() => attempt("Downloading the backup…", save)}
         />
       </div>
       <p class="muted" role="status">
-        {isBusy && doing}
+        {isBusy && `${doing} `}
+        {isBusy && (
+          <button type="button" class="text-button" onClick={cancel}>
+            Cancel
+          </button>
+        )}
       </p>
       {failure !== "" && (
         <p class="red" role="alert">

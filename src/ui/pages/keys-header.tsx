@@ -30,7 +30,7 @@ export function KeysHeader({
         {permissions !== undefined && (
           <div class="actions">
             {isAllowed(permissions, "read") && <ExportButton prefix={prefix} />}
-            {mayDo(permissions, "write") && <ImportButton dialog={dialog} />}
+            {mayDo(permissions, "write") && <ImportButton dialog={dialog} prefix={prefix} />}
             {mayDo(permissions, "write") && prefix !== "" && (
               <button type="button" onClick={move}>
                 Move or copy…

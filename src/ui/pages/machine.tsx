@@ -169,32 +169,32 @@ interface MachineMaintenanceOptions extends MachineOptions {
 }
 
 function MachineMaintenance({ machine, reload, onClose }: MachineMaintenanceOptions): JSX.Element {
-  const { name, maintenance, instances, last_instance_of: last, services_filtered: isFiltered } = machine;
+  const { name, maintenance, instances, last_instance_of: lastOf, services_filtered: isFiltered } = machine;
   const isInMaintenance = maintenance !== null;
   const write = async (reason: string | undefined): Promise<string> => {
     await setMachineMaintenance(name, reason).finally(reload);
     return `${isInMaintenance ? "Ended" : "Started"} the maintenance of ${name}`;
   };
-  return (
-    <MaintenanceDialog {...{ isInMaintenance, write, onClose }}>
-      {isInMaintenance ? (
-        <>
-          End the maintenance of <b>{name}</b>? Its instances return to service discovery as soon as their checks pass.
-        </>
-      ) : (
-        <>
-          Start maintenance of <b>{name}</b>? Its {isFiltered ? "instances" : plural(instances.length, "instance")} will
-          be removed from service discovery until you end it.{" "}
-          {(last.length > 0 || !isFiltered) && <Impact services={last} />}
-          {isFiltered && (
-            <b class="block">
-              Your token cannot read all services. One that it cannot see may lose its last usable instance.
-            </b>
-          )}
-        </>
-      )}
-    </MaintenanceDialog>
-  );
+  const readLastOf = async (cancelled: AbortSignal): Promise<readonly string[]> =>
+    (await readMachine(name, cancelled)).last_instance_of;
+  const describe = (last: readonly string[]): JSX.Element =>
+    isInMaintenance ? (
+      <>
+        End the maintenance of <b>{name}</b>? Its instances return to service discovery as soon as their checks pass.
+      </>
+    ) : (
+      <>
+        Start maintenance of <b>{name}</b>? Its {isFiltered ? "instances" : plural(instances.length, "instance")} will
+        be removed from service discovery until you end it.{" "}
+        {(last.length > 0 || !isFiltered) && <Impact services={last} />}
+        {isFiltered && (
+          <b class="block">
+            Your token cannot read all services. One that it cannot see may lose its last usable instance.
+          </b>
+        )}
+      </>
+    );
+  return <MaintenanceDialog {...{ isInMaintenance, lastOf, readLastOf, describe, write, onClose }} />;
 }
 
 function Impact({ services }: { readonly services: readonly string[] }): JSX.Element {

@@ -23,16 +23,25 @@ const ROWS = [
   ["Sessions", "sessions"],
 ] as const;
 
-const CHANGES = [
-  ["Policies", "changed_policies"],
-  ["Roles", "changed_roles"],
-  ["Tokens", "changed_tokens"],
-  ["Auth methods", "changed_auth_methods"],
-  ["Binding rules", "changed_binding_rules"],
-  ["Autopilot settings", "changed_autopilot"],
+/** The lists of the preview, those that give or take access first. */
+const EFFECTS = [
+  ["Tokens that will work again", "revived_tokens"],
+  ["Tokens that will stop working", "lost_tokens"],
+  ["Tokens that differ", "changed_tokens"],
+  ["Policies that differ", "changed_policies"],
+  ["Roles that differ", "changed_roles"],
+  ["Auth methods that differ", "changed_auth_methods"],
+  ["Binding rules that differ", "changed_binding_rules"],
+  ["Autopilot settings that differ", "changed_autopilot"],
+  ["Tokens that work, but whose secret Consul's API cannot return", "tokens_without_secret"],
+  ["Services with other instances in the backup", "affected_services"],
+  ["Prepared queries that will be deleted", "lost_queries"],
+  ["Prepared queries that will be brought back or changed", "revived_queries"],
+  ["Jobs of konsul lock --once-per that may run again", "repeatable_jobs"],
 ] as const;
 
-const NAMES_SHOWN = 10;
+type Listed = NonNullable<CheckedBackup[(typeof EFFECTS)[number][1]]>;
+
 const LEFT_OUT: Readonly<Record<string, string>> = {
   sessions: "Sessions (clients must create new ones)",
   locks: "Locks (the keys are restored unlocked)",
@@ -44,26 +53,30 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
   const cluster = attention.value?.cluster ?? "";
   const [typed, setTyped] = useState("");
   const { isBusy, error: failure, run } = useAttempt();
+  const work = async (): Promise<void> => {
+    await restoreBackup(file);
+    clearCache();
+    // The restore may have removed the user's token, so the login page shows this too.
+    showResult(`Restored ${file.name}`, true);
+    onClose();
+  };
   const restore = (event: Event): void => {
     event.preventDefault();
     if (typed !== cluster) return;
-    run(async () => {
-      await restoreBackup(file);
-      clearCache();
-      // The restore may have removed the user's token, so the login page shows this too.
-      showResult(`Restored ${file.name}`, true);
-      onClose();
-    });
+    // The cluster may complete a restore whose upload was aborted.
+    run(work, { label: "Restore", mayCancel: false });
   };
   return (
     <section>
       <header>
         <h2>Restore {file.name}</h2>
-        <span class="muted">valid, taken {at(Date.parse(checked.taken_at))}</span>
+        <span class="muted">
+          valid, taken {at(Date.parse(checked.taken_at))} by Konsul {checked.version}
+        </span>
       </header>
       <Comparison checked={checked} />
       <Effects checked={checked} />
-      {checked.foreign === true && <p class="red">This backup is of another cluster.</p>}
+      {checked.foreign === true && <p class="red">This backup is of another cluster: {checked.cluster_id}.</p>}
       {!checked.token_stays && (
         <p class="red">Your token is not in this backup: after the restore you need one of the backup's.</p>
       )}
@@ -93,61 +106,72 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
 }
 
 function Effects({ checked }: { readonly checked: CheckedBackup }): JSX.Element {
-  const lines = [
-    ...CHANGES.map(([label, field]) => [`${label} that differ`, checked[field] ?? { count: 0, names: [] }] as const),
-    ...Object.entries(checked.left_out).map(
-      ([kind, named]) => [`Not restored: ${LEFT_OUT[kind] ?? kind}`, named] as const,
-    ),
-  ].filter(([, { count }]) => count > 0);
   return (
     <>
-      {lines.map(([label, { count, names }]) => (
-        <p key={label}>
-          {label}: <span class="code">{names.slice(0, NAMES_SHOWN).join(", ")}</span>
-          {count > NAMES_SHOWN && ` and ${count - NAMES_SHOWN} more`}
-        </p>
+      {EFFECTS.map(([label, field]) => (
+        <Effect key={field} label={label} of={checked[field]} isWarning={field === "revived_tokens"} />
+      ))}
+      {Object.entries(checked.left_out).map(([kind, listed]) => (
+        <Effect key={kind} label={`Not restored: ${LEFT_OUT[kind] ?? kind}`} of={listed} />
       ))}
     </>
   );
 }
 
-function Comparison({
-  checked: { before, after, returning, vanishing },
-}: {
-  readonly checked: CheckedBackup;
-}): JSX.Element {
+interface EffectOptions {
+  readonly label: string;
+  readonly of: Listed | undefined;
+  readonly isWarning?: boolean;
+}
+
+/** Shows every name that the API lists, as the one token that matters may be the last. */
+function Effect({ label, of: listed, isWarning = false }: EffectOptions): JSX.Element | null {
+  if (listed === undefined || listed.count === 0) return null;
+  const names = "names" in listed ? listed.names : listed.tokens.map(tokenText);
+  const unnamed = listed.count - names.length;
   return (
-    <table>
-      <thead>
-        <tr>
-          <th class="w-18">
-            <span class="sr-only">What</span>
-          </th>
-          <th class="w-6 right">Now</th>
-          <th class="w-8 right">After</th>
-          <th class="medium">Difference</th>
-        </tr>
-      </thead>
-      <tbody>
-        {ROWS.map(([label, field]) => (
-          <tr key={field}>
-            <th>{label}</th>
-            <td class="right">
-              <GroupedNumber of={before[field]} />
-            </td>
-            <td class="right">
-              <GroupedNumber of={after[field]} />
-            </td>
-            <td class="muted medium">
-              {field === "keys"
-                ? `${returning} created or changed, ${vanishing} deleted`
-                : before[field] === after[field]
-                  ? "same count"
-                  : ""}
-            </td>
+    <p class={`effect ${isWarning ? "red" : ""}`}>
+      <b>{label}</b>: <span class="code">{names.join(", ")}</span>
+      {unnamed > 0 && (names.length === 0 ? unnamed : ` and ${unnamed} more`)}
+    </p>
+  );
+}
+
+function tokenText({ accessor_id: id, description }: { accessor_id: string; description: string }): string {
+  return description === "" ? id : `${description} (${id})`;
+}
+
+function Comparison({ checked }: { readonly checked: CheckedBackup }): JSX.Element {
+  const { before, after, returning, vanishing } = checked;
+  return (
+    <>
+      <table>
+        <thead>
+          <tr>
+            <th>
+              <span class="sr-only">What</span>
+            </th>
+            <th class="w-6 right">Now</th>
+            <th class="w-6 right">After</th>
           </tr>
-        ))}
-      </tbody>
-    </table>
+        </thead>
+        <tbody>
+          {ROWS.map(([label, field]) => (
+            <tr key={field}>
+              <th>{label}</th>
+              <td class="right">
+                <GroupedNumber of={before[field]} />
+              </td>
+              <td class="right">
+                <GroupedNumber of={after[field]} />
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      <p class="effect">
+        <b>Keys</b>: {returning} created or changed, {vanishing} deleted
+      </p>
+    </>
   );
 }

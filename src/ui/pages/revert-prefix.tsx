@@ -10,7 +10,7 @@ import { useDialog } from "../components/use-dialog.tsx";
 import { BulkAction } from "../state/bulk-action.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { skippedText } from "../text/skipped.ts";
-import { when } from "../text/times.tsx";
+import { timeOfDay } from "../text/times.tsx";
 
 interface RevertPrefixOptions {
   readonly prefix: string;
@@ -52,17 +52,18 @@ async function planRevert({ prefix, since: to, until, from }: RevertPrefixOption
   await revertPages(sender, { prefix, to, until, isDryRun: true }, plan);
   const [keys, skipped] = [plural(plan.keyCount, "key"), skippedText(plan.skipped)];
   if (plan.keyCount === 0) throw new Error(`No key can be reverted. ${skipped}`.trim().slice(0, -1));
+  const scope = prefix === "" ? "in the whole store" : `with the prefix ${prefix}`;
   const onlyDeletes = plan.counts.deleted === plan.keyCount;
   return {
     confirmLabel: `${onlyDeletes ? "Delete" : "Revert"} ${keys}`,
     children: onlyDeletes
-      ? `Delete ${keys}, which did not exist at ${when(from)}? ${skipped}`
-      : `Revert ${keys} to their state at ${when(from)}? Result: ${countsText(plan)}. ${skipped}`,
+      ? `Delete ${keys} ${scope}, which did not exist at ${timeOfDay(from)}? ${skipped}`
+      : `Revert ${keys} ${scope} to their state at ${timeOfDay(from)}? Result: ${countsText(plan)}. Each gets back the flags and the TTL that it had then, so a permanent key may expire again. ${skipped}`,
     onConfirm: async (cancelled) => {
       const start = await startIndex(sender, { prefix });
       const action = new BulkAction({
         verb: "Reverted",
-        detail: (run) => ` (${countsText(run)})`,
+        detail: (run) => ` ${scope} (${countsText(run)})`,
         takeBack: async (run) => undo(prefix, run),
         unknownNote: unknownNote(prefix, start),
       });
@@ -71,9 +72,10 @@ async function planRevert({ prefix, since: to, until, from }: RevertPrefixOption
   };
 }
 
-async function undo(prefix: string, { indexes }: Run): Promise<readonly Skipped[]> {
-  const back = new Run();
-  const range = undoRange(indexes);
+async function undo(prefix: string, run: Run): Promise<readonly Skipped[]> {
+  const back = run.beginUndo();
+  back.forgetSkipped();
+  const range = undoRange(run.indexes);
   if (range !== undefined) await revertPages(sender, { ...range, prefix, isDryRun: false }, back);
   return back.skipped;
 }

@@ -4,7 +4,8 @@ import { Run, type Skipped } from "../../bulk/run.ts";
 import { sender } from "../api/bulk-keys.ts";
 import { errorMessage } from "../api/request.ts";
 import { skippedText } from "../text/skipped.ts";
-import { progress, showFailure, showResult, type Action } from "./result.ts";
+import { showFailure, showResult, type Action } from "./result.ts";
+import { progressOf } from "./running.ts";
 import { token } from "./token.ts";
 import { recordAction, removeAction } from "./undo.ts";
 
@@ -26,7 +27,7 @@ interface BulkActionOptions {
 export class BulkAction {
   readonly run: Run;
   readonly #options: BulkActionOptions;
-  /** What stops the current attempt: its dialog's Cancel, or the end of its login. */
+  /** What stops the current attempt or undo: its Cancel, or the end of its login. */
   #attempt: { readonly cancelled: AbortSignal; readonly secret: string | undefined } | undefined;
   /** The entry in the undo list, which the next attempt replaces. */
   #recorded: Action | undefined;
@@ -43,15 +44,13 @@ export class BulkAction {
   async perform(cancelled: AbortSignal, work: (run: Run) => Promise<unknown>): Promise<boolean> {
     const secret = token.peek();
     this.#attempt = { cancelled, secret };
-    const problem = await work(this.run)
-      .finally(() => (progress.value = ""))
-      .then(
-        () => undefined,
-        (cause: unknown) => {
-          if (!cancelled.aborted && !this.run.mayHaveWritten) throw cause;
-          return cause === cancelled.reason ? "Cancelled" : errorMessage(cause);
-        },
-      );
+    const problem = await work(this.run).then(
+      () => undefined,
+      (cause: unknown) => {
+        if (!cancelled.aborted && !this.run.mayHaveWritten) throw cause;
+        return cause === cancelled.reason ? "Cancelled" : errorMessage(cause);
+      },
+    );
     // The result names keys, and its Undo holds their values: neither is for the tab's next user.
     if (token.peek() !== secret) {
       if (problem !== undefined) showResult("A change of many keys stopped with its login", true);
@@ -62,9 +61,11 @@ export class BulkAction {
   }
 
   #beforeWrite(): void {
-    this.#attempt?.cancelled.throwIfAborted();
-    if (token.peek() !== this.#attempt?.secret) throw new DOMException("The login has ended", "AbortError");
-    progress.value = `${plural(this.run.keyCount, "key")} so far`;
+    if (this.#attempt === undefined) return;
+    const { cancelled, secret } = this.#attempt;
+    cancelled.throwIfAborted();
+    if (token.peek() !== secret) throw new DOMException("The login has ended", "AbortError");
+    progressOf(cancelled).value = `${plural((this.run.inverse ?? this.run).keyCount, "key")} so far`;
   }
 
   #show(problem: string | undefined): void {
@@ -82,7 +83,7 @@ export class BulkAction {
             text,
             name: "",
             note,
-            undo: async () => this.#takeBack(),
+            undo: async (cancelled) => this.#takeBack(cancelled),
             ...(open !== undefined && { open }),
           })
         : undefined;
@@ -93,9 +94,13 @@ export class BulkAction {
     else showResult(action ?? summary);
   }
 
-  async #takeBack(): Promise<string | undefined> {
+  async #takeBack(cancelled: AbortSignal): Promise<string | undefined> {
     const { final = [], takeBack } = this.#options;
-    const skipped = await (takeBack?.(this.run) ?? undo(sender, this.run));
+    this.#attempt = { cancelled, secret: token.peek() };
+    const skipped = await (takeBack?.(this.run) ?? undo(sender, this.run)).catch((cause: unknown) => {
+      const isStopped = cause instanceof DOMException && cause.name === "AbortError";
+      throw isStopped ? new Error("The undo was stopped before its end. Repeat it to take back the rest") : cause;
+    });
     const left = [...skipped, ...final.filter(({ key }) => this.run.applied.has(key))];
     const unknown = this.#unknownNote();
     const leftText = skippedText(left, "Not brought back");

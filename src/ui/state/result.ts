@@ -7,7 +7,7 @@ export interface Action {
   readonly text: string;
   readonly at: number;
   /** If it returns a text, that is shown in place of `Undone`. */
-  readonly undo: () => Promise<unknown>;
+  readonly undo: (cancelled: AbortSignal) => Promise<unknown>;
   /** The affected key. Empty: `text` names it. */
   readonly name: string;
   /** Sentences that follow the time. */
@@ -24,11 +24,8 @@ export interface Result extends Omit<Action, "undo"> {
   readonly isPublic?: boolean;
 }
 
-/** The last result. `Layout` shows it, so it outlives the row or page that caused it. */
+/** The last result. `Notices` shows it, so it outlives the row or page that caused it. */
 export const result = owned<Result | undefined>(undefined);
-
-/** How far a long action has come. Its dialog shows that. */
-export const progress = owned("");
 
 /** Shows a text such as `Saved policy web`, or a recorded action with its Undo button. */
 export function showResult(done: Action | string, isPublic = false): void {

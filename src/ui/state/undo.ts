@@ -19,8 +19,8 @@ export function removeAction(action: Action): void {
   actions.value = actions.peek().filter((one) => one !== action);
 }
 
-export async function undoAction(action: Action): Promise<void> {
-  const text = await action.undo();
+export async function undoAction(action: Action, cancelled = new AbortController().signal): Promise<void> {
+  const text = await action.undo(cancelled);
   removeAction(action);
   showResult(typeof text === "string" ? text : "Undone");
 }
