@@ -152,6 +152,7 @@ export {
   serverTimelines,
   unreachableSince,
 } from "./insight/server-timelines.ts";
+export { ELECTION_MS } from "./insight/unlogged-times.ts";
 export { isDrained, MaintenanceImpact, type CurrentFailure, type ServiceState } from "./insight/service-state.ts";
 export {
   asciiKey,
@@ -190,7 +191,8 @@ export { pacer } from "./pacer.ts";
 export { writtenRows } from "./past/written-rows.ts";
 export { keyAt, keysAt, rowAfter } from "./past/past-keys.ts";
 export type { ClusterDates } from "./insight/cluster-dates.ts";
-export { leaderlessIn, leaderlessSince, WRITTEN_MS_MAX, type Leaderless } from "./past/leaderless.ts";
+export { LeaderlessWatch } from "./past/leaderless-watch.ts";
+export { leaderlessIn, WRITTEN_MS_MAX, type Leaderless } from "./past/leaderless.ts";
 export { pastOutages, type PastOutage, type ServerOutage } from "./past/past-outages.ts";
 export { leaseOf, rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
 export {

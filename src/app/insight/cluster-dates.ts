@@ -1,11 +1,14 @@
 import { utf8, type LogIndex } from "../../base/index.ts";
 import { readRecorded, RECORDED_TABLES, TIME_OF_DAY, type KonsulFsm } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
+import type { Span } from "../past/leaderless.ts";
 
 /** Cluster times before `until` had this offset from the time of day. */
 interface Era {
   readonly until: number;
   readonly offset: number;
+  /** When the next offset was written, in Unix ms. */
+  readonly replacedAt: number;
 }
 
 const ERAS_MAX = 1000;
@@ -38,6 +41,11 @@ export class ClusterDates {
     return date;
   }
 
+  /** The times from the last entry with one offset to the first with the next, newest first. */
+  standstills(): readonly Span[] {
+    return this.#eras.map(({ until, offset, replacedAt }) => ({ from: until + offset, to: replacedAt }));
+  }
+
   /** Reads the earlier offsets again if there is a new one. */
   async update(): Promise<void> {
     const index = this.#fsm.settingsRow(TIME_OF_DAY)?.modifyIndex;
@@ -56,7 +64,7 @@ export class ClusterDates {
       this.#eras = own.flatMap(({ time, before, after }, at) => {
         const earlier = own[at + 1]?.after ?? before;
         return earlier instanceof Uint8Array && after instanceof Uint8Array
-          ? [{ until: time - offsetIn(after), offset: offsetIn(earlier) }]
+          ? [{ until: time - offsetIn(after), offset: offsetIn(earlier), replacedAt: time }]
           : [];
       });
     } catch {

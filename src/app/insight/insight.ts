@@ -14,6 +14,7 @@ import { lastDay } from "./last-day.ts";
 import { MaintenanceEnds } from "./maintenance-ends.ts";
 import type { RecentChanges } from "./recent-changes.ts";
 import { ServiceLevels } from "./service-levels.ts";
+import { UnloggedTimes } from "./unlogged-times.ts";
 
 const INTERVAL_MS = 2000;
 const DATING_MS = 100;
@@ -53,6 +54,7 @@ export interface Backup {
 export class Insight {
   readonly day: ReturnType<typeof lastDay>;
   readonly dates: ClusterDates;
+  readonly unlogged: UnloggedTimes;
   readonly health: HealthReporter;
   readonly levels: ServiceLevels;
   readonly maintenanceEnds: MaintenanceEnds;
@@ -90,6 +92,7 @@ export class Insight {
     const { clock, replica } = options;
     this.day = lastDay(options);
     this.dates = new ClusterDates(replica.fsm, options.history);
+    this.unlogged = new UnloggedTimes(options, this.dates);
     this.maintenanceEnds = new MaintenanceEnds(replica.fsm, clock);
     this.health = new HealthReporter({ replica, clock, dates: this.dates, ends: this.maintenanceEnds });
     this.levels = new ServiceLevels({ replica, clock, ends: this.maintenanceEnds });
@@ -105,10 +108,15 @@ export class Insight {
       this.maintenanceEnds.observe(change, replica.fsm.appliedTime),
     );
     void this.#measureSpace();
-    const stopDating = repeat(clock, DATING_MS, async () => this.dates.update(), {
-      changes: replica.changes,
-      isIdle: () => true,
-    });
+    const stopDating = repeat(
+      clock,
+      DATING_MS,
+      async () => Promise.all([this.dates.update(), this.unlogged.update()]),
+      {
+        changes: replica.changes,
+        isIdle: () => this.unlogged.isIdle,
+      },
+    );
     const stopTimer = repeat(clock, INTERVAL_MS, () => {
       this.#observeServers();
       void this.#measureSpace();

@@ -2,9 +2,10 @@ import { isObject, parseMemberKey, utf8, type MemberKey } from "../../base/index
 import { LEADER, readRecorded, RECORDED_TABLES, SERF_HEALTH, SERVERS } from "../../fsm/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
 import type { ServerContext } from "../context.ts";
-import { leaderlessSince, type Leaderless, type Span } from "../past/leaderless.ts";
+import type { Leaderless, Span } from "../past/leaderless.ts";
 import { StateTimeline, type Period } from "../past/state-timeline.ts";
 import type { Election } from "./insight.ts";
+import { ELECTION_MS } from "./unlogged-times.ts";
 
 /** The leader, and its election time in Unix ms. */
 interface LeaderRecord {
@@ -36,7 +37,7 @@ export function leadingSince(context: Pick<ServerContext, "replica" | "insight">
   return currentLeader(context)?.at;
 }
 
-/** Since when a server is unreachable, according to the catalog; undefined: it is reachable. */
+/** Since when a server is unreachable, according to the catalog; undefined: it is reachable, or the time is unknown. */
 export function unreachableSince(
   { replica, insight }: Pick<ServerContext, "replica" | "insight">,
   server: MemberKey,
@@ -44,7 +45,8 @@ export function unreachableSince(
   const { fsm } = replica;
   const node = serverNodeNames(replica.status().core.membership.members).get(server) ?? "";
   const check = fsm.registry.checkOn(node, SERF_HEALTH);
-  return check?.status === "critical" ? insight.dates.dateOf(check.statusAt) : undefined;
+  const reportedAt = check?.status === "critical" ? insight.dates.dateOf(check.statusAt) : undefined;
+  return reportedAt === undefined ? undefined : insight.unlogged.absentSince(parseMemberKey(server).id, reportedAt);
 }
 
 const ELECTIONS_MAX = 20;
@@ -82,7 +84,7 @@ interface ServerNow {
 
 type Kind = "leads" | "follows" | "behind";
 
-/** The last 24 hours of the servers, by ID. A gap: the server was unreachable, or not a member. */
+/** The last 24 hours of the servers, by ID. A gap: the server was unreachable or not a member, or nothing is known. */
 export async function serverTimelines(
   context: ServerContext,
   servers: readonly ServerNow[],
@@ -94,7 +96,7 @@ export async function serverTimelines(
   const elected = (await pastElections(context)).filter(({ index }) => index > afterIndex);
   const { changes = [] } = (await history?.health(query)) ?? {};
   const { leader: key } = replica.status().core;
-  let leader = key === undefined ? undefined : parseMemberKey(key).id;
+  let leader = key === undefined ? leaderRecord(replica)?.server : parseMemberKey(key).id;
   const days = servers.map((server) => {
     const isAlive = registry.checkOn(server.node, SERF_HEALTH)?.status !== "critical";
     return { ...server, isAlive, isMember: true, line: new StateTimeline<Kind>(undefined) };
@@ -117,18 +119,29 @@ export async function serverTimelines(
     }
     for (const day of days) day.line.back(kindOf(day), "server" in event ? event.at : event.time);
   }
-  const outages = await leaderlessSince(context, afterIndex);
-  return new Map(days.map(({ id, line }) => [id, withOutages(id, line.stretches(from), outages)]));
+  const unlogged = { outages: await insight.unlogged.leaderlessSince(afterIndex), gaps: insight.unlogged.gaps() };
+  return new Map(days.map(({ id, line }) => [id, corrected(id, line.stretches(from), unlogged)]));
 }
 
 /** A server's timeline from the log, corrected for the times in which nothing was committed. */
-function withOutages(id: string, logged: readonly Period[], outages: readonly Leaderless[]): readonly Period[] {
+function corrected(
+  id: string,
+  logged: readonly Period[],
+  { outages, gaps }: { readonly outages: readonly Leaderless[]; readonly gaps: readonly Span[] },
+): readonly Period[] {
+  const absences = outages.flatMap(({ away }) => away).filter(({ server }) => server === id);
   let periods = logged;
-  for (const outage of outages) {
-    periods = changeWithin(periods, outage, (kind) => (kind === "leads" ? "follows" : kind));
-    for (const away of outage.away) if (away.server === id) periods = changeWithin(periods, away, () => undefined);
-  }
+  for (const outage of outages)
+    periods = changeWithin(periods, untilLogged(outage, logged), (kind) => (kind === "leads" ? "follows" : kind));
+  for (const span of [...absences, ...gaps])
+    periods = changeWithin(periods, untilLogged(span, logged), () => undefined);
   return periods;
+}
+
+/** Extends a span to the entries in which the new leader has logged what changed in it. */
+function untilLogged({ from, to }: Span, logged: readonly Period[]): Span {
+  const ends = logged.map(([, , end]) => end ?? Infinity).filter((end) => end <= to + ELECTION_MS);
+  return { from, to: Math.max(to, ...ends) };
 }
 
 /** `change` gives the new kind of each part within the span; undefined: a gap. */
@@ -140,8 +153,8 @@ function changeWithin(
   return periods.flatMap(([kind, start, end]): readonly Period[] => {
     const [changed, last] = [change(kind), end ?? Infinity];
     if (changed === kind) return [[kind, start, end]];
-    const within: readonly Period[] =
-      changed === undefined ? [] : [[changed, Math.max(start, from), Math.min(last, to)]];
+    const changedEnd = to < last ? to : end;
+    const within: readonly Period[] = changed === undefined ? [] : [[changed, Math.max(start, from), changedEnd]];
     const parts: readonly Period[] = [[kind, start, Math.min(last, from)], ...within, [kind, Math.max(start, to), end]];
     return parts.filter(([, a, b]) => a < (b ?? Infinity));
   });

@@ -16,6 +16,8 @@ export interface Leaderless extends Span {
   readonly away: readonly (Span & { readonly server: string })[];
 }
 
+/** An ordinary election is shorter, and is no outage. */
+export const OUTAGE_MS_MIN = 5000;
 const RECORDS_MAX = 1000;
 /** A record that was written later came with a restored backup. */
 export const WRITTEN_MS_MAX = 30_000;
@@ -41,13 +43,14 @@ function isLeaderless(record: unknown): record is Leaderless {
   return isObject(record) && Array.isArray(record["away"]);
 }
 
-/** The periods that were recorded after an index, and began before `until`. Nothing is logged during one, so a time is more exact than its index. */
+/** The outages that ended after an index or still last, and began before `until`. Nothing is logged during one, so a time is more exact than its index. */
 export async function leaderlessIn(
-  context: Pick<ServerContext, "history" | "replica">,
+  context: Pick<ServerContext, "history" | "insight" | "clock">,
   afterIndex: LogIndex,
   until: PointInTime | undefined,
 ): Promise<readonly Leaderless[]> {
-  const all = await leaderlessSince(context, afterIndex);
+  const found = await context.insight.unlogged.leaderlessSince(afterIndex);
+  const all = found.filter(({ from, to }) => to !== Infinity || context.clock.wall() - from >= OUTAGE_MS_MIN);
   if (until === undefined) return all;
   if (until.kind === "time") return all.filter(({ from }) => from <= until.timeMs);
   const starts = await Promise.all(all.map(async ({ from }) => context.history?.indexAt(from)));

@@ -8,9 +8,60 @@ afterEach(stopAgents);
 const idOf = (agent) => agent.replica().status().self.split("~")[0];
 const outagesAt = async (agent) => (await agent.call("GET /changes?outages&since=1h")).body;
 
+const kindsAt = (servers, time) =>
+  servers.flatMap(({ id, day }) =>
+    day.filter(([, from, to]) => from < time && time < (to ?? Infinity)).map(([kind]) => [id, kind]),
+  );
+const SHORT = { "raft.heartbeat_timeout": "1s", "raft.election_timeout": "1s", "raft.leader_lease_timeout": "1s" };
+const goneItemAt = async (agent, id) => {
+  const itemIn = ({ items }) => items?.find(({ kind, subject }) => kind === "server_gone" && subject.server === id);
+  await untilBody(agent, "GET /v1/health/state/critical", (checks) => checks?.length === 1);
+  return itemIn(await untilBody(agent, "GET /cluster/attention", (body) => !body.partial && itemIn(body)));
+};
+
+test("a server that stays dead after a lost quorum keeps the time of its failure", async () => {
+  const { leader, followers } = await startCluster({ data_dir: temporaryFolder(), ...SHORT });
+  const id = idOf(leader);
+  await Promise.all([leader.stop(), followers[0].stop()]);
+  await untilBody(followers[1], "GET /changes?outages&since=1h", (body) => body.no_leader?.length > 0);
+  const returnedAt = Date.now();
+  await followers[0].again();
+  await until("the failure has a time", async () => (await goneItemAt(followers[1], id)).since);
+  expect(Date.parse((await goneItemAt(followers[1], id)).since)).toBeLessThan(returnedAt);
+  const { servers } = await untilBody(followers[1], "GET /cluster/servers", (body) => !body.partial);
+  expect(servers.find((row) => row.id === id).day.at(-1)[2]).toBeLessThan(returnedAt);
+});
+
+test("a time in which all servers were down is a gap, and a failure in it has no time", async () => {
+  const { nodes } = await startCluster({ data_dir: temporaryFolder(), ...SHORT });
+  await Promise.all(nodes.map(async (node) => node.stop()));
+  await Bun.sleep(6000);
+  const inOutage = Date.now() - 2000;
+  const alone = await nodes[0].again();
+  const meanwhile = await untilBody(alone, "GET /cluster/servers", (body) => body?.servers?.length === 3);
+  expect(kindsAt(meanwhile.servers, inOutage)).toEqual([]);
+  await nodes[1].again();
+  expect((await goneItemAt(alone, "node-2")).since).toBeNull();
+  const { servers } = await untilBody(alone, "GET /cluster/servers", (body) => !body.partial);
+  expect(kindsAt(servers, inOutage)).toEqual([]);
+  expect(kindsAt(servers, Date.now()).map(([id]) => id)).toEqual(["node-0", "node-1"]);
+  expect(servers.map(({ day }) => day[0][1] < inOutage)).toEqual([true, true, true]);
+  expect((await outagesAt(alone)).servers).toContainEqual({ server: "node-2", from: null, to: null });
+});
+
+test("an ordinary election after a time without writes leaves no gap", async () => {
+  const { leader, followers } = await startCluster({ data_dir: temporaryFolder() });
+  await Bun.sleep(6000);
+  const quiet = Date.now() - 2000;
+  const id = idOf(leader);
+  await leader.stop();
+  await goneItemAt(followers[0], id);
+  const { servers } = await untilBody(followers[0], "GET /cluster/servers", (body) => !body.partial);
+  expect(kindsAt(servers, quiet)).toHaveLength(3);
+});
+
 test("a lost quorum and its dead leader are outages, and the first server's time stays", async () => {
-  const timeouts = { "raft.heartbeat_timeout": "1s", "raft.election_timeout": "1s", "raft.leader_lease_timeout": "1s" };
-  const { leader: first, followers } = await startCluster({ data_dir: temporaryFolder(), ...timeouts });
+  const { leader: first, followers } = await startCluster({ data_dir: temporaryFolder(), ...SHORT });
   const firstId = idOf(first);
   await first.stop();
   const isFirstOut = ({ servers }) => servers.some(({ server, to }) => server === firstId && to === null);
@@ -27,11 +78,18 @@ test("a lost quorum and its dead leader are outages, and the first server's time
   await until("the survivor stands for election", () => survivor.replica().status().core.role !== "follower");
   await Bun.sleep(6000);
   const inOutage = Date.now() - 2000;
+  // The survivor tells what it sees, before anything can be recorded.
+  const meanwhile = await untilBody(survivor, "GET /changes?outages&since=1h", (body) => body.no_leader.length > 0);
+  expect(meanwhile.no_leader).toEqual([{ from: expect.any(String), to: null }]);
+  expect(meanwhile.servers.filter(({ to }) => to === null).map(({ server }) => server)).toEqual([id, firstId]);
+  const rows = (await survivor.call("GET /cluster/servers")).body.servers;
+  expect(kindsAt(rows, inOutage)).toEqual([[idOf(survivor), "follows"]]);
+  expect(rows.find((row) => row.id === id).day.at(-1)[0]).toBe("leads");
   await second.again();
   const { no_leader: gaps, servers } = await untilBody(
     survivor,
     "GET /changes?outages&since=1h",
-    (body) => body.no_leader.length > 0,
+    (body) => typeof body.no_leader[0]?.to === "string",
   );
   const covers = ({ from, to }) => Date.parse(from) < inOutage && inOutage < Date.parse(to);
   expect(gaps.map(covers)).toEqual([true]);
@@ -53,8 +111,7 @@ test("a lost quorum and its dead leader are outages, and the first server's time
 });
 
 test("a lost quorum is listed although no health has changed, and only in the ranges that it overlaps", async () => {
-  const timeouts = { "raft.heartbeat_timeout": "1s", "raft.election_timeout": "1s", "raft.leader_lease_timeout": "1s" };
-  const { leader, followers } = await startCluster({ data_dir: temporaryFolder(), ...timeouts }, 2);
+  const { leader, followers } = await startCluster({ data_dir: temporaryFolder(), ...SHORT }, 2);
   const put = async () => until("a write", async () => (await leader.call("PUT /kv/a", "1")).body.modify_index);
   const before = await put();
   const quiet = new Date().toISOString();
@@ -64,7 +121,11 @@ test("a lost quorum is listed although no health has changed, and only in the ra
   await Bun.sleep(6000);
   const during = new Date(Date.now() - 2000).toISOString();
   await followers[0].again();
-  await untilBody(leader, `GET /changes?outages&since=${before}`, (body) => body.no_leader?.length > 0);
+  await untilBody(
+    leader,
+    `GET /changes?outages&since=${before}`,
+    (body) => typeof body.no_leader?.[0]?.to === "string",
+  );
   const after = await put();
   const isListed = async (range: string) =>
     (await leader.call(`GET /changes?outages&${range}`)).body.no_leader.some(

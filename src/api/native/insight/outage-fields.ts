@@ -2,6 +2,7 @@ import { parseMemberKey, type LogIndex } from "../../../base/index.ts";
 import {
   badRequest,
   consecutive,
+  ELECTION_MS,
   endOf,
   historyOf,
   leaderlessIn,
@@ -34,8 +35,6 @@ interface OutageRange {
 
 /** This many of the newest outages get their changes of keys. */
 const EXPLAINED_MAX = 50;
-/** A new leader reports a server within this time after the others have recorded that it was unreachable. */
-const ELECTION_MS = 2000;
 
 /** The outages of the services that the caller may read: `incidents` by cause, and `outages` by service and state. */
 export async function outageFields(
@@ -100,7 +99,7 @@ export async function serviceChangeFields(
 
 /** A server that has left the cluster is named by its node. */
 function serverFields(
-  { replica }: ServerContext,
+  { replica, insight }: ServerContext,
   logged: readonly ServerOutage[],
   leaderless: readonly Leaderless[],
   limit: number,
@@ -114,12 +113,14 @@ function serverFields(
   const joined = [...Map.groupBy(all, ({ server }) => server)].flatMap(([server, same]) =>
     consecutive(same, ELECTION_MS).map((run) => ({ server, from: run[0]?.from ?? 0, to: endOf(run) })),
   );
+  const knownFields = ({ from, to }: Pick<PastOutage, "from" | "to">): Pick<Incident, "from" | "to"> =>
+    periodFields({ from: insight.unlogged.isKnownStart(from) ? from : 0, to });
   return {
     servers: joined
       .toSorted((a, b) => b.from - a.from)
       .slice(0, limit)
-      .map((one) => Object.assign({ server: one.server }, periodFields(one))),
-    no_leader: leaderless.slice(0, limit).map(periodFields),
+      .map((one) => Object.assign({ server: one.server }, knownFields(one))),
+    no_leader: leaderless.slice(0, limit).map(knownFields),
   };
 }
 
