@@ -478,6 +478,8 @@ export interface BriefKeyDifferences {
     readonly dropped?: boolean;
     /** The index of its last change. */
     readonly index: number;
+    /** The token may not write the key. */
+    readonly read_only?: boolean;
     /** The time of the change; null: not known. */
     readonly time: string | null;
     /** If `time` is null: an upper bound for it, where one is known. */
@@ -1268,6 +1270,8 @@ export interface InstanceSearch {
   }>;
   /** The number of all matches. */
   readonly count: number;
+  /** All services that have an instance with a matching address. */
+  readonly services?: ReadonlyArray<string>;
 }
 
 /** A change of a key that may explain an outage. */
@@ -1296,6 +1300,8 @@ export interface KeyChange {
   readonly diff_omitted?: number;
   /** The key has not changed since. */
   readonly is_latest: boolean;
+  /** The token may not write the key. */
+  readonly read_only?: boolean;
   /** A likely cause: its key names an affected service or is of its team, or was edited by an author of a key that names it. */
   readonly is_suspect?: boolean;
   /** The time of the change; null: not known. */
@@ -1931,7 +1937,7 @@ export interface Outages {
     readonly cause: OutageCause;
     /** The first line of a failing check's output. */
     readonly output: string;
-    /** Its start; null: before the oldest retained change. */
+    /** Its start; null: unknown, such as before the oldest retained change. */
     readonly from: string | null;
     /** Its end; null: it is ongoing. */
     readonly to: string | null;
@@ -1942,7 +1948,7 @@ export interface Outages {
     readonly cause: OutageCause;
     /** The first line of a failing check's output. */
     readonly output: string;
-    /** Its start; null: before the oldest retained change. */
+    /** Its start; null: unknown, such as before the oldest retained change. */
     readonly from: string | null;
     /** Its end; null: it is ongoing. */
     readonly to: string | null;
@@ -1967,14 +1973,14 @@ export interface Outages {
   readonly servers?: ReadonlyArray<{
     /** The node ID. */
     readonly server: string;
-    /** Its start; null: before the oldest retained change. */
+    /** Its start; null: unknown, such as before the oldest retained change. */
     readonly from: string | null;
     /** Its end; null: it is ongoing. */
     readonly to: string | null;
   }>;
   /** With `servers`: when the cluster had no leader for five seconds or more, newest first. */
   readonly no_leader?: ReadonlyArray<{
-    /** Its start; null: before the oldest retained change. */
+    /** Its start; null: unknown, such as before the oldest retained change. */
     readonly from: string | null;
     /** Its end; null: it is ongoing. */
     readonly to: string | null;

@@ -102,10 +102,16 @@ function readableFields(
       ...change,
       key: caller.gate.key(change.key),
       is_latest: isLatest(change),
+      ...readOnlyField(caller, change.key),
       is_suspect: suspects.has(change.key),
       ...authorOf(context, { time, by, subject, dating: "exact" }),
     })),
   };
+}
+
+/** With this field, a client that offers to revert a change needs no request for each key. */
+export function readOnlyField(caller: Caller, key: string): Pick<KeyChange, "read_only"> {
+  return caller.may({ resource: "kv", capability: "write", scope: { exact: key } }) ? {} : { read_only: true };
 }
 
 type Change = RecentChanges["changes"][number];

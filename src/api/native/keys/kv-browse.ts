@@ -105,13 +105,15 @@ export function* search(
   { wanted, limit, after, clock, gate }: Search,
 ): IncrementalFields {
   const low = wanted.toLowerCase();
+  // A match may begin in the prefix, as a full name does. One within the prefix would find every key.
+  const nameFrom = prefixText(prefix).length - Math.max(0, low.length - 1);
   const until = clock.now() + SEARCH_MS;
   const [first, end] = visible.placesUnder(prefix);
   const [byName, byValue]: [object[], object[]] = [[], []];
   let [names, values] = [0, 0];
   let last: Uint8Array | undefined;
   for (const pair of visible.pairs({ prefix, ...(after === undefined ? {} : { after }) })) {
-    const inName = keyText(pair.key).toLowerCase().includes(low, prefixText(prefix).length);
+    const inName = keyText(pair.key).toLowerCase().includes(low, nameFrom);
     const at = inName ? 0 : (textOf(pair.row.value)?.toLowerCase().indexOf(low) ?? -1);
     if (inName && (names += 1) <= limit) byName.push({ ...rowFields(pair, gate), found_in: "name" });
     if (!inName && at !== -1 && (values += 1) <= limit)

@@ -16,6 +16,7 @@ import {
 } from "../../../app/index.ts";
 import { keyText, type LogIndex } from "../../../base/index.ts";
 import type { OutputGate } from "../../../fsm/index.ts";
+import { readOnlyField } from "../insight/change-fields.ts";
 import { pastFields } from "../keys/key-fields.ts";
 import { toListValues } from "../permissions.ts";
 import type { Query } from "../query.ts";
@@ -62,8 +63,9 @@ export async function briefDifferences(
   if (objectKindOf(query) !== "keys") throw badRequest("brief", "applies only to the differences of keys");
   if (query.flag("readable")) return respond.json(await readableDifferenceFields(context, caller, between));
   await caller.demand(toListValues(call));
-  const { gate } = caller;
-  return respond.json(await differenceFields(context, between, gate, (one) => briefFields(context, one, gate)));
+  return respond.json(
+    await differenceFields(context, between, caller.gate, (one) => briefFields(context, one, caller)),
+  );
 }
 
 /** @throws ApiError */
@@ -115,7 +117,7 @@ async function readableDifferenceFields(
   for await (const one of readableDifferences(context, between, new ReadableNames(caller.reach("kv"), "kv"))) {
     await pause();
     if (differences.length === limit) return { differences, next: gate.keyName(one.key), since, until };
-    differences.push(briefFields(context, one, gate));
+    differences.push(briefFields(context, one, caller));
   }
   return { differences, since, until };
 }
@@ -131,12 +133,13 @@ function wholeFields({ key, before, after, beforeTtlMs, afterTtlMs }: KeyDiff, g
 function briefFields(
   context: ServerContext,
   { key, before, after, ...change }: KeyDiff,
-  gate: OutputGate,
+  caller: Caller,
 ): BriefDifference {
   return {
-    key: gate.key(keyText(key)),
+    key: caller.gate.key(keyText(key)),
     ...diffValues(before, after),
     index: change.index,
+    ...readOnlyField(caller, keyText(key)),
     ...authorOf(context, change),
   };
 }

@@ -38,12 +38,15 @@ function* matching(
   gate: OutputGate,
 ): IncrementalFields {
   const [exact, others]: [object[], object[]] = [[], []];
+  const services = new Set<string>();
   let count = 0;
   for (const { name, id, row } of all) {
     const address = row.port === 0 ? row.address : `${row.address}:${row.port}`;
-    const isFound = id.toLowerCase().includes(text) || address.toLowerCase().includes(text);
+    const isAtAddress = address.toLowerCase().includes(text);
+    const isFound = isAtAddress || id.toLowerCase().includes(text);
     if (isFound && isVisible(name)) {
       count += 1;
+      if (isAtAddress) services.add(gate.service(name));
       const found = [id, address, row.address].some((one) => one.toLowerCase() === text) ? exact : others;
       if (found.length < FOUND_MAX)
         found.push({ service: gate.service(name), id, address, status: overallStatus(row) });
@@ -52,4 +55,5 @@ function* matching(
   }
   yield ["instances", [...exact, ...others].slice(0, FOUND_MAX)];
   yield ["count", count];
+  yield ["services", [...services]];
 }

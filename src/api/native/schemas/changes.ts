@@ -63,6 +63,8 @@ export const CHANGE_PAGE = model(
   },
 );
 
+const READ_ONLY = { "read_only?": boolean("the token may not write the key") };
+
 export const KEY_CHANGE = model("KeyChange", "a change of a key that may explain an outage", {
   key: KEY,
   index: integer("the index of the change"),
@@ -73,6 +75,7 @@ export const KEY_CHANGE = model("KeyChange", "a change of a key that may explain
   "diff?": array(STRING, "lines that start with `-` or `+`; absent if `was` and `now` are the whole values"),
   "diff_omitted?": integer("the number of further lines"),
   is_latest: boolean("the key has not changed since"),
+  ...READ_ONLY,
   "is_suspect?": boolean(
     "a likely cause: its key names an affected service or is of its team, or was edited by an author of a key that names it",
   ),
@@ -136,6 +139,7 @@ export const BRIEF_DIFFERENCES = model(
         key: KEY,
         ...DIFF_FIELDS,
         index: integer("the index of its last change"),
+        ...READ_ONLY,
         ...AUTHOR_FIELDS,
       }),
       "in byte order of the keys",
@@ -188,7 +192,7 @@ const PERIOD_FIELDS = {
     name: CAUSE_NAME,
   }),
   output: string("the first line of a failing check's output"),
-  from: nullable(time("its start; null: before the oldest retained change")),
+  from: nullable(time("its start; null: unknown, such as before the oldest retained change")),
   to: nullable(time("its end; null: it is ongoing")),
 };
 

@@ -168,4 +168,5 @@ export const INSTANCE_SEARCH = model("InstanceSearch", "the matches", {
     "the first 50, exact matches first",
   ),
   count: integer("the number of all matches"),
+  "services?": array(SERVICE_NAME, "all services that have an instance with a matching address"),
 });
