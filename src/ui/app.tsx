@@ -13,7 +13,7 @@ import { resourcesOf, type PageName } from "./page-resources.ts";
 import { OIDC_CALLBACK, redirect, page, query, to } from "./router.ts";
 import { isHandingOver } from "./state/owned.ts";
 import { mayView } from "./state/permissions.ts";
-import { hasPolled, authError, pollError } from "./state/poll.ts";
+import { hasPolled, authError } from "./state/poll.ts";
 import { isLoginOpen } from "./state/token.ts";
 
 const Access = lazy(async () => (await import("./pages/access.tsx")).Access);
@@ -72,7 +72,7 @@ export function App(): JSX.Element {
   // Until the first response it is unknown whether a token is needed: the view is hidden, but already loads its data.
   return (
     <Layout isLoggedIn={hasPolled.value}>
-      {!hasPolled.value && <Placeholder error={pollError.value} />}
+      {!hasPolled.value && <Placeholder error={undefined} />}
       <div hidden={!hasPolled.value}>{!isHandingOver.value && <Component key={page.value} />}</div>
     </Layout>
   );

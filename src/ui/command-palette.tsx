@@ -7,6 +7,7 @@ import { excerptsOf, type Found, type KeyRow } from "./api/keys.ts";
 import { readMachines, stateLabel, type Machine } from "./api/machines.ts";
 import { Secret } from "./components/secret.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
+import { idWord } from "./pages/service-filter.ts";
 import { go, to } from "./router.ts";
 import { omittedOf } from "./state/permissions.ts";
 import { actions, undoAction } from "./state/undo.ts";
@@ -32,6 +33,8 @@ interface Hit {
 interface Group {
   readonly title: string;
   readonly hits: readonly Hit[];
+  /** The number of all matches, of which only the first may be listed. */
+  readonly count: number;
 }
 
 const ACTIONS: readonly Hit[] = [
@@ -178,7 +181,7 @@ export function CommandPalette(): JSX.Element {
 
 interface HitsOptions {
   readonly searchText: string;
-  /** All keys were searched. */
+  /** The search of keys has ended. */
   readonly isComplete: boolean;
   readonly groups: readonly Group[];
   readonly chosen: number;
@@ -195,9 +198,12 @@ function Hits({ searchText, isComplete, groups, chosen, onOpen }: HitsOptions): 
       {searchText !== "" && omittedOf(["kv", "service", "cluster"]).length > 0 && (
         <p class="hit muted">Only what your token may read is searched.</p>
       )}
-      {groups.map(({ title, hits }) => (
+      {groups.map(({ title, hits, count }) => (
         <div key={title} role="group" aria-label={title}>
-          <h2 role="presentation">{title}</h2>
+          <h2 role="presentation">
+            {title}
+            {hits.length < count && `: ${hits.length} of ${count}`}
+          </h2>
           {hits.map((hit) => {
             position += 1;
             return (
@@ -286,9 +292,11 @@ function useHits(searchText: string): AllHits {
     ({ text, keywords = "" }) => has(`${text} ${keywords}`, words),
   );
   const serviceHits = (services ?? []).filter(({ name }) => hasQuery && has(name, words));
+  const nodeHits = hasQuery ? machineHits(machines ?? [], instances?.instances ?? [], searchText) : [];
   const groups: readonly Group[] = [
     {
       title: "Services",
+      count: serviceHits.length,
       hits: serviceHits.slice(0, EACH_MAX).map(({ name, state, passing, instances: all }) => ({
         text: name,
         note: `${passing} of ${all} passing`,
@@ -298,19 +306,21 @@ function useHits(searchText: string): AllHits {
     },
     {
       title: "Instances",
+      count: instances?.count ?? 0,
       hits: (instances?.instances ?? []).slice(0, EACH_MAX).map(({ service, id, address, status }) => ({
         text: `${id}, ${address}`,
         note: status,
         status,
-        open: to("service", { name: service, q: id }),
+        open: to("service", { name: service, q: idWord(id) }),
       })),
     },
+    { title: "Machines", count: nodeHits.length, hits: nodeHits.slice(0, EACH_MAX) },
+    { title: "Actions", count: actionHits.length, hits: actionHits.slice(0, hasQuery ? EACH_MAX : 12) },
     {
-      title: "Machines",
-      hits: hasQuery ? machineHits(machines ?? [], instances?.instances ?? [], searchText).slice(0, EACH_MAX) : [],
+      title: "Keys",
+      count: keys === undefined ? 0 : keys.by_name + keys.by_value,
+      hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map(keyHit),
     },
-    { title: "Actions", hits: actionHits.slice(0, hasQuery ? EACH_MAX : 12) },
-    { title: "Keys", hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map(keyHit) },
   ];
   // In the order of the groups.
   const searches = [
@@ -328,8 +338,8 @@ function useHits(searchText: string): AllHits {
       (deciding.every(({ data, error }) => (data ?? error) !== undefined) &&
         (first !== -1 || keys?.next === undefined)),
     groups: groups.filter(({ hits }) => hits.length > 0),
-    summary: hasQuery ? <Searched keys={keys} /> : "",
-    isComplete: keys !== undefined && keys.searched === keys.total,
+    summary: hasQuery ? <Searched keys={keys} error={keysError} /> : "",
+    isComplete: keysError !== undefined || (keys !== undefined && keys.searched === keys.total),
   };
 }
 
@@ -343,7 +353,14 @@ function keyHit(row: KeyRow): Hit {
 }
 
 /** How many keys were searched: without that, "no results" could be misleading. */
-function Searched({ keys }: { readonly keys: Found | undefined }): JSX.Element {
+function Searched({
+  keys,
+  error,
+}: {
+  readonly keys: Found | undefined;
+  readonly error: Error | undefined;
+}): JSX.Element {
+  if (error !== undefined) return <>Not all keys were searched. {error.message}</>;
   if (keys === undefined) return <>Searching keys</>;
   const { searched, total, by_name: names, by_value: values } = keys;
   return (

@@ -11,9 +11,9 @@ import { impersonation, isLoginOpen, token } from "./state/token.ts";
 import { isHandingOver } from "./state/owned.ts";
 import { result } from "./state/result.ts";
 import { hasAcls, mayView, omittedOf, useMayBackUp } from "./state/permissions.ts";
-import { attention, lastResponseAt, serviceCounts, unreachableSince } from "./state/poll.ts";
+import { attention, lastResponseAt, pollError, serviceCounts } from "./state/poll.ts";
 import { toggleTimeZone, clock, isUtc, zone } from "./text/times.tsx";
-import { verdict } from "./state/cluster-status.ts";
+import { oldDataText, verdict } from "./state/cluster-status.ts";
 
 const Account = lazy(async () => (await import("./components/account.tsx")).Account, true);
 const CommandPalette = lazy(async () => (await import("./command-palette.tsx")).CommandPalette, true);
@@ -98,10 +98,9 @@ function Tabs(): JSX.Element {
 
 /** Shows no time until the server has reported one: the browser's clock may be wrong. */
 function clockText(): string {
-  if (lastResponseAt.value === 0) return unreachableSince.value === 0 ? zone() : "Disconnected";
-  return unreachableSince.value === 0
-    ? `${clock(lastResponseAt.value)} ${zone()}`
-    : `Last update ${clock(unreachableSince.value)}`;
+  const at = lastResponseAt.value;
+  if (pollError.value === undefined) return at === 0 ? zone() : `${clock(at)} ${zone()}`;
+  return at === 0 ? "Disconnected" : `Last update ${clock(at)}`;
 }
 
 function Clock(): JSX.Element {
@@ -131,7 +130,8 @@ export function Layout({
   readonly children: ComponentChildren;
 }): JSX.Element {
   const { level, short, text } = verdict.value;
-  const isBannerShown = isLoggedIn && page.value !== "" && level === "unknown" && text !== "";
+  // The overview has the status as its headline.
+  const cause = page.value !== "" && level === "unknown" ? text : "";
   const { needs, alsoShows = [] } = resourcesOf(page.value);
   const omitted = isLoggedIn && mayView(needs) ? omittedOf([...needs, ...alsoShows]) : [];
   const isOwner = isLoggedIn && !isHandingOver.value;
@@ -173,9 +173,9 @@ export function Layout({
           </button>
         </aside>
       )}
-      {isBannerShown && (
+      {isLoggedIn && oldDataText.value !== "" && (
         <aside class="banner" aria-label="Cluster status">
-          {text}
+          <b>{oldDataText.value}</b> {cause}
         </aside>
       )}
       {omitted.length > 0 && (

@@ -1,6 +1,6 @@
 import type * as Api from "../../client/api-types.ts";
 import { maxAge } from "../state/own-changes.ts";
-import { requestJson, withQuery } from "./request.ts";
+import { requestJson, send, withQuery } from "./request.ts";
 
 export type { Attention, AttentionItem, BackupStatus, Incident } from "../../client/api-types.ts";
 /** The overall state of the cluster. In `text`, `{since}` is a placeholder for the time. */
@@ -17,8 +17,16 @@ export function authorOf(change: Pick<KeyChange, "by_name" | "by_subject">): str
   return change.by_subject?.name ?? change.by_name ?? "";
 }
 
-export async function readAttention(timeoutMs: number): Promise<Api.Attention> {
-  return requestJson<Api.Attention>("/cluster/attention", { timeoutMs });
+/** The largest value of `X-Konsul-Last-Contact`: the server has had no leader since its start. */
+const NEVER_MS = 2 ** 31;
+
+/** The status, and when the server last knew its state to be current; 0: never. */
+export async function readAttention(timeoutMs: number): Promise<{ status: Api.Attention; currentAt: number }> {
+  const response = await send("/cluster/attention", { timeoutMs });
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the agent's JSON matches the schema of its route
+  const status = (await response.json()) as Api.Attention;
+  const ageMs = status.partial === true ? Number(response.headers.get("X-Konsul-Last-Contact")) : 0;
+  return { status, currentAt: ageMs < NEVER_MS ? Date.parse(status.now) - ageMs : 0 };
 }
 
 /** `[kind, from, to]` in Unix milliseconds; `to` is null while it lasts. */

@@ -22,7 +22,7 @@ export async function readDifferences(
   { since, until, prefix, from }: TimeRange & { readonly prefix: string; readonly from: string | undefined },
   signal: AbortSignal,
 ): Promise<Differences> {
-  const query = { since, until, prefix, from, differences: true, brief: true, limit: 500, readable: true } as const;
+  const query = { since, until, prefix, from, differences: true, brief: true, limit: 1000, readable: true } as const;
   return requestJson<Differences>(withQuery("/changes", query), { signal });
 }
 

@@ -14,27 +14,10 @@ interface OutageQuery extends TimeRange {
   readonly withChanges?: true;
 }
 
-/** A request is repeated only after this multiple of the time that it took: a long history is expensive to rewind. */
-const PAUSE_FACTOR = 10;
-const PAUSE_MS_MAX = 60_000;
-/** By path: when it may be requested again. */
-const pausedUntil = new Map<string, number>();
-
 /** The outages in a time range, newest first. @throws RequestError `forgotten` */
 export async function readOutages({ withChanges, ...range }: OutageQuery, signal: AbortSignal): Promise<Outages> {
   const query = { outages: true, ...range, with_changes: withChanges, limit: 1000 } as const;
-  const path = withQuery("/changes", query);
-  const waitMs = (pausedUntil.get(path) ?? 0) - performance.now();
-  if (waitMs > 0)
-    await new Promise((resolve) => {
-      setTimeout(resolve, waitMs);
-    });
-  const start = performance.now();
-  const outages = await requestJson<Outages>(path, { signal });
-  const end = performance.now();
-  for (const [other, until] of pausedUntil) if (until < end) pausedUntil.delete(other);
-  pausedUntil.set(path, end + Math.min(PAUSE_MS_MAX, (end - start) * PAUSE_FACTOR));
-  return outages;
+  return requestJson<Outages>(withQuery("/changes", query), { signal });
 }
 
 /** The last day's changes of keys that have the service's name in theirs, newest first. */

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import type { BackupStatus } from "../api/cluster.ts";
-import { unreachableSince } from "../state/poll.ts";
+import { pollError } from "../state/poll.ts";
 import { serverTime } from "../state/server-time.ts";
 import { GroupedNumber } from "../text/numbers.tsx";
 import { duration } from "../text/times.tsx";
@@ -15,7 +15,7 @@ export function BackupState({ of: status }: { readonly of: BackupStatus }): JSX.
     waiting_for: waitingFor,
     partial = false,
   } = status;
-  if (partial || unreachableSince.value !== 0) return <>Unknown without the leader</>;
+  if (partial || pollError.value !== undefined) return <>Unknown without the leader</>;
   const failing = <b class="red">Failing</b>;
   if (at === null || index === null || state === "starting")
     return state === "failing" ? failing : <>{waitingFor === null ? "Starting" : `Waiting for the ${waitingFor}`}</>;

@@ -90,14 +90,14 @@ export function NoLeaderItem({ of }: { readonly of: Pick<Outage, "from" | "to"> 
   return (
     <li class="with-icon">
       <StatusIcon of="critical" />
-      <b>The cluster had no leader, and rejected writes</b>
+      <b>The cluster {of.to === null ? "has no leader, and rejects" : "had no leader, and rejected"} writes</b>
       <Period {...of} />
     </li>
   );
 }
 
 function Period({ from, to }: Pick<Outage, "from" | "to">): JSX.Element {
-  const start = from === null ? "before the oldest retained change" : <Time of={Date.parse(from)} hasSeconds />;
+  const start = from === null ? "an unknown time" : <Time of={Date.parse(from)} hasSeconds />;
   return (
     <span class="muted period">
       {to === null ? (

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import type { Interval } from "../api/cluster.ts";
-import { lastResponseAt } from "../state/poll.ts";
+import { oldDataAt } from "../state/data-age.ts";
+import { lastResponseAt, pollError } from "../state/poll.ts";
 import { serverTime } from "../state/server-time.ts";
 import { barsOf, positionOf, spanOf, WIDTH, type Span } from "../text/timeline-span.ts";
 import { clock, isUtc } from "../text/times.tsx";
@@ -31,11 +32,17 @@ export function currentSpan(rows: readonly { readonly day: readonly Interval[] }
 export function Timeline({ span, intervals, summary, class: more = "" }: TimelineOptions): JSX.Element {
   if (span === undefined || intervals.length === 0) return <td class={more} />;
   const grid = [0, ...gridOf(span).map(({ at }) => at), WIDTH];
+  // An ongoing state is known only up to the time of the data.
+  const known = intervals.map(([kind, from, to]): Interval => [
+    kind,
+    from,
+    to ?? Math.max(from, oldDataAt.value ?? span.until),
+  ]);
   return (
     <td class={`timeline ${more}`}>
       <svg viewBox={`0 0 ${WIDTH} 20`} preserveAspectRatio="none" role="img" aria-label={`${span.name}: ${summary}`}>
         <path class="grid" d={grid.map((x) => `M${x} -8V999`).join("")} />
-        {barsOf(intervals, span).map(({ kind, start, end }, index) => (
+        {barsOf(known, span).map(({ kind, start, end }, index) => (
           <path key={index} class={kind} d={`M${start} 10H${end}`} />
         ))}
       </svg>
@@ -59,7 +66,7 @@ export function TimelineHeader({ span, class: more = "" }: TimelineHeaderOptions
             </text>
           ))}
           <text class="end" x="100%" y="14.4" text-anchor="end">
-            now
+            {pollError.value === undefined ? "now" : clock(span.until)}
           </text>
         </svg>
       </div>

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { authorOf } from "../api/cluster.ts";
 import { readChangeLog, type LoggedChange, type ChangeLogQuery } from "../api/history.ts";
 import { ChangeSummary, KeyLink } from "../components/key-change.tsx";
@@ -7,34 +7,64 @@ import { StatusIcon } from "../components/status-icon.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
+import { changeIndexOf } from "../state/poll.ts";
 import { errorMessage } from "../api/request.ts";
 import { changeTime, exactTime, timeOfDay } from "../text/times.tsx";
 
-/** All changes in the selected time range, newest first. */
+const KINDS = "kv services sessions acl";
+
+/** Changes without a gap, newest first. */
+interface Stretch {
+  readonly rows: readonly LoggedChange[];
+  /** It has all changes up to this index at least. */
+  readonly top: number;
+  /** It lacks those up to this index. Undefined: it reaches the start of the range. */
+  readonly next: number | undefined;
+}
+
+/** The newest page, continued with the rows that were loaded before. Those are dropped if there is a gap between them. */
+function joined(newest: Stretch, older: Stretch | undefined): Stretch {
+  const { next } = newest;
+  if (older === undefined || next === undefined || next > older.top || next < (older.next ?? 0)) return newest;
+  const rest = older.rows.filter(({ modify_index: index }) => index <= next);
+  return { ...newest, rows: [...newest.rows, ...rest], next: older.next };
+}
+
+/** All changes in the selected time range, newest first. Mount it anew for another query. */
 export function ChangeLog(query: ChangeLogQuery): JSX.Element {
-  const name = `every ${JSON.stringify(query)}`;
   const { data, error } = useLive({
-    name,
-    kind: query.until === undefined ? "kv" : "past",
-    load: async (abort) => readChangeLog(query, abort),
+    name: `every ${JSON.stringify(query)}`,
+    kind: query.until === undefined ? KINDS : "past",
+    isCostly: true,
+    load: async (abort): Promise<Stretch> => {
+      const known = Math.floor(changeIndexOf(KINDS));
+      const { changes, next } = await readChangeLog(query, abort);
+      return { rows: changes, top: Math.max(known, changes[0]?.modify_index ?? 0), next };
+    },
   });
-  const [older, setOlder] = useState<
-    { readonly rows: readonly LoggedChange[]; readonly next: number | null } | undefined
-  >();
+  // Once older changes are loaded, it also keeps those that new ones push off the newest page.
+  const kept = useRef<Stretch | undefined>(undefined);
+  const [, setPageCount] = useState(1);
   const [failure, setFailure] = useState("");
-  useEffect(() => setOlder(undefined), [name]);
   if (data === undefined) return <Placeholder error={error} />;
-  const next = older === undefined ? (data.next ?? null) : older.next;
-  const rows = [...data.changes, ...(older?.rows ?? [])];
+  const shown = joined(data, kept.current);
+  kept.current &&= shown;
+  const { rows, next } = shown;
   const more = async (): Promise<void> => {
+    kept.current = shown;
     try {
       const page = await readChangeLog({ ...query, until: String(next) }, new AbortController().signal);
-      setOlder({ rows: [...(older?.rows ?? []), ...page.changes], next: page.next ?? null });
+      const latest = kept.current;
+      // A second click, or many new changes, may have moved the end of the list.
+      if (latest.next === next) kept.current = { ...latest, rows: [...latest.rows, ...page.changes], next: page.next };
+      setPageCount((count) => count + 1);
+      setFailure("");
     } catch (cause) {
       setFailure(errorMessage(cause));
     }
   };
-  if (rows.length === 0) return <NoChange onMore={next === null ? undefined : () => void more()} />;
+  if (rows.length === 0 && failure === "")
+    return <NoChange onMore={next === undefined ? undefined : () => void more()} />;
   return (
     <>
       <table>
@@ -53,7 +83,7 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
           ))}
         </tbody>
       </table>
-      {next !== null && (
+      {next !== undefined && (
         <div class="bar">
           <button type="button" onClick={() => void more()}>
             Load older changes

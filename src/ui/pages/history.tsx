@@ -1,24 +1,28 @@
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
 import { authorOf, type KeyChange } from "../api/cluster.ts";
 import {
   readDifferences,
   readOtherDifferences,
+  type Differences as KeyDifferencePage,
   type OtherDifference,
   type TimeRange,
   presenceText,
 } from "../api/history.ts";
 import { readOutages } from "../api/outages.ts";
+import { RequestError } from "../api/request.ts";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { NoLeaderItem, OutageItem, outageKey, ServerOutageItem } from "../components/outages.tsx";
+import { ValueDiff } from "../components/value-diff.tsx";
 import { width } from "../components/virtual-list.ts";
 import { query, updateQuery, to } from "../router.ts";
-import { useLive, throttledIndexOf } from "../state/live.ts";
+import { useLive } from "../state/live.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { mayView, omittedOf } from "../state/permissions.ts";
+import { attention } from "../state/poll.ts";
 import { changeTime, Time, when } from "../text/times.tsx";
 import { ChangeLog } from "./change-log.tsx";
 import { TimeRangePicker, timeRangeOf } from "./time-range.tsx";
@@ -60,7 +64,13 @@ export function History(): JSX.Element {
       {["", "services", "cluster"].includes(kind) && filter === "" && <Outages since={since} until={until} />}
       <section>
         {isEvery ? (
-          <ChangeLog since={since} until={until} kind={kind === "" ? "all" : kind} filter={filter} />
+          <ChangeLog
+            key={`${since} ${until ?? ""} ${kind} ${filter}`}
+            since={since}
+            until={until}
+            kind={kind === "" ? "all" : kind}
+            filter={filter}
+          />
         ) : (
           <Differences since={since} until={until} prefix={filter} from={from} />
         )}
@@ -72,19 +82,25 @@ export function History(): JSX.Element {
 /** The outages in the range, each with the changes around it, even those that were reverted since. */
 function Outages(span: TimeRange): JSX.Element | null {
   const [count, setCount] = useState(OUTAGES_PAGE);
-  const { data } = useLive({
+  // Without a leader, servers fail and return without a change in the log.
+  const liveKind = attention.value?.partial === true ? "cluster" : "services kv";
+  const { data, error } = useLive({
     name: `outages ${span.since} ${span.until ?? ""}`,
-    kind: span.until === undefined ? "services kv" : "past",
+    kind: span.until === undefined ? liveKind : "past",
+    isCostly: true,
     load: async (abort) => readOutages({ ...span, withChanges: true }, abort),
   });
-  if (data === undefined) return null;
-  // A server that is still lost comes first: it may put the quorum at risk.
+  if (data === undefined) return <NotLoaded what="outages" error={error} />;
+  // A quorum that is still lost comes first, and then a server that is: it may put the quorum at risk.
   const entries = [
     ...(data.servers ?? []).map((one) => ({
-      order: one.to === null ? "now" : (one.from ?? ""),
+      order: one.to === null ? "now" : (one.from ?? one.to),
       item: <ServerOutageItem key={`${one.server} ${one.from ?? ""}`} of={one} />,
     })),
-    ...(data.no_leader ?? []).map((one) => ({ order: one.from ?? "", item: <NoLeaderItem key={one.from} of={one} /> })),
+    ...(data.no_leader ?? []).map((one) => ({
+      order: one.to === null ? "now!" : (one.from ?? one.to),
+      item: <NoLeaderItem key={one.from} of={one} />,
+    })),
     ...data.incidents.map((one, position) => ({
       order: one.from ?? "",
       item: <OutageItem key={outageKey(one)} of={one} position={position} />,
@@ -107,122 +123,122 @@ function Outages(span: TimeRange): JSX.Element | null {
   );
 }
 
-interface Read {
-  readonly rows: readonly KeyChange[];
-  readonly since: number;
-  readonly until: number;
-  readonly isComplete: boolean;
-  readonly error?: Error;
+/** For a list that is missing from a page which has others. A time outside the retention is reported by those. */
+function NotLoaded({ what, error }: { readonly what: string; readonly error: Error | undefined }): JSX.Element | null {
+  if (error === undefined || (error instanceof RequestError && error.status === 410)) return null;
+  return (
+    <p class="muted">
+      The {what} failed to load. {error.message}.
+    </p>
+  );
 }
 
 const ROWS_MAX = 2000;
 
-/** Loads page by page, so that the first rows appear at once. */
-function useDifferences({ since, until, prefix }: TimeRange & { readonly prefix: string }): Read | undefined {
-  const [read, setRead] = useState<Read | undefined>(undefined);
-  const changed = until === undefined ? throttledIndexOf("slow kv") : 0;
-  useEffect(() => {
-    const abort = new AbortController();
-    const go = async (): Promise<void> => {
-      const rows: KeyChange[] = [];
-      for (let from: string | undefined; from !== "" && rows.length < ROWS_MAX;) {
-        const page = await readDifferences({ since, until, prefix, from }, abort.signal);
-        rows.push(...page.differences);
-        from = page.next ?? "";
-        setRead({ rows: [...rows], since: page.since, until: page.until, isComplete: from === "" });
-      }
-    };
-    go().catch((cause: unknown) => {
-      if (abort.signal.aborted) return;
-      const error = cause instanceof Error ? cause : new Error(String(cause));
-      setRead((old) => ({ rows: [], since: 0, until: 0, isComplete: false, ...old, error }));
-    });
-    return () => abort.abort();
-  }, [since, until, prefix, changed]);
-  return read;
+interface Comparison extends TimeRange {
+  readonly prefix: string;
 }
 
-function Differences(options: TimeRange & { readonly prefix: string; readonly from: number }): JSX.Element {
-  const { since, until, prefix, from } = options;
-  const read = useDifferences(options);
-  const { data: others } = useLive({
+/** `next` is set if there are more than `ROWS_MAX`. */
+async function readComparison(comparison: Comparison, abort: AbortSignal): Promise<KeyDifferencePage> {
+  let all = await readDifferences({ ...comparison, from: undefined }, abort);
+  while (all.next !== undefined && all.differences.length < ROWS_MAX) {
+    const page = await readDifferences({ ...comparison, from: all.next }, abort);
+    all = { ...page, differences: [...all.differences, ...page.differences] };
+  }
+  return all;
+}
+
+function Differences({ since, until, prefix, from }: Comparison & { readonly from: number }): JSX.Element {
+  const { data: read, error } = useLive({
+    name: `differences ${since} ${until ?? ""} ${prefix}`,
+    kind: until === undefined ? "kv" : "past",
+    isCostly: true,
+    load: async (abort) => readComparison({ since, until, prefix }, abort),
+  });
+  const catalog = useLive({
     name: `others ${since} ${until ?? ""}`,
-    kind: until === undefined ? "slow services" : "past",
+    kind: until === undefined ? "services" : "past",
+    isCostly: true,
     load: async (abort) => readOtherDifferences({ since, until }, abort),
   });
-  if (read === undefined) return <Placeholder error={undefined} />;
-  const { rows, error, isComplete } = read;
-  if (error !== undefined) return <Placeholder error={error} />;
-  const isPartial = omittedOf(["kv", "service"]).length > 0;
-  const shown = prefix === "" ? (others ?? []) : [];
-  const isTruncated = !isComplete && rows.length >= ROWS_MAX;
-  const count = rows.length > 1 && isComplete ? rows.length : 0;
+  if (read === undefined) return <Placeholder error={error} />;
+  const { differences: rows, next } = read;
+  // Undefined: they are not known yet.
+  const others = prefix === "" ? catalog.data : [];
+  const count = rows.length > 1 ? rows.length : 0;
   const createdCount = rows.filter(({ was = null }) => was === null).length;
+  const isEmpty = rows.length === 0 && others?.length === 0;
+  const hasKeys = !isEmpty && mayView(["kv"]);
   return (
     <>
-      {rows.length === 0 && shown.length === 0 && isComplete ? (
-        <EmptyState title="No differences">
-          <p>
-            Nothing {isPartial && "that your token may read "}changed in this time range, or all changes were reverted.
-          </p>
-        </EmptyState>
-      ) : (
-        mayView(["kv"]) && <KeyDifferences read={read} from={from} />
+      {isEmpty && <NoDifference prefix={prefix} />}
+      {hasKeys && (
+        <header>
+          <h2>
+            {next !== undefined && "More than "}
+            {rows.length === 0 ? "No key" : plural(rows.length, "key")} {rows.length > 1 ? "differ" : "differs"}
+          </h2>
+          {next !== undefined && <span class="muted">Truncated: filter by prefix</span>}
+        </header>
       )}
       <RevertPrefix
         key={`${prefix} ${since}`}
         {...{ prefix, from, createdCount }}
-        count={isTruncated ? undefined : count}
+        count={next === undefined ? count : undefined}
         since={read.since}
         until={read.until}
       />
-      {shown.length > 0 && (
+      {rows.length > 0 && <KeyTable read={read} from={from} />}
+      {others === undefined && <NotLoaded what="catalog differences" error={catalog.error} />}
+      {others !== undefined && others.length > 0 && (
         <section>
           <header>
             <h2>Catalog differences</h2>
           </header>
-          <OtherTable rows={shown} />
+          <OtherTable rows={others} />
         </section>
       )}
     </>
   );
 }
 
-function KeyDifferences({ read, from }: { readonly read: Read; readonly from: number }): JSX.Element {
-  const { rows, isComplete } = read;
+function NoDifference({ prefix }: { readonly prefix: string }): JSX.Element {
+  const readable = omittedOf(["kv", "service"]).length > 0 ? "that your token may read " : "";
   return (
-    <>
-      <header>
-        <h2>
-          {rows.length === 0
-            ? "No key differs"
-            : `${plural(rows.length, "key")} ${rows.length === 1 ? "differs" : "differ"}`}
-          {isComplete ? "" : " so far"}
-        </h2>
-        {!isComplete && <span class="muted">{rows.length < ROWS_MAX ? "Loading" : "Truncated: filter by prefix"}</span>}
-      </header>
-      {rows.length > 0 && <KeyTable read={read} from={from} />}
-    </>
+    <EmptyState title={prefix === "" ? "No differences" : `No differences in keys that begin with “${prefix}”`}>
+      <p>
+        Nothing {readable}
+        {prefix !== "" && "under this prefix "}changed in this time range, or all changes were reverted.
+      </p>
+      {prefix !== "" && (
+        <div class="actions">
+          <button type="button" onClick={() => updateQuery({ every: "1" })}>
+            Search all changes for this text
+          </button>
+        </div>
+      )}
+    </EmptyState>
   );
 }
 
-function KeyTable({ read: { rows, since }, from }: { readonly read: Read; readonly from: number }): JSX.Element {
+function KeyTable({ read, from }: { readonly read: KeyDifferencePage; readonly from: number }): JSX.Element {
   return (
     <table>
       <thead>
         <tr>
           <th>Key</th>
-          <th class="w-18 medium">Since {when(from)}</th>
+          <th class="w-27 medium">Since {when(from)}</th>
           <th class="w-5 right medium">Changed</th>
-          <th class="w-6 right wide">By</th>
-          <th class="w-9">
+          <th class="w-6 right medium">By</th>
+          <th class="w-5">
             <span class="sr-only">Actions</span>
           </th>
         </tr>
       </thead>
       <tbody>
-        {rows.map((change) => (
-          <DifferenceRow key={change.key} change={change} target={since} />
+        {read.differences.map((change) => (
+          <DifferenceRow key={change.key} change={change} target={read.since} />
         ))}
       </tbody>
     </table>
@@ -254,31 +270,48 @@ function OtherTable({ rows }: { readonly rows: readonly OtherDifference[] }): JS
   );
 }
 
-const COLUMNS = { wide: 5, medium: 4, narrow: 2 } as const;
-
 function DifferenceRow({ change, target }: { readonly change: KeyChange; readonly target: number }): JSX.Element {
   const { button, dialog } = useRevert(change, { to: target });
   const [{ key, time }, by] = [change, authorOf(change)];
+  const [isDiffShown, setDiffShown] = useState(false);
+  const hasDiff = change.binary !== true && change.erased !== true && (change.lines ?? 0) > 0;
+  const summary = (
+    <>
+      <ChangeSummary name={key} of={change} />{" "}
+      {hasDiff && (
+        <button
+          type="button"
+          class="text-button"
+          aria-label={`Diff of ${key}`}
+          aria-expanded={isDiffShown}
+          onClick={() => setDiffShown(!isDiffShown)}
+        >
+          Diff
+        </button>
+      )}
+    </>
+  );
   return (
     <>
       <tr>
         <td>
           <KeyLink name={key} />
           <span class="narrow-detail">
-            <ChangeSummary name={key} of={change} />
+            {summary}
             {by !== "" && `, ${by}`}
           </span>
         </td>
-        <td class="medium">
-          <ChangeSummary name={key} of={change} />
-        </td>
+        <td class="medium">{summary}</td>
         <td class="right muted medium">{time === null ? changeTime(change) : <Time of={Date.parse(time)} />}</td>
-        <td class="right muted wide">{by}</td>
+        <td class="right muted medium">{by}</td>
         <td class="right">{button}</td>
       </tr>
-      {dialog !== null && (
+      {(isDiffShown || dialog !== null) && (
         <tr class="attached">
-          <td colSpan={COLUMNS[width.value]}>{dialog}</td>
+          <td colSpan={width.value === "narrow" ? 2 : 5}>
+            {isDiffShown && hasDiff && <ValueDiff change={change} since={target} />}
+            {dialog}
+          </td>
         </tr>
       )}
     </>

@@ -1,5 +1,5 @@
 import type { Instance } from "../api/services.ts";
-import { wordsOf } from "./service-filter.ts";
+import { idWord, wordsOf } from "./service-filter.ts";
 
 type Filtered = Pick<Instance, "id" | "address" | "port" | "machine" | "status" | "tags" | "meta">;
 
@@ -10,6 +10,8 @@ export function instanceFilter(filter: string): (instance: Filtered) => boolean 
     const text = [id, `${address}:${port}`, machine, status, ...tags].join(" ").toLowerCase();
     return (
       words.names.every((word) => text.includes(word)) &&
+      words.ids.every((word) => word === idWord(id)) &&
+      words.statuses.every((word) => word === status) &&
       words.tags.every((word) => tags.some((tag) => tag.toLowerCase() === word)) &&
       words.meta.every((word) => Object.entries(meta).some(([name, value]) => `${name}:${value}` === word))
     );

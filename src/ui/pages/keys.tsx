@@ -103,7 +103,8 @@ function useSearch(prefix: string, searchText: string): Search {
   const isFull = fullSearch === name;
   const first = useLive({
     name,
-    kind: "slow kv",
+    kind: "kv",
+    isCostly: true,
     load: async (abort) => (searchText === "" ? undefined : searchKeys(prefix, searchText, abort)),
   });
   const all = useFullSearch(prefix, isFull ? searchText : "");
@@ -191,7 +192,8 @@ function FoundList({ prefix, searchText, found, error }: FoundListOptions): JSX.
         <p>
           {searched === total ? "All " : ""}
           <GroupedNumber of={searched} /> {searched === total ? "keys" : `of ${total} keys`}{" "}
-          {prefix === "" ? "" : `under ${prefix} `}were searched.{" "}
+          {prefix === "" ? "" : `under ${prefix} `}were searched
+          {prefix.toLowerCase().includes(searchText.toLowerCase()) && ", apart from the prefix itself"}.{" "}
           {prefix !== "" && <a href={to("kv", { q: searchText })}>Search all keys</a>}
         </p>
         <div class="actions">

@@ -12,7 +12,7 @@ import { to } from "../router.ts";
 import { verdict } from "../state/cluster-status.ts";
 import { useLive } from "../state/live.ts";
 import { mayView } from "../state/permissions.ts";
-import { attention, serviceCounts, unreachableSince } from "../state/poll.ts";
+import { attention, pollError, serviceCounts } from "../state/poll.ts";
 import { useServerNames } from "../state/server-names.ts";
 import { GroupedNumber } from "../text/numbers.tsx";
 import { Time, when } from "../text/times.tsx";
@@ -26,7 +26,7 @@ const SinceLastVisit = lazy(async () => (await import("./since-last-visit.tsx"))
 export function Overview(): JSX.Element {
   const { data, error } = useLive({ name: "servers", kind: "cluster", load: readServers });
   const { level, text } = verdict.value;
-  const isDisconnected = unreachableSince.value !== 0;
+  const isDisconnected = pollError.value !== undefined;
   const { incidents = [], items = [] } = isDisconnected ? {} : (attention.value ?? {});
   return (
     <>

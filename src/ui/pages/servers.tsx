@@ -4,7 +4,7 @@ import type { Server, Servers } from "../api/cluster.ts";
 import { BackupState } from "../components/backup-state.tsx";
 import { currentSpan, Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import { attention, unreachableSince } from "../state/poll.ts";
+import { attention, pollError } from "../state/poll.ts";
 import { GroupedNumber } from "../text/numbers.tsx";
 import type { Span } from "../text/timeline-span.ts";
 import { when, duration, Time } from "../text/times.tsx";
@@ -30,7 +30,7 @@ export function ServerTable({ servers }: { readonly servers: readonly Server[] }
       <header>
         <h2>Servers</h2>
         {span !== undefined && servers.length > 1 && (
-          <span class="muted medium">{span.name}. Thick: leader. Thin: follower. Gap: unreachable</span>
+          <span class="muted medium">{span.name}. Thick: leader. Thin: follower. Gap: unreachable or unknown</span>
         )}
       </header>
       <table>
@@ -63,7 +63,7 @@ interface ServerRowOptions {
 }
 
 function ServerRow({ server, span, columns }: ServerRowOptions): JSX.Element {
-  const state = unreachableSince.value === 0 ? server.state : "unknown";
+  const state = pollError.value === undefined ? server.state : "unknown";
   const isGone = state === "unreachable" || state === "unknown";
   const lag = server.lag_entries ?? 0;
   const isBehind = !isGone && server.day.at(-1)?.[0] === "behind";

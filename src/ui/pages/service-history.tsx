@@ -12,6 +12,7 @@ export function ServiceHistory({ service }: { readonly service: string }): JSX.E
   const { data: outages } = useLive({
     name: `service outages ${service}`,
     kind: "services kv",
+    isCostly: true,
     load: async (abort) => readOutages({ since: "24h", until: undefined, service, withChanges: true }, abort),
   });
   const { data: recent } = useLive({
@@ -20,6 +21,7 @@ export function ServiceHistory({ service }: { readonly service: string }): JSX.E
     load: async (abort) => readServiceChanges(service, abort),
   });
   const shown = outages?.incidents.slice(0, OUTAGES_MAX) ?? [];
+  const count = outages?.incidents.length ?? 0;
   const listed = new Set(
     shown.flatMap(({ before = [], during = [] }) => [...before, ...during]).map(({ index, key }) => `${index} ${key}`),
   );
@@ -35,7 +37,7 @@ export function ServiceHistory({ service }: { readonly service: string }): JSX.E
         <section>
           <header>
             <h2>Outages</h2>
-            <span class="muted">Last 24 hours</span>
+            <span class="muted">Last 24 hours{shown.length < count && `: the latest ${shown.length} of ${count}`}</span>
           </header>
           <ul class="items">
             {shown.map((outage, position) => (

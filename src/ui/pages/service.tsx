@@ -43,7 +43,7 @@ export function ServicePage(): JSX.Element {
     <>
       <Header key={name} {...{ service: name, instances, permissions, reload }} />
       {(instances.length > 1 || words !== "") && (
-        <FilterBar label="Filter instances" placeholder="ID, address, machine, tag:v2 or zone=a" />
+        <FilterBar label="Filter instances" placeholder="ID, address, machine, status, tag:v2, zone=a" />
       )}
       <div class="with-sidebar">
         <div>

@@ -1,7 +1,8 @@
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
 import type { Attention, Incident, Interval } from "../api/cluster.ts";
+import { findInstances } from "../api/find-instances.ts";
 import { readServices, type Service } from "../api/services.ts";
 import { Command } from "../components/copy.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
@@ -10,23 +11,17 @@ import { StatusIcon } from "../components/status-icon.tsx";
 import { currentSpan, Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
 import { query, to, updateQuery } from "../router.ts";
-import { useLive } from "../state/live.ts";
+import { useDebounced } from "../state/debounce.ts";
+import { useLive, type Live } from "../state/live.ts";
 import { omittedOf } from "../state/permissions.ts";
 import { attention } from "../state/poll.ts";
 import { causeText } from "../text/causes.ts";
 import type { Span } from "../text/timeline-span.ts";
 import { Time, when } from "../text/times.tsx";
 import { ServiceDirectory } from "./service-directory.tsx";
-import { serviceFilter, wordsOf } from "./service-filter.ts";
+import { serviceFilter, STATE_LABELS, wordsOf } from "./service-filter.ts";
 
 const STATES = ["down", "hurt", "warning", "maintenance", "passing"] as const;
-const LABELS: Readonly<Record<string, string>> = {
-  down: "Down",
-  hurt: "Degraded",
-  warning: "Warning",
-  maintenance: "Maintenance",
-  passing: "Healthy",
-};
 /** Red is reserved for what is down. */
 const ICONS: Readonly<Record<string, string>> = { down: "critical", hurt: "warning", warning: "notice" };
 
@@ -42,29 +37,56 @@ export function Services(): JSX.Element {
   const last = useRef(read);
   last.current = read ?? last.current;
   const data = last.current;
-  const matching = useMemo(() => data?.filter(serviceFilter(words)) ?? [], [data, filter]);
+  const addresses = useServicesAt(words.names);
+  const matching = useMemo(
+    () => data?.filter(serviceFilter(words, addresses.data)) ?? [],
+    [data, filter, addresses.data],
+  );
   if (data === undefined) return <Page>{<Placeholder error={error} />}</Page>;
   if (data.length === 0 && words.meta.length === 0) return <Page>{<NoService />}</Page>;
   const found = status === "" ? matching : matching.filter(({ state }) => state === status);
   const count = (one: string): number => matching.filter((service) => service.state === one).length;
   const options = [
     { value: "", label: `All ${matching.length}` },
-    ...STATES.map((one) => ({ value: one, label: `${LABELS[one] ?? one} ${count(one)}` })),
+    ...STATES.map((one) => ({ value: one, label: `${STATE_LABELS[one] ?? one} ${count(one)}` })),
   ];
   return (
     <Page>
       <FilterBar
         label="Filter services"
-        placeholder="Name, tag:v2, zone=a"
+        placeholder="Name, address, tag:v2, zone=a"
         options={options}
         summary={filter === "" && status === "" ? "" : plural(found.length, "service")}
       />
-      {found.length === 0 ? <NoMatch filter={filter} status={status} services={data} /> : <Found services={found} />}
+      {found.length > 0 && <Found services={found} />}
+      {addresses.error !== undefined && <p class="muted">Addresses were not searched. {addresses.error.message}.</p>}
+      {found.length === 0 && (addresses.data ?? addresses.error) !== undefined && (
+        <NoMatch filter={filter} status={status} services={data} />
+      )}
     </Page>
   );
 }
 
-function Page({ children }: { readonly children: JSX.Element | readonly JSX.Element[] }): JSX.Element {
+/** For each word, the services that have it in an instance's address. The list of services has no addresses. */
+function useServicesAt(words: readonly string[]): Live<readonly ReadonlySet<string>[]> {
+  const typed = words.join(" ");
+  const text = useDebounced(typed);
+  const live = useLive({
+    name: `addresses ${text}`,
+    kind: "services",
+    isCostly: true,
+    load: async (abort) =>
+      Promise.all(
+        text
+          .split(" ")
+          .filter(Boolean)
+          .map(async (word) => new Set((await findInstances(word, abort)).services)),
+      ),
+  });
+  return text === typed ? live : { ...live, data: undefined, error: undefined };
+}
+
+function Page({ children }: { readonly children: ComponentChildren }): JSX.Element {
   return (
     <>
       <h1>Services</h1>
@@ -91,7 +113,7 @@ interface NoMatchOptions {
 
 function NoMatch({ filter, status, services }: NoMatchOptions): JSX.Element {
   const tags = useMemo(() => [...new Set(services.flatMap((one) => one.tags))].toSorted().slice(0, 20), [services]);
-  const what = `No service matches ${[filter, LABELS[status] ?? status].filter(Boolean).join(" and ")}`;
+  const what = `No service matches ${[filter, STATE_LABELS[status] ?? status].filter(Boolean).join(" and ")}`;
   return (
     <EmptyState title={what}>
       {filter !== "" && tags.length > 0 && (
@@ -175,7 +197,7 @@ function byIncident(services: readonly Service[], latest: Attention | undefined)
   });
   return [
     { title: "Down", services: services.filter(({ state }) => state === "down") },
-    { title: [...new Set(others.map(({ state }) => LABELS[state]))].join(", "), services: others },
+    { title: [...new Set(others.map(({ state }) => STATE_LABELS[state]))].join(", "), services: others },
     ...groups,
   ].filter((group) => group.services.length > 0);
 }
@@ -234,7 +256,8 @@ interface ServiceRowOptions {
 function ServiceRow({ service, span, row, isOneLine, hasReason }: ServiceRowOptions): JSX.Element {
   const { name, state: status, instances, passing, since, output, day } = service;
   const time = since === null ? undefined : Date.parse(since);
-  const label = status === "maintenance" && passing === 0 ? "Unavailable, in maintenance" : (LABELS[status] ?? status);
+  const label =
+    status === "maintenance" && passing === 0 ? "Unavailable, in maintenance" : (STATE_LABELS[status] ?? status);
   const summary = time === undefined ? label : `${label}, ${status === "down" ? "failing " : ""}since ${when(time)}`;
   return (
     <tr class={`pick ${isOneLine ? "one-line" : ""}`} aria-rowindex={row}>

@@ -9,6 +9,9 @@ import { lastVisit } from "../state/last-visit.ts";
 import { useLive } from "../state/live.ts";
 import { when } from "../text/times.tsx";
 
+const OUTAGES_MAX = 5;
+const OTHERS_MAX = 8;
+
 /** What happened since this browser's last visit. Renders nothing if that is unknown, or nothing happened. */
 export function SinceLastVisit(): JSX.Element | null {
   const last = lastVisit();
@@ -32,6 +35,7 @@ export function SinceLastVisit(): JSX.Element | null {
   const outages = failed.incidents.filter(({ to: end }) => end !== null);
   if (keys.length === 0 && others.length === 0 && outages.length === 0) return null;
   const prefixes = Map.groupBy(keys, ({ key }) => key.slice(0, key.indexOf("/") + 1));
+  const omitted = outages.slice(OUTAGES_MAX).length + others.slice(OTHERS_MAX).length;
   const authors = [...new Set(keys.map(authorOf).filter((by) => by !== ""))];
   return (
     <section>
@@ -42,7 +46,7 @@ export function SinceLastVisit(): JSX.Element | null {
         </a>
       </header>
       <ul class="items">
-        {outages.slice(0, 5).map((outage, position) => (
+        {outages.slice(0, OUTAGES_MAX).map((outage, position) => (
           <OutageItem key={outageKey(outage)} of={outage} position={position} />
         ))}
         {keys.length > 0 && (
@@ -58,11 +62,12 @@ export function SinceLastVisit(): JSX.Element | null {
                 .slice(0, 5)
                 .map(([prefix, all]) => `${all.length} ${prefix === "" ? "at the top level" : `under ${prefix}`}`)
                 .join(", ")}
-              .{authors.length > 0 && ` By ${authors.slice(0, 5).join(", ")}.`}
+              {prefixes.size > 5 && ", and others"}.
+              {authors.length > 0 && ` By ${authors.slice(0, 5).join(", ")}${authors.length > 5 ? " and others" : ""}.`}
             </p>
           </li>
         )}
-        {others.slice(0, 8).map(({ of, name, was, now }) => (
+        {others.slice(0, OTHERS_MAX).map(({ of, name, was, now }) => (
           <li key={`${name} ${was}`}>
             <b>{of === "services" ? <a href={to("service", { name })}>{name}</a> : name}</b>
             <p>
@@ -70,6 +75,11 @@ export function SinceLastVisit(): JSX.Element | null {
             </p>
           </li>
         ))}
+        {omitted > 0 && (
+          <li>
+            <a href={to("history", { since })}>{omitted} more in the history</a>
+          </li>
+        )}
       </ul>
     </section>
   );

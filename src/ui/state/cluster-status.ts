@@ -1,30 +1,40 @@
 import { computed, effect } from "@preact/signals";
 import type { Verdict } from "../api/cluster.ts";
-import { clock, when } from "../text/times.tsx";
+import { RequestError } from "../api/request.ts";
+import { timeOfDay, when } from "../text/times.tsx";
 import { visibleText } from "../text/invisible-characters.ts";
-import { attention, lastResponseAt, unreachableSince } from "./poll.ts";
+import { oldDataAt } from "./data-age.ts";
+import { attention, pollError } from "./poll.ts";
 
 const NOTHING: Verdict = { level: "", title: "Konsul", short: "", text: "", since: null, names: [] };
 
-/** The cluster status in one sentence: the server's, unless the agent has stopped responding. */
+/** The cluster status in one sentence: the server's, unless the last poll got none. */
 export const verdict = computed<Verdict>(() => {
-  const latest = attention.value;
-  if (unreachableSince.value !== 0) {
-    const name = latest?.server ?? "The agent";
-    const old = latest === undefined ? "" : ` The data shown is from ${clock(lastResponseAt.value)}.`;
-    return {
-      level: "unknown",
-      title: `${name} is not responding`,
-      short: `${name} is not responding`,
-      text: `This UI is served by ${latest === undefined ? location.host : name}.${old} Retrying every second.`,
-      since: new Date(unreachableSince.value).toISOString(),
-      names: [],
-    };
+  const error = pollError.value;
+  if (error !== undefined) {
+    const isSilent = error instanceof RequestError && error.code === "unreachable";
+    const title = isSilent ? "The agent is not responding" : "Cluster status unknown";
+    const cause = isSilent ? `This UI is served by ${location.host}` : error.message;
+    return { ...NOTHING, level: "unknown", title, short: title, text: `${cause}. Retrying every second.` };
   }
+  const latest = attention.value;
   if (latest === undefined) return NOTHING;
   const { since, text } = latest.verdict;
   return { ...latest.verdict, text: text.replaceAll("{since}", since === null ? "" : when(Date.parse(since))) };
 });
+
+/** The sentence that marks old data. Empty: all data is current. */
+export const oldDataText = computed(() => {
+  const at = oldDataAt.value;
+  if (at === undefined) return "";
+  return at === 0 ? "The data shown may be outdated." : `The data shown is from ${timeOfDay(at)}.`;
+});
+
+function titleMark(): string {
+  const at = oldDataAt.value;
+  if (at === undefined) return "";
+  return at === 0 ? "Outdated · " : `As of ${when(at)} · `;
+}
 
 const ICONS: Readonly<Record<string, string>> = {
   critical: '<path fill="#d3301f" d="M1 1h14v14H1z"/>',
@@ -39,7 +49,7 @@ export function showStatusInBrowserTab(heading: () => string): void {
     const { level, title } = verdict.value;
     const name = heading();
     const text = name === "" ? title : `${name} · ${attention.value?.cluster ?? "Konsul"}`;
-    document.title = `${SIGNS[level] ?? ""}${visibleText(text)}`;
+    document.title = `${SIGNS[level] ?? ""}${titleMark()}${visibleText(text)}`;
   });
   const shown = computed(() => ICONS[verdict.value.level] ?? NEUTRAL_ICON);
   effect(() => {

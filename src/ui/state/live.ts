@@ -1,9 +1,10 @@
 import { effect, signal, untracked, type Signal } from "@preact/signals";
 import { useLayoutEffect, useMemo } from "preact/hooks";
-import { isDenial, stateIndexOf } from "../api/request.ts";
+import { isDenial, RequestError, stateIndexOf } from "../api/request.ts";
+import { failedViews } from "./data-age.ts";
 import { identity } from "./token.ts";
 import { ownChanges } from "./own-changes.ts";
-import { changeIndexOf } from "./poll.ts";
+import { changeIndexOf, currentAt } from "./poll.ts";
 
 interface Entry {
   readonly found: Signal<unknown>;
@@ -12,6 +13,8 @@ interface Entry {
   index: number | undefined;
   /** The index of the state that the data was read from. */
   stateIndex: number;
+  /** When the data was last known to be current; 0: never. */
+  currentAt: number;
   /** Several components can share the data: one of them loads it for all, while it is mounted. */
   reader: Reader | undefined;
   /** Incremented when the loading component unmounts, so that another one takes over. */
@@ -35,6 +38,7 @@ function entryOf(name: string): Entry {
     error: signal(undefined),
     index: undefined,
     stateIndex: 0,
+    currentAt: 0,
     reader: undefined,
     handovers: signal(0),
     isWanted: false,
@@ -69,6 +73,8 @@ export interface LiveSource<T> {
    */
   readonly kind: string;
   readonly load: (signal: AbortSignal) => Promise<T>;
+  /** The server may need long for it, as for a search. The changes of others then reload it less often. */
+  readonly isCostly?: boolean;
 }
 
 /** The data that `useLive` has cached for the source, if any. */
@@ -78,9 +84,10 @@ export function cached<T>({ name }: LiveSource<T>): T | undefined {
 }
 
 /** Loads data when the component mounts, and again after each change of its kind. */
-export function useLive<T>({ name, kind, load }: LiveSource<T>): Live<T> {
+export function useLive<T>(source: LiveSource<T>): Live<T> {
+  const { name, kind } = source;
   const entry = useMemo(() => entryOf(name), [name, identity.value]);
-  const reader = useMemo(() => new Reader(entry, kind, load), [entry, kind]);
+  const reader = useMemo(() => new Reader(entry, source), [entry, kind]);
   // A layout effect, so that the first request does not wait for a frame.
   useLayoutEffect(() => reader.follow(), [reader]);
   return {
@@ -91,6 +98,9 @@ export function useLive<T>({ name, kind, load }: LiveSource<T>): Live<T> {
   };
 }
 
+/** A costly view is reloaded only after this multiple of the time that it took. */
+const PAUSE_FACTOR = 10;
+
 /**
  * Keeps one request in flight. The next one covers all changes made meanwhile, so a busy cluster cannot starve a view.
  */
@@ -98,12 +108,16 @@ class Reader {
   readonly #entry: Entry;
   readonly #kind: string;
   readonly #load: (signal: AbortSignal) => Promise<unknown>;
+  readonly #isCostly: boolean;
   #abort = new AbortController();
+  /** It ends early if this tab makes a change. */
+  #pause = { until: 0, own: 0 };
 
-  constructor(entry: Entry, kind: string, load: (signal: AbortSignal) => Promise<unknown>) {
+  constructor(entry: Entry, { kind, load, isCostly = false }: LiveSource<unknown>) {
     this.#entry = entry;
     this.#kind = kind;
     this.#load = load;
+    this.#isCostly = isCostly;
   }
 
   /** Reloads after every change, until the returned function is called. */
@@ -112,14 +126,28 @@ class Reader {
     const end = effect(() => {
       const changed = throttledIndexOf(this.#kind);
       void this.#entry.handovers.value;
+      if (changed === this.#entry.index) this.#entry.currentAt = currentAt.value;
       if (isHidden.value && this.#entry.index !== undefined) return;
       if (this.#entry.reader === undefined && this.#isOld(changed)) untracked(() => void this.read());
     });
+    const endMarking = effect(() =>
+      this.#mark(isUnavailable(this.#entry.error.value) && this.#entry.found.value !== undefined),
+    );
     return () => {
       end();
+      endMarking();
+      this.#mark(false);
       this.#abort.abort();
       if (this.#leave()) this.#entry.handovers.value += 1;
     };
+  }
+
+  /** Tells the page whether this view shows data that it failed to reload. */
+  #mark(isFailed: boolean): void {
+    const views = new Map(failedViews.peek());
+    if (isFailed) views.set(this, this.#entry.currentAt);
+    else if (!views.delete(this)) return;
+    failedViews.value = views;
   }
 
   #isOld(changed: number): boolean {
@@ -127,7 +155,8 @@ class Reader {
     // The cluster status changes with time, not with the log, and is reloaded soon anyway.
     const isAhead = entry.index === 0 && (this.#kind === "cluster" || changed <= entry.stateIndex);
     if (isAhead) entry.index = changed;
-    return changed !== entry.index;
+    const isPaused = performance.now() < this.#pause.until && ownChanges.peek() === this.#pause.own;
+    return changed !== entry.index && !isPaused;
   }
 
   async read(): Promise<void> {
@@ -139,9 +168,13 @@ class Reader {
     while (entry.isWanted && !abort.aborted) {
       entry.isWanted = false;
       const index = untracked(() => throttledIndexOf(this.#kind));
+      const start = { at: performance.now(), own: ownChanges.peek() };
       try {
         const found = await this.#load(abort);
         if (abort.aborted) break;
+        const pauseMs = Math.min(SLOW_THROTTLE_MS, (performance.now() - start.at) * PAUSE_FACTOR);
+        if (this.#isCostly) this.#pause = { until: start.at + pauseMs, own: start.own };
+        entry.currentAt = currentAt.peek();
         entry.stateIndex = stateIndexOf(abort);
         // The server may briefly return a cached, older list: the next poll requests it again.
         const isBehind = this.#kind !== "cluster" && entry.stateIndex > 0 && entry.stateIndex < Math.floor(index);
@@ -166,6 +199,11 @@ class Reader {
   }
 }
 
+/** Whether a request got no answer to its question, unlike one for a key that was deleted. */
+function isUnavailable(error: Error | undefined): boolean {
+  return error instanceof RequestError && (error.status === 0 || error.status === 429 || error.status >= 500);
+}
+
 /** On a busy cluster something changes all the time. */
 const THROTTLE_MS = 2000;
 const SLOW_THROTTLE_MS = 60_000;
@@ -181,9 +219,9 @@ const seen = new Map<string, Seen>();
 
 /**
  * Like `changeIndexOf`, but it advances at most every two seconds, unless this tab made a change. With the prefix `slow
- * `, for expensive queries such as history comparisons, at most once a minute.
+ * `, for summaries that may lag, at most once a minute.
  */
-export function throttledIndexOf(kind: string): number {
+function throttledIndexOf(kind: string): number {
   const isSlow = kind.startsWith(SLOW);
   const index = changeIndexOf(isSlow ? kind.slice(SLOW.length) : kind);
   const last = seen.get(kind);

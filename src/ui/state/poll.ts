@@ -1,4 +1,4 @@
-import { computed, signal } from "@preact/signals";
+import { batch, computed, signal } from "@preact/signals";
 import { readAttention, type Attention } from "../api/cluster.ts";
 import { isDenial, RequestError } from "../api/request.ts";
 import { ownChanges } from "./own-changes.ts";
@@ -14,18 +14,19 @@ const SLOW_TIMEOUT_MS = 10_000;
 
 /** The latest response of `/cluster/attention`. */
 export const attention = signal<Attention | undefined>(undefined);
+/** When `attention` was last received; 0: never. */
 export const lastResponseAt = signal(0);
-/** Since when the agent has not responded; 0: it responds. */
-export const unreachableSince = signal(0);
+/** When the data was last known to be current, which needs a leader; 0: never. */
+export const currentAt = signal(0);
 /** The agent requires a token, or rejects this tab's. */
 export const authError = signal<RequestError | undefined>(undefined);
 /** The identity that `authError` is about. Another one has not been judged yet. */
 export const rejectedIdentity = signal("");
-/** Any other error, such as an internal one. */
+/** Why the last poll got no status, unless it was denied. `attention` is then outdated. */
 export const pollError = signal<Error | undefined>(undefined);
 
-/** Whether the agent has accepted this tab, or is known to be unreachable. */
-export const hasPolled = computed(() => attention.value !== undefined || unreachableSince.value !== 0);
+/** Whether the agent has accepted this tab, or is known to give no status. */
+export const hasPolled = computed(() => attention.value !== undefined || pollError.value !== undefined);
 
 export const serviceCounts = computed(() => attention.value?.counts ?? { down: 0, hurt: 0 });
 
@@ -63,30 +64,28 @@ export function poll(): void {
 async function pollOnce(): Promise<void> {
   const requester = identity.peek();
   try {
-    const response = await readAttention(wasSlow ? SLOW_TIMEOUT_MS : TIMEOUT_MS);
+    const { status, currentAt: at } = await readAttention(wasSlow ? SLOW_TIMEOUT_MS : TIMEOUT_MS);
     if (requester !== identity.peek()) return;
-    setServerTime(Date.parse(response.now));
-    if (attention.peek() !== undefined && attention.peek()?.lineage !== response.lineage) lineages.value += 1;
-    attention.value = response;
-    authError.value = undefined;
-    pollError.value = undefined;
+    batch(() => {
+      setServerTime(Date.parse(status.now));
+      if (attention.peek() !== undefined && attention.peek()?.lineage !== status.lineage) lineages.value += 1;
+      attention.value = status;
+      lastResponseAt.value = serverTime();
+      currentAt.value = at;
+      authError.value = undefined;
+      pollError.value = undefined;
+    });
   } catch (cause) {
-    if (cause instanceof RequestError && cause.code === "unreachable") {
-      unreachableSince.value ||= lastResponseAt.value || serverTime();
-      if (rejectedIdentity.peek() !== identity.peek()) authError.value = undefined;
-      return;
-    }
     if (requester !== identity.peek()) return;
     if (cause instanceof RequestError && isDenial(cause)) {
       rejectedIdentity.value = requester;
       authError.value = cause;
+      pollError.value = undefined;
     } else {
       if (rejectedIdentity.peek() !== requester) authError.value = undefined;
       pollError.value = cause instanceof Error ? cause : new Error(String(cause));
     }
   }
-  lastResponseAt.value = serverTime();
-  unreachableSince.value = 0;
 }
 
 // Another tab may share its token while this one shows the login form.
