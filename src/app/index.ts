@@ -192,7 +192,8 @@ export { writtenRows } from "./past/written-rows.ts";
 export { keyAt, keysAt, rowAfter } from "./past/past-keys.ts";
 export type { ClusterDates } from "./insight/cluster-dates.ts";
 export { LeaderlessWatch } from "./past/leaderless-watch.ts";
-export { leaderlessIn, WRITTEN_MS_MAX, type Leaderless } from "./past/leaderless.ts";
+export { leaderlessIn } from "./past/leaderless-in.ts";
+export { WRITTEN_MS_MAX, type Leaderless } from "./past/leaderless.ts";
 export { pastOutages, type PastOutage, type ServerOutage } from "./past/past-outages.ts";
 export { leaseOf, rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
 export {

@@ -50,7 +50,7 @@ export class LeaderlessWatch {
     const { leader, term, vote, membership } = status.core;
     if (leader !== undefined && this.#hadLeader && this.#loss === undefined) return undefined;
     const now = this.#clock.now();
-    const loss = this.#loss ?? { at: now, term, away: new Map(), seenAt: now };
+    const loss: Loss = this.#loss ?? { at: now, term, away: new Map(), seenAt: now };
     if (leader === undefined) {
       this.#loss = loss;
       loss.seenAt = now;

@@ -1,6 +1,7 @@
-import { isObject, utf8, type LogIndex, type PointInTime } from "../../base/index.ts";
+import { isObject, utf8, type LogIndex } from "../../base/index.ts";
 import { LEADERLESS, readRecorded, RECORDED_TABLES } from "../../fsm/index.ts";
-import type { ServerContext } from "../context.ts";
+import type { History } from "../../history/index.ts";
+import type { Replica } from "../../replica/index.ts";
 
 /** A period, in Unix ms. */
 export interface Span {
@@ -24,7 +25,7 @@ export const WRITTEN_MS_MAX = 30_000;
 
 /** The times without a leader that ended after an index, newest first. */
 export async function leaderlessSince(
-  { history, replica }: Pick<ServerContext, "history" | "replica">,
+  { history, replica }: { readonly history: History | undefined; readonly replica: Replica },
   afterIndex: LogIndex,
 ): Promise<readonly Leaderless[]> {
   const query = { table: RECORDED_TABLES.settings, key: utf8(LEADERLESS), afterIndex, until: replica.fsm.stateIndex };
@@ -41,18 +42,4 @@ export async function leaderlessSince(
 
 function isLeaderless(record: unknown): record is Leaderless {
   return isObject(record) && Array.isArray(record["away"]);
-}
-
-/** The outages that ended after an index or still last, and began before `until`. Nothing is logged during one, so a time is more exact than its index. */
-export async function leaderlessIn(
-  context: Pick<ServerContext, "history" | "insight" | "clock">,
-  afterIndex: LogIndex,
-  until: PointInTime | undefined,
-): Promise<readonly Leaderless[]> {
-  const found = await context.insight.unlogged.leaderlessSince(afterIndex);
-  const all = found.filter(({ from, to }) => to !== Infinity || context.clock.wall() - from >= OUTAGE_MS_MIN);
-  if (until === undefined) return all;
-  if (until.kind === "time") return all.filter(({ from }) => from <= until.timeMs);
-  const starts = await Promise.all(all.map(async ({ from }) => context.history?.indexAt(from)));
-  return all.filter((_, at) => (starts[at]?.index ?? 0) < until.index);
 }
