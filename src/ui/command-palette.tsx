@@ -27,7 +27,7 @@ interface Hit {
   readonly keywords?: string;
   readonly status?: string;
   /** A URL of the UI, or an action. */
-  readonly open: string | (() => Promise<unknown>);
+  readonly open: string | ((cancelled: AbortSignal) => Promise<unknown>);
 }
 
 interface Group {
@@ -125,7 +125,7 @@ export function CommandPalette(): JSX.Element {
     if (typeof target === "string") {
       close();
       go(target);
-    } else run(async () => target().then(close));
+    } else run(async (cancelled) => target(cancelled).then(close), { label: "Undo", mayCancel: true });
   };
   const isReady = typed.trim() === searchText && isFirstKnown;
   useEffect(() => {
@@ -286,7 +286,7 @@ function useHits(searchText: string): AllHits {
   const undo = actions.value.map((action): Hit => ({
     text: `Undo: ${action.text.toLowerCase()} ${action.name}`,
     note: clock(action.at),
-    open: async () => undoAction(action),
+    open: async (cancelled) => undoAction(action, cancelled),
   }));
   const actionHits = [...undo, ...ACTIONS, ...maintenanceHits(services ?? [], words)].filter(
     ({ text, keywords = "" }) => has(`${text} ${keywords}`, words),

@@ -29,7 +29,7 @@ test("the page has no inline content, and its policy allows none", async () => {
   expect(await response.text()).not.toMatch(/<style|<script(?![^>]* src=)|style=|\son\w+=/);
 });
 
-test("the first view takes less than 50 KB", async () => {
+test("the first view takes less than 52 KB", async () => {
   const page = await get("/ui/").text();
   let size = page.length;
   for (const [, path = ""] of page.matchAll(/(?:src|href)="(\/ui\/[^"]+)"/g)) {

@@ -1,7 +1,7 @@
 import { computed } from "@preact/signals";
 import type { ComponentChildren, JSX } from "preact";
 import { lazy } from "./components/lazy.tsx";
-import { ResultNotice } from "./components/result-notice.tsx";
+import { Notices } from "./components/notices.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
 import { isHelpShown, UndoDialog } from "./keyboard.tsx";
 import { resourcesOf } from "./page-resources.ts";
@@ -9,7 +9,6 @@ import { go, page, to } from "./router.ts";
 import { isPaletteOpen } from "./state/command-palette.ts";
 import { impersonation, isLoginOpen, token } from "./state/token.ts";
 import { isHandingOver } from "./state/owned.ts";
-import { result } from "./state/result.ts";
 import { hasAcls, mayView, omittedOf, useMayBackUp } from "./state/permissions.ts";
 import { attention, lastResponseAt, pollError, serviceCounts } from "./state/poll.ts";
 import { toggleTimeZone, clock, isUtc, zone } from "./text/times.tsx";
@@ -135,7 +134,6 @@ export function Layout({
   const { needs, alsoShows = [] } = resourcesOf(page.value);
   const omitted = isLoggedIn && mayView(needs) ? omittedOf([...needs, ...alsoShows]) : [];
   const isOwner = isLoggedIn && !isHandingOver.value;
-  const last = result.value;
   return (
     <>
       <header class="top">
@@ -184,7 +182,7 @@ export function Layout({
         </aside>
       )}
       <main tabIndex={-1}>{children}</main>
-      {last !== undefined && (isOwner || last.isPublic === true) && <ResultNotice key={last} of={last} />}
+      <Notices isOwner={isOwner} />
       {isOwner && isPaletteOpen.value && <CommandPalette />}
       {isHelpShown.value && <KeyboardHelp />}
       {isOwner && <UndoDialog />}
