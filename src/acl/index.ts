@@ -4,7 +4,7 @@ export { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetai
 export { toNativePermission, type ConsulPermission, type Level, type Resource } from "./consul-permission.ts";
 export { Denials } from "./denials.ts";
 export { DnsAccess } from "./dns-access.ts";
-export { etcdNameOf, storedEtcdName } from "./etcd-names.ts";
+export { etcdNameOf, storedEtcdName } from "../base/index.ts";
 export { questionFor, questionOf, removalOf, type Question } from "./explain-question.ts";
 export {
   generalRemedyOf,

@@ -1,4 +1,4 @@
-import { formatDuration } from "../../base/index.ts";
+import { formatDuration, parseRuleText } from "../../base/index.ts";
 import { identityFields, identityTexts } from "./acl-grants.ts";
 import { listPath, nameOfInput, pathOfNamed, readDocument } from "./acl-input.ts";
 import { describePolicy, describeToken, replacing } from "./acl-replace.ts";
@@ -179,23 +179,12 @@ export async function policyDelete(args: ParsedArgs): Promise<number> {
   return printConfirmation(args, await send(args, "DELETE", pathOfNamed("/acl/policies", args)));
 }
 
-/** Parses RESOURCE:CAPABILITIES or RESOURCE:MATCH:PATTERN:CAPABILITIES. The pattern may contain colons. */
-function parseRule(written: string): Readonly<Record<string, unknown>> {
-  const [first = "", second = "", ...rest] = written.split(":");
-  const [resource, match] = [keyword(first), keyword(second)];
-  const capabilities = (rest.at(-1) ?? second).split(",").map(keyword);
-  if (rest.length === 0) return { resource, capabilities };
-  if ((match === "prefix" || match === "exact" || match === "glob") && rest.length > 1) {
-    return { resource, [match]: rest.slice(0, -1).join(":"), capabilities };
-  }
+function parseRule(written: string): Body {
+  const rule = parseRuleText(written);
+  if (rule !== undefined) return rule;
   throw new UsageError(
     `--rule must be kv:prefix:web/:read,list (or exact, or glob) or cluster:read: it is "${written}"`,
   );
-}
-
-/** Only a rule's pattern is sensitive to case and spaces. */
-function keyword(written: string): string {
-  return written.trim().toLowerCase();
 }
 
 /** The request body for a policy in JSON or YAML. What `policy get` adds is left out. */
