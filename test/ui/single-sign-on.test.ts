@@ -109,7 +109,10 @@ describe.if(requires(BROWSER))("single sign-on in the browser", () => {
     expect(page.url()).toBe(`${origin}/ui/key?name=config/port`);
     const { entries } = await (await page.context().newCDPSession(page)).send("Page.getNavigationHistory");
     expect(entries.map(({ url }) => url).filter((url) => url.includes("/callback"))).toEqual([]);
-    expect(await page.evaluate(() => Object.keys(sessionStorage))).toEqual(["konsul-token"]);
+    expect(await page.evaluate(() => Object.keys(sessionStorage).toSorted())).toEqual([
+      "konsul-logout",
+      "konsul-token",
+    ]);
 
     await page.locator("textarea").fill("81");
     await page.keyboard.press("Control+s");

@@ -1,6 +1,8 @@
 import { batch, signal, computed } from "@preact/signals";
 
 const STORAGE_KEY = "konsul-token";
+/** Local storage has a mark of the last logout in any tab, and session storage that of the last one that this tab knows. */
+const LOGOUT_KEY = "konsul-logout";
 
 /**
  * The secret of this tab's token. Open tabs share it with new ones. It is in session storage only, so it is gone with
@@ -11,10 +13,11 @@ export const token = signal(sessionStorage.getItem(STORAGE_KEY) ?? "");
 /** A broadcast channel reaches only tabs of the same origin. */
 const tabs = new BroadcastChannel(STORAGE_KEY);
 
-/** An empty message asks for a token, a text offers one, and a list names one that has logged out. */
-tabs.addEventListener("message", ({ data }: MessageEvent<string | readonly [string]>) => {
+/** An empty message asks for a token, a text offers one, and a list names one that has logged out, and the mark. */
+tabs.addEventListener("message", ({ data }: MessageEvent<string | readonly [string, string]>) => {
   if (typeof data !== "string") {
     if (data[0] === token.peek()) storeToken("");
+    sessionStorage.setItem(LOGOUT_KEY, data[1]);
   } else if (data === "") {
     if (token.peek() !== "") tabs.postMessage(token.peek());
   } else if (acceptsToken()) storeToken(data);
@@ -29,6 +32,7 @@ if (acceptsToken()) tabs.postMessage("");
 
 export function storeToken(secret: string): void {
   sessionStorage.setItem(STORAGE_KEY, secret);
+  sessionStorage.setItem(LOGOUT_KEY, localStorage.getItem(LOGOUT_KEY) ?? "");
   batch(() => {
     token.value = secret;
     impersonation.value = undefined;
@@ -38,7 +42,9 @@ export function storeToken(secret: string): void {
 
 /** Removes this tab's token from all tabs. */
 export function forgetToken(): void {
-  tabs.postMessage([token.peek()]);
+  const mark = String(Date.now());
+  localStorage.setItem(LOGOUT_KEY, mark);
+  tabs.postMessage([token.peek(), mark]);
   storeToken("");
 }
 
@@ -57,3 +63,16 @@ export const impersonation = signal<Impersonation | undefined>(undefined);
 
 /** Identifies the permissions of all requests. When it changes, nothing that was loaded before may be shown. */
 export const identity = computed(() => `${token.value} ${impersonation.value?.accessor ?? ""}`);
+
+/**
+ * A tab that showed another page, or was closed, got no message of a logout. It drops any token: the mark does not say
+ * which one has logged out, because nothing that follows from a secret may outlive the tabs.
+ */
+function applyMissedLogout(): void {
+  const isMissed = (localStorage.getItem(LOGOUT_KEY) ?? "") !== (sessionStorage.getItem(LOGOUT_KEY) ?? "");
+  if (isMissed && token.peek() !== "") storeToken("");
+}
+
+applyMissedLogout();
+// Back may restore the page from the browser's cache.
+addEventListener("pageshow", applyMissedLogout);
