@@ -85,7 +85,7 @@ describe.if(requires(BROWSER))("ACL forms beside a second administrator", () => 
     await description.fill("shared, mine");
     await changeMeanwhile("shared, theirs");
     await press(page, `Save ${kind}`);
-    await sees(page, "in the meantime, so nothing was written");
+    await sees(page, "has changed since you opened the form");
     expect([await description.inputValue(), (await asAdmin(`GET ${path}`)).description]).toEqual([
       "shared, mine",
       "shared, theirs",
@@ -117,8 +117,9 @@ describe.if(requires(BROWSER))("ACL forms beside a second administrator", () => 
     await asAdmin("DELETE /acl/policies/gone");
     await page.locator("th", { hasText: "gone" }).waitFor({ state: "detached" });
     await press(page, "Save policy");
-    await sees(page, "in the meantime, so nothing was written");
+    await sees(page, "was deleted since you opened the form");
     expect(await field(page, "Description").inputValue()).toBe("typed");
+    expect((await node.call("GET /acl/policies/gone", undefined, { "x-konsul-token": root })).status).toBe(404);
   });
 
   test("a double click on a slow link creates one token, whose policy is deleted with it", async () => {
@@ -188,7 +189,8 @@ describe.if(requires(BROWSER))("ACL forms beside a second administrator", () => 
     await page.goBack();
     await page.setViewportSize({ width: 360, height: 800 });
     await press(page, "Delete policy app");
-    await sees(page, /2 tokens \(\w*direct, \w*direct\) and 1 role \(deployers\) will lose its rules/);
+    await sees(page, "1 token: direct");
+    await sees(page, "1 role: deployers");
     expect(await faultsOf(page)).toEqual([]);
   });
 

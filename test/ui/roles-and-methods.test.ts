@@ -69,7 +69,7 @@ describe.if(requires(BROWSER))("roles and auth methods in the browser", () => {
     await field(page, "Name").fill("WEB");
     await field(page, "Policy").selectOption("global-management");
     await press(page, "Save role");
-    await sees(page, "The role web already exists");
+    await sees(page, "Another role already has this name");
     await press(page, "Cancel");
 
     await page.getByRole("link", { name: "Tokens" }).click();

@@ -1,7 +1,7 @@
 import type * as Api from "../../client/api-types.ts";
 import { NO_GRANTS, type Grants } from "./grants.ts";
 import { readPermissions, type PermissionQuery } from "./permissions.ts";
-import { requestJson, send, withQuery } from "./request.ts";
+import { RequestError, requestJson, send, withQuery } from "./request.ts";
 
 export type Token = Omit<Api.Token, "node" | "create_index">;
 export type Policy = Api.Policy;
@@ -54,13 +54,27 @@ export function aclPath(kind: AclKind, name: string, cas: number): string {
 
 type AclKind = "tokens" | "policies" | "roles" | "auth-methods" | "binding-rules";
 
+/** The object after all acknowledged writes. Undefined: it does not exist. */
+export async function readAclObject<Row>(kind: AclKind, name: string): Promise<Row | undefined> {
+  try {
+    return await requestJson<Row>(`/acl/${kind}/${encodeURIComponent(name)}?consistent=true`);
+  } catch (cause) {
+    if (cause instanceof RequestError && cause.code === "not_found") return undefined;
+    throw cause;
+  }
+}
+
+/** Succeeds if the object is already gone: an earlier attempt may have lost its response. */
 export async function deleteAclObject(kind: AclKind, name: string, cas: number): Promise<void> {
-  await send(aclPath(kind, name, cas), { method: "DELETE" });
+  await send(aclPath(kind, name, cas), { method: "DELETE" }).catch((cause: unknown) => {
+    const isGone = cause instanceof RequestError && (cause.code === "not_found" || cause.fields["modify_index"] === 0);
+    if (!isGone) throw cause;
+  });
 }
 
 export type PolicyToWrite = { readonly name: string; readonly description: string } & (
   | { readonly rules: readonly unknown[] }
-  | { readonly consul_rules: string }
+  | { readonly consul_rules: string; readonly datacenters: readonly string[] }
 );
 
 /** Creates or replaces a policy, and returns its index. The server validates the rules. */

@@ -1,6 +1,6 @@
 import type * as Api from "../../client/api-types.ts";
 import { aclPath } from "./acl.ts";
-import { requestJson, send } from "./request.ts";
+import { requestJson, send, withQuery } from "./request.ts";
 
 /** A write applies only while the object has its `modify_index`, which is 0 for a new one. */
 type Written<Row> = Omit<Row, "create_index">;
@@ -28,6 +28,12 @@ export async function writeAuthMethod({ name, modify_index: cas, ...json }: Auth
 
 export async function readBindingRules(signal: AbortSignal): Promise<readonly BindingRule[]> {
   return (await requestJson<Api.BindingRuleList>("/acl/binding-rules", { signal })).binding_rules;
+}
+
+/** The rules of a method after all acknowledged writes. */
+export async function readCurrentRules(method: string): Promise<readonly BindingRule[]> {
+  const path = withQuery("/acl/binding-rules", { auth_method: method, consistent: "true" });
+  return (await requestJson<Api.BindingRuleList>(path)).binding_rules;
 }
 
 /** Replaces a rule, or with an empty ID creates one. */

@@ -1,5 +1,5 @@
 import type * as Api from "../../client/api-types.ts";
-import { aclPath } from "./acl.ts";
+import { aclPath, readAclObject } from "./acl.ts";
 import type { Grants } from "./grants.ts";
 import { requestJson, send } from "./request.ts";
 
@@ -8,6 +8,11 @@ export type Template = Api.TemplatedPolicyList["templated_policies"][number];
 
 export async function readRoles(signal: AbortSignal): Promise<readonly Role[]> {
   return (await requestJson<Api.RoleList>("/acl/roles", { signal })).roles.map((role) => ({ ...role, roles: [] }));
+}
+
+export async function readRole(name: string): Promise<Role | undefined> {
+  const role = await readAclObject<Api.Role>("roles", name);
+  return role && { ...role, roles: [] };
 }
 
 /** Creates or replaces a role. */

@@ -1,5 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
+import { displayName, type Bindable } from "../text/grants.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
+import { PossibleBindings, UnlessInUse } from "./in-use.tsx";
 import { useDialog } from "./use-dialog.tsx";
 import { width } from "./virtual-list.ts";
 
@@ -16,23 +18,34 @@ export interface EditableRowOptions {
   readonly onEdit: () => void;
   /** The consequences of a deletion. */
   readonly warning: ComponentChildren;
+  /** The policy or role of the row, which cannot be deleted while it is in use. */
+  readonly bindable?: Bindable;
   readonly onDelete: () => Promise<void>;
 }
 
 /** A table row with Edit and Delete, whose dialogs open below it. */
 export function EditableRow(options: EditableRowOptions): JSX.Element {
-  const { children, columns, label, moreActions, form, onEdit, warning, onDelete } = options;
+  const { children, columns, label, moreActions, form, onEdit, warning, bindable, onDelete } = options;
   const dialog = useDialog();
   const isOpen = dialog.isOpen || form !== false;
-  const deletion = (onClose: () => void): JSX.Element => (
+  const confirmation = (onClose: () => void): JSX.Element => (
     <ConfirmDialog
       confirmLabel="Delete"
       onConfirm={async () => onDelete().then(() => `Deleted ${label}`)}
       onClose={onClose}
     >
       {warning}
+      {bindable !== undefined && <PossibleBindings of={bindable} />}
     </ConfirmDialog>
   );
+  const deletion = (onClose: () => void): JSX.Element =>
+    bindable === undefined ? (
+      confirmation(onClose)
+    ) : (
+      <UnlessInUse of={bindable} onClose={onClose}>
+        {confirmation(onClose)}
+      </UnlessInUse>
+    );
   return (
     <>
       <tr>
@@ -60,6 +73,17 @@ export function EditableRow(options: EditableRowOptions): JSX.Element {
         </tr>
       )}
     </>
+  );
+}
+
+/** The name of a policy or role, and below it the one that `konsul acl` takes, if that differs. */
+export function NameCell({ name }: { readonly name: string }): JSX.Element {
+  const shown = displayName(name);
+  return (
+    <th>
+      {shown}
+      {shown !== name && <span class="block muted code">{name}</span>}
+    </th>
   );
 }
 

@@ -41,9 +41,10 @@ export function ChoiceField<Value extends string>(options: {
   readonly label: string;
   readonly value: Value;
   readonly of: readonly Value[];
+  readonly textOf?: (value: Value) => string;
   readonly onChange: (value: Value) => void;
 }): JSX.Element {
-  const { label, value, of, onChange } = options;
+  const { label, value, of, textOf = String, onChange } = options;
   const id = useId();
   const values = of.includes(value) ? of : [value, ...of];
   return (
@@ -57,7 +58,7 @@ export function ChoiceField<Value extends string>(options: {
       >
         {values.map((one) => (
           <option key={one} value={one}>
-            {one === "" ? "Choose one" : one}
+            {one === "" ? "Choose one" : textOf(one)}
           </option>
         ))}
       </select>

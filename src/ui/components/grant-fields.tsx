@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { usePolicies, useRoles, useTemplates } from "../state/access.ts";
-import { GRANT_KINDS, NEW_GRANT, type Grant } from "../text/grants.ts";
+import { displayName, GRANT_KINDS, NEW_GRANT, type Grant } from "../text/grants.ts";
 import { ChoiceField, FieldRow, TextField } from "./form-fields.tsx";
 
 /** Built in, so the list of policies omits it. */
@@ -50,10 +50,11 @@ function Target({ grant, onChange }: TargetOptions): JSX.Element {
   const { data: policies = [] } = usePolicies();
   const { data: roles = [] } = useRoles();
   const name = { value: grant.name, onChange: (next: string) => onChange({ name: next }) };
-  if (grant.kind === "role") return <ChoiceField label="Role" of={roles.map((role) => role.name)} {...name} />;
+  if (grant.kind === "role")
+    return <ChoiceField label="Role" of={roles.map((role) => role.name)} textOf={displayName} {...name} />;
   if (grant.kind === "policy") {
     const names = new Set([...policies.map((policy) => policy.name), MANAGEMENT_POLICY]);
-    return <ChoiceField label="Policy" of={[...names]} {...name} />;
+    return <ChoiceField label="Policy" of={[...names]} textOf={displayName} {...name} />;
   }
   const isNode = grant.kind === "node identity";
   return (

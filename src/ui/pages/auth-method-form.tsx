@@ -1,9 +1,10 @@
 import type { JSX } from "preact";
+import { readAclObject } from "../api/acl.ts";
 import { writeAuthMethod, type AuthMethod } from "../api/auth-methods.ts";
-import { ConfirmDialog } from "../components/confirm-dialog.tsx";
+import { AclForm } from "../components/acl-form.tsx";
 import { ChoiceField, CodeField, FieldRow, TextField } from "../components/form-fields.tsx";
 import { BASE, go, OIDC_CALLBACK, to } from "../router.ts";
-import { useAuthMethods } from "../state/access.ts";
+import { formDraft } from "../state/form-drafts.ts";
 import { parseJsonObject } from "../text/json-object.ts";
 import { lifetimeIn } from "../text/lifetime.ts";
 
@@ -51,21 +52,36 @@ export function draftOf({ config, max_token_ttl: ttl, ...fields }: AuthMethod): 
   return { isNew: false, ...fields, ttl: ttl ?? "", config: textOf(config) };
 }
 
-export interface AuthMethodFormOptions {
-  readonly draft: MethodDraft;
-  readonly setDraft: (draft: MethodDraft | undefined) => void;
+/** The configuration is compared as it is written. A new secret never equals the placeholder of the stored one. */
+function comparableText({
+  type,
+  display_name: label,
+  description,
+  token_locality: locality,
+  ttl,
+  config,
+}: MethodDraft): string {
+  const fields = [`Type: ${type}`, `Display name: ${label}`, `Description: ${description}`];
+  return [...fields, `Token locality: ${locality}`, `Token lifetime: ${ttl}`, config].join("\n");
 }
 
 /** Edits the configuration in the API's JSON format. The server validates it. */
-export function AuthMethodForm({ draft, setDraft }: AuthMethodFormOptions): JSX.Element {
+export function AuthMethodForm({ draft }: { readonly draft: MethodDraft }): JSX.Element {
   const { isNew, ttl, config, ...method } = draft;
-  const { data: methods = [] } = useAuthMethods();
-  const change = (fields: Partial<MethodDraft>): void => setDraft({ ...draft, ...fields });
-  const write = async (): Promise<string> => {
-    const name = method.name.trim();
-    if (isNew && methods.some((one) => one.name === name)) throw new Error(`The auth method ${name} already exists`);
+  const name = method.name.trim();
+  const form = formDraft<MethodDraft>("auth method");
+  const change = (fields: Partial<MethodDraft>): void => form.edit({ ...draft, ...fields });
+  const write = async ({ modify_index: cas }: MethodDraft): Promise<void> => {
     const parsed = parseJsonObject(config, "The configuration");
-    await writeAuthMethod({ ...method, name, max_token_ttl: lifetimeIn(ttl) ?? null, config: parsed });
+    await writeAuthMethod({
+      ...method,
+      name,
+      modify_index: cas,
+      max_token_ttl: lifetimeIn(ttl) ?? null,
+      config: parsed,
+    });
+  };
+  const onSaved = (): string => {
     // Nobody can log in until it has a binding rule.
     if (isNew) go(to("access", { view: "methods", method: name }));
     return `Saved auth method ${name}`;
@@ -75,7 +91,7 @@ export function AuthMethodForm({ draft, setDraft }: AuthMethodFormOptions): JSX.
   const fields = (
     <>
       <FieldRow>
-        {isNew && <TextField label="Name" isRequired value={method.name} onChange={(name) => change({ name })} />}
+        {isNew && <TextField label="Name" isRequired value={method.name} onChange={(next) => change({ name: next })} />}
         {isNew && <ChoiceField label="Type" value={method.type} of={Object.keys(SKELETONS)} onChange={changeType} />}
         <TextField
           label="Display name"
@@ -94,15 +110,16 @@ export function AuthMethodForm({ draft, setDraft }: AuthMethodFormOptions): JSX.
     </>
   );
   return (
-    <ConfirmDialog
-      confirmLabel="Save auth method"
-      fields={fields}
-      onConfirm={write}
-      onClose={() => setDraft(undefined)}
+    <AclForm
+      kind="auth method"
+      {...{ form, draft, isNew, fields, write, onSaved }}
+      read={async () => readAclObject<AuthMethod>("auth-methods", name).then((stored) => stored && draftOf(stored))}
+      textOf={comparableText}
+      asNew={{ ...draft, isNew: true, modify_index: 0 }}
     >
       {isNew
         ? "Fill in the empty fields of the configuration, or remove them."
         : "Changes apply to new logins. A hidden secret is kept unless you replace it."}
-    </ConfirmDialog>
+    </AclForm>
   );
 }

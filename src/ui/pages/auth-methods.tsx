@@ -20,7 +20,14 @@ export function AuthMethods(): JSX.Element {
   if (methods === undefined) return <Unavailable error={error} />;
   if (name === null) return <MethodList methods={methods} />;
   const method = methods.find((one) => one.name === name);
-  if (method === undefined) return <EmptyState title={`There is no auth method ${name}`} />;
+  if (method === undefined) {
+    const { draft } = formDraft<MethodDraft>("auth method");
+    return draft?.name === name ? (
+      <MethodList methods={methods} />
+    ) : (
+      <EmptyState title={`There is no auth method ${name}`} />
+    );
+  }
   return (
     <>
       <section>
@@ -43,17 +50,22 @@ export function AuthMethods(): JSX.Element {
 }
 
 function MethodList({ methods }: { readonly methods: readonly AuthMethod[] }): JSX.Element {
-  const [draft, setDraft] = formDraft<MethodDraft>("auth method");
+  const { draft, open } = formDraft<MethodDraft>("auth method");
   return (
     <section>
       <header>
         <h2>Auth methods</h2>
-        <button type="button" class="text-button" hidden={draft?.isNew} onClick={() => setDraft(newMethod())}>
+        <button
+          type="button"
+          class="text-button"
+          hidden={draft?.isNew}
+          onClick={() => open("new auth method", newMethod())}
+        >
           New auth method…
         </button>
       </header>
       {draft !== undefined && (draft.isNew || !methods.some(({ name }) => name === draft.name)) && (
-        <AuthMethodForm draft={draft} setDraft={setDraft} />
+        <AuthMethodForm draft={draft} />
       )}
       {methods.length === 0 ? (
         <EmptyState title="No auth methods yet">
@@ -97,13 +109,13 @@ interface MethodRowOptions {
 function MethodRow({ method, tokenCount }: MethodRowOptions): JSX.Element {
   const { name, type, display_name: label, description, max_token_ttl: ttl } = method;
   const ruleCount = useBindingRules().data?.filter((rule) => rule.auth_method === name).length;
-  const [draft, setDraft] = formDraft<MethodDraft>("auth method");
+  const { draft, open } = formDraft<MethodDraft>("auth method");
   return (
     <EditableRow
       columns={[3, 6]}
       label={`auth method ${name}`}
-      form={draft?.isNew === false && draft.name === name && <AuthMethodForm draft={draft} setDraft={setDraft} />}
-      onEdit={() => setDraft(draftOf(method))}
+      form={draft?.isNew === false && draft.name === name && <AuthMethodForm draft={draft} />}
+      onEdit={() => open(`auth method ${name}`, draftOf(method))}
       warning={
         <>
           Delete auth method <b>{name}</b>, with its binding rules and{" "}

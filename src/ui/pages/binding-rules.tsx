@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { deleteAclObject } from "../api/acl.ts";
-import { writeBindingRule, type BindingRule } from "../api/auth-methods.ts";
-import { ConfirmDialog } from "../components/confirm-dialog.tsx";
+import { readCurrentRules, writeBindingRule, type BindingRule } from "../api/auth-methods.ts";
+import { AclForm } from "../components/acl-form.tsx";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { ChoiceField, CodeField, FieldRow, TextField } from "../components/form-fields.tsx";
@@ -15,14 +15,15 @@ const NEW_RULE = { id: "", description: "", selector: "", bind_type: "role", bin
 export function BindingRules({ method }: { readonly method: string }): JSX.Element {
   const { data, error } = useBindingRules();
   const rules = data?.filter((rule) => rule.auth_method === method);
-  const [draft, setDraft] = formDraft<BindingRule>(`binding rule ${method}`);
-  const form = draft !== undefined && <RuleForm draft={draft} setDraft={setDraft} />;
-  const open = (): void => setDraft({ ...NEW_RULE, auth_method: method, warning: null, modify_index: 0 });
+  const { draft, open } = formDraft<BindingRule>(`binding rule ${method}`);
+  const form = draft !== undefined && <RuleForm draft={draft} />;
+  const openNew = (): void =>
+    open("new binding rule", { ...NEW_RULE, auth_method: method, warning: null, modify_index: 0 });
   return (
     <section>
       <header>
         <h2>Binding rules</h2>
-        <button type="button" class="text-button" hidden={draft?.id === ""} onClick={open}>
+        <button type="button" class="text-button" hidden={draft?.id === ""} onClick={openNew}>
           New binding rule…
         </button>
       </header>
@@ -44,7 +45,12 @@ export function BindingRules({ method }: { readonly method: string }): JSX.Eleme
           </thead>
           <tbody>
             {rules.map((rule) => (
-              <RuleRow key={rule.id} rule={rule} form={draft?.id === rule.id && form} onEdit={() => setDraft(rule)} />
+              <RuleRow
+                key={rule.id}
+                rule={rule}
+                form={draft?.id === rule.id && form}
+                onEdit={() => open(`binding rule for ${rule.bind_name}`, rule)}
+              />
             ))}
           </tbody>
         </table>
@@ -97,14 +103,26 @@ function RuleRow({ rule, form, onEdit }: RuleRowOptions): JSX.Element {
   );
 }
 
-interface RuleFormOptions {
-  readonly draft: BindingRule;
-  readonly setDraft: (draft: BindingRule | undefined) => void;
+function textOf({
+  selector,
+  bind_type: type,
+  bind_name: name,
+  bind_variable: variable,
+  description,
+}: BindingRule): string {
+  return [`Selector: ${selector}`, `Grant: ${type} ${name} ${variable}`, `Description: ${description}`].join("\n");
 }
 
-function RuleForm({ draft, setDraft }: RuleFormOptions): JSX.Element {
+/** A new rule has no ID yet, so it is found by its content. */
+async function readStored(draft: BindingRule): Promise<BindingRule | undefined> {
+  const rules = await readCurrentRules(draft.auth_method);
+  return rules.find((rule) => (draft.id === "" ? textOf(rule) === textOf(draft) : rule.id === draft.id));
+}
+
+function RuleForm({ draft }: { readonly draft: BindingRule }): JSX.Element {
   const { data: templates = [] } = useTemplates();
-  const change = (fields: Partial<BindingRule>): void => setDraft({ ...draft, ...fields });
+  const form = formDraft<BindingRule>(`binding rule ${draft.auth_method}`);
+  const change = (fields: Partial<BindingRule>): void => form.edit({ ...draft, ...fields });
   const name = { value: draft.bind_name, onChange: (next: string) => change({ bind_name: next }) };
   const fields = (
     <>
@@ -139,14 +157,17 @@ function RuleForm({ draft, setDraft }: RuleFormOptions): JSX.Element {
     </>
   );
   return (
-    <ConfirmDialog
-      confirmLabel="Save binding rule"
-      fields={fields}
-      onConfirm={async () => writeBindingRule(draft).then(() => "Saved the binding rule")}
-      onClose={() => setDraft(undefined)}
+    <AclForm
+      kind="binding rule"
+      {...{ form, draft, fields, textOf }}
+      isNew={draft.id === ""}
+      write={async (base) => writeBindingRule({ ...draft, modify_index: base.modify_index })}
+      read={async () => readStored(draft)}
+      asNew={{ ...draft, id: "", modify_index: 0 }}
+      onSaved={() => "Saved the binding rule"}
     >
       An empty selector matches every login. A name may contain a mapped claim, as <code>{"${value.NAME}"}</code>.
       Changes apply to new logins.
-    </ConfirmDialog>
+    </AclForm>
   );
 }

@@ -1,18 +1,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
-import {
-  createToken,
-  deleteAclObject,
-  previewRules,
-  readTokens,
-  writePolicy,
-  type Policy,
-  type Token,
-} from "../api/acl.ts";
-import { readBindingRules } from "../api/auth-methods.ts";
+import { createToken, deleteAclObject, previewRules, writePolicy, type Policy, type Token } from "../api/acl.ts";
 import { RequestError } from "../api/request.ts";
-import { readRoles } from "../api/roles.ts";
 import { Command } from "../components/copy.tsx";
 import { to } from "../router.ts";
 import { useAttempt } from "../state/attempt.ts";
@@ -91,17 +81,6 @@ export function ownPolicyOf(token: Token, policies: readonly Policy[]): Policy |
   );
 }
 
-/** Deletes the policy of a deleted token, unless something else has come to use it. */
-export async function deleteOwnPolicy({ name, modify_index: cas }: Policy): Promise<void> {
-  const { signal } = new AbortController();
-  const [tokens, roles, rules] = await Promise.all([readTokens(signal), readRoles(signal), readBindingRules(signal)]);
-  const isUsed =
-    [...tokens, ...roles].some(({ policies }) => policies.includes(name)) ||
-    rules.some((rule) => rule.bind_type === "policy" && rule.bind_name === name);
-  if (isUsed) throw new Error("It is in use elsewhere");
-  await deleteAclObject("policies", name, cas);
-}
-
 async function createWithPolicy(description: string, rules: readonly PrefixRule[], ttl: string): Promise<Created> {
   const suffix = crypto.getRandomValues(new Uint32Array(1))[0]?.toString(36) ?? "";
   const name = `${description.replaceAll(/[^\w.-]+/g, "-")}-${suffix}`;
@@ -121,7 +100,7 @@ async function createWithPolicy(description: string, rules: readonly PrefixRule[
 
 /** Creates a token with a policy of its own, and previews what it gives access to. */
 export function CreateToken(): JSX.Element {
-  const [draft = EMPTY_DRAFT, setDraft] = formDraft<Draft>("token for a prefix");
+  const { draft = EMPTY_DRAFT, edit: setDraft, close } = formDraft<Draft>("token for a prefix");
   const { name, grants, expiry } = draft;
   const setGrants = (next: readonly Grant[]): void => setDraft({ ...draft, grants: next });
   const [created, setCreated] = useState<Created | undefined>(undefined);
@@ -132,7 +111,7 @@ export function CreateToken(): JSX.Element {
     run(async () => {
       if (rules === undefined) throw new Error("Enter a prefix, or choose all keys or all services");
       setCreated(await createWithPolicy(name, rules, expiry.ttl));
-      setDraft(undefined);
+      close();
     });
   };
   if (created !== undefined) return <CreatedToken {...created} onClose={() => setCreated(undefined)} />;

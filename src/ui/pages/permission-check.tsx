@@ -5,6 +5,8 @@ import { query, updateQuery } from "../router.ts";
 import { useTokens } from "../state/access.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { useLive } from "../state/live.ts";
+import { attention } from "../state/poll.ts";
+import { Time } from "../text/times.tsx";
 
 const RESOURCES = ["kv", "service", "session", "cluster", "acl"] as const;
 const LABELS: Readonly<Record<(typeof RESOURCES)[number], string>> = {
@@ -28,6 +30,7 @@ export function PermissionCheck({ isAdmin = true }: { readonly isAdmin?: boolean
     kind: "acl",
     load: async (abort) => explainPermissions(of, abort),
   });
+  const answer = data === undefined || error !== undefined ? <>{error?.message}</> : <Decisions of={data} />;
   return (
     <section>
       <header>
@@ -64,9 +67,28 @@ export function PermissionCheck({ isAdmin = true }: { readonly isAdmin?: boolean
         )}
       </form>
       <div class="answer" role="status">
-        {data === undefined || error !== undefined ? error?.message : <Decisions of={data} />}
+        {isAdmin && accessor !== "" ? <UntilExpiry accessor={accessor}>{answer}</UntilExpiry> : answer}
       </div>
     </section>
+  );
+}
+
+/** An expiry changes no index, so nothing reloads the answer. The user's own expiry leads to the login page. */
+function UntilExpiry({
+  accessor,
+  children,
+}: {
+  readonly accessor: string;
+  readonly children: JSX.Element;
+}): JSX.Element {
+  const { data: tokens } = useTokens();
+  const expiry = tokens?.find(({ accessor_id: id }) => id === accessor)?.expires_at ?? null;
+  const now = attention.value?.now;
+  if (expiry === null || now === undefined || Date.parse(now) < Date.parse(expiry)) return children;
+  return (
+    <p>
+      <b>Everything is denied.</b> The token <Time of={Date.parse(expiry)} before="expired " hasSeconds />.
+    </p>
   );
 }
 

@@ -1,13 +1,14 @@
 import type { JSX } from "preact";
-import { plural } from "../../base/quantity-text.ts";
-import { deleteAclObject, nameOf, writePolicy, type Policy, type Rule } from "../api/acl.ts";
-import { ConfirmDialog } from "../components/confirm-dialog.tsx";
-import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
-import { CodeField, FieldRow, TextField } from "../components/form-fields.tsx";
+import { isObject } from "../../base/is-object.ts";
+import { parseRuleText } from "../../base/rule-text.ts";
+import { deleteAclObject, readAclObject, writePolicy, type Policy, type Rule } from "../api/acl.ts";
+import { AclForm } from "../components/acl-form.tsx";
+import { ActionsHeader, EditableRow, NameCell } from "../components/editable-row.tsx";
+import { ChoiceField, CodeField, FieldRow, TextField } from "../components/form-fields.tsx";
 import { TokenCount, useTokenCounts } from "../components/token-count.tsx";
-import { usePolicies, useRoles, useTokens } from "../state/access.ts";
+import { usePolicies } from "../state/access.ts";
 import { formDraft } from "../state/form-drafts.ts";
-import { policiesOf } from "../text/grants.ts";
+import { displayName } from "../text/grants.ts";
 import { isScoped } from "../text/rules.ts";
 
 interface PolicyDraft {
@@ -17,10 +18,13 @@ interface PolicyDraft {
   readonly name: string;
   readonly description: string;
   readonly isConsul: boolean;
-  /** The rules in Consul's format, or else in the API's JSON format, one per line. */
+  /** The rules in Consul's format, or else native ones, one per line. */
   readonly rules: string;
+  /** Where a policy in Consul's format applies. Empty: everywhere. */
+  readonly datacenters: readonly string[];
 }
 
+const SHORT_EXAMPLE = "kv:prefix:web/:read,list";
 const EXAMPLE = [{ resource: "kv", prefix: "config/", capabilities: ["read", "list"] }];
 const NEW_POLICY: PolicyDraft = {
   isNew: true,
@@ -29,23 +33,33 @@ const NEW_POLICY: PolicyDraft = {
   name: "",
   description: "",
   rules: linesOf(EXAMPLE),
+  datacenters: [],
 };
 
-function draftOf({ name, description, rules, consul_rules: text, modify_index: cas }: Policy): PolicyDraft {
-  return { isNew: false, cas, isConsul: text !== undefined, name, description, rules: text ?? linesOf(rules) };
+function draftOf(policy: Policy): PolicyDraft {
+  const { name, description, rules, consul_rules: text, datacenters = [], modify_index: cas } = policy;
+  return {
+    isNew: false,
+    cas,
+    isConsul: text !== undefined,
+    name,
+    description,
+    rules: text ?? linesOf(rules),
+    datacenters,
+  };
 }
 
 export function Policies(): JSX.Element {
   const { data: policies = [] } = usePolicies();
   const tokenCountOf = useTokenCounts("policy");
-  const [draft, setDraft] = formDraft<PolicyDraft>("policy");
+  const { draft, open } = formDraft<PolicyDraft>("policy");
   const edited = draft?.isNew === false ? draft.name : undefined;
-  const form = draft !== undefined && <PolicyForm draft={draft} setDraft={setDraft} />;
+  const form = draft !== undefined && <PolicyForm draft={draft} />;
   return (
     <section>
       <header>
         <h2>Policies</h2>
-        <button type="button" class="text-button" hidden={draft?.isNew} onClick={() => setDraft(NEW_POLICY)}>
+        <button type="button" class="text-button" hidden={draft?.isNew} onClick={() => open("new policy", NEW_POLICY)}>
           New policy…
         </button>
       </header>
@@ -64,13 +78,18 @@ export function Policies(): JSX.Element {
             <EditableRow
               key={policy.name}
               columns={[3, 4]}
-              label={`policy ${policy.name}`}
+              label={`policy ${displayName(policy.name)}`}
               form={edited === policy.name && form}
-              onEdit={() => setDraft(draftOf(policy))}
-              warning={<DeletionWarning name={policy.name} />}
+              onEdit={() => open(`policy ${displayName(policy.name)}`, draftOf(policy))}
+              warning={
+                <>
+                  Delete policy <b>{displayName(policy.name)}</b>?
+                </>
+              }
+              bindable={{ type: "policy", name: policy.name }}
               onDelete={async () => deleteAclObject("policies", policy.name, policy.modify_index)}
             >
-              <th>{policy.name}</th>
+              <NameCell name={policy.name} />
               <td>
                 <Rules of={policy} />
                 <span class="block muted">{policy.description}</span>
@@ -83,31 +102,6 @@ export function Policies(): JSX.Element {
         </tbody>
       </table>
     </section>
-  );
-}
-
-const NAMES_SHOWN = 10;
-
-function DeletionWarning({ name }: { readonly name: string }): JSX.Element {
-  const { data: tokens } = useTokens();
-  const { data: roles = [] } = useRoles();
-  const users = [
-    ["token", tokens?.filter((token) => policiesOf(token, roles).includes(name)).map(nameOf) ?? []],
-    ["role", roles.filter(({ policies }) => policies.includes(name)).map((role) => role.name)],
-  ] as const;
-  const texts = users
-    .filter(([, names]) => names.length > 0)
-    .map(([kind, names]) => {
-      const shown = [...names.slice(0, NAMES_SHOWN), ...(names.length > NAMES_SHOWN ? ["…"] : [])];
-      return `${plural(names.length, kind)} (${shown.join(", ")})`;
-    });
-  return (
-    <>
-      Delete policy <b>{name}</b>?{" "}
-      {texts.length > 0
-        ? `${texts.join(" and ")} will lose its rules.`
-        : tokens !== undefined && "No token or role has it."}
-    </>
   );
 }
 
@@ -139,43 +133,62 @@ function RuleView({ rule: { resource, exact, prefix, glob, capabilities } }: { r
   );
 }
 
-interface PolicyFormOptions {
-  readonly draft: PolicyDraft;
-  readonly setDraft: (draft: PolicyDraft | undefined) => void;
-}
-
-function PolicyForm({ draft, setDraft }: PolicyFormOptions): JSX.Element {
-  const { isNew, isConsul, name, description, rules } = draft;
-  const { data: policies = [] } = usePolicies();
-  const write = async (): Promise<string> => {
-    if (isNew && policies.some((policy) => policy.name === name)) throw new Error(`The policy ${name} already exists`);
-    await writePolicy(
-      { name, description, ...(isConsul ? { consul_rules: rules } : { rules: rulesIn(rules) }) },
-      draft.cas,
-    );
-    return `Saved policy ${name}`;
+function PolicyForm({ draft }: { readonly draft: PolicyDraft }): JSX.Element {
+  const { isNew, isConsul, name, description, rules, datacenters } = draft;
+  const form = formDraft<PolicyDraft>("policy");
+  const change = (fields: Partial<PolicyDraft>): void => form.edit({ ...draft, ...fields });
+  const write = async ({ cas }: PolicyDraft): Promise<void> => {
+    const content = isConsul ? { consul_rules: rules, datacenters } : { rules: rulesIn(rules) };
+    await writePolicy({ name, description, ...content }, cas);
   };
   const fields = (
     <>
       <FieldRow>
+        {isNew && <TextField label="Name" isRequired value={name} onChange={(next) => change({ name: next })} />}
+        <TextField label="Description" value={description} onChange={(next) => change({ description: next })} />
         {isNew && (
-          <TextField label="Name" isRequired value={name} onChange={(next) => setDraft({ ...draft, name: next })} />
+          <ChoiceField
+            label="Format"
+            value={isConsul ? "Consul" : "native"}
+            of={["native", "Consul"]}
+            onChange={(format) =>
+              change({ isConsul: format === "Consul", rules: rules === NEW_POLICY.rules ? "" : rules })
+            }
+          />
         )}
-        <TextField
-          label="Description"
-          value={description}
-          onChange={(next) => setDraft({ ...draft, description: next })}
-        />
       </FieldRow>
-      <CodeField label="Rules" value={rules} onChange={(next) => setDraft({ ...draft, rules: next })} />
+      <CodeField label="Rules" value={rules} onChange={(next) => change({ rules: next })} />
     </>
   );
   return (
-    <ConfirmDialog confirmLabel="Save policy" fields={fields} onConfirm={write} onClose={() => setDraft(undefined)}>
-      {isConsul ? "Rules in Consul's format" : "One JSON rule per line"}. Changes apply to the policy's tokens
-      immediately.
-    </ConfirmDialog>
+    <AclForm
+      kind="policy"
+      {...{ form, draft, isNew, fields, write, textOf }}
+      read={async () => readAclObject<Policy>("policies", name).then((stored) => stored && draftOf(stored))}
+      asNew={{ ...draft, isNew: true, cas: 0 }}
+      onSaved={() => `Saved policy ${displayName(name)}`}
+    >
+      {isConsul ? "Rules in Consul's format" : `One rule per line, in JSON or as ${SHORT_EXAMPLE}`}. Changes apply to
+      the policy's tokens immediately.
+    </AclForm>
   );
+}
+
+function textOf({ isConsul, description, rules, datacenters }: PolicyDraft): string {
+  const scope = datacenters.length === 0 ? [] : [`Only in ${datacenters.join(", ")}`];
+  const lines = isConsul ? [...scope, rules] : rules.split("\n").flatMap(comparableLines);
+  return [`Description: ${description}`, ...lines].join("\n");
+}
+
+/** A rule in the short form, with its capabilities sorted: the server stores them in its own order. */
+function comparableLines(line: string): readonly string[] {
+  if (line.trim() === "") return [];
+  const rule = ruleIn(line);
+  if (!isObject(rule) || !Array.isArray(rule["capabilities"])) return [line];
+  const { resource, capabilities, ...match } = rule;
+  // A rule without a pattern is stored with the empty prefix.
+  const pattern = Object.keys(match).length === 0 ? ["prefix", ""] : Object.entries(match).flat();
+  return [[resource, ...pattern, capabilities.map(String).toSorted().join(",")].map(String).join(":")];
 }
 
 function linesOf(rules: readonly Partial<Rule>[]): string {
@@ -185,15 +198,20 @@ function linesOf(rules: readonly Partial<Rule>[]): string {
 }
 
 function rulesIn(text: string): readonly unknown[] {
-  return text
-    .split("\n")
-    .map((line, at) => ({ line: line.trim(), at }))
-    .filter(({ line }) => line !== "")
-    .map(({ line, at }): unknown => {
-      try {
-        return JSON.parse(line);
-      } catch {
-        throw new Error(`Line ${at + 1} is not valid JSON`);
-      }
-    });
+  return text.split("\n").flatMap((line, at) => {
+    if (line.trim() === "") return [];
+    const rule = ruleIn(line);
+    if (rule === undefined) throw new Error(`Line ${at + 1} is not valid JSON, nor a rule such as ${SHORT_EXAMPLE}`);
+    return [rule];
+  });
+}
+
+/** The short form is that of the CLI, and of the remedies of "Check permissions". Undefined: the line is no rule. */
+function ruleIn(line: string): unknown {
+  if (/^\s*\w+:/.test(line)) return parseRuleText(line);
+  try {
+    return JSON.parse(line);
+  } catch {
+    return undefined;
+  }
 }

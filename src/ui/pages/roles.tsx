@@ -1,9 +1,10 @@
 import type { JSX } from "preact";
+import { etcdNameOf } from "../../base/etcd-names.ts";
 import { plural } from "../../base/quantity-text.ts";
-import { deleteAclObject } from "../api/acl.ts";
-import { writeRole, type Role } from "../api/roles.ts";
-import { ConfirmDialog } from "../components/confirm-dialog.tsx";
-import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
+import { deleteAclObject, type Policy } from "../api/acl.ts";
+import { readRole, writeRole, type Role } from "../api/roles.ts";
+import { AclForm } from "../components/acl-form.tsx";
+import { ActionsHeader, EditableRow, NameCell } from "../components/editable-row.tsx";
 import { EmptyState } from "../components/empty-state.tsx";
 import { FieldRow, TextField } from "../components/form-fields.tsx";
 import { GrantFields } from "../components/grant-fields.tsx";
@@ -11,8 +12,17 @@ import { TokenCount, useTokenCounts } from "../components/token-count.tsx";
 import { Unavailable } from "../components/unavailable.tsx";
 import { useRoles } from "../state/access.ts";
 import { formDraft } from "../state/form-drafts.ts";
+import { deleteOwnPolicy, ownPolicyNote, useUnsharedPolicies } from "../state/own-policy.ts";
 import { attention } from "../state/poll.ts";
-import { changedGrants, describeGrants, grantListOf, NEW_GRANT, type Grant } from "../text/grants.ts";
+import {
+  changedGrants,
+  describeGrants,
+  displayName,
+  grantListOf,
+  grantsText,
+  NEW_GRANT,
+  type Grant,
+} from "../text/grants.ts";
 
 interface RoleDraft {
   readonly isNew: boolean;
@@ -25,21 +35,27 @@ interface RoleDraft {
 
 const NEW_ROLE: RoleDraft = { isNew: true, cas: 0, name: "", description: "", grants: [NEW_GRANT] };
 
+function draftOf(role: Role): RoleDraft {
+  const { name, description, modify_index: cas } = role;
+  return { isNew: false, cas, name, description, grants: grantListOf(role) };
+}
+
 export function Roles(): JSX.Element {
   const { data: roles, error } = useRoles();
   const tokenCountOf = useTokenCounts("role");
-  const [draft, setDraft] = formDraft<RoleDraft>("role");
+  const unshared = useUnsharedPolicies();
+  const { draft, open } = formDraft<RoleDraft>("role");
   if (roles === undefined) return <Unavailable error={error} />;
   return (
     <section>
       <header>
         <h2>Roles</h2>
-        <button type="button" class="text-button" hidden={draft?.isNew} onClick={() => setDraft(NEW_ROLE)}>
+        <button type="button" class="text-button" hidden={draft?.isNew} onClick={() => open("new role", NEW_ROLE)}>
           New role…
         </button>
       </header>
       {draft !== undefined && (draft.isNew || !roles.some(({ name }) => name === draft.name)) && (
-        <RoleForm draft={draft} setDraft={setDraft} />
+        <RoleForm draft={draft} />
       )}
       {roles.length === 0 ? (
         <EmptyState title="No roles yet">
@@ -57,7 +73,7 @@ export function Roles(): JSX.Element {
           </thead>
           <tbody>
             {roles.map((role) => (
-              <RoleRow key={role.name} role={role} tokenCount={tokenCountOf(role.name)} />
+              <RoleRow key={role.name} role={role} tokenCount={tokenCountOf(role.name)} unshared={unshared} />
             ))}
           </tbody>
         </table>
@@ -66,24 +82,42 @@ export function Roles(): JSX.Element {
   );
 }
 
-function RoleRow({ role, tokenCount }: { readonly role: Role; readonly tokenCount: number | undefined }): JSX.Element {
+interface RoleRowOptions {
+  readonly role: Role;
+  readonly tokenCount: number | undefined;
+  readonly unshared: readonly Policy[];
+}
+
+function RoleRow({ role, tokenCount, unshared }: RoleRowOptions): JSX.Element {
   const { name, description } = role;
-  const [draft, setDraft] = formDraft<RoleDraft>("role");
+  const { draft, open } = formDraft<RoleDraft>("role");
+  const label = `role ${displayName(name)}`;
+  // One of etcd's roles has a policy of the same name, and cannot be added again while that exists.
+  const hasEtcdPolicy = etcdNameOf(name) !== undefined && role.policies.includes(name);
+  const ownPolicy = hasEtcdPolicy ? unshared.find((policy) => policy.name === name) : undefined;
   return (
     <EditableRow
       columns={[3, 4]}
-      label={`role ${name}`}
-      form={draft?.isNew === false && draft.name === name && <RoleForm draft={draft} setDraft={setDraft} />}
-      onEdit={() => setDraft({ isNew: false, cas: role.modify_index, name, description, grants: grantListOf(role) })}
+      label={label}
+      form={draft?.isNew === false && draft.name === name && <RoleForm draft={draft} />}
+      onEdit={() => open(label, draftOf(role))}
       warning={
         <>
-          Delete role <b>{name}</b>? {tokenCount === undefined ? "Its tokens" : plural(tokenCount, "token")} will lose
-          its permissions.
+          Delete role <b>{displayName(name)}</b>?{" "}
+          {tokenCount === undefined ? "Its tokens" : plural(tokenCount, "token")} will lose its permissions.
+          {ownPolicyNote(ownPolicy)}
+          {hasEtcdPolicy &&
+            ownPolicy === undefined &&
+            " Its policy stays. Delete that before you add the role again with etcdctl."}
         </>
       }
-      onDelete={async () => deleteAclObject("roles", name, role.modify_index)}
+      bindable={{ type: "role", name }}
+      onDelete={async () => {
+        await deleteAclObject("roles", name, role.modify_index);
+        await deleteOwnPolicy("role", ownPolicy);
+      }}
     >
-      <th>{name}</th>
+      <NameCell name={name} />
       <td>
         {describeGrants(role)}
         <span class="block muted">{description}</span>
@@ -95,35 +129,32 @@ function RoleRow({ role, tokenCount }: { readonly role: Role; readonly tokenCoun
   );
 }
 
-interface RoleFormOptions {
-  readonly draft: RoleDraft;
-  readonly setDraft: (draft: RoleDraft | undefined) => void;
-}
-
-function RoleForm({ draft, setDraft }: RoleFormOptions): JSX.Element {
+function RoleForm({ draft }: { readonly draft: RoleDraft }): JSX.Element {
   const { isNew, description, grants } = draft;
-  const { data: roles = [] } = useRoles();
-  const change = (fields: Partial<RoleDraft>): void => setDraft({ ...draft, ...fields });
-  const write = async (): Promise<string> => {
-    const name = draft.name.trim();
-    // The names of roles ignore case.
-    const taken = roles.find((role) => role.name.toLowerCase() === name.toLowerCase());
-    if (isNew && taken !== undefined) throw new Error(`The role ${taken.name} already exists`);
-    await writeRole(name, { description, ...changedGrants([], grants, attention.peek()?.cluster ?? "") }, draft.cas);
-    return `Saved role ${name}`;
-  };
+  const name = draft.name.trim();
+  const form = formDraft<RoleDraft>("role");
+  const datacenter = attention.peek()?.cluster ?? "";
+  const change = (fields: Partial<RoleDraft>): void => form.edit({ ...draft, ...fields });
   const fields = (
     <>
       <FieldRow>
-        {isNew && <TextField label="Name" isRequired value={draft.name} onChange={(name) => change({ name })} />}
+        {isNew && <TextField label="Name" isRequired value={draft.name} onChange={(next) => change({ name: next })} />}
         <TextField label="Description" value={description} onChange={(next) => change({ description: next })} />
       </FieldRow>
       <GrantFields owner="role" grants={grants} onChange={(next) => change({ grants: next })} />
     </>
   );
   return (
-    <ConfirmDialog confirmLabel="Save role" fields={fields} onConfirm={write} onClose={() => setDraft(undefined)}>
+    <AclForm
+      kind="role"
+      {...{ form, draft, isNew, fields }}
+      write={async ({ cas }) => writeRole(name, { description, ...changedGrants([], grants, datacenter) }, cas)}
+      read={async () => readRole(name).then((stored) => stored && draftOf(stored))}
+      textOf={(one) => `Name: ${one.name.trim()}\n${grantsText(one.description, one.grants, datacenter)}`}
+      asNew={{ ...draft, isNew: true, cas: 0 }}
+      onSaved={() => `Saved role ${displayName(name)}`}
+    >
       Changes apply to the role's tokens immediately.
-    </ConfirmDialog>
+    </AclForm>
   );
 }

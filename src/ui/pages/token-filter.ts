@@ -1,3 +1,4 @@
+import { storedEtcdName } from "../../base/etcd-names.ts";
 import type { Token } from "../api/acl.ts";
 import type { Role } from "../api/roles.ts";
 import { describeGrants, policiesOf } from "../text/grants.ts";
@@ -25,9 +26,10 @@ function matches(token: Token, terms: readonly string[], roles: readonly Role[])
   const text = [id, description, subject, method, describeGrants(token)].join(" ").toLowerCase();
   return terms.every((term) => {
     const name = term.slice(term.indexOf(":") + 1);
+    const isNamed = (stored: string): boolean => stored === name || stored === storedEtcdName(name);
     if (term.startsWith("method:")) return method === name;
-    if (term.startsWith("role:")) return token.roles.includes(name);
-    if (term.startsWith("policy:")) return policiesOf(token, roles).includes(name);
+    if (term.startsWith("role:")) return token.roles.some(isNamed);
+    if (term.startsWith("policy:")) return policiesOf(token, roles).some(isNamed);
     return text.includes(term.toLowerCase());
   });
 }

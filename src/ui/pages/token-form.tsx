@@ -1,11 +1,12 @@
 import type { JSX } from "preact";
-import { createToken, updateToken, type Token } from "../api/acl.ts";
-import { ConfirmDialog } from "../components/confirm-dialog.tsx";
+import { createToken, readAclObject, updateToken, type Token } from "../api/acl.ts";
+import { AclForm } from "../components/acl-form.tsx";
 import { Copy } from "../components/copy.tsx";
 import { FieldRow, TextField } from "../components/form-fields.tsx";
 import { GrantFields } from "../components/grant-fields.tsx";
+import { formDraft } from "../state/form-drafts.ts";
 import { attention } from "../state/poll.ts";
-import { changedGrants, grantListOf, NEW_GRANT, type Grant } from "../text/grants.ts";
+import { changedGrants, grantListOf, grantsText, NEW_GRANT, type Grant } from "../text/grants.ts";
 import { lifetimeIn } from "../text/lifetime.ts";
 
 export interface TokenDraft {
@@ -43,20 +44,26 @@ export function draftOf(token: Token): TokenDraft {
 
 export interface TokenFormOptions {
   readonly draft: TokenDraft;
-  readonly setDraft: (draft: TokenDraft | undefined) => void;
   readonly onCreated?: (secret: string) => void;
 }
 
 /** Creates or edits a token with existing policies and roles, identities and templated policies. */
-export function TokenForm({ draft, setDraft, onCreated }: TokenFormOptions): JSX.Element {
-  const { accessor, description, ttl, grants, base } = draft;
+export function TokenForm({ draft, onCreated }: TokenFormOptions): JSX.Element {
+  const { accessor, description, ttl, grants } = draft;
+  const form = formDraft<TokenDraft>("token");
+  const datacenter = attention.peek()?.cluster ?? "";
   const isNew = accessor === "";
-  const change = (fields: Partial<TokenDraft>): void => setDraft({ ...draft, ...fields });
-  const write = async (): Promise<string | void> => {
-    const fields = { description, ...changedGrants(base, grants, attention.peek()?.cluster ?? "") };
-    if (!isNew) return updateToken(accessor, fields, draft.cas).then(() => `Saved token ${description}`);
+  const change = (fields: Partial<TokenDraft>): void => form.edit({ ...draft, ...fields });
+  const write = async ({ base, cas }: TokenDraft): Promise<void> => {
+    const fields = { description, ...changedGrants(base, grants, datacenter) };
+    if (!isNew) return updateToken(accessor, fields, cas);
     const secret = await createToken({ ...fields, ttl: lifetimeIn(ttl) ?? "" });
     return onCreated?.(secret);
+  };
+  const read = async (): Promise<TokenDraft | undefined> => {
+    // A new token whose response was lost is of no use without its secret.
+    const stored = isNew ? undefined : await readAclObject<Token>("tokens", accessor);
+    return stored && draftOf(stored);
   };
   const fields = (
     <>
@@ -75,14 +82,16 @@ export function TokenForm({ draft, setDraft, onCreated }: TokenFormOptions): JSX
     </>
   );
   return (
-    <ConfirmDialog
+    <AclForm
+      kind="token"
       confirmLabel={isNew ? "Create" : "Save token"}
-      fields={fields}
-      onConfirm={write}
-      onClose={() => setDraft(undefined)}
+      {...{ form, draft, isNew, fields, write, read }}
+      textOf={(one) => grantsText(one.description, one.grants, datacenter)}
+      asNew={{ ...NEW_TOKEN, description, grants }}
+      onSaved={() => (isNew ? undefined : `Saved token ${description}`)}
     >
       The token has the permissions of all its grants.{!isNew && " Changes apply immediately."}
-    </ConfirmDialog>
+    </AclForm>
   );
 }
 

@@ -2,22 +2,20 @@ import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
 import { deleteAclObject, nameOf, type Policy, type Token } from "../api/acl.ts";
-import { errorMessage } from "../api/request.ts";
 import { ActionsHeader, EditableRow } from "../components/editable-row.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
-import { useTokenCounts } from "../components/token-count.tsx";
 import { width } from "../components/virtual-list.ts";
 import { go, query, to } from "../router.ts";
 import { LIVE_TOKENS_MAX, usePolicies, useRoles, useTokens } from "../state/access.ts";
 import { formDraft } from "../state/form-drafts.ts";
+import { deleteOwnPolicy, ownPolicyNote, useUnsharedPolicies } from "../state/own-policy.ts";
 import { lastResponseAt } from "../state/poll.ts";
-import { showFailure } from "../state/result.ts";
 import { impersonation } from "../state/token.ts";
 import { describeGrant, grantListOf } from "../text/grants.ts";
 import { describeRules } from "../text/rules.ts";
 import { duration, Time } from "../text/times.tsx";
-import { CreateToken, deleteOwnPolicy, ownPolicyOf } from "./create-token.tsx";
+import { CreateToken, ownPolicyOf } from "./create-token.tsx";
 import { filterTokens } from "./token-filter.ts";
 import { draftOf, NEW_TOKEN, SecretNotice, TokenForm, type TokenDraft } from "./token-form.tsx";
 
@@ -27,7 +25,7 @@ const DESCRIBED_RULES_MAX = 2;
 
 export function Tokens({ own }: { readonly own: Token }): JSX.Element {
   const { data: tokens, error } = useTokens();
-  const [draft, setDraft] = formDraft<TokenDraft>("token");
+  const { draft, open } = formDraft<TokenDraft>("token");
   const [created, setCreated] = useState<{ readonly name: string; readonly secret: string } | undefined>(undefined);
   if (tokens === undefined) return <Placeholder error={error} />;
   const isCreating = draft?.accessor === "";
@@ -36,16 +34,12 @@ export function Tokens({ own }: { readonly own: Token }): JSX.Element {
       <section>
         <header>
           <h2>New token</h2>
-          <button type="button" class="text-button" hidden={isCreating} onClick={() => setDraft(NEW_TOKEN)}>
+          <button type="button" class="text-button" hidden={isCreating} onClick={() => open("new token", NEW_TOKEN)}>
             Token from roles or policies…
           </button>
         </header>
         {draft !== undefined && !tokens.some(({ accessor_id: id }) => id === draft.accessor) && (
-          <TokenForm
-            draft={draft}
-            setDraft={setDraft}
-            onCreated={(secret) => setCreated({ name: draft.description, secret })}
-          />
+          <TokenForm draft={draft} onCreated={(secret) => setCreated({ name: draft.description, secret })} />
         )}
         {created !== undefined && <SecretNotice {...created} onClose={() => setCreated(undefined)} />}
         <div hidden={isCreating}>
@@ -94,11 +88,7 @@ function TokenList({ tokens, own }: { readonly tokens: readonly Token[]; readonl
 
 function TokenTable({ tokens, own }: { readonly tokens: readonly Token[]; readonly own: Token }): JSX.Element {
   const { data: policies = [] } = usePolicies();
-  const { data: roles = [] } = useRoles();
-  const tokenCountOf = useTokenCounts("policy");
-  const unshared = policies.filter(
-    ({ name }) => tokenCountOf(name) === 1 && !roles.some((role) => role.policies.includes(name)),
-  );
+  const unshared = useUnsharedPolicies();
   const [wanted, setPage] = useState(0);
   const pageCount = Math.ceil(tokens.length / PAGE_ROWS);
   const page = Math.min(wanted, pageCount - 1);
@@ -157,7 +147,7 @@ interface TokenRowOptions {
 
 function TokenRow({ row, policies, own, ownPolicy }: TokenRowOptions): JSX.Element {
   const id = row.accessor_id;
-  const [draft, setDraft] = formDraft<TokenDraft>("token");
+  const { draft, open } = formDraft<TokenDraft>("token");
   const cells = <TokenCells row={row} policies={policies} />;
   // Changing it could lock the user out.
   if (id === own.accessor_id) {
@@ -192,23 +182,17 @@ function TokenRow({ row, policies, own, ownPolicy }: TokenRowOptions): JSX.Eleme
       columns={[3, width.value === "wide" ? 7 : 6]}
       label={`token ${nameOf(row)}`}
       moreActions={moreActions}
-      form={draft?.accessor === id && <TokenForm draft={draft} setDraft={setDraft} />}
-      onEdit={() => setDraft(draftOf(row))}
+      form={draft?.accessor === id && <TokenForm draft={draft} />}
+      onEdit={() => open(`token ${nameOf(row)}`, draftOf(row))}
       warning={
         <>
           Delete token <b>{nameOf(row)}</b>? Requests with this token will be denied.
-          {ownPolicy !== undefined && ` Its policy ${ownPolicy.name}, which nothing else uses, is deleted too.`}
+          {ownPolicyNote(ownPolicy)}
         </>
       }
       onDelete={async () => {
         await deleteAclObject("tokens", id, row.modify_index);
-        if (ownPolicy === undefined) return;
-        await deleteOwnPolicy(ownPolicy).catch((cause: unknown) => {
-          const text = `The token was deleted, but not its policy ${ownPolicy.name}. ${errorMessage(cause)}`;
-          // The dialog is about to vanish with the token's row.
-          showFailure(text);
-          throw new Error(text);
-        });
+        await deleteOwnPolicy("token", ownPolicy);
       }}
     >
       {cells}

@@ -2,7 +2,7 @@ import { batch } from "@preact/signals";
 import type { Token } from "../api/acl.ts";
 import { isAllowed, readPermissions } from "../api/permissions.ts";
 import { drafts, type Draft } from "./drafts.ts";
-import { formDrafts } from "./form-drafts.ts";
+import { formDrafts, type OpenForms } from "./form-drafts.ts";
 import { emptyOwned, owner, ownerToken } from "./owned.ts";
 import { token } from "./token.ts";
 
@@ -26,7 +26,7 @@ export async function handOver({ auth_method: method, subject }: Token): Promise
   });
 }
 
-async function permittedDrafts(): Promise<readonly [ReadonlyMap<string, Draft>, Readonly<Record<string, unknown>>]> {
+async function permittedDrafts(): Promise<readonly [ReadonlyMap<string, Draft>, OpenForms]> {
   const keys = new Map<string, Draft>();
   for (const [key, draft] of drafts.peek()) {
     const permissions = await readPermissions({ resource: "kv", name: draft.name ?? key });

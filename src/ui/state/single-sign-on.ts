@@ -3,7 +3,7 @@ import { completeOidcLogin, readAuthUrl, type OidcLogin } from "../api/login.ts"
 import { errorMessage } from "../api/request.ts";
 import { BASE, OIDC_CALLBACK, redirect } from "../router.ts";
 import { drafts, type Draft } from "./drafts.ts";
-import { formDrafts } from "./form-drafts.ts";
+import { formDrafts, type OpenForms } from "./form-drafts.ts";
 import { owner } from "./owned.ts";
 import { attention, authError } from "./poll.ts";
 import { isLoginOpen, storeToken } from "./token.ts";
@@ -16,7 +16,7 @@ interface Pending extends OidcLogin {
   /** Whose drafts these are. */
   readonly owner: string;
   readonly drafts: readonly (readonly [key: string, draft: Draft])[];
-  readonly forms: Readonly<Record<string, unknown>>;
+  readonly forms: OpenForms;
 }
 
 /** Why the last attempt failed. Empty: it did not. */
@@ -74,6 +74,7 @@ function suspend(login: OidcLogin): void {
   }
   // Otherwise the browser would ask whether to discard them.
   drafts.value = new Map();
+  formDrafts.value = {};
 }
 
 /** Takes back what `suspend` stored, if anything. */

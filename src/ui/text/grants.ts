@@ -1,3 +1,5 @@
+import { etcdNameOf } from "../../base/etcd-names.ts";
+import type { BindingRule } from "../api/auth-methods.ts";
 import type { Grants } from "../api/grants.ts";
 
 export const GRANT_KINDS = ["policy", "role", "service identity", "node identity", "templated policy"] as const;
@@ -65,7 +67,8 @@ function grantsOf(list: readonly Grant[], datacenter: string): Grants {
 
 /** Such as `role ops`, `service identity web in dc1` or `konsul/key-prefix for apps/web/`. */
 export function describeGrant({ kind, name, template, datacenters }: Grant): string {
-  const what = kind === "templated policy" ? `${template}${name === "" ? "" : ` for ${name}`}` : `${kind} ${name}`;
+  const what =
+    kind === "templated policy" ? `${template}${name === "" ? "" : ` for ${name}`}` : `${kind} ${displayName(name)}`;
   return datacenters === "" ? what : `${what} in ${datacenters}`;
 }
 
@@ -81,4 +84,41 @@ export function policiesOf(
 ): readonly string[] {
   const inherited = roles.filter(({ name }) => token.roles.includes(name)).flatMap(({ policies }) => policies);
   return [...new Set([...token.policies, ...inherited])];
+}
+
+/** The name of a policy or role. One of etcd's that is stored in hex gets the name that `etcdctl` shows. */
+export function displayName(stored: string): string {
+  const name = etcdNameOf(stored);
+  return name === undefined || stored.endsWith(`-${name}`) ? stored : `${name} (etcd)`;
+}
+
+/** What a binding rule can name. */
+export interface Bindable {
+  readonly type: "policy" | "role";
+  readonly name: string;
+}
+
+type Binding = Pick<BindingRule, "bind_type" | "bind_name">;
+
+export function isBoundBy(of: Bindable, rule: Binding): boolean {
+  return rule.bind_type === of.type && comparable(of, rule.bind_name) === comparable(of, of.name);
+}
+
+/** Whether the rule's name has variables, and the name fits the text before and after them. */
+export function mayBeBoundBy(of: Bindable, rule: Binding): boolean {
+  const [start = "", ...rest] = comparable(of, rule.bind_name).split(/\$\{[^}]*\}/);
+  const end = rest.at(-1);
+  const name = comparable(of, of.name);
+  return rule.bind_type === of.type && end !== undefined && name.startsWith(start) && name.endsWith(end);
+}
+
+/** The names of roles ignore case. */
+function comparable({ type }: Bindable, name: string): string {
+  return type === "role" ? name.toLowerCase() : name;
+}
+
+/** The description and the grants of a token or role, one a line and in a fixed order. */
+export function grantsText(description: string, grants: readonly Grant[], datacenter: string): string {
+  const lines = new Set(grantListOf(grantsOf(grants, datacenter)).map(describeGrant));
+  return [`Description: ${description}`, ...[...lines].toSorted()].join("\n");
 }

@@ -1,0 +1,42 @@
+// A policy that was created for one token, or for one of etcd's roles, is deleted with it.
+import { useMemo } from "preact/hooks";
+import { deleteAclObject, type Policy } from "../api/acl.ts";
+import { errorMessage } from "../api/request.ts";
+import { displayName, isBoundBy } from "../text/grants.ts";
+import { useBindingRules, usePolicies, useRoles, useTokens } from "./access.ts";
+import { showFailure } from "./result.ts";
+
+/** The policies that exactly one token or role has, and that no binding rule names. None while that is unknown. */
+export function useUnsharedPolicies(): readonly Policy[] {
+  const { data: policies } = usePolicies();
+  const { data: tokens } = useTokens();
+  const { data: roles } = useRoles();
+  const { data: rules } = useBindingRules();
+  return useMemo(() => {
+    if (policies === undefined || tokens === undefined || roles === undefined || rules === undefined) return [];
+    const uses = Map.groupBy(
+      [...tokens, ...roles].flatMap((one) => one.policies),
+      (name) => name,
+    );
+    return policies.filter(
+      ({ name }) => uses.get(name)?.length === 1 && !rules.some((rule) => isBoundBy({ type: "policy", name }, rule)),
+    );
+  }, [policies, tokens, roles, rules]);
+}
+
+export function ownPolicyNote(policy: Policy | undefined): string {
+  return policy === undefined
+    ? ""
+    : ` Its policy ${displayName(policy.name)}, which nothing else uses, is deleted too.`;
+}
+
+/** Follows the deletion of the owner. The API refuses if something else has come to use the policy. */
+export async function deleteOwnPolicy(owner: "token" | "role", policy: Policy | undefined): Promise<void> {
+  if (policy === undefined) return;
+  await deleteAclObject("policies", policy.name, policy.modify_index).catch((cause: unknown) => {
+    const text = `The ${owner} was deleted, but not its policy ${displayName(policy.name)}. ${errorMessage(cause)}`;
+    // The dialog is about to vanish with the owner's row.
+    showFailure(text);
+    throw new Error(text);
+  });
+}
