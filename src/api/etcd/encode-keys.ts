@@ -102,7 +102,7 @@ export function encodedSizeOf(view: KvView): number {
 }
 
 /** Returns where it ends, as the other writers do. */
-function writeKeyValue(out: Uint8Array, from: number, view: KvView): number {
+function writeKeyValue(out: Uint8Array, from: Bun.int32, view: KvView): Bun.int32 {
   let at = writeSized(out, from, TAG.key, view.key);
   if (view.createIndex !== 0) at = writeNumber(out, at, TAG.created, view.createIndex);
   if (view.modifyIndex !== 0) at = writeNumber(out, at, TAG.modified, view.modifyIndex);
@@ -111,7 +111,7 @@ function writeKeyValue(out: Uint8Array, from: number, view: KvView): number {
   if (view.lease === undefined) return at;
   const lease = leaseField(view.lease);
   out.set(lease, at);
-  return at + lease.length;
+  return (at + lease.length) | 0;
 }
 
 /** Neighbouring keys often share a lease, and its number takes long to parse. */
@@ -124,11 +124,11 @@ function leaseField(id: string | undefined): Uint8Array {
 }
 
 /** With its tag. A zero is omitted. */
-function numberBytes(value: number): number {
+function numberBytes(value: number): Bun.int32 {
   if (value < 0x4000) return value === 0 ? 0 : value < 0x80 ? 2 : 3;
   let size = 4;
   for (let bound = 0x20_0000; value >= bound; bound *= 0x80) size += 1;
-  return size;
+  return size | 0;
 }
 
 /** With tag and length, which empty bytes have too. */
@@ -136,18 +136,19 @@ function sizedBytes(length: number): number {
   return length === 0 ? 2 : numberBytes(length) + length;
 }
 
-function writeSized(out: Uint8Array, from: number, tag: number, span: ByteSpan): number {
+function writeSized(out: Uint8Array, from: Bun.int32, tag: Bun.int32, span: ByteSpan): Bun.int32 {
   const at = writeNumber(out, from, tag, span.to - span.from);
   copyInto(out, at, span);
-  return at + span.to - span.from;
+  return (at + span.to - span.from) | 0;
 }
 
-function writeNumber(out: Uint8Array, from: number, tag: number, value: number): number {
-  let at = from;
+function writeNumber(out: Uint8Array, from: number, tag: number, value: number): Bun.int32 {
+  let at = from | 0;
   let rest = value;
   out[at++] = tag;
   for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 0x80)) out[at++] = rest | 0x80;
-  for (; rest >= 0x80; rest >>= 7) out[at++] = rest | 0x80;
-  out[at++] = rest;
-  return at;
+  let low = rest | 0;
+  for (; low >= 0x80; low >>= 7) out[at++] = low | 0x80;
+  out[at] = low;
+  return (at + 1) | 0;
 }
