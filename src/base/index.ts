@@ -1,5 +1,6 @@
 export * from "./any-anchor.ts";
 export * from "./assert.ts";
+export { attributesText } from "./attributes-text.ts";
 export * from "./backoff.ts";
 export * from "./base64.ts";
 export * from "./batches.ts";

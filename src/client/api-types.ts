@@ -476,6 +476,8 @@ export interface BriefKeyDifferences {
     readonly erased?: boolean;
     /** With `erased`: the history had no room for the value. */
     readonly dropped?: boolean;
+    /** What changed besides the value. */
+    readonly attributes?: ReadonlyArray<"flags" | "ttl_set" | "ttl_removed">;
     /** The index of its last change. */
     readonly index: number;
     /** The token may not write the key. */
@@ -566,6 +568,8 @@ export interface ChangePage {
     readonly erased?: boolean;
     /** With `erased`: the history had no room for the value. */
     readonly dropped?: boolean;
+    /** What changed besides the value. */
+    readonly attributes?: ReadonlyArray<"flags" | "ttl_set" | "ttl_removed">;
     /** `was` and `now` are the whole values, or `lines` is 0, and nothing but the value differs. */
     readonly whole?: boolean;
     /** The index of the change. */
@@ -1294,6 +1298,8 @@ export interface KeyChange {
   readonly erased?: boolean;
   /** With `erased`: the history had no room for the value. */
   readonly dropped?: boolean;
+  /** What changed besides the value. */
+  readonly attributes?: ReadonlyArray<"flags" | "ttl_set" | "ttl_removed">;
   /** Lines that start with `-` or `+`; absent if `was` and `now` are the whole values. */
   readonly diff?: ReadonlyArray<string>;
   /** The number of further lines. */
@@ -1591,6 +1597,8 @@ export interface KeyVersion {
   readonly erased?: boolean;
   /** With `erased`: the history had no room for the value. */
   readonly dropped?: boolean;
+  /** What changed besides the value. */
+  readonly attributes?: ReadonlyArray<"flags" | "ttl_set" | "ttl_removed">;
 }
 
 /** With `versions`: the history of the key. */

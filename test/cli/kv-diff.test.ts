@@ -199,3 +199,19 @@ test("a token for one key gets the plan of its revert, and its history", async (
     out: expect.stringContaining("disable"),
   });
 });
+
+test("every comparison shows the flags and the TTL that a revert brings back", async () => {
+  const expiring = await put("attributes/a", "same", "&ttl=1h&flags=7");
+  await put("attributes/a", "same");
+  expect((await agent.call(`GET /kv/attributes/a?at=${expiring}`)).body).toMatchObject({ ttl: "1h", flags: 7 });
+  const [change] = (await agent.call("GET /changes?prefix=attributes/")).body.changes;
+  expect(change).toMatchObject({ lines: 0, attributes: ["flags", "ttl_removed"] });
+  for (const line of [
+    "kv revert attributes/a --dry-run",
+    `kv revert --prefix attributes/ --to ${expiring} --dry-run`,
+    `kv diff attributes/ --from ${expiring}`,
+    "kv history attributes/a",
+    "kv history --prefix attributes/",
+  ])
+    expect([line, (await konsul(line)).out]).toEqual([line, expect.stringContaining("(flags 7, TTL 1h)")]);
+});

@@ -16,7 +16,11 @@ export interface ValueDiff {
   readonly erased?: true;
   /** It is missing because the history had no room for it. */
   readonly dropped?: true;
+  /** What else differs, if both versions are known. Missing: nothing. */
+  readonly attributes?: readonly Attribute[];
 }
+
+type Attribute = "flags" | "ttl_set" | "ttl_removed";
 
 export function diffValues(before: PastRow, after: PastRow): ValueDiff {
   const [old, young] = [textIn(before), textIn(after)];
@@ -31,7 +35,16 @@ export function diffValues(before: PastRow, after: PastRow): ValueDiff {
     ...(binary ? { binary } : {}),
     ...(typeof before === "string" || typeof after === "string" ? { erased: true } : {}),
     ...(before === "dropped" || after === "dropped" ? { dropped: true } : {}),
+    ...changedAttributes(before, after),
   };
+}
+
+function changedAttributes(before: PastRow, after: PastRow): Pick<ValueDiff, "attributes"> {
+  if (typeof before !== "object" || typeof after !== "object") return {};
+  const attributes: Attribute[] = [];
+  if (before.flags !== after.flags) attributes.push("flags");
+  if (before.lease !== after.lease) attributes.push(after.lease === undefined ? "ttl_removed" : "ttl_set");
+  return attributes.length === 0 ? {} : { attributes };
 }
 
 /** Whether the diff of an overwritten key omits nothing: its texts are the whole values, and only the value differs. */

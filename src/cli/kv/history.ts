@@ -1,4 +1,4 @@
-import { isObject, plural, printable } from "../../base/index.ts";
+import { attributesText, isObject, plural, printable } from "../../base/index.ts";
 import { asDeclared, type ChangePage, type KeyDifferences } from "../../client/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
@@ -169,12 +169,17 @@ export function columnsOf({
 
 /** The API's summary has only the beginning of one line, so the values are read unless it is all that there is. */
 async function changeText(client: Client, change: Fields): Promise<string> {
-  const { name, was, now, binary, lines, erased, dropped } = change;
+  const { name, was, now, binary, lines, erased } = change;
   if (change["whole"] === true) return changeCell({ value: was }, { value: now });
   const isWhole = (was === null || now === null) && Number(lines) <= 1 && text(was ?? now).length <= SUMMARY_MAX;
   const sides =
     (isWhole && binary !== true) || erased === true ? undefined : await sidesOf(client, String(name), change);
   if (sides !== undefined) return changeCell(sides.before, sides.after);
+  const { attributes } = change;
+  return summaryText(change) + attributesText(Array.isArray(attributes) ? attributes.map(text) : []);
+}
+
+function summaryText({ was, now, binary, lines, erased, dropped }: Fields): string {
   if (binary === true) return "(binary)";
   if (lines === 0 && erased !== true && was !== null && now !== null) return "(same value)";
   // An erased or dropped value comes as an empty one.

@@ -115,13 +115,16 @@ async function showPlan(args: ParsedArgs, printPlan: () => Promise<void>): Promi
 }
 
 /** It reads only the key, as the token may have no permission on any prefix. @throws CommandFailed */
-async function printKeyPlan(client: Client, key: string, { to }: KeyReverted): Promise<void> {
+async function printKeyPlan(client: Client, key: string, { to, ttl }: KeyReverted): Promise<void> {
   const read = async (parameters: Record<string, string>): Promise<Side> => {
     const response = await client.request("GET", pathOf(key, parameters));
     if (response.status >= 300 && response.status !== 404) throw failure(response);
     return response.status === 404 ? null : toRecord(response.bytes);
   };
-  printKeyDiff(key, await read({ consistent: "true" }), await read({ at: String(to) }));
+  const current = await read({ consistent: "true" });
+  const old = await read({ at: String(to) });
+  // A server of 2.0.0 returns a past version without its TTL.
+  printKeyDiff(key, current, old && { ...old, ttl });
 }
 
 /** The changes since `to` in reverse, without the skipped keys. @throws CommandFailed */

@@ -1,5 +1,13 @@
 // The handlers that read one key.
-import { ApiError, keyAt, rejectErased, type Context, type ServerContext } from "../../../app/index.ts";
+import {
+  ApiError,
+  formatDuration,
+  keyAt,
+  rejectErased,
+  ttlOf,
+  type Context,
+  type ServerContext,
+} from "../../../app/index.ts";
 import type { KvRow } from "../../../fsm/index.ts";
 import { indexParameter } from "../past/time-parameter.ts";
 import { versionsOf } from "../past/versions.ts";
@@ -8,7 +16,7 @@ import type { Query } from "../query.ts";
 import type { KEY_VERSIONS } from "../schemas/history.ts";
 import type { KEY_ENTRY } from "../schemas/keys.ts";
 import type { KeyCall } from "./key-call.ts";
-import { expiryFields, keyFields, withEphemeral } from "./key-fields.ts";
+import { expiryFields, keyFields, withEphemeral, type KeyFields } from "./key-fields.ts";
 import { prepareQueuedRead } from "./queued-read.ts";
 
 type ReadCall = KeyCall<typeof KEY_ENTRY>;
@@ -31,7 +39,12 @@ export async function getPastKey(context: ServerContext, call: ReadCall, query: 
   await prepareKeyRead(context, call, query, { key: call.key });
   context.kvCounters.get.increase();
   const at = (await indexParameter(context, query, "at")) ?? 0;
-  return rowResponse(context, call, rejectErased(await keyAt(context, call.key, at)), query);
+  const row = rejectErased(await keyAt(context, call.key, at));
+  if (row === undefined || query.flag("raw")) return rowResponse(context, call, row, query);
+  // The version's lease may have ended, and a revert brings its TTL back all the same.
+  const ttlMs = await ttlOf(context, row, at);
+  const fields = entryOf(context, call, row);
+  return call.respond.json(ttlMs === undefined ? fields : { ...fields, ttl: formatDuration(ttlMs) });
 }
 
 export async function getVersions(
@@ -51,15 +64,18 @@ function currentResponse(context: ServerContext, call: ReadCall, query: Query): 
   return rowResponse(context, call, context.replica.fsm.kv.get(call.key), query);
 }
 
-function rowResponse({ replica }: Context, call: ReadCall, row: KvRow | undefined, query: Query): Response {
+function rowResponse(context: Context, call: ReadCall, row: KvRow | undefined, query: Query): Response {
   const { keyText, respond } = call;
   if (row === undefined) throw new ApiError("not_found", "There is no such key", { fields: { key: keyText } });
-  const { gate } = call.caller;
   if (query.flag("raw")) {
-    gate.key(keyText);
+    call.caller.gate.key(keyText);
     const headers = { "X-Konsul-Modify-Index": String(row.modifyIndex), "X-Konsul-Flags": String(row.flags) };
     return respond.bytes(row.value, { type: "application/octet-stream", headers });
   }
-  const fields = withEphemeral(replica.fsm, keyFields(keyText, row, gate));
-  return respond.json(row.lease === undefined ? fields : { ...fields, ...expiryFields(replica.fsm, row) });
+  return respond.json(entryOf(context, call, row));
+}
+
+function entryOf({ replica }: Context, { keyText, caller }: ReadCall, row: KvRow): KeyFields {
+  const fields = withEphemeral(replica.fsm, keyFields(keyText, row, caller.gate));
+  return row.lease === undefined ? fields : { ...fields, ...expiryFields(replica.fsm, row) };
 }

@@ -37,6 +37,10 @@ export const DIFF_FIELDS = {
   "binary?": boolean("one of the values is not text"),
   "erased?": boolean("a value is missing: it was erased or dropped from the history"),
   "dropped?": boolean("with `erased`: the history had no room for the value"),
+  "attributes?": array(
+    choice(["flags", "ttl_set", "ttl_removed"], "other flags, a new TTL or lease, or none any more"),
+    "what changed besides the value",
+  ),
 };
 
 export const CHANGE_KINDS = ["set", "delete", "lock", "unlock"] as const;
