@@ -50,9 +50,11 @@ describe.if(requires(BROWSER))("dialogs in the browser", () => {
     for (const key of ["past/a", "past/b"]) await node.call(`PUT /kv/${key}`, "one");
     const page = await open("history?q=past/");
     await click(page, "Delete past/a");
+    await sees(page, "Delete past/a, which");
     await node.call("PUT /kv/past/a", "theirs");
     // The tab's own write refreshes the list.
     await click(page, "Delete past/b");
+    await sees(page, "Delete past/b, which");
     await page.getByRole("button", { name: "Delete", exact: true }).last().click();
     await sees(page, "1 key differs");
     await sees(page, "theirs");

@@ -77,6 +77,8 @@ export interface Key {
   readonly key: string;
   /** Null: it is binary. */
   readonly value: string | null;
+  /** A binary value. Empty: it is text. */
+  readonly base64: string;
   readonly size: number;
   readonly modify_index: number;
   /** A decimal string: flags can exceed the range of a JavaScript number. */
@@ -94,7 +96,7 @@ export async function readKey(name: string, signal?: AbortSignal, at?: number): 
   const entry = await requestJson<Api.KeyEntry>(withQuery("/kv", { key: name, at }), signal && { signal });
   const { key, value = null, value_base64: encoded = "", modify_index, flags, session = "", expires, ttl } = entry;
   const size = value === null ? atob(encoded).length : new TextEncoder().encode(value).length;
-  return { key, value, size, modify_index, flags: String(flags), session, expires, ttl };
+  return { key, value, base64: encoded, size, modify_index, flags: String(flags), session, expires, ttl };
 }
 
 /** Who changed a key, when, and the first line that changed; newest first. */
@@ -150,6 +152,15 @@ export async function revertKey(
       method: "PUT",
     })
   ).modify_index;
+}
+
+/** The dry run of `revertKey`. @throws RequestError if the revert would be refused */
+export async function previewRevert(
+  name: string,
+  { to, cas }: Parameters<typeof revertKey>[1],
+): Promise<Api.KeyReverted> {
+  const path = withQuery("/kv", { key: name, revert: to, cas, dry_run: "true" });
+  return requestJson<Api.KeyReverted>(path, { method: "PUT", isRead: true });
 }
 
 /** The raw value, for a download. */

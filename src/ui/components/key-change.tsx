@@ -1,18 +1,17 @@
 import { type JSX, Fragment } from "preact";
+import { attributesText } from "../../base/attributes-text.ts";
 import type { KeyChange } from "../api/cluster.ts";
-import { revertKey } from "../api/keys.ts";
-import { mayDo } from "../api/permissions.ts";
 import { to } from "../router.ts";
-import { recordKeyAction } from "../state/undo.ts";
-import { usePermissions } from "../state/permissions.ts";
+import { impersonation } from "../state/token.ts";
 import { changedWords } from "../text/changed-words.ts";
-import { looksSecret } from "../text/secrets.ts";
-import { ConfirmDialog } from "./confirm-dialog.tsx";
+import { lazy } from "./lazy.tsx";
 import { Marked } from "./marked.tsx";
 import { Secret } from "./secret.tsx";
 import { useDialog } from "./use-dialog.tsx";
 
-type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased" | "dropped">;
+const RevertDialog = lazy(async () => (await import("./revert-dialog.tsx")).RevertDialog, true);
+
+type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased" | "dropped" | "attributes">;
 
 /** A link to a key, with its prefix muted. */
 export function KeyLink({ name }: { readonly name: string }): JSX.Element {
@@ -27,8 +26,17 @@ export function KeyLink({ name }: { readonly name: string }): JSX.Element {
   );
 }
 
-/** A change in one line: the old and the new value. */
-export function ChangeSummary({
+/** A change in one line: the old and the new value, and what else has changed. */
+export function ChangeSummary({ name, of: sides }: { readonly name: string; readonly of: Sides }): JSX.Element {
+  return (
+    <>
+      <ValueSummary name={name} of={sides} />
+      {attributesText(sides.attributes)}
+    </>
+  );
+}
+
+function ValueSummary({
   name,
   of: { was = null, now = null, lines = 1, binary = false, erased = false, dropped = false },
 }: {
@@ -65,8 +73,6 @@ export function ChangeSummary({
   );
 }
 
-const SHORT_MAX = 16;
-
 interface RevertOptions {
   /** The index to revert to. Default: the one before the change. */
   readonly to?: number;
@@ -78,32 +84,10 @@ export function useRevert(
   { to: target = change.index - 1 }: RevertOptions = {},
 ): { readonly button: JSX.Element | null; readonly dialog: JSX.Element | null } {
   const dialog = useDialog();
-  const { key: name, was = null, now = null, lines = 1, index } = change;
-  const mayWrite = mayDo(usePermissions({ resource: "kv", name }), "write");
-  const isShort = was !== null && was !== "" && lines === 1 && was.length <= SHORT_MAX && !looksSecret(name, was);
-
+  const { key: name, was = null } = change;
+  const mayWrite = change.read_only !== true && impersonation.value === undefined;
   const verb = was === null ? "Delete" : "Revert";
-  const what = isShort ? <span class="code">{was}</span> : "its previous value";
-  const key = <span class="code">{name}</span>;
-  const confirmation = (onClose: () => void): JSX.Element => (
-    <ConfirmDialog
-      confirmLabel={verb}
-      onConfirm={async () => {
-        const done = await revertKey(name, { to: target, cas: now === null ? 0 : index });
-        return recordKeyAction(was === null ? "Deleted" : "Reverted", { name, index: done, isDeleted: was === null });
-      }}
-      onClose={onClose}
-    >
-      {was === null ? (
-        <>Delete {key}, which did not exist before?</>
-      ) : (
-        <>
-          Revert {key} to {what}?
-        </>
-      )}{" "}
-      If the key has changed again since, nothing is written.
-    </ConfirmDialog>
-  );
+  const confirmation = (onClose: () => void): JSX.Element => <RevertDialog {...{ change, onClose }} to={target} />;
   return {
     button:
       mayWrite && !(change.erased === true && was === "") ? (

@@ -1,5 +1,4 @@
 import type { JSX } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
 import { useAttempt } from "../state/attempt.ts";
 import { result, type Action, type Result } from "../state/result.ts";
 import { undoAction } from "../state/undo.ts";
@@ -11,10 +10,8 @@ export function ResultNotice({ of: shown }: { readonly of: Result }): JSX.Elemen
   const { isBusy, error, progress, run, cancel } = useAttempt();
   const undo = (done: Action): void =>
     run(async (cancelled) => undoAction(done, cancelled), { label: "Undo", mayCancel: true });
-  const box = useRef<HTMLElement>(null);
-  useLayoutEffect(() => document.body.style.setProperty("--result-height", `${box.current?.offsetHeight}px`));
   return (
-    <aside ref={box} class="dialog result" aria-label="Result">
+    <aside class="dialog result" aria-label="Result">
       <p role={isFailure ? "alert" : "status"}>
         <b class={isFailure ? "red" : ""}>{isFailure ? text : `${text} at ${clock(at, true)}`}.</b>{" "}
         <span class="code">{name}</span> {note}

@@ -10,6 +10,7 @@ import { syntaxOf } from "../text/highlight.tsx";
 import { mergeChanges, difference, linesOf } from "../../base/line-diff.ts";
 import { useAttempt } from "../state/attempt.ts";
 import { showResult } from "../state/result.ts";
+import { revertEffects } from "../text/revert-effects.ts";
 import { changeTime } from "../text/times.tsx";
 import { UnifiedDiff } from "./unified-diff.tsx";
 import { Hunks } from "./hunks.tsx";
@@ -51,8 +52,12 @@ export function VersionView({ name, version, index, latest, mayWrite }: VersionV
     });
   const all = (): void => finish(async () => revertKey(name, { to: index, cas: latest?.modify_index ?? 0 }));
   const isChanged = latest?.modify_index !== seen?.modify_index && latest?.value !== seen?.value;
-  const both = then === null || !isChanged ? undefined : mergeChanges(before, then, now);
-  const lines = then === null ? 1 : linesOf(difference(now, then));
+  const both = then === null || latest?.value === null || !isChanged ? undefined : mergeChanges(before, then, now);
+  const isText = then !== null && latest?.value !== null;
+  const effects = revertEffects(old, latest);
+  const isIdentical = latest !== undefined && hasSameValue(old, latest) && effects === "";
+  const lines = isText ? linesOf(difference(now, then)) : 0;
+  const label = latest === undefined ? "Restore key" : "Revert to this version";
   return (
     <>
       <p class="description">
@@ -60,19 +65,20 @@ export function VersionView({ name, version, index, latest, mayWrite }: VersionV
         {version !== undefined && authorOf(version) !== "" && `, saved by ${authorOf(version)}`}.
       </p>
       {isChanged && <ConcurrentChange before={before} now={now} />}
+      {effects !== "" && (
+        <p class="effect">
+          With this version: <b>{effects}</b>
+        </p>
+      )}
       <div class="actions">
         {mayWrite && both !== undefined && latest !== undefined && (
           <button type="button" onClick={() => finish(async () => replaceValue(latest, both))}>
             Revert, but keep this change
           </button>
         )}
-        {mayWrite && (lines > 0 || latest?.flags !== old.flags) && (
+        {mayWrite && !isIdentical && (
           <button type="button" class={isChanged ? "" : "primary"} onClick={all}>
-            {isChanged
-              ? `Revert ${plural(lines, "line")}`
-              : latest === undefined
-                ? "Restore key"
-                : "Revert to this version"}
+            {isChanged && lines > 0 ? `Revert ${plural(lines, "line")}` : label}
           </button>
         )}
         {latest !== undefined && (
@@ -86,7 +92,7 @@ export function VersionView({ name, version, index, latest, mayWrite }: VersionV
           </span>
         )}
       </div>
-      <VersionDiff name={name} then={then} now={latest === undefined ? undefined : now} />
+      <VersionDiff {...{ old, latest, isIdentical }} />
     </>
   );
 }
@@ -102,24 +108,40 @@ function ConcurrentChange({ before, now }: { readonly before: string; readonly n
   );
 }
 
-interface VersionDiffOptions {
-  readonly name: string;
-  /** Null: it is binary. */
-  readonly then: string | null;
-  /** Undefined: the key is deleted. */
-  readonly now: string | undefined;
+function hasSameValue(one: Key, other: Key): boolean {
+  return one.value === other.value && one.base64 === other.base64;
 }
 
-function VersionDiff({ name, then, now }: VersionDiffOptions): JSX.Element {
-  if (then === null) return <EmptyState title="This version is binary" />;
-  if (now === undefined) return <TextReader text={then} syntax={syntaxOf(name, then)} />;
-  const lines = linesOf(difference(now, then));
+interface VersionDiffOptions {
+  readonly old: Key;
+  /** Undefined: the key is deleted. */
+  readonly latest: Key | undefined;
+  /** In its value, its flags and its TTL. */
+  readonly isIdentical: boolean;
+}
+
+function VersionDiff({ old, latest, isIdentical }: VersionDiffOptions): JSX.Element {
+  const { key, value: then } = old;
+  const now = latest?.value ?? null;
   return (
     <>
-      <h2 class="changes-what">
-        {lines === 0 ? "Identical to the current version" : `Reverting changes ${plural(lines, "line")}`}
-      </h2>
-      <UnifiedDiff was={now} now={then} />
+      {latest !== undefined && (
+        <h2 class="changes-what">{isIdentical ? "Identical to the current version" : valueChangeText(old, latest)}</h2>
+      )}
+      {then === null && <EmptyState title="This version is binary" />}
+      {then !== null &&
+        (now === null ? <TextReader text={then} syntax={syntaxOf(key, then)} /> : <UnifiedDiff was={now} now={then} />)}
     </>
   );
+}
+
+function valueChangeText(old: Key, latest: Key): string {
+  if (hasSameValue(old, latest)) return "The value is the same as the current one";
+  if (old.value !== null && latest.value !== null)
+    return `Reverting changes ${plural(linesOf(difference(latest.value, old.value)), "line")}`;
+  return `Reverting replaces ${sizeOf(latest)} with ${sizeOf(old)}`;
+}
+
+function sizeOf({ value, size }: Key): string {
+  return `${plural(size, "byte")} of ${value === null ? "binary data" : "text"}`;
 }

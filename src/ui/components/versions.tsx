@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import { attributesText } from "../../base/attributes-text.ts";
 import { authorOf } from "../api/cluster.ts";
 import { readVersions, type Version, type Versions } from "../api/keys.ts";
 import { to } from "../router.ts";
@@ -70,6 +71,7 @@ export function VersionList({
                 <span class="muted">{by}</span>
                 <small class="truncate">
                   <VersionSummary of={version} />
+                  {attributesText(version.attributes)}
                 </small>
               </a>
             </li>

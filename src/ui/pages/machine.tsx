@@ -20,6 +20,7 @@ import { useServerNames } from "../state/server-names.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import { timeOfDay } from "../text/times.tsx";
 import { ServiceLinks } from "../components/service-names.tsx";
+import { idWord } from "./service-filter.ts";
 
 /** A node with its instances and their status changes, by name or address. */
 const WHY_SILENT: Readonly<Record<string, string>> = {
@@ -99,8 +100,8 @@ function NoMachine({ name }: { readonly name: string }): JSX.Element {
     <EmptyState title={found.length === 0 ? "Machine not found" : "Instances at this address"}>
       {found.map(({ service, id, address, status }) => (
         <p key={`${service} ${id}`}>
-          <a href={to("service", { name: service, q: id })}>{id}</a> of {service}, <span class="code">{address}</span>:{" "}
-          {status}
+          <a href={to("service", { name: service, q: idWord(id) })}>{id}</a> of {service},{" "}
+          <span class="code">{address}</span>: {status}
         </p>
       ))}
       <p>

@@ -19,7 +19,7 @@ export function removeAction(action: Action): void {
   actions.value = actions.peek().filter((one) => one !== action);
 }
 
-export async function undoAction(action: Action, cancelled = new AbortController().signal): Promise<void> {
+export async function undoAction(action: Action, cancelled: AbortSignal): Promise<void> {
   const text = await action.undo(cancelled);
   removeAction(action);
   showResult(typeof text === "string" ? text : "Undone");
