@@ -39,7 +39,7 @@ describe("LogTrimmer.trim()", () => {
     expect(steps).toEqual([0]);
   });
 
-  test("goes on to what a newer snapshot wants, in one row of steps", () => {
+  test("a newer snapshot extends the running trim to its index, at the same pace", () => {
     const { trimmer, clock, steps } = given();
     trimmer.trim({ meta, compactTo: 25, stepEntries: 10 }, 0);
     trimmer.trim({ meta, compactTo: 45, stepEntries: 10 }, 10);

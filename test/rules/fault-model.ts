@@ -39,7 +39,7 @@ export const FAULT_TESTS: Readonly<Record<string, readonly Proof[]>> = {
   "An fsync fails, or files are damaged, truncated or missing": [
     ["test/storage/damage.test.ts", "no flipped bit, cut, deletion or older copy of a single file"],
     ["test/e2e/disk-faults/running.test.ts", "a disk that fails under a running node loses nothing"],
-    ["test/e2e/disk-faults/alone.test.ts", "a node without others ends when its disk fails"],
+    ["test/e2e/disk-faults/alone.test.ts", "a single server exits when its disk fails"],
   ],
   "An older copy of a data directory meets a server that knows a later state": [
     [OLDER_COPY, "a recognised copy stays untrusted across restarts"],

@@ -64,7 +64,7 @@ test.each(["token", "token_file", "token_hash"])("with %s, no client's bootstrap
   expect((await agent.call("GET /acl/tokens", undefined, ROOT)).body.tokens).toHaveLength(1);
 });
 
-test("a reset file that is left over lets no bootstrap come first", async () => {
+test("an old reset file does not let a bootstrap win against the configured token", async () => {
   const folder = temporaryFolder();
   writeFileSync(join(folder, "acl-bootstrap-reset"), "987654");
   await race(await openAgent({ ...HASHED, data_dir: folder }));

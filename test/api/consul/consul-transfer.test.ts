@@ -3,7 +3,7 @@ import { startCluster, stopAgents } from "../agent.ts";
 
 afterEach(stopAgents);
 
-test("a report on a TTL check waits while the lead moves, as writes do", async () => {
+test("updates of a TTL check succeed at every server during leadership transfers", async () => {
   const { nodes } = await startCluster();
   expect((await nodes[0].call("PUT /v1/agent/service/register", { Name: "db", Check: { TTL: "1h" } })).status).toBe(
     200,

@@ -11,7 +11,7 @@ afterEach(async () => {
 });
 
 test.if(requires("loop devices"))(
-  "a node without others ends when its disk fails, and the next start finds all",
+  "a single server exits when its disk fails, and restarts with its acknowledged writes",
   async () => {
     place = devicePlace();
     const words = ["--data-dir", join(place.path, "data")];
