@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { requires } from "../requires.ts";
+import { until } from "../until.ts";
 import { aclAdmin, button, field, press } from "./acl-admin.ts";
 import { BROWSER, openTab, sees } from "./browser.ts";
 
@@ -59,7 +60,9 @@ describe.if(requires(BROWSER))("slips around a login", () => {
     await other.goto(`${admin.node.url}/ui/access`);
     await sees(other, "Logged in");
     await press(first, "Log out");
-    await other.waitForFunction('sessionStorage.getItem("konsul-logout")');
+    await until("the open tab knows of the logout", async () =>
+      other.evaluate('sessionStorage.getItem("konsul-logout")'),
+    );
     await other.reload();
     await sees(other, "Logged in");
     await away.goBack();

@@ -45,7 +45,7 @@ export function Roles(): JSX.Element {
   const tokenCountOf = useTokenCounts("role");
   const unshared = useUnsharedPolicies();
   const { draft, open } = formDraft<RoleDraft>("role");
-  if (roles === undefined) return <Unavailable error={error} />;
+  if (roles === undefined || unshared === undefined) return <Unavailable error={error} />;
   return (
     <section>
       <header>

@@ -25,9 +25,10 @@ const DESCRIBED_RULES_MAX = 2;
 
 export function Tokens({ own }: { readonly own: Token }): JSX.Element {
   const { data: tokens, error } = useTokens();
+  const unshared = useUnsharedPolicies();
   const { draft, open } = formDraft<TokenDraft>("token");
   const [created, setCreated] = useState<{ readonly name: string; readonly secret: string } | undefined>(undefined);
-  if (tokens === undefined) return <Placeholder error={error} />;
+  if (tokens === undefined || unshared === undefined) return <Placeholder error={error} />;
   const isCreating = draft?.accessor === "";
   return (
     <>
@@ -46,12 +47,18 @@ export function Tokens({ own }: { readonly own: Token }): JSX.Element {
           <CreateToken />
         </div>
       </section>
-      <TokenList tokens={tokens} own={own} />
+      <TokenList tokens={tokens} own={own} unshared={unshared} />
     </>
   );
 }
 
-function TokenList({ tokens, own }: { readonly tokens: readonly Token[]; readonly own: Token }): JSX.Element {
+interface TokenListOptions {
+  readonly tokens: readonly Token[];
+  readonly own: Token;
+  readonly unshared: readonly Policy[];
+}
+
+function TokenList({ tokens, own, unshared }: TokenListOptions): JSX.Element {
   const words = query.value.get("q") ?? "";
   const origin = query.value.get("status") ?? "";
   const { data: roles } = useRoles();
@@ -80,15 +87,14 @@ function TokenList({ tokens, own }: { readonly tokens: readonly Token[]; readonl
       {found.length === 0 ? (
         <EmptyState title="No token matches" />
       ) : (
-        <TokenTable key={`${origin} ${words}`} tokens={found} own={own} />
+        <TokenTable key={`${origin} ${words}`} tokens={found} own={own} unshared={unshared} />
       )}
     </section>
   );
 }
 
-function TokenTable({ tokens, own }: { readonly tokens: readonly Token[]; readonly own: Token }): JSX.Element {
+function TokenTable({ tokens, own, unshared }: TokenListOptions): JSX.Element {
   const { data: policies = [] } = usePolicies();
-  const unshared = useUnsharedPolicies();
   const [wanted, setPage] = useState(0);
   const pageCount = Math.ceil(tokens.length / PAGE_ROWS);
   const page = Math.min(wanted, pageCount - 1);

@@ -6,13 +6,16 @@ import { displayName, isBoundBy } from "../text/grants.ts";
 import { useBindingRules, usePolicies, useRoles, useTokens } from "./access.ts";
 import { showFailure } from "./result.ts";
 
-/** The policies that exactly one token or role has, and that no binding rule names. None while that is unknown. */
-export function useUnsharedPolicies(): readonly Policy[] {
-  const { data: policies } = usePolicies();
-  const { data: tokens } = useTokens();
-  const { data: roles } = useRoles();
-  const { data: rules } = useBindingRules();
+/**
+ * The policies that exactly one token or role has, and that no binding rule names. Undefined while loading: a dialog
+ * keeps what it showed when it opened, so the rows must wait. After an error, no policy counts as unshared.
+ */
+export function useUnsharedPolicies(): readonly Policy[] | undefined {
+  const lists = [usePolicies(), useTokens(), useRoles(), useBindingRules()] as const;
+  const [{ data: policies }, { data: tokens }, { data: roles }, { data: rules }] = lists;
+  const isLoading = lists.some(({ data, error }) => (data ?? error) === undefined);
   return useMemo(() => {
+    if (isLoading) return undefined;
     if (policies === undefined || tokens === undefined || roles === undefined || rules === undefined) return [];
     const uses = Map.groupBy(
       [...tokens, ...roles].flatMap((one) => one.policies),
@@ -21,7 +24,7 @@ export function useUnsharedPolicies(): readonly Policy[] {
     return policies.filter(
       ({ name }) => uses.get(name)?.length === 1 && !rules.some((rule) => isBoundBy({ type: "policy", name }, rule)),
     );
-  }, [policies, tokens, roles, rules]);
+  }, [isLoading, policies, tokens, roles, rules]);
 }
 
 export function ownPolicyNote(policy: Policy | undefined): string {
