@@ -38,7 +38,7 @@ describe.if(requires(BROWSER))("finding things in the browser", () => {
       if (id === "web-old") await isAsked;
       await page.keyboard.press("Enter");
       isEntered.resolve();
-      await page.waitForURL(`**/ui/service?name=web&q=${id}`);
+      await page.waitForURL(`**/ui/service?name=web&q=id%3A${id}`);
       await sees(page, "Instances: 1 of 2");
     }
   });

@@ -3,7 +3,7 @@ import type { Interval } from "../api/cluster.ts";
 import { oldDataAt } from "../state/data-age.ts";
 import { lastResponseAt, pollError } from "../state/poll.ts";
 import { serverTime } from "../state/server-time.ts";
-import { barsOf, positionOf, spanOf, WIDTH, type Span } from "../text/timeline-span.ts";
+import { barsOf, knownPart, positionOf, spanOf, WIDTH, type Span } from "../text/timeline-span.ts";
 import { clock, isUtc } from "../text/times.tsx";
 
 const MINUTE_MS = 60_000;
@@ -32,17 +32,11 @@ export function currentSpan(rows: readonly { readonly day: readonly Interval[] }
 export function Timeline({ span, intervals, summary, class: more = "" }: TimelineOptions): JSX.Element {
   if (span === undefined || intervals.length === 0) return <td class={more} />;
   const grid = [0, ...gridOf(span).map(({ at }) => at), WIDTH];
-  // An ongoing state is known only up to the time of the data.
-  const known = intervals.map(([kind, from, to]): Interval => [
-    kind,
-    from,
-    to ?? Math.max(from, oldDataAt.value ?? span.until),
-  ]);
   return (
     <td class={`timeline ${more}`}>
       <svg viewBox={`0 0 ${WIDTH} 20`} preserveAspectRatio="none" role="img" aria-label={`${span.name}: ${summary}`}>
         <path class="grid" d={grid.map((x) => `M${x} -8V999`).join("")} />
-        {barsOf(known, span).map(({ kind, start, end }, index) => (
+        {barsOf(knownPart(intervals, oldDataAt.value), span).map(({ kind, start, end }, index) => (
           <path key={index} class={kind} d={`M${start} 10H${end}`} />
         ))}
       </svg>

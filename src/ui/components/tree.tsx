@@ -45,6 +45,8 @@ function Level({ prefix, open, here }: TreeOptions & { readonly prefix: string }
   });
   if (data === undefined) return null;
   const names = prefix === open && here !== open ? data.names : [];
+  // The server lists only the first names.
+  const omitted = data.folders.reduce((rest, { keys }) => rest - keys, data.keys - names.length);
   return (
     <ul>
       {data.folders.map(({ prefix: at, keys }) => (
@@ -65,6 +67,13 @@ function Level({ prefix, open, here }: TreeOptions & { readonly prefix: string }
           </a>
         </li>
       ))}
+      {names.length > 0 && omitted > 0 && (
+        <li>
+          <a class="muted" href={to("kv", { prefix })}>
+            {omitted} more…
+          </a>
+        </li>
+      )}
     </ul>
   );
 }

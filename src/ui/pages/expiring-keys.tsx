@@ -17,6 +17,11 @@ export function ExpiringKeys({ prefix, searchText }: KeyFilterOptions): JSX.Elem
   if (rows.length === 0) {
     return (
       <EmptyState title={data.total === 0 ? "No expiring keys" : `No expiring key matches “${searchText}”`}>
+        {data.rows.length < data.total && (
+          <p>
+            Only the first {data.rows.length} of {data.total} were searched.
+          </p>
+        )}
         <p>A key with a TTL is deleted after that time, unless it is written again.</p>
         <Command text="konsul kv put web/banner hello --ttl 1h" />
       </EmptyState>
@@ -26,7 +31,11 @@ export function ExpiringKeys({ prefix, searchText }: KeyFilterOptions): JSX.Elem
     <>
       <KeyListHeader listed={rows} last="Expires" />
       <FoundKeys rows={rows} prefix={prefix} searchText={searchText} />
-      {data.rows.length < data.total && <p class="muted">The first {data.rows.length} are shown.</p>}
+      {data.rows.length < data.total && (
+        <p class="muted">
+          Only the first {data.rows.length} of {data.total} are {searchText === "" ? "shown" : "searched"}.
+        </p>
+      )}
     </>
   );
 }

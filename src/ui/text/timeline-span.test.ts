@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { barsOf, spanOf, WIDTH } from "./timeline-span.ts";
+import { barsOf, knownPart, spanOf, WIDTH } from "./timeline-span.ts";
 
 const NOW = 1_800_000_000_000;
 const ago = (seconds) => NOW - seconds * 1000;
@@ -43,4 +43,17 @@ test("an interval that has just begun is visible, and one before the span is not
     ["critical", NOW, null],
   ];
   expect(barsOf(day, spanOf([{ day }], NOW))).toEqual([{ kind: "critical", start: WIDTH - 7, end: WIDTH }]);
+});
+
+test("old data says nothing about later times", () => {
+  const day = [
+    ["leads", 10, 20],
+    ["follows", 20, null],
+  ];
+  expect([undefined, 30, 15, 0].map((dataAt) => knownPart(day, dataAt))).toEqual([
+    day,
+    [day[0], ["follows", 20, 30]],
+    [["leads", 10, 15]],
+    [day[0]],
+  ]);
 });

@@ -42,6 +42,15 @@ export function positionOf(ms: number, { lengthMs, until }: Span): number {
   return Math.min(WIDTH, Math.max(0, Math.round(WIDTH - (WIDTH * (until - ms)) / lengthMs)));
 }
 
+/** Ends the intervals at the time of old data. Undefined: the data is current. 0: its time is unknown. */
+export function knownPart(intervals: readonly Interval[], dataAt: number | undefined): readonly Interval[] {
+  if (dataAt === undefined) return intervals;
+  if (dataAt === 0) return intervals.filter(([, , to]) => to !== null);
+  return intervals
+    .filter(([, from]) => from < dataAt)
+    .map(([kind, from, to]) => [kind, from, Math.min(to ?? dataAt, dataAt)]);
+}
+
 /** Where the intervals are drawn. A short interval or gap is widened towards the past. */
 export function barsOf(intervals: readonly Interval[], span: Span): readonly Bar[] {
   const endOf = ([, , until]: Interval): number => positionOf(until ?? span.until, span);
