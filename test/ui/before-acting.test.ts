@@ -104,7 +104,7 @@ describe.if(requires(BROWSER))("what the browser says before and after it acts",
     const page = await open("kv?prefix=app/");
     await page.getByLabel("Select app/a").check();
     await click(page, "Move or copy…");
-    await sees(page, "Move all 3 keys under app/, whichever are selected or found?");
+    await sees(page, "Move all 3 keys under app/? A selection or a search does not limit that.");
     await page.goto(`${node.url}/ui/key?name=app/a`);
     await click(page, "Move or copy…");
     await page.getByLabel("New name").fill("dest/");
@@ -179,6 +179,7 @@ describe.if(requires(BROWSER))("what the browser says before and after it acts",
       await click(page, "Start maintenance");
     }
     await sees(own, /^The change is pending, and not in effect yet/);
+    expect(await own.getByRole("button", { name: "Cancel" }).count()).toBe(0);
     expect(await own.getByText("Started the maintenance").count()).toBe(0);
     const { text } = await machine.call("PUT /v1/catalog/register", { Node: "m1", SkipNodeUpdate: true });
     await whole.getByRole("alert").getByText(`${text.trim()}.`, { exact: true }).waitFor();

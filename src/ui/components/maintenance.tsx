@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
 import { errorMessage, RequestError } from "../api/request.ts";
 import { isUsable, readUncachedService, setInstanceMaintenance, type Instance } from "../api/services.ts";
+import { showFailure } from "../state/result.ts";
 import { progressOf } from "../state/running.ts";
 import { token } from "../state/token.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
@@ -16,8 +17,8 @@ interface MaintenanceDialogOptions {
   readonly readLastOf: (cancelled: AbortSignal) => Promise<readonly string[]>;
   /** The consequences, given these services. */
   readonly describe: (lastOf: readonly string[]) => ComponentChildren;
-  /** Starts the maintenance with a reason, or ends it without one. Returns the result. */
-  readonly write: (reason: string | undefined, cancelled: AbortSignal) => Promise<string>;
+  /** Starts the maintenance with a reason, or ends it without one. Returns the result to show, if any. */
+  readonly write: (reason: string | undefined, cancelled: AbortSignal) => Promise<string | undefined>;
   readonly onClose: () => void;
 }
 
@@ -28,7 +29,7 @@ export function MaintenanceDialog(options: MaintenanceDialogOptions): JSX.Elemen
   const [lastOf, setLastOf] = useState(options.lastOf);
   // A check that keeps failing must not block a maintenance during an outage.
   const [hasCheckFailed, setCheckFailed] = useState(false);
-  const start = async (cancelled: AbortSignal): Promise<string> => {
+  const start = async (cancelled: AbortSignal): Promise<string | undefined> => {
     const found = await readLastOf(cancelled).catch((cause: unknown) => {
       cancelled.throwIfAborted();
       if (hasCheckFailed) return lastOf;
@@ -109,12 +110,12 @@ async function takesLastUsable({ service, instances }: MaintenanceOptions, cance
   return usable.length > 0 && usable.every(({ id }) => affected.has(id));
 }
 
-/** Returns the result. @throws Error if a write has failed, or is not in effect yet */
+/** Returns the result, or shows it as a failure if a write is not in effect yet. @throws Error if a write has failed */
 async function writeEach(
   { service, instances }: MaintenanceOptions,
   reason: string | undefined,
   cancelled: AbortSignal,
-): Promise<string> {
+): Promise<string | undefined> {
   const secret = token.peek();
   let doneCount = 0;
   let pendingCount = 0;
@@ -144,5 +145,9 @@ async function writeEach(
     pendingCount > 0 && (instances.length === 1 ? pending : `${pending} (${part(pendingCount)})`),
     failure !== "" && (doneCount + pendingCount > 0 ? `Stopped early: ${failure}` : failure),
   ];
-  throw new Error(sentences.filter(Boolean).join(". "));
+  const text = sentences.filter(Boolean).join(". ");
+  if (pendingCount === 0) throw new Error(text);
+  // The dialog must close, as its Cancel would not take a pending write back.
+  showFailure(text);
+  return undefined;
 }

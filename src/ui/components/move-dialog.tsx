@@ -76,9 +76,12 @@ function PrefixScope({ prefix, verb }: { readonly prefix: string; readonly verb:
   });
   const keys = data === undefined ? "keys" : plural(data.total, "key");
   return (
-    <b>
-      {verb} {data?.total === 1 ? "the" : "all"} {keys} under {prefix}, whichever are selected or found?{" "}
-    </b>
+    <>
+      <b>
+        {verb} {data?.total === 1 ? "the" : "all"} {keys} under {prefix}?
+      </b>{" "}
+      A selection or a search does not limit that.{" "}
+    </>
   );
 }
 
