@@ -13,16 +13,19 @@ export interface ConfirmDialogOptions {
   /** Returns the result to show, if any. Cancel aborts the signal: work of several steps must then stop. */
   readonly onConfirm: (cancelled: AbortSignal) => Promise<Action | string | void>;
   readonly onClose: () => void;
-  /** It appears some time after its button was pressed, so it leaves the focus in a field that has it by then. */
+  /** It appears some time after its button was pressed, so it leaves the focus in a field that the user has gone to since. */
   readonly isLate?: boolean;
 }
 
 /** The last clicked button. The browser drops its focus as soon as it is hidden. */
 let pressed: HTMLElement | null = null;
+/** What had the focus at the last click of a button. In some browsers, that is not the button. */
+let focusedAtPress: Element | null = null;
 document.addEventListener(
   "click",
   (event) => {
     const button = event.target instanceof Element ? event.target.closest("button") : null;
+    if (button !== null) focusedAtPress = document.activeElement;
     if (button === null || button === pressed) return;
     // The first click of a double click may put another button under the pointer, such as Undo after Delete.
     if (event.detail > 1) {
@@ -49,7 +52,8 @@ export function ConfirmDialog({
   const { isBusy, error, progress, run, cancel: stop } = useAttempt();
   const [opener] = useState(pressed);
   useLayoutEffect(() => {
-    const isTyping = isLate && document.activeElement?.matches("input, textarea, select") === true;
+    const focused = document.activeElement;
+    const isTyping = isLate && focused !== focusedAtPress && focused?.matches("input, textarea, select") === true;
     if (!isTyping) box.current?.querySelector<HTMLElement>("input, textarea, button")?.focus({ preventScroll: true });
     return () => {
       // The button is hidden until the page has rendered without the dialog. A focus that has moved on stays.

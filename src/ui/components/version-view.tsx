@@ -116,7 +116,7 @@ interface VersionDiffOptions {
   readonly old: Key;
   /** Undefined: the key is deleted. */
   readonly latest: Key | undefined;
-  /** In its value, its flags and its TTL. */
+  /** The two versions have the same value, flags and TTL. */
   readonly isIdentical: boolean;
 }
 

@@ -8,7 +8,7 @@ export interface Attempt {
   readonly isBusy: boolean;
   /** Why the last run failed. Empty: it did not. */
   readonly error: string;
-  /** Undefined: nothing runs. */
+  /** How far the run in flight has come. Undefined: nothing runs. */
   readonly progress: Signal<string> | undefined;
   /** Does nothing while a run is in flight. */
   readonly run: (work: (cancelled: AbortSignal) => Promise<unknown>, about?: Omit<Work, "cancellation">) => void;

@@ -5,7 +5,7 @@ export interface Work {
   /** Such as `Import`. It names nothing in the cluster, so the login page may show it too. */
   readonly label: string;
   readonly cancellation: AbortController;
-  /** False: the work cannot be stopped, so no Cancel is offered. */
+  /** Whether the work stops at its signal, so that Cancel is offered. */
   readonly mayCancel: boolean;
 }
 
