@@ -3,7 +3,7 @@ import type { Replica } from "../../replica/index.ts";
 import { isUnreachable, type ReachabilityOptions } from "../cluster/reachability.ts";
 import { OUTAGE_MS_MIN, type Leaderless } from "./leaderless.ts";
 
-/** In monotonic time. */
+/** A loss of the leader that still lasts. Its times are monotonic. */
 interface Loss {
   readonly at: number;
   readonly term: number;

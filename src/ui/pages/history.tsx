@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { plural } from "../../base/quantity-text.ts";
 import { authorOf, type KeyChange } from "../api/cluster.ts";
 import {
@@ -123,7 +123,7 @@ function Outages(span: TimeRange): JSX.Element | null {
   );
 }
 
-/** For a list that is missing from a page which has others. A time outside the retention is reported by those. */
+/** Says that one of the lists failed to load. The main list reports a time outside the retention. */
 function NotLoaded({ what, error }: { readonly what: string; readonly error: Error | undefined }): JSX.Element | null {
   if (error === undefined || (error instanceof RequestError && error.status === 410)) return null;
   return (
@@ -162,6 +162,8 @@ function Differences({ since, until, prefix, from }: Comparison & { readonly fro
     isCostly: true,
     load: async (abort) => readOtherDifferences({ since, until }, abort),
   });
+  // Each poll renders this component again, and the table may have thousands of rows.
+  const table = useMemo(() => read && <KeyTable read={read} from={from} />, [read, from]);
   if (read === undefined) return <Placeholder error={error} />;
   const { differences: rows, next } = read;
   // Undefined: they are not known yet.
@@ -189,7 +191,7 @@ function Differences({ since, until, prefix, from }: Comparison & { readonly fro
         since={read.since}
         until={read.until}
       />
-      {rows.length > 0 && <KeyTable read={read} from={from} />}
+      {rows.length > 0 && table}
       {others === undefined && <NotLoaded what="catalog differences" error={catalog.error} />}
       {others !== undefined && others.length > 0 && (
         <section>

@@ -12,7 +12,7 @@ interface Words {
   readonly names: readonly string[];
   readonly tags: readonly string[];
   readonly statuses: readonly string[];
-  /** As `idWord` writes them. */
+  /** The words that select an instance, as `idWord` writes them. */
   readonly ids: readonly string[];
   /** `NAME:VALUE`. The server omits instances without it. */
   readonly meta: readonly string[];

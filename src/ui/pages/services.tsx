@@ -67,7 +67,7 @@ export function Services(): JSX.Element {
   );
 }
 
-/** For each word, the services that have it in an instance's address. The list of services has no addresses. */
+/** Finds the services that have each word in an instance's address. The list of services has no addresses. */
 function useServicesAt(words: readonly string[]): Live<readonly ReadonlySet<string>[]> {
   const typed = words.join(" ");
   const text = useDebounced(typed);
