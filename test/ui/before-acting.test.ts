@@ -42,6 +42,7 @@ describe.if(requires(BROWSER))("what the browser says before and after it acts",
     await agent.call(`DELETE /acl/tokens/${leaked.accessor_id}`, undefined, root);
     await create("successor");
     await agent.call("PUT /kv/later", "1", root);
+    for (const id of ["1", "2", "3"]) await agent.call("PUT /register", { name: "web", id, port: 80 }, root);
     const page = await open("backups", agent);
     await page.getByLabel("Token").fill("root");
     await page.keyboard.press("Enter");
@@ -50,6 +51,7 @@ describe.if(requires(BROWSER))("what the browser says before and after it acts",
     await sees(page, `Tokens that will work again: leaked (${leaked.accessor_id})`);
     await sees(page, "Tokens that will stop working: successor");
     await sees(page, "0 created or changed, 1 deleted");
+    await page.getByRole("row", { name: /^Instances [34] [01]$/ }).waitFor();
     expect(await faultsOf(page)).toEqual([]);
   });
 

@@ -17,7 +17,7 @@ export interface RestoreOptions {
 
 const ROWS = [
   ["Keys", "keys"],
-  ["Services", "services"],
+  ["Instances", "services"],
   ["Tokens", "tokens"],
   ["Policies", "policies"],
   ["Sessions", "sessions"],
