@@ -87,6 +87,24 @@ describe.if(requires(BROWSER))("long work in the browser", () => {
     expect((await node.call("GET /services/pay?passing")).body.instances).toHaveLength(2);
   });
 
+  test("an export can be cancelled on its own page, and then reads no further keys", async () => {
+    for (let at = 0; at < 70; at += 1) await node.call(`PUT /kv/out/k${at}`, "1");
+    const page = await open("kv?prefix=out/");
+    let readCount = 0;
+    page.on("request", (request) => (readCount += Number(request.url().includes("/kv?key="))));
+    await page.getByLabel("Select out/k0", { exact: true }).check();
+    await page.getByLabel(/^Select all/).check();
+    await sees(page, "70 keys selected");
+    const first = await hold(page, /\/kv\?key=/, 1);
+    const selection = page.locator(".selection");
+    await selection.getByRole("button", { name: "Export" }).click();
+    await first.arrived();
+    await click(page, "Cancel export");
+    first.release();
+    await selection.getByRole("button", { name: "Export", exact: true }).waitFor();
+    expect(readCount).toBeLessThan(70);
+  });
+
   test("an import into an empty store stays visible, and so does its undo, which can be stopped and repeated", async () => {
     const empty = await startAgent();
     const page = await open("kv", empty);

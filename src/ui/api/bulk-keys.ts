@@ -48,13 +48,15 @@ export async function readPrefix(prefix: string, cancelled?: AbortSignal): Promi
 }
 
 /** Those of the keys that exist. Many are read by the list of their prefix, if the token may list it. */
-export async function readKeys(names: ReadonlySet<string>): Promise<readonly Stored[]> {
-  const listed = names.size > PAGE ? await readPrefix(commonPrefixOf([...names])).catch(unlessDenied) : [];
+export async function readKeys(names: ReadonlySet<string>, cancelled?: AbortSignal): Promise<readonly Stored[]> {
+  const listed = names.size > PAGE ? await readPrefix(commonPrefixOf([...names]), cancelled).catch(unlessDenied) : [];
   const found = listed.filter(({ entry }) => names.has(entry.key));
   const known = new Set(found.map(({ entry }) => entry.key));
   const rest = [...names].filter((name) => !known.has(name));
-  for await (const batch of batches(rest, PARALLEL_READS))
+  for await (const batch of batches(rest, PARALLEL_READS)) {
+    cancelled?.throwIfAborted();
     found.push(...(await Promise.all(batch.map(readKey))).flat());
+  }
   return found;
 }
 

@@ -16,7 +16,7 @@ interface ExportButtonOptions {
 }
 
 export function ExportButton({ prefix, names }: ExportButtonOptions): JSX.Element {
-  const { isBusy, error, run } = useAttempt();
+  const { isBusy, error, run, cancel } = useAttempt();
   const save = async (cancelled: AbortSignal): Promise<void> => {
     const { exportKeys } = await import("../state/export-keys.ts");
     const skipped = await exportKeys(prefix, names, cancelled).catch((cause: unknown) => {
@@ -29,6 +29,11 @@ export function ExportButton({ prefix, names }: ExportButtonOptions): JSX.Elemen
       <button type="button" disabled={isBusy} onClick={() => run(save, { label: "Export", mayCancel: true })}>
         {isBusy ? "Exporting…" : "Export"}
       </button>
+      {isBusy && (
+        <button type="button" onClick={cancel}>
+          Cancel export
+        </button>
+      )}
       {error !== "" && <span role="status">{error}</span>}
     </>
   );

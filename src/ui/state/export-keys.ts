@@ -12,7 +12,7 @@ export async function exportKeys(
   cancelled: AbortSignal,
 ): Promise<string> {
   const [lines, skipped]: [string[], Skipped[]] = [[], []];
-  const found = await (names === undefined ? readPrefix(prefix, cancelled) : readKeys(names));
+  const found = await (names === undefined ? readPrefix(prefix, cancelled) : readKeys(names, cancelled));
   cancelled.throwIfAborted();
   for await (const { entry } of carried(found, (one) => skipped.push(one))) lines.push(`${lineOf(entry)}\n`);
   const name = names === undefined ? prefix.split("/").findLast(Boolean) : undefined;
