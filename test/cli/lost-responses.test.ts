@@ -137,8 +137,10 @@ async function lossyProxy(url, { number, isPermanent }) {
     const reply = await fetch(url + request.url, { method, headers, ...(body.length > 0 && { body }) });
     const bytes = await reply.bytes();
     const isWrite = method !== "GET" && !request.url.includes("dry_run");
-    if (isWrite) seen.writeCount += 1;
-    if (isWrite && (isPermanent ? seen.writeCount >= number : seen.writeCount === number)) {
+    // The number of a session's renewals depends on the machine's speed.
+    const isCounted = isWrite && !request.url.includes("/renew");
+    if (isCounted) seen.writeCount += 1;
+    if (isPermanent ? isWrite && seen.writeCount >= number : isCounted && seen.writeCount === number) {
       seen.lostCount += 1;
       return request.socket.destroy();
     }
