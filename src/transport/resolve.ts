@@ -42,8 +42,8 @@ export async function resolveName(host: string, timeoutMs = Infinity): Promise<r
 }
 
 /**
- * If DNS is silent, the runtime holds back the cached addresses of one family for a second, while it asks for the
- * other. That would fail a check with a short timeout, so either family is enough after `waitMs`. @throws Error
+ * If DNS is silent, the runtime holds back a name's cached IPv4 addresses for a second, while it asks for IPv6 ones.
+ * That would fail a check with a short timeout, so IPv4 is enough after `waitMs`. @throws Error
  */
 async function askRuntime(host: string, waitMs: number): Promise<readonly string[]> {
   const both = Bun.dns.lookup(host);
@@ -51,9 +51,8 @@ async function askRuntime(host: string, waitMs: number): Promise<readonly string
   const timer = setTimeout(late.resolve, waitMs);
   const inTime = await Promise.race([both, late.promise]).finally(() => clearTimeout(timer));
   if (inTime !== undefined) return addressesIn(inTime);
-  const either = Promise.any([both, Bun.dns.lookup(host, { family: 4 }), Bun.dns.lookup(host, { family: 6 })]);
-  // The error of `both` counts, as it covers both families.
-  return addressesIn(await Promise.race([both, either.catch(async () => both)]));
+  const ipv4 = Bun.dns.lookup(host, { family: 4 }).catch(async () => both);
+  return addressesIn(await Promise.race([both, ipv4]));
 }
 
 /** Asks the system for a name that the runtime could not resolve. @throws Error */
