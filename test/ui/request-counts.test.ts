@@ -53,6 +53,8 @@ async function agentWith(count) {
   for (let from = 0; from < count; from += 100)
     await Promise.all(Array.from({ length: Math.min(100, count - from) }, async (_, at) => addRow(from + at)));
   await register("item-0", "shop", "shop-0", "critical");
+  // The agent caches the changes around each outage. On a busy machine, a page would give up before it has found them.
+  await send("GET /changes?outages&with_changes&since=24h");
   return { node, token };
 }
 
@@ -81,7 +83,7 @@ async function requestsOf({ node, token }, path) {
   await page.goto(`${node.url}${path}`);
   await page.locator("main h1").waitFor();
   await until(`${path} has loaded everything`, () => polls.quiet >= 2 && open.size === 0);
-  expect(await page.getByText(/failed to load/i).count()).toBe(0);
+  expect(await page.getByText(/failed to load/i).allTextContents()).toEqual([]);
   // Only a poll causes a reload, so rows cannot hide behind one URL either.
   expect([...counts].filter(([, count]) => count > PAGES_MAX * (polls.all + 1))).toEqual([]);
   return [...counts.keys()].filter((key) => !key.startsWith("/ui/"));
