@@ -4,7 +4,8 @@
  *
  * - A *leaderless time* has a witness: a server that saw it, and recorded it afterwards, or this server while it lasts.
  * - A *gap* has none, as when all servers were down. It shows only in that cluster time stood still. That also happens
- *   between the last write and an ordinary election, so it counts only as far as this server cannot vouch for a leader.
+ *   between the last write and an ordinary election, so it counts only if this server was waiting for that election.
+ *   Otherwise a rolling restart would turn every quiet time before an election into a gap.
  *
  * A new leader dates the servers that it misses to its election. `absentSince` corrects that.
  */
@@ -27,6 +28,12 @@ interface UnloggedTimesOptions extends ReachabilityOptions {
   readonly clock: Clock;
 }
 
+/** A time in which this server was not running or had no leader, and does not know whether the others had one. */
+interface Unseen extends Span {
+  /** The elections before this time say nothing about it. */
+  readonly waitedFrom: number;
+}
+
 export class UnloggedTimes {
   readonly #options: UnloggedTimesOptions;
   readonly #dates: ClusterDates;
@@ -37,13 +44,14 @@ export class UnloggedTimes {
   #readAt: LogIndex | undefined;
   /** The last outage that this server saw, and the index at its end. Its record follows shortly. */
   #witnessed: (Leaderless & { readonly index: LogIndex }) | undefined;
-  /** When this server was not running, or had no leader and does not know whether the others had one. */
-  #unseen: readonly Span[] = [];
+  #unseen: readonly Unseen[] = [];
 
   constructor(options: UnloggedTimesOptions, dates: ClusterDates) {
     this.#options = options;
     this.#dates = dates;
     this.#watch = new LeaderlessWatch(options.clock, options.replica, options);
+    // The watch must see the term with which this server starts.
+    this.#observe();
   }
 
   /** Whether `update` has nothing to do until the replica changes. */
@@ -77,7 +85,11 @@ export class UnloggedTimes {
     const past = this.#dates
       .standstills()
       .filter((standstill) => !witnessed.some(({ from, to }) => from < standstill.to && to > standstill.from))
-      .flatMap((standstill) => this.#unseen.map((unseen) => overlapOf(standstill, unseen)))
+      .flatMap((standstill) =>
+        this.#unseen
+          .filter(({ waitedFrom }) => waitedFrom <= standstill.to)
+          .map((unseen) => overlapOf(standstill, unseen)),
+      )
       .filter(({ from, to }) => to - from >= OUTAGE_MS_MIN);
     if (this.#watch.hadLeader) return past;
     const { fsm } = this.#options.replica;
@@ -107,9 +119,13 @@ export class UnloggedTimes {
   #observe(): void {
     const ended = this.#watch.observe();
     if (ended === undefined) return;
-    const { period, isOutage, isFirst } = ended;
-    const unseen = { from: isFirst ? 0 : period.from, to: period.to };
-    if (isOutage) this.#witnessed = { ...period, index: this.#options.replica.fsm.stateIndex };
+    const { period, isOutage, isFirst, hasElection } = ended;
+    if (!hasElection) return;
+    const { replica } = this.#options;
+    // Each election of a single server follows a time in which it was down.
+    const isAlone = replica.status().core.membership.voters.length === 1;
+    const unseen = { from: isFirst ? 0 : period.from, to: period.to, waitedFrom: isAlone ? 0 : period.from };
+    if (isOutage) this.#witnessed = { ...period, index: replica.fsm.stateIndex };
     else if (unseen.to - unseen.from >= OUTAGE_MS_MIN) this.#unseen = [...this.#unseen, unseen].slice(-UNSEEN_MAX);
   }
 }

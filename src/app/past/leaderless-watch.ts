@@ -19,6 +19,8 @@ export interface EndedLoss {
   readonly isOutage: boolean;
   /** It was this server's wait for its first leader, so it may have begun earlier. */
   readonly isFirst: boolean;
+  /** False: the same term goes on, so the other servers had its leader throughout. */
+  readonly hasElection: boolean;
 }
 
 /** Observes this server's times without a leader. Nothing is committed meanwhile, so the history does not show them. */
@@ -63,9 +65,10 @@ export class LeaderlessWatch {
     const isFirst = !this.#hadLeader;
     this.#hadLeader = true;
     this.#loss = undefined;
+    const hasElection = term > loss.term;
     // A server that did not elect this leader may have been the only one without a leader.
-    const isOutage = !isFirst && now - loss.at >= OUTAGE_MS_MIN && term > loss.term && vote === leader;
-    return { period: { ...this.#periodOf(loss, now), term }, isOutage, isFirst };
+    const isOutage = !isFirst && now - loss.at >= OUTAGE_MS_MIN && hasElection && vote === leader;
+    return { period: { ...this.#periodOf(loss, now), term }, isOutage, isFirst, hasElection };
   }
 
   /** The current time without a leader, if any. What still lasts ends at infinity. */

@@ -60,6 +60,44 @@ test("an ordinary election after a time without writes leaves no gap", async () 
   expect(kindsAt(servers, quiet)).toHaveLength(3);
 });
 
+test("a rolling restart after a time without writes leaves no gap", async () => {
+  const { leader, followers } = await startCluster({ data_dir: temporaryFolder() });
+  await Bun.sleep(6000);
+  const quiet = Date.now() - 2000;
+  // One follower restarts before the election, and the other servers after it.
+  const restarted = [];
+  for (const node of [followers[0], leader, followers[1]]) {
+    await node.stop();
+    // As after an operator's stop, the election is over before the server returns.
+    if (node === leader)
+      await until("a write succeeds", async () => (await followers[1].call("PUT /kv/a", "1")).status, { equals: 200 });
+    restarted.push(await node.again());
+    await untilReady(restarted.at(-1));
+    // A server that has not noticed its first leader yet draws a gap up to now.
+    await untilBody(
+      restarted.at(-1),
+      "GET /cluster/servers?own",
+      (body) => kindsAt(body.servers, Date.now()).length === 3,
+    );
+  }
+  for (const node of restarted) {
+    const { servers } = (await node.call("GET /cluster/servers?own")).body;
+    expect(kindsAt(servers, quiet)).toHaveLength(3);
+  }
+});
+
+test("a single server's time without running stays a gap after another restart", async () => {
+  const first = await startAgent({ data_dir: temporaryFolder() });
+  await first.stop();
+  await Bun.sleep(6000);
+  const inOutage = Date.now() - 2000;
+  const hasGap = (body) => body?.servers?.length === 1 && !body.partial && kindsAt(body.servers, inOutage).length === 0;
+  const second = await first.again();
+  await untilBody(second, "GET /cluster/servers", hasGap);
+  await second.stop();
+  await untilBody(await second.again(), "GET /cluster/servers", hasGap);
+});
+
 test("a lost quorum and its dead leader are outages, and the first server's time stays", async () => {
   const { leader: first, followers } = await startCluster({ data_dir: temporaryFolder(), ...SHORT });
   const firstId = idOf(first);
