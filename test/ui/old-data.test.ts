@@ -107,6 +107,23 @@ describe.if(requires(BROWSER))("old data in the browser", () => {
     },
   );
 
+  test("data is not marked while the leader has only just been missed, as in an ordinary election", async () => {
+    const node = await startInProcess();
+    const page = await openTab();
+    let ageMs = 300;
+    await page.route("**/cluster/attention", async (route) => {
+      const { body } = await node.call("GET /cluster/attention");
+      const json = { ...body, partial: true, cluster: `age-${ageMs}` };
+      await route.fulfill({ json, headers: { "X-Konsul-Last-Contact": String(ageMs) } });
+    });
+    await page.goto(`${node.url}/ui/kv`);
+    await until("the title names the cluster", async () => (await page.title()).includes("age-300"));
+    expect(await bannerOf(page).count()).toBe(0);
+    expect(await page.title()).not.toContain("As of");
+    ageMs = 10_000;
+    await sees(page, /The data shown is from/);
+  });
+
   test("a list that fails to reload is marked, although the status is current", async () => {
     const node = await startInProcess();
     await node.call("PUT /kv/a", "before");

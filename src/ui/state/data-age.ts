@@ -1,5 +1,8 @@
 import { computed, signal } from "@preact/signals";
-import { attention, currentAt, pollError } from "./poll.ts";
+import { currentAt, lastResponseAt, pollError } from "./poll.ts";
+
+/** An ordinary election, or one slow response of the leader, leaves the data younger than this. */
+const OLD_MS = 3000;
 
 /** The mounted views that show old data as their reload failed, each with the time of that data. */
 export const failedViews = signal<ReadonlyMap<object, number>>(new Map());
@@ -9,7 +12,7 @@ export const failedViews = signal<ReadonlyMap<object, number>>(new Map());
  * time is unknown.
  */
 export const oldDataAt = computed(() => {
-  const isConfirmed = pollError.value === undefined && attention.value?.partial !== true;
+  const isConfirmed = pollError.value === undefined && lastResponseAt.value - currentAt.value < OLD_MS;
   const times = [...(isConfirmed ? [] : [currentAt.value]), ...failedViews.value.values()];
   return times.length === 0 ? undefined : Math.min(...times);
 });
