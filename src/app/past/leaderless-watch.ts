@@ -19,7 +19,7 @@ export interface EndedLoss {
   readonly isOutage: boolean;
   /** It was this server's wait for its first leader, so it may have begun earlier. */
   readonly isFirst: boolean;
-  /** False: the same term goes on, so the other servers had its leader throughout. */
+  /** It ended in a new term. Otherwise the other servers had their leader throughout. */
   readonly hasElection: boolean;
 }
 

@@ -64,22 +64,28 @@ test("a rolling restart after a time without writes leaves no gap", async () => 
   const { leader, followers } = await startCluster({ data_dir: temporaryFolder() });
   await Bun.sleep(6000);
   const quiet = Date.now() - 2000;
-  // One follower restarts before the election, and the other servers after it.
   const restarted = [];
-  for (const node of [followers[0], leader, followers[1]]) {
-    await node.stop();
-    // As after an operator's stop, the election is over before the server returns.
-    if (node === leader)
-      await until("a write succeeds", async () => (await followers[1].call("PUT /kv/a", "1")).status, { equals: 200 });
-    restarted.push(await node.again());
-    await untilReady(restarted.at(-1));
+  const restart = async (node) => {
+    const again = await node.again();
+    restarted.push(again);
+    await untilReady(again);
     // A server that has not noticed its first leader yet draws a gap up to now.
-    await untilBody(
-      restarted.at(-1),
-      "GET /cluster/servers?own",
-      (body) => kindsAt(body.servers, Date.now()).length === 3,
-    );
-  }
+    await untilBody(again, "GET /cluster/servers?own", (body) => kindsAt(body.servers, Date.now()).length === 3);
+  };
+  const untilDone = async (request, body) =>
+    until(request, async () => (await restarted[0].call(request, body)).status, { equals: 200 });
+  await followers[0].stop();
+  await restart(followers[0]);
+  // This election ends the quiet time. The other follower misses the next one.
+  const offset = () => followers[1].replica().fsm.settings("time-of-day");
+  const quietOffset = offset();
+  await leader.stop();
+  await until("the new leader has dated its election", () => offset() !== quietOffset);
+  await restart(leader);
+  await followers[1].stop();
+  await untilDone("POST /cluster/transfer");
+  await untilDone("PUT /kv/a", "1");
+  await restart(followers[1]);
   for (const node of restarted) {
     const { servers } = (await node.call("GET /cluster/servers?own")).body;
     expect(kindsAt(servers, quiet)).toHaveLength(3);
