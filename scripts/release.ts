@@ -1,6 +1,6 @@
 // Builds the executable for every target, and its packages: bun scripts/release.ts [TARGET…]
 // For each target: the plain executable, an archive, an npm package; for Linux with glibc a Debian package, too.
-// The target `client` is the npm package of the TypeScript client.
+// The target `linux-x64-aot` is only an archive. The target `client` is the npm package of the TypeScript client.
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildExecutable, commitOf, versionOf } from "./executable.ts";
@@ -54,6 +54,14 @@ const TARGETS: readonly Target[] = [
   },
 ];
 
+const AOT = "linux-x64-aot";
+/** The ahead-of-time compiler builds only for its own platform. */
+const NAMES = [
+  ...TARGETS.map(({ name }) => name),
+  ...(process.platform === "linux" && process.arch === "x64" ? [AOT] : []),
+  "client",
+];
+
 const root = join(import.meta.dir, "..");
 const cache = join(root, ".cache", `targets-${Bun.version}`);
 
@@ -71,13 +79,12 @@ function fetchRuntimes(targets: readonly Target[]): void {
   run([process.execPath, "install", "--no-save", "--cpu=*", "--os=*"], cache);
 }
 
-const wanted = process.argv.slice(2);
-const targets = TARGETS.filter(({ name }) => wanted.length === 0 || wanted.includes(name));
-const hasClient = wanted.length === 0 || wanted.includes("client");
-if (targets.length + Number(hasClient) < wanted.length) {
-  process.stderr.write(`release: no such target; there are ${TARGETS.map(({ name }) => name).join(", ")}, client\n`);
+const wanted = process.argv.length > 2 ? process.argv.slice(2) : NAMES;
+if (wanted.some((name) => !NAMES.includes(name))) {
+  process.stderr.write(`release: no such target; there are ${NAMES.join(", ")}\n`);
   process.exit(2);
 }
+const targets = TARGETS.filter(({ name }) => wanted.includes(name));
 fetchRuntimes(targets);
 const folder = join(root, "dist", "release");
 mkdirSync(folder, { recursive: true });
@@ -90,7 +97,7 @@ function note(made: string): void {
   process.stdout.write(`${made}\n`);
 }
 
-if (hasClient) note(packClient(root, folder));
+if (wanted.includes("client")) note(packClient(root, folder));
 if (targets.length > 0) {
   copyFileSync(join(root, "LICENSE"), join(folder, "LICENSE"));
   note("LICENSE");
@@ -107,5 +114,10 @@ for (const target of targets) {
   for (const made of [file, packArchive(built), packNpm(built), packDebian(built)]) {
     if (made !== undefined) note(made);
   }
+}
+if (wanted.includes(AOT)) {
+  const executable = join(root, "dist", "konsul-aot");
+  await buildExecutable({ root, outfile: executable, version, commit, aot: { explains: false } });
+  note(packArchive({ root, folder, executable, version, name: AOT, ...LINUX, ...X64 }));
 }
 writeFileSync(join(folder, "SHA256SUMS"), `${sums.join("\n")}\n`);

@@ -54,6 +54,7 @@ jobs:
           - { target: linux-arm64, runner: ubuntu-24.04-arm }
           - { target: linux-x64-musl, runner: ubuntu-24.04 }
           - { target: linux-arm64-musl, runner: ubuntu-24.04-arm }
+          - { target: linux-x64-aot, runner: ubuntu-24.04 }
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 15
     steps:
@@ -69,6 +70,7 @@ jobs:
         run: |
           case $FILE in
             *-musl) docker run --rm --volume "$PWD:/src:ro" --workdir /src alpine:3 sh -c "apk add libstdc++ curl && scripts/test-executable $FILE" ;;
+            *-aot) tar -C release -xf "$FILE.tar.gz" && scripts/test-executable "$FILE/konsul" ;;
             *) scripts/test-executable "$FILE" ;;
           esac
   # macOS and Windows have a job each, because "publish" needs their results, and a matrix has only one.

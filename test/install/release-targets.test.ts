@@ -15,7 +15,7 @@ test("the release workflow starts every target before it publishes", () => {
     const named = steps.flatMap(({ env }) => /\}\}-([\w-]+)(?:\.exe)?$/.exec(env?.FILE ?? "")?.[1] ?? []);
     return strategy?.matrix.include.map(({ target }) => target) ?? named;
   });
-  expect(started).toEqual(targets);
+  expect(started.toSorted()).toEqual(targets.toSorted());
 });
 
 test.if(requires("network namespaces", "curl")).each([
