@@ -6,7 +6,8 @@ import manifest from "../package.json";
 
 const HEADINGS = ["Added", "Changed", "Fixed", "Security", "Upgrade notes"];
 const ENTRY_WORDS_MAX = 45;
-const WORDS_MAX = 1500;
+const MAJOR_WORDS_MAX = 1500;
+const MINOR_WORDS_MAX = 700;
 
 /** The sections, each with its version. */
 const releases = readFileSync(join(import.meta.dir, "..", "CHANGELOG.md"), "utf8")
@@ -18,7 +19,7 @@ test("the package's version has a section for its release notes", () => {
   expect(releases.map(([version]) => version)).toContain(manifest.version);
 });
 
-describe.each(releases)("%s", (_, text) => {
+describe.each(releases)("%s", (version, text) => {
   const parts = text.split(/^### /m).slice(1);
   const groups = parts.map((part) => ({ title: part.split("\n")[0], entries: part.match(/^- .*(?:\n +.*)*/gm) ?? [] }));
 
@@ -29,7 +30,7 @@ describe.each(releases)("%s", (_, text) => {
   });
 
   test("has short entries, and fits on a page", () => {
-    expect(text.split(/\s+/).length).toBeLessThanOrEqual(WORDS_MAX);
+    expect(text.split(/\s+/).length).toBeLessThanOrEqual(version.endsWith(".0.0") ? MAJOR_WORDS_MAX : MINOR_WORDS_MAX);
     const entries = groups.flatMap((group) => group.entries);
     expect(entries.filter((entry) => entry.split(/\s+/).length > ENTRY_WORDS_MAX)).toEqual([]);
   });
