@@ -114,6 +114,8 @@ export async function startIndex(
       ? keyPath(urlKey(scope.key), { consistent: "true" })
       : `/kv/?${new URLSearchParams({ ...scope, keys: "true", limit: "1", consistent: "true" }).toString()}`;
   const reply = await sender.send({ method: "GET", path });
+  // The agent's own message suggests a stale read, which is no remedy for a write.
+  if (bodyOf(reply).error === "no_leader") throw new BulkError("No cluster leader, so nothing was changed: try again");
   if (reply.status >= 500) throw new BulkError(sender.explain(reply));
   const index = Number(reply.headers?.get("x-konsul-index"));
   return index > 0 ? index : undefined;

@@ -301,6 +301,18 @@ test("a command fails at once if no agent is reachable at its start, and names n
   }
 });
 
+test("a command that finds no leader at its start says that it changed nothing", async () => {
+  const error = { error: "no_leader", message: "Accept a stale read" };
+  using leaderless = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json(error, { status: 503 }) });
+  const lines = ["kv delete a/ --recurse", "kv revert --prefix a/ --to 1"];
+  const results = await Promise.all(lines.map(async (line) => konsul(line.split(" "), { url: leaderless.url.origin })));
+  for (const { code, problems } of results)
+    expect([code, problems]).toEqual([
+      1,
+      expect.stringMatching(/konsul: No cluster leader, so nothing was changed: try again\n$/),
+    ]);
+});
+
 test("an older leader, which may ignore a long --only in the body, reverts nothing, and is to be upgraded", async () => {
   const to = await fill(["older/a"], "old");
   await fill(["older/a"], "theirs");
