@@ -322,6 +322,18 @@ describe.if(requires("linux"))("pipelined requests", () => {
     expect(http.buffered_bytes.used).toBeLessThan(256 * KIB);
   });
 
+  test("that evict another connection bring the next round forward", async () => {
+    const { http, advance, soon, open, rejections } = setUp({ buffered_bytes: 100 * KIB });
+    await open(get("/long") + behind(60 * KIB));
+    await soon("they count", () => http.buffered_bytes.used > 59 * KIB);
+    await open(get("/long") + behind(60 * KIB));
+    for (let ms = 0; ms < 5000 && rejections.length === 0; ms += 1) await advance(1, 1);
+    await open(get("/long") + behind(80 * KIB));
+    // Less than the usual rest between two rounds.
+    await advance(200, 1);
+    expect(rejections).toHaveLength(2);
+  });
+
   test.each([
     ["many small requests", get("/"), 3000],
     ["large headers", `GET / HTTP/1.1\r\nHost: a\r\nCookie: ${"c".repeat(12 * KIB)}\r\n\r\n`, 20],

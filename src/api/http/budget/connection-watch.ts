@@ -48,6 +48,7 @@ class ConnectionWatch {
   #roundEndedAt = 0;
   #residentBytes = 0;
   #stop: (() => void) | undefined;
+  readonly #onOverflow = (): void => void (this.#isCrowded = true);
 
   constructor(budget: PortBudget) {
     this.#budget = budget;
@@ -140,7 +141,6 @@ class ConnectionWatch {
     if (connection === undefined) return;
     connection.examine();
     if (connection.waitsForCaller) this.#isQuiet = false;
-    if (connection.hasOverflowed) this.#isCrowded = true;
   }
 
   #adopt(kernel: KernelSockets, fd: number, id: number): Known["own"] {
@@ -153,7 +153,7 @@ class ConnectionWatch {
       this.#isCrowded ||= pool.used >= limit;
       this.#isQuiet = false;
       kernel.keepAlive(fd, KEEP_ALIVE_SECONDS);
-      return { connection: new WatchedConnection({ kernel, fd, id, from }, listener), listener };
+      return { connection: new WatchedConnection({ kernel, fd, id, from }, listener, this.#onOverflow), listener };
     }
     return undefined;
   }

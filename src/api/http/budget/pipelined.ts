@@ -8,7 +8,6 @@ const UNCOUNTED_BYTES_MAX = 24 * 1024;
 
 /** The requests that the runtime buffers for one connection: what it has read, and has not passed on. */
 export class Pipelined {
-  hasOverflowed = false;
   readonly #socket: KernelConnection;
   readonly #claim: Claim;
   /** The received bytes up to this counter belong to requests that were passed on. */
@@ -17,11 +16,7 @@ export class Pipelined {
   /** `close` must end the connection. */
   constructor(socket: KernelConnection, share: Share, close: () => void) {
     this.#socket = socket;
-    const evict = (): void => {
-      this.hasOverflowed = true;
-      close();
-    };
-    this.#claim = share.open({ address: socket.from.address, evict });
+    this.#claim = share.open({ address: socket.from.address, evict: close });
   }
 
   /** `received` is the kernel's counter. It corrects the estimates, whose surplus would otherwise add up. */

@@ -47,13 +47,17 @@ export class WatchedConnection implements Holder {
   #progressAt = 0;
   #isShutDown = false;
 
-  constructor(socket: KernelConnection, listener: WatchedListener) {
+  /** `onOverflow` follows when it is closed for what it has pipelined, also to make room for another connection. */
+  constructor(socket: KernelConnection, listener: WatchedListener, onOverflow: () => void) {
     this.#key = keyOf(socket.from);
     this.#socket = socket;
     this.#listener = listener;
     this.#claim = listener.budget.connections.open(this);
     this.#unread = listener.budget.buffered_bytes.open(this);
-    this.#pipelined = new Pipelined(socket, listener.budget.buffered_bytes, () => this.#drop());
+    this.#pipelined = new Pipelined(socket, listener.budget.buffered_bytes, () => {
+      this.#drop();
+      onOverflow();
+    });
   }
 
   get address(): string {
@@ -62,11 +66,6 @@ export class WatchedConnection implements Holder {
 
   get waitsForCaller(): boolean {
     return this.#state !== "idle" && this.#state !== "agent";
-  }
-
-  /** It was closed for what it had pipelined. */
-  get hasOverflowed(): boolean {
-    return this.#pipelined.hasOverflowed;
   }
 
   examine(): void {
