@@ -88,7 +88,8 @@ export async function startConsulCluster(isSecured: boolean, inside?: Inside): P
     return seen.size === 1 && at >= 0 && isWhole ? at : undefined;
   };
   const term = async (): Promise<number> => Number((await get(`${urls[0]}/v1/agent/self`)).Stats.raft.term);
-  const plan = { folder, commands, urls: urls.slice(0, 3), readyPath: "/v1/status/leader", leaderAt, term };
+  const readyPath = "/v1/status/leader";
+  const plan = { folder, commands, urls: urls.slice(0, 3), readyPath, tls: admin.tls, leaderAt, term };
   const agentAt = (at: number): ClientAgent => ({ url: urls[at], dns: `127.0.0.1:${ports[at].dns}` });
   const caFile = certificates?.caFile ?? "";
   const running = await runNodes(plan);
