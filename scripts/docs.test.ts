@@ -275,7 +275,7 @@ describe("required content:", () => {
   });
 
   test("the README names the release that its figures were measured with", () => {
-    const measured = read("docs/reference/performance.md").match(/^\| Throughput and latency;[^|]*\| ([\d.]+)/m);
+    const measured = read("docs/reference/performance.md").match(/^All figures are of Konsul ([\d.]+),/m);
     expect(section("README.md", "Performance and limits")).toContain(`servers of Konsul ${measured?.[1]},`);
   });
 
@@ -350,7 +350,7 @@ describe("the guide", () => {
 
 test("the manual does not grow", () => {
   const advice = "Say each fact once, and delete what restates the code";
-  expect(wordsIn(filesOf("docs/**/*.md")), advice).toBeLessThanOrEqual(146_472);
+  expect(wordsIn(filesOf("docs/**/*.md")), advice).toBeLessThanOrEqual(145_000);
 });
 
 describe("commands in pages", () => {
