@@ -42,9 +42,9 @@ export class ElysiaRouter {
 
   #add(method: string, path: string, target: PathRoutes, detail: object = { hide: true }): void {
     const pattern = path.replace(/\{\w+\}$/, "*").replace(/\{(\w+)\}/, ":$1");
-    // Elysia infers its work from a handler's text. A bound one has none, so it stays synchronous and its body unread.
+    // Elysia infers its work from a handler's text. With an empty one, it stays synchronous and its body unread.
     // The option `parse: "none"` would make it asynchronous.
-    const handler: Handler = this.#handle.bind(this, target);
+    const handler: Handler = Object.assign(this.#handle.bind(this, target), { toString: () => "() => {}" });
     this.elysia.route(method, pattern, handler, { config: {}, detail });
   }
 

@@ -81,15 +81,13 @@ export async function runConsul(given: readonly string[]): Promise<number> {
   try {
     return await runCommand(command, args);
   } catch (cause) {
-    if (
-      !(
-        cause instanceof CommandFailed ||
-        cause instanceof BulkError ||
-        cause instanceof UsageError ||
-        cause instanceof SettingsError ||
-        isSystemError(cause)
-      )
-    )
+    if (!(
+      cause instanceof CommandFailed ||
+      cause instanceof BulkError ||
+      cause instanceof UsageError ||
+      cause instanceof SettingsError ||
+      isSystemError(cause)
+    ))
       throw cause;
     printError(cause.message);
     return 1;
