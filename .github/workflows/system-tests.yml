@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 360
     # The tests install Debian's packages, and need root for network namespaces, loop devices and Docker.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /var/lib/docker
     steps:
       - uses: actions/checkout@v4

@@ -8,24 +8,13 @@ import type { Load } from "./wrk.ts";
 const SOURCE = join(import.meta.dir, "grpc-load");
 const EXECUTABLE = join(import.meta.dir, "..", "..", ".cache", "grpc-load");
 
-/** Debian's golang-etcd-server-dev installs the sources of etcd's client and their dependencies here. */
-const DEBIAN = "/usr/share/gocode";
-
 /** Builds the load generator for gRPC. Undefined, with a message: Go or etcd's client is missing. */
 export function buildGrpcClient(): string | undefined {
   if (Bun.which("go") === null) {
-    say("grpc: SKIPPED, there is no Go (Debian's golang-go) to build the gRPC client");
+    say("grpc: SKIPPED, there is no Go to build the gRPC client");
     return undefined;
   }
-  const isDebian = existsSync(join(DEBIAN, "src", "go.etcd.io", "etcd", "clientv3"));
-  say(
-    `grpc: etcd's client ${isDebian ? `of Debian's golang-etcd-server-dev` : "as go.mod names it, which Go downloads"}`,
-  );
-  const [flags, environment] = isDebian
-    ? [["-tags=debian"], { GO111MODULE: "off", GOPATH: DEBIAN, GOFLAGS: "" }]
-    : [[], {}];
-  const command = ["go", "build", ...flags, "-o", EXECUTABLE, "."];
-  const built = Bun.spawnSync(command, { cwd: SOURCE, env: { ...process.env, ...environment }, stderr: "pipe" });
+  const built = Bun.spawnSync(["go", "build", "-o", EXECUTABLE, "."], { cwd: SOURCE, stderr: "pipe" });
   if (built.success && existsSync(EXECUTABLE)) return EXECUTABLE;
   say(`grpc: SKIPPED, Go cannot build the gRPC client: ${built.stderr.toString().trim()}`);
   return undefined;

@@ -97,7 +97,7 @@ export function builtSupervisor(cache = CACHE): string {
   mkdirSync(cache, { recursive: true });
   // Several test processes may build it at once, and those in PID namespaces have the same process ID.
   const built = `${executable}.${crypto.randomUUID()}`;
-  const { success, stderr } = Bun.spawnSync(["cc", "-O1", "-o", built, SOURCE]);
+  const { success, stderr } = Bun.spawnSync(["cc", "-std=gnu2x", "-O1", "-o", built, SOURCE]);
   if (!success) throw new Error(`cannot compile ${SOURCE}: ${stderr.toString()}`);
   renameSync(built, executable);
   return executable;

@@ -11,10 +11,12 @@ import (
 	"fmt"
 	"math/rand"
 	"os"
-	"sort"
+	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 type worker struct {
@@ -22,7 +24,7 @@ type worker struct {
 	failures int
 }
 
-func (w *worker) run(client *etcdClient, until time.Time, read bool, value string, keys int) {
+func (w *worker) run(client *clientv3.Client, until time.Time, read bool, value string, keys int) {
 	random := rand.New(rand.NewSource(rand.Int63()))
 	for time.Now().Before(until) {
 		key := fmt.Sprintf("k%05d", random.Intn(keys))
@@ -43,9 +45,9 @@ func (w *worker) run(client *etcdClient, until time.Time, read bool, value strin
 
 // watch opens watches on one key, and writes it again once all of them have heard of the last write. It gives the time
 // from each write until the last watch heard.
-func watch(pool []*etcdClient, watches int, until time.Time, value string) []time.Duration {
+func watch(pool []*clientv3.Client, watches int, until time.Time, value string) []time.Duration {
 	heard := make(chan struct{}, watches)
-	for at := 0; at < watches; at++ {
+	for at := range watches {
 		changes := pool[at%len(pool)].Watch(context.Background(), "k-watched")
 		go func() {
 			for answer := range changes {
@@ -85,7 +87,7 @@ func main() {
 	watches := flag.Int("watches", 0, "watches that hear of each write, in place of the clients")
 	flag.Parse()
 
-	config := etcdConfig{Endpoints: []string{*endpoint}, DialTimeout: 5 * time.Second}
+	config := clientv3.Config{Endpoints: []string{*endpoint}, DialTimeout: 5 * time.Second}
 	config.Username, config.Password, _ = strings.Cut(*user, ":")
 	if *ca != "" {
 		config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
@@ -94,9 +96,9 @@ func main() {
 			os.Exit(1)
 		}
 	}
-	pool := make([]*etcdClient, *connections)
+	pool := make([]*clientv3.Client, *connections)
 	for at := range pool {
-		client, err := newClient(config)
+		client, err := clientv3.New(config)
 		if err != nil {
 			fmt.Fprintf(os.Stderr, "Cannot connect to %s: %v\n", *endpoint, err)
 			os.Exit(1)
@@ -139,7 +141,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "No request succeeded")
 		os.Exit(1)
 	}
-	sort.Slice(took, func(a, b int) bool { return took[a] < took[b] })
+	slices.Sort(took)
 	milliseconds := func(share float64) float64 {
 		return took[int(share*float64(len(took)-1))].Seconds() * 1000
 	}
