@@ -1,5 +1,6 @@
 // Nothing is committed without a quorum, yet the history must show that time, and keep the dates before it.
 import { afterEach, expect, test } from "bun:test";
+import { leaderRecord } from "../../../src/app/insight/server-timelines.ts";
 import { until } from "../../until.ts";
 import { openAgent, startAgent, startCluster, stopAgents, temporaryFolder, untilBody, untilReady } from "../agent.ts";
 
@@ -118,6 +119,8 @@ test("a lost quorum and its dead leader are outages, and the first server's time
   expect((await outagesAt(survivor)).no_leader).toEqual([]);
 
   const id = idOf(second);
+  // A timeline shows only the terms that their leader has recorded.
+  await until("the election is recorded", () => leaderRecord(survivor.replica())?.server === id);
   await second.stop();
   await until("the survivor stands for election", () => survivor.replica().status().core.role !== "follower");
   await Bun.sleep(6000);

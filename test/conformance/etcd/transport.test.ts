@@ -110,7 +110,9 @@ describe.each(["http", "https"])("by %s", (scheme) => {
 
   test.if(requires("node"))("grpc-js reads, writes, watches and renews", async () => {
     const directory = await installGrpcJs();
-    const result = await run(["node", "--no-deprecation", "client.cjs", urlOf(scheme), ca], directory);
+    // grpc-js sends the host as the TLS server name, and Node.js refuses an IP address there.
+    const url = urlOf(scheme).replace("127.0.0.1", "localhost");
+    const result = await run(["node", "client.cjs", url, ca], directory);
     expect(result).toBe(
       `${JSON.stringify({ listed: 30, events: 30, renewed: "60", missing: "EtcdLeaseInvalidError" })}\n`,
     );
