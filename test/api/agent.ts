@@ -74,6 +74,17 @@ export function useClock(clock: typeof realClock) {
   time = { clock, speed: 1 };
 }
 
+/** Returns a function that sets the time of day forward, for the agents that start until `stopAgents`. */
+export function useSkippingClock() {
+  let skippedMs = 0;
+  useClock({ ...realClock, wall: () => realClock.wall() + skippedMs });
+  return (ms: number) => {
+    skippedMs += ms;
+    // A leader reads the time of day at most once a millisecond, so an immediate write could get the earlier date.
+    Bun.sleepSync(2);
+  };
+}
+
 /** For a test with a short TTL: the agents that start until `stopAgents` do not count a stall of this process. */
 export function ignoreStalls() {
   const clock = stoppableClock(realClock);

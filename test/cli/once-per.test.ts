@@ -1,9 +1,8 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
-import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { periodStart } from "../../src/cli/lock/once-per.ts";
-import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder, useClock } from "../api/agent.ts";
+import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder, useSkippingClock } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { konsul, startCommand } from "./command.ts";
@@ -15,10 +14,8 @@ afterEach(stopAgents);
 
 /** An agent whose time of day the test moves. */
 async function agentWithClock() {
-  const real = createSystemClock();
-  let skippedMs = 0;
-  useClock({ ...real, wall: () => real.wall() + skippedMs });
-  return { ...(await startAgent()), skip: (hours) => (skippedMs += hours * HOUR_MS) };
+  const skip = useSkippingClock();
+  return { ...(await startAgent()), skip: (hours) => skip(hours * HOUR_MS) };
 }
 
 /** Starts a job that holds the lock until `end` gives it its exit code. */

@@ -1,12 +1,11 @@
 // A new instance is critical until its checks have run. That time is an outage only if a check fails.
 import { createServer } from "node:http2";
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
-import { createSystemClock } from "../../../src/agent/system-clock.ts";
 import { CHECK_KINDS } from "../../../src/fsm/registry/check-row.ts";
 import { UNCHECKED } from "../../../src/fsm/index.ts";
 import { expectListed } from "../../listed.ts";
 import { until } from "../../until.ts";
-import { startAgent, startCluster, startMachine, stopAgents, untilBody, useClock } from "../agent.ts";
+import { startAgent, startCluster, startMachine, stopAgents, untilBody, useSkippingClock } from "../agent.ts";
 
 const http = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response("ok") });
 const udp = await Bun.udpSocket({
@@ -140,9 +139,7 @@ describe("a check without an output", () => {
   const ttl = (CheckID, more = {}) => ({ CheckID, Name: CheckID, TTL: "1h", ...more });
 
   test("is excused for a minute after its registration, in the catalog too", async () => {
-    const real = createSystemClock();
-    let skippedMs = 0;
-    useClock({ ...real, wall: () => real.wall() + skippedMs });
+    const skip = useSkippingClock();
     const { put, register, report, outages } = callsOf(await startAgent());
     const inCatalog = async (Service, Status) =>
       put("/v1/catalog/register", {
@@ -154,7 +151,7 @@ describe("a check without an output", () => {
     for (const [name, ms] of Object.entries({ short: 20_000, long: 61_000 })) {
       await register(name, ttl(name));
       await inCatalog(`catalog-${name}`, "critical");
-      skippedMs += ms;
+      skip(ms);
       await report(name, "passing");
       await inCatalog(`catalog-${name}`, "passing");
     }
@@ -162,13 +159,11 @@ describe("a check without an output", () => {
   });
 
   test("is excused if it follows its instance at once, as Nomad's does, but not if it takes out an older one", async () => {
-    const real = createSystemClock();
-    let skippedMs = 0;
-    useClock({ ...real, wall: () => real.wall() + skippedMs });
+    const skip = useSkippingClock();
     const { put, register, report, outages } = callsOf(await startAgent());
     for (const [name, ms] of Object.entries({ new: 0, old: 61_000 })) {
       await register(name);
-      skippedMs += ms;
+      skip(ms);
       await put("/v1/agent/check/register", ttl(name, { ServiceID: name }));
       await report(name, "passing");
     }
