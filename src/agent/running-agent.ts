@@ -3,7 +3,7 @@ import type { Replica } from "../replica/index.ts";
 /** A running process: the HTTP port, and the node behind it. */
 export interface Agent {
   readonly port: number;
-  /** For in-process tests. Only a server whose node runs has one. */
+  /** Only a server whose node runs has one. */
   readonly replica?: Replica | undefined;
   /** Why this node should not get requests; undefined: it is ready. */
   notReady(): string | undefined;

@@ -30,6 +30,8 @@ export interface ReloadOptions {
   readonly read: () => Promise<Result<Config, string>>;
   readonly afterReload: (() => Promise<string | undefined>) | undefined;
   readonly hasRejections: (() => boolean) | undefined;
+  /** Whether the agent is a server whose state has bootstrapped ACLs. */
+  readonly isSecured: () => boolean;
   /** Called after a reload, for parts that were built from the configuration. */
   readonly onReload: () => Promise<void> | undefined;
   /** Tells the service manager when a reload begins and ends. */
@@ -47,6 +49,7 @@ export function reloadOnSignal({
   onReload,
   afterReload,
   hasRejections,
+  isSecured,
   around,
 }: ReloadOptions): Pick<StartOptions, "reloadSettings" | "isReloadRejected"> {
   /** Undefined: there has been no reload. */
@@ -59,7 +62,7 @@ export function reloadOnSignal({
   };
   const applySettings = async (): Promise<string | undefined> => {
     const next = await read();
-    const why = next.ok ? await readInBackground(() => reloadProblem(config, next.value)) : next.error;
+    const why = next.ok ? await readInBackground(() => reloadProblem(config, next.value, isSecured())) : next.error;
     isRejected = why !== undefined;
     if (!next.ok || why !== undefined) {
       report(() => logger.warn("Cannot reload the configuration: it is unchanged", { why }));

@@ -31,6 +31,15 @@ test("a server rejects a reload with which its data directory would not start", 
   expect(reloadProblem(load(peers), running)).toBeUndefined();
 });
 
+test("a server may drop acl.enabled: false only while its state has no bootstrapped ACLs", () => {
+  const declined = load("acl.enabled: false");
+  const unset = load("log_level: debug");
+  expect(reloadProblem(declined, unset, true)).toContain("lacks acl.enabled");
+  expect(reloadProblem(declined, unset, false)).toBeUndefined();
+  expect(reloadProblem(declined, declined, true)).toBeUndefined();
+  expect(reloadProblem(unset, unset, true)).toBeUndefined();
+});
+
 test("--dev has defaults of its own, which a setting replaces", () => {
   const inDev = (environment: Record<string, string>) => {
     const config = loadConfig({ flags: new Map(), environment, isDev: true });

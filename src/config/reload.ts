@@ -12,9 +12,12 @@ export interface ReloadResult {
   readonly waiting: readonly string[];
 }
 
-/** Why an agent must not take this configuration while it runs; undefined: it may. */
-export function reloadProblem(running: Config, next: Config): string | undefined {
-  const atStart = running.isClient ? undefined : nextStartProblem(running, next);
+/**
+ * Why an agent must not take this configuration while it runs; undefined: it may.
+ * `isSecured`: the agent is a server whose state has bootstrapped ACLs.
+ */
+export function reloadProblem(running: Config, next: Config, isSecured = false): string | undefined {
+  const atStart = running.isClient ? undefined : nextStartProblem(running, next, isSecured);
   if (atStart !== undefined) return atStart;
   if (running.autoTls.isEnabled !== next.autoTls.isEnabled) return "turning auto_tls on or off needs a restart";
   if (running.isClient && running.autoTls.isEnabled && ownCertificates(running) !== ownCertificates(next))
@@ -29,9 +32,11 @@ export function reloadProblem(running: Config, next: Config): string | undefined
 }
 
 /** A valid configuration with which this server's data directory would not start. */
-function nextStartProblem(running: Config, next: Config): string | undefined {
+function nextStartProblem(running: Config, next: Config, isSecured: boolean): string | undefined {
   const consequence = "so this server may not start again with its data";
-  if (running.acl.isEnabled && isAclUndecided(next)) return `it lacks acl.enabled, ${consequence}`;
+  // A server that has never had the setting is reported as `acl_unset`, and must still reload its certificates.
+  const losesAclSetting = isAclUndecided(next) && !isAclUndecided(running);
+  if (losesAclSetting && (running.acl.isEnabled || isSecured)) return `it lacks acl.enabled, ${consequence}`;
   if (running.raft.isEnabled && next.isClient) return `it is a client agent's, ${consequence}`;
   if (running.raft.isEnabled && !next.raft.isEnabled) return `it opens no peer port, ${consequence}`;
   const ids = [running.raft.nodeId, next.raft.nodeId];

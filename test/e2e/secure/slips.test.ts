@@ -221,6 +221,15 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
     server.child.kill("SIGHUP");
     await untilProblem("reload_rejected");
   },
+  "a server restores a secured backup, and reloads a file without acl.enabled: false": async () => {
+    const backup = await securedBackup();
+    const server = await start(0, { ...OPEN, "acl.enabled": false });
+    await untilReady(0);
+    local(0, "snapshot", "restore", backup, "--yes");
+    writeFileSync(join(folder, "0.json"), JSON.stringify({ data_dir: "data-0", ...OPEN }));
+    server.child.kill("SIGHUP");
+    await untilProblem("reload_rejected");
+  },
   "a running server's join token file is emptied": async () => {
     await startSecured({ ...first(), "raft.join_token_file": "token" });
     writeFileSync(join(folder, "token"), " \n");
