@@ -144,7 +144,7 @@ export function readFailure(failure: ReadFailure): ApiError {
     case "no-leader":
       return new ApiError(
         "no_leader",
-        "No cluster leader, so this read cannot be linearizable: try again, or accept a stale read with ?consistent=false",
+        "No cluster leader, so this read cannot be linearizable: try again. An HTTP client can accept a stale read with ?consistent=false",
         {
           headers: RETRY_SOON,
         },
