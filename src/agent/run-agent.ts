@@ -82,7 +82,7 @@ async function runUntilStopped(config: Config, options: AgentOptions): Promise<n
     read: options.readSettings,
     afterReload: options.afterReload,
     hasRejections: options.hasRejections,
-    isSecured: () => agent?.replica?.fsm.acl.bootstrapIndex !== undefined,
+    isSecured: () => !options.isDev && agent?.replica?.fsm.acl.bootstrapIndex !== undefined,
     onReload: () => agent?.reload(),
     around: async (reload) => (manager === undefined ? reload() : manager.reloading(reload)),
   });

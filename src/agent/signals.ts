@@ -30,7 +30,7 @@ export interface ReloadOptions {
   readonly read: () => Promise<Result<Config, string>>;
   readonly afterReload: (() => Promise<string | undefined>) | undefined;
   readonly hasRejections: (() => boolean) | undefined;
-  /** Whether the agent is a server whose state has bootstrapped ACLs. */
+  /** Whether the agent is a server whose stored state has bootstrapped ACLs. */
   readonly isSecured: () => boolean;
   /** Called after a reload, for parts that were built from the configuration. */
   readonly onReload: () => Promise<void> | undefined;

@@ -8,7 +8,7 @@ type ValuesOf<Part> = {
 
 /** The validated configuration of one agent. Durations are in ms, and sizes in bytes. */
 export interface Config extends ValuesOf<typeof SETTING_TREE> {
-  /** The keys of the settings that the operator wrote, in any source, when the agent started. */
+  /** The keys of the settings that the operator wrote, in any source, when the agent started. A reload updates only `acl.enabled`. */
   readonly writtenKeys: readonly string[];
   /** The protections that are on only because other settings ask for them. */
   readonly implications: readonly Implication[];

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { isAclUndecided } from "./config.ts";
 import { loadConfig } from "./load-config.ts";
 import { applyReload, reloadProblem } from "./reload.ts";
 
@@ -38,6 +39,16 @@ test("a server may drop acl.enabled: false only while its state has no bootstrap
   expect(reloadProblem(declined, unset, false)).toBeUndefined();
   expect(reloadProblem(declined, declined, true)).toBeUndefined();
   expect(reloadProblem(unset, unset, true)).toBeUndefined();
+});
+
+test("a reload applies acl.enabled: false at once, and acl.enabled: true only with a restart", () => {
+  const running = load("port: 1");
+  const reload = (text) => [applyReload(running, load(`port: 1\n${text}`)), isAclUndecided(running)];
+  expect(reload("acl.enabled: true")).toMatchObject([{ waiting: expect.arrayContaining(["acl.enabled"]) }, true]);
+  expect(reload("acl.enabled: false")).toEqual([{ changed: ["acl.enabled"], waiting: [] }, false]);
+  expect(reload("acl.enabled: false")).toEqual([{ changed: [], waiting: [] }, false]);
+  expect(reload("")).toEqual([{ changed: ["acl.enabled"], waiting: [] }, true]);
+  expect(running.writtenKeys).toEqual(["port"]);
 });
 
 test("--dev has defaults of its own, which a setting replaces", () => {

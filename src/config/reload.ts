@@ -5,6 +5,8 @@ import { pki } from "./lazy-pki.ts";
 import { isAclUndecided, type Config } from "./config.ts";
 import { isSetting, SETTING_TREE, type Section } from "./settings.ts";
 
+const ACL_KEY = "acl.enabled";
+
 /** The keys of the settings that changed. */
 export interface ReloadResult {
   readonly changed: readonly string[];
@@ -14,7 +16,7 @@ export interface ReloadResult {
 
 /**
  * Why an agent must not take this configuration while it runs; undefined: it may.
- * `isSecured`: the agent is a server whose state has bootstrapped ACLs.
+ * `isSecured`: the agent is a server whose stored state has bootstrapped ACLs.
  */
 export function reloadProblem(running: Config, next: Config, isSecured = false): string | undefined {
   const atStart = running.isClient ? undefined : nextStartProblem(running, next, isSecured);
@@ -34,7 +36,7 @@ export function reloadProblem(running: Config, next: Config, isSecured = false):
 /** A valid configuration with which this server's data directory would not start. */
 function nextStartProblem(running: Config, next: Config, isSecured: boolean): string | undefined {
   const consequence = "so this server may not start again with its data";
-  // A server that has never had the setting is reported as `acl_unset`, and must still reload its certificates.
+  // A server that already lacks the setting is reported as `acl_unset`, and must still reload its certificates.
   const losesAclSetting = isAclUndecided(next) && !isAclUndecided(running);
   if (losesAclSetting && (running.acl.isEnabled || isSecured)) return `it lacks acl.enabled, ${consequence}`;
   if (running.raft.isEnabled && next.isClient) return `it is a client agent's, ${consequence}`;
@@ -83,5 +85,10 @@ export function applyReload(running: Config, next: Config): ReloadResult {
   // The address that was found at startup is no change of `auto`.
   const { advertiseAddress } = (running.isAddressAuto && next.isAddressAuto ? running : next).raft;
   compare(SETTING_TREE, running, { ...next, raft: { ...next.raft, advertiseAddress } });
+  // While ACLs stay off, writing or dropping `acl.enabled: false` decides at once whether secured data is accepted.
+  if (!running.acl.isEnabled && !next.acl.isEnabled && isAclUndecided(running) !== isAclUndecided(next)) {
+    Reflect.set(running, "writtenKeys", [...new Set(running.writtenKeys).symmetricDifference(new Set([ACL_KEY]))]);
+    changed.push(ACL_KEY);
+  }
   return { changed, waiting };
 }

@@ -88,7 +88,6 @@ export function serverContext(
     ownNodeName,
     certificateEnds: () => certificateEnds(files),
     bootstrapHosts: options.isConsulAgent === true ? "any" : ownHost(config),
-    refusesSecuredData: !options.isDev && isAclUndecided(config),
     aclReset: aclResetFile(config.dataDir),
     ...(peers === undefined ? {} : { invite: peers.invite.bind(peers) }),
     reload: options.reloadSettings,
@@ -119,6 +118,7 @@ export function configured({ options, peers }: ApplicationParts, { refuseCheck }
   return {
     services: { ...config.services, refuseCheck },
     access: config.acl,
+    refusesSecuredData: !options.isDev && isAclUndecided(config),
     ...(peers === undefined ? {} : { forwarder: forwarderOf(peers, options) }),
     limits: config.limits,
     health: config.health,

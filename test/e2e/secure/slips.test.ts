@@ -35,10 +35,15 @@ const joining = (): Settings => ({ "raft.join_addresses": [peerOf(0)], "raft.joi
 const leading = (): Settings => ({ ...first(), "raft.join_tokens": ["secret"] });
 const following = (): Settings => ({ ...joining(), "raft.bind_addr": peerOf(1) });
 
-async function launch(at: number, settings: Settings, environment = {}): Promise<AgentProcess> {
+function writeConfig(at: number, settings: Settings): string {
   const file = join(folder, `${at}.json`);
   const own = { data_dir: `data-${at}`, "raft.node_name": `host-${at}` };
   writeFileSync(file, JSON.stringify({ ...own, ...settings }), { mode: 0o600 });
+  return file;
+}
+
+async function launch(at: number, settings: Settings, environment = {}): Promise<AgentProcess> {
+  const file = writeConfig(at, settings);
   const inside = [...network.inside(at), "env", `--chdir=${folder}`];
   return startAgent([`--config=${file}`], { KONSUL_PORT: "8888", ...environment }, { isReadyAwaited: false, inside });
 }
@@ -123,6 +128,11 @@ async function startSecured(settings: Settings): Promise<AgentProcess> {
   return server;
 }
 
+function reload(agent: AgentProcess, at: number, settings: Settings): void {
+  writeConfig(at, settings);
+  agent.child.kill("SIGHUP");
+}
+
 function exposedFiles(directory: string): readonly string[] {
   return readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((name) => {
     const stats = statSync(join(directory, name));
@@ -202,6 +212,8 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
     await untilReady(1);
     local(0, "snapshot", "restore", backup, "--yes");
     await untilProblem("acl_unset");
+    reload(other, 1, { ...OPEN, ...following(), "acl.enabled": false });
+    await untilProblem("acl_unset", false);
     await other.end("SIGTERM");
     await start(1, { ...OPEN, ...following(), "acl.enabled": false });
     await untilReady(1);
@@ -216,18 +228,19 @@ const SLIPS: Readonly<Record<string, () => Promise<void>>> = {
     await untilProblem("acl_unset");
   },
   "a secured server reloads a file without acl.enabled": async () => {
-    const server = await startSecured({});
-    writeFileSync(join(folder, "0.json"), JSON.stringify({ data_dir: "data-0", ...OPEN }));
-    server.child.kill("SIGHUP");
+    reload(await startSecured({}), 0, OPEN);
     await untilProblem("reload_rejected");
   },
-  "a server restores a secured backup, and reloads a file without acl.enabled: false": async () => {
+  "a reload drops acl.enabled: false, before and after the restore of a secured backup": async () => {
     const backup = await securedBackup();
     const server = await start(0, { ...OPEN, "acl.enabled": false });
     await untilReady(0);
-    local(0, "snapshot", "restore", backup, "--yes");
-    writeFileSync(join(folder, "0.json"), JSON.stringify({ data_dir: "data-0", ...OPEN }));
-    server.child.kill("SIGHUP");
+    const restore = async (flag) => (await konsul(["snapshot", "restore", backup, flag], { url: urlOf(0) })).code;
+    reload(server, 0, OPEN);
+    await until("the backup is rejected", async () => restore("--dry-run"), { equals: 1 });
+    reload(server, 0, { ...OPEN, "acl.enabled": false });
+    await until("the backup is restored", async () => restore("--yes"), { equals: 0 });
+    reload(server, 0, OPEN);
     await untilProblem("reload_rejected");
   },
   "a running server's join token file is emptied": async () => {
