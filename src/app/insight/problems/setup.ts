@@ -136,7 +136,7 @@ export const SETUP_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
         level: "warning",
         server,
         title: `Server ${label} runs without ACLs in a secured cluster`,
-        text: "It serves all data without a token, and will not start again without acl.enabled. Set that to true, or to false to open the cluster, and restart the server.",
+        text: "It serves all data without a token, and will not start again without acl.enabled. Set that to true and restart the server, or to false and reload it to open the cluster.",
       };
     },
   },
