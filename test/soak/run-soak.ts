@@ -13,7 +13,7 @@ import { writeSequence } from "./clients/write-sequence.ts";
 import { SoakCluster } from "./cluster.ts";
 import { FAULTS } from "./faults.ts";
 import { inspectFolder } from "./folders.ts";
-import type { SoakResult } from "./report.ts";
+import { failuresOf, type SoakResult } from "./report.ts";
 import type { SoakNode } from "./soak-node.ts";
 import type { ClientOptions } from "./request.ts";
 import { takeSample, growthOf, type Sample } from "./samples.ts";
@@ -71,8 +71,7 @@ export async function runSoak({ minutes, seed, patience, say }: SoakOptions): Pr
       if (code !== 0) tally.violation(`${node.options.id} ended with ${code} after SIGTERM`);
     }
     const folders = cluster.nodes.map(inspectFolder);
-    isKept = tally.violations.length > 0;
-    return {
+    const result: SoakResult = {
       seed,
       minutes,
       patience,
@@ -83,6 +82,8 @@ export async function runSoak({ minutes, seed, patience, say }: SoakOptions): Pr
       growth: growthOf(samples, wholeMs),
       folders,
     };
+    isKept = failuresOf(result).length > 0;
+    return result;
   } finally {
     await cluster.remove(isKept);
   }
