@@ -268,5 +268,5 @@ export class SqliteSnapshotStore implements SnapshotStore {
 }
 
 function ignore(): void {
-  // The next start deletes it at the latest.
+  // After a failure, the Worker deletes the snapshot together with a later one.
 }

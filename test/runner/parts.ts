@@ -180,6 +180,7 @@ const SLOW_INTEGRATION = [
   "test/storage/power-cut.test.ts",
   "test/storage/recovered-indexes.test.ts",
   "test/storage/snapshot-damage.test.ts",
+  "test/storage/late-drop.test.ts",
   "test/storage/snapshot-space.test.ts",
   "test/storage/torn-tail.test.ts",
 ];
