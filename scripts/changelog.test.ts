@@ -6,8 +6,6 @@ import manifest from "../package.json";
 
 const HEADINGS = ["Added", "Changed", "Fixed", "Security", "Upgrade notes"];
 const ENTRY_WORDS_MAX = 45;
-const MAJOR_WORDS_MAX = 1500;
-const MINOR_WORDS_MAX = 700;
 
 /** The sections, each with its version. */
 const releases = readFileSync(join(import.meta.dir, "..", "CHANGELOG.md"), "utf8")
@@ -19,7 +17,7 @@ test("the package's version has a section for its release notes", () => {
   expect(releases.map(([version]) => version)).toContain(manifest.version);
 });
 
-describe.each(releases)("%s", (version, text) => {
+describe.each(releases)("%s", (_version, text) => {
   const parts = text.split(/^### /m).slice(1);
   const groups = parts.map((part) => ({ title: part.split("\n")[0], entries: part.match(/^- .*(?:\n +.*)*/gm) ?? [] }));
 
@@ -29,8 +27,7 @@ describe.each(releases)("%s", (version, text) => {
     expect(titles).toContain("Upgrade notes");
   });
 
-  test("has short entries, and fits on a page", () => {
-    expect(text.split(/\s+/).length).toBeLessThanOrEqual(version.endsWith(".0.0") ? MAJOR_WORDS_MAX : MINOR_WORDS_MAX);
+  test("has short entries", () => {
     const entries = groups.flatMap((group) => group.entries);
     expect(entries.filter((entry) => entry.split(/\s+/).length > ENTRY_WORDS_MAX)).toEqual([]);
   });

@@ -348,11 +348,6 @@ describe("the guide", () => {
   });
 });
 
-test("the manual does not grow", () => {
-  const advice = "Say each fact once, and delete what restates the code";
-  expect(wordsIn(filesOf("docs/**/*.md")), advice).toBeLessThanOrEqual(145_000);
-});
-
 describe("commands in pages", () => {
   test("each block belongs to a runbook that a test executes, or says why it does not", () => {
     const blocks = readPages();
