@@ -23,12 +23,12 @@ export const ACTS: Readonly<Record<Action, Act>> = {
     for (let step = 0; step <= 2 * (choice % 8); step += 1) world.pass(400, hops);
   },
   write: atLeader((world, leader) => propose(world, leader, writeCommand(world.mint()))),
-  restore: atLeader((world, leader) => propose(world, leader, nextRestoreCommand(leader.directory.history))),
+  restore: atLeader((world, leader) => propose(world, leader, nextRestoreCommand(leader.directory!.history))),
   read: running((world, server) => world.read(server)),
   flip: changing((_, leader, server) => [flipOf(leader, server)]),
   joint: changing(({ servers }, leader, server, { choice }) => {
     const other = servers[(servers.indexOf(server) + 1 + (choice % (servers.length - 1))) % servers.length];
-    return [flipOf(leader, server), flipOf(leader, other)];
+    return [flipOf(leader, server), flipOf(leader, other!)];
   }),
   remove: changing((_, __, { key }) => [{ kind: "remove", key }]),
   admit: atLeader((world, leader, server) => {
@@ -54,7 +54,7 @@ export const ACTS: Readonly<Record<Action, Act>> = {
   }),
   /** The server takes the leader for dead, rightly or not. */
   gone: atLeader((world, { key, process }, server) =>
-    world.step(server, { kind: "leader-gone", key, boot: process.boot }),
+    world.step(server, { kind: "leader-gone", key, boot: process!.boot }),
   ),
   slow: running((_, __, process) => void (process.isSlow = !process.isSlow)),
   deaf: running((_, __, process) => void (process.isDeaf = !process.isDeaf)),
@@ -81,7 +81,7 @@ export function start(world: World, server: Server): string | undefined {
 }
 
 export function setFull(world: World, server: Server, full: boolean): void {
-  Object.assign(server.process, { isFull: full, isSlow: full });
+  Object.assign(server.process!, { isFull: full, isSlow: full });
   world.step(server, { kind: "disk-full", full });
 }
 
@@ -122,7 +122,7 @@ function exchangeHeartbeats(world: World, leader: Server): boolean {
 
 function compact(world: World, server: Server, process: Process): void {
   const { core } = process;
-  const { disk, history } = server.directory;
+  const { disk, history } = server.directory!;
   const { commit, durableIndex, snapshotIndex } = core.status();
   const index = Math.min(commit, durableIndex);
   if (index <= snapshotIndex || process.applied < snapshotIndex) return;
@@ -139,6 +139,6 @@ function compact(world: World, server: Server, process: Process): void {
     origin: "local" as const,
   };
   const seqs = core.memberSeqs();
-  disk.snapshot = { ...stored, ...history.cluster, ...core.entryId(index), membership, membershipIndex, seqs };
+  disk.snapshot = { ...stored, ...history.cluster, ...core.entryId(index)!, membership, membershipIndex, seqs };
   world.step(server, { kind: "snapshot-taken", meta: disk.snapshot, compactTo: index });
 }

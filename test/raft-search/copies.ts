@@ -13,7 +13,7 @@ export function rollBack(world: World, server: Server, choice: number): string |
   const older = directory?.copies.filter(({ disk }) => disk.seq < directory.disk.seq) ?? [];
   if (older.length === 0) return "there is no older copy";
   const rolledBack = older
-    .map(({ disk }) => ({ ...directory, disk: copyOf(disk), copies: [], proof: proofAgainst(server, disk) }))
+    .map(({ disk }) => ({ ...directory!, disk: copyOf(disk), copies: [], proof: proofAgainst(server, disk) }))
     .filter((copy) => copy.proof !== undefined && areAllRecognised(world, server, copy));
   if (rolledBack.length === 0) return "cannot be noticed: a quorum has no record of the later state";
   world.crash(server);
@@ -38,18 +38,18 @@ export function resume(world: World, server: Server, choice: number): string | u
   if (directory === undefined || !directory.copies.some(({ disk }) => disk.seq < directory.disk.seq))
     return "there is no older copy";
   const unnoticed = "cannot be noticed: it meets no leader that has a record of the later state";
-  if (leader === undefined || leader === server || leader.directory.history !== directory.history) return unnoticed;
-  const { core } = leader.process;
+  if (leader === undefined || leader === server || leader.directory!.history !== directory.history) return unnoticed;
+  const { core } = leader.process!;
   const seq = core.memberSeqs().find(({ key }) => key === server.key)?.seq ?? 0;
   const known = directory.copies.filter(({ disk }) => disk.seq < seq && disk.hard.term <= core.term);
   if (known.length === 0 || !core.status().membership.members.has(server.key)) return unnoticed;
-  const { disk, ...process } = known[choice % known.length];
+  const { disk, ...process } = known[choice % known.length]!;
   const { cut } = world;
   const pair = [server, leader].map(({ id }) => id);
   world.crash(server);
   world.setCut(pair.flatMap((id) => world.servers.flatMap((other) => (pair.includes(other.id) ? [] : id + other.id))));
   server.directory = { ...directory, disk: copyOf(disk), copies: [], proof: { index: Infinity, seq } };
-  leader.process.isDeaf = false;
+  leader.process!.isDeaf = false;
   world.start(server, process);
   world.settle();
   if (
@@ -65,7 +65,7 @@ export function resume(world: World, server: Server, choice: number): string | u
 
 /** The first committed `check` entry that records a later state than this one. */
 function proofAgainst({ key, directory }: Server, disk: Disk): Directory["proof"] {
-  for (const { kind, index, data } of directory.history.committed) {
+  for (const { kind, index, data } of directory!.history.committed) {
     const told = kind === "check" ? decodeCheck(data).find((one) => one.key === key) : undefined;
     if (told !== undefined && told.seq > disk.seq) return { index, seq: told.seq };
   }
@@ -78,10 +78,11 @@ function areAllRecognised(world: World, server: Server, copy: Directory): boolea
   const members = world.servers
     .map((other) => ({ key: other.key, directory: other === server ? copy : other.directory }))
     .filter(({ directory }) => directory?.history === history);
-  return members.every(({ directory: { proof } }) => {
+  return members.every((member) => {
+    const { proof } = member.directory!;
     if (proof === undefined) return true;
-    const unaware = members.filter(({ directory }) => !holds(history, directory.disk, proof.index));
-    const from = Math.min(...unaware.map(({ directory }) => committedTo(history, directory.disk)));
+    const unaware = members.filter(({ directory }) => !holds(history, directory!.disk, proof.index));
+    const from = Math.min(...unaware.map(({ directory }) => committedTo(history, directory!.disk)));
     // A server without the proof has one of these memberships, now or later. One with the proof does not vote for it.
     const first = history.committed.findLast(({ kind, index }) => kind === "membership" && index <= from)?.index ?? 0;
     return history.memberships.every(

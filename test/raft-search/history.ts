@@ -4,12 +4,11 @@ import { decodeMembership, type Entry, type Membership, type RaftCore } from "..
 /** A broken promise. `rule` is the same for all schedules that break it. */
 export class Violation extends Error {
   override readonly name = "Violation";
+  readonly rule: string;
 
-  constructor(
-    readonly rule: string,
-    detail: string,
-  ) {
+  constructor(rule: string, detail: string) {
     super(`${rule}: ${detail}`);
+    this.rule = rule;
   }
 }
 
@@ -23,6 +22,9 @@ export interface Origin {
 
 /** The oracle of one epoch: what is committed, and who led. It sees only the effects of the cores. */
 export class History {
+  readonly cluster: { readonly clusterId: string; readonly epoch: Epoch };
+  readonly votersExpected: number;
+  readonly origin: Origin | undefined;
   readonly committed: Entry[] = [];
   /** Every membership that any server has appended. */
   readonly memberships: { readonly index: LogIndex; readonly membership: Membership }[] = [];
@@ -35,11 +37,10 @@ export class History {
   readonly #knownIn: Term[] = [];
   readonly #leaders = new Map<Term, string>();
 
-  constructor(
-    readonly cluster: { readonly clusterId: string; readonly epoch: Epoch },
-    readonly votersExpected: number,
-    readonly origin?: Origin,
-  ) {
+  constructor(cluster: History["cluster"], votersExpected: number, origin?: Origin) {
+    this.cluster = cluster;
+    this.votersExpected = votersExpected;
+    this.origin = origin;
     if (origin === undefined) return;
     this.memberships.push(origin);
     this.#onMembership(origin);
@@ -79,12 +80,12 @@ export class History {
   onCommit(boot: string, core: RaftCore, commit: LogIndex): void {
     while (this.commit < commit) {
       const entry = this.#appended.get(`${this.commit + 1}/${core.entryId(this.commit + 1)?.chain}`);
-      this.committed.push(entry);
+      this.committed.push(entry!);
       this.#knownIn.push(core.term);
-      if (entry.kind === "membership")
-        this.#onMembership({ index: entry.index, membership: decodeMembership(entry.data) });
-      if (entry.kind === "command" && !this.isFormed)
-        throw new Violation("no write is committed before the expected voters", `${boot} commits ${entry.index}`);
+      if (entry!.kind === "membership")
+        this.#onMembership({ index: entry!.index, membership: decodeMembership(entry!.data) });
+      if (entry!.kind === "command" && !this.isFormed)
+        throw new Violation("no write is committed before the expected voters", `${boot} commits ${entry!.index}`);
     }
     const known = this.at(commit);
     if (known !== undefined && core.entryId(commit)?.chain !== known.chain)

@@ -3,7 +3,7 @@ import { CLUSTER_VERSION_MAX, type Clock } from "../../src/base/index.ts";
 import { admit } from "../../src/cluster/admission.ts";
 import { Autopilot, type AutopilotSettings } from "../../src/cluster/index.ts";
 import { WAS_REMOVED } from "../../src/cluster/join-wire.ts";
-import type { StoredState } from "../../src/node/index.ts";
+import type { RaftNode, StoredState } from "../../src/node/index.ts";
 import { EMPTY_MEMBERSHIP, type MembershipChange, type RequestOutcome } from "../../src/raft/index.ts";
 import { bootstrappedDisk, CLUSTER_ID, EPOCH, type Disk } from "../../src/raft/testing/fixtures.ts";
 import { History } from "./history.ts";
@@ -40,7 +40,7 @@ export function createWorld(schedule: Schedule, trace?: World["trace"]): World {
   for (const _ of ["election", "check"]) {
     world.copyDirectories();
     world.now += 2001;
-    world.step(world.servers[0], { kind: "tick" });
+    world.step(world.servers[0]!, { kind: "tick" });
     world.settle();
   }
   return world;
@@ -48,9 +48,9 @@ export function createWorld(schedule: Schedule, trace?: World["trace"]): World {
 
 function bootstrap(world: World, voters: number): void {
   const [founder] = world.servers;
-  const { identity, first } = createCluster(founder.member, "", [], voters);
+  const { identity, first } = createCluster(founder!.member, "", [], voters);
   world.history = new History({ clusterId: identity.clusterId, epoch: identity.epoch }, voters);
-  founder.directory = { history: world.history, disk: diskOf(first), copies: [] };
+  founder!.directory = { history: world.history, disk: diskOf(first), copies: [] };
 }
 
 function form(world: World, voters: number): void {
@@ -74,10 +74,11 @@ function diskOf({ hard, base, entries, seq }: StoredState): Disk {
 /** An empty server asks the leader for admission, which also replaces its former member. It starts once admitted. */
 export function askForAdmission(world: World, server: Server, leader: Server): void {
   const { member } = server;
-  const { history } = leader.directory;
-  const node = {
+  const { history } = leader.directory!;
+  const node: Pick<RaftNode, "status" | "change"> = {
     status: () => leader.status(world.now),
-    change: (request, _deadline, done) => world.request(leader, { kind: "change", ...request }, done),
+    change: (request, _deadline, done) =>
+      world.request(leader, { kind: "change", ...request }, done as (outcome: RequestOutcome) => void),
   };
   const options = { node, identity: history.cluster, clock: { now: () => world.now } } as Parameters<typeof admit>[0];
   admit(options, { member, formerCluster: "" }, (answer) => {
@@ -93,7 +94,7 @@ export function askForAdmission(world: World, server: Server, leader: Server): v
 
 /** Promotes a learner, or demotes a voter. */
 export function flipOf(leader: Server, { key }: Server): MembershipChange {
-  return { kind: leader.process.core.status().membership.voters.includes(key) ? "demote" : "promote", key };
+  return { kind: leader.process!.core.status().membership.voters.includes(key) ? "demote" : "promote", key };
 }
 
 function startAutopilot(world: World, server: Server, voters: number): Autopilot {
@@ -102,10 +103,10 @@ function startAutopilot(world: World, server: Server, voters: number): Autopilot
     now: () => world.now,
     wall: () => world.now,
     at: (at, task) => {
-      process.timers.push({ at, task });
+      process!.timers.push({ at, task });
       return { cancel: () => undefined };
     },
-    defer: (task) => process.timers.push({ at: world.now, task }),
+    defer: (task) => process!.timers.push({ at: world.now, task }),
   };
   const ask = async (event: object) => {
     const { kind } = await new Promise<RequestOutcome>((resolve) => world.request(server, event, resolve));

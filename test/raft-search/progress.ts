@@ -52,7 +52,7 @@ export function checkRepair(world: World): boolean {
 
 /** One step of the repair. True: all servers are voters, and have the leader's log. */
 function bringBack(world: World, leader: Server): boolean {
-  const { membership, committedMembership, commit, lastIndex } = leader.process.core.status();
+  const { membership, committedMembership, commit, lastIndex } = leader.process!.core.status();
   const missing = world.servers.filter(({ key }) => !membership.voters.includes(key));
   for (const server of world.servers) {
     const { directory, key } = server;
@@ -79,16 +79,16 @@ function heal(world: World, servers: readonly Server[]): void {
 
 function currentLeader(world: World): Server | undefined {
   return world.servers.find(
-    ({ process, directory }) => process?.core.leadingTerm !== undefined && directory.history === world.history,
+    ({ process, directory }) => process?.core.leadingTerm !== undefined && directory!.history === world.history,
   );
 }
 
 /** Whether the intact ones are a quorum of the committed membership, and of each later one that any of them has. */
 function areQuorum({ history }: World, servers: readonly Server[]): boolean {
   const intact = servers.filter((server) => server.isIntactIn(history) && server.process !== undefined);
-  const committed = history.membership ?? history.memberships[0];
+  const committed = history.membership ?? history.memberships[0]!;
   const later = intact
-    .map(({ process }) => process.core.status())
+    .map(({ process }) => process!.core.status())
     .filter(({ membershipIndex }) => membershipIndex > committed.index);
   return [committed, ...later].every(({ membership }) =>
     hasQuorum(membership, (voter) => intact.some(({ key }) => key === voter)),
@@ -96,7 +96,7 @@ function areQuorum({ history }: World, servers: readonly Server[]): boolean {
 }
 
 function newestFirst({ servers, history }: World): readonly Server[] {
-  const lastOf = ({ directory: { disk } }: Server) => disk.entries.at(-1) ?? disk.base;
+  const lastOf = ({ directory }: Server) => directory!.disk.entries.at(-1) ?? directory!.disk.base;
   return servers
     .filter(({ directory }) => directory?.history === history)
     .toSorted((a, b) => lastOf(b).term - lastOf(a).term || lastOf(b).index - lastOf(a).index);

@@ -50,7 +50,7 @@ export function runSchedule(schedule: Schedule, { tally = new Tally(), trace }: 
   } catch (cause) {
     const { message, stack } = cause as Error;
     if (cause instanceof Violation) return { rule: cause.rule, message };
-    return { rule: `nothing throws: ${message.replaceAll(/\d+/g, "N")}`, message: stack };
+    return { rule: `nothing throws: ${message.replaceAll(/\d+/g, "N")}`, message: stack ?? message };
   }
 }
 
@@ -59,7 +59,7 @@ function play(world: World, round: Round, tally: Tally): void {
   world.trace?.(`== ${action} ${at}`);
   if (cut !== undefined) world.setCut(cut);
   const server = world.servers.find(({ id }) => id === at);
-  const skipped = ACTS[action](world, server, round);
+  const skipped = ACTS[action](world, server!, round);
   if ((FAULTS as readonly string[]).includes(action))
     tally.add(skipped === undefined ? `executed: ${action}` : `skipped: ${action}, ${skipped}`);
   world.settle(hops, choice);

@@ -95,7 +95,7 @@ function drawCut(random: Prng, ids: readonly string[]): readonly string[] {
   const links = ids.flatMap((from, at) => ids.slice(at + 1).map((to) => from + to));
   if (random.chance(0.3)) return links.filter(() => random.chance(0.3));
   const side = ids.filter(() => random.chance(0.5));
-  return links.filter((link) => side.includes(link[0]) !== side.includes(link[1]));
+  return links.filter((link) => side.includes(link[0]!) !== side.includes(link[1]!));
 }
 
 /** One line for each step. {@link parseSchedule} reads it, so that a failure can be kept as a test. */
@@ -124,14 +124,14 @@ export function parseSchedule(text: string): Schedule {
     .trim()
     .split(/[\n;]/)
     .map((line) => line.trim());
-  const [, voters, size, start, promoter] = matched(HEAD, head);
+  const [, voters, size, start, promoter] = matched(HEAD, head!);
   const isRepaired = steps.at(-1) === "repair";
   if (isRepaired) steps.pop();
   const healed = /^heal only ([a-e]+)$/.exec(steps.at(-1) ?? "")?.[1] ?? "";
   if (healed !== "") steps.pop();
   const rounds = steps.map((step) => {
     const [, cut, action, at, choice = "0", hops] = matched(ROUND, step);
-    if (IDS.indexOf(at) >= Number(size)) throw new SyntaxError(`There is no such server: "${step}"`);
+    if (IDS.indexOf(at!) >= Number(size)) throw new SyntaxError(`There is no such server: "${step}"`);
     return {
       ...(cut === undefined ? {} : { cut: cut === "none" ? [] : cut.split(" ") }),
       action,

@@ -11,7 +11,7 @@ export interface Directory {
   /** Its earlier states, and the process that ran then. */
   readonly copies: { readonly disk: Disk; readonly boot: string; readonly startSeq: number }[];
   /** Set once it was replaced by an older copy: the index of the `check` entry that proves this, and its number. */
-  proof?: { readonly index: LogIndex; readonly seq: number };
+  proof?: { readonly index: LogIndex; readonly seq: number } | undefined;
   isRemoved?: boolean;
 }
 
@@ -42,6 +42,7 @@ export interface Process {
 
 /** A host. Without a directory it is empty, and waits to be admitted. */
 export class Server {
+  readonly id: string;
   incarnation: string;
   directory: Directory | undefined;
   process: Process | undefined;
@@ -51,10 +52,8 @@ export class Server {
    */
   lostRead: number | undefined;
 
-  constructor(
-    readonly id: string,
-    incarnation: string,
-  ) {
+  constructor(id: string, incarnation: string) {
+    this.id = id;
     this.incarnation = incarnation;
   }
 
@@ -72,7 +71,7 @@ export class Server {
   }
 
   status(now: number): NodeStatus {
-    const core = this.process.core.status();
+    const core = this.process!.core.status();
     return { condition: { kind: "running" }, core, isDiskFull: false, self: this.key, leaderCommit: core.commit, now };
   }
 }

@@ -17,8 +17,8 @@ function* smallerThan(schedule: Schedule): Generator<Schedule> {
   const last = IDS[size - 1];
   if (size > 2 && rounds.every(({ at }) => at !== last)) {
     const without = (round: Round): Round =>
-      round.cut === undefined ? round : { ...round, cut: round.cut.filter((link) => !link.includes(last)) };
-    const fewer = { size: size - 1, voters: Math.min(voters, size - 1), healed: healed.replace(last, "") };
+      round.cut === undefined ? round : { ...round, cut: round.cut.filter((link) => !link.includes(last!)) };
+    const fewer = { size: size - 1, voters: Math.min(voters, size - 1), healed: healed.replace(last!, "") };
     yield { ...schedule, ...fewer, rounds: rounds.map(without) };
   }
   if (schedule.promoter !== "operator") yield { ...schedule, promoter: "operator" };
@@ -30,6 +30,6 @@ function* plainerThan(round: Round): Generator<Round> {
   const { cut, hops, ...rest } = round;
   if (hops !== undefined) yield { ...rest, ...(cut === undefined ? {} : { cut }) };
   if (cut !== undefined) yield { ...rest, ...(hops === undefined ? {} : { hops }) };
-  for (const link of cut ?? []) yield { ...round, cut: cut.filter((other) => other !== link) };
+  for (const link of cut ?? []) yield { ...round, cut: cut!.filter((other) => other !== link) };
   if (round.choice !== 0) yield { ...round, choice: 0 };
 }

@@ -55,7 +55,7 @@ export function recover(world: World, server: Server): string | undefined {
     identity: { clusterId, epoch, nodeId: server.id, incarnation: server.incarnation, peerSecret: "" },
     member,
     term: disk.hard.term,
-    clusterVersion: old.clusterVersion,
+    clusterVersion: old!.clusterVersion,
     random: () => prng.float(),
   });
   frozen.release();

@@ -19,7 +19,7 @@ interface Delivery {
 export class World {
   readonly servers: readonly Server[];
   /** The newest epoch. */
-  history: History;
+  history!: History;
   now = 0;
   /** Runs for each new process. */
   onStart: (server: Server) => void = () => undefined;
@@ -43,7 +43,7 @@ export class World {
   leader(choice = 0): Server | undefined {
     const leaders = this.servers
       .filter(({ process }) => process?.core.leadingTerm !== undefined)
-      .toSorted((a, b) => b.process.core.term - a.process.core.term);
+      .toSorted((a, b) => b.process!.core.term - a.process!.core.term);
     return leaders[choice % leaders.length];
   }
 
@@ -99,7 +99,7 @@ export class World {
   crash(server: Server): void {
     const boot = server.process?.boot;
     if (boot === undefined) return;
-    [server.lostRead] = server.process.readFloors.keys();
+    [server.lostRead] = server.process!.readFloors.keys();
     server.process = undefined;
     this.#connect(boot);
   }
@@ -113,15 +113,15 @@ export class World {
 
   read(server: Server): void {
     const { process, directory } = server;
-    const request = process.nextRead++;
-    process.readFloors.set(request, directory.history.commit);
+    const request = process!.nextRead++;
+    process!.readFloors.set(request, directory!.history.commit);
     this.step(server, { kind: "read", request });
   }
 
   /** Asks for a change or a transfer, and tells `done` its outcome. */
   request(server: Server, event: object, done: (outcome: RequestOutcome) => void = () => undefined): void {
     const request = 1_000_000 + (this.#serial += 1);
-    server.process.answers.set(request, done);
+    server.process!.answers.set(request, done);
     this.step(server, { ...event, request } as Happening);
   }
 
@@ -132,21 +132,21 @@ export class World {
     const effects = process.core.step({ ...event, now: this.now });
     process.wakeAt = effects.nextWake;
     if (effects.persist !== undefined) process.pending.push(effects.persist);
-    directory.history.onAppended(effects.persist?.append ?? []);
+    directory!.history.onAppended(effects.persist?.append ?? []);
     for (const { message, after = 0 } of effects.send) {
       this.#checkRecipient(server, message);
       if (after > process.ticket) process.held.push({ message, after });
       else this.#send(server, message.to, { kind: "receive", message });
     }
-    this.#judge(process, directory, effects);
+    this.#judge(process, directory!, effects);
     for (const { to, session, term } of effects.sendSnapshot) {
-      const meta = { ...directory.disk.snapshot, origin: "received" as const };
+      const meta = { ...directory!.disk.snapshot!, origin: "received" as const };
       const ok = this.#send(server, to, { kind: "snapshot-received", from: server.key, term, session, meta });
       this.step(server, { kind: "snapshot-sent", to, session, ok });
     }
     if (effects.load !== undefined) {
       const { from, to } = effects.load;
-      const entries = directory.disk.entries.filter(({ index }) => index >= from && index < to);
+      const entries = directory!.disk.entries.filter(({ index }) => index >= from && index < to);
       this.step(server, { kind: "entries-loaded", entries });
     }
     for (const { request, outcome } of effects.done) process.answers.get(request)?.(outcome);
@@ -159,12 +159,12 @@ export class World {
     for (let hop = 0; hop < hops; hop += 1) {
       if (hop > HOPS_MAX) throw new Violation("messages come to rest", `${HOPS_MAX} at one instant`);
       for (const server of this.servers) this.#sync(server);
-      const open = this.#queue.filter(({ to }) => !to.process.isDeaf);
+      const open = this.#queue.filter(({ to }) => !to.process!.isDeaf);
       if (open.length === 0) return;
       const link = random?.pick(open) ?? open[0];
-      const at = this.#queue.findIndex(({ from, to }) => from === link.from && to === link.to);
-      const [{ from, to, event }] = this.#queue.splice(at, 1);
-      if (event.kind === "hello") to.process.greeted.add(from);
+      const at = this.#queue.findIndex(({ from, to }) => from === link!.from && to === link!.to);
+      const { from, to, event } = this.#queue.splice(at, 1)[0]!;
+      if (event.kind === "hello") to.process!.greeted.add(from);
       this.step(to, event);
     }
   }
@@ -188,15 +188,15 @@ export class World {
   /** Remembers the present state of each directory, for later rollbacks. */
   copyDirectories(): void {
     for (const { directory, process } of this.servers) {
-      if (process === undefined || directory.copies.at(-1)?.disk.seq === directory.disk.seq) continue;
-      directory.copies.push({ disk: copyOf(directory.disk), boot: process.boot, startSeq: process.startSeq });
+      if (process === undefined || directory!.copies.at(-1)?.disk.seq === directory!.disk.seq) continue;
+      directory!.copies.push({ disk: copyOf(directory!.disk), boot: process.boot, startSeq: process.startSeq });
     }
   }
 
   #judge({ core, boot, readFloors }: Process, { history, proof }: Directory, effects: Effects): void {
     for (const { request, index } of effects.reads) {
       const floor = readFloors.get(request);
-      if (index < floor)
+      if (index < floor!)
         throw new Violation("a read sees every earlier commit", `${boot} reads at ${index} < ${floor}`);
     }
     for (const { request } of [...effects.reads, ...effects.done]) readFloors.delete(request);
@@ -214,10 +214,10 @@ export class World {
   #checkRecipient({ process, directory }: Server, { to, kind }: Message): void {
     const copy = this.servers.find(({ key }) => key === to);
     const proof = copy?.directory?.proof;
-    if (proof === undefined || kind === "replaced" || !process.greeted.has(copy)) return;
-    const chain = directory.history.at(proof.index)?.chain;
-    if (chain !== undefined && process.core.entryId(proof.index)?.chain === chain)
-      throw new Violation("a known copy takes no part", `${process.boot} sends ${kind} to ${copy.process.boot}`);
+    if (proof === undefined || kind === "replaced" || !process!.greeted.has(copy!)) return;
+    const chain = directory!.history.at(proof.index)?.chain;
+    if (chain !== undefined && process!.core.entryId(proof.index)?.chain === chain)
+      throw new Violation("a known copy takes no part", `${process!.boot} sends ${kind} to ${copy!.process!.boot}`);
   }
 
   /** As the agent does: a rolled-back server gives up its directory, and a removed one records that. */
@@ -228,12 +228,12 @@ export class World {
     }
     if (seen.kind !== "distrusted") return;
     if (seen.reason === "rolled-back") this.wipe(server);
-    else server.directory.isRemoved = true;
+    else server.directory!.isRemoved = true;
   }
 
   /** False: there is no connection. */
   #send(from: Server, key: MemberKey, event: Happening): boolean {
-    const to = this.servers.find(({ id }) => id === key[0]);
+    const to = this.servers.find(({ id }) => id === key[0])!;
     if (to.key !== key || from.process?.greeted.has(to) !== true) return false;
     this.#queue.push({ from, to, event });
     return true;
@@ -248,19 +248,19 @@ export class World {
           from !== to &&
           from.process !== undefined &&
           to.process !== undefined &&
-          from.directory.history === to.directory.history &&
+          from.directory!.history === to.directory!.history &&
           !this.isCut(from, to);
         if (isUp === this.isLinked(from, to)) continue;
         const { key, process } = from;
         if (isUp) {
           this.#links.add(from.id + to.id);
-          const hello = { key, boot: process.boot, seq: process.startSeq, commandVersion: CLUSTER_VERSION_MAX };
+          const hello = { key, boot: process!.boot, seq: process!.startSeq, commandVersion: CLUSTER_VERSION_MAX };
           this.#queue.push({ from, to, event: { kind: "hello", version: "1", ...hello } });
         } else {
           this.#links.delete(from.id + to.id);
           this.#queue = this.#queue.filter((delivery) => delivery.from !== from || delivery.to !== to);
           to.process?.greeted.delete(from);
-          downs.push({ from, to, event: { kind: "peer-down", key, boot: process?.boot ?? diedBoot } });
+          downs.push({ from, to, event: { kind: "peer-down", key, boot: process?.boot ?? diedBoot! } });
         }
       }
     }
@@ -270,10 +270,10 @@ export class World {
   #sync(server: Server): void {
     const { process, directory } = server;
     while (process !== undefined && !process.isSlow && process.pending.length > 0) {
-      const persist = process.pending.shift();
-      writeToDisk(directory.disk, persist);
+      const persist = process.pending.shift()!;
+      writeToDisk(directory!.disk, persist);
       process.ticket = persist.ticket;
-      this.step(server, { kind: "persisted", ticket: persist.ticket, seq: directory.disk.seq });
+      this.step(server, { kind: "persisted", ticket: persist.ticket, seq: directory!.disk.seq });
       if (persist.reset !== undefined) {
         process.applied = persist.reset.index;
         this.step(server, { kind: "snapshot-installed", index: process.applied });

@@ -111,6 +111,8 @@ export const WANTED_MARKS = [
   "memory snapshot resumed",
   "memory snapshot recognised",
   "served while a minority stayed down",
+  "instance expired",
+  "writes handed to the leader",
 ] as const;
 
 export type Mark = (typeof WANTED_MARKS)[number];

@@ -15,7 +15,7 @@ import {
   type RaftNode,
   type StateMachine,
 } from "../../src/node/index.ts";
-import type { CoreStatus, Entry, Message, SnapshotMeta } from "../../src/raft/index.ts";
+import type { CoreStatus, Entry, Message } from "../../src/raft/index.ts";
 import { watchOwnRemoval } from "../../src/cluster/index.ts";
 import { startAutopilot } from "./life/autopilot.ts";
 import { SimulatedTransport } from "./network/simulated-transport.ts";
@@ -412,7 +412,7 @@ export class Process implements Running {
     return this.full !== undefined && index % every === 0 ? this.#konsul?.answersDigest() : undefined;
   }
 
-  *#endRestore(meta: SnapshotMeta): Steps {
+  *#endRestore(meta: Parameters<StateMachine["restoreSteps"]>[0]): Steps {
     const { machine } = this;
     const { oracle, marks } = this.#world;
     yield* machine.restoreSteps(meta);
@@ -437,7 +437,7 @@ export class Process implements Running {
           result,
           at: this.#world.scheduler.now,
         });
-        if (this.full !== undefined) this.#world.ledger.onApplied(entry, result);
+        if (this.full !== undefined) this.#world.ledger.onApplied(entry, result, this.full.fsm);
         this.#world.onApplied(entry, result);
         return result;
       },

@@ -11,6 +11,7 @@ import type { Marks } from "./marks.ts";
 import type { Network } from "./network/network.ts";
 import type { Observed, Oracle } from "./oracle.ts";
 import type { Ledger } from "./registry/ledger.ts";
+import type { Members } from "./registry/member-calls.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { SwarmOptions } from "./swarm.ts";
 import type { Trace } from "./trace.ts";
@@ -80,6 +81,7 @@ export interface Stage {
   readonly oracle: Oracle;
   readonly ledger: Ledger;
   readonly network: Network;
+  readonly hosts: Members["hosts"];
   readonly clusterId: ClusterId;
   readonly epoch: Epoch;
   /** Undefined: the operator hands out identities, and adds the members. */

@@ -243,7 +243,7 @@ export class World implements Stage {
     if (host.isRolledBack || host.healedKey === host.key) this.marks.hit("folder put back was told");
     else if (host.log.isBroken) this.marks.hit("fsync failed");
     else if (host.isMarred) this.marks.hit("damaged log not trusted");
-    else if (host.isWrittenAnew) this.marks.hit("folder written anew was told");
+    else if (host.isWrittenAnew) this.marks.add("folder written anew was told", 1);
     else this.fail("only broken disks are distrusted", `${host.key}: ${reason}`);
   }
 

@@ -1,6 +1,6 @@
 import { memberKey } from "../../base/index.ts";
 import type { KonsulFsm } from "../../fsm/index.ts";
-import type { Identity, Member, SnapshotDraft } from "../../node/index.ts";
+import type { Identity, Member, SnapshotDraft, StateMachine } from "../../node/index.ts";
 import { chainStart, EMPTY_MEMBERSHIP } from "../../raft/index.ts";
 
 /**
@@ -12,7 +12,8 @@ const INDEX_GAP = 2 ** 40;
 
 export interface Survivor {
   /** The state after the survivor's whole log. It is advanced to the index of the snapshot. */
-  readonly machine: Pick<KonsulFsm, "appliedIndex" | "stateIndex" | "appliedTime" | "skipTo" | "freeze" | "stateHash">;
+  readonly machine: Pick<KonsulFsm, "appliedIndex" | "stateIndex" | "appliedTime" | "skipTo" | "stateHash"> &
+    Pick<StateMachine, "freeze">;
   /** The survivor in the new epoch, with its new incarnation. */
   readonly identity: Identity;
   /** The survivor's record in the old membership, with its new public key. */
@@ -27,7 +28,7 @@ export interface Survivor {
 export interface RecoveredSnapshot {
   readonly draft: SnapshotDraft;
   /** The content. The caller releases it. */
-  readonly frozen: ReturnType<KonsulFsm["freeze"]>;
+  readonly frozen: ReturnType<StateMachine["freeze"]>;
 }
 
 /** Builds the first snapshot of a recovered cluster, whose only member is the survivor. It does no I/O. */

@@ -31,6 +31,8 @@ const KEYS: Questions<KvQueries, "moment" | "hasChangedSince" | "range" | "keys"
   names: (kv) => [...kv.names({ prefix: ALL })],
   view: (kv) => Array.from(kv.names({ prefix: ALL }), (key) => kv.view(key)?.modifyIndex),
   views: (kv) => Array.from(kv.views({ prefix: ALL, limit: 3 }), pairOfView),
+  createIndexes: (kv) => [...kv.createIndexes({})],
+  bytesIn: (kv) => kv.bytesIn({}),
   countIn: (kv) => kv.countIn({}),
   count: (kv) => kv.count(ALL, LIMIT),
   indexOf: (kv) => ["k/0", "k/1", "k/2", "k/3", ABSENT].map((key) => kv.indexOf(utf8(key))),
@@ -43,7 +45,7 @@ const SERVICES: Questions<ServiceQueries> = {
   list: (services) => [...services.list()],
 };
 
-const REGISTRY: Questions<RegistryQueries, "onChange" | "moment"> = {
+const REGISTRY: Questions<RegistryQueries, "onChange" | "moment" | "caches"> = {
   rows: (registry) => [...registry.rows.all()],
   isConverted: (registry) => registry.isConverted,
   node: (registry) => namesOf(registry).map((name) => registry.node(name.toUpperCase())),
@@ -55,6 +57,7 @@ const REGISTRY: Questions<RegistryQueries, "onChange" | "moment"> = {
   instance: (registry) => placedOf(registry).map(({ service, instance }) => registry.instance(service, instance)),
   instanceOn: (registry) => placedOf(registry).map(({ node, id }) => registry.instanceOn(node, id)),
   instancesOn: (registry) => namesOf(registry).map((name) => registry.instancesOn(name)),
+  copiesFrom: (registry) => namesOf(registry).map((name) => registry.copiesFrom(name)),
   instancesOf: (registry) => registry.serviceNames().map((name) => registry.instancesOf(name)),
   instancesAt: (registry) => placedOf(registry).map(({ address }) => registry.instancesAt(address)),
   serviceNames: (registry) => registry.serviceNames(),
@@ -90,6 +93,7 @@ const SESSIONS: Questions<SessionQueries, "onChange" | "moment"> = {
       .list()
       .toArray()
       .map(({ id }) => sessions.keysOf(id)),
+  isFull: (sessions) => Array.from(sessions.list(), ({ id }) => sessions.isFull(id, utf8(ABSENT))),
   count: (sessions) => sessions.count,
 };
 
@@ -101,6 +105,7 @@ const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version" | "revoked
   identify: (acl) => acl.tokens().map(([, { secretHash }]) => acl.identify(secretHash)),
   identityOf: (acl) => acl.tokens().map(([accessor]) => acl.identityOf(accessor)),
   rowsFor: (acl) => acl.tokens().map(([accessor]) => acl.rowsFor(accessor)),
+  rowsWithout: (acl) => acl.tokens().map(([accessor]) => acl.rowsWithout(accessor)),
   anonymous: (acl) => acl.anonymous(),
   policy: (acl) => acl.policies().map(([name]) => acl.policy(name)),
   policies: (acl) => acl.policies(),
@@ -133,6 +138,7 @@ const ACCESS: Questions<AclQueries, "onChange" | "moment" | "version" | "revoked
 
 const LEASES: Questions<LeaseQueries, "onChange"> = {
   count: (leases) => leases.count,
+  keyCountOf: (leases) => Array.from(leases.list(), ({ id }) => leases.keyCountOf(id)),
   list: (leases) => leases.list().toArray(),
   get: (leases) =>
     leases
@@ -155,38 +161,47 @@ type Commands =
   | "restorePart"
   | "restoreEnd"
   | "restoreSteps"
-  | "onRestored";
+  | "onRestored"
+  | "onGrowth"
+  | "freezeForBackup"
+  | "cancelBackups";
+
+/** These need an idempotency key, and a state does not list its keys. The state hash covers their rows. */
+type ByOnceKey = "hasResultOf" | "writeIndexOf";
 
 /** The change feed is a window on what this process saw. */
-const STATE: Questions<KonsulFsm, Commands | "freeze" | "changes" | "hasChangedSince" | "logIndexOf" | "readOnlyTxn"> =
-  {
-    appliedIndex: (fsm) => fsm.appliedIndex,
-    stateIndex: (fsm) => fsm.stateIndex,
-    appliedTime: (fsm) => fsm.appliedTime,
-    dateOf: (fsm) => fsm.dateOf(0),
-    stateHash: (fsm) => fsm.stateHash(),
-    stateBytes: (fsm) => fsm.stateBytes(),
-    stagedBytes: (fsm) => fsm.stagedBytes(),
-    keyCount: (fsm) => fsm.keyCount(),
-    restoreProgress: (fsm) => fsm.restoreProgress(),
-    kv: ({ kv }) => ask(KEYS, kv),
-    services: ({ services }) => ask(SERVICES, services),
-    // At cluster version 1 these tables are no replicated ones.
-    registry: ({ registry }) => registry.isConverted && ask(REGISTRY, registry),
-    sessions: ({ sessions }) => ask(SESSIONS, sessions),
-    leases: ({ leases }) => ask(LEASES, leases),
-    acl: ({ acl }) => ask(ACCESS, acl),
-    datacenters: ({ datacenters }) => datacenters.list(),
-    events: ({ events }) => events.list(),
-    queries: ({ queries }) => [[...queries.list()], ["a", "AB", "abc", "b"].map((name) => queries.resolve(name))],
-    settings: (fsm) => fsm.settings("autopilot"),
-    settingsRow: (fsm) => [INDEX_OFFSET, LAST_RESTORE, RESTORED_AT].map((name) => fsm.settingsRow(name)),
-    erasures: (fsm) => fsm.erasures(),
-    indexUnder: (fsm) => resultOf(fsm.indexUnder(ALL)),
-    keysChangedAt: (fsm) => fsm.keysChangedAt,
-    // That of access control is asked for above.
-    indexOf: (fsm) => (["sessions", "events", "queries"] as const).map((all) => fsm.indexOf({ all })),
-  };
+const STATE: Questions<
+  KonsulFsm,
+  Commands | ByOnceKey | "freeze" | "changes" | "hasChangedSince" | "logIndexOf" | "readOnlyTxn"
+> = {
+  appliedIndex: (fsm) => fsm.appliedIndex,
+  stateIndex: (fsm) => fsm.stateIndex,
+  appliedTime: (fsm) => fsm.appliedTime,
+  dateOf: (fsm) => fsm.dateOf(0),
+  stateHash: (fsm) => fsm.stateHash(),
+  stateBytes: (fsm) => fsm.stateBytes(),
+  stagedBytes: (fsm) => fsm.stagedBytes(),
+  tableSizes: (fsm) => fsm.tableSizes().map(({ name, sizeBytes }) => [name, sizeBytes]),
+  keyCount: (fsm) => fsm.keyCount(),
+  restoreProgress: (fsm) => fsm.restoreProgress(),
+  kv: ({ kv }) => ask(KEYS, kv),
+  services: ({ services }) => ask(SERVICES, services),
+  // At cluster version 1 these tables are no replicated ones.
+  registry: ({ registry }) => registry.isConverted && ask(REGISTRY, registry),
+  sessions: ({ sessions }) => ask(SESSIONS, sessions),
+  leases: ({ leases }) => ask(LEASES, leases),
+  acl: ({ acl }) => ask(ACCESS, acl),
+  datacenters: ({ datacenters }) => datacenters.list(),
+  events: ({ events }) => events.list(),
+  queries: ({ queries }) => [[...queries.list()], ["a", "AB", "abc", "b"].map((name) => queries.resolve(name))],
+  settings: (fsm) => fsm.settings("autopilot"),
+  settingsRow: (fsm) => [INDEX_OFFSET, LAST_RESTORE, RESTORED_AT].map((name) => fsm.settingsRow(name)),
+  erasures: (fsm) => fsm.erasures(),
+  indexUnder: (fsm) => resultOf(fsm.indexUnder(ALL)),
+  keysChangedAt: (fsm) => fsm.keysChangedAt,
+  // That of access control is asked for above.
+  indexOf: (fsm) => (["sessions", "events", "queries"] as const).map((all) => fsm.indexOf({ all })),
+};
 
 /** All that a state answers, by the names of the questions. */
 export function answersOf(fsm: KonsulFsm): Answers {

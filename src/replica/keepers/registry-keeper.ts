@@ -196,6 +196,7 @@ export class RegistryKeeper {
     if (this.leading.term === undefined) return;
     if (change.isReset) return this.#reload();
     for (const { key, row } of change.checks) {
+      // planted: instances-without-time
       if (row !== undefined && this.#isTimed(row)) this.#leases.set(key, row.definition.ttlMs, row);
       else this.#leases.delete(key);
     }

@@ -21,6 +21,7 @@ export function startOldEpoch(old: World, world: World, host: Host): void {
   };
   const ignore = (): void => undefined;
   const stage: Stage = {
+    hosts: [],
     options: { ...options, machine: options.machine === "tiny" ? "tiny" : "konsul", life: undefined },
     scheduler,
     marks,

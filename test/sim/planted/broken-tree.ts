@@ -6,7 +6,10 @@ import type { Bug } from "./bugs.ts";
 const ROOT = join(import.meta.dir, "..", "..", "..");
 
 /** Runs `use` with a copy of the sources that has this bug. */
-export async function inBrokenTree<T>(bug: Bug, use: (folder: string) => Promise<T>): Promise<T> {
+export async function inBrokenTree<T>(
+  bug: Pick<Bug, "name" | "change">,
+  use: (folder: string) => Promise<T>,
+): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), "konsul-planted-"));
   try {
     for (const part of ["src", "test/sim", "test/linearizability", "test/fuzz.ts", "package.json", "tsconfig.json"]) {

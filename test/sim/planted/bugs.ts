@@ -234,6 +234,12 @@ export const BUGS: readonly Bug[] = [
     caughtBy: { scenario: "a machine outlives the leader that knew of it" },
   },
   {
+    name: "instances-without-time",
+    breaks: "an instance expires only when its TTL has passed without a heartbeat",
+    change: (line) => line.replace("ttlMs", "ttlMs / 10"),
+    caughtBy: { seed: 4 },
+  },
+  {
     name: "guessed-from-rows",
     breaks: "a state that began with a snapshot knows what it is, also without services",
     change: (line) => line.replace("this.marks.isKept", "this.registry.tables.marks.table.size > 0"),

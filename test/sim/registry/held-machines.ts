@@ -19,7 +19,11 @@ const REPORT_MS_MAX = 1000;
 /** Calls a method of another member, at most once. */
 export type CallAny = (
   to: MemberKey,
-  request: { readonly method: "propose" | "machines"; readonly body: Uint8Array; readonly timeoutMs: number },
+  request: {
+    readonly method: "propose" | "neighbour" | "machines";
+    readonly body: Uint8Array;
+    readonly timeoutMs: number;
+  },
   done: (answer: MemberCallOutcome) => void,
 ) => void;
 
@@ -77,6 +81,7 @@ export function holdMachines({ replica, clock, callMember, ledger, now }: Holder
     clock,
     replica,
     sessions: () => [...sessions],
+    mayTakeOver: async () => true,
     awakeNow: () => clock.now(),
     reportToLeader: async (report) => {
       const sentAt = now();

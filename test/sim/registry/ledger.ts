@@ -1,5 +1,12 @@
 import { fromUtf8 } from "../../../src/base/index.ts";
-import { decodeCommand, SERF_HEALTH, type Change, type Command, type FsmResult } from "../../../src/fsm/index.ts";
+import {
+  decodeCommand,
+  SERF_HEALTH,
+  type Change,
+  type Command,
+  type FsmResult,
+  type KonsulFsm,
+} from "../../../src/fsm/index.ts";
 import type { Entry } from "../../../src/raft/index.ts";
 import type { Fail } from "../invariants/reporter.ts";
 import type { Marks } from "../marks.ts";
@@ -147,14 +154,7 @@ export class Ledger {
   /** Called for the changes of any process, as they are the same everywhere. */
   onChange(change: Change): void {
     if (change.kind !== "put") return;
-    // Only the first node to apply a change counts; a lagging node reports old ones.
-    const isFirst = change.index > this.#appliedIndex;
-    if (isFirst && change.table === "services" && change.row.status === "critical") {
-      const instance = fromUtf8(change.key);
-      const lease = this.#instances.get(instance);
-      if (lease !== undefined) this.#checkNotEarly("instance", instance, { ...lease, endedAt: this.#options.now() });
-    }
-    if (change.table !== "kv" || !fromUtf8(change.key).startsWith("once/")) return;
+    if (!fromUtf8(change.key).startsWith("once/")) return;
     const value = fromUtf8(change.row.value);
     const before = this.#effects.get(value) ?? change.index;
     if (before !== change.index) {
@@ -164,12 +164,13 @@ export class Ledger {
   }
 
   /** Judges each committed entry once, at the first node that applies it. */
-  onApplied(entry: Entry, result: unknown): void {
+  onApplied(entry: Entry, result: unknown, fsm: KonsulFsm): void {
     if (entry.index <= this.#appliedIndex) return;
     this.#appliedIndex = entry.index;
     this.#appliedTerm = entry.term;
     if (entry.kind !== "command") return;
     const command = decodeCommand(entry.data);
+    this.#followExpiries(command, fsm);
     if (isResult(result)) this.#follow(entry, command, result);
   }
 
@@ -198,6 +199,23 @@ export class Ledger {
     }
     this.#holders.set(key, session);
     this.#tokens.set(key, result.lockIndex);
+  }
+
+  /** Judges the instances that this command has expired. It skips a check that has changed since it was proposed. */
+  #followExpiries(command: Command, { registry, stateIndex }: KonsulFsm): void {
+    if (command.kind !== "registry-report") return;
+    for (const { node, checkId } of command.results) {
+      const check = registry.checkOn(node, checkId);
+      if (check?.isExpired !== true || check.modifyIndex !== stateIndex) continue;
+      const row = registry.instanceOn(node, check.serviceId)?.instance;
+      const instance = `${row?.service}\0${row?.instance}`;
+      const lease = this.#instances.get(instance);
+      if (lease === undefined) continue;
+      this.#options.marks.hit("instance expired");
+      // An earlier registration whose outcome was unknown may have taken effect last, with another TTL.
+      const ttlMs = Math.min(lease.ttlMs, check.definition.ttlMs);
+      this.#checkNotEarly("instance", instance, { ...lease, ttlMs, endedAt: this.#options.now() });
+    }
   }
 
   #followMachines(command: Command): void {

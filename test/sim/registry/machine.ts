@@ -46,6 +46,8 @@ export function connectMachine(process: Process, name: string): () => void {
     fetch: undefined,
     hello: { kind: "hello", protocol: 1, version: "1", address: "a", meta: [], lineage: "", index: 0 },
     isLive: false,
+    pointIndex: undefined,
+    secrets: new Set(),
     catchUps: 0,
     get heardAt() {
       return leftAt ?? clock.now();

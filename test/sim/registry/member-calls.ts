@@ -19,7 +19,7 @@ interface Member extends Gate {
   readonly full?: FullNode | undefined;
 }
 
-interface Members {
+export interface Members {
   readonly scheduler: Scheduler;
   readonly marks: Marks;
   readonly hosts: readonly { readonly process: Member | undefined; readonly member: () => RaftMember }[];
@@ -56,6 +56,7 @@ export function createMemberCalls(world: Members, from: Member, random: Prng): C
           if (answer !== undefined) arrive(() => finish({ kind: "answer", body: answer }));
           return;
         }
+        if (method !== "propose") return;
         marks.hit("writes handed to the leader");
         member.full?.replica.proposeForwarded(body, (answer) => arrive(() => finish({ kind: "answer", body: answer })));
       });
