@@ -80,7 +80,8 @@ function* inBatches<Item>(
   return step.value;
 }
 
-function entryFields(fsm: KonsulFsm, { key, row }: KvPair, gate: OutputGate): KeyFields {
+/** A key of a page, with what holds it. A page from the history must use this too, or its keys would seem permanent. */
+export function entryFields(fsm: KonsulFsm, { key, row }: KvPair, gate: OutputGate): KeyFields {
   const fields = withEphemeral(fsm, keyFields(keyText(key), row, gate));
   if (row.lease === undefined) return fields;
   // A later page may show a row whose lease has expired since, or was replaced by a new write of the key.

@@ -1,7 +1,7 @@
 // The handlers that list the keys under a prefix.
 import type { TokenScope } from "../../../acl/index.ts";
 import { keysAt, type ServerContext } from "../../../app/index.ts";
-import { prefixText } from "../../../base/index.ts";
+import { keyText, prefixText } from "../../../base/index.ts";
 import type { OutputGate } from "../../../fsm/index.ts";
 import { ageMsMaxOf, listResponse, type IncrementalFields, type List } from "../lists.ts";
 import { indexParameter } from "../past/time-parameter.ts";
@@ -12,7 +12,7 @@ import { ReadableNames, requireAnyReadable } from "../readable.ts";
 import type { Call } from "../route.ts";
 import type { KEY_NAME_PAGE, KEY_PAGE } from "../schemas/keys.ts";
 import { pastFields } from "./key-fields.ts";
-import { pageOf } from "./key-page.ts";
+import { entryFields, pageOf } from "./key-page.ts";
 import { expiringKeys, previews, search, treeLevel } from "./kv-browse.ts";
 import { prefixSizes } from "./prefix-sizes.ts";
 import { remotePage } from "./remote-page.ts";
@@ -80,7 +80,11 @@ export async function listEntries(
   const page = await findPage(context, call, query, { hasValues: true });
   if (page instanceof Response) return page;
   const { gate } = call.caller;
-  const entries = page.pairs.map(({ key, row }) => pastFields(gate.keyName(key), row, gate));
+  const entries = page.pairs.map(({ key, row }) =>
+    typeof row === "string"
+      ? pastFields(keyText(key), row, gate)
+      : entryFields(context.replica.fsm, { key, row }, gate),
+  );
   return call.respond.json({ entries, next: page.next && gate.keyName(page.next), at: page.at });
 }
 
