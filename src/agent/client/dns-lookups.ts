@@ -1,6 +1,7 @@
-import { LookupCache, type AgentLookup, type Found, type Lookup, type Lookups } from "../../api/dns/index.ts";
+import { LookupCache, StandIns, type AgentLookup, type Found, type Lookup, type Lookups } from "../../api/dns/index.ts";
 import { EMPTY_BYTES, format, inTime, MalformedBytes, type Clock } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
+import type { RegistryQueries } from "../../fsm/index.ts";
 import { CHANGE_WAIT_MS, foundFormat, lookupFormat, resultDigest } from "../protocol/dns-lookup.ts";
 import type { Link } from "./link.ts";
 
@@ -14,6 +15,8 @@ export interface ClientLookupsOptions {
   readonly clock: Clock;
   readonly settings: Pick<Config["dns"], "permissions" | "onlyPassing" | "staleMsMax">;
   readonly link: Pick<Link, "server" | "watch">;
+  /** This agent's catalog. */
+  readonly registry: RegistryQueries;
 }
 
 /** Resolves prepared queries and the names of linked datacenters at this agent's server. */
@@ -31,9 +34,16 @@ export class ClientLookups implements Lookups {
   #changeCount = 0;
 
   constructor(options: ClientLookupsOptions) {
-    const { clock, settings } = options;
+    const { clock, settings, registry } = options;
+    const standIns = new StandIns(registry);
     this.#options = options;
-    this.#cache = new LookupCache({ ...LIMITS, clock, source: this.#call.bind(this), staleMsMax: settings.staleMsMax });
+    this.#cache = new LookupCache({
+      ...LIMITS,
+      clock,
+      source: this.#call.bind(this),
+      staleMsMax: settings.staleMsMax,
+      standIn: (lookup, last) => standIns.of(lookup, last),
+    });
     this.#reader = { isAnonymous: settings.permissions === "anonymous", onlyPassing: settings.onlyPassing };
   }
 

@@ -223,7 +223,8 @@ class ClientAgent implements Agent {
 
   #createLookups(): ClientLookups {
     const { clock, config } = this.#options;
-    return new ClientLookups({ clock, settings: config.dns, link: this.#link });
+    const { registry } = this.#catalog.replica.fsm;
+    return new ClientLookups({ clock, settings: config.dns, link: this.#link, registry });
   }
 
   #startDns(lookups: ClientLookups): () => void {

@@ -1,6 +1,6 @@
 import { format } from "../../base/index.ts";
 
-const { added, flag, list, optional, pair, record, text, u16, u32, union, word } = format;
+const { added, flag, list, optional, pair, record, text, u16, u32, u53, union, word } = format;
 
 /** The body of the call `dns`. */
 export const lookupFormat = record({
@@ -24,6 +24,7 @@ export const foundFormat = union({
     hasOwnToken: flag,
     ttlSeconds: optional(u32),
     near: text(),
+    changeIndex: added(u53),
   }),
   node: record({ name: text(), host: text(), meta: list(pair(text(), text())) }),
   linked: record({ names: list(text()) }),

@@ -5,4 +5,5 @@ export { LookupCache } from "./lookup-cache.ts";
 export type { AgentLookup, Found, Lookup, Lookups } from "./lookups.ts";
 export { isProtocol, queryName } from "./readings.ts";
 export { RemoteCatalog } from "./remote-catalog.ts";
+export { changeIndexOf, StandIns } from "./stand-ins.ts";
 export { Zone, type DnsPermissions, type ZoneOptions } from "./zone.ts";

@@ -19,6 +19,8 @@ export interface LookupCacheOptions {
   readonly source: (lookup: AgentLookup, last: Found | undefined) => Promise<Found>;
   /** The oldest result that stands in for `unavailable`. */
   readonly staleMsMax: number;
+  /** The part of an old result that may still stand in. Missing: all of it. */
+  readonly standIn?: (lookup: AgentLookup, last: Found) => Found;
   /** For each name. Further lookups are `unavailable`. */
   readonly waitingMax: number;
   /** For each datacenter and second: lookups of names that have never resolved. Further ones are `unavailable`. */
@@ -55,12 +57,12 @@ export class LookupCache {
     if (entry !== undefined && startedAt - entry.startedAt < FRESH_MS && entry.version >= version) return entry.found;
     const shared = this.#pending.get(key);
     if (shared !== undefined && shared.version >= version)
-      return (shared.count += 1) > waitingMax ? this.#last(key) : shared.found;
+      return (shared.count += 1) > waitingMax ? this.#last(lookup) : shared.found;
     const isKnown = this.#known.get(key) !== undefined;
-    if (!isKnown && (this.#pending.size >= PENDING_MAX || this.#hasTooManyMisses(lookup))) return this.#last(key);
+    if (!isKnown && (this.#pending.size >= PENDING_MAX || this.#hasTooManyMisses(lookup))) return this.#last(lookup);
     const settle = (found: Found): Found => {
       const isLatest = this.#pending.get(key)?.version === version && this.#pending.delete(key);
-      if (found.kind === "unavailable") return this.#last(key);
+      if (found.kind === "unavailable") return this.#last(lookup);
       if (!isLatest) return found;
       const isHit = found.kind === "instances" || found.kind === "node";
       const cost = isHit || found.kind === "failed" ? HIT_COST : 1;
@@ -80,10 +82,11 @@ export class LookupCache {
     return this.#known.get(key) ?? this.#others.get(key);
   }
 
-  #last(key: string): Found {
-    const { clock, staleMsMax } = this.#options;
-    const last = this.#entry(key);
-    return last !== undefined && clock.now() - last.startedAt < staleMsMax ? last.found : UNAVAILABLE;
+  #last(lookup: AgentLookup): Found {
+    const { clock, staleMsMax, standIn } = this.#options;
+    const last = this.#entry(keyOf(lookup));
+    if (last === undefined || clock.now() - last.startedAt >= staleMsMax) return UNAVAILABLE;
+    return standIn?.(lookup, last.found) ?? last.found;
   }
 
   #hasTooManyMisses({ datacenter }: AgentLookup): boolean {

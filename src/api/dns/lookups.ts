@@ -32,6 +32,8 @@ export interface FoundInstances {
   readonly ttlSeconds?: number | undefined;
   /** The query's `Near`; empty: random order. */
   readonly near: string;
+  /** Of a result in this datacenter: the highest `changeIndexOf` of its instances. */
+  readonly changeIndex?: number | undefined;
 }
 
 export interface FoundNode {

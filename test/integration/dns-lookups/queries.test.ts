@@ -146,6 +146,42 @@ test("a client agent without a server keeps its last results until dns.max_stale
   expect(await all("db.query", "web.service.east")).toEqual(["SERVFAIL", "SERVFAIL"]);
 });
 
+const NEWS = {
+  "is gone": ({ apply }) => apply({ kind: "registry-deregister", node: "old", serviceId: "old" }),
+  "is critical": ({ register }) => register("db", "old", "10.1.0.2", { tags: ["main"], status: "critical" }),
+  "has a warning": ({ register }) => register("db", "old", "10.1.0.2", { tags: ["main"], status: "warning" }),
+  "has lost its tag": ({ register }) => register("db", "old", "10.1.0.2"),
+  "has moved": ({ register }) => register("db", "old", "10.1.0.3", { tags: ["main"] }),
+  "is on a changed node": ({ register }) => register("db", "old", "10.1.0.2", { tags: ["main"], meta: [["a", "b"]] }),
+};
+
+test.each(Object.keys(NEWS))("a client agent without a server omits an instance that %s", async (news) => {
+  const world = createWorld([row("web", "n1", "10.2.0.1")]);
+  const { client, clock, link, register, setQuery } = world;
+  register("db", "old", "10.1.0.2", { tags: ["main"] });
+  setQuery("db", { service: "db" });
+  setQuery("main", { service: "db", tags: ["main"], isOnlyPassing: true });
+  setQuery("web", { service: "web", nearestCount: 1 });
+  const all = async () => Promise.all(["db", "main", "web"].map(async (name) => client.ask(`${name}.query.consul`)));
+  const before = await all();
+  expect(before).toEqual(["NOERROR 10.1.0.1 10.1.0.2", "NOERROR 10.1.0.2", "NOERROR 10.2.0.1"]);
+  link.server = undefined;
+  register("other", "elsewhere", "10.1.0.9");
+  await clock.pass(2000);
+  expect(await all()).toEqual(before);
+  NEWS[news](world);
+  expect(await all()).toEqual(["NOERROR 10.1.0.1", "SERVFAIL", "NOERROR 10.2.0.1"]);
+});
+
+test("a client agent without a server does not repeat that a query had no instance", async () => {
+  const { client, clock, link, setQuery } = createWorld();
+  setQuery("late", { service: "late" });
+  expect(await client.ask("late.query.consul")).toBe("NXDOMAIN");
+  link.server = undefined;
+  await clock.pass(2000);
+  expect(await client.ask("late.query.consul")).toBe("SERVFAIL");
+});
+
 test("junk names cost a client agent's server few calls", async () => {
   const { client, connection } = createWorld();
   for (let at = 0; at < 300; at += 1)

@@ -55,7 +55,7 @@ export function createWorld(rows = [], dns = {}) {
     return { kind: "answer", body: response };
   };
   const link = { server: { call }, watch: () => never };
-  const ofClient = new ClientLookups({ clock, settings, link });
+  const ofClient = new ClientLookups({ clock, settings, link, registry: fsm.registry });
   const common = { clock, logger, registry: fsm.registry, ...dns };
   const apply = (command) =>
     fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data: encodeCommand(command) });
@@ -75,7 +75,7 @@ export function createWorld(rows = [], dns = {}) {
   };
   register("db", "local", "10.1.0.1");
   const [server, client] = [lookups, ofClient].map((one) => resolverOf({ ...common, lookups: one }));
-  return { clock, east, lookups, link, connection, errors, server, client, register, setQuery };
+  return { clock, east, lookups, link, connection, errors, server, client, apply, register, setQuery };
 }
 
 function scriptedDatacenter(rows, clock) {

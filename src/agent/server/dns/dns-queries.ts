@@ -1,6 +1,14 @@
-import { foundInstances, isProtocol, queryName, type DnsPermissions, type Found } from "../../../api/dns/index.ts";
-import { executeQuery, type QueryContext, type QueryReader } from "../../../app/index.ts";
-import { asciiLower } from "../../../fsm/index.ts";
+import {
+  changeIndexOf,
+  foundInstances,
+  isProtocol,
+  queryName,
+  type DnsPermissions,
+  type Found,
+} from "../../../api/dns/index.ts";
+import { executeQuery, type QueryContext, type QueryReader, type QueryResult } from "../../../app/index.ts";
+import type { LogIndex } from "../../../base/index.ts";
+import { asciiLower, type PlacedInstance } from "../../../fsm/index.ts";
 
 /** Executes the prepared queries of this datacenter for DNS. */
 export class DnsQueries {
@@ -20,13 +28,15 @@ export class DnsQueries {
     // In a fixed order, an unchanged result keeps its digest. Each answer is shuffled.
     const { instances } = selected;
     for (const { instance } of instances) gate.service(instance.service);
+    const isLocal = outcome.failoverCount === 0;
     return {
       kind: "instances",
-      datacenter: outcome.failoverCount === 0 ? "" : datacenter,
+      datacenter: isLocal ? "" : datacenter,
       instances: foundInstances(instances),
       hasOwnToken: query.secretHash !== "",
       ttlSeconds,
       near: query.selection.near,
+      changeIndex: isLocal ? lastChangeOf(context, outcome) : undefined,
     };
   }
 
@@ -40,6 +50,13 @@ export class DnsQueries {
     }
     return this.#ends.names.has(name);
   }
+}
+
+function lastChangeOf({ replica: { fsm } }: QueryContext, { query, selected }: QueryResult): LogIndex {
+  // A query's token may see only a part of a node, and a client agent compares with the whole.
+  const whole = (seen: PlacedInstance): PlacedInstance =>
+    query.secretHash === "" ? seen : (fsm.registry.instance(seen.instance.service, seen.instance.instance) ?? seen);
+  return selected.instances.reduce((highest, seen) => Math.max(highest, changeIndexOf(whole(seen))), 0);
 }
 
 function readerWith({ mayReadInstance, mayReadNode, gate }: DnsPermissions): QueryReader {
