@@ -147,3 +147,16 @@ test("a cache key is the path and the parameters that affect the response", () =
   expect(questionAt("/kv/?prefix=a?b&wait=5s&keys?=1&token=t&index=7")).toBe("/kv/?prefix=a?b&keys?=1");
   expect(questionAt("/kv/")).toBe("/kv/?");
 });
+
+test("a cached list searches each change elsewhere once", async () => {
+  const { fsm, get, run, built } = given();
+  const searched = [];
+  fsm.hasChangedSince = (_scope, index) => void searched.push(fsm.stateIndex - index);
+  for (const index of [1, 1001, 1001, 1002]) {
+    fsm.stateIndex = index;
+    const found = get();
+    await run();
+    expect(await found).toEqual(["list at 1", index]);
+  }
+  expect([searched, built()]).toEqual([[1000, 0, 1], 1]);
+});
