@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { EMPTY_BYTES, utf8 } from "../../base/index.ts";
 import { createKonsulFsm, type KonsulFsm } from "../konsul-fsm.ts";
 import type { CheckStatus } from "../services/check-status.ts";
@@ -6,6 +6,7 @@ import { checkDefinition } from "../registry/check-row.ts";
 import { checkInput, nodeInput, registration } from "../registry/registry-input.ts";
 import { applyNext, restoreFrom } from "../testing/log.ts";
 import type { SessionResult } from "./session-command.ts";
+import { SessionPlaces } from "./session-places.ts";
 
 interface Wanted {
   readonly checks?: readonly string[];
@@ -88,4 +89,28 @@ test("a session may name the check that follows it, and no other critical one", 
   expect(open(fsm, "s", "n", { name: "mine" })).toMatchObject({ kind: "session-created" });
   applyNext(fsm, registration(nodeInput("n"), { checks: [checkInput("other")] }));
   expect(fsm.sessions.on("N").map(({ id }) => id)).toEqual(["s"]);
+});
+
+test("a change of a node examines its sessions by their lists of checks, not one by one", () => {
+  const fsm = registered();
+  applyNext(fsm, registration(nodeInput("n1"), { checks: [checkInput("disk", { status: "passing" })] }));
+  for (let at = 0; at < 100; at += 1) open(fsm, `s${at}`, "n1", { name: `name-${at}` });
+  open(fsm, "on-disk", "n1", { checks: ["alive", "disk"] });
+  using examined = spyOn(SessionPlaces.prototype, "refusal");
+  report(fsm, "n1", "alive", "warning");
+  expect(examined).toHaveBeenCalledTimes(2);
+  report(fsm, "n1", "disk", "critical");
+  expect(examined).toHaveBeenCalledTimes(5);
+  expect([fsm.sessions.get("on-disk"), fsm.sessions.on("n1").length]).toEqual([undefined, 100]);
+});
+
+test("of the sessions on a failing check of kind session, only the one that it follows goes on", () => {
+  const fsm = createKonsulFsm();
+  const definition = checkDefinition({ kind: "session", target: "mine" });
+  const check = checkInput("alive", { definition, runner: "leader", status: "passing" });
+  applyNext(fsm, registration(nodeInput("n"), { checks: [check] }));
+  for (const name of ["mine", "other"]) open(fsm, name, "n", { name });
+  expect(fsm.sessions.on("n")).toHaveLength(2);
+  report(fsm, "n", "alive", "critical");
+  expect(fsm.sessions.on("n").map(({ id }) => id)).toEqual(["mine"]);
 });

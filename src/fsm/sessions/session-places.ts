@@ -8,36 +8,58 @@ import type { SessionRow } from "./session-row.ts";
 
 type Unfounded = Extract<SessionResult, { readonly kind: "session-unfounded" }>;
 
+/** What decides whether a session may go on. A session without a name is exempt from no check of kind `session`. */
+interface Footing {
+  readonly terms: { readonly ttlMs: number; readonly name?: string };
+  readonly binding: SessionCommand<"session-open">["binding"];
+}
+
+/** The sessions of a node that have the same checks, and either all a TTL or none. */
+interface Group extends Footing {
+  readonly key: string;
+  readonly ids: Set<string>;
+}
+
 /**
  * Finds sessions by their node. It is derived from the rows, so it is in no snapshot. A session ends with its node, or
  * when one of its checks fails or is removed.
  */
 export class SessionPlaces {
   readonly #registry: RegistryQueries;
-  readonly #nodeOf = new Map<string, string>();
-  readonly #standingOn = new Map<string, Set<string>>();
+  readonly #groupOf = new Map<string, Group>();
+  /** By the node's mark, and the group's key. */
+  readonly #standingOn = new Map<string, Map<string, Group>>();
 
   constructor(registry: RegistryQueries) {
     this.#registry = registry;
   }
 
-  /** A session began or (undefined) ended. */
+  /** A session began, changed or (undefined) ended. */
   onChange(id: string, row: SessionRow | undefined): void {
-    const node = row?.binding === undefined ? undefined : nodeMark(row.binding.node);
-    const before = this.#nodeOf.get(id);
-    if (before !== undefined && before !== node) {
-      const others = this.#standingOn.get(before);
-      others?.delete(id);
-      if (others?.size === 0) this.#standingOn.delete(before);
-      this.#nodeOf.delete(id);
-    }
-    if (node === undefined) return;
-    this.#nodeOf.set(id, node);
-    this.#standingOn.set(node, (this.#standingOn.get(node) ?? new Set()).add(id));
+    this.#remove(id);
+    if (row?.binding === undefined) return;
+    const { binding, ttlMs } = row;
+    const key = JSON.stringify([binding.nodeChecks, binding.serviceChecks, ttlMs > 0]);
+    const groups = this.#standingOn.getOrInsertComputed(nodeMark(binding.node), () => new Map());
+    const group = groups.getOrInsertComputed(key, () => ({ key, terms: { ttlMs }, binding, ids: new Set() }));
+    group.ids.add(id);
+    this.#groupOf.set(id, group);
+  }
+
+  #remove(id: string): void {
+    const group = this.#groupOf.get(id);
+    if (group === undefined) return;
+    this.#groupOf.delete(id);
+    group.ids.delete(id);
+    if (group.ids.size > 0) return;
+    const node = nodeMark(group.binding.node);
+    const groups = this.#standingOn.get(node);
+    groups?.delete(group.key);
+    if (groups?.size === 0) this.#standingOn.delete(node);
   }
 
   *rebuild(rows: Iterable<readonly [Uint8Array, SessionRow]>): Steps {
-    this.#nodeOf.clear();
+    this.#groupOf.clear();
     this.#standingOn.clear();
     for (const [key, row] of rows) {
       this.onChange(fromUtf8(key), row);
@@ -47,17 +69,26 @@ export class SessionPlaces {
 
   /** The sessions on a node, in an order that all servers share. */
   on(node: string): readonly string[] {
-    return [...(this.#standingOn.get(nodeMark(node)) ?? [])].toSorted();
+    return idsOf(this.#groupsOn(nodeMark(node)));
   }
 
-  /** The sessions on nodes of which something changed, in an order that all servers share. */
+  /**
+   * The sessions that a change may have ended, in an order that all servers share. Each group of a changed node is
+   * examined once, whatever has changed there: a restore can leave a session without its check, and every release must
+   * end it in the same entry.
+   */
   concernedBy({ marks }: RegistryChange): readonly string[] {
-    if (this.#nodeOf.size === 0) return [];
-    return [...marks.keys()].flatMap((mark) => [...(this.#standingOn.get(mark) ?? [])]).toSorted();
+    if (this.#groupOf.size === 0) return [];
+    const groups = [...marks.keys()].flatMap((mark) => this.#groupsOn(mark));
+    return idsOf(groups.filter((group) => this.refusal(group) !== undefined));
+  }
+
+  #groupsOn(mark: string): readonly Group[] {
+    return [...(this.#standingOn.get(mark)?.values() ?? [])];
   }
 
   /** Why a session cannot be, or go on; undefined: it can. */
-  refusal({ terms, binding }: Pick<SessionCommand<"session-open">, "terms" | "binding">): Unfounded | undefined {
+  refusal({ terms, binding }: Footing): Unfounded | undefined {
     const node = this.#registry.node(binding.node);
     if (node === undefined) return { kind: "session-unfounded", isCritical: false };
     for (const check of [...binding.nodeChecks, ...binding.serviceChecks]) {
@@ -71,4 +102,8 @@ export class SessionPlaces {
     }
     return undefined;
   }
+}
+
+function idsOf(groups: readonly Group[]): readonly string[] {
+  return groups.flatMap(({ ids }) => [...ids]).toSorted();
 }
