@@ -31,7 +31,7 @@ test("watch runs its command with the present value, and again after each change
   await watching.exited;
 });
 
-test("watch waits for a service's first instance, and passes on that its last one is gone", async () => {
+test("watch gives an empty list for a service without instances, at its start too", async () => {
   const { url, call } = await startAgent();
   const file = join(temporaryFolder(), "seen");
   const watching = startCommand(["watch", "--service", "pg", "--", "sh", "-c", `cat >> ${file}; echo >> ${file}`], {
@@ -43,12 +43,13 @@ test("watch waits for a service's first instance, and passes on that its last on
       .slice(0, -1)
       .filter(Boolean)
       .map((line) => JSON.parse(line));
-  expect(new TextDecoder().decode((await watching.stderr.getReader().read()).value)).toContain("waiting for it");
+  await until("the command has run without an instance", () => runs().length === 1);
   await call("PUT /register", { name: "pg", address: "10.0.0.1", port: 5432 });
-  await until("the command has run", () => runs().length === 1);
+  await until("the command has run", () => runs().length === 2);
   await call("DELETE /deregister/pg");
-  await until("the command has run again", () => runs().length === 2);
-  expect(runs()).toMatchObject([{ instances: [{ address: "10.0.0.1" }] }, { name: "pg", instances: [] }]);
+  await until("the command has run again", () => runs().length === 3);
+  const empty = { name: "pg", instances: [] };
+  expect(runs()).toMatchObject([empty, { instances: [{ address: "10.0.0.1" }] }, empty]);
   watching.kill("SIGTERM");
   await watching.exited;
 });

@@ -52,12 +52,13 @@ async function* states(
 ): AsyncGenerator<State> {
   const settings = { ...options, from: isStale ? ("stale" as const) : undefined, onError: reportWaiting };
   if (source.kind !== "prefix" && source.kind !== "pairs") {
-    let missing: State = { exists: false, bytes: new Uint8Array() };
+    // A service without instances is an empty list, or its consumer would keep a dead address.
+    const missing: State =
+      source.kind === "service"
+        ? { exists: true, bytes: utf8(JSON.stringify({ name: source.name, instances: [] })) }
+        : { exists: false, bytes: new Uint8Array() };
     const read = async (reply: Reply): Promise<{ state: State }> => {
       if (reply.status === 404) return { state: missing };
-      // A service that has lost its last instance is an empty list, or its consumer would keep the dead address.
-      if (source.kind === "service")
-        missing = { exists: true, bytes: utf8(JSON.stringify({ name: source.name, instances: [] })) };
       const bytes = source.kind === "catalog" ? await checkAclFiltering(client, source.path, reply) : reply.bytes;
       return { state: { exists: true, bytes } };
     };

@@ -20,7 +20,7 @@ type Part =
 
 /** The content of a source at one point in time. */
 export interface State {
-  /** A key, or a service, may be missing. */
+  /** A key may be missing. */
   readonly exists: boolean;
   /** The value of a key, the lines of an export, JSON, or a file: the same text that other commands print. */
   readonly bytes: Uint8Array;
