@@ -45,8 +45,7 @@ export interface Reading<State> {
  */
 export async function* follow<State>(transport: Transport, query: BlockingQuery<State>): AsyncGenerator<State> {
   const { path, read, isPolled = () => false, signal, onError } = query;
-  const isOfKeys = path.startsWith("/kv");
-  const { from = isOfKeys ? "consistent" : "stale" } = query;
+  const { from = path.startsWith("/kv") ? "consistent" : "stale" } = query;
   const { attemptMs, timeoutMs } = transport.options;
   let index = typeof from === "number" ? String(from) : undefined;
   let consistent = from !== "stale";
@@ -57,9 +56,8 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     try {
       // After a failure, the agent may belong to another cluster, where the index would hide changes: do not wait.
       const waitMs = isPolled() || failures.count > 0 || index === undefined ? 1 : Math.ceil(timeoutMs / 2);
-      // Only for keys does a stale read need the word, which `withQuery` would leave out.
-      const first = { consistent: isOfKeys ? String(consistent) : consistent };
-      const parameters = index === undefined ? first : { ...query.whileBlocking, index, wait: `${waitMs}ms` };
+      const parameters =
+        index === undefined ? firstRead(path, consistent) : { ...query.whileBlocking, index, wait: `${waitMs}ms` };
       const sentAt = performance.now();
       const reply = await transport.attempt({
         path: withQuery(path, parameters),
@@ -85,6 +83,16 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     yield reading.state;
     if (isPolled() || index === undefined) await sleep(POLL_MS, signal);
   }
+}
+
+/**
+ * The consistency of a watch's first read. Keys and Consul's API need a leader unless the read says otherwise. Later
+ * queries say nothing, so that the watch leaves a server that is cut off.
+ */
+function firstRead(path: string, consistent: boolean): Parameters {
+  if (consistent) return { consistent };
+  if (path.startsWith("/kv")) return { consistent: "false" };
+  return { stale: path.startsWith("/v1/") };
 }
 
 /** Without a quorum, a linearizable read fails or hangs. */

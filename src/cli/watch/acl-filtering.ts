@@ -27,7 +27,7 @@ export async function checkAclFiltering(client: Client, path: string, response: 
 
 /** Whether there is no such node, or the token may not see it. */
 async function checkNode(client: Client, name: string, { headers }: ApiResponse): Promise<void> {
-  const nodes = await readOnce(client, "/v1/catalog/nodes");
+  const nodes = await readOnce(client, "/v1/catalog/nodes?stale");
   if (headers.has(FILTERED) || nodes.bytes.length <= 4)
     throw new CommandFailed(`The token may not read the node ${decodeURIComponent(name)}`);
 }

@@ -1,5 +1,6 @@
 // Links while one side lacks a quorum, is behind, or has changed.
 import { afterEach, expect, test } from "bun:test";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { allDatacenters, linksWith, UnlinkedError } from "../../../src/app/index.ts";
 import { konsul } from "../../cli/command.ts";
@@ -80,6 +81,29 @@ test("a side without a quorum is listed as stale, comes last in a failover, and 
   expect(Number((await untilFrom("west")).headers.get("x-consul-lastcontact"))).toBeGreaterThan(0);
   for (const query of ["?consistent", "?max_stale=1s"])
     await until(`${query} fails`, async () => (await execute(query)).text.includes("too old"));
+});
+
+test("a template reads the services and nodes of a side without a quorum", async () => {
+  const west = await startCluster({ datacenter: "west", ...SOON_MISSED }, 2);
+  const east = await startDatacenter("east");
+  await link(west.leader, east);
+  await west.leader.call("PUT /v1/catalog/register", { Node: "n", Address: "127.0.0.7", Service: { Service: "web" } });
+  await west.untilApplied();
+  await west.leader.stop();
+  await until("west is stale", async () => (await untilLink(east, "west", "up")).stale);
+  const [input, output] = ["in", "out"].map((name) => join(temporaryFolder(), name));
+  const parts = [
+    '{{ range service "web@west" }}{{ .Address }}{{ end }}',
+    '{{ range services "@west" }}{{ if eq .Name "web" }}web{{ end }}{{ end }}',
+    '{{ range nodes "@west" }}{{ if eq .Node "n" }}n{{ end }}{{ end }}',
+    '{{ with node "none@west" }}{{ end }}{{ len datacenters }}',
+  ];
+  writeFileSync(input, parts.join(" "));
+  for (const { url } of [east, west.followers[0]]) {
+    rmSync(output, { force: true });
+    expect((await konsul(["watch", "--once", "--template", `${input}:${output}`], { url })).code).toBe(0);
+    expect(readFileSync(output, "utf8")).toBe("127.0.0.7 web n 2");
+  }
 });
 
 test("with ACLs, a side without a quorum is down once it refuses reads", async () => {
