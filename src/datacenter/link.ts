@@ -61,11 +61,15 @@ export class Link {
     return times.length === 0 ? undefined : Math.min(...times);
   }
 
+  /** The link is up, but the other side has no leader. */
+  get isStale(): boolean {
+    return this.state === "up" && this.#candidates().every((server) => server.isStale);
+  }
+
   report(): LinkReport {
-    const { state, error, roundTripMs } = this;
+    const { state, isStale, error, roundTripMs } = this;
     const failed = this.#servers.filter(({ last, isUp }) => last !== undefined && !isUp);
     const failedAddresses = failed.map(({ target }) => target.address).toSorted();
-    const isStale = state === "up" && this.#candidates().every((server) => server.isStale);
     return {
       state,
       isStale,

@@ -79,11 +79,12 @@ export class Links implements Omit<LinkedDatacenters, "onChange">, Linking {
 
   list: LinkedDatacenters["list"] = () =>
     Array.from(this.#open, ([name, { link }]) => {
-      const { state, roundTripMs, error } = link;
-      return { name, isUp: state !== "down", roundTripMs, error };
+      const { state, isStale, roundTripMs, error } = link;
+      return { name, isUp: state !== "down", isStale, roundTripMs, error };
     }).toSorted(
       (a, b) =>
         Number(b.isUp) - Number(a.isUp) ||
+        Number(a.isStale) - Number(b.isStale) ||
         (a.roundTripMs ?? POLL_TIMEOUT_MS) - (b.roundTripMs ?? POLL_TIMEOUT_MS) ||
         (a.name < b.name ? -1 : 1),
     );

@@ -46,7 +46,7 @@ export type SecretVerdict = { readonly kind: "valid" | "invalid" } | RemoteFailu
 
 /** The port to other datacenters. No method rejects. */
 export interface LinkedDatacenters {
-  /** Nearest first, and those that are down last. */
+  /** Nearest first. Those without a leader follow the others, and those that are down come last. */
   list(): readonly LinkState[];
   /** The body is streamed, and fails if the link goes down. A link that is down fails at once. */
   send(

@@ -3,6 +3,7 @@ import { afterEach, expect, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { allDatacenters, linksWith, UnlinkedError } from "../../../src/app/index.ts";
+import { Link } from "../../../src/datacenter/link.ts";
 import { konsul } from "../../cli/command.ts";
 import { freePorts } from "../../e2e/free-ports.ts";
 import { until } from "../../until.ts";
@@ -77,6 +78,20 @@ test("a side without a quorum is listed as stale, comes last in a failover, and 
   await west.leader.stop();
   await until("west is stale", async () => (await untilLink(east, "west", "up")).stale);
   await untilFrom("north");
+  // The datacenter without a leader is the nearer one.
+  const roundTrip = Object.getOwnPropertyDescriptor(Link.prototype, "roundTripMs");
+  Object.defineProperty(Link.prototype, "roundTripMs", {
+    get() {
+      return this.isStale ? 1 : 50;
+    },
+  });
+  try {
+    await east.call("POST /v1/query", { Name: "near", Service: { Service: "web", Failover: { NearestN: 1 } } });
+    const nearest = async () => (await east.call("GET /v1/query/near/execute")).body?.Datacenter;
+    await until("the nearest datacenter with a leader serves the query", nearest, { equals: "north" });
+  } finally {
+    Object.defineProperty(Link.prototype, "roundTripMs", roundTrip);
+  }
   await north.stop();
   expect(Number((await untilFrom("west")).headers.get("x-consul-lastcontact"))).toBeGreaterThan(0);
   for (const query of ["?consistent", "?max_stale=1s"])
