@@ -90,6 +90,29 @@ tests:
       - alertname: KonsulStorageUntrusted
         eval_time: 5m
         exp_alerts: []
+  - name: KonsulDataDiffers fires
+    interval: 30s
+    input_series:
+      - { series: 'konsul_compared_servers{job="konsul",instance="a",result="different"}', values: "1x20" }
+      - { series: 'konsul_compared_servers{job="konsul",instance="b",result="different"}', values: "1x20" }
+    alert_rule_test:
+      - alertname: KonsulDataDiffers
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: konsul }
+            exp_annotations:
+              action: "Stop any upgrade, and keep all data directories. konsul cluster status names the servers. Compare both sides and replace the wrong servers: see Diverged histories in docs/reference/recovery.md"
+              summary: "Servers of konsul have different data: responses may be wrong"
+  - name: KonsulDataDiffers is silent
+    interval: 30s
+    input_series:
+      - { series: 'konsul_compared_servers{job="konsul",instance="a",result="different"}', values: "0x20" }
+      - { series: 'konsul_compared_servers{job="konsul",instance="a",result="pending"}', values: "1x20" }
+      - { series: 'konsul_compared_servers{job="konsul",instance="a",result="unavailable"}', values: "1x20" }
+    alert_rule_test:
+      - alertname: KonsulDataDiffers
+        eval_time: 5m
+        exp_alerts: []
   - name: KonsulDuplicateMember fires
     interval: 30s
     input_series:

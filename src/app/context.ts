@@ -7,6 +7,7 @@ import type {
   ForwardOutcome,
   FullDisks,
   Stalls,
+  StateComparison,
   InviteOutcome,
   ServerClocks,
   ServerLinks,
@@ -163,6 +164,7 @@ export interface ServerContext extends Context {
   readonly hasFullDisk: (member: MemberKey) => boolean;
   readonly fullDisks: Pick<FullDisks, "bytesToFree" | "isQuorumFull">;
   readonly stalls: Pick<Stalls, "of" | "isOwnDiskStalled">;
+  readonly comparison: Pick<StateComparison, "differences" | "resultOf">;
   readonly problems: Pick<ProblemWatch, "announced">;
   /** Where the other servers dial this one. */
   readonly peerAddress: () => string;

@@ -1142,7 +1142,7 @@ export interface Health {
   readonly uptime_seconds: number;
   /** When it started; a change means a restart. */
   readonly started_at: string;
-  /** By name: `storage`, `leader`, `quorum`, `voters`, `replication_lag`, `recent_elections`, `peers_reachable`, `peers_healthy`, `capacity`, `configuration`, `clocks`, `service_checks`, and `restore` while a new cluster waits for its backup. */
+  /** By name: `storage`, `leader`, `quorum`, `voters`, `replication_lag`, `recent_elections`, `peers_reachable`, `peers_healthy`, `capacity`, `configuration`, `clocks`, `service_checks`, `data`, and `restore` while a new cluster waits for its backup. */
   readonly checks: Readonly<Record<string, {
     /** Its result. */
     readonly status: "pass" | "warn" | "fail";
@@ -1174,6 +1174,8 @@ export interface Health {
     /** The last applied index. */
     readonly applied_index: number;
   };
+  /** How its data compares with that of the other servers: the first of these results that one of them has. `unavailable`: none is connected whose release can compare. */
+  readonly data_comparison?: "different" | "equal" | "pending" | "unavailable";
 }
 
 /** The TTL was renewed. */

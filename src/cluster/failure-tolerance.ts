@@ -4,7 +4,7 @@ import { hasQuorum, spareVoters, type Electorate, type NodeStatus } from "../nod
 /** The search takes exponential time. */
 const SEARCHED_VOTERS_MAX = 9;
 
-type Core = Pick<NodeStatus["core"], "membership" | "committedMembership" | "distrusted" | "duplicates">;
+export type QuorumView = Pick<NodeStatus["core"], "membership" | "committedMembership" | "distrusted" | "duplicates">;
 
 export type Link = readonly [MemberKey, MemberKey];
 
@@ -28,7 +28,7 @@ export interface QuorumHealth {
 }
 
 /** The source of every failure tolerance that a server reports. */
-export function assessQuorum(core: Core, facts: VoterFacts): QuorumHealth {
+export function assessQuorum(core: QuorumView, facts: VoterFacts): QuorumHealth {
   const electorates = [core.membership, core.committedMembership];
   const all = new Set(electorates.flatMap(({ voters, outgoing }) => voters.concat(outgoing)));
   const working = workingVoters(core, [...all], facts);
@@ -50,12 +50,20 @@ export function assessQuorum(core: Core, facts: VoterFacts): QuorumHealth {
 }
 
 /** Whether these voters, as a cluster of their own, would elect a leader and commit. */
-export function couldLead(core: Core, voters: readonly MemberKey[], facts: VoterFacts): boolean {
+export function couldLead(core: QuorumView, voters: readonly MemberKey[], facts: VoterFacts): boolean {
   return canElect({ voters, outgoing: [] }, workingVoters(core, voters, facts), facts);
 }
 
+/** Whether the working voters would elect a leader and commit, also if the newest membership were undone. */
+export function keepsQuorum(core: QuorumView, facts: VoterFacts): boolean {
+  return [core.membership, core.committedMembership].every((electorate) => {
+    const voters = [...new Set([...electorate.voters, ...electorate.outgoing])];
+    return canElect(electorate, workingVoters(core, voters, facts), facts);
+  });
+}
+
 /** Those of these voters that work, and whose votes count. */
-export function workingVoters(core: Core, voters: readonly MemberKey[], facts: VoterFacts): readonly MemberKey[] {
+export function workingVoters(core: QuorumView, voters: readonly MemberKey[], facts: VoterFacts): readonly MemberKey[] {
   const isCounted = (key: MemberKey): boolean => !core.distrusted.includes(key) && !core.duplicates.includes(key);
   return voters.filter((key) => isCounted(key) && facts.isWorking(key));
 }

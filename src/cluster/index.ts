@@ -13,6 +13,7 @@ export {
 } from "./bootstrap-options.ts";
 export { bootstrapOrJoin } from "./bootstrap.ts";
 export { handleClusterCall, type ClusterCallOptions } from "./cluster-calls.ts";
+export { STATE_METHOD, StateComparison, type ComparisonResult } from "./comparison/state-comparison.ts";
 export { DiscoveredNodes } from "./discovered-nodes.ts";
 export { distrustedIds, needsRecovery } from "./distrusted-voters.ts";
 export { assessQuorum, couldLead, workingVoters, type QuorumHealth, type VoterFacts } from "./failure-tolerance.ts";

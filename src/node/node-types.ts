@@ -51,7 +51,7 @@ export type NodeCondition =
   | { readonly kind: "starting" }
   | { readonly kind: "running" }
   | { readonly kind: "untrusted"; readonly reason: string }
-  /** `isDiverged`: this node's history contradicts a peer's. A restart may forget that, and overwrite it. */
+  /** `isDiverged`: this node's history or state contradicts a peer's. A restart may forget that, and overwrite it. */
   | { readonly kind: "halted"; readonly reason: string; readonly isDiverged?: boolean }
   | { readonly kind: "stopped" };
 
@@ -161,6 +161,8 @@ export interface RaftNode {
   logSizeBytes(): number;
   /** The disk broke a promise outside of any request: this node stops counting, and says why. */
   distrust(reason: string): void;
+  /** This node's state differs from that of the other members: it halts, as for a diverged log. */
+  haltDiverged(reason: string): void;
   /** Another member has said that its own disk cannot be trusted. */
   onPeerDiskFailed(peer: { readonly key: MemberKey; readonly boot: BootId }): void;
   /** Other members have said that a committed change of the membership, no later than this index, removed this one. */

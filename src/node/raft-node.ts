@@ -125,7 +125,7 @@ class Node implements RaftNode {
       canStep: () => this.#canStep,
       distrust: (reason) => this.#fail({ kind: "untrusted", reason }),
       halt: (reason) => this.#fail({ kind: "halted", reason }),
-      haltDiverged: (reason) => this.#fail({ kind: "halted", reason, isDiverged: true }),
+      haltDiverged: (reason) => this.haltDiverged(reason),
     });
   }
 
@@ -255,6 +255,10 @@ class Node implements RaftNode {
 
   distrust(reason: string): void {
     this.#fail({ kind: "untrusted", reason });
+  }
+
+  haltDiverged(reason: string): void {
+    this.#fail({ kind: "halted", reason, isDiverged: true });
   }
 
   observe(observer: NodeObserver): void {

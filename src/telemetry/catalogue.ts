@@ -232,6 +232,12 @@ export const CATALOGUE = [
     labels: ["kind", "level", "server"],
   },
   {
+    name: "konsul_compared_servers",
+    kind: "gauge",
+    help: "Other servers, by how their data compares with this server's: equal, different, pending (it lags) or unavailable (it is disconnected, or its release cannot compare)",
+    labels: ["result"],
+  },
+  {
     name: "konsul_memory_short",
     kind: "gauge",
     help: "1 while live data nearly fills the server's memory limit. A leader then rejects writes that add data",

@@ -25,6 +25,7 @@ function follower() {
     replica: { status, isBehind: () => false, fsm: { registry: { checkOn: () => undefined } } },
     health: { lagEntriesMax: 1 },
     insight: {},
+    comparison: { resultOf: () => "unavailable" },
     stalls: { of: () => undefined },
     hasFullDisk: () => false,
     fullDisks: { bytesToFree: () => 0 },

@@ -61,6 +61,12 @@ groups:
         annotations:
           summary: "Storage on {{ $labels.instance }} lost or corrupted synced data: the server has stopped serving"
           action: "The server resyncs from its peers automatically. Replace the disk if this recurs. Do not delete any data directory while a majority is down"
+      - alert: KonsulDataDiffers
+        expr: max by (job) (konsul_compared_servers{result="different"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Servers of {{ $labels.job }} have different data: responses may be wrong"
+          action: "Stop any upgrade, and keep all data directories. konsul cluster status names the servers. Compare both sides and replace the wrong servers: see Diverged histories in docs/reference/recovery.md"
       - alert: KonsulDuplicateMember
         expr: max by (job, instance) (konsul_raft_duplicate_members) > 0
         for: 1m

@@ -168,6 +168,8 @@ export class FollowedNode implements RaftNode {
   holdPromotions(): void {}
   expireReads(): void {}
   distrust(): void {}
+
+  haltDiverged(): void {}
   onPeerDiskFailed(): void {}
   onRemoved(): void {}
 

@@ -3,7 +3,7 @@ import { ReceivedEvents } from "../../api/consul/index.ts";
 import { isForeignHost } from "../../api/http/index.ts";
 import { bindKvCounters, PagingSnapshots, type Forwarder, type ServerContext } from "../../app/index.ts";
 import { VERSION } from "../../base/index.ts";
-import type { FullDisks, ServerClocks, ServerLinks, Stalls } from "../../cluster/index.ts";
+import type { FullDisks, ServerClocks, ServerLinks, Stalls, StateComparison } from "../../cluster/index.ts";
 import { dnsHostsOf, isAclUndecided, isOwnAddress, redact, type Config } from "../../config/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Identity, RaftNode } from "../../node/index.ts";
@@ -43,6 +43,7 @@ export interface Monitors {
   readonly problems: ServerContext["problems"];
   readonly machines: ClientAgents;
   readonly links: ServerLinks;
+  readonly comparison: StateComparison;
   readonly datacenters: RunningDatacenters;
   readonly firstVote: FirstVote;
 }

@@ -14,6 +14,7 @@ import { agreeOnTime } from "./agreed-time.ts";
 import { awaitRestore } from "./backup/await-restore.ts";
 import { backfillHistory, serveBackfill } from "./history/backfill-history.ts";
 import { acceptClientAgents } from "./client-agents/accept.ts";
+import { compareStates } from "./compare-states.ts";
 import { composeHttp } from "./compose-app.ts";
 import { startContinuousBackup } from "./backup/continuous-backup.ts";
 import { markDirectory } from "./membership/directory-marks.ts";
@@ -81,7 +82,10 @@ export function startApplication(given: ApplicationParts): NodeAgent {
 
   const directory = recordInDataDirectory(parts);
   logNode(node, logger, { halted: halt.emit, untrusted: untrusted.emit, comesBack: () => directory.returns.isThere });
-  const monitors = startMonitors(parts, clocks, stops, () => context);
+  const monitors = startMonitors(parts, clocks, stops, {
+    context: () => context,
+    renewBackup: () => backup?.renewSnapshot(),
+  });
   const { machines, links, stalls, firstVote } = monitors;
 
   const keepers = startKeepers(options, { node, replica, metrics, fullDisks, stalls, clocks, links });
@@ -150,21 +154,27 @@ function startMonitors(
   parts: ApplicationParts,
   clocks: ServerClocks,
   stops: Stops,
-  context: () => ServerContext,
+  { context, renewBackup }: { readonly context: () => ServerContext; readonly renewBackup: () => void },
 ): Monitors {
   const { options, node, replica, peers } = parts;
   const { stalls, problems, stop } = watchProblems(parts, context);
   stops.push(stop);
-  const machines = acceptClientAgents(parts);
+  const machines = acceptClientAgents(parts, () => comparison.differences().length > 0);
   stops.push(machines.stop);
   const links = watchLinks(options, node, peers);
   stops.push(links.stop);
+  const onSettled = (): void => {
+    renewBackup();
+    machines.hub?.replaceCaches();
+  };
+  const { comparison, stop: stopComparing } = compareStates(parts, { links, context, onSettled });
+  stops.push(stopComparing);
   const datacenters = startDatacenters(options, replica);
   stops.push(datacenters.stop);
   stops.push(...startBackgroundTasks(parts, clocks));
   const firstVote = awaitFirstVote(options, node, context);
   stops.push(firstVote.stop);
-  return { clocks, stalls, problems, machines, links, datacenters, firstVote };
+  return { clocks, stalls, problems, machines, links, comparison, datacenters, firstVote };
 }
 
 function startBackgroundTasks(parts: ApplicationParts, clocks: ServerClocks): Stops {

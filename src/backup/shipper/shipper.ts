@@ -31,7 +31,9 @@ export class Shipper implements ContinuousBackup {
   #term: { readonly work: LeaderTerm; readonly end: AbortController } | undefined;
   #following: { readonly work: FollowerCheck; readonly end: AbortController } | undefined;
   #time: { readonly keepMs: number; readonly steady: SteadyTime } | undefined;
-  #underOldKey: SnapshotName | undefined;
+  /** A snapshot that must not stay the newest one. */
+  #outdated: SnapshotName | undefined;
+  #isRenewalDue = false;
   #ledAt = -Infinity;
   #isStopped = false;
   /** Followers note it too, as one of them may have to take the snapshot after an upgrade. */
@@ -56,6 +58,10 @@ export class Shipper implements ContinuousBackup {
         end: () => this.#endTerm(),
         poll: () => {
           this.#ledAt = clock.now();
+          if (this.#isRenewalDue && this.#term?.work.timeline?.snapshot !== undefined) {
+            this.#isRenewalDue = false;
+            this.renewSnapshot();
+          }
           this.#term?.work.poll();
           return undefined;
         },
@@ -78,7 +84,15 @@ export class Shipper implements ContinuousBackup {
 
   /** Call it when another key encrypts. A snapshot under it lets the operator delete all that needs the old one. */
   renewSnapshot(): void {
-    this.#underOldKey = this.#term?.work.timeline?.snapshot;
+    this.#outdated = this.#term?.work.timeline?.snapshot;
+  }
+
+  /**
+   * Call it when a server has had a different state. If that was the leader, its snapshots are wrong, and a replay of its
+   * segments fails at their hashes. A follower remembers this, as it may be the next leader.
+   */
+  renewSnapshotAsLeader(): void {
+    this.#isRenewalDue = true;
   }
 
   status(): BackupStatus {
@@ -231,7 +245,7 @@ export class Shipper implements ContinuousBackup {
   }
 
   #isSuperseded(snapshot: SnapshotName): boolean {
-    if (snapshot === this.#underOldKey) return true;
+    if (snapshot === this.#outdated) return true;
     const { index, stateIndex } = snapshot;
     const { fsm } = this.#options.source;
     const { appliedIndex } = fsm;

@@ -43,6 +43,8 @@ export interface StartShipperOptions {
 export interface RunningShipper extends ContinuousBackup {
   /** What a leader tells its followers, as JSON. */
   report(): Uint8Array;
+  /** Uploads a snapshot at once, or as soon as this server is the leader. */
+  renewSnapshot(): void;
   /** Probes the store again, as keys or permissions may have changed. */
   reload(): void;
   /** Ships the last entries, in at most half of the time until `deadline`. The node must still run. */
@@ -89,6 +91,7 @@ export function startShipper(options: StartShipperOptions): RunningShipper {
       const { keyIds, proven } = shipper.report();
       return utf8(JSON.stringify({ keys: keyIds, proven: proven && objectName(proven) }));
     },
+    renewSnapshot: () => shipper.renewSnapshotAsLeader(),
     reload: probe,
     stop: async (deadline) => {
       probing.abort();

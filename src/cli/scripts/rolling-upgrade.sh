@@ -149,13 +149,34 @@ restart_problem() { # url before
   [ "$(field started_at "$now")" != "$began" ] || echo "$unchanged"
 }
 
-# Waits until the cluster is healthy and, if a server is given, until it has restarted. On a timeout, prints the remaining problem.
+differs='the servers have different data'
+
+# Prints `differs` if a server reports that, or nothing. The server that differs may have exited, so all are asked.
+difference() {
+  local url
+  for url in "${urls[@]}"; do
+    [ "$(field data_comparison "$(health_of "$url")")" != different ] || { echo "$differs" && return; }
+  done
+}
+
+# Prints why the server's data does not count as checked, or nothing. It needs no check if it or its peers cannot compare.
+comparison_problem() { # url
+  local now
+  now=$(health_of "$1") || true
+  [ -n "$now" ] || { echo "it does not respond to konsul health" && return; }
+  [ "$(field data_comparison "$now")" != pending ] || echo "its data has not been compared with the other servers'"
+}
+
+# Waits until the cluster is healthy and, if a server is given, until it has restarted and its data is checked. At a difference or a
+# timeout, prints the problem.
 wait_until_healthy() { # seconds [url before]
   local deadline=$((SECONDS + $1)) reason
   while true; do
     reason=''
     [ $# -eq 1 ] || reason=$(restart_problem "$2" "$3")
     [ -n "$reason" ] || reason=$(cluster_problem)
+    [ -n "$reason" ] || [ $# -eq 1 ] || reason=$(comparison_problem "$2")
+    [ -z "$(difference)" ] || { echo "$differs" && return; }
     [ -n "$reason" ] || return 0
     [ $SECONDS -lt $deadline ] || { echo "$reason" && return; }
     sleep 0.2
@@ -225,6 +246,11 @@ for at in "${order[@]}"; do
   reason=''
   run_for "$id" "$url" "$command" || reason="the command exited with $?"
   [ -n "$reason" ] || reason=$(wait_until_healthy "$timeout" "$url" "$before")
+  # The command may have failed because the server exited at a difference.
+  [ -z "$reason" ] || [ -z "$(difference)" ] || reason=$differs
+  # No rollback here: it repairs no data, and the new release may be the one that is right.
+  [ "$reason" != "$differs" ] ||
+    stop "$id: $reason. Nothing was rolled back, and the servers after it are unchanged. Follow \"Diverged histories\" in docs/reference/recovery.md"
   # No rollback here: nothing was installed, and the rollback command might install something older than what runs.
   [ "$reason" != "$unchanged" ] || stop "$id: $reason, although the command succeeded. The servers before it are done, and the others are unchanged. Fix the command"
   if [ -n "$reason" ]; then

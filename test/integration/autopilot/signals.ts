@@ -63,6 +63,7 @@ function contextOf(cluster, server) {
     },
     size: { expectedVoters: () => cluster.expected },
     health: { lastContactMsMax: LAST_CONTACT_MS_MAX },
+    comparison: { differences: () => [] },
     stalls: { of: () => undefined },
     links: { areLinked: () => true },
     hasFullDisk: () => false,

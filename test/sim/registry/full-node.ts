@@ -83,6 +83,7 @@ function guard(gate: Gate, node: RaftNode): RaftNode {
     appliedLog: () => node.appliedLog(),
     logSizeBytes: () => node.logSizeBytes(),
     distrust: (reason) => node.distrust(reason),
+    haltDiverged: (reason) => node.haltDiverged(reason),
     onPeerDiskFailed: (peer) => gate.enter(() => node.onPeerDiskFailed(peer)),
     onRemoved: (at) => gate.enter(() => node.onRemoved(at)),
     observe: (observer) => node.observe(observer),

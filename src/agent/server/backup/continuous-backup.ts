@@ -61,6 +61,7 @@ function readOnlyBackup(url: string): RunningShipper {
     status: () => ({ state: "off", url, isReadOnly: true, problems: [] }),
     lastBackupAt: () => undefined,
     report: () => EMPTY_BYTES,
+    renewSnapshot: () => undefined,
     reload: () => undefined,
     stop: async () => undefined,
   };

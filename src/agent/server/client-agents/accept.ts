@@ -47,7 +47,8 @@ export interface AcceptOptions {
   readonly peers: Peers | undefined;
 }
 
-export function acceptClientAgents({ options, node, replica, identity, peers }: AcceptOptions): ClientAgents {
+export function acceptClientAgents(parts: AcceptOptions, doServersDiffer: () => boolean): ClientAgents {
+  const { options, node, replica, identity, peers } = parts;
   const { clock, config, logger } = options;
   const keeper = new MachineKeeper({
     fsm: replica.fsm,
@@ -78,7 +79,7 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
   const onSent = sent.increase.bind(sent);
   const delay = metrics.histogram("konsul_agent_stream_delay_seconds", {});
   const onDelay = delay.observe.bind(delay);
-  const terms = { clock, node, replica, cluster, reportToLeader, onSent, onDelay };
+  const terms = { clock, node, replica, cluster, reportToLeader, onSent, onDelay, doServersDiffer };
   let certifier: Certifier | undefined;
   const serveAgents = (events: AgentEvents): void => {
     certifier = certifierBefore(events, options, replica);

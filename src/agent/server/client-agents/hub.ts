@@ -62,6 +62,8 @@ export interface HubOptions {
   readonly unrelated?: Pick<UnrelatedAgents, "refusalOf">;
   readonly cluster: Omit<MessageOf<"welcome">, "kind" | "protocol" | "lineage" | "isKnown" | "history">;
   readonly reportToLeader: HeartbeatReportsOptions["reportToLeader"];
+  /** Whether another server has a different state, from which a client agent may have filled its cache. */
+  readonly doServersDiffer?: () => boolean;
   /** Counts the bytes sent to keep the client agents' caches up to date. */
   readonly onSent: (bytes: number) => void;
   /** The delay until a change has been sent to all client agents. */
@@ -84,6 +86,8 @@ export class ClientAgentHub {
   readonly #ends: readonly (() => void)[];
   #fetchFor: ((machine: string) => Fetch) | undefined;
   #authorize: Authorize | undefined;
+  /** A cache up to this index may have come from a server with a different state. */
+  #suspectTo = 0;
   /** False: this server is stopping. */
   isAccepting = true;
   /** Handles the call `dns`. */
@@ -169,6 +173,12 @@ export class ClientAgentHub {
   /** Includes standby connections. */
   get sessions(): readonly Session[] {
     return [...this.#sessions.values()];
+  }
+
+  /** Sends the whole catalog to each client agent, also to one that comes later with a cache from before now. */
+  replaceCaches(): void {
+    this.#suspectTo = this.#options.replica.fsm.stateIndex;
+    this.#resyncAll();
   }
 
   /** Sends the client agents to other servers. Their requests are still served until the peer port closes. */
@@ -313,7 +323,8 @@ export class ClientAgentHub {
     // The agent ignores what arrives before a welcome, so all its state follows each one.
     if (session.refusal !== undefined) session.send({ kind: "listed", refusal: session.refusal.text });
     sendMessage(connection, this.#members());
-    const isUsable = hello.lineage === lineage && history !== "differs" && history !== "unknown";
+    const isSuspect = hello.index <= this.#suspectTo || this.#options.doServersDiffer?.() === true;
+    const isUsable = !isSuspect && hello.lineage === lineage && history !== "differs" && history !== "unknown";
     const catchUp = (): void => this.#catchUp(connection, session, isUsable ? hello.index : 0);
     session.pointIndex = history === undefined || history === "pending" ? undefined : 0;
     if (claim === undefined || history !== "pending") catchUp();

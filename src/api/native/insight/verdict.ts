@@ -212,6 +212,10 @@ const SHORT_TITLES: Readonly<Record<string, string>> = {
 };
 
 function withWarnings(context: ServerContext, servers: Verdict): Verdict {
+  if (context.comparison.differences().length > 0) {
+    const title = `The servers of ${context.datacenter} have different data`;
+    return { ...servers, level: "critical", title, short: "Data differs" };
+  }
   for (const { kind, level, title } of servers.level === "ok" ? clusterItems(context) : []) {
     const short = kind === "state_full" && level === "critical" ? "Out of capacity" : SHORT_TITLES[kind];
     if (short !== undefined) return { ...servers, level: "warning", title, short };

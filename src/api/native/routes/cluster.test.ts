@@ -32,6 +32,7 @@ async function statusOf(
     security: () => ({ settings: {}, findings: [] }),
     clocks: { isDisputed: false },
     hasFullDisk: (key: string) => key === full,
+    comparison: { differences: () => [] },
     stalls: { of: () => undefined },
     links: { areLinked: (one: string, other: string) => !cut.includes(one) || !cut.includes(other) },
     size: { expectedVoters: () => voters.length },

@@ -133,7 +133,8 @@ export function ownStatus(context: ServerContext): ClusterStatus {
   const isTimeDisputed = context.clocks.isDisputed;
   const isStopped = needsRecovery(core);
   const pending = context.replica.pendingRestore();
-  const isAllHealthy = isLeader && healthy === voters && brokenLinks.length === 0 && !isTimeDisputed;
+  const isInAgreement = !isTimeDisputed && context.comparison.differences().length === 0;
+  const isAllHealthy = isLeader && healthy === voters && brokenLinks.length === 0 && isInAgreement;
   return {
     cluster_id: context.clusterId,
     state:

@@ -11,6 +11,7 @@ import {
   type ValueOf,
 } from "../../../app/index.ts";
 import { COMMIT } from "../../../base/index.ts";
+import type { ComparisonResult } from "../../../cluster/index.ts";
 import { overallStatus } from "../../../fsm/index.ts";
 import { REMOVED_MESSAGE } from "../../../replica/index.ts";
 import { PROBES } from "../../http/index.ts";
@@ -104,6 +105,7 @@ const WITHOUT_PROBLEMS: Readonly<Record<string, Check>> = {
   configuration: { status: "pass", message: "no reload was rejected since the last good one" },
   clocks: { status: "pass", message: "no clock skew was detected" },
   service_checks: { status: "pass", message: "this server can run all registered checks" },
+  data: { status: "pass", message: "no server is known to have different data" },
 };
 
 function withProblems(
@@ -138,6 +140,16 @@ function votersCheck({ replica }: Context, shortage: VoterShortage | undefined):
     .map(({ id, reason }) => `; ${serverLabel(membership, id)} waits: ${reason}`)
     .join("");
   return { status: shortage.isForming ? "fail" : "warn", message: `${shortageText(shortage)}${learners}` };
+}
+
+function dataComparison({ comparison, replica }: ServerContext): ComparisonResult {
+  const results = new Set(
+    replica
+      .status()
+      .core.membership.members.keys()
+      .map((key) => comparison.resultOf(key)),
+  );
+  return (["different", "equal", "pending"] as const).find((result) => results.has(result)) ?? "unavailable";
 }
 
 function* countInstances({ replica }: Context): Generator<undefined, ValueOf<typeof HEALTH>["services"]> {
@@ -192,6 +204,7 @@ async function health(context: ServerContext, call: Call<typeof HEALTH>): Promis
       services,
       kv_store: { keys: context.replica.fsm.keyCount(), state_bytes: context.replica.fsm.stateBytes() },
       raft: { role: core.role, term: core.term, commit_index: core.commit, applied_index: core.applied },
+      data_comparison: dataComparison(context),
     },
     isFailing ? 503 : 200,
   );

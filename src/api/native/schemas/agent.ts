@@ -26,7 +26,7 @@ export const HEALTH = model("Health", "the health of this server", {
   started_at: time("when it started; a change means a restart"),
   checks: map(
     object("a check", { status: choice(["pass", "warn", "fail"], "its result"), message: string("the details") }),
-    "by name: `storage`, `leader`, `quorum`, `voters`, `replication_lag`, `recent_elections`, `peers_reachable`, `peers_healthy`, `capacity`, `configuration`, `clocks`, `service_checks`, and `restore` while a new cluster waits for its backup",
+    "by name: `storage`, `leader`, `quorum`, `voters`, `replication_lag`, `recent_elections`, `peers_reachable`, `peers_healthy`, `capacity`, `configuration`, `clocks`, `service_checks`, `data`, and `restore` while a new cluster waits for its backup",
   ),
   services: object("the catalog", {
     instances: integer("the number of service instances"),
@@ -42,6 +42,10 @@ export const HEALTH = model("Health", "the health of this server", {
     commit_index: integer("the last committed index"),
     applied_index: integer("the last applied index"),
   }),
+  "data_comparison?": choice(
+    ["different", "equal", "pending", "unavailable"],
+    "how its data compares with that of the other servers: the first of these results that one of them has. `unavailable`: none is connected whose release can compare",
+  ),
 });
 
 export const LIVENESS = model("Liveness", "the process is running", {

@@ -106,9 +106,7 @@ export const MEMBER_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
       since: unreachableSince(context, key),
       title: `Server ${label} is unreachable`,
       text: [
-        status.core.membership.voters.includes(key)
-          ? "Restart it with its existing data directory."
-          : "It has no vote. If it was replaced, leave it stopped: by default, autopilot removes it after ten minutes. Otherwise restart it with its existing data directory.",
+        restartAdvice(context, status, key),
         `If it is running, check its disk and the network between the servers: its address is ${status.core.membership.members.get(key)?.address}.`,
         // A removal needs a quorum.
         ...(status.core.leader === undefined || isQuorumStalled(context, status)
@@ -209,6 +207,14 @@ function memberFault(
       }
     },
   };
+}
+
+function restartAdvice({ comparison }: ServerContext, { core }: Status, key: MemberKey): string {
+  if (comparison.resultOf(key) === "different")
+    return "It has different data, and may have exited for that reason: it then refuses to start.";
+  return core.membership.voters.includes(key)
+    ? "Restart it with its existing data directory."
+    : "It has no vote. If it was replaced, leave it stopped: by default, autopilot removes it after ten minutes. Otherwise restart it with its existing data directory.";
 }
 
 function lagEntries({ core }: Status, key: MemberKey): number {

@@ -1,4 +1,5 @@
 import type { ServerContext } from "../../context.ts";
+import { DIFFERENCE_PROBLEMS } from "./differences.ts";
 import { HISTORY_PROBLEMS } from "./history.ts";
 import { MEMBER_PROBLEMS } from "./members.ts";
 import type { Problem, ProblemEntry } from "./problem.ts";
@@ -7,6 +8,7 @@ import { SETUP_PROBLEMS } from "./setup.ts";
 
 /** The problems of servers. The log, the status with the web UI, `/health` and `konsul_problems` follow from this table. */
 export const PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
+  ...DIFFERENCE_PROBLEMS,
   ...MEMBER_PROBLEMS,
   ...RESOURCE_PROBLEMS,
   ...HISTORY_PROBLEMS,
