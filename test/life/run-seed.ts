@@ -1,6 +1,7 @@
 // Runs one seed in the working directory, and prints its steps. `main.ts` starts it in namespaces of its own.
 import { createPrng } from "../../src/base/index.ts";
 import { ip, run } from "../e2e/network.ts";
+import { reportedDifference } from "../reported-difference.ts";
 import * as claims from "./claims.ts";
 import { Cluster } from "./cluster.ts";
 import { Link } from "./link.ts";
@@ -40,8 +41,9 @@ ip("link", "set", "lo", "up");
 const cluster = new Cluster({ ...options, plan, say: console.log });
 const life = { cluster, workload: new Workload(cluster, createPrng(options.seed).fork()), link: new Link(cluster) };
 
-const problems = await live().then(() => [], diagnose);
+const problems = await live().then((): string[] => [], diagnose);
 await Promise.all(cluster.hosts.map(async (host) => host.end("SIGKILL")));
+problems.push(...cluster.hosts.flatMap((host) => reportedDifference(host.log()) ?? []));
 const { writes, locks } = life.workload;
 heading(`${writes.acknowledgedCount} acknowledged writes, ${locks.holds.length} granted locks`);
 for (const [what, all] of Map.groupBy(cluster.skipped, (one) => one)) console.log(`## Skipped ${all.length}×: ${what}`);

@@ -1,4 +1,6 @@
+import { readFileSync } from "node:fs";
 import { createPrng, type Prng } from "../../src/base/index.ts";
+import { reportedDifference } from "../reported-difference.ts";
 import { openBank, runBank } from "./clients/bank.ts";
 import { readBlocking } from "./clients/blocking-reader.ts";
 import { writeIdempotently } from "./clients/idempotent-writer.ts";
@@ -16,6 +18,7 @@ import { inspectFolder } from "./folders.ts";
 import { failuresOf, type SoakResult } from "./report.ts";
 import type { SoakNode } from "./soak-node.ts";
 import type { ClientOptions } from "./request.ts";
+import { restoreBeginning, saveBeginning } from "./restores.ts";
 import { takeSample, growthOf, type Sample } from "./samples.ts";
 import { Tally } from "./tally.ts";
 import { warmUp } from "./warm-up.ts";
@@ -26,6 +29,8 @@ const OUTSIDE_MS_MAX = 30_000;
 const END_MS_MAX = 60_000;
 const WARM_UP_MS_MAX = 240_000;
 const SEQUENCES = 4;
+/** A restore separates the rounds. Their ends lie outside the minutes in which growth is judged. */
+const ROUND_ENDS = [0.15, 0.3, 0.55, 0.75, 1];
 
 export interface SoakOptions {
   readonly minutes: number;
@@ -57,18 +62,32 @@ export async function runSoak({ minutes, seed, patience, say }: SoakOptions): Pr
     if (!isWhole) throw new Error(`no cluster came to be: ${tally.violations.join("; ")}`);
     say(`five nodes are there, their logs and data in ${cluster.folder}`);
     await warmUp(cluster, () => elapsed() > WARM_UP_MS_MAX);
+    await saveBeginning(cluster, { prng, tally });
     say("they are warm: the time begins");
     startedAt = performance.now();
     const options = { urls: cluster.urls, prng, tally, isOver: () => isOver() || !isWhole };
-    const work = [...(await startClients(options)), sampleAll(cluster, { samples, elapsed, isOver: options.isOver })];
-    while (isWhole && !isOver()) isWhole = await oneFault(cluster, { prng, tally, faults, say });
-    tally.during = "the end";
-    await Promise.all(work);
-    if (isWhole) await judgeEnd(cluster, { ...options, isOver: () => false });
+    const sampling = sampleAll(cluster, { samples, elapsed, isOver: options.isOver });
+    for (const share of ROUND_ENDS) {
+      const isRoundOver = (): boolean => elapsed() >= share * wholeMs || !isWhole;
+      const work = await startClients({ ...options, isOver: isRoundOver });
+      while (!isRoundOver()) isWhole = await oneFault(cluster, { prng, tally, faults, say });
+      tally.during = "the end of a round";
+      await Promise.all(work);
+      if (isWhole) await judgeEnd(cluster, { ...options, isOver: () => false });
+      if (options.isOver()) break;
+      await restoreBeginning(cluster, options);
+      tally.pause();
+      say("restored the first backup");
+    }
+    await sampling;
     const last = await Promise.all(cluster.nodes.map(async (node) => takeSample(cluster, node, elapsed())));
     for (const node of cluster.nodes) {
       const code = await node.end("SIGTERM");
       if (code !== 0) tally.violation(`${node.options.id} ended with ${code} after SIGTERM`);
+    }
+    for (const { options: node } of cluster.nodes) {
+      const line = reportedDifference(readFileSync(node.logFile, "utf8"));
+      if (line !== undefined) tally.violation(`${node.id} reported different data: ${line}`);
     }
     const folders = cluster.nodes.map(inspectFolder);
     const result: SoakResult = {

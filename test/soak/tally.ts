@@ -38,6 +38,11 @@ export class Tally {
     if (ms > this.longestGap.ms) this.longestGap = { ms, atMs: now - this.#startedAt, during: this.during };
   }
 
+  /** No client has run since the last write, so that time is no gap. */
+  pause(): void {
+    this.#lastWriteAt = undefined;
+  }
+
   violation(text: string): void {
     const line = `${((performance.now() - this.#startedAt) / 1000).toFixed(1)} s, during ${this.during}: ${text}`;
     this.violations.push(line);
