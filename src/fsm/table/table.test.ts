@@ -13,6 +13,7 @@ import {
 import { keyAfter, prefixEnd } from "./byte-keys.ts";
 import { checkPageTree } from "../testing/page-check.ts";
 import { PAGE_BYTES } from "./page.ts";
+import { PageCursor } from "./page-cursor.ts";
 import { Inner, type Node } from "./page-nodes.ts";
 import { createPageTable } from "./page-table.ts";
 import { PageTree } from "./page-tree.ts";
@@ -306,6 +307,17 @@ describe("createPageTable()", () => {
           ? Array.from({ length: node.count }, (_, place) => pagesOf(node.child(place))).reduce((a, b) => a + b, 1)
           : 1;
       expect((pagesOf(tree.root) * PAGE_BYTES) / tree.size).toBeLessThanOrEqual(245);
+    });
+
+  for (const rowBytes of [800, 1020])
+    test(`pages with a few rows of ${rowBytes} bytes keep hardly any free space`, () => {
+      const tree = new PageTree();
+      const keyOf = (number: number): Uint8Array => utf8(String(number).padStart(20, "0"));
+      for (let at = 0; at < 5000; at++) tree.set(keyOf((at * 7919) % 5000), new Uint8Array(rowBytes));
+      checkPageTree(tree);
+      const arrays = new Set(Array.from(new PageCursor(tree.root, {}), ({ row }) => row.source));
+      const bytes = [...arrays].reduce((sum, array) => sum + array.length, 0);
+      expect(bytes / tree.size).toBeLessThan(1.15 * rowBytes);
     });
 
   test("shuffled insertion gives the same order (seed 35)", () => {
