@@ -50,7 +50,7 @@ export const LIMITS = {
     default: "2GiB",
     min: 2 ** 20,
     computeDefault: (of) => stateLimitFor(availableMemoryBytes(of(MEMORY_BYTES))),
-    help: "state size above which writes that add data are rejected; deletes still work. With less than 5.3 GiB of memory, the default is 40% of the memory above 256 MiB",
+    help: "state size above which writes that add data are rejected; deletes still work. With less than 6.25 GiB of memory, the default is a third of the memory above 256 MiB",
   }),
   recursiveDeleteMax: integer({
     key: "limits.max_recursive_delete",

@@ -3,7 +3,7 @@ import { loadConfig } from "./load-config.ts";
 import { availableMemoryBytes, cgroupV1LimitBytes, stateLimitFor } from "./memory.ts";
 
 test("the limit of the state leaves room in a small container, and is 2 GiB in a large one", () => {
-  expect(stateLimitFor(512 * 2 ** 20)).toBe(107_374_182);
+  expect(stateLimitFor(512 * 2 ** 20)).toBe(89_478_485);
   expect(stateLimitFor(100 * 2 ** 20)).toBe(16 * 2 ** 20);
   expect(stateLimitFor(64 * 2 ** 30)).toBe(2 * 2 ** 30);
 });
@@ -15,7 +15,7 @@ test("the default follows the memory of this process, and a setting replaces it"
   };
   expect(limit({})).toBe(stateLimitFor(availableMemoryBytes(0)));
   expect(limit({ KONSUL_LIMITS_MAX_STATE_BYTES: "3GiB" })).toBe(3 * 2 ** 30);
-  expect(limit({ KONSUL_LIMITS_MEMORY_BYTES: "512MiB" })).toBe(107_374_182);
+  expect(limit({ KONSUL_LIMITS_MEMORY_BYTES: "512MiB" })).toBe(89_478_485);
   expect(limit({ KONSUL_LIMITS_MEMORY_BYTES: "512" })).toMatchObject([{ message: expect.stringContaining("64MiB") }]);
 });
 

@@ -6,8 +6,11 @@ import { join } from "node:path";
 
 /** For the agent itself, its Workers, buffers and garbage. */
 const OWN_BYTES = 256 * 2 ** 20;
-/** Fraction of the remaining memory for the state. A restore holds two states, and pages are not full. */
-const STATE_SHARE = 0.4;
+/**
+ * Bytes of memory for each byte of the state. A restore holds two states, and each may take a third more than its size:
+ * pages are not full, and the allocator rounds a large value up by as much as a quarter.
+ */
+const MEMORY_PER_STATE_BYTE = 3;
 const STATE_BYTES_MIN = 16 * 2 ** 20;
 /** Above this, snapshots and elections take too long, however much memory there is. */
 const STATE_BYTES_MAX = 2 * 2 ** 30;
@@ -52,11 +55,11 @@ function readKernelFile(path: string): string {
 
 /** The memory that a server needs for a state of this size. */
 export function memoryFor(stateBytes: number): number {
-  return Math.floor(OWN_BYTES + stateBytes / STATE_SHARE);
+  return OWN_BYTES + stateBytes * MEMORY_PER_STATE_BYTE;
 }
 
 /** Largest size of the state that fits into this amount of memory. */
 export function stateLimitFor(memory: number): number {
-  const share = Math.floor((memory - OWN_BYTES) * STATE_SHARE);
+  const share = Math.floor((memory - OWN_BYTES) / MEMORY_PER_STATE_BYTE);
   return Math.max(STATE_BYTES_MIN, Math.min(STATE_BYTES_MAX, share));
 }

@@ -161,7 +161,7 @@ test("every Bun.spawn of an agent names its environment, as the default still ha
 
 test("limits.memory_bytes replaces the detected memory", async () => {
   const agent = await startAgent([`--data-dir=${temporaryFolder()}`, "--dns-port=0", "--limit-memory-bytes=512MiB"]);
-  expect(agent.log()).toContain("memory_bytes=536870912 max_state_bytes=107374182");
+  expect(agent.log()).toContain("memory_bytes=536870912 max_state_bytes=89478485");
   const metrics = await (await fetch(`${agent.url}/metrics`)).text();
   expect(metrics).toContain('konsul_budget_limit{resource="buffered_bytes"} 33554432');
 });

@@ -15,7 +15,7 @@ import { startStallingProxy } from "./stalling-proxy.ts";
 const MIB = 2 ** 20;
 const IS_LONG = process.env["KONSUL_LONG"] === "1";
 const SHORT = "512:8000";
-/** Values of 1,000 bytes fill their pages worst. Random values make snapshots and backups as large as the state. */
+/** Values of 1,000 bytes take the most memory for their size. Random values make snapshots and backups as large as the state. */
 const LONG = "512:100,512:1000,512:8000:6000,1024:1000,2048:100,2048:8000";
 const RAISED_LIMIT = "--limit-max-state-bytes=2GiB";
 const JSON_TYPE = { "Content-Type": "application/json" };
@@ -112,7 +112,7 @@ test.if(requires("--long", ["a writable control group", canCap()]))(
       await until(`team ${team} has used its share`, put, { equals: "state_full", everyMs: 0 });
     }
     const { state_bytes: size } = await keys.sizes();
-    const limit = (512 * MIB - 256 * MIB) / 2.5;
+    const limit = (512 * MIB - 256 * MIB) / 3;
     expect(size).toBeGreaterThan(limit * (1 + 0.75 / 16));
     const file = Bun.file(join(temporaryFolder("konsul-memory", ON_DISK), "backup"));
     await Bun.write(file, await cluster.call(await cluster.leader(), "GET", "/snapshot"));
@@ -161,8 +161,8 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
   await step("filled", async () => {
     await keys.fill();
     const { state_bytes: size } = await keys.sizes();
-    // The rule, from the manual: 256 MiB plus 2.5 times the state.
-    expect(256 * MIB + 2.5 * size).toBeWithin(limitMib * MIB, 1.05 * limitMib * MIB);
+    // The rule, from the manual: 256 MiB plus 3 times the state.
+    expect(256 * MIB + 3 * size).toBeWithin(limitMib * MIB, 1.05 * limitMib * MIB);
     await keys.makeRoom();
     await untilBackedUp();
   });
@@ -214,13 +214,16 @@ async function survive(limitMib: number, valueBytes: number, random: number): Pr
     expect(await Bun.$`tar -tzf ${file}`.text()).toBe("meta.json\nstate.bin\nSHA256SUMS\n");
   });
 
-  await step("restored over the full state", async () => {
+  await step("restored twice over the full state", async () => {
     const [leader, file] = [await cluster.leader(), Bun.file(join(folder, "backup"))];
     await Bun.write(file, await cluster.call(leader, "GET", "/snapshot"));
-    expect((await cluster.call(leader, "DELETE", `/kv/${keyOf(0)}`))?.status).toBe(200);
-    const response = await cluster.call(await cluster.leader(), "PUT", "/snapshot", file);
-    cluster.requireAlive();
-    expect(await response?.json()).toMatchObject({ message: "Restored", keys: keys.count });
+    // The second restore begins while snapshots and the backup still read the state that the first one has brought.
+    for (const _ of ["first", "second"]) {
+      expect((await cluster.call(await cluster.leader(), "DELETE", `/kv/${keyOf(0)}`))?.status).toBe(200);
+      const response = await cluster.call(await cluster.leader(), "PUT", "/snapshot", file);
+      cluster.requireAlive();
+      expect(await response?.json()).toMatchObject({ message: "Restored", keys: keys.count });
+    }
     await keys.expectEverywhere();
     await untilBackedUp();
   });

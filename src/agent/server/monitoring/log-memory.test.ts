@@ -4,8 +4,8 @@ import { logMemory } from "./log-memory.ts";
 const MIB = 2 ** 20;
 
 test.each([
-  [512 * MIB, 107_374_182, "info"],
-  [512 * MIB, 2048 * MIB, "warn: give it 5376 MiB, or lower the limit"],
+  [512 * MIB, 89_478_485, "info"],
+  [512 * MIB, 2048 * MIB, "warn: give it 6400 MiB, or lower the limit"],
   [65_536 * MIB, 8192 * MIB, "info"],
   [100 * MIB, MIB, "warn: give it 259 MiB"],
   [900_000 * MIB, MIB, "warn: set it to at most 65536 MiB, or to 0; info"],
