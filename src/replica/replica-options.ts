@@ -45,6 +45,8 @@ export interface ReplicaOptions {
     readonly isFull: () => boolean;
     /** No majority of the voters has space for more data. */
     readonly isQuorumFull: () => boolean;
+    /** See `Replica.votersWithoutSpace`. */
+    readonly votersWithout: (bytes: number) => Promise<readonly string[]>;
   };
   /** Undefined: no known token is the writer. Missing without ACLs, where applications cannot be told apart. */
   readonly applicationOf?:

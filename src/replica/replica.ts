@@ -12,7 +12,7 @@ import { retryMembershipChange } from "./writes/retry-membership-change.ts";
 import { SharedLists } from "./reads/shared-lists.ts";
 import { etcdWatchesMaxOf, WatchSlots, type WatchHolder } from "./isolation/watch-slots.ts";
 import type { WriteOptions } from "./writes/own-write.ts";
-import { Writes } from "./writes/writes.ts";
+import { isFsmResult, Writes } from "./writes/writes.ts";
 
 /**
  * The replicated state as the APIs and other modules use it: writes, reads, blocking queries and membership changes.
@@ -37,6 +37,7 @@ export class Replica {
   readonly #writes: Writes;
   readonly #marker: RestoreMarker;
   #isStopping = false;
+  #stagedAt = -Infinity;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
@@ -52,6 +53,9 @@ export class Replica {
     this.#marker = new RestoreMarker(options.fsm);
     options.node.observe({
       onCondition: () => this.#reads.endIfRefused(),
+      onEntry: (_, result) => {
+        if (isFsmResult(result) && result.kind === "restore-staged") this.#stagedAt = options.clock.now();
+      },
       onObservation: ({ kind }) => void (kind === "role" && this.#reads.endIfRefused()),
     });
     const notify = (): void => this.changes.notify();
@@ -99,6 +103,16 @@ export class Replica {
   /** Whether the cluster accepts only deletes, for lack of disk space. */
   takesOnlyDeletes(): boolean {
     return this.#options.disk?.isQuorumFull() === true;
+  }
+
+  /** The names of the voters that lack this disk space beside their reserve, unless a majority has it. */
+  async votersWithoutSpace(bytes: number): Promise<readonly string[]> {
+    return (await this.#options.disk?.votersWithout(bytes)) ?? [];
+  }
+
+  /** When this node last applied a part of a restore, or its abort, by its monotonic clock. */
+  get stagedAt(): number {
+    return this.#stagedAt;
   }
 
   /** Why this node may not serve its state, such as a disk that lost synced data. Undefined: it may. */

@@ -17,6 +17,6 @@ export { UNTRUSTED_ADVICE, type OpenFailure } from "./open-failure.ts";
 export { openStores } from "./open-stores.ts";
 export { createPrivateFile, makeDatabasesPrivate } from "./private-files.ts";
 export { lastQuarantine, quarantine } from "./quarantine.ts";
-export { freeBytesMin, roomIn, type Room } from "./reserve.ts";
+export { freeBytesMin, roomIn, spareBytesIn, type Room } from "./reserve.ts";
 export { openSnapshotStore } from "./snapshot-store.ts";
 export { goBehindOtherThreads } from "./thread-priority.ts";

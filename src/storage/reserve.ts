@@ -25,6 +25,11 @@ export async function roomIn(folder: string, reserveBytes: number, freeInLog: nu
   return free + freeInLog < reserveBytes ? "little" : "enough";
 }
 
+/** The bytes that the log can take before it reaches the reserve. */
+export async function spareBytesIn(folder: string, reserveBytes: number, freeInLog: number): Promise<number> {
+  return Math.max(0, freeIn(await diskCall("statfs", folder)) + freeInLog - reserveBytes);
+}
+
 /** The free space below which not even deletes are accepted. */
 export function freeBytesMin(reserveBytes: number): number {
   return Math.ceil(reserveBytes * LEAST_PART);

@@ -3,8 +3,9 @@ import { FullDisks } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 import type { Replica, ReplicaOptions } from "../../replica/index.ts";
-import { freeBytesMin, roomIn, type Room } from "../../storage/index.ts";
+import { freeBytesMin, roomIn, spareBytesIn, type Room } from "../../storage/index.ts";
 import type { Peers } from "./peers.ts";
+import { AMPLE_BYTES, type SpareDisks } from "./spare-disks.ts";
 
 /** A snapshot of a large state is slow, so the pause after one is this multiple of its duration. */
 const PAUSE_MS_MIN = 2000;
@@ -40,13 +41,26 @@ export function diskChecks(
   node: RaftNode,
   fullDisks: FullDisks,
   space: () => Room,
+  spareDisks: SpareDisks,
 ): NonNullable<ReplicaOptions["disk"]> {
   const { self } = node.status();
   return {
     isOut: () => space() === "none",
     isFull: () => fullDisks.has(self),
     isQuorumFull: () => fullDisks.isQuorumFull,
+    votersWithout: async (bytes) => spareDisks.votersWithout(bytes),
   };
+}
+
+/** Measures the space that this server's log can take. Without a reserve, the operator has turned such checks off. */
+export async function ownSpareBytes(
+  { limits, raft }: Pick<Config, "limits" | "raft">,
+  freeInLog: number,
+): Promise<number> {
+  if (limits.diskReserveBytes === 0) return AMPLE_BYTES;
+  // If the directory is missing, the log itself reports that.
+  const bytes = await spareBytesIn(raft.dataDir, limits.diskReserveBytes, freeInLog).catch(() => AMPLE_BYTES);
+  return Math.min(bytes, AMPLE_BYTES);
 }
 
 /**

@@ -31,12 +31,13 @@ import { ownMember, raftSettings } from "../node-settings.ts";
 import type { NodeStart } from "../start-options.ts";
 import { markOnFailure, ROLLED_BACK } from "./membership/directory-marks.ts";
 import { createFormationMemory, openFormationFile } from "./membership/formation-file.ts";
-import { diskChecks, watchDiskSpace, watchFullDisks, type DiskWatch } from "./full-disk.ts";
+import { diskChecks, ownSpareBytes, watchDiskSpace, watchFullDisks, type DiskWatch } from "./full-disk.ts";
 import { form } from "./membership/join-cluster.ts";
 import { findLostMembership, rejoin, type LostMembership } from "./membership/lost-membership.ts";
 import { isOlderCopy } from "./membership/older-copy.ts";
 import { openHistory, snapshotsAfterHistory } from "./history/open-history.ts";
 import { Peers } from "./peers.ts";
+import { AMPLE_BYTES, SpareDisks } from "./spare-disks.ts";
 import { startApplication, type NodeAgent } from "./start-application.ts";
 import { startTracing } from "./monitoring/start-tracing.ts";
 import { openStores, untrustedDataFailure, type Stores } from "./stores.ts";
@@ -234,7 +235,7 @@ async function openNode(
 
 async function serve(
   options: NodeStart,
-  { identity, self, peers, stores: { probeDisk } }: ClusterMember,
+  { identity, self, peers, stores: { probeDisk, freeInLog } }: ClusterMember,
   { fsm, history, space }: State,
   node: RaftNode,
 ): Promise<NodeAgent> {
@@ -244,6 +245,12 @@ async function serve(
   const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers?.transport, records });
   const traced = await startTracing({ config, clock, logger, node, nodeId: identity.nodeId, peers });
   const fullDisks = watchFullDisks(clock, { node, peers, space, reserveBytes: config.limits.diskReserveBytes });
+  const spareDisks = new SpareDisks({
+    clock,
+    node,
+    peers,
+    ownSpareBytes: async () => (options.isDev ? AMPLE_BYTES : ownSpareBytes(config, freeInLog())),
+  });
   const replica = createReplica(peers, {
     ...traced,
     node,
@@ -256,7 +263,7 @@ async function serve(
     applicationOf: config.acl.isEnabled ? (writer) => applicationOfWriter(fsm.acl, writer) : undefined,
     roomForWatches: roomForWatchesIn(options.budget),
     lineage: lineageOf(identity),
-    disk: diskChecks(node, fullDisks, space),
+    disk: diskChecks(node, fullDisks, space, spareDisks),
   });
   return startApplication({
     ...traced,

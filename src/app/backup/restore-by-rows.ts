@@ -16,6 +16,7 @@ import { ApiError } from "../errors.ts";
 import { BackupDamaged, type BackupHeader } from "./backup-format.ts";
 import { ASK_AGAIN_MS, confirmStamp, PATIENCE_MS } from "./confirm-stamp.ts";
 import { readBackup } from "./read-backup.ts";
+import { RestoreSpace } from "./restore-space.ts";
 import { RestoredRows, type Cluster } from "./restored-rows.ts";
 
 /** Until the first part is written, nothing is lost by giving up. */
@@ -25,7 +26,7 @@ const CATCH_UP_MS = 2000;
 /** Other writes are rejected meanwhile. */
 const MEMORY_PATIENCE_MS = 10_000;
 const NO_ROOM =
-  "The servers have too little memory for the backup's state beside the present one. Nothing was changed. Give them more memory, or delete the present keys first";
+  "The servers have too little memory for the backup's state beside the present one. Nothing was changed. Give each of them 256 MiB plus 3 times the larger state";
 
 /** A write of the restore was rejected, or its outcome is unknown. */
 export class RestoreWriteFailed extends Error {
@@ -57,12 +58,14 @@ export class RestoreByRows {
   readonly rows: RestoredRows;
   readonly #context: Deps;
   readonly #id: string;
+  readonly #space: RestoreSpace;
   #count = 0;
 
   constructor(context: Deps, id: string) {
     this.rows = new RestoredRows(context);
     this.#context = context;
     this.#id = id;
+    this.#space = new RestoreSpace(context.replica);
   }
 
   /** @throws ApiError, BackupDamaged, RestoreFailed, RestoreWriteFailed */
@@ -72,7 +75,7 @@ export class RestoreByRows {
     let header: BackupHeader | undefined;
     let stamp = 0;
     let stagedAt = 0;
-    for await (const part of readBackup(body)) {
+    for await (const part of readBackup(this.#space.measure(body))) {
       if (part.kind === "header") {
         ({ header } = part);
         const { replica, clock, indexMin = 0 } = this.#context;
@@ -92,6 +95,7 @@ export class RestoreByRows {
         const batches = [...rows.end({ index, time, stateHash, hashVersion })];
         if (!this.#fits(rows)) throw tooLarge(rows.stateBytes, this.#context.limits.stateBytesMax);
         await this.#add(batches);
+        await this.#space.check();
         const isSameCluster = header.clusterId === this.#context.clusterId;
         if (!isSameCluster) await this.#add([{ kind: "restore-rows", ...parentClusterRow(header.clusterId) }]);
         // After a disk was rolled back, the cluster does not know all holders and machines of its own backup.
@@ -124,6 +128,7 @@ export class RestoreByRows {
   async #add(batches: Iterable<RowBatch>): Promise<void> {
     for (const batch of batches) {
       await this.#untilMemoryHasRoom();
+      await this.#space.take(batch);
       await this.#addPart((number) => ({ id: this.#id, number, ...batch }));
     }
   }

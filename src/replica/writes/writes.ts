@@ -368,6 +368,6 @@ function toFsmResult(result: unknown): FsmResult {
   throw new TypeError("The state machine gave a result without a kind");
 }
 
-function isFsmResult(result: unknown): result is FsmResult {
+export function isFsmResult(result: unknown): result is FsmResult {
   return typeof result === "object" && result !== null && "kind" in result;
 }

@@ -16,7 +16,7 @@ const FREE_BYTES_MIN = 4 * 1024 * 1024;
 interface Parts {
   readonly clock: Clock;
   readonly config: Pick<Config, "dataDir" | "raft" | "limits">;
-  readonly replica: Pick<Replica, "isDiskFull">;
+  readonly replica: Pick<Replica, "isDiskFull" | "takesOnlyDeletes" | "stagedAt" | "fsm">;
   readonly history: Pick<History, "shrink">;
 }
 
@@ -36,12 +36,22 @@ export function shrinkHistoryOnFullDisk({ clock, config, replica, history }: Par
       hadRoomAt = clock.now();
       return;
     }
+    if (waitsForRestore(replica, clock.now())) return;
     // If a directory is missing, the log itself reports that.
     const use = await diskUseOf(config).catch(() => undefined);
     if (use === undefined) return;
     const missingBytes = Math.max(FREE_BYTES_MIN, config.limits.diskReserveBytes) - use.free;
     if (shouldShrink(use, missingBytes, clock.now() - hadRoomAt)) await history.shrink();
   });
+}
+
+/**
+ * A restore may fill the disks of a minority, and snapshots free that space once it has ended. So it costs no history,
+ * unless it has left the whole cluster without space, or that space stays in use.
+ */
+function waitsForRestore(replica: Parts["replica"], now: number): boolean {
+  if (now - replica.stagedAt >= PATIENCE_MS) return false;
+  return replica.fsm.restoreProgress() !== undefined || !replica.takesOnlyDeletes();
 }
 
 /** If nothing is missing, the full disk is another one, which has only the log. */
