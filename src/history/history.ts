@@ -88,6 +88,11 @@ export class History {
     return this.#oversized;
   }
 
+  /** The last index whose changes were recorded or skipped. */
+  get passedUntil(): LogIndex {
+    return this.#passedUntil;
+  }
+
   /** Opens the file and follows the state, which must not have applied anything yet. */
   async open(fsm: FollowedState): Promise<void> {
     const { path, lineage, keptMs, bytesMax, clock, warn } = this.#options;

@@ -1,4 +1,4 @@
-import { messageOf } from "../base/index.ts";
+import { messageOf, UndecodableCommand } from "../base/index.ts";
 import { entrySize, type Entry } from "../raft/index.ts";
 import type { LogIndex } from "../base/index.ts";
 import type { Driver } from "./driver.ts";
@@ -70,15 +70,22 @@ export class Applier {
       result = this.#machine.apply(entry);
     } catch (cause) {
       // Skipping it would let this node's state differ from the others' for ever.
-      const why = messageOf(cause);
-      this.#driver.halt(
-        `Cannot apply log entry ${entry.index} of term ${entry.term}: ${why}. ` +
-          "A newer version of Konsul probably wrote it: start this node with that version",
-      );
+      this.#driver.halt(`Cannot apply log entry ${entry.index} of term ${entry.term}: ${explain(cause)}`);
       return false;
     }
     this.#onApplied(entry, result);
     this.#observer.onEntry?.(entry, result);
     return true;
   }
+}
+
+/** The cause of an entry's failure, and the remedy. */
+function explain(cause: unknown): string {
+  if (cause instanceof UndecodableCommand)
+    return `${cause.message}. A newer version of Konsul probably wrote it: start this node with that version`;
+  const stack = cause instanceof Error ? cause.stack : undefined;
+  return (
+    `${messageOf(cause)}. This is a bug in Konsul. If other servers have applied the entry, roll this one back to their release. ` +
+    `If all stop at it, see "An entry cannot be applied" in docs/reference/recovery.md. Please report this: ${stack ?? "no stack"}`
+  );
 }

@@ -29,8 +29,11 @@ export class RecoveredHistory {
     this.#half = unfinished(copy);
   }
 
-  /** Copies the file, and adds what the log has beyond it. The state must not have applied anything yet. */
-  async follow(fsm: KonsulFsm, identity: Identity): Promise<void> {
+  /**
+   * Copies the file, and adds what the log has beyond it. The state must not have applied anything yet. `lastIndex` is
+   * the last state index that the recovery keeps, if it drops entries.
+   */
+  async follow(fsm: KonsulFsm, identity: Identity, lastIndex = Infinity): Promise<void> {
     if (!existsSync(join(this.#from, FILE))) return;
     await this.#try(async () => {
       mkdirSync(this.#copy, { mode: 0o700 });
@@ -47,6 +50,8 @@ export class RecoveredHistory {
       });
       this.#history = history;
       await history.open(fsm);
+      // Another release has applied them here. An undo would bring their values back.
+      if (history.passedUntil > lastIndex) throw new Error("it has changes of the dropped entries");
     });
   }
 

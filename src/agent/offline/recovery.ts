@@ -1,45 +1,21 @@
 import { existsSync, readdirSync, renameSync, rmdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { err, memberKey, messageOf, ok, parseMemberKey, type LogIndex, type Result } from "../../base/index.ts";
-import {
-  addSurvivorLog,
-  createKonsulFsm,
-  encodeCommand,
-  SURVIVOR_CHAINS_MAX,
-  type KonsulFsm,
-} from "../../fsm/index.ts";
-import { recover, type Identity, type SnapshotStore } from "../../node/index.ts";
-import { decodeMembership, lastRecovered, recoveredTerm, type Membership } from "../../raft/index.ts";
-import { openStores, readFolderMark, syncDirectory, type FolderMark } from "../../storage/index.ts";
+import { err, memberKey, messageOf, ok, type LogIndex, type Result } from "../../base/index.ts";
+import { addSurvivorLog, encodeCommand } from "../../fsm/index.ts";
+import type { Identity, SnapshotStore } from "../../node/index.ts";
+import { openStores, syncDirectory } from "../../storage/index.ts";
 import { mintPeerKey } from "../../transport/index.ts";
 import { mintBootId, mintIncarnation } from "../identity.ts";
 import { randomHex } from "../random-hex.ts";
-import { createSystemClock } from "../system-clock.ts";
 import { unfinished } from "../unfinished.ts";
 import { withDirectoryCopy, type CopyOptions, type DirectoryContents } from "./directory-copy.ts";
 import { RecoveredHistory } from "./recovered-history.ts";
 import { recoveredSnapshot, type RecoveredSnapshot } from "./recovered-snapshot.ts";
+import { failureMessage, replay, type DirectorySummary, type Replayed, type ReplayOptions } from "./replay.ts";
+
+export { failureMessage, type DirectorySummary };
 
 const PART_BYTES = 256 * 1024;
-
-/** A summary of a data directory. */
-export interface DirectorySummary {
-  readonly folder: string;
-  readonly identity: Identity;
-  readonly term: number;
-  readonly lastTerm: number;
-  readonly lastIndex: LogIndex;
-  /** Entries up to here are certainly committed; later ones may be, too. */
-  readonly commitHint: LogIndex;
-  readonly snapshotIndex: LogIndex;
-  readonly voters: readonly string[];
-  /** In the same order. */
-  readonly voterNames: readonly string[];
-  readonly keys: number;
-  readonly stateHash: string;
-  /** Why a server does not use this directory, although it is intact; undefined: it does. */
-  readonly mark: FolderMark["kind"] | undefined;
-}
 
 export interface Recovery extends DirectorySummary {
   readonly to: string;
@@ -49,18 +25,20 @@ export interface Recovery extends DirectorySummary {
   readonly historyProblem: string | undefined;
 }
 
-interface Opened {
-  readonly findings: DirectorySummary;
-  readonly machine: KonsulFsm;
-  readonly membership: Membership;
-  /** The chain values of the last entries that were replayed. */
-  readonly chains: readonly number[];
+export interface RecoverOptions extends CopyOptions {
+  /** The index of the entry that cannot be applied. It is dropped, with all later ones. */
+  readonly stopBefore?: LogIndex | undefined;
 }
 
 /** Reads a copy of a data directory, so that the original does not change. The error is a message for the operator. */
 export async function inspectDirectory(folder: string, trust: CopyOptions): Promise<Result<DirectorySummary, string>> {
-  const opened = await openCopy(folder, trust);
-  return opened.ok ? ok(opened.value.findings) : opened;
+  return withDirectoryCopy(folder, trust, async (contents) => {
+    const whole = await replay(contents, { folder });
+    if (!whole.ok) return whole;
+    if (whole.value.kind === "replayed") return ok(whole.value.findings);
+    const before = await replayUpTo(contents, { folder, stopBefore: whole.value.failing });
+    return before.ok ? ok(before.value.findings) : before;
+  });
 }
 
 /**
@@ -71,7 +49,7 @@ export async function inspectDirectory(folder: string, trust: CopyOptions): Prom
 export async function recoverDirectory(
   folder: string,
   to: string,
-  trust: CopyOptions,
+  trust: RecoverOptions,
 ): Promise<Result<Recovery, string>> {
   const past = new RecoveredHistory(folder, `${to}.history-${randomHex(8)}`);
   try {
@@ -83,10 +61,12 @@ export async function recoverDirectory(
 
 async function recoverWith(
   past: RecoveredHistory,
-  { folder, to, trust }: { readonly folder: string; readonly to: string; readonly trust: CopyOptions },
+  { folder, to, trust }: { readonly folder: string; readonly to: string; readonly trust: RecoverOptions },
 ): Promise<Result<Recovery, string>> {
   if (existsSync(to) && !isEmptyFolder(to)) return err(`${to} is not empty: name another directory with --to`);
-  const opened = await openCopy(folder, { ...trust, beside: to }, past);
+  const opened = await withDirectoryCopy(folder, { ...trust, beside: to }, async (contents) =>
+    replayForRecovery(contents, { folder, past, stopBefore: trust.stopBefore }),
+  );
   if (!opened.ok) return opened;
   const { findings, machine, membership } = opened.value;
   const old = findings.identity;
@@ -119,7 +99,8 @@ async function recoverWith(
 }
 
 /** Continuous backup compares the store with this record, to find the writes that only the store has. */
-function recordSurvivorLog({ findings: { identity, lastIndex }, machine, chains }: Opened): void {
+function recordSurvivorLog({ findings: { identity }, machine, chains }: Replayed): void {
+  const lastIndex = machine.appliedIndex;
   const log = { clusterId: identity.clusterId, epoch: identity.epoch.counter, lastIndex, chains };
   const data = encodeCommand(addSurvivorLog(machine, log));
   machine.apply({ index: lastIndex + 1, kind: "command", time: machine.appliedTime, data });
@@ -146,48 +127,31 @@ function giveName(part: string, to: string): Result<undefined, string> {
   }
 }
 
-async function openCopy(folder: string, trust: CopyOptions, past?: RecoveredHistory): Promise<Result<Opened, string>> {
-  return withDirectoryCopy(folder, trust, async (contents) => replay(folder, contents, past));
+/** Replays the whole log, or with `stopBefore` all that precedes its failing entry. */
+async function replayForRecovery(
+  contents: DirectoryContents,
+  {
+    folder,
+    past,
+    stopBefore,
+  }: { readonly folder: string; readonly past: RecoveredHistory; readonly stopBefore: LogIndex | undefined },
+): Promise<Result<Replayed, string>> {
+  // The history follows only the replay that is kept.
+  const whole = await replay(contents, { folder, past: stopBefore === undefined ? past : undefined });
+  if (!whole.ok) return whole;
+  if (whole.value.kind === "replayed") {
+    if (stopBefore === undefined) return ok(whole.value);
+    return err(`All entries of ${folder} can be applied, so none is dropped: recover without --stop-before`);
+  }
+  const { failing } = whole.value;
+  if (failing.index !== stopBefore || failing.unknownIndex !== undefined) return err(failureMessage(folder, failing));
+  return replayUpTo(contents, { folder, past, stopBefore: failing });
 }
 
-async function replay(
-  folder: string,
-  { identity, stored, snapshots, eachEntry }: DirectoryContents,
-  past: RecoveredHistory | undefined,
-): Promise<Result<Opened, string>> {
-  const machine = createKonsulFsm();
-  await past?.follow(machine, identity);
-  const restored = await new Promise<Parameters<Parameters<typeof recover>[1]>[0]>((resolve) => {
-    recover({ identity, stored, snapshots, machine, clock: createSystemClock(), note: () => undefined }, resolve);
-  });
-  if (!restored.ok) return err(`The data in ${folder} cannot be used: ${restored.error}`);
-  const { snapshot } = restored.value;
-  let membership = snapshot?.membership;
-  const last = restored.value.mustReset ? 0 : lastRecovered(stored);
-  const chains: number[] = [];
-  const problem = await eachEntry(machine.appliedIndex + 1, last, (entry) => {
-    machine.apply(entry);
-    if (entry.index > last - SURVIVOR_CHAINS_MAX) chains.push(entry.chain);
-    if (entry.kind === "membership") membership = decodeMembership(entry.data);
-  });
-  if (problem !== undefined) return err(`The data in ${folder} cannot be used: ${problem}`);
-  if (membership === undefined) return err(`${folder} has no membership: it was never part of a cluster`);
-  const { members } = membership;
-  const findings = {
-    folder,
-    identity,
-    term: stored.hard.term,
-    lastTerm: recoveredTerm(stored, last) ?? snapshot?.term ?? stored.base.term,
-    lastIndex: machine.appliedIndex,
-    commitHint: Math.max(stored.commitHint, snapshot?.index ?? 0),
-    snapshotIndex: snapshot?.index ?? 0,
-    voters: membership.voters.map((key) => parseMemberKey(key).id),
-    voterNames: membership.voters.map((key) => members.get(key)?.name ?? ""),
-    keys: machine.keyCount(),
-    stateHash: machine.stateHash(),
-    mark: readFolderMark({ dataDir: folder })?.kind,
-  };
-  return ok({ findings, machine, membership, chains });
+async function replayUpTo(contents: DirectoryContents, options: ReplayOptions): Promise<Result<Replayed, string>> {
+  const again = await replay(contents, options);
+  if (!again.ok) return again;
+  return again.value.kind === "replayed" ? ok(again.value) : err(failureMessage(options.folder, again.value.failing));
 }
 
 /**

@@ -90,6 +90,11 @@ export const OPERATIONS_COMMANDS: readonly Command[] = [
       { name: "from", value: "DIR", help: "the data directory to recover from; it is not changed (required)" },
       { name: "to", value: "DIR", help: "the new data directory (default: DIR.recovered)" },
       { name: "peers", value: "FILE", help: "a peers.json as in Consul; its servers are listed as the ones to rejoin" },
+      {
+        name: "stop-before",
+        value: "INDEX",
+        help: "drop this log entry, which cannot be applied, and all later ones; recover inspect names it",
+      },
       ACCEPT_LOSS,
       JSON_FLAG,
     ],

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { plural } from "../../base/index.ts";
-import { inspectDirectory, recoverDirectory, type DirectorySummary } from "../../agent/index.ts";
+import { failureMessage, inspectDirectory, recoverDirectory, type DirectorySummary } from "../../agent/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
@@ -27,6 +27,7 @@ function fieldsOf(found: DirectorySummary): Readonly<Record<string, unknown>> {
     keys,
     state_hash: stateHash,
     mark: found.mark ?? "none",
+    ...(found.failing === undefined ? {} : { failing_index: found.failing.index }),
   };
 }
 
@@ -39,7 +40,7 @@ function markWarnings({ folder, mark }: DirectorySummary): readonly string[] {
     "second-cluster": "is that of a second cluster",
   }[mark];
   return [
-    `The log in ${folder} ${found}. Each side may hold acknowledged writes that the other lacks: see "Diverged histories" in docs/reference/recovery.md`,
+    `The data in ${folder} ${found}. Each side may hold acknowledged writes that the other lacks: see "Diverged histories" in docs/reference/recovery.md`,
   ];
 }
 
@@ -62,6 +63,8 @@ export async function inspect(args: ParsedArgs): Promise<number> {
     const found = await inspectDirectory(resolve(folder), trustOf(args));
     if (found.ok) good.push(found.value);
     else bad.push(found.error);
+    if (found.ok && found.value.failing !== undefined)
+      bad.push(failureMessage(found.value.folder, found.value.failing));
   }
   const [best] = good.toSorted(byProgress);
   const tables = good.map((found) => {
@@ -92,16 +95,17 @@ export async function recover(args: ParsedArgs): Promise<number> {
   const to = resolve(args.one("to") ?? `${resolve(from)}.recovered`);
   const peersFile = args.one("peers");
   const peers = peersFile === undefined ? [] : readPeers(peersFile);
+  const stopBefore = stopBeforeOf(args);
   const done = await withProgress(
     () => `Recovering ${from}`,
-    async () => recoverDirectory(resolve(from), to, trustOf(args)),
+    async () => recoverDirectory(resolve(from), to, { ...trustOf(args), stopBefore }),
   );
   if (!done.ok) throw new CommandFailed(done.error);
-  const { identity, epoch, lastIndex, commitHint, newIndex, keys, historyProblem } = done.value;
+  const { identity, epoch, newIndex, keys, historyProblem } = done.value;
   const json = { ...fieldsOf(done.value), to, new_epoch: epoch.counter, new_index: newIndex };
   const note = [
     `Created a single-server cluster: node ${identity.nodeId}, in epoch ${epoch.counter}, with ${plural(keys, "key")}.`,
-    `Entries up to ${commitHint} were known to be committed. Entries up to ${lastIndex} count as committed now.`,
+    keptEntries(done.value),
     "Writes that only the lost nodes had are lost. If continuous backup has some of them, konsul backup status will report a fork.",
     ...markWarnings(done.value),
     ...(historyProblem === undefined ? [] : [`The history was not recovered: ${historyProblem}`]),
@@ -109,6 +113,20 @@ export async function recover(args: ParsedArgs): Promise<number> {
     ...peers.map((peer) => `May join: ${peer}`),
   ];
   return printResult(args, json, { text: to, note });
+}
+
+function stopBeforeOf(args: ParsedArgs): number | undefined {
+  const text = args.one("stop-before");
+  if (text === undefined) return undefined;
+  if (/^[1-9]\d*$/.test(text)) return Number(text);
+  throw new UsageError("--stop-before must be the failing_index that konsul recover inspect shows");
+}
+
+function keptEntries({ commitHint, lastIndex, failing }: DirectorySummary): string {
+  const known = `Entries up to ${commitHint} were known to be committed.`;
+  if (failing === undefined) return `${known} Entries up to ${lastIndex} count as committed now.`;
+  const count = lastIndex - failing.index + 1;
+  return `${known} Dropped ${count === 1 ? "1 entry" : `${count} entries`}, from ${failing.index} to ${lastIndex}: their writes are lost.`;
 }
 
 /** HashiCorp's file lists the next voters. Here it is a list of nodes that may join. */
