@@ -20,7 +20,7 @@ export interface DirectorySummary {
   readonly commitHint: LogIndex;
   readonly snapshotIndex: LogIndex;
   readonly voters: readonly string[];
-  /** In the same order. */
+  /** The voters' names, in the order of their IDs. */
   readonly voterNames: readonly string[];
   readonly keys: number;
   readonly stateHash: string;
@@ -115,7 +115,7 @@ export function failureMessage(folder: string, { index, reason, unknownIndex }: 
   return `${failure}. If another release has applied it, use that release. Otherwise konsul recover --stop-before ${index} drops this entry and all later ones, even if they were acknowledged`;
 }
 
-/** Undefined: the entry was applied. */
+/** Applies the entry, and returns its failure if it throws. */
 function tryToApply(machine: KonsulFsm, entry: Entry): FailingEntry | undefined {
   const { stateIndex } = machine;
   try {

@@ -49,7 +49,7 @@ export class SpareDisks {
     return Promise.race([majority.promise, Promise.all(asked).then(() => short.toSorted())]);
   }
 
-  /** Undefined: the server does not respond. */
+  /** Asks a server for its spare space. Returns undefined if it does not respond. */
   async #spareBytesOf(key: MemberKey): Promise<number | undefined> {
     const { clock, node, peers, ownSpareBytes } = this.#options;
     if (peers === undefined || key === node.status().self)

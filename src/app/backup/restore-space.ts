@@ -13,7 +13,7 @@ type Disks = Pick<Replica, "takesOnlyDeletes" | "votersWithoutSpace">;
 
 export class RestoreSpace {
   readonly #disks: Disks;
-  /** Of the backup, which is compressed as a snapshot is. */
+  /** The bytes that were read of the backup, which is compressed as a snapshot is. */
   #readBytes = 0;
   #stagedBytes = 0;
   #checkAtBytes = MIB;
