@@ -4,6 +4,20 @@ import { call, startAgent, stopAgents, temporaryFolder } from "../agent.ts";
 
 afterAll(stopAgents);
 
+test.each([
+  ["has a value that an erasure has spared, although it was replaced later", {}, "current"],
+  ["takes that value for erased without a history", { "history.keep": "0s" }, undefined],
+])("a kept page %s", async (_claim, settings, value) => {
+  const agent = await startAgent(settings);
+  for (const name of ["a", "b", "c"]) await agent.call(`PUT /kv/f/${name}`, "current");
+  const { at } = (await agent.call("GET /kv/?prefix=f/&limit=1&at=0")).body;
+  await agent.call("PUT /kv/f/b", "before the erasure");
+  expect((await agent.call("DELETE /kv/f/?history&recurse")).status).toBe(200);
+  await agent.call("PUT /kv/f/c", "after the erasure");
+  const { entries } = (await agent.call(`GET /kv/?prefix=f/&after=f/a&at=${at}`)).body;
+  expect(entries.map((entry) => entry.value)).toEqual([undefined, value]);
+});
+
 test("a later page has its TTLs, leases and kinds of locks also after a restart, from the history", async () => {
   const agent = await startAgent({ data_dir: temporaryFolder(), "etcd.port": freePorts(1)[0] });
   const session = async (behavior) => (await agent.call("PUT /v1/session/create", { Behavior: behavior })).body.ID;

@@ -26,11 +26,13 @@ interface Page extends KvRange {
    * index.
    */
   readonly at: LogIndex | undefined;
+  /** Whether the erasures have spared the snapshot's value of a key that has changed since. Missing: none. */
+  readonly isSpared?: ((key: Uint8Array) => boolean) | undefined;
 }
 
 export function* pageOf(
   { replica, pagingSnapshots }: ServerContext,
-  { hasValues, at, ...wanted }: Page,
+  { hasValues, at, isSpared, ...wanted }: Page,
   gate: OutputGate,
 ): IncrementalFields {
   const { fsm, retractions } = replica;
@@ -42,8 +44,8 @@ export function* pageOf(
     const mayBeErased = at !== undefined && at > 0 && retractions.hasErasure(at);
     if (view.lease === undefined && !mayBeErased) return withEphemeral(fsm, listedFields(view, gate));
     const pair = pairOfView(view);
-    if (mayBeErased && retractions.affectsRow(at, pair)) return pastFields(keyText(pair.key), "erased", gate);
-    return entryFields(fsm, pair, gate);
+    const isErased = mayBeErased && retractions.affectsRow(at, pair) && isSpared?.(pair.key) !== true;
+    return isErased ? pastFields(keyText(pair.key), "erased", gate) : entryFields(fsm, pair, gate);
   };
   const items = function* (): Generator<RawJson> {
     next = yield* hasValues

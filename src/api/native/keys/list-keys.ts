@@ -1,8 +1,9 @@
 // The handlers that list the keys under a prefix.
 import type { TokenScope } from "../../../acl/index.ts";
 import { keysAt, type ServerContext } from "../../../app/index.ts";
-import { keyText, prefixText } from "../../../base/index.ts";
+import { keyText, prefixText, type LogIndex } from "../../../base/index.ts";
 import type { OutputGate } from "../../../fsm/index.ts";
+import { keysUnder } from "../../../replica/index.ts";
 import { ageMsMaxOf, listResponse, type IncrementalFields, type List } from "../lists.ts";
 import { indexParameter } from "../past/time-parameter.ts";
 import { toList, toListValues } from "../permissions.ts";
@@ -108,12 +109,31 @@ async function findPage(
   const at = await indexParameter(context, query, "at");
   context.kvCounters.list.increase();
   if (at === undefined || at === 0 || context.pagingSnapshots.has(at)) {
-    const fields = (gate: OutputGate): IncrementalFields => pageOf(context, { ...range, hasValues, at }, gate);
+    const isSpared = hasValues && at !== undefined && at > 0 ? await sparedKeys(context, at, range) : undefined;
+    const page = { ...range, hasValues, at, isSpared };
+    const fields = (gate: OutputGate): IncrementalFields => pageOf(context, page, gate);
     return listResponse(context, call, { scopes: [{ prefix }], ageMsMax, fields, isOfNow: at !== undefined });
   }
   // A time has no snapshot, and a server that lags would find another index for it.
   const remote = index === undefined || isAhead ? undefined : await remotePage(context, call);
   return remote ?? { ...(await keysAt(context, at, range)), at };
+}
+
+/**
+ * An erasure spares the values that are current. If such a value is replaced later, only the history can tell it from
+ * an erased one. Without a history, it counts as erased. Undefined: no key of the page is in doubt.
+ */
+async function sparedKeys(
+  context: ServerContext,
+  at: LogIndex,
+  range: Parameters<typeof keysAt>[2],
+): Promise<((key: Uint8Array) => boolean) | undefined> {
+  const { fsm, retractions } = context.replica;
+  const { stateIndex } = fsm;
+  if (!retractions.affectsState(at, keysUnder(range.prefix))) return undefined;
+  const page = await keysAt(context, at, range).catch(() => undefined);
+  const spared = new Set(page?.pairs.filter(({ row }) => typeof row !== "string").map(({ key }) => keyText(key)));
+  return (key) => spared.has(keyText(key)) && !retractions.hasErasure(stateIndex);
 }
 
 async function viewResponse(
