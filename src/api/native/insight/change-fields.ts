@@ -45,6 +45,8 @@ export function suspectsOf(
 }
 
 const CACHED_MAX = 200;
+/** A cached search misses that its changes expire, and that services come and go. */
+const CACHED_MS = 60_000;
 
 /**
  * The readable changes of keys in the half hour before a failure, given its time and, if known, its index. Undefined:
@@ -129,13 +131,13 @@ function suspectsIn(changes: readonly Change[], alike: readonly string[]): Reado
   return new Set([...own, ...ofAuthors.difference(own).values().take(OF_AUTHORS_MAX)]);
 }
 
-/** The UI polls every second, and the past does not change, except by an erasure. */
+/** The UI polls every second, and the past changes only by a restore, an erasure or an exclusion. */
 async function cached(
   context: ServerContext,
   key: object,
   queryOf: (history: History) => Promise<RecentChangesQuery | undefined>,
 ): Promise<RecentChanges | undefined> {
-  const { history, insight, replica } = context;
+  const { history, insight, replica, retention, clock } = context;
   if (history === undefined) return undefined;
   const services = (): readonly string[] => replica.fsm.registry.serviceNames().filter((name) => name !== SERVERS);
   const search = async (): Promise<RecentChanges | undefined> => {
@@ -143,7 +145,8 @@ async function cached(
     return query && recentChanges(history, query, services, async (change) => rowAfter(context, change));
   };
   const { recentChanges: cache } = insight;
-  const id = JSON.stringify([key, replica.freshness().lineage, replica.fsm.erasures().at(-1)?.index]);
+  const hidden = [replica.fsm.erasures().at(-1)?.index, retention?.exclude];
+  const id = JSON.stringify([key, replica.freshness().lineage, hidden, Math.floor(clock.now() / CACHED_MS)]);
   const found = cache.get(id) ?? search();
   cache.delete(id);
   cache.set(id, found);
