@@ -17,7 +17,7 @@ export function changeIndexOf({ instance, node, checks }: PlacedInstance): LogIn
  */
 export class StandIns {
   readonly #registry: RegistryQueries;
-  /** By the old result, until the catalog changes. A service may have thousands of instances. */
+  /** The stand-in for each old result, until the catalog changes. A service may have thousands of instances. */
   #confirmed = new WeakMap<FoundInstances, Found>();
 
   constructor(registry: RegistryQueries) {

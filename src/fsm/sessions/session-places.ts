@@ -27,7 +27,7 @@ interface Group extends Footing {
 export class SessionPlaces {
   readonly #registry: RegistryQueries;
   readonly #groupOf = new Map<string, Group>();
-  /** By the node's mark, and the group's key. */
+  /** The groups of each node, by the node's mark and the group's key. */
   readonly #standingOn = new Map<string, Map<string, Group>>();
 
   constructor(registry: RegistryQueries) {
