@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { seedsOf } from "../fuzz.ts";
-import { createPrng, EMPTY_BYTES } from "../../src/base/index.ts";
+import { createPrng, EMPTY_BYTES, format } from "../../src/base/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
+import { stateReportFormat } from "../../src/cluster/comparison/state-report.ts";
 import { StateComparison } from "../../src/cluster/index.ts";
 
 /** Voters that run the real comparison over a modelled log and network. `delayMs` is drawn for each message. */
@@ -97,7 +98,8 @@ test("a difference is found at rest after a restart, and after the installation 
   for (const change of [(world, server) => world.start(server), (_, server) => server.observer.onSnapshotInstalled()]) {
     const world = cluster(3);
     world.check();
-    change(world, Object.assign(world.servers[1], { hash: "wrong" }));
+    for (const at of [0, 2]) world.apply(world.servers[at]);
+    change(world, Object.assign(world.servers[1], { index: 3, hash: "wrong" }));
     world.clock.advance(2000);
     expect(world.exited()).toEqual([1]);
   }
@@ -161,6 +163,63 @@ test("a server that is itself outnumbered does not take the loss of another for 
   stop(servers[2]);
   clock.advance(5000);
   expect(servers[0].settled).toBe(0);
+});
+
+test("a removed server that still calls is no difference, and settles only once", () => {
+  const { servers, check, membership, clock } = cluster(2);
+  servers[1].hash = "wrong";
+  check();
+  membership.members.delete(servers[1].key);
+  clock.advance(5000);
+  expect([servers[0].comparison.differences(), servers[0].settled]).toEqual([[], 1]);
+});
+
+/** A report with these hashes by index. */
+function report(hashes, differences = []) {
+  const points = Object.entries(hashes).map(([index, hash]) => ({ index: Number(index), hash }));
+  return format.encode(stateReportFormat, { hashVersion: 1, points, isHealthy: true, differences });
+}
+
+test("a difference is taken over only from a server that agrees, only for a member, and only if it is newer", () => {
+  const { servers, check } = cluster(3);
+  check();
+  const [{ comparison }, { key }, { key: from }] = servers;
+  comparison.answer(from, report({ 2: "right" }, [{ key, index: 2 }]));
+  comparison.answer(from, report({ 2: "right" }, [{ key: "former~0000000000000009", index: 3 }]));
+  expect(comparison.differences()).toEqual([]);
+  comparison.answer(from, report({ 2: "wrong" }, [{ key, index: 3 }]));
+  expect(comparison.differences()).toEqual([{ key: from, index: 2 }]);
+  comparison.answer(from, report({ 2: "right" }, [{ key, index: 3 }]));
+  expect(comparison.differences()).toEqual([{ key, index: 3 }]);
+});
+
+test("a report that was overtaken does not replace the newer one", () => {
+  const { servers, apply } = cluster(2);
+  const [{ comparison }, { key }] = servers;
+  comparison.answer(key, report({ 1: "right", 2: "wrong" }));
+  comparison.answer(key, report({ 1: "right" }));
+  apply(servers[0]);
+  expect(comparison.differences()).toEqual([{ key, index: 2 }]);
+});
+
+test("a server exits only after the others have got the point at which it differs", () => {
+  const { servers, apply, clock, exited } = cluster(3, () => 100);
+  // It calls at 500 ms, and the responses arrive at 700 ms.
+  clock.advance(550);
+  servers[0].hash = "wrong";
+  for (const server of servers) apply(server);
+  clock.advance(400);
+  expect([exited(), servers[0].comparison.differences().length]).toEqual([[], 2]);
+  clock.advance(1000);
+  expect(exited()).toEqual([0]);
+});
+
+test("a server that is stopping is no part of a healthy majority", () => {
+  const { servers, check, exited } = cluster(3);
+  servers[0].hash = "wrong";
+  servers[1].comparison.stop();
+  check();
+  expect(exited()).toEqual([]);
 });
 
 test("with changing states, lags and slow messages, exits leave a majority, and a sole wrong server exits", () => {

@@ -1,5 +1,5 @@
-// Compares this server's state with that of each other server. Raft makes their logs equal, but a bug or a faulty
-// memory can still make their states differ.
+// Compares this server's state with that of each other server. Raft makes their logs equal, but a bug can still
+// make their states differ.
 //
 // A server remembers a point, the hash of its state, at each `check` entry. The leader appends one soon after any other
 // entry, and none at rest. The server sends its latest points to each member until that has responded with its own.
@@ -84,10 +84,7 @@ export class StateComparison {
       onEntry: ({ kind }) => {
         if (kind === "check") this.#addPoint();
       },
-      onSnapshotInstalled: () => {
-        this.#points = [];
-        this.#addPoint();
-      },
+      onSnapshotInstalled: () => this.#addPoint(),
     });
     this.#stopPolls = repeat(options.clock, POLL_MS, () => this.#poll());
   }
@@ -108,10 +105,13 @@ export class StateComparison {
 
   /** Handles another server's call, and returns the response. */
   answer(from: MemberKey, body: Uint8Array): Uint8Array {
-    const peer = this.#peer(from);
-    this.#take(peer, body);
-    // If the response is lost, the other server calls again.
-    peer.sent = this.#points.at(-1);
+    // A server that was removed for its difference may still run and call.
+    if (this.#options.node.status().core.membership.members.has(from)) {
+      const peer = this.#peer(from);
+      this.#take(peer, body);
+      // If the response is lost, the other server calls again.
+      peer.sent = this.#points.at(-1);
+    }
     return this.#encodeReport();
   }
 
@@ -163,7 +163,7 @@ export class StateComparison {
       const report = this.#take(peer, outcome.body);
       if (report === undefined) return;
       peer.response = { report, to: own, askedAt };
-      if (!this.#isStopped && this.differences().length > 0) this.#decide(own);
+      if (!this.#isStopped && this.differences().length > 0) this.#decide();
     });
   }
 
@@ -193,10 +193,9 @@ export class StateComparison {
     }
   }
 
-  /** A connected member is compared directly. */
   #isHearsayNew(key: MemberKey, index: LogIndex): boolean {
     const { core, self } = this.#options.node.status();
-    if (key === self || !core.membership.members.has(key) || this.resultOf(key) !== "unavailable") return false;
+    if (key === self || !core.membership.members.has(key)) return false;
     return index > (this.#peers.get(key)?.last?.index ?? 0);
   }
 
@@ -207,9 +206,10 @@ export class StateComparison {
     peer.last = comparison;
   }
 
-  #decide(own: StatePoint): void {
+  #decide(): void {
     const { clock, node, connected, areLinked, onOutvoted } = this.#options;
-    if (own !== this.#points.at(-1)) return;
+    const own = this.#points.at(-1);
+    if (own === undefined) return;
     const responses = new Map<MemberKey, StateReport>();
     for (const key of connected()) {
       const response = this.#peers.get(key)?.response;
