@@ -104,6 +104,10 @@ test.if(requires(RELEASE_HISTORY)).each([...RELEASES])(
       await rolledBack.end("SIGTERM");
       await restart(at, KONSUL);
     }
+    for (const url of urls)
+      await until("the data is equal", async () => (await call(url, "GET /health")).body.data_comparison, {
+        equals: "equal",
+      });
     expect((await call(urls[0], "GET /cluster/upgrade")).body).toMatchObject({
       cluster_version: 8,
       next_version: null,

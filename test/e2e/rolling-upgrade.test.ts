@@ -5,7 +5,9 @@ import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, konsul, KONSUL, stopAtCleanUp, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { buildReleased, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
+import { buildPatched } from "./sabotage/sabotaged-build.ts";
 import { figureOf, missingOf, startWriters } from "./steady-writers.ts";
+import { untilPut } from "./site.ts";
 import { startThreeNodes, type ThreeNodes } from "./three-nodes.ts";
 
 afterEach(cleanUp);
@@ -53,7 +55,8 @@ function restarting(cluster: ThreeNodes): {
         if (executable === "") continue;
         rmSync(asked);
         await agents[at]?.end("SIGTERM");
-        agents[at] = await cluster.restart(at, executable);
+        // The script waits until it is ready, and a server whose data differs may never be.
+        agents[at] = await cluster.restart(at, executable, false);
         done.push(`node-${at}`);
         writeFileSync(join(folder, `node-${at}.done`), "");
       }
@@ -155,6 +158,40 @@ describe("scripts/rolling-upgrade.sh", () => {
     expect([two.code, two.problems]).toEqual([1, expect.stringContaining("has 3 voters, but --node names 2")]);
     stop();
   }, 300_000);
+
+  test("stops without a rollback at a server whose data differs, and waits for one that is not compared", async () => {
+    const faulty = buildPatched([
+      {
+        file: "src/fsm/kv/kv-apply.ts",
+        line: "const row = { value: command.value, flags: command.flags,",
+        broken: "const row = { value: command.value.subarray(1), flags: command.flags,",
+      },
+    ]);
+    const cluster = await startThreeNodes();
+    const nodes = restarting(cluster);
+    const neverCompared = join(temporaryFolder(), "konsul");
+    const wrapper = `#!/bin/bash\nset -o pipefail\n${KONSUL} "$@" | sed '/data_comparison/s/"equal"/"pending"/'\n`;
+    writeFileSync(neverCompared, wrapper, { mode: 0o755 });
+    const words = [...nodesOf(cluster), "--upgrade-cmd", nodes.with(KONSUL), "--timeout", "15"];
+    const waited = await upgrade(words, { KONSUL: neverCompared });
+    expect([waited.code, waited.problems]).toEqual([1, expect.stringContaining("its data has not been compared")]);
+    expect(nodes.done).toHaveLength(1);
+
+    await untilPut(cluster.leader.url, "key");
+    const commands = ["--upgrade-cmd", nodes.with(faulty), "--rollback-cmd", nodes.with(KONSUL)];
+    const stopped = await upgrade([...nodesOf(cluster), ...commands]);
+    expect([stopped.code, stopped.problems]).toEqual([1, expect.stringContaining("have different data. Nothing was")]);
+    expect(nodes.done).toHaveLength(2);
+    const at = Number(nodes.done[1].at(-1));
+    expect(await nodes.agents[at].child.exited).toBe(1);
+    await untilPut(cluster.leader.url, "after");
+
+    // The manual's way to start it anyway, when the quorum needs it.
+    await nodes.agents.find((agent, other) => other !== at && agent !== cluster.leader).end("SIGKILL");
+    rmSync(join(cluster.folderOf(at), "raft", "diverged"));
+    await cluster.restart(at, faulty);
+    await untilPut(cluster.leader.url, "again");
+  }, 600_000);
 
   test("stops at a node that was not restarted, and remarks on an unchanged build", async () => {
     const cluster = await startThreeNodes();

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { cleanUp, KONSUL, startAgent } from "../e2e/agent-process.ts";
 import { site, untilPut, untilWhole } from "../e2e/site.ts";
 import { requires } from "../requires.ts";
+import { until } from "../until.ts";
 
 const ROOT = join(import.meta.dir, "..", "..");
 /** The build takes a minute of CPU time, at a low priority. */
@@ -66,6 +67,8 @@ describe.if(requires("linux"))("compiled ahead of time", () => {
     for (const url of one.urls)
       for (const key of ["key-0", "key-1", "key-2"])
         expect(await (await fetch(`${url}/kv/${key}?raw`)).text()).toBe(key);
+    const comparison = async (url) => (await (await fetch(`${url}/health`)).json()).data_comparison;
+    for (const url of one.urls) await until("the data is equal", () => comparison(url), { equals: "equal" });
   });
 
   test(

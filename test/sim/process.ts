@@ -21,6 +21,7 @@ import { startAutopilot } from "./life/autopilot.ts";
 import { SimulatedTransport } from "./network/simulated-transport.ts";
 import { createFullNode, type FullNode } from "./registry/full-node.ts";
 import { askMembers, createMemberCalls } from "./registry/member-calls.ts";
+import { forbidFalseAlarms } from "./invariants/no-false-alarm.ts";
 import { checkContact } from "./invariants/silent-leader.ts";
 import type { Machine, Running, Stage } from "./stage.ts";
 import { ViolationFound } from "./violation.ts";
@@ -324,6 +325,7 @@ export class Process implements Running {
     });
     if (this.#world.options.machine === "full" && this.#konsul !== undefined)
       this.#openFull(node, identity, this.#konsul.fsm);
+    forbidFalseAlarms(this.#world, this, node, identity);
     node.start();
     const settings = this.#world.options.life?.autopilot;
     if (settings !== undefined) startAutopilot(this.#world, { process: this, node, clock: this.#clock(), settings });
