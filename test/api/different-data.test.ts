@@ -132,7 +132,7 @@ test("of two servers that differ among five, one exits", async () => {
   const [first] = nodes.filter((server) => server.halted());
   await untilExit(first);
   await until("both are reported", () => metric(nodes[0], DIFFERENT), { equals: 2 });
-  expect(await untilCritical(nodes[0])).toMatch(/^The data of node-3.* and node-4.* differs from that of node-0/);
+  expect(await untilCritical(nodes[0])).toMatch(/^The data of node-3.*, node-4.* differs from that of node-0/);
   await write(nodes[0], "PUT /kv/after", "1");
   expect(nodes.filter((server) => server.halted())).toEqual([first]);
 });

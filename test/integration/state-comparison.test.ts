@@ -185,6 +185,7 @@ test("a difference is taken over only from a server that agrees, only for a memb
   check();
   const [{ comparison }, { key }, { key: from }] = servers;
   comparison.answer(from, report({ 2: "right" }, [{ key, index: 2 }]));
+  expect(comparison.differences()).toEqual([]);
   comparison.answer(from, report({ 2: "right" }, [{ key: "former~0000000000000009", index: 3 }]));
   expect(comparison.differences()).toEqual([]);
   comparison.answer(from, report({ 2: "wrong" }, [{ key, index: 3 }]));

@@ -19,18 +19,24 @@ export const DIFFERENCE_PROBLEMS: readonly ProblemEntry<ServerContext>[] = [
   },
 ];
 
-/** Servers with their releases, such as `a on release 2.2.0 and b on release 2.3.0`. */
+/** Servers with their releases, such as `a, b on release 2.2.0 and c on release 2.3.0`. */
 export function withReleases(status: Status, keys: readonly MemberKey[]): string {
-  const named = keys.map((key) => {
-    const release = status.core.membership.members.get(key)?.version ?? "unknown";
-    return `${memberNames(status, key).label} on release ${release}`;
+  const byRelease = Map.groupBy(keys.toSorted(), (key) => status.core.membership.members.get(key)?.version);
+  const groups = Array.from(byRelease, ([release = "unknown", group]) => {
+    const labels = group.map((key) => memberNames(status, key).label);
+    return `${labels.join(", ")} on release ${release}`;
   });
-  return named.toSorted().join(" and ");
+  return groups.join(" and ");
 }
 
-/** The status is the leader's view, and a leader of an earlier release finds no difference by itself. */
+/**
+ * The status is the leader's view, and a leader of an earlier release finds no difference by itself. Of the servers
+ * that agree, the first one tells it.
+ */
 function needsAnnouncement({ comparison }: Facts, { core, self }: Status): boolean {
-  return core.leader !== undefined && core.leader !== self && comparison.resultOf(core.leader) === "unavailable";
+  if (core.leader === undefined || core.leader === self) return false;
+  if (comparison.resultOf(core.leader) !== "unavailable") return false;
+  return core.membership.members.keys().every((key) => key >= self || comparison.resultOf(key) !== "equal");
 }
 
 function findDifference({ comparison }: Facts, status: Status): readonly Finding[] {
