@@ -748,6 +748,8 @@ export interface ClusterStatus {
   readonly restore_pending?: string;
   /** The servers do not agree on the time. */
   readonly clocks_disagree: boolean;
+  /** Servers have different data at the same index; absent before 2.2.0. */
+  readonly data_differs?: boolean;
   /** About all reachable servers; they do not affect `state`. */
   readonly security?: ReadonlyArray<Finding>;
   /** Continuous backup, as the leader reports it. */

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { restored } from "../../src/backup/archive/testing/restore.ts";
 import { generateKey, openStore } from "../../src/backup/index.ts";
 import { VERSION } from "../../src/base/index.ts";
+import { passesHealthCheck } from "../../src/cli/cluster/cluster.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { reportedDifference } from "../reported-difference.ts";
@@ -56,7 +57,8 @@ async function untilCritical(agent) {
     (body) => itemOf(body) && body.verdict.short === "Data differs",
   );
   expect([overview.verdict.level, itemOf(overview).level]).toEqual(["critical", "critical"]);
-  expect((await agent.call("GET /cluster/status")).body.state).not.toBe("healthy");
+  const status = (await agent.call("GET /cluster/status")).body;
+  expect([status.state === "healthy", status.data_differs, passesHealthCheck(status)]).toEqual([false, true, false]);
   expect((await agent.call("GET /health")).body.data_comparison).toBe("different");
   return itemOf(overview).title;
 }

@@ -111,6 +111,7 @@ function ofServers(holds: (status: ClusterStatus) => boolean): Condition {
       ...brokenLinks(status),
       ...missingVoters(status, servers).map((line) => line.trim()),
       ...(status.clocks_disagree ? ["The servers' clocks disagree"] : []),
+      ...(status.data_differs === true ? ["The servers have different data"] : []),
     ];
     return { isMet: state !== "unavailable" && holds(status), text: sentences.join(". ") };
   };

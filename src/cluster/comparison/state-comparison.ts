@@ -35,7 +35,7 @@ export interface StateComparisonOptions {
   readonly node: Pick<RaftNode, "status" | "observe">;
   readonly machine: { readonly appliedIndex: LogIndex; stateHash(): string };
   readonly hashVersion: number;
-  /** Undefined: there is no peer port, so this node is alone. */
+  /** The calls to other members. Undefined: there is no peer port. */
   readonly calls: Pick<PeerCalls, "call"> | undefined;
   readonly connected: () => readonly MemberKey[];
   readonly areLinked: VoterFacts["areLinked"];

@@ -39,7 +39,7 @@ export function hashAt(points: readonly StatePoint[], index: LogIndex): string |
   return points.find((point) => point.index === index)?.hash;
 }
 
-/** 0: there are no points. */
+/** The index of the last point, or 0 without any. */
 export function newestIndex(points: readonly StatePoint[]): LogIndex {
   return points.at(-1)?.index ?? 0;
 }

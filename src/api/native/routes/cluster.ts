@@ -133,8 +133,8 @@ export function ownStatus(context: ServerContext): ClusterStatus {
   const isTimeDisputed = context.clocks.isDisputed;
   const isStopped = needsRecovery(core);
   const pending = context.replica.pendingRestore();
-  const isInAgreement = !isTimeDisputed && context.comparison.differences().length === 0;
-  const isAllHealthy = isLeader && healthy === voters && brokenLinks.length === 0 && isInAgreement;
+  const doesDataDiffer = context.comparison.differences().length > 0;
+  const isAllHealthy = isLeader && healthy === voters && brokenLinks.length === 0 && !isTimeDisputed && !doesDataDiffer;
   return {
     cluster_id: context.clusterId,
     state:
@@ -156,6 +156,7 @@ export function ownStatus(context: ServerContext): ClusterStatus {
       : {}),
     ...(pending === undefined ? {} : { restore_pending: pending }),
     clocks_disagree: isTimeDisputed,
+    data_differs: doesDataDiffer,
     autopilot: isLeader ? autopilotOf(context) : null,
     ...(isLeader ? {} : { partial: true }),
     stats: {

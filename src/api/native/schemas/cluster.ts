@@ -119,6 +119,7 @@ export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster"
   "advice?": string("only if the other voters are no quorum without them: how to recover"),
   "restore_pending?": string("only while a new cluster waits for its backup: why"),
   clocks_disagree: boolean("the servers do not agree on the time"),
+  "data_differs?": boolean("servers have different data at the same index; absent before 2.2.0"),
   "security?": array(FINDING, "about all reachable servers; they do not affect `state`"),
   "backup?": BACKUP_STATUS,
   "datacenters?": array(DATACENTER, "the links and invitations, if there are any"),
